@@ -6,6 +6,7 @@ add_library(leveret_queue STATIC
   heap_growth.cc
   memory_count.cc
   message.cc
+  message_headers.cc
   message_queue.cc
   message_queue_dead.cc
   message_queue_expiry.cc
@@ -32,6 +33,7 @@ add_library(leveret_queue STATIC
   store/record_reader.cc
   store/recovery.cc
   store/repair.cc
+  store/reserve.cc
   store/salvage.cc
   store/saved_state.cc
   store/segments.cc

@@ -55,6 +55,10 @@ QueueConsumer* ConsumerSet::find(ConsumerId id) {
   return at == consumers_.end() ? nullptr : at->get();
 }
 
+const QueueConsumer* ConsumerSet::find(ConsumerId id) const {
+  return const_cast<ConsumerSet*>(this)->find(id);
+}
+
 void ConsumerSet::remove(ConsumerId id) {
   const auto at = place_of(id);
   if (at == consumers_.end()) return;

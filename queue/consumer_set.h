@@ -20,8 +20,15 @@ struct QueueConsumer : boost::intrusive::list_base_hook<> {
   std::uint16_t prefetch = 0;
   std::int32_t priority = 0;
   std::uint32_t unacked = 0;
+  std::uint64_t unacked_bytes = 0;  // memory, roughly
+  std::uint32_t frame_max = UINT32_MAX;
+  // Messages whose headers it cannot take. They count as unacked until it leaves.
+  std::vector<MessageSeq> withheld;
+  bool withheld_too_many = false;
 
-  bool has_credit() const { return !paused && (no_ack || prefetch == 0 || unacked < prefetch); }
+  bool has_credit() const {
+    return !paused && !withheld_too_many && (no_ack || prefetch == 0 || unacked < prefetch);
+  }
 };
 
 // The consumers of one queue, and which of them is next.
@@ -35,6 +42,7 @@ class ConsumerSet {
   QueueConsumer& add(QueueConsumer consumer);
   // Null: unknown.
   QueueConsumer* find(ConsumerId id);
+  const QueueConsumer* find(ConsumerId id) const;
   void remove(ConsumerId id);
   // Credit may have come or gone.
   void update(QueueConsumer& consumer);

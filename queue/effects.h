@@ -38,6 +38,9 @@ struct Effect {
   bool appended = false;   // kDeliver, kDeadLetter: the store has it
   bool rewritten = false;  // kAppend: it was appended before, this one counts
   bool kept = false;       // kDeadLetter
+  // kDeliver: nothing is sent, for the header does not fit the consumer's frames. The message is
+  // ready again when that consumer has left, and those behind it go on meanwhile.
+  bool withheld = false;
   DeadLetterReason reason = DeadLetterReason::kRejected;
   std::uint32_t delivery_count = 0;
   std::uint32_t count = 1;

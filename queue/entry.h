@@ -27,4 +27,10 @@ struct Entry {
   bool appended = false;  // the store keeps it
 };
 
+// What a message in a queue takes in memory beside its body, roughly.
+inline constexpr std::uint64_t kMessageOverhead = 256;
+inline std::uint64_t memory_of(const Message& message) {
+  return message.image().size() + kMessageOverhead;
+}
+
 }  // namespace leveret::queue

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "queue/message_headers.h"
+
 namespace leveret::queue {
 namespace {
 
@@ -20,7 +22,8 @@ MessageQueue::MessageQueue(const QueueOptions& options, MonotonicMs now)
       ready_(options.settings.max_priority.value_or(0)),
       consumers_(options.settings.single_active_consumer),
       last_used_(now),
-      journal_file_(options.journal_file) {
+      journal_file_(options.journal_file),
+      thrifty_(options.thrifty) {
   apply_deduplication();
 }
 
@@ -77,7 +80,8 @@ MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, Mon
   }
   entry.seq = MessageSeq(++last_seq_);
   QueueConsumer* consumer = ready_.empty() && !on_hold_ ? consumers_.next() : nullptr;
-  if (durable_ && message->persistent() && (consumer == nullptr || !consumer->no_ack)) {
+  if (durable_ && message->persistent() &&
+      (consumer == nullptr || !consumer->no_ack || !can_be_sent(*message, consumer->frame_max))) {
     if (unwritten) {
       unwritten_.insert(entry.seq.value);
       consumer = nullptr;
@@ -107,6 +111,7 @@ MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, Mon
     discard(entry, DeadLetterReason::kExpired, effects);
     return PublishResult::kAccepted;
   }
+  header_bytes_ = (7 * header_bytes_ + message->body_frame_at()) / 8;
   add_deadline(entry);
   ready_.push(std::move(entry));
   if (!held_back_) enforce_limits(effects);
@@ -143,7 +148,13 @@ void MessageQueue::deliver(QueueConsumer& consumer, Entry entry, Effects* effect
   effect.appended = entry.appended;
   effect.redelivered = entry.redelivered;
   effect.delivery_count = entry.delivery_count;
-  effect.message = entry.message;
+  effect.message = fitted(entry.message, consumer.frame_max);
+  if (effect.message == nullptr) [[unlikely]] {
+    effect.message = entry.message;
+    effect.withheld = true;
+    effects->push_back(std::move(effect));
+    return withhold(consumer, std::move(entry));
+  }
   effects->push_back(std::move(effect));
   if (entry.appended) delivered_up_to_ = std::max(delivered_up_to_, entry.seq.value);
   if (consumer.no_ack) {
@@ -151,15 +162,27 @@ void MessageQueue::deliver(QueueConsumer& consumer, Entry entry, Effects* effect
     return;
   }
   ++consumer.unacked;
+  consumer.unacked_bytes += memory_of(*entry.message);
   consumers_.update(consumer);
   hold(std::move(entry), consumer.id);
+}
+
+void MessageQueue::withhold(QueueConsumer& consumer, Entry entry) {
+  // They stay in memory, so a whole backlog of them must not follow.
+  constexpr std::size_t kWithheldMax = 100;
+  consumer.withheld.push_back(entry.seq);
+  consumer.withheld_too_many = consumer.withheld.size() >= kWithheldMax;
+  consumers_.update(consumer);
+  hold(std::move(entry), ConsumerId{});
 }
 
 void MessageQueue::hold(Entry entry, ConsumerId consumer) {
   unacked_bytes_ += entry.message->body_size();
   // With a steady number of entries close to its limit the map rehashes every few erasures: 530 ns
   // a message with 50 unacked, where a half empty one takes 65 ns.
-  const std::size_t wanted = 2 * (unacked_.size() + 1);
+  // A large one has slack enough with a part of that, and would take too much memory with all.
+  constexpr std::size_t kSlackMost = 4096;
+  const std::size_t wanted = unacked_.size() + 2 + std::min(unacked_.size(), kSlackMost);
   if (wanted > unacked_.bucket_count()) unacked_.reserve(wanted);
   const std::uint64_t seq = entry.seq.value;
   unacked_.emplace(seq, Unacked{std::move(entry), consumer});
@@ -195,11 +218,14 @@ ConsumerId MessageQueue::add_consumer(const ConsumerSpec& spec, MonotonicMs now)
   consumer.exclusive = spec.exclusive;
   consumer.prefetch = spec.prefetch;
   consumer.priority = spec.priority;
+  consumer.frame_max = spec.frame_max;
   return consumers_.add(std::move(consumer)).id;
 }
 
 void MessageQueue::remove_consumer(ConsumerId id, MonotonicMs now, Effects* effects) {
-  if (consumers_.find(id) == nullptr) return;
+  const QueueConsumer* consumer = consumers_.find(id);
+  if (consumer == nullptr) return;
+  for (const MessageSeq seq : consumer->withheld) undeliver(seq);
   consumers_.remove(id);
   last_used_ = now;
   if (!consumers_.empty()) return;
@@ -222,6 +248,11 @@ void MessageQueue::resume_consumer(ConsumerId id) {
     consumer->paused = false;
     consumers_.update(*consumer);
   }
+}
+
+std::uint64_t MessageQueue::unacked_bytes(ConsumerId id) const {
+  const QueueConsumer* consumer = consumers_.find(id);
+  return consumer == nullptr ? 0 : consumer->unacked_bytes;
 }
 
 void MessageQueue::set_prefetch(ConsumerId id, std::uint16_t count) {
@@ -275,12 +306,17 @@ bool MessageQueue::ready_to_get(MonotonicMs now, Effects* effects) {
   return false;
 }
 
-std::optional<MessageQueue::Got> MessageQueue::get(bool no_ack, MonotonicMs now, Effects* effects) {
+std::optional<MessageQueue::Got> MessageQueue::get(bool no_ack, MonotonicMs now, Effects* effects,
+                                                   std::uint32_t frame_max) {
   last_used_ = now;
   expire(now, effects);
   if (ready_.front() == nullptr) return std::nullopt;
+  MessageRef message = fitted(ready_.front()->message, frame_max);
+  if (message == nullptr) {
+    return Got{.seq = ready_.front()->seq, .message = ready_.front()->message, .withheld = true};
+  }
   Entry entry = ready_.pop_front();
-  Got got{entry.seq,     entry.message, entry.redelivered, entry.delivery_count,
+  Got got{entry.seq,     std::move(message), entry.redelivered, entry.delivery_count,
           ready_.size(), entry.appended};
   if (entry.appended) delivered_up_to_ = std::max(delivered_up_to_, entry.seq.value);
   if (no_ack) {

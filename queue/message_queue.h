@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -15,6 +16,7 @@
 #include "protocol/base/clock.h"
 #include "protocol/base/ids.h"
 #include "queue/consumer_set.h"
+#include "queue/counted_allocator.h"
 #include "queue/deadlines.h"
 #include "queue/deduplication.h"
 #include "queue/effects.h"
@@ -32,6 +34,8 @@ struct ConsumerSpec {
   bool exclusive = false;
   std::uint16_t prefetch = 0;  // unacked messages at most; 0: no limit; ignored with no_ack
   std::int32_t priority = 0;
+  // A message whose header cannot be made to fit is withheld from it: see Effect::withheld.
+  std::uint32_t frame_max = UINT32_MAX;
 };
 
 struct QueueOptions {
@@ -42,6 +46,9 @@ struct QueueOptions {
   // its owner. Null: 0.
   const std::uint32_t* journal_file = nullptr;
   PageSizes page_sizes = {};
+  // Kept up to date by its owner: no more is read ahead of consumers than they need next. Null:
+  // false.
+  const bool* thrifty = nullptr;
 };
 
 // What the store still has of a queue when the broker starts.
@@ -136,6 +143,8 @@ class MessageQueue {
   // While it is true consumers get nothing, and what they would have had neither expires nor counts
   // as too much. Call pump() afterwards.
   void hold_deliveries(bool hold) { on_hold_ = hold; }
+  // Memory that its unacked messages take, roughly.
+  std::uint64_t unacked_bytes(ConsumerId id) const;
   // How many unacked messages it may have; 0: any number. Call pump() after raising it.
   void set_prefetch(ConsumerId id, std::uint16_t count);
 
@@ -151,13 +160,15 @@ class MessageQueue {
     std::uint32_t delivery_count = 0;
     std::uint64_t ready_left = 0;
     bool appended = false;
+    bool withheld = false;  // its header does not fit frame_max: it stays first in the queue
   };
   // False: the next message is on its way from the disk, or must first be marked as delivered; ask
   // again after page_loaded() or mark_durable().
   bool ready_to_get(MonotonicMs now, Effects* effects);
   // basic.get. With no_ack the message is gone; else it is unacked until settled.
   // REQUIRES: ready_to_get().
-  std::optional<Got> get(bool no_ack, MonotonicMs now, Effects* effects);
+  std::optional<Got> get(bool no_ack, MonotonicMs now, Effects* effects,
+                         std::uint32_t frame_max = UINT32_MAX);
 
   // Settlements take seqs that the channel holds unacked; a seq that is not unacked here is
   // ignored. They give consumers their credit back; pump() then delivers.
@@ -203,8 +214,12 @@ class MessageQueue {
   // there may be no exchange yet that dead letters could go to.
   void restore(RestoredQueue restored, Effects* effects);
   // Takes about so many bytes of ready messages out of memory, those that are due last first. The
-  // first to be due stay. Returns how many it took, which may be none.
-  std::uint64_t page_out(std::uint64_t bytes, Effects* effects);
+  // first to be due stay. Returns how many it took, which may be none. `sizes`: smaller ones than
+  // the queue's own leave less in memory, at the price of more and smaller pages.
+  std::uint64_t page_out(std::uint64_t bytes, const PageSizes& sizes, Effects* effects);
+  std::uint64_t page_out(std::uint64_t bytes, Effects* effects) {
+    return page_out(bytes, page_sizes_, effects);
+  }
   // Bytes of memory that ready messages take, roughly.
   std::uint64_t bytes_in_memory() const;
   const Page* find_page(PageNumber number) const;
@@ -280,7 +295,8 @@ class MessageQueue {
   // Of what is in memory; a page that is not counts from when it has been read.
   void apply_deduplication();
   std::optional<MonotonicMs> soonest_deadline() const;
-  void give_credit(ConsumerId id);
+  void withhold(QueueConsumer& consumer, Entry entry);
+  void give_credit(const Unacked& unacked);
   std::optional<Unacked> take_unacked(MessageSeq seq);
 
   // Marks; see kMark.
@@ -291,9 +307,11 @@ class MessageQueue {
 
   Page* page_of(const Entry& entry) const;
   Page& add_page(std::size_t level, std::shared_ptr<const std::vector<Entry>> run, bool resident);
-  void page_out_level(std::size_t level, std::uint64_t* bytes, Effects* effects);
+  void page_out_level(std::size_t level, const PageSizes& sizes, std::uint64_t* bytes,
+                      Effects* effects);
   // What came back from consumers.
-  void page_out_returned(std::size_t level, std::uint64_t* bytes, Effects* effects);
+  void page_out_returned(std::size_t level, const PageSizes& sizes, std::uint64_t* bytes,
+                         Effects* effects);
   // Makes a page of what is ready no more in memory.
   PageNumber move_to_page(std::size_t level, std::vector<Entry> taken, std::uint64_t* bytes,
                           Effects* effects);
@@ -334,8 +352,11 @@ class MessageQueue {
   config::QueueSettings settings_;
   ReadyList ready_;
   boost::unordered_flat_set<std::uint64_t> unwritten_;  // ready ones that nobody may have yet
-  boost::unordered_flat_map<std::uint64_t, Unacked> unacked_;
+  boost::unordered_flat_map<std::uint64_t, Unacked, std::hash<std::uint64_t>, std::equal_to<>,
+                            CountedAllocator<std::pair<const std::uint64_t, Unacked>>>
+      unacked_;
   std::uint64_t unacked_bytes_ = 0;
+  std::uint64_t header_bytes_ = 0;  // moving average over the messages that had to wait
   ConsumerSet consumers_;
   // By seq. They count toward the limits, and are in memory.
   std::map<std::uint64_t, Dead> dead_;
@@ -368,6 +389,7 @@ class MessageQueue {
   MonotonicMs last_used_ = 0;
 
   const std::uint32_t* journal_file_;
+  const bool* thrifty_;
   boost::unordered_flat_map<PageNumber, std::unique_ptr<Page>> pages_;
   PageNumber last_page_ = 0;
   std::uint64_t paged_ = 0;              // messages in pages only

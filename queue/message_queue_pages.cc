@@ -10,8 +10,6 @@ namespace {
 
 // One so many times as large as pages should be is read only when everything before it has gone.
 constexpr std::uint64_t kLargePage = 4;
-// What a message takes in memory beside its body, roughly.
-constexpr std::uint64_t kMessageOverhead = 256;
 
 }  // namespace
 
@@ -49,7 +47,8 @@ void MessageQueue::mark_durable(std::uint32_t count) {
 // Pages.
 
 std::uint64_t MessageQueue::bytes_in_memory() const {
-  return ready_.body_bytes() - paged_bytes_ + (ready_.size() - paged_) * kMessageOverhead;
+  return ready_.body_bytes() - paged_bytes_ +
+         (ready_.size() - paged_) * (kMessageOverhead + header_bytes_);
 }
 
 const Page* MessageQueue::find_page(PageNumber number) const {
@@ -101,19 +100,20 @@ void MessageQueue::write(Page& page, Effects* effects) {
   effect.page = page.number;
 }
 
-std::uint64_t MessageQueue::page_out(std::uint64_t bytes, Effects* effects) {
+std::uint64_t MessageQueue::page_out(std::uint64_t bytes, const PageSizes& sizes,
+                                     Effects* effects) {
   std::uint64_t left = bytes;
   for (std::size_t level = 0; level < ready_.levels() && left > 0; ++level) {
-    page_out_level(level, &left, effects);
+    page_out_level(level, sizes, &left, effects);
   }
   return bytes - left;
 }
 
-void MessageQueue::page_out_level(std::size_t level, std::uint64_t* bytes, Effects* effects) {
+void MessageQueue::page_out_level(std::size_t level, const PageSizes& sizes, std::uint64_t* bytes,
+                                  Effects* effects) {
   while (*bytes > 0) {
-    std::vector<Entry> taken =
-        ready_.take_run(level, page_sizes_.page_bytes, page_sizes_.keep_bytes);
-    if (taken.empty()) return page_out_returned(level, bytes, effects);
+    std::vector<Entry> taken = ready_.take_run(level, sizes.page_bytes, sizes.keep_bytes);
+    if (taken.empty()) return page_out_returned(level, sizes, bytes, effects);
     for (auto begin = taken.begin(); begin != taken.end();) {
       const auto end = std::find_if(begin, taken.end(), [&](const Entry& entry) {
         return entry.seq.value - begin->seq.value >= kPageSeqsMax;
@@ -124,8 +124,9 @@ void MessageQueue::page_out_level(std::size_t level, std::uint64_t* bytes, Effec
   }
 }
 
-void MessageQueue::page_out_returned(std::size_t level, std::uint64_t* bytes, Effects* effects) {
-  const auto keep = ready_.keep_before_pages(level, page_sizes_.keep_bytes, page_sizes_.page_bytes);
+void MessageQueue::page_out_returned(std::size_t level, const PageSizes& sizes,
+                                     std::uint64_t* bytes, Effects* effects) {
+  const auto keep = ready_.keep_before_pages(level, sizes.keep_bytes, sizes.page_bytes);
   if (!keep) return;
   // An unacked message that comes back must not find later ones before it, nor a page around it.
   MessageSeq last_kept = *keep;
@@ -134,7 +135,7 @@ void MessageQueue::page_out_returned(std::size_t level, std::uint64_t* bytes, Ef
     last_kept = unacked.entry.seq;
   }
   while (*bytes > 0) {
-    std::vector<Entry> taken = ready_.take_returned(level, page_sizes_.page_bytes, last_kept);
+    std::vector<Entry> taken = ready_.take_returned(level, sizes.page_bytes, last_kept);
     if (taken.empty()) return;
     ready_.insert_first_page(level, move_to_page(level, std::move(taken), bytes, effects));
   }
@@ -217,8 +218,8 @@ void MessageQueue::read_ahead(Effects* effects) {
       continue;
     }
     Page& page = *pages_.find(number)->second;
-    const std::uint64_t wanted =
-        page.body_bytes > kLargePage * page_sizes_.page_bytes ? 1 : 2 * page.count;
+    const bool large = page.body_bytes > kLargePage * page_sizes_.page_bytes;
+    const std::uint64_t wanted = large || (thrifty_ != nullptr && *thrifty_) ? 1 : 2 * page.count;
     if (before < wanted) read_first_page(level, effects);
     return;
   }

@@ -6,21 +6,31 @@
 
 // Settlements and settings changes of a queue.
 namespace leveret::queue {
+namespace {
+
+// What the list of unacked messages may keep when there are few.
+constexpr std::size_t kUnackedRoom = 4096;
+
+}  // namespace
 
 std::optional<MessageQueue::Unacked> MessageQueue::take_unacked(MessageSeq seq) {
   const auto at = unacked_.find(seq.value);
   if (at == unacked_.end()) return std::nullopt;
   Unacked unacked = std::move(at->second);
   unacked_.erase(at);
+  // A consumer without a prefetch count may have had millions.
+  const std::size_t room = unacked_.bucket_count();
+  if (room > kUnackedRoom && unacked_.size() < room / 16) unacked_.rehash(unacked_.size() * 4);
   unacked_bytes_ -= unacked.entry.message->body_size();
-  give_credit(unacked.consumer);
+  give_credit(unacked);
   return unacked;
 }
 
-void MessageQueue::give_credit(ConsumerId id) {
-  if (id == ConsumerId{}) return;
-  if (QueueConsumer* consumer = consumers_.find(id)) {
+void MessageQueue::give_credit(const Unacked& unacked) {
+  if (unacked.consumer == ConsumerId{}) return;
+  if (QueueConsumer* consumer = consumers_.find(unacked.consumer)) {
     --consumer->unacked;
+    consumer->unacked_bytes -= memory_of(*unacked.entry.message);
     consumers_.update(*consumer);
   }
 }

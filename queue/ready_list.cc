@@ -218,6 +218,9 @@ std::optional<MessageSeq> ReadyList::keep_before_pages(std::size_t level_at, std
   const Level& level = levels_[level_at];
   std::optional<MessageSeq> last_kept;
   std::uint64_t bytes = 0;
+  // Nothing is read ahead for anybody in a queue that is to keep nothing.
+  const std::uint64_t ahead = keep == 0 ? more / kPagePart : kReadAheadMost * more;
+  if (keep == 0) last_kept = MessageSeq(0);
   const auto enough = [&](const Entry& entry, std::uint64_t wanted) {
     bytes += entry.message->footprint();
     if (!last_kept && bytes >= keep) {
@@ -231,7 +234,7 @@ std::optional<MessageSeq> ReadyList::keep_before_pages(std::size_t level_at, std
   }
   // After a restart all that was not in pages yet can stand before them.
   for (std::size_t i = 0; !level.pages.empty() && i < level.head.size(); ++i) {
-    if (level.head[i].message && enough(level.head[i], keep + kReadAheadMost * more)) {
+    if (level.head[i].message && enough(level.head[i], keep + ahead)) {
       return last_kept;
     }
   }

@@ -2,11 +2,14 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "protocol/base/ids.h"
+#include "queue/counted_allocator.h"
 #include "queue/entry.h"
 #include "queue/page.h"
 #include "queue/ring.h"
@@ -105,7 +108,9 @@ class ReadyList {
 
  private:
   struct Level {
-    std::map<std::uint64_t, Entry> returned;
+    std::map<std::uint64_t, Entry, std::less<>,
+             CountedAllocator<std::pair<const std::uint64_t, Entry>>>
+        returned;
     Ring<Entry> head;
     std::deque<PageNumber> pages;
     Ring<Entry> tail;

@@ -5,8 +5,12 @@
 
 namespace leveret::queue::store {
 
+bool DiskError::disk_full() const {
+  return code == ENOSPC || code == EDQUOT || code == EFBIG;
+}
+
 bool DiskError::no_space() const {
-  return code == ENOSPC || code == EDQUOT || code == EMFILE || code == ENFILE;
+  return disk_full() || code == EMFILE || code == ENFILE;
 }
 
 bool DiskError::used_up() const {

@@ -27,7 +27,9 @@ struct DiskError {
   int code = 0;
   std::string what;
 
-  // Space or descriptors are used up: nothing is wrong with what is on the disk, and waiting may
+  // The disk is full, a quota is used up, or a file would be larger than this process may write.
+  bool disk_full() const;
+  // That, or descriptors are used up: nothing is wrong with what is on the disk, and waiting may
   // help.
   bool no_space() const;
   // Descriptors or memory are.
@@ -54,10 +56,11 @@ class File {
   // Bytes read; fewer than `into` has room for only at the end of the file.
   virtual DiskResult<std::size_t> read_at(std::uint64_t offset, std::span<char> into) = 0;
   // Everything written before the call is on stable storage when it returns. After a failure what
-  // was not synced before is lost as far as anybody knows: a second call proves nothing.
+  // was not synced before is lost as far as anybody knows: a second call proves nothing. If the
+  // disk was full it can still be read, mostly, and be written again.
   virtual DiskFailure sync() = 0;
   // Makes the file at least this long, of zeros, with its space taken: writes below do not find the
-  // disk full. After a failure it is as long as before.
+  // disk full, unless it copies on write. After a failure it is as long as before.
   virtual DiskFailure allocate(std::uint64_t size) = 0;
   virtual DiskFailure truncate(std::uint64_t size) = 0;
   virtual DiskResult<std::uint64_t> size() = 0;
@@ -79,10 +82,17 @@ class Disk {
   virtual DiskResult<std::vector<std::string>> list() = 0;
 
   struct Space {
-    std::uint64_t free = 0;   // bytes that this process may take
-    std::uint64_t total = 0;  // of the file system
+    std::uint64_t free = 0;               // bytes that this process may take
+    std::uint64_t total = 0;              // of the file system
+    std::uint64_t file_max = UINT64_MAX;  // bytes that this process may give one file
   };
   virtual DiskResult<Space> space() = 0;
+  // What is written over something goes to another place, and needs space for that: btrfs, ZFS,
+  // bcachefs.
+  virtual bool copies_on_write() = 0;
+  // Asks the file system to count the space of removed files soon, without waiting for that. By
+  // itself btrfs takes up to half a minute.
+  virtual void reclaim_space() {}
 };
 
 // `error`, met when a file was to be removed or renamed; none if nobody can open the file, since

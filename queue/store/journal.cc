@@ -1,9 +1,12 @@
 #include "queue/store/journal.h"
 
 #include <algorithm>
+#include <cerrno>
+#include <span>
 #include <utility>
 
 #include "queue/store/record.h"
+#include "queue/store/record_reader.h"
 
 namespace leveret::queue::store {
 namespace {
@@ -21,11 +24,27 @@ constexpr std::uint64_t kFillBytes = 256 * 1024;
 constexpr std::uint64_t kLastFileBytes = 1024 * 1024;
 constexpr std::uint64_t kStateReserveBytes = 8 * 1024 * 1024;
 
+std::span<const char> zeros() {
+  static const std::vector<char> zeros(kFillBytes);
+  return zeros;
+}
+
+void add_zeros(std::uint64_t bytes, std::vector<iovec>* parts) {
+  while (bytes > 0) {
+    const std::uint64_t part = std::min<std::uint64_t>(bytes, zeros().size());
+    parts->push_back({const_cast<char*>(zeros().data()), part});
+    bytes -= part;
+  }
+}
+
 }  // namespace
 
 Journal::Journal(Disk& disk, Options options, std::uint32_t first_file)
     : disk_(disk),
       options_(std::move(options)),
+      // What is copied on write is new space each time.
+      fills_ahead_(!disk.copies_on_write()),
+      reserve_(disk, options_.reserve_bytes),
       synced_{first_file, 0},
       synced_told_(synced_),
       next_number_(first_file) {
@@ -47,7 +66,7 @@ DiskResult<std::unique_ptr<Journal::OpenFile>> Journal::create(
   header.add_place(RecordType::kSynced, synced);
   header.seal(opened->name, 0);
   opened->size = std::max(file_bytes, header.bytes() + least_bytes);
-  opened->end = header.bytes();
+  opened->end = opened->synced_end = header.bytes();
 
   auto file = disk_.open(name, Disk::OpenMode::kCreate);
   if (!file) return file.error();
@@ -68,6 +87,10 @@ DiskResult<std::unique_ptr<Journal::OpenFile>> Journal::create(
 
 bool Journal::prepare() {
   const std::lock_guard one(prepare_mutex_);
+  return prepare_next() && reserve_.fill();
+}
+
+bool Journal::prepare_next() {
   if (has_next()) return true;
   std::uint32_t number = 0;
   std::vector<JournalPlace> closed;
@@ -105,7 +128,31 @@ bool Journal::has_last_room(std::uint64_t least_bytes) {
   return space && space->free >= std::max(kLastFileBytes, least_bytes) + kStateReserveBytes;
 }
 
+DiskResult<std::unique_ptr<Journal::OpenFile>> Journal::create_in_need(std::uint64_t least_bytes) {
+  auto created = create_next(options_.file_bytes, least_bytes);
+  if (!created && created.error().no_space() && has_last_room(least_bytes)) {
+    created = create_next(kLastFileBytes, least_bytes);
+  }
+  if (!created && created.error().disk_full() && reserve_.release(2 * least_bytes)) {
+    // The file system needs some of it for itself.
+    created = create_next(reserve_.part() / 4 * 3, least_bytes);
+  }
+  return created;
+}
+
+DiskFailure Journal::cut_torn() {
+  if (!current_ || current_->torn_end <= current_->end) return std::nullopt;
+  if (auto error = current_->file->truncate(current_->end)) return error;
+  current_->torn_end = 0;
+  current_->unsynced = true;
+  return std::nullopt;
+}
+
 bool Journal::rotate(std::uint64_t least_bytes, Appended* result) {
+  if (const DiskFailure error = cut_torn()) {
+    *result = not_appended(*error);
+    return false;
+  }
   std::unique_ptr<OpenFile> fresh;
   if (next_ && next_->size - next_->end >= least_bytes) {
     fresh = std::move(next_);
@@ -113,13 +160,9 @@ bool Journal::rotate(std::uint64_t least_bytes, Appended* result) {
   } else {
     // Rare: the prepared file was used up faster than another could be made, or one record is
     // larger than a file. The latter goes before the prepared file, but numbers must rise.
-    auto created =
-        create(next_number_++, options_.file_bytes, least_bytes, closed_untold_, synced_);
-    if (!created && created.error().no_space() && has_last_room(least_bytes)) {
-      created = create(next_number_++, kLastFileBytes, least_bytes, closed_untold_, synced_);
-    }
+    auto created = create_in_need(least_bytes);
     if (!created) {
-      *result = created.error().no_space() ? Appended{Outcome::kNoSpace, 0} : fail(created.error());
+      *result = not_appended(created.error());
       return false;
     }
     fresh = std::move(*created);
@@ -162,8 +205,14 @@ DiskFailure Journal::write(RecordBatch* batch) {
     parts_.insert(parts_.end(), parts.begin(), parts.end());
     bytes += batch->bytes();
   }
-  if (auto error = to.file->write_at(to.end, parts_)) return error;
+  // Records of an earlier write must not follow this one as if they were appended.
+  if (to.torn_end > to.end + bytes) add_zeros(to.torn_end - to.end - bytes, &parts_);
+  if (auto error = to.file->write_at(to.end, parts_)) {
+    to.torn_end = std::max(to.torn_end, to.end + bytes);
+    return error;
+  }
   to.end += bytes;
+  to.torn_end = 0;
   to.unsynced = true;
   closed_untold_.clear();
   synced_told_ = synced_;
@@ -191,7 +240,8 @@ void Journal::write_notes() {
   Appended result;
   if ((!current_ || current_->size - current_->end < most) && !rotate(most, &result)) return;
   if (auto error = write(nullptr)) {
-    fail(*error);
+    // On a full disk they go with what is appended next.
+    if (!error->no_space()) fail(*error);
     return;
   }
   if (!next_ || next_->size - next_->end < kNoteBytes) return;
@@ -200,7 +250,8 @@ void Journal::write_notes() {
   notes_.add_place(RecordType::kSynced, synced_);
   notes_.seal(next_->name, next_->end);
   if (auto error = next_->file->write_at(next_->end, notes_.parts())) {
-    fail(*error);
+    next_->torn_end = next_->end + notes_.bytes();
+    if (!error->no_space()) fail(*error);
     return;
   }
   next_->end += notes_.bytes();
@@ -216,7 +267,9 @@ Journal::Appended Journal::append(RecordBatch& batch) {
   if (!current_ || current_->size - current_->end < most) {
     if (!rotate(most, &result)) return result;
   }
-  if (auto error = write(&batch)) return fail(*error);
+  auto error = write(&batch);
+  if (error && error->disk_full() && reserve_.release(most)) error = write(&batch);
+  if (error) return not_appended(*error);
   counters_.records += batch.records();
   counters_.bytes += batch.bytes();
   result.position = written_.load(std::memory_order_relaxed) + batch.bytes();
@@ -238,42 +291,85 @@ std::optional<bool> Journal::try_sync() {
 bool Journal::sync_alone() {
   JournalPosition position = 0;
   JournalPlace place;
-  std::vector<std::shared_ptr<OpenFile>> files;
+  std::vector<SyncPart> parts;
   {
     const std::lock_guard lock(mutex_);
     if (failure_) return false;
     position = written_.load(std::memory_order_relaxed);
-    files.swap(to_sync_);
     if (current_) place = {current_->name.number, current_->end};
-    if (current_ && current_->unsynced) {
-      current_->unsynced = false;
-      files.push_back(current_);
-    }
+    if (current_ && std::exchange(current_->unsynced, false)) to_sync_.push_back(current_);
+    for (auto& file : std::exchange(to_sync_, {})) parts.push_back({file, file->end});
   }
-  for (const auto& file : files) {
-    if (auto error = file->file->sync()) {
-      const std::lock_guard lock(mutex_);
+  for (auto part = parts.begin(); part != parts.end(); ++part) {
+    const DiskFailure error = sync_part(*part);
+    if (!error) continue;
+    const std::lock_guard lock(mutex_);
+    if (!error->disk_full()) {
       fail(*error);
       return false;
     }
+    for (; part != parts.end(); ++part) sync_later(part->file);
+    return false;
   }
   const std::lock_guard lock(mutex_);
-  counters_.syncs += files.size();
+  counters_.syncs += parts.size();
   fill_ahead(position - durable_.load(std::memory_order_relaxed));
   durable_.store(position, std::memory_order_seq_cst);
   synced_ = std::max(synced_, place);
   return true;
 }
 
+void Journal::sync_later(const std::shared_ptr<OpenFile>& file) {
+  if (file == current_) {
+    file->unsynced = true;
+  } else if (std::find(to_sync_.begin(), to_sync_.end(), file) == to_sync_.end()) {
+    to_sync_.push_back(file);
+  }
+}
+
+DiskFailure Journal::sync_part(const SyncPart& part) {
+  OpenFile& file = *part.file;
+  if (file.refused) {
+    if (auto error = write_refused(part)) return error;
+  }
+  auto error = file.file->sync();
+  file.refused = error.has_value();
+  if (!error) file.synced_end = part.end;
+  return error;
+}
+
+DiskFailure Journal::write_refused(const SyncPart& part) {
+  OpenFile& file = *part.file;
+  std::vector<char> bytes(kFillBytes);
+  for (std::uint64_t at = file.synced_end; at < part.end;) {
+    const std::span<char> into(bytes.data(), std::min<std::uint64_t>(part.end - at, bytes.size()));
+    const auto read = file.file->read_at(at, into);
+    if (!read) return read.error();
+    const iovec again{bytes.data(), *read};
+    if (*read == 0) break;
+    if (auto error = file.file->write_at(at, {&again, 1})) return error;
+    at += *read;
+  }
+  // Only now, since what is on its way to the disk again stays as it is seen.
+  bool sound = true;
+  RecordReader reader(*file.file, file.name, file.synced_end, part.end,
+                      [&sound](const Damage&) { sound = false; });
+  while (reader.next()) {
+  }
+  if (sound && reader.sound_end() == part.end) return std::nullopt;
+  return DiskError{EIO, "write " + file.name.text() +
+                            ": the disk was full, and what it did not take is gone from memory"};
+}
+
 void Journal::fill_ahead(std::uint64_t synced_bytes) {
+  if (!fills_ahead_) return;
   if (synced_bytes > 0) small_syncs_ = synced_bytes <= kSmallSyncBytes ? small_syncs_ + 1 : 0;
   if (small_syncs_ < kSmallSyncs || failure_) return;
   OpenFile& file = *current_;
   const std::uint64_t from = std::max(file.filled, file.end);
   if (from - file.end > kFillBytes / 4 || from >= file.size) return;
-  static const std::vector<char> zeros(kFillBytes);
   const std::uint64_t bytes = std::min<std::uint64_t>(kFillBytes, file.size - from);
-  const iovec part{const_cast<char*>(zeros.data()), bytes};
+  const iovec part{const_cast<char*>(zeros().data()), bytes};
   const DiskFailure error = file.file->write_at(from, {&part, 1});
   if (error && !error->no_space()) fail(*error);
   file.filled = from + bytes;
@@ -307,11 +403,15 @@ DiskFailure Journal::retire(std::uint32_t up_to) {
     });
     std::erase_if(to_sync_, [&](const auto& file) { return file->name.number <= up_to; });
   }
-  for (const FileInfo& file : files) {
-    const std::string name = file.name.text();
+  for (auto file = files.begin(); file != files.end(); ++file) {
+    const std::string name = file->name.text();
     // Somebody may still want to look at a damaged one.
-    auto error = file.damaged ? disk_.rename(name, set_aside_name(name)) : disk_.remove(name);
-    if (error = unless_lost(disk_, name, std::move(error)); error) return error;
+    auto error = file->damaged ? disk_.rename(name, set_aside_name(name)) : disk_.remove(name);
+    if (error = unless_lost(disk_, name, std::move(error)); !error) continue;
+    // It goes another time.
+    const std::lock_guard lock(mutex_);
+    closed_.insert(closed_.begin(), file, files.end());
+    return error;
   }
   return std::nullopt;
 }

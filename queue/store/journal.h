@@ -12,6 +12,7 @@
 #include "queue/store/disk.h"
 #include "queue/store/file_name.h"
 #include "queue/store/record_batch.h"
+#include "queue/store/reserve.h"
 
 namespace leveret::queue::store {
 
@@ -27,13 +28,15 @@ using JournalPosition = std::uint64_t;
 //
 // Threads: any.
 // After the first failed write or sync nothing is ever appended again: what the kernel still has is
-// not to be trusted.
+// not to be trusted. A full disk is no failure: what it did not take is written again.
 class Journal {
  public:
   struct Options {
     std::uint64_t file_bytes = 32u << 20;
     // Draws salts.
     std::function<std::uint64_t()> random;
+    // Kept free for when the disk is full; see Reserve.
+    std::uint64_t reserve_bytes = 0;
   };
 
   // `first_file`: greater than that of any journal file on the disk, and these are durable.
@@ -45,10 +48,11 @@ class Journal {
     Outcome outcome = Outcome::kWritten;
     JournalPosition position = 0;  // behind the batch
   };
-  // kNoSpace: nothing was written; the caller keeps the batch and tries again.
+  // kNoSpace: nothing was appended; the caller keeps the batch and tries again.
   Appended append(RecordBatch& batch);
 
-  // Makes all that was appended before the call durable. False: failed for good.
+  // Makes all that was appended before the call durable. False: the disk is full, and it is to be
+  // called again, or it has failed for good; see failure().
   bool sync();
   // The same unless another thread is syncing: then empty, and nothing was done.
   std::optional<bool> try_sync();
@@ -65,10 +69,15 @@ class Journal {
   // Writes down that the saved state with this number is complete.
   void note_saved(std::uint32_t state);
 
-  // Creates the file that comes after the current one, so that append() need not. True if there is
-  // one, or append() was faster and went on to a file of its own. False: no space, or failed.
+  // Creates the file that comes after the current one, so that append() need not, and fills the
+  // reserve. True if both are there, or append() was faster and went on to a file of its own.
+  // False: no space, or failed.
   bool prepare();
   bool has_next() const { return has_next_.load(std::memory_order_acquire); }
+  bool prepared() const { return has_next() && reserve_.whole(); }
+  // The disk is full, and something has to be written before anything can be freed: gives it what
+  // was kept for that. False: there is nothing left.
+  bool give_reserve() { return reserve_.release_all(); }
 
   // Number of the file that appends go to. Whatever is appended later goes there or to later ones.
   std::uint32_t current_file() const { return current_number_.load(std::memory_order_acquire); }
@@ -107,7 +116,17 @@ class Journal {
     std::uint64_t size = 0;    // allocated
     std::uint64_t end = 0;     // written
     std::uint64_t filled = 0;  // zeros are written up to here, if that is more
+    // Up to here may be parts of what the full disk has not taken whole, if that is more than
+    // `end`.
+    std::uint64_t torn_end = 0;
     bool unsynced = false;
+    // Of the one that syncs:
+    std::uint64_t synced_end = 0;
+    bool refused = false;  // the disk was full when it was to take what is behind synced_end
+  };
+  struct SyncPart {
+    std::shared_ptr<OpenFile> file;
+    std::uint64_t end = 0;
   };
 
   // Of `file_bytes`, or more if its first record needs `least_bytes`.
@@ -115,18 +134,35 @@ class Journal {
                                                std::uint64_t least_bytes,
                                                const std::vector<JournalPlace>& closed,
                                                const JournalPlace& synced);
+  DiskResult<std::unique_ptr<OpenFile>> create_next(std::uint64_t file_bytes,
+                                                    std::uint64_t least_bytes) {
+    return create(next_number_++, file_bytes, least_bytes, closed_untold_, synced_);
+  }
+  bool prepare_next();
+  // One for the current file's successor, smaller on a disk that is almost full.
+  DiskResult<std::unique_ptr<OpenFile>> create_in_need(std::uint64_t least_bytes);
   // Whether a small file still fits when a whole one does not.
   bool has_last_room(std::uint64_t least_bytes);
-  // REQUIRES: sync_mutex_.
+  // REQUIRES: sync_mutex_ for these.
   bool sync_alone();
+  DiskFailure sync_part(const SyncPart& part);
+  // REQUIRES: mutex_.
+  void sync_later(const std::shared_ptr<OpenFile>& file);
+  // Hands the disk what it had no space for once more. The kernel still has it, or this fails.
+  DiskFailure write_refused(const SyncPart& part);
   // Writes zeros where the next records will stand, if syncs are small. A file system notes when
   // allocated space is first written, and a sync waits for that note: so one sync pays for many.
   // With large ones the zeros would cost more than that. A failure shows with the next append.
   // REQUIRES: mutex_.
   void fill_ahead(std::uint64_t synced_bytes);
   Appended fail(const DiskError& error);
+  Appended not_appended(const DiskError& error) {
+    return error.no_space() ? Appended{Outcome::kNoSpace, 0} : fail(error);
+  }
   // The current file takes no more.
   bool rotate(std::uint64_t least_bytes, Appended* result);
+  // What an earlier write has left behind the end of the current file goes.
+  DiskFailure cut_torn();
   // What the journal itself has to say, for notes_.
   void collect_notes();
   std::uint64_t notes_bytes_max() const;
@@ -136,6 +172,8 @@ class Journal {
 
   Disk& disk_;
   const Options options_;
+  const bool fills_ahead_;
+  Reserve reserve_;
 
   mutable std::mutex mutex_;  // a turn's append, a sync's begin and end; never held over a sync
   std::shared_ptr<OpenFile> current_;

@@ -72,10 +72,18 @@ bool JournalThread::sync_here() {
 }
 
 void JournalThread::tell(bool synced, steady_clock::time_point begin) {
-  if (!synced) return options_.on_failed();
+  if (!synced && journal_.failure()) return options_.on_failed();
+  if (sync_refused_.exchange(!synced) == synced) options_.on_space(synced);
+  if (!synced) return try_again_later();
   options_.on_durable();
   const auto took = std::chrono::duration_cast<milliseconds>(steady_clock::now() - begin);
   if (took > kSlowSync) options_.on_slow(took);
+}
+
+void JournalThread::try_again_later() {
+  // As if something was written that is to be synced then.
+  const auto written = steady_clock::now() + kSpaceRetry - options_.interval;
+  noted_at_.store(written.time_since_epoch().count(), std::memory_order_release);
 }
 
 void JournalThread::look_for_rotation() {
@@ -83,7 +91,7 @@ void JournalThread::look_for_rotation() {
     known_file_ = file;
     options_.on_rotated();
   }
-  if (journal_.has_next()) return;
+  if (journal_.prepared()) return;
   {
     const std::lock_guard lock(mutex_);
     next_wanted_ = true;
@@ -105,7 +113,7 @@ void JournalThread::prepare_files() {
 }
 
 void JournalThread::prepare() {
-  if (journal_.has_next() || journal_.failure()) return;
+  if (journal_.prepared() || journal_.failure()) return;
   const bool prepared = journal_.prepare();
   if (journal_.failure()) return options_.on_failed();
   if (prepared == out_of_space_) {

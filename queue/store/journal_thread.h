@@ -28,7 +28,8 @@ class JournalThread {
     // Called on one of these threads.
     std::function<void()> on_durable;
     std::function<void()> on_failed;
-    // The file that comes next could be allocated, or could not for lack of space.
+    // The disk has no space for the file that comes next, or for what it was to make durable; or it
+    // has again. Each of the two is told of for itself.
     std::function<void(bool)> on_space;
     // Appends go to a new file.
     std::function<void()> on_rotated;
@@ -51,8 +52,9 @@ class JournalThread {
  private:
   void run();
   void sync();
-  // After a sync that took from then on.
+  // After a sync that took from then on. On a full disk it is tried again.
   void tell(bool synced, std::chrono::steady_clock::time_point begin);
+  void try_again_later();
   void look_for_rotation();
   void prepare_files();
   void prepare();
@@ -63,6 +65,7 @@ class JournalThread {
   // noticed: on a busy machine that is later.
   std::atomic<std::chrono::steady_clock::rep> noted_at_{0};
   std::atomic<bool> wanted_{false};
+  std::atomic<bool> sync_refused_{false};  // the disk was full
   std::mutex mutex_;
   std::condition_variable wake_;
   std::condition_variable wake_preparer_;

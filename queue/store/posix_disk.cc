@@ -6,13 +6,20 @@
 #include <climits>
 #include <dirent.h>
 #include <fcntl.h>
+#include <linux/btrfs.h>
+#include <sys/ioctl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 #include <utility>
 
 namespace leveret::queue::store {
 namespace {
+
+// What fstatfs() calls btrfs, ZFS and bcachefs.
+constexpr std::array<std::uint32_t, 3> kCopyOnWrite = {0x9123683E, 0x2FC12FC1, 0xCA451A4E};
 
 template <typename Call>
 auto without_interruption(Call&& call) {
@@ -106,8 +113,8 @@ class PosixFile final : public File {
     if (without_interruption([&] { return ::fdatasync(fd()); }) == 0) return std::nullopt;
     DiskError error = disk_error("sync", name_, errno);
     // The kernel goes on showing what it could not write, and tells of it once only. Whoever reads
-    // the file next must see what the disk has.
-    ::posix_fadvise(fd(), 0, 0, POSIX_FADV_DONTNEED);
+    // the file next must see what the disk has, but for what is to be written again.
+    if (!error.disk_full()) ::posix_fadvise(fd(), 0, 0, POSIX_FADV_DONTNEED);
     return error;
   }
 
@@ -223,8 +230,22 @@ class PosixDisk final : public Disk {
     if (without_interruption([&] { return ::fstatvfs(fd(), &now); }) != 0) {
       return disk_error("measure", path_, errno);
     }
+    rlimit file{RLIM_INFINITY, RLIM_INFINITY};
+    static_cast<void>(::getrlimit(RLIMIT_FSIZE, &file));
     return Space{std::uint64_t{now.f_bavail} * now.f_frsize,
-                 std::uint64_t{now.f_blocks} * now.f_frsize};
+                 std::uint64_t{now.f_blocks} * now.f_frsize, std::uint64_t{file.rlim_cur}};
+  }
+
+  void reclaim_space() override {
+    // Other file systems do not know the request.
+    if (copies_on_write()) static_cast<void>(::ioctl(fd(), BTRFS_IOC_START_SYNC, nullptr));
+  }
+
+  bool copies_on_write() override {
+    struct statfs now {};
+    if (without_interruption([&] { return ::fstatfs(fd(), &now); }) != 0) return false;
+    return std::find(kCopyOnWrite.begin(), kCopyOnWrite.end(),
+                     static_cast<std::uint32_t>(now.f_type)) != kCopyOnWrite.end();
   }
 
  private:

@@ -160,8 +160,24 @@ void QueueStore::page_out(Key key, PageNumber number) {
 
 void QueueStore::write_pages() {
   if (page_writes_.empty()) return;
+  std::vector<PageWrite> segment;
+  std::uint64_t bytes = 0;
+  for (PageWrite& page : std::exchange(page_writes_, {})) {
+    std::uint64_t page_bytes = 0;
+    for (const Entry& entry : *page.run) page_bytes += memory_of(*entry.message);
+    if (!segment.empty() && bytes + page_bytes > parts_.segment_bytes) {
+      write_segment(std::exchange(segment, {}));
+      bytes = 0;
+    }
+    bytes += page_bytes;
+    segment.push_back(std::move(page));
+  }
+  write_segment(std::move(segment));
+}
+
+void QueueStore::write_segment(std::vector<PageWrite> writes) {
   ++jobs_;
-  parts_.worker->post([this, pages = std::exchange(page_writes_, {}), wall = wall_minus_monotonic_,
+  parts_.worker->post([this, pages = std::move(writes), wall = wall_minus_monotonic_,
                        alive = std::weak_ptr<int>(alive_)] {
     auto written = parts_.segments->write(pages, wall);
     parts_.post([this, pages, written = std::move(written), alive] {

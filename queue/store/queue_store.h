@@ -42,7 +42,8 @@ class QueueStore {
     Worker* worker = nullptr;
     Segments* segments = nullptr;  // touched on the worker only
     const Clock* clock = nullptr;
-    std::int64_t wall_minus_monotonic = 0;  // milliseconds, when the process started
+    std::int64_t wall_minus_monotonic = 0;     // milliseconds, when the process started
+    std::uint64_t segment_bytes = UINT64_MAX;  // see Store::Options
     // Runs the task on this loop, soon; any thread.
     std::function<void(std::function<void()>)> post;
     // Damage that was found when a page was read; on this loop.
@@ -217,6 +218,7 @@ class QueueStore {
   // to stand in; null: in none.
   Record* take_from_open_record(const QueueSeq& place);
   void write_pages();
+  void write_segment(std::vector<PageWrite> writes);
   void pages_written(const std::vector<PageWrite>& pages,
                      const DiskResult<std::vector<PageLocation>>& written);
   // On the worker, until there is a descriptor to read it with.

@@ -110,7 +110,9 @@ DiskFailure save_state(Disk& disk, const SavedState& state,
   for (const std::string& file : *files) {
     const auto name = FileName::parse(file);
     if (!name || name->kind != FileKind::kState || name->number >= state.number) continue;
-    if (auto error = unless_lost(disk, file, disk.remove(file))) return error;
+    auto error = unless_lost(disk, file, disk.remove(file));
+    // One that a full disk keeps for lack of space goes with the next state.
+    if (error && !error->no_space()) return error;
   }
   return std::nullopt;
 }

@@ -134,6 +134,8 @@ DiskFailure Segments::remove_unneeded() {
     const std::string name = segment.name.text();
     // Somebody may still want to look at a damaged one.
     auto error = segment.damaged ? disk_.rename(name, set_aside_name(name)) : disk_.remove(name);
+    // A full disk may have no space for a removal: it is tried again.
+    if (error && error->no_space()) return error;
     at = segments_.erase(at);
     if (error = unless_lost(disk_, name, std::move(error)); error) return error;
   }

@@ -1,6 +1,7 @@
 #include "queue/store/store.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <iterator>
 #include <utility>
 
@@ -46,7 +47,7 @@ Store::Store(Disk& disk, const Clock& clock, Worker& worker, Options options)
     }
   }
   journal_ = std::make_unique<Journal>(
-      disk_, Journal::Options{options_.journal_file_bytes, options_.random},
+      disk_, Journal::Options{options_.journal_file_bytes, options_.random, options_.reserve_bytes},
       recovered_.next_journal_file);
   for (const Journal::FileInfo& file : recovered_.journal_files) journal_->adopt(file);
   saved_file_ = recovered_.next_journal_file;
@@ -99,14 +100,9 @@ std::unique_ptr<QueueStore> Store::make_queue_store(
   parts.clock = &clock_;
   parts.wall_minus_monotonic = wall_minus_monotonic_;
   parts.post = std::move(post);
+  parts.segment_bytes = options_.segment_bytes;
   parts.on_damage = options_.on_damage;
-  parts.on_disk_error = [this](const DiskError& error) {
-    if (error.no_space()) {
-      options_.on_disk_trouble(error.what);
-    } else {
-      fail(error.what);
-    }
-  };
+  parts.on_disk_error = [this](const DiskError& error) { take_error(error); };
   return std::make_unique<QueueStore>(std::move(parts));
 }
 
@@ -118,6 +114,14 @@ void Store::set_loops(std::vector<QueueStore*> loops,
 
 void Store::fail(const std::string& what) {
   if (!failed_.exchange(true)) options_.on_failed(what);
+}
+
+void Store::take_error(const DiskError& error) {
+  if (error.no_space()) {
+    options_.on_disk_trouble(error.what);
+  } else {
+    fail(error.what);
+  }
 }
 
 void Store::post_save(Wish wish) {
@@ -216,6 +220,14 @@ void Store::give_turns() {
   for (const auto& post : posts_) post([] {});
 }
 
+void Store::postpone_state(const DiskError& error) {
+  for (QueueStore::State& state : states_) {
+    std::move(state.gone.begin(), state.gone.end(), std::back_inserter(gone_unsaved_));
+  }
+  states_.clear();
+  take_error(error);
+}
+
 void Store::write_state() {
   SavedState saved;
   saved.number = ++state_number_;
@@ -233,33 +245,29 @@ void Store::write_state() {
   saved.journal_first = files.empty() ? current : files.front().name.number;
   saved.journal_first = std::max(saved.journal_first, retire + 1);
   // A state must not know of anything that the journal could still lose.
-  if (!journal_->sync()) return fail(journal_->failure().value_or("journal failed"));
+  if (!journal_->sync()) {
+    if (const auto failure = journal_->failure()) return fail(*failure);
+    return postpone_state(disk_error("sync", "the journal", ENOSPC));
+  }
   // A loop that wanted to sync meanwhile waits for this one to end.
   give_turns();
   saved.synced = journal_->synced();
   // Segments may go once no state on the disk speaks of their pages.
+  const auto save = [&] { return store::save_state(disk_, saved, queue_states, options_.random); };
   const auto settle = [&]() -> DiskFailure {
-    if (auto error = store::save_state(disk_, saved, queue_states, options_.random)) return error;
+    auto error = save();
+    // Nothing is freed without a state.
+    if (error && error->disk_full() && journal_->give_reserve()) error = save();
+    if (error) return error;
     for (const QueueStore::State& state : states_) {
       for (const PageLocation& page : state.gone) segments_.release(page);
     }
     states_.clear();
     for (const PageLocation& page : std::exchange(gone_unsaved_, {})) segments_.release(page);
-    if (auto error = segments_.remove_unneeded()) return error;
+    if (error = segments_.remove_unneeded(); error) return error;
     return journal_->retire(retire);
   };
-  if (const auto error = settle()) {
-    // The pages that are gone are told again with the next state that is saved.
-    for (QueueStore::State& state : states_) {
-      std::move(state.gone.begin(), state.gone.end(), std::back_inserter(gone_unsaved_));
-    }
-    if (error->no_space()) {
-      options_.on_disk_trouble(error->what);
-    } else {
-      fail(error->what);
-    }
-    return;
-  }
+  if (const auto error = settle()) return postpone_state(*error);
   journal_->note_saved(saved.number);
   states_saved_.fetch_add(1, std::memory_order_relaxed);
 }

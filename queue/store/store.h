@@ -32,6 +32,8 @@ class Store {
   struct Options {
     std::uint64_t journal_file_bytes = 32u << 20;
     std::uint64_t journal_bytes = 256u << 20;  // all files together, about
+    std::uint64_t reserve_bytes = 0;           // for a full disk; see Reserve
+    std::uint64_t segment_bytes = UINT64_MAX;  // of pages in one file, about
     // Less than this of a loop's messages that need an old file is appended again; more goes to
     // pages.
     std::uint64_t rewrite_bytes = 2u << 20;
@@ -87,10 +89,14 @@ class Store {
   void state_collected(QueueStore::State state);
   void finish_saving();
   void write_state();
+  // The state could not be written whole. What it would have told is told with the next.
+  void postpone_state(const DiskError& error);
   void note_journal_length();
   // To all loops, which see then what has changed.
   void give_turns();
   void fail(const std::string& what);
+  // Something could not be written: tells of a full disk, and ends the store otherwise.
+  void take_error(const DiskError& error);
 
   Disk& disk_;
   const Clock& clock_;

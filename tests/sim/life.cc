@@ -17,6 +17,7 @@ Life::Life(FakeDisk& disk, SimClock& clock, Random& random, Ledger& ledger, Plan
   options.journal_file_bytes = plan_.journal_file_bytes;
   options.journal_bytes = plan_.journal_bytes;
   options.rewrite_bytes = plan_.rewrite_bytes;
+  options.reserve_bytes = plan_.journal_file_bytes;
   options.random = [this] { return random_(); };
   options.on_failed = [this](const std::string& what) {
     trace("  failed: %s", what.c_str());

@@ -35,7 +35,7 @@ Plan draw_plan(Random& random) {
   // What is written again must not fill the journal at once.
   plan.rewrite_bytes = chance(random, 30) ? 0 : below(random, plan.journal_bytes / 4);
   plan.page_sizes.page_bytes = 512 + below(random, 4096);
-  plan.page_sizes.keep_bytes = below(random, 2048);
+  plan.page_sizes.keep_bytes = chance(random, 20) ? 0 : below(random, 2048);
   plan.body_max = chance(random, 5) ? 40000 : chance(random, 30) ? 3000 : 300;
   const auto queues = static_cast<std::size_t>(between(random, 2, 5));
   for (std::size_t i = 0; i < queues; ++i) {

@@ -121,6 +121,7 @@ void Simulation::inject_fault() {
 }
 
 void Simulation::fill_disk() {
+  disk_.set_copies_on_write(chance(50));
   disk_.set_capacity(disk_.bytes_used() + below(2 * plan_.journal_file_bytes));
   trace("the disk is almost full");
 }

@@ -5,10 +5,11 @@ add_executable(test_queue
   delivery_test.cc
   expiry_in_pages_test.cc
   expiry_test.cc
-  limits_in_pages_test.cc
   kept_dead_letters_test.cc
+  limits_in_pages_test.cc
   limits_test.cc
   marks_test.cc
+  message_headers_test.cc
   message_test.cc
   page_test.cc
   parts_test.cc

@@ -60,6 +60,20 @@ TEST(Ring, KeepsOrderOverManyGrowthsWhileWrapped) {
   EXPECT_EQ(popped, pushed);
 }
 
+TEST(Ring, CountsItsRoomAndGivesBackWhatAFewItemsDoNotNeed) {
+  const std::int64_t before = MemoryCount::total();
+  {
+    Ring<std::uint64_t> ring;
+    for (std::uint64_t i = 0; i < 100000; ++i) ring.push_back(i);
+    EXPECT_GE(MemoryCount::total() - before, std::int64_t{100000 * sizeof(std::uint64_t)});
+    for (std::uint64_t i = 0; i < 99900; ++i) EXPECT_EQ(ring.pop_front(), i);
+    EXPECT_LE(MemoryCount::total() - before, std::int64_t{1024 * sizeof(std::uint64_t)});
+    EXPECT_EQ(ring.front(), 99900u);
+    EXPECT_EQ(ring[99], 99999u);
+  }
+  EXPECT_EQ(MemoryCount::total(), before);
+}
+
 RC_GTEST_PROP(DeadlinesProperty, AreASortedSet, ()) {
   Deadlines deadlines;
   std::set<std::pair<MonotonicMs, std::uint64_t>> sorted;

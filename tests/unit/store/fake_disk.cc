@@ -65,6 +65,8 @@ struct FakeDisk::State {
   std::uint64_t boots = 0;                 // files opened before the last crash or kill are dead
   std::uint64_t serial = 0;                // of the last change
   std::uint64_t capacity = kDefaultCapacity;
+  bool copies_on_write = false;
+  unsigned refusals = 0;  // percent
   std::vector<Fault> faults;
   std::uint64_t cut_in = 0;  // changes until power is cut; 0: it is not
   bool cut_now = false;      // in this operation
@@ -97,6 +99,10 @@ int FakeDisk::State::begin(Operation operation, bool change) {
     code = fault.code;
     short_bytes = fault.short_bytes;
     if (!fault.lasting) fault.nth = 0;
+  }
+  if (code == 0 && change && refusals > 0 && chance(random, refusals)) {
+    code = ENOSPC;
+    short_bytes = chance(random, 50) ? below(random, 1000) : 0;
   }
   return code;
 }
@@ -176,6 +182,10 @@ class FakeDisk::OpenFile final : public File {
     const std::uint64_t end_max = inode().seen().size() + state_->room();
     if (offset + data.size() > end_max) {
       data.resize(end_max > offset ? end_max - offset : 0);
+      code = code != 0 ? code : ENOSPC;
+    }
+    if (state_->copies_on_write && data.size() > state_->room()) {
+      data.resize(state_->room());
       code = code != 0 ? code : ENOSPC;
     }
     put(offset, data);
@@ -410,6 +420,22 @@ void FakeDisk::fail(const Fault& fault) {
 void FakeDisk::clear_faults() {
   const std::lock_guard lock(state_->mutex);
   state_->faults.clear();
+  state_->refusals = 0;
+}
+
+void FakeDisk::set_copies_on_write(bool copies) {
+  const std::lock_guard lock(state_->mutex);
+  state_->copies_on_write = copies;
+}
+
+void FakeDisk::set_refusals(unsigned percent) {
+  const std::lock_guard lock(state_->mutex);
+  state_->refusals = percent;
+}
+
+bool FakeDisk::copies_on_write() {
+  const std::lock_guard lock(state_->mutex);
+  return state_->copies_on_write;
 }
 
 void FakeDisk::set_capacity(std::uint64_t bytes) {

@@ -32,6 +32,7 @@ class FakeDisk final : public Disk {
   DiskFailure sync_directory() override;
   DiskResult<std::vector<std::string>> list() override;
   DiskResult<Space> space() override;
+  bool copies_on_write() override;
 
   // What a power cut leaves of what was not synced. In all of them a write may be torn.
   enum class Unsynced : std::uint8_t {
@@ -82,6 +83,11 @@ class FakeDisk final : public Disk {
   void clear_faults();
   // ENOSPC beyond it. A file takes its size, holes too, until it is neither named nor open.
   void set_capacity(std::uint64_t bytes);
+  // What is written over something needs as much space as if it were new, until it is written.
+  void set_copies_on_write(bool copies);
+  // That many of a hundred changes find no space, whatever there is; writes may be cut short then.
+  // 0 ends it, and so does clear_faults().
+  void set_refusals(unsigned percent);
 
   // The data of the next write goes to another place of the disk, where it does damage. Programs
   // see what they meant to write until a crash, or drop_caches().

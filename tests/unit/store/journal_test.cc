@@ -82,6 +82,32 @@ TEST_F(JournalTest, RecordLargerThanAFileGetsOneOfItsOwnAndNumbersRise) {
   EXPECT_EQ(after_power_cut(), "1:mmmmmmmm 2:mmmmmmmm 3:mmmmmmmm");
 }
 
+TEST_F(JournalTest, FullDiskThatCopiesOnWriteIsNoFailureAndLeavesNoHalfRecord) {
+  append(10);
+  disk_.set_copies_on_write(true);
+  disk_.set_capacity(disk_.bytes_used() + 300);
+  EXPECT_EQ(append(1000).outcome, Outcome::kNoSpace);
+  EXPECT_FALSE(journal_.failure());
+  disk_.set_capacity(1u << 30);
+  EXPECT_EQ(append(10).outcome, Outcome::kWritten);
+  EXPECT_TRUE(journal_.sync());
+  EXPECT_EQ(after_power_cut(), "1:mmmmmmmm 3:mmmmmmmm");
+}
+
+TEST_F(JournalTest, WhatWasSyncedInTheEndSurvivesWhateverFoundNoSpaceBefore) {
+  disk_.set_refusals(20);
+  std::uint64_t written = 0;
+  for (int i = 0; i < 300; ++i) {
+    written += append(200).outcome == Outcome::kWritten ? 1 : 0;
+    if (i % 3 == 0) journal_.sync();
+  }
+  disk_.set_refusals(0);
+  ASSERT_TRUE(journal_.sync()) << journal_.failure().value_or("");
+  after_power_cut();
+  EXPECT_GT(written, 100u);
+  EXPECT_GE(restart(disk_).recovered.messages, written);
+}
+
 TEST_F(JournalTest, FullDiskKeepsTheBatchAndGoesOnWhenThereIsSpace) {
   append(3000);
   disk_.set_capacity(disk_.bytes_used());

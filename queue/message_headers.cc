@@ -1,0 +1,68 @@
+#include "queue/message_headers.h"
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "protocol/properties.h"
+
+namespace leveret::queue {
+namespace {
+
+constexpr std::string_view kDeaths = "x-death";
+
+}  // namespace
+
+MessageRef with_headers(const Message& message, protocol::FieldTable headers) {
+  protocol::BasicProperties properties;
+  protocol::parse_properties(message.properties(), &properties);
+  properties.headers = headers;
+  const std::string encoded = protocol::encode_properties(properties);
+
+  Message::Parts parts;
+  parts.exchange = message.exchange();
+  parts.routing_key = message.routing_key();
+  parts.properties = encoded;
+  parts.body_size = message.body_size();
+  parts.persistent = message.persistent();
+  parts.priority = message.priority();
+  parts.expiration_ms = message.expiration_ms();
+  return Message::copy_with(message, parts);
+}
+
+MessageRef with_shorter_history(const Message& message, std::uint32_t frame_max) {
+  const std::size_t size = message.body_frame_at() - message.header_frame_at();
+  protocol::BasicProperties properties;
+  protocol::parse_properties(message.properties(), &properties);
+  const auto headers = properties.headers.value_or(protocol::FieldTable());
+  const auto deaths = headers.find(kDeaths);
+  const auto list = deaths ? deaths->array() : std::nullopt;
+  if (!list) return nullptr;
+
+  // Newest first.
+  std::string entries;
+  std::vector<std::size_t> ends{0};
+  for (const protocol::FieldValue& item : *list) {
+    if (const auto entry = item.table()) protocol::append_array_table(entries, entry->bytes());
+    ends.push_back(entries.size());
+  }
+  const std::size_t whole = entries.size();
+  const std::size_t too_much = size - frame_max;
+  while (!ends.empty() && whole - ends.back() < too_much) ends.pop_back();
+  if (ends.empty()) return nullptr;
+  entries.resize(ends.back());
+
+  protocol::FieldTableBuilder kept;
+  bool first = true;  // a client may send the name twice
+  for (const auto& field : headers) {
+    if (field.name != kDeaths) {
+      kept.value(field.name, field.value);
+    } else if (std::exchange(first, false)) {
+      kept.array(kDeaths, entries);
+    }
+  }
+  const std::string table = kept.take();
+  return with_headers(message, protocol::FieldTable(table));
+}
+
+}  // namespace leveret::queue
