@@ -6,7 +6,7 @@ WORKDIR /src
 # Only the list of packages at first, so that a change of the sources does not install them again.
 COPY server/packages.sh server/
 RUN . server/packages.sh && install_missing "${build_packages[@]}"
-COPY CMakeLists.txt CMakePresets.json ./
+COPY CMakeLists.txt CMakePresets.json LICENSE ./
 COPY protocol protocol
 COPY config config
 COPY exchange exchange

@@ -1,0 +1,32 @@
+# What `cmake --install` puts where, and the Debian package with the same files.
+
+install(TARGETS leveret RUNTIME DESTINATION bin)
+# The name that Debian wants.
+install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/leveret RENAME copyright)
+install(FILES ${PROJECT_SOURCE_DIR}/config/leveret.example.yaml
+        DESTINATION share/doc/leveret/examples)
+# Only an installation knows its prefix: `cmake --install --prefix` and cpack have their own.
+install(CODE "set(packaging \"${CMAKE_CURRENT_SOURCE_DIR}\")")
+install(SCRIPT install_service.cmake)
+
+set(CPACK_GENERATOR DEB)
+set(CPACK_PACKAGE_NAME leveret)
+set(CPACK_PACKAGE_CONTACT "Leveret <root@localhost>"
+    CACHE STRING "Name and address of whoever answers for the package")
+set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "message broker for AMQP 0-9-1")
+set(CPACK_PACKAGE_DESCRIPTION
+"Clients made for RabbitMQ connect to it unchanged. It is one program with a
+YAML file for its configuration; persistent messages outlive crashes and power
+cuts.")
+set(CPACK_VERBATIM_VARIABLES ON)
+set(CPACK_STRIP_FILES ON)
+set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
+set(CPACK_DEBIAN_PACKAGE_SECTION net)
+# The libraries are added to it.
+set(CPACK_DEBIAN_PACKAGE_DEPENDS adduser)
+set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
+set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA
+    ${CMAKE_CURRENT_SOURCE_DIR}/debian/conffiles ${CMAKE_CURRENT_SOURCE_DIR}/debian/postinst
+    ${CMAKE_CURRENT_SOURCE_DIR}/debian/prerm ${CMAKE_CURRENT_SOURCE_DIR}/debian/postrm)
+include(CPack)

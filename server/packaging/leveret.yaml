@@ -1,0 +1,15 @@
+# Configuration of the Leveret service. `systemctl reload leveret` has it read again.
+#
+# As it is, the broker serves programs on this machine, on port 5672, as user guest with password
+# guest. Every setting is shown in @prefix@/share/doc/leveret/examples/leveret.example.yaml.
+
+data_dir: /var/lib/leveret
+
+# For clients on other machines, with a password of your own:
+#
+# listeners:
+#   - {address: 0.0.0.0, port: 5672}
+# users:
+#   - {name: app, password: change-me}
+# permissions:
+#   - {user: app, vhost: /, configure: ".*", write: ".*", read: ".*"}
