@@ -2,8 +2,10 @@ add_library(leveret_config STATIC
   access.cc
   argument_rules.cc
   arguments.cc
+  configured_names.cc
   effective_policy.cc
   exchange_rules.cc
+  included_definitions.cc
   merge.cc
   metadata_encode.cc
   metadata_file.cc
@@ -17,12 +19,23 @@ add_library(leveret_config STATIC
   pattern.cc
   policy.cc
   policy_keys.cc
+  rabbitmq_conf.cc
+  rabbitmq_definitions.cc
   restart_only.cc
   sqlite.cc
+  yaml_arguments.cc
   yaml_definitions.cc
+  yaml_environment.cc
+  yaml_listeners.cc
   yaml_loader.cc
   yaml_reader.cc
+  yaml_scalar.cc
+  yaml_sections.cc
+  yaml_settings.cc
+  yaml_slips.cc
+  yaml_spelling.cc
   yaml_table.cc
+  yaml_text.cc
   yaml_tree.cc
   yaml_users.cc
 )

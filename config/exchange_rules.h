@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -12,6 +13,10 @@
 
 // What single exchange types ask of their arguments and binding keys.
 namespace leveret::config {
+
+inline constexpr auto kExchangeTypes = std::to_array<std::string_view>(
+    {"direct", "fanout", "topic", "headers", "x-consistent-hash", "x-random", "x-local-random",
+     "x-modulus-hash", "x-delayed-message", "x-recent-history", "x-message-deduplication"});
 
 // What an x-consistent-hash exchange takes the hash of.
 struct HashSource {

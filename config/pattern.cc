@@ -2,6 +2,7 @@
 
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <array>
+#include <cstddef>
 #include <cstdint>
 #include <pcre2.h>
 
@@ -40,6 +41,66 @@ pcre2_match_data* thread_match_data() {
       pcre2_match_data_create(1, nullptr));
   return kData.get();
 }
+
+// Erlang's `re`, which users of RabbitMQ write for, is an older PCRE. What it takes and PCRE2 does
+// not is compiled to mean the same.
+class ErlangCompiler {
+ public:
+  explicit ErlangCompiler(const std::string& pattern)
+      : pattern_(pattern), context_(pcre2_compile_context_create(nullptr)) {
+    pcre2_set_compile_extra_options(context_.get(), options_);
+    constexpr std::string_view kOldUtf = "(*UTF8)";
+    constexpr std::string_view kUtf = "(*UTF)";
+    if (!pattern_.starts_with(kOldUtf)) return;
+    pattern_.replace(0, kOldUtf.size(), kUtf);
+    --added_;
+  }
+
+  // Null, and the error with its place in the pattern as it was given.
+  pcre2_code* compile(int* error, std::size_t* offset) {
+    while (true) {
+      pcre2_code* compiled =
+          pcre2_compile(reinterpret_cast<PCRE2_SPTR>(pattern_.data()), pattern_.size(),
+                        PCRE2_UTF | PCRE2_MATCH_INVALID_UTF | PCRE2_NEVER_BACKSLASH_C, error,
+                        offset, context_.get());
+      if (compiled != nullptr) return compiled;
+      if (mend(*error, *offset)) continue;
+      *offset = static_cast<std::size_t>(static_cast<std::ptrdiff_t>(*offset) - added_);
+      return nullptr;
+    }
+  }
+
+ private:
+  struct FreeContext {
+    void operator()(pcre2_compile_context* context) const { pcre2_compile_context_free(context); }
+  };
+
+  // Whether another attempt is worth it.
+  bool mend(int error, std::size_t offset) {
+    // Each costs an attempt; nobody has so many.
+    constexpr std::ptrdiff_t kHyphensMax = 100;
+    // [\w-.]: a hyphen behind a class of characters is just that.
+    if (error == PCRE2_ERROR_CLASS_INVALID_RANGE && offset < pattern_.size() &&
+        pattern_[offset] == '-' && added_ < kHyphensMax) {
+      pattern_.insert(offset, 1, '\\');
+      ++added_;
+      return true;
+    }
+    // \j is j.
+    if (error == PCRE2_ERROR_UNKNOWN_ESCAPE &&
+        (options_ & PCRE2_EXTRA_BAD_ESCAPE_IS_LITERAL) == 0) {
+      options_ |= PCRE2_EXTRA_BAD_ESCAPE_IS_LITERAL;
+      pcre2_set_compile_extra_options(context_.get(), options_);
+      return true;
+    }
+    return false;
+  }
+
+  std::string pattern_;
+  std::unique_ptr<pcre2_compile_context, FreeContext> context_;
+  std::uint32_t options_ = PCRE2_EXTRA_ALLOW_LOOKAROUND_BSK;
+  std::ptrdiff_t added_ = 0;  // characters more than were given
+};
 
 std::string message_of(int code, std::size_t offset) {
   std::array<PCRE2_UCHAR, 256> text{};
@@ -84,9 +145,7 @@ std::optional<Pattern> Pattern::compile(const std::string& pattern, std::string*
   }
   int code = 0;
   std::size_t offset = 0;
-  pcre2_code* compiled = pcre2_compile(
-      reinterpret_cast<PCRE2_SPTR>(pattern.data()), pattern.size(),
-      PCRE2_UTF | PCRE2_MATCH_INVALID_UTF | PCRE2_NEVER_BACKSLASH_C, &code, &offset, nullptr);
+  pcre2_code* compiled = ErlangCompiler(pattern).compile(&code, &offset);
   if (compiled == nullptr) {
     *error = message_of(code, offset);
     return std::nullopt;

@@ -7,8 +7,9 @@
 
 namespace leveret::config {
 
-// An unanchored regular expression as RabbitMQ uses them (PCRE) in permissions and policies, with a
-// bound on backtracking. The empty pattern matches only the empty string, as in RabbitMQ's
+// An unanchored regular expression as RabbitMQ uses them (PCRE in the dialect of Erlang) in
+// permissions and policies, with a bound on backtracking. \C, which tears characters apart, is
+// refused. The empty pattern matches only the empty string, as in RabbitMQ's
 // permissions. Immutable: may be used from several threads.
 class Pattern {
  public:

@@ -12,6 +12,7 @@ namespace leveret::config {
 enum class LogLevel : std::uint8_t { kTrace, kDebug, kInfo, kWarning, kError };
 
 struct Listener {
+  // See server::listen_addresses(). Empty: this host only, 127.0.0.1 and, if it can be had, ::1.
   std::string address = "127.0.0.1";
   std::uint16_t port = 5672;  // 0: the kernel's choice, printed at start
 
@@ -53,7 +54,8 @@ struct Limits {
   // many times the memory this process may use.
   std::uint64_t disk_free_limit = 50000000;
   std::optional<double> disk_free_relative;
-  // Bytes of messages in memory beyond which deep queues move to the disk.
+  // Bytes of messages in memory beyond which deep queues move to the disk; empty: as the memory
+  // watermark allows.
   std::uint64_t paging_budget_bytes = 134217728;
   // Output that waits for one connection before its consumers are no longer fed.
   std::uint32_t output_buffer_bytes = 524288;
@@ -62,6 +64,8 @@ struct Limits {
 // Where Leveret means to do better than RabbitMQ, and can be told to do the same.
 struct Compatibility {
   OverflowDrops overflow_drops = OverflowDrops::kLowestPriority;
+  // 406 as from RabbitMQ 4; else the connection is closed with 503, as by RabbitMQ 3.
+  bool unknown_exchange_type_closes_channel = false;
 };
 
 // Everything about this process, as opposed to what it serves (Definitions).

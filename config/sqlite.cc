@@ -10,6 +10,9 @@ const char* not_null(std::string_view bytes) {
   return bytes.data() == nullptr ? "" : bytes.data();
 }
 
+// For as long somebody may look into the file, or copy it, while the broker starts.
+constexpr int kPatienceMs = 5000;
+
 void check_code(sqlite3* database, int code) {
   if (code == SQLITE_OK || code == SQLITE_ROW || code == SQLITE_DONE) return;
   throw Error(code, sqlite3_errmsg(database));
@@ -109,6 +112,7 @@ Database::Database(const std::string& path, Log on_close) : log_pages_(std::make
   database_.reset(opened);
   if (opened == nullptr) throw Error(SQLITE_NOMEM, "out of memory");
   check_code(opened, code);
+  sqlite3_busy_timeout(opened, kPatienceMs);
   sqlite3_db_config(opened, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
   sqlite3_db_config(opened, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 0, nullptr);
   sqlite3_db_config(opened, SQLITE_DBCONFIG_ENABLE_TRIGGER, 0, nullptr);

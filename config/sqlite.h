@@ -61,7 +61,8 @@ class Database {
  public:
   enum class Log : std::uint8_t { kIntoFile, kKept };  // what becomes of it on closing
 
-  // Opens the file for reading and writing, and creates it if it is missing.
+  // Opens the file for reading and writing, and creates it if it is missing. Whatever finds it
+  // locked by another process waits for some seconds.
   explicit Database(const std::string& path, Log on_close = Log::kIntoFile);
 
   Statement prepare(const std::string& sql);

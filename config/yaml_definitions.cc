@@ -1,5 +1,7 @@
 #include "config/yaml_definitions.h"
 
+#include <algorithm>
+#include <array>
 #include <map>
 #include <set>
 #include <string>
@@ -10,6 +12,7 @@
 #include "config/arguments.h"
 #include "config/exchange_rules.h"
 #include "config/policy.h"
+#include "config/yaml_loader.h"
 #include "config/yaml_users.h"
 
 namespace leveret::config {
@@ -18,8 +21,7 @@ namespace {
 
 constexpr std::int64_t kLimitMax = 2147483647;
 constexpr const char* kDefaultVhost = "/";
-constexpr const char* kDelayedMessage = "x-delayed-message";
-constexpr const char* kMessageDeduplication = "x-message-deduplication";
+constexpr std::string_view kDelayedMessage = "x-delayed-message";
 
 // vhost and name.
 using Key = std::pair<std::string, std::string>;
@@ -36,24 +38,17 @@ bool is_predeclared_exchange(const std::string& name) {
   return false;
 }
 
-bool is_exchange_type(const std::string& type) {
-  for (const char* known :
-       {"direct", "fanout", "topic", "headers", "x-consistent-hash", "x-random", "x-local-random",
-        "x-modulus-hash", kDelayedMessage, kMessageDeduplication, "x-recent-history"}) {
-    if (type == known) return true;
-  }
-  return false;
+bool is_exchange_type(std::string_view type) {
+  return std::find(kExchangeTypes.begin(), kExchangeTypes.end(), type) != kExchangeTypes.end();
 }
 
 ApplyTo read_apply_to(const YamlValue& value) {
-  const std::string text = value.text();
-  if (text == "all") return ApplyTo::kAll;
-  if (text == "queues") return ApplyTo::kQueues;
-  if (text == "exchanges") return ApplyTo::kExchanges;
-  if (text == "classic_queues") return ApplyTo::kClassicQueues;
-  if (text == "quorum_queues") return ApplyTo::kQuorumQueues;
-  if (text == "streams") return ApplyTo::kStreams;
-  value.fail_expected("all, queues, exchanges, classic_queues, quorum_queues or streams");
+  constexpr auto kNames = std::to_array<std::string_view>(
+      {"all", "queues", "exchanges", "classic_queues", "quorum_queues", "streams"});
+  constexpr std::array kTargets = {ApplyTo::kAll,          ApplyTo::kQueues,
+                                   ApplyTo::kExchanges,    ApplyTo::kClassicQueues,
+                                   ApplyTo::kQuorumQueues, ApplyTo::kStreams};
+  return kTargets[value.choice(kNames)];
 }
 
 // The part of a reply text after "PRECONDITION_FAILED - ".
@@ -86,7 +81,8 @@ const char* expected_arguments(std::string_view error) {
 // Reads the sections in the order in which later ones refer to earlier ones.
 class DefinitionsReader {
  public:
-  explicit DefinitionsReader(const YamlFields& top) : top_(top) {}
+  DefinitionsReader(const YamlFields& top, std::vector<std::string>* notices)
+      : top_(top), notices_(notices) {}
 
   Definitions read() {
     read_vhosts();
@@ -102,9 +98,18 @@ class DefinitionsReader {
   }
 
  private:
-  std::vector<YamlValue> section(std::string_view key) const {
-    const auto value = top_.find(key);
-    return value ? value->items() : std::vector<YamlValue>();
+  template <typename Read>
+  void each_item(std::string_view section, Read read_item) {
+    const auto value = top_.find(section);
+    if (!value) return;
+    for (const YamlValue& item : value->items()) {
+      try {
+        read_item(item);
+      } catch (const ConfigError& error) {
+        if (!item.node().foreign) throw;
+        notices_->push_back(std::string(error.what()) + "; it is left out");
+      }
+    }
   }
 
   std::string vhost_of(const YamlFields& fields) const {
@@ -159,6 +164,7 @@ class DefinitionsReader {
   void check_binding_key(const YamlFields& fields, const BindingDefinition& binding) const;
 
   const YamlFields& top_;
+  std::vector<std::string>* const notices_;
   Definitions out_;
   std::set<std::string> vhosts_;
   std::set<std::string> users_;
@@ -168,7 +174,7 @@ class DefinitionsReader {
 };
 
 void DefinitionsReader::read_vhosts() {
-  for (const YamlValue& item : section("vhosts")) {
+  each_item("vhosts", [&](const YamlValue& item) {
     const YamlFields fields(item, {"name", "description", "tags", "limits", "default_queue_type"});
     VhostDefinition vhost;
     vhost.name = fields.require("name").name();
@@ -177,21 +183,19 @@ void DefinitionsReader::read_vhosts() {
     }
     if (const auto tags = fields.find("tags")) vhost.tags = tags->names();
     if (const auto value = fields.find("default_queue_type")) {
-      vhost.default_queue_type = value->text();
-      if (vhost.default_queue_type != "classic" && vhost.default_queue_type != "quorum") {
-        value->fail_expected("classic or quorum");
-      }
+      constexpr auto kTypes = std::to_array<std::string_view>({"classic", "quorum"});
+      vhost.default_queue_type = kTypes[value->choice(kTypes)];
     }
     if (const auto value = fields.find("limits")) {
       const YamlFields limits(
           *value, {"max_connections", "max_queues", "max_publish_rate", "max_publish_bytes_rate"});
-      vhost.limits.max_connections = limits.integer_or("max_connections", -1, -1, kLimitMax);
-      vhost.limits.max_queues = limits.integer_or("max_queues", -1, -1, kLimitMax);
+      vhost.limits.max_connections = limits.limit_or("max_connections", -1, -1, kLimitMax);
+      vhost.limits.max_queues = limits.limit_or("max_queues", -1, -1, kLimitMax);
       vhost.limits.publish = read_publish_limits(limits);
     }
     if (!vhosts_.insert(vhost.name).second) fail_duplicate(item, "vhost '" + vhost.name + "'");
     out_.vhosts.push_back(std::move(vhost));
-  }
+  });
   if (top_.find("vhosts")) return;
   VhostDefinition vhost;
   vhost.name = kDefaultVhost;
@@ -201,11 +205,11 @@ void DefinitionsReader::read_vhosts() {
 }
 
 void DefinitionsReader::read_users() {
-  for (const YamlValue& item : section("users")) {
+  each_item("users", [&](const YamlValue& item) {
     UserDefinition user = read_user(item);
     if (!users_.insert(user.name).second) fail_duplicate(item, "user '" + user.name + "'");
     out_.users.push_back(std::move(user));
-  }
+  });
   if (top_.find("users")) return;
   out_.users.push_back(default_user());
   users_.insert(out_.users.back().name);
@@ -213,7 +217,7 @@ void DefinitionsReader::read_users() {
 
 void DefinitionsReader::read_permissions() {
   std::set<Key> seen;
-  for (const YamlValue& item : section("permissions")) {
+  each_item("permissions", [&](const YamlValue& item) {
     const YamlFields fields(item, {"user", "vhost", "configure", "write", "read"});
     PermissionDefinition permission;
     permission.user = user_of(fields);
@@ -226,7 +230,7 @@ void DefinitionsReader::read_permissions() {
                                permission.vhost + "'");
     }
     out_.permissions.push_back(std::move(permission));
-  }
+  });
   if (top_.find("users")) return;
   // The default user may do everything, unless the file says otherwise for a vhost.
   for (const VhostDefinition& vhost : out_.vhosts) {
@@ -237,7 +241,7 @@ void DefinitionsReader::read_permissions() {
 
 void DefinitionsReader::read_topic_permissions() {
   std::set<std::tuple<std::string, std::string, std::string>> seen;
-  for (const YamlValue& item : section("topic_permissions")) {
+  each_item("topic_permissions", [&](const YamlValue& item) {
     const YamlFields fields(item, {"user", "vhost", "exchange", "write", "read"});
     TopicPermissionDefinition permission;
     permission.user = user_of(fields);
@@ -250,13 +254,13 @@ void DefinitionsReader::read_topic_permissions() {
                                permission.exchange + "' in vhost '" + permission.vhost + "'");
     }
     out_.topic_permissions.push_back(std::move(permission));
-  }
+  });
 }
 
 void DefinitionsReader::read_policies(std::string_view key, bool operators,
                                       std::vector<PolicyDefinition>* out) {
   std::set<Key> seen;
-  for (const YamlValue& item : section(key)) {
+  each_item(key, [&](const YamlValue& item) {
     const YamlFields fields(
         item, {"name", "vhost", "pattern", "apply-to", "priority", "merge", "definition"});
     PolicyDefinition policy;
@@ -279,23 +283,18 @@ void DefinitionsReader::read_policies(std::string_view key, bool operators,
       fail_duplicate(item, "policy '" + policy.name + "' in vhost '" + policy.vhost + "'");
     }
     out->push_back(std::move(policy));
-  }
+  });
 }
 
 void DefinitionsReader::read_exchanges() {
-  for (const YamlValue& item : section("exchanges")) {
+  each_item("exchanges", [&](const YamlValue& item) {
     const YamlFields fields(
         item, {"name", "vhost", "type", "durable", "auto_delete", "internal", "arguments"});
     ExchangeDefinition exchange;
     exchange.name = new_name(fields, "exchange");
     exchange.vhost = vhost_of(fields);
     if (const auto type = fields.find("type")) {
-      exchange.type = type->text();
-      if (!is_exchange_type(exchange.type)) {
-        type->fail_expected(
-            "direct, fanout, topic, headers, x-consistent-hash, x-random, x-local-random, "
-            "x-modulus-hash, x-delayed-message, x-recent-history or x-message-deduplication");
-      }
+      exchange.type = kExchangeTypes[type->choice(kExchangeTypes)];
     }
     exchange.durable = fields.boolean_or("durable", exchange.durable);
     exchange.auto_delete = fields.boolean_or("auto_delete", exchange.auto_delete);
@@ -317,14 +316,14 @@ void DefinitionsReader::read_exchanges() {
       fail_duplicate(item, "exchange '" + exchange.name + "' in vhost '" + exchange.vhost + "'");
     }
     out_.exchanges.push_back(std::move(exchange));
-  }
+  });
 }
 
 void DefinitionsReader::check_delayed(const YamlFields& fields,
                                       const ExchangeDefinition& exchange) {
   const auto value = protocol::FieldTable(exchange.arguments).find("x-delayed-type");
   const auto type = value ? value->string() : std::nullopt;
-  if (type && *type != kDelayedMessage && is_exchange_type(std::string(*type))) return;
+  if (type && *type != kDelayedMessage && is_exchange_type(*type)) return;
   const std::string problem =
       "x-delayed-message needs the argument x-delayed-type; expected a type "
       "of exchange, such as direct";
@@ -337,7 +336,7 @@ void DefinitionsReader::check_delayed(const YamlFields& fields,
 }
 
 void DefinitionsReader::read_queues() {
-  for (const YamlValue& item : section("queues")) {
+  each_item("queues", [&](const YamlValue& item) {
     const YamlFields fields(item, {"name", "vhost", "durable", "auto_delete", "arguments"});
     QueueDefinition queue;
     queue.name = new_name(fields, "queue");
@@ -358,14 +357,14 @@ void DefinitionsReader::read_queues() {
       fail_duplicate(item, "queue '" + queue.name + "' in vhost '" + queue.vhost + "'");
     }
     out_.queues.push_back(std::move(queue));
-  }
+  });
 }
 
 void DefinitionsReader::read_bindings() {
   std::set<
       std::tuple<std::string, std::string, std::string, DestinationKind, std::string, std::string>>
       seen;
-  for (const YamlValue& item : section("bindings")) {
+  each_item("bindings", [&](const YamlValue& item) {
     const YamlFields fields(
         item, {"source", "vhost", "destination", "destination_type", "routing_key", "arguments"});
     BindingDefinition binding;
@@ -373,9 +372,9 @@ void DefinitionsReader::read_bindings() {
     binding.vhost = vhost_of(fields);
     binding.destination = fields.require("destination").name();
     if (const auto kind = fields.find("destination_type")) {
-      const std::string text = kind->text();
-      if (text != "queue" && text != "exchange") kind->fail_expected("queue or exchange");
-      if (text == "exchange") binding.destination_kind = DestinationKind::kExchange;
+      constexpr auto kNames = std::to_array<std::string_view>({"queue", "exchange"});
+      constexpr std::array kKinds = {DestinationKind::kQueue, DestinationKind::kExchange};
+      binding.destination_kind = kKinds[kind->choice(kNames)];
     }
     if (const auto key = fields.find("routing_key")) binding.routing_key = key->short_text();
     binding.arguments = fields.table_or_empty("arguments");
@@ -387,7 +386,7 @@ void DefinitionsReader::read_bindings() {
                                "' with key '" + binding.routing_key + "'");
     }
     out_.bindings.push_back(std::move(binding));
-  }
+  });
 }
 
 void DefinitionsReader::check_binding_key(const YamlFields& fields,
@@ -437,8 +436,8 @@ void DefinitionsReader::check_binding(const YamlFields& fields,
 
 }  // namespace
 
-Definitions read_definitions(const YamlFields& top) {
-  return DefinitionsReader(top).read();
+Definitions read_definitions(const YamlFields& top, std::vector<std::string>* notices) {
+  return DefinitionsReader(top, notices).read();
 }
 
 }  // namespace leveret::config

@@ -14,6 +14,9 @@ struct Configuration {
   Definitions definitions;
   // False: the file names no users, and guest stands in.
   bool users_configured = false;
+  // Whether the file has these keys, whatever they say: defaults for containers stand in if not.
+  bool listeners_configured = false;
+  bool loopback_users_configured = false;
   // What stands in the file and has no effect, or hardly the one that was meant, each with its
   // place. For the log, at start and at every reload.
   std::vector<std::string> notices;

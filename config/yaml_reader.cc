@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <unordered_set>
 #include <utility>
 
 #include "config/pattern.h"
+#include "config/yaml_environment.h"
 #include "config/yaml_loader.h"
+#include "config/yaml_scalar.h"
+#include "config/yaml_spelling.h"
 #include "protocol/base/assert.h"
 #include "protocol/limits.h"
 
@@ -15,49 +17,19 @@ namespace leveret::config {
 
 namespace {
 
-// A digit string and what follows it. Empty if it does not begin with a digit or does not fit.
-struct Quantity {
-  std::uint64_t number = 0;
-  std::string_view unit;
-};
-
-std::optional<Quantity> split_quantity(std::string_view text) {
-  Quantity result;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), result.number);
-  if (error != std::errc() || end == text.data()) return std::nullopt;
-  result.unit = text.substr(static_cast<std::size_t>(end - text.data()));
+std::string joined(std::span<const std::string_view> names) {
+  std::string result;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    if (i != 0) result += i + 1 == names.size() ? " or " : ", ";
+    result += names[i];
+  }
   return result;
 }
 
-struct Unit {
-  std::string_view name;
-  std::uint64_t factor;
-};
-
-constexpr auto kDurationUnits =
-    std::to_array<Unit>({{"ms", 1}, {"s", 1000}, {"m", 60000}, {"h", 3600000}});
-constexpr auto kSizeUnits = std::to_array<Unit>({{"", 1},
-                                                 {"B", 1},
-                                                 {"kB", 1000},
-                                                 {"KB", 1000},
-                                                 {"MB", 1000000},
-                                                 {"GB", 1000000000},
-                                                 {"TB", 1000000000000},
-                                                 {"KiB", 1024},
-                                                 {"MiB", 1048576},
-                                                 {"GiB", 1073741824},
-                                                 {"TiB", 1099511627776}});
-
-// number * unit if the unit is known and the product is at most max.
-template <std::size_t N>
-std::optional<std::uint64_t> scaled(const Quantity& quantity, const std::array<Unit, N>& units,
-                                    std::uint64_t max) {
-  for (const Unit& unit : units) {
-    if (unit.name != quantity.unit) continue;
-    if (quantity.number > max / unit.factor) return std::nullopt;
-    return quantity.number * unit.factor;
-  }
-  return std::nullopt;
+bool is_one_of(const YamlNode& node, std::initializer_list<std::string_view> words) {
+  return node.kind == YamlNode::Kind::kScalar &&
+         std::any_of(words.begin(), words.end(),
+                     [&](std::string_view word) { return same_spelling(node.text, word); });
 }
 
 }  // namespace
@@ -67,18 +39,28 @@ void YamlValue::fail_at(YamlPlace place, const std::string& message) const {
                     message);
 }
 
+std::string YamlValue::located(const std::string& message) const {
+  return place_text(*file_, node_->place) + path_ + ": " + message;
+}
+
 void YamlValue::fail_expected(const std::string& expected) const {
   // Long values would bury the rest of the message.
   constexpr std::size_t kShownMax = 60;
   std::string got;
+  std::string cure;
   switch (node_->kind) {
     case YamlNode::Kind::kNull:
       got = "nothing";
       break;
     case YamlNode::Kind::kScalar:
-      got = node_->text.size() > kShownMax
-                ? "a text of " + std::to_string(node_->text.size()) + " bytes"
-                : (node_->plain ? "'" : "quoted '") + node_->text + "'";
+      if (node_->secret) {
+        got = "another value from the environment";
+      } else if (node_->text.size() > kShownMax) {
+        got = "a text of " + std::to_string(node_->text.size()) + " bytes";
+      } else {
+        got = (node_->plain ? "'" : "quoted '") + node_->text + "'";
+        cure = without_comma(node_->text);
+      }
       break;
     case YamlNode::Kind::kSequence:
       got = "a list";
@@ -87,10 +69,14 @@ void YamlValue::fail_expected(const std::string& expected) const {
       got = "a mapping";
       break;
   }
-  fail("got " + got + "; expected " + expected);
+  if (!cure.empty()) cure = "; did you mean " + cure + "?";
+  fail("got " + got + "; expected " + expected + cure);
 }
 
 std::string YamlValue::text() const {
+  if (node_->kind == YamlNode::Kind::kNull) {
+    fail_expected("text, in quotes if it is ~ or begins with #");
+  }
   if (node_->kind != YamlNode::Kind::kScalar) fail_expected("text");
   return node_->text;
 }
@@ -109,47 +95,67 @@ std::string YamlValue::short_text() const {
   return result;
 }
 
-bool YamlValue::boolean() const {
-  if (node_->kind == YamlNode::Kind::kScalar && node_->plain) {
-    if (node_->text == "true") return true;
-    if (node_->text == "false") return false;
+std::size_t YamlValue::choice(std::span<const std::string_view> names) const {
+  if (node_->kind == YamlNode::Kind::kScalar) {
+    for (std::size_t i = 0; i < names.size(); ++i) {
+      if (same_spelling(node_->text, names[i])) return i;
+    }
   }
-  fail_expected("true or false");
+  fail_expected(joined(names));
+}
+
+bool YamlValue::is_off() const {
+  return is_one_of(*node_, {"off", "none", "no", "never", "disabled", "false"});
+}
+
+bool YamlValue::is_unlimited() const {
+  return is_one_of(*node_, {"unlimited", "infinity"});
+}
+
+bool YamlValue::boolean() const {
+  const auto result =
+      node_->kind == YamlNode::Kind::kScalar ? parse_boolean(node_->text) : std::nullopt;
+  if (!result) fail_expected("true or false");
+  return *result;
 }
 
 std::int64_t YamlValue::integer(std::int64_t min, std::int64_t max) const {
-  const std::string& digits = node_->text;
-  std::int64_t result = 0;
-  const char* end = digits.data() + digits.size();
-  const auto parsed = std::from_chars(digits.data(), end, result);
-  if (node_->kind != YamlNode::Kind::kScalar || !node_->plain || digits.empty() ||
-      parsed.ec != std::errc() || parsed.ptr != end || result < min || result > max) {
+  const auto result =
+      node_->kind == YamlNode::Kind::kScalar ? parse_integer(node_->text) : std::nullopt;
+  if (!result || *result < min || *result > max) {
     fail_expected("an integer from " + std::to_string(min) + " to " + std::to_string(max));
   }
-  return result;
+  return *result;
 }
 
-std::int64_t YamlValue::duration_ms(std::int64_t max_ms, bool bare_ms) const {
-  const std::string expected = "a duration such as 10s, 500ms or 1m, at most " +
-                               std::to_string(max_ms / 1000) + "s" +
-                               (bare_ms ? ", or milliseconds" : "");
-  if (node_->kind != YamlNode::Kind::kScalar) fail_expected(expected);
-  std::optional<Quantity> quantity = split_quantity(node_->text);
-  if (!quantity) fail_expected(expected);
-  if (quantity->unit.empty() && (bare_ms || quantity->number == 0)) quantity->unit = "ms";
-  const auto result = scaled(*quantity, kDurationUnits, static_cast<std::uint64_t>(max_ms));
-  if (!result) fail_expected(expected);
-  return static_cast<std::int64_t>(*result);
+std::int64_t YamlValue::duration_ms(std::int64_t max_ms, std::int64_t bare_unit_ms) const {
+  const auto result = node_->kind == YamlNode::Kind::kScalar
+                          ? parse_duration_ms(node_->text, bare_unit_ms)
+                          : std::nullopt;
+  if (!result || *result > max_ms) {
+    const char* bare = bare_unit_ms == 1 ? ", or milliseconds" : ", or seconds";
+    fail_expected("a duration such as 10s, 500ms or 1m, at most " + std::to_string(max_ms / 1000) +
+                  "s" + (bare_unit_ms == 0 ? "" : bare));
+  }
+  return *result;
 }
 
 std::uint64_t YamlValue::size(std::uint64_t min, std::uint64_t max) const {
-  const std::string expected = "a size such as 128MiB or 50MB, or bytes, from " +
-                               std::to_string(min) + " to " + std::to_string(max);
-  if (node_->kind != YamlNode::Kind::kScalar) fail_expected(expected);
-  const std::optional<Quantity> quantity = split_quantity(node_->text);
-  const auto result = quantity ? scaled(*quantity, kSizeUnits, max) : std::nullopt;
-  if (!result || *result < min) fail_expected(expected);
+  const auto result =
+      node_->kind == YamlNode::Kind::kScalar ? parse_size(node_->text) : std::nullopt;
+  if (!result || *result < min || *result > max) {
+    fail_expected("a size such as 128MiB or 50MB, or bytes, from " + std::to_string(min) + " to " +
+                  std::to_string(max));
+  }
   return *result;
+}
+
+std::string YamlValue::path() const {
+  const std::string written = text();
+  std::string result = expand_home(written);
+  if (result.empty() && !written.empty())
+    fail("the home directory is not known; expected a path without ~");
+  return result;
 }
 
 std::string YamlValue::pattern() const {
@@ -175,11 +181,24 @@ std::vector<YamlValue> YamlValue::items() const {
 std::vector<std::string> YamlValue::names() const {
   std::vector<std::string> result;
   std::unordered_set<std::string> seen;
-  for (const YamlValue& item : items()) {
-    result.push_back(item.name());
-    if (!seen.insert(result.back()).second) {
-      item.fail("'" + result.back() + "' is there twice; expected each name once");
+  const auto add = [&](const YamlValue& from, std::string name) {
+    if (!seen.insert(name).second) {
+      from.fail("'" + name + "' is there twice; expected each name once");
     }
+    result.push_back(std::move(name));
+  };
+  if (node_->kind != YamlNode::Kind::kScalar) {
+    for (const YamlValue& item : items()) add(item, item.name());
+    return result;
+  }
+  std::string_view rest = node_->text;
+  while (!rest.empty()) {
+    const std::size_t end = std::min(rest.find(','), rest.size());
+    std::string_view name = rest.substr(0, end);
+    rest.remove_prefix(std::min(end + 1, rest.size()));
+    while (name.starts_with(' ')) name.remove_prefix(1);
+    while (name.ends_with(' ')) name.remove_suffix(1);
+    if (!name.empty()) add(*this, std::string(name));
   }
   return result;
 }
@@ -199,29 +218,64 @@ std::vector<std::pair<std::string, YamlValue>> YamlValue::entries() const {
 }
 
 YamlFields::YamlFields(YamlValue value, std::initializer_list<std::string_view> keys)
-    : value_(std::move(value)), keys_(keys) {
+    : value_(std::move(value)) {
+  fields_.reserve(keys.size());
+  for (const std::string_view key : keys) fields_.push_back({key});
   const YamlNode& node = value_.node();
   if (node.kind == YamlNode::Kind::kNull) return;
-  std::string expected;
-  for (const std::string_view key : keys) {
-    expected += (expected.empty() ? "" : ", ") + std::string(key);
-  }
-  if (node.kind != YamlNode::Kind::kMap) value_.fail_expected("a mapping with " + expected);
+  if (node.kind != YamlNode::Kind::kMap) value_.fail_expected("a mapping with " + keys_text());
   for (const YamlEntry& entry : node.entries) {
-    if (std::find(keys.begin(), keys.end(), entry.key) == keys.end()) {
-      value_.fail_at(entry.place, "unknown key '" + entry.key + "'; expected " + expected);
+    Field* field = field_of(entry);
+    if (field == nullptr) refuse_key(entry);
+    if (field->entry == nullptr) {
+      field->entry = &entry;
+    } else if (!entry.merged) {
+      value_.fail_at(entry.place, "'" + entry.key + "' is the same key as '" + field->entry->key +
+                                      "' in line " + std::to_string(field->entry->place.line) +
+                                      "; expected one of them");
     }
   }
 }
 
-std::optional<YamlValue> YamlFields::find(std::string_view key) const {
-  LEVERET_ASSERT(std::find(keys_.begin(), keys_.end(), key) != keys_.end());
-  for (const YamlEntry& entry : value_.node().entries) {
-    if (entry.key != key) continue;
-    const std::string prefix = value_.path_.empty() ? "" : value_.path_ + ".";
-    return YamlValue(*value_.file_, entry.value, prefix + entry.key);
+YamlFields::Field* YamlFields::field_of(const YamlEntry& entry) {
+  for (Field& field : fields_) {
+    if (field.key == entry.key) return &field;
   }
-  return std::nullopt;
+  for (Field& field : fields_) {
+    if (same_spelling(field.key, entry.key)) return &field;
+  }
+  return nullptr;
+}
+
+void YamlFields::refuse_key(const YamlEntry& entry) const {
+  if (entry.key.find_first_not_of("0123456789") == std::string::npos) {
+    value_.fail_at(entry.place, "the number '" + entry.key +
+                                    "' stands as a key; expected a point in numbers, 0.5, as a "
+                                    "comma begins the next key");
+  }
+  std::vector<std::string_view> keys;
+  for (const Field& field : fields_) keys.push_back(field.key);
+  const std::string_view nearest = nearest_name(entry.key, keys);
+  value_.fail_at(entry.place, "unknown key '" + entry.key + "'; " +
+                                  (nearest.empty() ? "expected " + keys_text()
+                                                   : "did you mean " + std::string(nearest) + "?"));
+}
+
+std::string YamlFields::keys_text() const {
+  std::string result;
+  for (const Field& field : fields_) {
+    result += (result.empty() ? "" : ", ") + std::string(field.key);
+  }
+  return result;
+}
+
+std::optional<YamlValue> YamlFields::find(std::string_view key) const {
+  const auto field = std::find_if(fields_.begin(), fields_.end(),
+                                  [&](const Field& candidate) { return candidate.key == key; });
+  LEVERET_ASSERT(field != fields_.end());
+  if (field->entry == nullptr) return std::nullopt;
+  const std::string prefix = value_.path_.empty() ? "" : value_.path_ + ".";
+  return YamlValue(*value_.file_, field->entry->value, prefix + field->entry->key);
 }
 
 YamlValue YamlFields::require(std::string_view key) const {
@@ -244,6 +298,13 @@ std::int64_t YamlFields::integer_or(std::string_view key, std::int64_t otherwise
                                     std::int64_t max) const {
   const auto found = find(key);
   return found ? found->integer(min, max) : otherwise;
+}
+
+std::int64_t YamlFields::limit_or(std::string_view key, std::int64_t otherwise,
+                                  std::int64_t unlimited, std::int64_t max) const {
+  const auto found = find(key);
+  if (!found) return otherwise;
+  return found->is_unlimited() ? unlimited : found->integer(unlimited, max);
 }
 
 std::string YamlFields::table_or_empty(std::string_view key) const {

@@ -1,10 +1,14 @@
 #include "config/yaml_users.h"
 
+#include <array>
 #include <cstdlib>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "config/password.h"
+#include "config/yaml_environment.h"
+#include "config/yaml_scalar.h"
 
 namespace leveret::config {
 
@@ -12,57 +16,74 @@ namespace {
 
 constexpr std::int64_t kLimitMax = 2147483647;
 constexpr std::uint64_t kBytesRateMax = 1000000000000;
-constexpr const char* kSha256 = "rabbit_password_hashing_sha256";
+constexpr std::string_view kSha256 = "rabbit_password_hashing_sha256";
+constexpr std::string_view kPassword = "password";
+constexpr std::string_view kPasswordHash = "password_hash";
+constexpr std::string_view kPasswordEnv = "password_env";
+constexpr std::string_view kPasswordFile = "password_file";
 
-// The clear text of password or password_env.
-std::string read_clear_text(const std::optional<YamlValue>& password,
-                            const std::optional<YamlValue>& variable) {
+// The clear text that is written in the file, or stands where it says. No message may show it.
+std::string read_clear_text(const YamlValue& value, std::string_view key) {
   std::string result;
-  if (password) {
-    result = password->text();
-  } else {
-    const std::string name = variable->name();
-    const char* value = std::getenv(name.c_str());
-    if (value == nullptr) {
-      variable->fail("environment variable '" + name + "' is not set; expected the password in it");
+  if (key == kPasswordFile) {
+    std::string error;
+    const std::string path = value.path();
+    result = read_secret_file(path, value.file(), &error);
+    if (result.empty()) {
+      value.fail("no password in '" + path + "': " + error + "; expected it in that file");
     }
-    result = value;
+  } else if (key == kPasswordEnv) {
+    const std::string name = value.name();
+    const char* variable = std::getenv(name.c_str());
+    if (variable == nullptr) {
+      value.fail("environment variable '" + name + "' is not set; expected the password in it");
+    }
+    result = variable;
+  } else {
+    result = value.text();
   }
-  if (result.empty()) {
-    (password ? *password : *variable).fail("the password is empty; expected at least one byte");
-  }
+  if (result.empty()) value.fail("the password is empty; expected at least one byte");
   return result;
 }
 
-void read_password(const YamlFields& fields, UserDefinition* user) {
-  const auto password = fields.find("password");
-  const auto hash = fields.find("password_hash");
-  const auto variable = fields.find("password_env");
-  const auto algorithm = fields.find("hashing_algorithm");
-  if (password.has_value() + hash.has_value() + variable.has_value() != 1) {
-    fields.value().fail("user '" + user->name +
-                        "' has no password or several; expected one of "
-                        "password, password_hash, password_env");
-  }
-  user->hashing_algorithm = kSha256;
-  if (!hash) {
-    if (algorithm) algorithm->fail("stands without password_hash; expected both or none");
-    user->password_hash = hash_password(read_clear_text(password, variable));
-    return;
-  }
+void read_password_hash(const YamlValue& hash, const std::optional<YamlValue>& algorithm,
+                        UserDefinition* user) {
   if (algorithm) {
-    user->hashing_algorithm = algorithm->text();
-    if (!is_hashing_algorithm(user->hashing_algorithm)) {
-      algorithm->fail_expected(
-          "rabbit_password_hashing_sha256, rabbit_password_hashing_sha512 or "
-          "rabbit_password_hashing_md5");
-    }
+    constexpr auto kNames = std::to_array<std::string_view>(
+        {kSha256, "rabbit_password_hashing_sha512", "rabbit_password_hashing_md5"});
+    user->hashing_algorithm = kNames[algorithm->choice(kNames)];
   }
-  user->password_hash = hash->text();
+  user->password_hash = hash.text();
   // An empty hash is a user who cannot log in with a password.
   if (user->password_hash.empty()) return;
   const auto error = check_password_hash(user->password_hash, user->hashing_algorithm);
-  if (error) hash->fail(*error);
+  if (error) hash.fail(*error);
+}
+
+void read_password(const YamlFields& fields, UserDefinition* user) {
+  std::optional<YamlValue> given;
+  std::string_view given_key;
+  int count = 0;
+  for (const std::string_view key : {kPassword, kPasswordHash, kPasswordEnv, kPasswordFile}) {
+    const auto value = fields.find(key);
+    if (!value) continue;
+    given = value;
+    given_key = key;
+    ++count;
+  }
+  if (count != 1) {
+    fields.value().fail("user '" + user->name +
+                        "' has no password or several; expected one of "
+                        "password, password_hash, password_env, password_file");
+  }
+  const auto algorithm = fields.find("hashing_algorithm");
+  user->hashing_algorithm = kSha256;
+  if (given_key == kPasswordHash) {
+    read_password_hash(*given, algorithm, user);
+    return;
+  }
+  if (algorithm) algorithm->fail("stands without password_hash; expected both or none");
+  user->password_hash = hash_password(read_clear_text(*given, given_key));
 }
 
 }  // namespace
@@ -70,12 +91,13 @@ void read_password(const YamlFields& fields, UserDefinition* user) {
 PublishLimits read_publish_limits(const YamlFields& limits) {
   // 0 would stop a publisher for good, without a word to it.
   PublishLimits result;
-  if (const auto rate = limits.find("max_publish_rate")) {
-    result.max_rate = rate->integer(-1, kLimitMax);
-    if (result.max_rate == 0)
-      rate->fail_expected("messages a second from 1 on, or -1 for no limit");
+  result.max_rate = limits.limit_or("max_publish_rate", -1, -1, kLimitMax);
+  if (result.max_rate == 0) {
+    limits.require("max_publish_rate")
+        .fail_expected("messages a second from 1 on, or -1 for no limit");
   }
-  if (const auto rate = limits.find("max_publish_bytes_rate"); rate && rate->text() != "-1") {
+  const auto rate = limits.find("max_publish_bytes_rate");
+  if (rate && !rate->is_unlimited() && parse_integer(rate->text()) != -1) {
     result.max_bytes_rate = static_cast<std::int64_t>(rate->size(0, kBytesRateMax));
     if (result.max_bytes_rate == 0) {
       rate->fail_expected("a size for each second, such as 1MB, or -1 for no limit");
@@ -85,7 +107,7 @@ PublishLimits read_publish_limits(const YamlFields& limits) {
 }
 
 UserDefinition read_user(const YamlValue& value) {
-  const YamlFields fields(value, {"name", "password", "password_hash", "password_env",
+  const YamlFields fields(value, {"name", kPassword, kPasswordHash, kPasswordEnv, kPasswordFile,
                                   "hashing_algorithm", "tags", "limits"});
   UserDefinition user;
   user.name = fields.require("name").name();
@@ -94,8 +116,8 @@ UserDefinition read_user(const YamlValue& value) {
   if (const auto given = fields.find("limits")) {
     const YamlFields limits(
         *given, {"max_connections", "max_channels", "max_publish_rate", "max_publish_bytes_rate"});
-    user.limits.max_connections = limits.integer_or("max_connections", -1, -1, kLimitMax);
-    user.limits.max_channels = limits.integer_or("max_channels", -1, -1, kLimitMax);
+    user.limits.max_connections = limits.limit_or("max_connections", -1, -1, kLimitMax);
+    user.limits.max_channels = limits.limit_or("max_channels", -1, -1, kLimitMax);
     user.limits.publish = read_publish_limits(limits);
   }
   return user;

@@ -11,9 +11,13 @@ add_executable(test_config
   pattern_test.cc
   policy_keys_test.cc
   policy_test.cc
+  rabbitmq_files_test.cc
   yaml_definition_errors_test.cc
+  yaml_environment_test.cc
   yaml_errors_test.cc
+  yaml_forms_test.cc
   yaml_loader_test.cc
+  yaml_slips_test.cc
 )
 target_link_libraries(test_config PRIVATE leveret_config GTest::gtest_main rapidcheck)
 target_compile_definitions(test_config PRIVATE

@@ -53,7 +53,58 @@ TEST(Pattern, SubjectThatIsNotUtf8DoesNotMatchItsBadBytes) {
                             "a"));
 }
 
+// What Erlang 27 says of them.
+TEST(Pattern, MeansWhatItMeansInErlang) {
+  struct Case {
+    const char* pattern;
+    const char* matches;  // of the characters below, one by one
+  };
+  const std::string characters = "ajz5_-.+x ]\\";
+  for (const Case& c : {
+           Case{"^[\\w-.]+$", "ajz5_-.x"},
+           Case{"[\\w-_]", "ajz5_-x"},
+           Case{"[\\w-]", "ajz5_-x"},
+           Case{"[-\\w]", "ajz5_-x"},
+           Case{"[a-z\\d-_]", "ajz5_-x"},
+           Case{"[[:alnum:]-_]", "ajz5_-x"},
+           Case{"[\\d-z]", "z5-"},
+           Case{"[\\w-\\d]", "ajz5_-x"},
+           Case{"[\\w-[:alpha:]]", "ajz5_-x"},
+           Case{"[^\\w-.]", "+ ]\\"},
+           Case{"[\\s-x]", "-x "},
+           Case{"[\\p{L}-x]", "ajz-x"},
+           Case{"[\\h-x]", "-x "},
+           Case{"[a-z-9]", "ajz-x"},
+           Case{"[\\w\\-.]", "ajz5_-.x"},
+           Case{"[]-a]", "a_]"},
+           Case{"(?#[\\w-.])a", "a"},
+           Case{"(?x) [\\w-.] # [a-\\d", "ajz5_-.x"},
+           Case{"\\j", "j"},
+           Case{"[\\j]", "j"},
+           Case{"(*UTF8)a", "a"},
+           Case{"(*UTF8)[\\d-z]", "z5-"},
+           Case{"(?=a\\K)a", "a"},
+       }) {
+    const Pattern compiled = pattern(c.pattern);
+    std::string matches;
+    for (const char character : characters) {
+      if (compiled.matches(std::string(1, character))) matches += character;
+    }
+    EXPECT_EQ(matches, c.matches) << c.pattern;
+  }
+}
+
+TEST(Pattern, RefusesWhatErlangRefuses) {
+  EXPECT_EQ(error_of("[a-\\d]"), "invalid range in character class at offset 5");
+  EXPECT_FALSE(error_of("[a-\\w-z]").empty());
+  EXPECT_FALSE(error_of("[+-\\w]").empty());
+  EXPECT_FALSE(error_of("\\L").empty());
+  EXPECT_FALSE(error_of("\\x{zz}").empty());
+}
+
 TEST(Pattern, ErrorNamesTheOffset) {
+  EXPECT_EQ(error_of("[\\w-.]("), "missing closing parenthesis at offset 7");
+  EXPECT_EQ(error_of("(*UTF8)("), "missing closing parenthesis at offset 8");
   EXPECT_EQ(error_of("(a"), "missing closing parenthesis at offset 2");
   EXPECT_EQ(error_of("a{2,1}"), "numbers out of order in {} quantifier at offset 5");
   EXPECT_NE(error_of("[z-a]").find("at offset"), std::string::npos);

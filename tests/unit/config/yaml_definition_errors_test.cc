@@ -11,10 +11,6 @@ using test::repeat;
 
 TEST(YamlDefinitionErrors, VhostsAreChecked) {
   expect_errors({
-      {"vhosts: /", "f:1:9: vhosts: got '/'; expected a list"},
-      {"vhosts: [/]",
-       "f:1:10: vhosts[0]: got '/'; expected a mapping with name, description, tags, limits, "
-       "default_queue_type"},
       {"vhosts: [{name: a, default_queue_type: stream}]",
        "f:1:40: vhosts[0].default_queue_type: got 'stream'; expected classic or quorum"},
       {"vhosts: [{description: x}]", "f:1:10: vhosts[0]: has no 'name'; expected that key"},
@@ -26,12 +22,10 @@ TEST(YamlDefinitionErrors, VhostsAreChecked) {
       {"vhosts: [{name: a, limits: {max_queues: -2}}]",
        "f:1:41: vhosts[0].limits.max_queues: got '-2'; expected an integer from -1 to 2147483647"},
       {"vhosts: [{name: a, limits: {queues: 1}}]",
-       "f:1:29: vhosts[0].limits: unknown key 'queues'; expected max_connections, max_queues, "
-       "max_publish_rate, max_publish_bytes_rate"},
+       "f:1:29: vhosts[0].limits: unknown key 'queues'; did you mean max_queues?"},
       {"vhosts: [{name: a, limits: {max_publish_rate: 0}}]",
        "f:1:47: vhosts[0].limits.max_publish_rate: got '0'; expected messages a second from 1 on, "
        "or -1 for no limit"},
-      {"vhosts: [{name: a, tags: x}]", "f:1:26: vhosts[0].tags: got 'x'; expected a list"},
       {"vhosts: [{name: [a]}]", "f:1:17: vhosts[0].name: got a list; expected text"},
   });
 }
@@ -41,12 +35,12 @@ TEST(YamlDefinitionErrors, UsersAreChecked) {
       {"users: [{password: p}]", "f:1:9: users[0]: has no 'name'; expected that key"},
       {"users: [{name: u}]",
        "f:1:9: users[0]: user 'u' has no password or several; expected one of password, "
-       "password_hash, password_env"},
+       "password_hash, password_env, password_file"},
       {"users: [{name: u, password: ''}]",
        "f:1:29: users[0].password: the password is empty; expected at least one byte"},
       {"users: [{name: u, password: p, password_hash: ''}]",
        "f:1:9: users[0]: user 'u' has no password or several; expected one of password, "
-       "password_hash, password_env"},
+       "password_hash, password_env, password_file"},
       {"users: [{name: u, password_env: LEVERET_TEST_UNSET}]",
        "f:1:33: users[0].password_env: environment variable 'LEVERET_TEST_UNSET' is not set; "
        "expected the password in it"},
@@ -71,7 +65,9 @@ TEST(YamlDefinitionErrors, UsersAreChecked) {
       {"users: [{name: u, password: p, limits: {max_publish_bytes_rate: 0MB}}]",
        "f:1:65: users[0].limits.max_publish_bytes_rate: got '0MB'; expected a size for each "
        "second, such as 1MB, or -1 for no limit"},
-      {"users: [{name: u, password: ~}]", "f:1:19: users[0].password: got nothing; expected text"},
+      {"users: [{name: u, password: ~}]",
+       "f:1:19: users[0].password: got nothing; expected text, in quotes if it is ~ or begins with "
+       "#"},
   });
 }
 
@@ -125,9 +121,6 @@ TEST(YamlDefinitionErrors, PoliciesAreChecked) {
        "-1\n",
        "f:6:18: policies[0].definition.message-ttl: -1 is not a valid message TTL; expected "
        "another key or value"},
-      {"policies: [{name: p, pattern: a, definition: {max-length: '5'}}]",
-       "f:1:59: policies[0].definition.max-length: <<\"5\">> is not a valid maximum length; "
-       "expected another key or value"},
       {"policies: [{name: p, pattern: a, definition: [a]}]",
        "f:1:46: policies[0].definition: got a list; expected a mapping"},
       {"policies: [{name: p, pattern: a, apply-to: foo, definition: {expires: 1}}]",
@@ -161,14 +154,12 @@ TEST(YamlDefinitionErrors, ExchangesAreChecked) {
       {"exchanges: [{name: ''}]", "f:1:20: exchanges[0].name: is empty; expected a name"},
       {"exchanges: [{name: x, type: x-delayed-message}]",
        "f:1:13: exchanges[0]: x-delayed-message needs the argument x-delayed-type; expected a type "
-       "of "
-       "exchange, such as direct"},
+       "of exchange, such as direct"},
       {"exchanges: [{name: x, type: x-delayed-message, arguments: {x-delayed-type: odd}}]",
        "f:1:76: exchanges[0].arguments.x-delayed-type: x-delayed-message needs the argument "
        "x-delayed-type; expected a type of exchange, such as direct"},
       {"exchanges: [{name: x, type: x-lvc}]",
-       "f:1:29: exchanges[0].type: got 'x-lvc'; expected direct, fanout, topic, "
-       "headers, "
+       "f:1:29: exchanges[0].type: got 'x-lvc'; expected direct, fanout, topic, headers, "
        "x-consistent-hash, x-random, x-local-random, x-modulus-hash, x-delayed-message, "
        "x-recent-history or x-message-deduplication"},
       {"exchanges: [{name: x, type: x-recent-history, arguments: {x-recent-history-length: 0}}]",
@@ -180,35 +171,26 @@ TEST(YamlDefinitionErrors, ExchangesAreChecked) {
        "MILLISECONDS"},
       {"exchanges: [{name: x, type: x-consistent-hash, arguments: {hash-property: app_id}}]",
        "f:1:59: exchanges[0].arguments: Unsupported property: app_id; expected hash-header: "
-       "HEADER, "
-       "or hash-property: correlation_id, message_id or timestamp"},
-      {"exchanges: [{name: x, type: x-local-random}]\nqueues: [{name: q}]\n"
-       "bindings: [{source: x, destination: q, routing_key: k}]",
+       "HEADER, or hash-property: correlation_id, message_id or timestamp"},
+      {"exchanges: [{name: x, type: x-local-random}]\nqueues: [{name: q}]\nbindings: [{source: x, "
+       "destination: q, routing_key: k}]",
        "f:3:53: bindings[0].routing_key: is 'k'; expected none, for an x-local-random exchange"},
-      {"exchanges: [{name: x, type: x-local-random}]\n"
-       "bindings: [{source: x, destination: x, destination_type: exchange}]",
+      {"exchanges: [{name: x, type: x-local-random}]\nbindings: [{source: x, destination: x, "
+       "destination_type: exchange}]",
        "f:2:58: bindings[0].destination_type: is exchange; expected queue, for an x-local-random "
        "exchange"},
-      {"exchanges: [{name: x, type: x-consistent-hash}]\nqueues: [{name: q}]\n"
-       "bindings: [{source: x, destination: q, routing_key: heavy}]",
+      {"exchanges: [{name: x, type: x-consistent-hash}]\nqueues: [{name: q}]\nbindings: [{source: "
+       "x, destination: q, routing_key: heavy}]",
        "f:3:53: bindings[0].routing_key: The binding key must be an integer: <<\"heavy\">>; "
-       "expected "
-       "a weight, 1 or more"},
-      {"exchanges: [{name: x, type: x-consistent-hash}]\nqueues: [{name: q}]\n"
-       "bindings: [{source: x, destination: q}]",
+       "expected a weight, 1 or more"},
+      {"exchanges: [{name: x, type: x-consistent-hash}]\nqueues: [{name: q}]\nbindings: [{source: "
+       "x, destination: q}]",
        "f:3:12: bindings[0]: The binding key must be an integer: <<>>; expected a weight, 1 or "
        "more"},
-      {"exchanges: [{name: x, durable: yes}]",
-       "f:1:32: exchanges[0].durable: got 'yes'; expected true or false"},
-      {"exchanges: [{name: x, internal: 'true'}]",
-       "f:1:33: exchanges[0].internal: got quoted 'true'; expected true or false"},
       {"exchanges: [{name: x, vhost: v}]",
        "f:1:30: exchanges[0].vhost: vhost 'v' does not exist; expected one of vhosts"},
       {"exchanges: [{name: x, arguments: [a]}]",
        "f:1:34: exchanges[0].arguments: got a list; expected a mapping"},
-      {"exchanges: [{name: x, arguments: {a: 1, alternate-exchange: 5}}]",
-       "f:1:61: exchanges[0].arguments.alternate-exchange: invalid type 'signedint' for arg "
-       "'alternate-exchange' in exchange 'x' in vhost '/'; expected a valid argument"},
       {"exchanges: [{name: x}, {name: x}]",
        "f:1:24: exchanges[1]: exchange 'x' in vhost '/' is there twice; expected it once"},
       {"exchanges: [{name: x, exclusive: true}]",
@@ -249,9 +231,6 @@ TEST(YamlDefinitionErrors, QueuesAreChecked) {
       {"queues: [{name: q, durable: false, arguments: {x-queue-type: quorum}}]",
        "f:1:10: queues[0]: invalid property 'non-durable' for queue 'q' in vhost '/'; expected a "
        "durable queue without auto_delete"},
-      {"queues: [{name: q, arguments: {x-dead-letter-exchange: 1}}]",
-       "f:1:56: queues[0].arguments.x-dead-letter-exchange: invalid type 'signedint' for arg "
-       "'x-dead-letter-exchange' in queue 'q' in vhost '/'; expected a valid argument"},
       {"queues: [{name: q, exclusive: true}]",
        "f:1:20: queues[0]: unknown key 'exclusive'; expected name, vhost, durable, auto_delete, "
        "arguments"},
@@ -294,8 +273,7 @@ TEST(YamlDefinitionErrors, BindingsAreChecked) {
       {"queues: [{name: q}]\nbindings: [{source: amq.topic, destination: q, routing_key: [k]}]",
        "f:2:61: bindings[0].routing_key: got a list; expected text"},
       {"queues: [{name: q}]\nbindings: [{source: amq.topic, destination: q, key: k}]",
-       "f:2:48: bindings[0]: unknown key 'key'; expected source, vhost, destination, "
-       "destination_type, routing_key, arguments"},
+       "f:2:48: bindings[0]: unknown key 'key'; did you mean routing_key?"},
   });
 }
 

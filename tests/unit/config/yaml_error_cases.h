@@ -28,6 +28,20 @@ inline void expect_errors(std::initializer_list<Case> cases) {
   for (const Case& c : cases) EXPECT_EQ(error_of(c.text), c.error) << c.text;
 }
 
+// A text that is refused, and the words of the message that say what to write.
+struct Cure {
+  std::string text;
+  std::string cure;
+};
+
+inline void expect_cures(std::initializer_list<Cure> cases) {
+  for (const Cure& c : cases) {
+    const std::string error = error_of(c.text);
+    EXPECT_NE(error.find(c.cure), std::string::npos) << c.text << "\n  " << error;
+    EXPECT_TRUE(error.starts_with("f:")) << error;
+  }
+}
+
 inline std::string repeat(const std::string& text, int count) {
   std::string result;
   for (int i = 0; i < count; ++i) result += text;

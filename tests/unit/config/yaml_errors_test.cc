@@ -21,36 +21,48 @@ const std::string kLimitKeys =
 
 TEST(YamlErrors, SyntaxErrorsNameTheirPlace) {
   expect_errors({
-      {"a: [", "f:1:5: not valid YAML: end of sequence flow not found"},
-      {"listeners: [1, 2\nloops: 3", "f:2:6: not valid YAML: end of sequence flow not found"},
-      {"\n\nlogging: {level: 'info", "f:3:23: not valid YAML: illegal EOF in scalar"},
-      {"a: b: c", "f:1:5: not valid YAML: illegal map value"},
-      {"loops:\n\t- 1", "f:2:2: not valid YAML: illegal block entry"},
-      {"data_dir: @x", "f:1:11: not valid YAML: unknown token"},
-      {"data_dir: \"\\q\"", "f:1:14: not valid YAML: unknown escape character: q"},
+      {"a: [",
+       "f:1:5: not valid YAML: end of sequence flow not found; close the list with ], or put text "
+       "with [ in quotes"},
+      {"listeners: [1, 2\nloops: 3",
+       "f:2:6: not valid YAML: end of sequence flow not found; close the list with ], or put text "
+       "with [ in quotes"},
+      {"\n\nlogging: {level: 'info",
+       "f:3:23: not valid YAML: illegal EOF in scalar; a quote is not closed"},
+      {"a: b: c",
+       "f:1:5: not valid YAML: illegal map value; put text with ': ' in it, or ':' at its end, in "
+       "quotes"},
+      {"loops:\n\t- 1",
+       "f:2:2: not valid YAML: illegal block entry; indent with spaces in place of tabs"},
+      {"data_dir: @x",
+       "f:1:11: not valid YAML: unknown token; put text that begins with @, % or ` in quotes"},
+      {"data_dir: \"\\q\"",
+       "f:1:14: not valid YAML: unknown escape character: q; in double quotes a backslash begins "
+       "an escape: use single quotes"},
       {"data_dir: \"\\uD800\"", "f:1:18: not valid YAML: invalid unicode: 55296"},
       {"loops: ]", "f:1:8: not valid YAML: illegal flow end"},
-      {"- a\nb: c", "f:2:1: a second document begins; expected one"},
-      {"loops: 1\n---\nloops: 2\n", "f:3:1: a second document begins; expected one"},
+      {"- a\nb: c",
+       "f:2:1: a second document begins; expected one: put all keys into the first, and no --- "
+       "between them"},
+      {"loops: 1\n---\nloops: 2\n",
+       "f:3:1: a second document begins; expected one: put all keys into the first, and no --- "
+       "between them"},
       {"%YAML 9.9\n---\nloops: 1\n", "f:1:1: not valid YAML: YAML major version too large"},
   });
 }
 
 TEST(YamlErrors, TextThatIsNoYamlNamesItsPlace) {
+  const std::string encoding =
+      "not UTF-8 but perhaps Latin-1 or Windows-1252; expected a file that was saved as UTF-8";
   expect_errors({
-      {"loops: 1\ndata_dir: \377",
-       "f:2:11: invalid character; expected UTF-8 text without control characters"},
-      {"loops: 1 # \303",
-       "f:1:12: invalid character; expected UTF-8 text without control characters"},
-      {"data_dir: \004 x",
-       "f:1:11: invalid character; expected UTF-8 text without control characters"},
+      {"loops: 1\ndata_dir: \377", "f:2:11: " + encoding},
+      {"loops: 1 # \303", "f:1:12: " + encoding},
+      {"data_dir: \355\240\200", "f:1:11: " + encoding},
+      {"data_dir: \004 x", "f:1:11: control character; expected text"},
+      {"data_dir: \303\251\007", "f:1:12: control character; expected text"},
       {"data_dir: \"a\\0b\"", "f:1:11: contains a zero byte; expected text"},
-      {"data_dir: \355\240\200",
-       "f:1:11: invalid character; expected UTF-8 text without control characters"},
-      {std::string("\377\376l\000", 4),
-       "f:1:1: invalid character; expected UTF-8 text without control characters"},
-      {"data_dir: \303\251\007",
-       "f:1:12: invalid character; expected UTF-8 text without control characters"},
+      {std::string("l\000o\000", 4),
+       "f:1:2: zero byte; expected UTF-8 text, or UTF-16 with a byte order mark"},
   });
 }
 
@@ -58,7 +70,7 @@ TEST(YamlErrors, TopLevelMustBeAMappingOfKnownKeys) {
   expect_errors({
       {"5", "f:1:1: the document: got '5'; expected a mapping with " + kTopKeys},
       {"[a]", "f:1:1: the document: got a list; expected a mapping with " + kTopKeys},
-      {"lops: 1", "f:1:1: the document: unknown key 'lops'; expected " + kTopKeys},
+      {"lops: 1", "f:1:1: the document: unknown key 'lops'; did you mean loops?"},
       {"loops: 1\nloops: 2", "f:2:1: duplicate key 'loops'; the first is at line 1"},
       {"? [a]\n: b", "f:1:3: a list or mapping stands as a key; expected text"},
       {"~: 1", "f:1:1: empty key; expected text"},
@@ -66,46 +78,36 @@ TEST(YamlErrors, TopLevelMustBeAMappingOfKnownKeys) {
   });
 }
 
-TEST(YamlErrors, AnchorsAliasesAndTagsAreRefused) {
+TEST(YamlErrors, AliasesNeedTheirAnchorAndTagsAreRefused) {
   expect_errors({
-      {"data_dir: &a x\nloops: *a",
-       "f:1:11: anchors are not supported; expected a value without '&'"},
-      {"listeners: &a [*a]", "f:1:12: anchors are not supported; expected a value without '&'"},
-      {"data_dir: *nobody", "f:1:11: not valid YAML: the referenced anchor is not defined"},
-      {"data_dir: !x y", "f:1:11: unknown tag '!x'; expected none, or !!str"},
-      {"listeners: !!set []",
-       "f:1:12: unknown tag 'tag:yaml.org,2002:set'; expected none, or !!str"},
-      {"queues: &q\n  - {name: a}\n",
-       "f:1:9: anchors are not supported; expected a value without '&'"},
+      {"data_dir: &a x\nloops: *a", "f:1:11: loops: got 'x'; expected an integer from 0 to 1024"},
+      {"listeners: &a [*a]", "f:1:16: repeats the value that it stands in"},
+      {"data_dir: *nobody",
+       "f:1:11: not valid YAML: the referenced anchor is not defined; put text that begins with * "
+       "in quotes"},
+      {"data_dir: !x y", "f:1:11: unknown tag; put text that begins with ! in quotes"},
+      {"listeners: !!set []", "f:1:12: unknown tag; put text that begins with ! in quotes"},
   });
 }
 
 TEST(YamlErrors, ListenersAreChecked) {
   expect_errors({
-      {"listeners: 5", "f:1:12: listeners: got '5'; expected a list"},
-      {"listeners: {port: 1}", "f:1:12: listeners: got a mapping; expected a list"},
       {"listeners:\n  - port: 70000",
        "f:2:11: listeners[0].port: got '70000'; expected an integer from 0 to 65535"},
       {"listeners:\n  - port: -1",
        "f:2:11: listeners[0].port: got '-1'; expected an integer from 0 to 65535"},
-      {"listeners:\n  - port: '5672'",
-       "f:2:11: listeners[0].port: got quoted '5672'; expected an integer from 0 to 65535"},
       {"listeners:\n  - port: 5672x",
        "f:2:11: listeners[0].port: got '5672x'; expected an integer from 0 to 65535"},
-      {"listeners:\n  - {address: localhost}",
-       "f:2:15: listeners[0].address: got 'localhost'; expected an IPv4 or IPv6 address such as "
-       "127.0.0.1 or '::'"},
       {"listeners:\n  - {address: 10.0.0.0/8, port: 1}",
-       "f:2:15: listeners[0].address: got '10.0.0.0/8'; expected an IPv4 or IPv6 address such as "
-       "127.0.0.1 or '::'"},
+       "f:2:15: listeners[0].address: got '10.0.0.0/8'; expected an address such as 127.0.0.1 or "
+       "'::', localhost, a host name, or '*' for all addresses"},
       {"listeners:\n  - {address: 1.2.3, port: 1}",
-       "f:2:15: listeners[0].address: got '1.2.3'; expected an IPv4 or IPv6 address such as "
-       "127.0.0.1 or '::'"},
+       "f:2:15: listeners[0].address: got '1.2.3'; expected an address such as 127.0.0.1 or '::', "
+       "localhost, a host name, or '*' for all addresses"},
       {"listeners:\n  - {adress: 127.0.0.1}",
-       "f:2:6: listeners[0]: unknown key 'adress'; expected address, port"},
+       "f:2:6: listeners[0]: unknown key 'adress'; did you mean address?"},
       {"listeners:\n  - {port: 1}\n  - {port: 1}",
        "f:3:5: listeners[1]: is there twice; expected each address and port once"},
-      {"listeners: [~, 5]", "f:1:16: listeners[1]: got '5'; expected a mapping with address, port"},
   });
 }
 
@@ -113,7 +115,8 @@ TEST(YamlErrors, SettingsAreChecked) {
   expect_errors({
       {"data_dir: ''", "f:1:11: data_dir: is empty; expected a directory"},
       {"data_dir: [a]", "f:1:11: data_dir: got a list; expected text"},
-      {"data_dir:", "f:1:1: data_dir: got nothing; expected text"},
+      {"data_dir:",
+       "f:1:1: data_dir: got nothing; expected text, in quotes if it is ~ or begins with #"},
       {"loops: -1", "f:1:8: loops: got '-1'; expected an integer from 0 to 1024"},
       {"loops: 1.5", "f:1:8: loops: got '1.5'; expected an integer from 0 to 1024"},
       {"loops: many", "f:1:8: loops: got 'many'; expected an integer from 0 to 1024"},
@@ -121,9 +124,8 @@ TEST(YamlErrors, SettingsAreChecked) {
        "f:1:8: loops: got '99999999999999999999'; expected an integer from 0 to 1024"},
       {"logging: {level: verbose}",
        "f:1:18: logging.level: got 'verbose'; expected trace, debug, info, warning or error"},
-      {"logging: {levels: info}", "f:1:11: logging: unknown key 'levels'; expected level, file"},
+      {"logging: {levels: info}", "f:1:11: logging: unknown key 'levels'; did you mean level?"},
       {"logging: {file: {}}", "f:1:17: logging.file: got a mapping; expected text"},
-      {"loopback_users: guest", "f:1:17: loopback_users: got 'guest'; expected a list"},
       {"loopback_users: [a, a]",
        "f:1:21: loopback_users[1]: 'a' is there twice; expected each name once"},
       {"loopback_users: ['']", "f:1:18: loopback_users[0]: is empty; expected a name"},
@@ -146,25 +148,16 @@ TEST(YamlErrors, LimitsAreChecked) {
        "f:1:23: limits.channel_max: got '0'; expected an integer from 1 to 65535"},
       {"limits: {channel_max: 65536}",
        "f:1:23: limits.channel_max: got '65536'; expected an integer from 1 to 65535"},
-      {"limits: {heartbeat: 60}",
-       "f:1:21: limits.heartbeat: got '60'; expected a duration such as 10s, 500ms or 1m, at most "
-       "65535s"},
       {"limits: {heartbeat: 1500ms}",
        "f:1:21: limits.heartbeat: got '1500ms'; expected whole seconds"},
       {"limits: {heartbeat: -1s}",
        "f:1:21: limits.heartbeat: got '-1s'; expected a duration such as 10s, 500ms or 1m, at most "
-       "65535s"},
+       "65535s, or seconds"},
       {"limits: {heartbeat: 20h}",
        "f:1:21: limits.heartbeat: got '20h'; expected a duration such as 10s, 500ms or 1m, at most "
-       "65535s"},
-      {"limits: {heartbeat: 5 s}",
-       "f:1:21: limits.heartbeat: got '5 s'; expected a duration such as 10s, 500ms or 1m, at most "
-       "65535s"},
+       "65535s, or seconds"},
       {"limits: {handshake_timeout: 0}",
        "f:1:29: limits.handshake_timeout: got '0'; expected a duration above 0"},
-      {"limits: {handshake_timeout: 10 sec}",
-       "f:1:29: limits.handshake_timeout: got '10 sec'; expected a duration such as 10s, 500ms or "
-       "1m, at most 3600s, or milliseconds"},
       {"limits: {handshake_timeout: 99999999999999999999s}",
        "f:1:29: limits.handshake_timeout: got '99999999999999999999s'; expected a duration such as "
        "10s, 500ms or 1m, at most 3600s, or milliseconds"},
@@ -176,9 +169,6 @@ TEST(YamlErrors, LimitsAreChecked) {
        "bytes, from 1 to 536870912"},
       {"limits: {max_message_size: -5MiB}",
        "f:1:28: limits.max_message_size: got '-5MiB'; expected a size such as 128MiB or 50MB, or "
-       "bytes, from 1 to 536870912"},
-      {"limits: {max_message_size: 12Mb}",
-       "f:1:28: limits.max_message_size: got '12Mb'; expected a size such as 128MiB or 50MB, or "
        "bytes, from 1 to 536870912"},
       {"limits: {max_message_size: {}}",
        "f:1:28: limits.max_message_size: got a mapping; expected a size such as 128MiB or 50MB, or "
@@ -220,8 +210,7 @@ TEST(YamlErrors, LimitsAreChecked) {
        "f:1:38: limits.disk_free_limit.relative: got '1GB'; expected a number above 0, at most "
        "1000: so many times the memory"},
       {"limits: {disk_free_limit: {}}",
-       "f:1:27: limits.disk_free_limit: has no 'relative'; "
-       "expected that key"},
+       "f:1:27: limits.disk_free_limit: has no 'relative'; expected that key"},
       {"limits: {disk_free_limit: [1]}",
        "f:1:27: limits.disk_free_limit: got a list; expected a size such as 128MiB or 50MB, or "
        "bytes, from 0 to 9223372036854775807"},
@@ -231,8 +220,6 @@ TEST(YamlErrors, LimitsAreChecked) {
       {"limits: {output_buffer: 1}",
        "f:1:25: limits.output_buffer: got '1'; expected a size such as 128MiB or 50MB, or bytes, "
        "from 4096 to 1073741824"},
-      {"limits: {heart_beat: 60s}",
-       "f:1:10: limits: unknown key 'heart_beat'; expected " + kLimitKeys},
   });
 }
 
@@ -277,7 +264,17 @@ TEST(YamlErrors, AliasesCannotMakeASmallFileLarge) {
     const std::string alias = std::string("*") + static_cast<char>(c - 1);
     bomb += std::string(1, c) + ": &" + c + " [" + repeat(alias + ", ", 8) + alias + "]\n";
   }
-  EXPECT_EQ(error_of(bomb), "f:1:4: anchors are not supported; expected a value without '&'");
+  EXPECT_EQ(error_of(bomb), "f:7:28: too many values; expected at most 4,000,000");
+  // Nor with one long text, nor deeper than files may be.
+  const std::string text = "x-a: &a " + std::string(1000000, 'x') + "\nx-b: [";
+  EXPECT_EQ(error_of(text + repeat("*a, ", 1000) + "]"),
+            "f:2:2046: too many values; expected at most 4,000,000");
+  std::string deep = "x-a0: &a0 [x]\n";
+  for (int i = 1; i < 100; ++i) {
+    const std::string number = std::to_string(i);
+    deep += "x-a" + number + ": &a" + number + " [*a" + std::to_string(i - 1) + "]\n";
+  }
+  EXPECT_EQ(error_of(deep), "f:64:14: nested too deeply; expected at most 64 levels");
 }
 
 TEST(YamlErrors, LargeFilesAreRefusedBeforeTheyAreParsed) {

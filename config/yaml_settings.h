@@ -1,0 +1,16 @@
+#pragma once
+
+#include "config/settings.h"
+#include "config/yaml_reader.h"
+
+namespace leveret::config {
+
+// The keys of the top level that describe the process (the others are Definitions). Throws
+// ConfigError.
+Settings read_settings(const YamlFields& top);
+
+// A list of {address, port}, "ADDRESS:PORT", ports or addresses, or one of them. Throws
+// ConfigError.
+std::vector<Listener> read_listeners(const YamlValue& value);
+
+}  // namespace leveret::config

@@ -1,0 +1,1 @@
+# a commentloops: 2logging:  level: info

@@ -1,0 +1,116 @@
+#include <algorithm>
+#include <filesystem>
+#include <fstream>
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include "protocol/field_table.h"
+#include "yaml_error_cases.h"
+
+namespace leveret::config {
+namespace {
+
+constexpr const char* kExport = R"({
+ "rabbit_version": "3.13.1", "product_name": "RabbitMQ",
+ "users": [{"name": "shop", "password": "${literal}", "hashing_algorithm": null,
+            "tags": "administrator,monitoring", "limits": []}],
+ "vhosts": [{"name": "/", "limits": [], "metadata": {"description": "main", "tags": []}}],
+ "permissions": [{"user": "shop", "vhost": "/", "configure": "^[\\w-.]+$", "write": "", "read": ""},
+                 {"user": "gone", "vhost": "/", "configure": "", "write": "", "read": ""}],
+ "topic_permissions": [{"user": "shop", "vhost": "/", "exchange": "", "write": "", "read": ""}],
+ "parameters": [
+  {"component": "vhost-limits", "vhost": "/", "name": "limits", "value": {"max-connections": 50}},
+  {"component": "operator_policy", "vhost": "/", "name": "cap",
+   "value": {"pattern": "", "definition": {"max-length": 9}, "priority": 0, "apply-to": "queues"}},
+  {"component": "shovel", "vhost": "/", "name": "mover", "value": {}}],
+ "global_parameters": [{"name": "internal_cluster_id", "value": "x"}],
+ "queues": [{"name": "jobs", "vhost": "/", "durable": true, "type": "quorum", "arguments": {}},
+            {"name": "log", "vhost": "/", "arguments": {"x-queue-type": "stream"}}],
+ "exchanges": [{"name": "events", "vhost": "/", "type": "topic"},
+               {"name": "last", "vhost": "/", "type": "x-lvc"}],
+ "bindings": [{"source": "events", "vhost": "/", "destination": "jobs", "routing_key": "#"},
+              {"source": "events", "vhost": "/", "destination": "log", "routing_key": "#"}]})";
+
+bool tells(const Configuration& loaded, const char* words) {
+  return std::any_of(
+      loaded.notices.begin(), loaded.notices.end(),
+      [words](const std::string& notice) { return notice.find(words) != std::string::npos; });
+}
+
+TEST(RabbitMqFiles, AnExportHoldsAsFarAsItCan) {
+  const Definitions all = load_yaml(kExport, "f").definitions;
+  EXPECT_EQ(all.users.at(0).tags, (std::vector<std::string>{"administrator", "monitoring"}));
+  EXPECT_EQ(all.vhosts.at(0).description, "main");
+  EXPECT_EQ(all.vhosts.at(0).limits.max_connections, 50);
+  EXPECT_EQ(all.operator_policies.at(0).name, "cap");
+  EXPECT_EQ(all.permissions.size(), 1u);
+  ASSERT_EQ(all.queues.size(), 1u);
+  EXPECT_EQ(protocol::FieldTable(all.queues[0].arguments).find("x-queue-type")->string(), "quorum");
+  EXPECT_EQ(all.bindings.size(), 1u);
+}
+
+TEST(RabbitMqFiles, EachThingThatIsLeftOutIsNamed) {
+  const Configuration loaded = load_yaml(kExport, "f");
+  for (const char* words : {"'mover'", "'log'", "x-lvc", "'gone'", "topic permission"}) {
+    EXPECT_TRUE(tells(loaded, words)) << words;
+  }
+  EXPECT_EQ(loaded.notices.size(), 5u);
+}
+
+TEST(RabbitMqFiles, DefinitionsThatWereWrittenByHandAreRecognised) {
+  EXPECT_EQ(load_yaml(R"({"vhosts": [{"name": "a", "metadata": {}}]})", "f.json")
+                .definitions.vhosts.at(0)
+                .name,
+            "a");
+}
+
+TEST(RabbitMqFiles, NothingThatRestrictsIsLeftOut) {
+  EXPECT_TRUE(load_yaml("{parameters: [], listeners: [localhost]}", "f").listeners_configured);
+  test::expect_cures(
+      {{"{parameters: [], topic_permissions: [{user: guest, exchange: e, write: '(', read: ''}]}",
+        "not a regular expression"}});
+}
+
+TEST(RabbitMqFiles, IncludedDefinitionsGiveWayToTheFileThatNamesThem) {
+  const auto folder =
+      std::filesystem::temp_directory_path() / ("leveret-definitions-" + std::to_string(getpid()));
+  std::filesystem::create_directories(folder);
+  std::ofstream(folder / "export.json") << kExport;
+  for (const std::string path : {"export.json", ".", "[export.json]"}) {
+    const Configuration loaded =
+        load_yaml("definitions: " + path + "\nexchanges: [{name: events, type: fanout}]",
+                  folder / "leveret.yaml");
+    EXPECT_EQ(loaded.definitions.exchanges.at(0).type, "fanout");
+    EXPECT_EQ(loaded.definitions.users.at(0).name, "shop");
+    EXPECT_TRUE(tells(loaded, "export.json:17:"));
+  }
+  std::filesystem::remove_all(folder);
+}
+
+TEST(RabbitMqFiles, KeysOfRabbitMqConfAreTakenOrListed) {
+  for (const char* line_end : {"\n", "\r\n", "\r"}) {
+    std::string text = "\xEF\xBB\xBF";
+    for (const char* line :
+         {"# ours", "listeners.tcp.default = 5673", "heartbeat = 30 # seconds",
+          "vm_memory_high_watermark.absolute = 2GB", "default_user = app", "default_pass = 'a#b'",
+          "loopback_users.guest = false", "cluster_name = north"}) {
+      text.append(line).append(line_end);
+    }
+    const Configuration loaded = load_yaml(text, "f");
+    EXPECT_EQ(loaded.settings.listeners, (std::vector<Listener>{{"*", 5673}}));
+    EXPECT_EQ(loaded.settings.limits.heartbeat_s, 30);
+    EXPECT_EQ(loaded.settings.limits.memory_watermark_bytes, 2'000'000'000u);
+    EXPECT_TRUE(loaded.settings.loopback_users.empty());
+    EXPECT_EQ(loaded.definitions.users.at(0).name, "app");
+    EXPECT_EQ(loaded.notices,
+              std::vector<std::string>{"f:8:1: 'cluster_name' has no meaning here"});
+  }
+}
+
+TEST(RabbitMqFiles, AClosedPortIsNotOpened) {
+  test::expect_cures(
+      {{"listeners.tcp = none\nlisteners.ssl.default = 5671", "no listener is left"}});
+}
+
+}  // namespace
+}  // namespace leveret::config
