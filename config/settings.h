@@ -13,7 +13,7 @@ enum class LogLevel : std::uint8_t { kTrace, kDebug, kInfo, kWarning, kError };
 
 struct Listener {
   // See server::listen_addresses(). Empty: this host only, 127.0.0.1 and, if it can be had, ::1.
-  std::string address = "127.0.0.1";
+  std::string address;
   std::uint16_t port = 5672;  // 0: the kernel's choice, printed at start
 
   bool operator==(const Listener&) const = default;
@@ -56,7 +56,7 @@ struct Limits {
   std::optional<double> disk_free_relative;
   // Bytes of messages in memory beyond which deep queues move to the disk; empty: as the memory
   // watermark allows.
-  std::uint64_t paging_budget_bytes = 134217728;
+  std::optional<std::uint64_t> paging_budget_bytes;
   // Output that waits for one connection before its consumers are no longer fed.
   std::uint32_t output_buffer_bytes = 524288;
 };

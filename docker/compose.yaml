@@ -8,10 +8,12 @@ services:
       # Without 127.0.0.1 in front, other machines can connect, too.
       - "127.0.0.1:5672:5672"
     environment:
-      # The user `app` of leveret.yaml.
+      # The user `app` of config/leveret.yaml.
       APP_PASSWORD: ${APP_PASSWORD:-change-me}
     volumes:
-      - ./leveret.yaml:/etc/leveret/leveret.yaml:ro
+      # The directory, for most editors replace a file that they save, and the container would keep
+      # the old one.
+      - ./config:/etc/leveret:ro
       - data:/var/lib/leveret
     healthcheck:
       test: [CMD, leveret-entrypoint, ping]

@@ -3,6 +3,7 @@ add_library(leveret_server STATIC
   alarms.cc
   boost_json.cc
   broker.cc
+  cgroup.cc
   channel.cc
   channel_ack_timeouts.cc
   channel_global_prefetch.cc
@@ -15,30 +16,35 @@ add_library(leveret_server STATIC
   control_delayed.cc
   control_delete.cc
   control_exchanges.cc
+  control_file.cc
   control_load.cc
   control_queues.cc
   control_store.cc
   data_directory.cc
   dead_letter.cc
   dead_letter_kept.cc
-  definitions_check.cc
   death_history.cc
+  definitions_check.cc
   delayed_message.cc
   delivery_count.cc
   direct_reply.cc
   disk_space.cc
   durable_store.cc
+  environment.cc
   errors.cc
   expiration.cc
   extra_keys.cc
   idle_memory.cc
   joint_publish.cc
+  listen_address.cc
   listener.cc
+  log_sink.cc
   logging.cc
   loop.cc
   loop_events.cc
   loop_store.cc
   memory.cc
+  memory_plan.cc
   message_frames.cc
   message_history.cc
   methods/access.cc
@@ -54,6 +60,8 @@ add_library(leveret_server STATIC
   options.cc
   output_queue.cc
   ping.cc
+  printable_text.cc
+  processors.cc
   publish.cc
   publish_account.cc
   publish_memo.cc
@@ -67,8 +75,10 @@ add_library(leveret_server STATIC
   session_login.cc
   session_move.cc
   session_output.cc
-  store_progress.cc
+  signals.cc
   socket_events.cc
+  standard_files.cc
+  store_progress.cc
   token_bucket.cc
   transport.cc
   unacked_deliveries.cc

@@ -11,6 +11,7 @@
 #include "server/broker.h"
 #include "server/loop.h"
 #include "server/memory.h"
+#include "server/memory_plan.h"
 
 namespace leveret::server {
 namespace {
@@ -30,8 +31,7 @@ Alarms::Alarms(Broker& broker, Loop& loop, const config::Limits& limits, queue::
 
 void Alarms::set_limits(const config::Limits& limits) {
   const auto memory = static_cast<double>(available_memory());
-  memory_limit_ = limits.memory_watermark_bytes.value_or(
-      static_cast<std::uint64_t>(limits.memory_watermark * memory));
+  memory_limit_ = plan_memory(limits, available_memory()).watermark;
   disk_space_.set_limit(limits.disk_free_relative
                             ? static_cast<std::uint64_t>(*limits.disk_free_relative * memory)
                             : limits.disk_free_limit);
@@ -44,8 +44,14 @@ void Alarms::start() {
   watch_disk();
 }
 
+void Alarms::check_now() {
+  check_memory();
+  check_disk();
+}
+
 void Alarms::watch_memory() {
   check_memory();
+  if (disk_space_.low() || store_full_) disk_.reclaim_space();
   memory_timer_.expires_after(kInterval);
   memory_timer_.async_wait([this](const boost::system::error_code& error) {
     if (!error) watch_memory();
@@ -64,7 +70,7 @@ void Alarms::check_memory() {
   const auto messages =
       static_cast<std::uint64_t>(std::max<std::int64_t>(queue::Message::bytes_alive(), 0));
   // Freed memory that the allocator keeps is not what publishers should wait for.
-  if (used >= memory_limit_ && messages < memory_limit_ / 2) {
+  if (used >= memory_limit_ && messages < memory_limit_ / 4 * 3) {
     malloc_trim(0);
     used = resident_memory();
   }
@@ -135,7 +141,7 @@ void Alarms::publish() {
   reason_ = reason;
   if (reason.empty()) spdlog::warn("no alarm is left, publishers go on");
   for (std::uint16_t i = 0; i < broker_.loop_count(); ++i) {
-    loop_.send(i, Task([reason](Loop& loop) { loop.set_alarm(reason); }));
+    loop_.send(i, Task([reason, low = memory_low_](Loop& loop) { loop.set_alarm(reason, low); }));
   }
 }
 

@@ -29,6 +29,8 @@ class Alarms {
   // The message store has no space for what publishers send: as if the disk were low on space.
   // False: that was known.
   bool set_store_full(bool full);
+  // New limits hold from now on, not from the next look.
+  void check_now();
 
  private:
   void watch_memory();

@@ -1,12 +1,12 @@
 #include "server/broker.h"
 
+#include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <spdlog/spdlog.h>
-#include <thread>
 #include <utility>
 
-#include <boost/asio/signal_set.hpp>
+#include <boost/asio/post.hpp>
 
 #include "config/merge.h"
 #include "config/restart_only.h"
@@ -15,6 +15,9 @@
 #include "server/durable_store.h"
 #include "server/listener.h"
 #include "server/logging.h"
+#include "server/memory.h"
+#include "server/memory_plan.h"
+#include "server/processors.h"
 #include "server/queue_host.h"
 #include "server/server_properties.h"
 #include "server/session.h"
@@ -30,17 +33,11 @@ constexpr int kStopPolls = 150;
 // the kernel's network stack and the clients costs hand-overs without gaining throughput.
 std::uint16_t choose_loop_count(std::uint16_t configured) {
   if (configured != 0) return configured;
-  const unsigned cores = std::thread::hardware_concurrency();
+  const unsigned cores = available_processors();
   return static_cast<std::uint16_t>(cores <= 2 ? 1 : std::min(cores, 64u));
 }
 
 }  // namespace
-
-struct Broker::Signals {
-  explicit Signals(boost::asio::io_context& io) : set(io, SIGTERM, SIGINT, SIGHUP) {}
-  boost::asio::signal_set set;
-  std::unique_ptr<boost::asio::steady_timer> stop_timer;
-};
 
 Broker::Broker(config::Configuration configuration, ConfigurationSource source, const Clock& clock)
     : configuration_(std::move(configuration)),
@@ -50,13 +47,15 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
   for (std::uint16_t i = 0; i <= loop_count_; ++i) {
     loops_.push_back(std::make_unique<Loop>(*this, i, loop_count_, clock_));
   }
-  durable_ = std::make_unique<DurableStore>(configuration_.settings.data_dir,
-                                            configuration_.settings.durability, clock_);
+  const MemoryPlan memory = plan_memory(configuration_.settings.limits, available_memory());
+  fit_allocator(memory.watermark);
+  durable_ = std::make_unique<DurableStore>(
+      configuration_.settings.data_dir, configuration_.settings.durability, memory.journal, clock_);
   durable_->attach(*this);
   control_ = std::make_unique<Control>(*this, control_loop());
   alarms_ = std::make_unique<Alarms>(*this, control_loop(), configuration_.settings.limits,
                                      durable_->disk());
-  signals_ = std::make_unique<Signals>(control_loop().io());
+  stop_timer_ = std::make_unique<boost::asio::steady_timer>(control_loop().io());
 }
 
 Broker::~Broker() {
@@ -85,6 +84,7 @@ void Broker::start() {
   open_store();
   const config::Configuration in_force = configuration_in_force();
   publish_settings(in_force);
+  if (!source_.file.empty()) control_->follow_file(configuration_.definitions);
   control_->apply(in_force);
   control_->store_now();
   if (store_) {
@@ -109,13 +109,10 @@ void Broker::start() {
   });
   control_->finish_turn();
   control_loop().flush_outboxes();
-  std::vector<config::Listener> wanted = configuration_.settings.listeners;
-  if (wanted.empty()) wanted.emplace_back();
-  for (const config::Listener& listener : wanted) {
-    listeners_.push_back(std::make_unique<Listener>(*this, control_loop(), listener));
-  }
-  watch_signals();
+  listeners_ = open_listeners(*this, control_loop(), configuration_.settings.listeners);
   alarms_->start();
+  // An alarm reaches the loops before their first connection.
+  control_loop().flush_outboxes();
   durable_->start();
   for (std::uint16_t i = 0; i < loop_count_; ++i) {
     loops_[i]->start("loop-" + std::to_string(i));
@@ -176,6 +173,9 @@ bool Broker::finish_control_turn() {
 void Broker::publish_settings(const config::Configuration& configuration) {
   auto settings = std::make_shared<RuntimeSettings>();
   settings->limits = configuration.settings.limits;
+  settings->compatibility = configuration.settings.compatibility;
+  settings->memory = plan_memory(settings->limits, available_memory());
+  settings->limits.max_message_size = settings->memory.message;
   settings->loopback_users = configuration.settings.loopback_users;
   settings->offer.server_properties = server_properties();
   settings->offer.channel_max = settings->limits.channel_max;
@@ -192,16 +192,11 @@ void Broker::publish_settings(const config::Configuration& configuration) {
   }
 }
 
-void Broker::watch_signals() {
-  signals_->set.async_wait([this](const boost::system::error_code& error, int signal) {
-    if (error) return;
-    if (signal == SIGHUP) {
-      reload();
-    } else {
-      spdlog::info("{} received, shutting down", signal == SIGTERM ? "SIGTERM" : "SIGINT");
-      request_stop();
-    }
-    watch_signals();
+void Broker::take_signal(int signal) {
+  boost::asio::post(control_loop().io(), [this, signal] {
+    if (signal == SIGHUP) return reload();
+    spdlog::info("{} received, shutting down", signal == SIGTERM ? "SIGTERM" : "SIGINT");
+    request_stop();
   });
 }
 
@@ -229,6 +224,8 @@ void Broker::reload() {
   const config::Configuration in_force = configuration_in_force();
   publish_settings(in_force);
   alarms_->set_limits(in_force.settings.limits);
+  alarms_->check_now();
+  control_->follow_file(configuration_.definitions);
   control_->apply(in_force);
   // Said once it holds everywhere.
   control_->when_installed(
@@ -254,7 +251,6 @@ void Broker::request_stop() {
                           }
                         }));
   }
-  signals_->stop_timer = std::make_unique<boost::asio::steady_timer>(control_loop().io());
   wait_for_connections(kStopPolls);
 }
 
@@ -264,8 +260,8 @@ void Broker::wait_for_connections(int polls_left) {
     control_loop().stop();
     return;
   }
-  signals_->stop_timer->expires_after(kStopPoll);
-  signals_->stop_timer->async_wait([this, polls_left](const boost::system::error_code& error) {
+  stop_timer_->expires_after(kStopPoll);
+  stop_timer_->async_wait([this, polls_left](const boost::system::error_code& error) {
     if (!error) wait_for_connections(polls_left - 1);
   });
 }

@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include <boost/asio/steady_timer.hpp>
+
 #include "config/metadata_store.h"
 #include "config/yaml_loader.h"
 #include "protocol/amqp_error.h"
@@ -45,6 +47,9 @@ class Broker {
   // result is the exit code: 1 after a failure that ended the broker, else 0.
   int run();
 
+  // SIGHUP: reload(); others: request_stop(). Any thread, as soon as start() has returned.
+  void take_signal(int signal);
+
   // Control loop.
   void request_stop();
   void reload();
@@ -75,7 +80,6 @@ class Broker {
   // The configuration with what clients made of users, permissions and policies.
   config::Configuration configuration_in_force() const;
   void publish_settings(const config::Configuration& configuration);
-  void watch_signals();
   void wait_for_connections(int polls_left);
 
   config::Configuration configuration_;
@@ -90,8 +94,7 @@ class Broker {
   std::unique_ptr<Control> control_;
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::unique_ptr<Alarms> alarms_;
-  struct Signals;
-  std::unique_ptr<Signals> signals_;
+  std::unique_ptr<boost::asio::steady_timer> stop_timer_;
   std::atomic<std::uint64_t> last_connection_{0};
   std::atomic<bool> stopping_{false};
   std::atomic<int> exit_code_{0};

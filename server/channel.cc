@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <set>
+#include <spdlog/spdlog.h>
 #include <utility>
 
 #include "protocol/frame_encoder.h"
@@ -159,8 +160,22 @@ void Channel::on_consumer_cancelled(ConsumerKey key) {
   remove_consumer(key);
 }
 
-void Channel::add_unacked(const UnackedDeliveries::Entry& entry) {
+void Channel::add_got(const UnackedDeliveries::Entry& entry, const queue::Message& message) {
   unacked_.add(entry);
+  got_bytes_ = queue::memory_of(message);
+}
+
+bool Channel::may_get() {
+  if (!session_.loop().holds_deliveries()) return true;
+  const std::size_t got = unacked_.size() - std::min(unacked_.size(), consumer_unacked_);
+  if (got * got_bytes_ < kUnackedAlways) return true;
+  if (!std::exchange(get_refusal_logged_, true)) {
+    spdlog::warn(
+        "connection {}, channel {}: memory is short, and {} messages of basic.get are "
+        "unacknowledged: it gets no more until it acknowledges",
+        session_.name(), id_.value, got);
+  }
+  return false;
 }
 
 bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {

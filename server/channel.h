@@ -127,7 +127,9 @@ class Channel {
   void recover();
   // A basic.get answer was written with the tag this returns.
   std::uint64_t next_delivery_tag() { return ++last_delivery_tag_; }
-  void add_unacked(const UnackedDeliveries::Entry& entry);
+  void add_got(const UnackedDeliveries::Entry& entry, const queue::Message& message);
+  // False: memory is short, and much of what basic.get gave this channel is not acknowledged.
+  bool may_get();
 
   // Acknowledgement timeouts: channel_ack_timeouts.cc. ms: 0 is none.
   void set_ack_timeout(Consumer& consumer, const std::string& queue, std::int64_t ms);
@@ -251,6 +253,8 @@ class Channel {
   }
 
   // channel_transaction.cc
+  // False: the transaction would take too much memory with this message, and 406 was sent.
+  bool charge_transaction(const queue::Message& message, std::size_t queues);
   void note_missing(std::vector<std::string>* names) const;
   void find_queues_again(std::vector<PendingPublish>* publishes) const;
   void finish_commit();
@@ -274,7 +278,9 @@ class Channel {
 
   std::uint64_t last_delivery_tag_ = 0;
   UnackedDeliveries unacked_;
-  std::size_t consumer_unacked_ = 0;           // without those of basic.get
+  std::size_t consumer_unacked_ = 0;  // without those of basic.get
+  std::uint64_t got_bytes_ = 0;       // of the last message of basic.get
+  bool get_refusal_logged_ = false;
   std::unique_ptr<AckTimeouts> ack_timeouts_;  // null: none was ever asked for
   bool watching_acks_ = false;
   MonotonicMs next_ack_look_ = 0;  // not before
@@ -293,6 +299,7 @@ class Channel {
   std::string reply_name_;
 
   std::vector<PendingPublish> tx_publishes_;
+  std::uint64_t tx_bytes_ = 0;  // memory that these take, roughly
   std::vector<PendingSettle> tx_settles_;
   std::uint32_t commit_outcomes_ = 0;
   bool commit_refused_ = false;

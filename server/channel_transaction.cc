@@ -24,6 +24,18 @@ bool none_left(Loop& loop, const std::vector<QueueId>& queues) {
 
 }  // namespace
 
+// Its messages cannot go to the disk. At the watermark the publisher would be blocked before its
+// commit, and everybody else with it, for good.
+bool Channel::charge_transaction(const queue::Message& message, std::size_t queues) {
+  if (tx_publishes_.empty()) tx_bytes_ = 0;
+  tx_bytes_ += queue::memory_of(message) + queues * sizeof(queue::Entry);
+  const std::uint64_t most = session_.settings().memory.delivery_budget;
+  if (tx_bytes_ <= most || tx_publishes_.empty()) return true;
+  fail(precondition_error("transaction takes more than " + std::to_string(most >> 20) +
+                          " MiB of memory; commit more often, or raise memory_watermark"));
+  return false;
+}
+
 void Channel::note_missing(std::vector<std::string>* names) const {
   const exchange::RouteSnapshot& routes = *session_.vhost()->routes;
   const auto note = [&](const std::string& key) {

@@ -10,10 +10,12 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <unordered_map>
 #include <vector>
 
 #include "config/arguments.h"
+#include "config/configured_names.h"
 #include "config/effective_policy.h"
 #include "config/metadata_store.h"
 #include "config/policy.h"
@@ -70,6 +72,10 @@ class Control {
   // At start, before apply(): brings back what is stored, and from now on stores what changes.
   // Without it nothing is stored. `store` must outlive this.
   void load(const config::StoredDefinitions& stored, config::MetadataStore& store);
+  // At start and on reload, before apply(), if there is a configuration file: what came from it and
+  // is no longer in it goes, and the log says so. Exchanges and queues stay, for they may hold
+  // messages, and so does what a client has made, too.
+  void follow_file(const config::Definitions& file);
   // At start and on reload. Objects that exist with other properties are kept and reported.
   void apply(const config::Configuration& configuration);
   // At start, after apply(): stores on this thread what was not stored yet. Throws StoreError.
@@ -108,11 +114,20 @@ class Control {
     bool leaving = false;  // a delay queue whose exchange has gone
     std::vector<std::function<void()>> after_delete;
   };
+  struct BindingOrder {
+    bool operator()(const exchange::Binding& a, const exchange::Binding& b) const {
+      return std::tie(a.source, a.destination, a.to_exchange, a.routing_key, a.arguments) <
+             std::tie(b.source, b.destination, b.to_exchange, b.routing_key, b.arguments);
+    }
+  };
+  using BindingSet = std::set<exchange::Binding, BindingOrder>;
   struct Vhost {
     std::string name;
     config::VhostDefinition definition;
     config::Origin origin = config::Origin::kConfiguration;
     exchange::RouteBuilder routes;
+    // Those that the configuration file alone has made. Some may be gone again.
+    BindingSet file_bindings;
     std::map<std::string, ExchangeRecord, std::less<>> exchanges;
     std::unordered_map<std::string, QueueRecord> queues;
     std::size_t connections = 0;
@@ -170,8 +185,7 @@ class Control {
   config::Change put_change(const Vhost& vhost, const ExchangeRecord& exchange) const;
   config::Change put_change(const Vhost& vhost, const std::string& name,
                             const QueueRecord& queue) const;
-  config::Change put_change(const Vhost& vhost, const exchange::Binding& binding,
-                            config::Origin origin) const;
+  config::Change put_change(const Vhost& vhost, const exchange::Binding& binding) const;
 
   void put_exchange(Vhost& vhost, const ExchangeDeclaration& wanted, exchange::ExchangeType type,
                     const std::optional<std::string>& alternate);
@@ -252,6 +266,10 @@ class Control {
   void load_exchanges(const config::StoredDefinitions& stored, std::size_t* failures);
   void load_queues(const config::StoredDefinitions& stored);
   void load_bindings(const config::StoredDefinitions& stored, bool drop_dangling);
+  static exchange::Binding to_binding(const config::BindingDefinition& definition);
+  // What is stored about where things came from.
+  void load_origins(const config::StoredDefinitions& stored);
+  void drop_file_binding(Vhost& vhost, const exchange::Binding& binding);
   // Vhosts that the configuration does not name any more.
   void review_vhosts(const config::Definitions& definitions);
   void apply_policies();
@@ -275,6 +293,9 @@ class Control {
   std::uint32_t connection_max_ = 0;
   config::Compatibility compatibility_;
   config::PolicySet policies_;
+  config::ConfiguredNames configured_names_;
+  // False: file_bindings may have some that a client has made, too.
+  bool origins_noted_ = true;
   std::vector<Slots> slots_;
   std::uint16_t next_home_ = 0;
   bool any_changed_ = false;

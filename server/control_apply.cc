@@ -141,11 +141,7 @@ void Control::apply_bindings(const config::Definitions& definitions) {
   for (const config::BindingDefinition& binding : definitions.bindings) {
     BindingChange change;
     change.vhost = binding.vhost;
-    change.binding.source = binding.source;
-    change.binding.destination = binding.destination;
-    change.binding.to_exchange = binding.destination_kind == config::DestinationKind::kExchange;
-    change.binding.routing_key = binding.routing_key;
-    change.binding.arguments = exchange::sort_arguments(binding.arguments);
+    change.binding = to_binding(binding);
     change.origin = config::Origin::kConfiguration;
     change_binding(change, [change](Loop&, const ErrorResult& error) {
       if (error) {

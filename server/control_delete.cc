@@ -214,7 +214,7 @@ void Control::record_what_goes(const Vhost& vhost, const QueueRemoval& removal, 
   }
   for (const exchange::Binding& binding : removal.bindings) {
     if (vhost.routes.contains(binding) && is_stored(vhost, binding)) {
-      note(put_change(vhost, binding, config::Origin::kClient));
+      note(put_change(vhost, binding));
     }
   }
 }

@@ -170,7 +170,7 @@ void Control::delete_exchange(const std::string& vhost_name, const std::string& 
 void Control::note_lost(const Vhost& vhost, const std::vector<Binding>& lost, Removal* removal) {
   for (const Binding& binding : lost) {
     if (is_stored(vhost, binding)) {
-      record(config::removal(put_change(vhost, binding, config::Origin::kClient)));
+      record(config::removal(put_change(vhost, binding)));
     }
     removal->bindings.push_back(binding);
   }
@@ -220,7 +220,7 @@ void Control::restore(Vhost& vhost, const Removal& removal) {
                                                : vhost.queues.contains(binding.destination));
     if (!possible || !vhost.routes.bind(binding)) continue;
     if (is_stored(vhost, binding)) {
-      record(put_change(vhost, binding, config::Origin::kClient));
+      record(put_change(vhost, binding));
     }
   }
   changed(vhost);
@@ -282,8 +282,21 @@ void Control::change_binding(const BindingChange& change, const Reply<ErrorResul
       leaving->second.after_delete.push_back(again);
       return;
     }
-    if (!vhost->routes.bind(binding)) return nothing_to_do();
-    if (is_stored(*vhost, binding)) record(put_change(*vhost, binding, change.origin));
+    const bool by_client = change.origin == config::Origin::kClient;
+    if (!vhost->routes.bind(binding)) {
+      // What the file has made is the client's, too, from now on, and stays when the file changes.
+      if (by_client && vhost->file_bindings.erase(binding) > 0 && is_stored(*vhost, binding)) {
+        record(put_change(*vhost, binding));
+      }
+      // The answer does not depend on whether that can be stored.
+      return wait(turn_.changes.size(), reply, again);
+    }
+    if (by_client) {
+      vhost->file_bindings.erase(binding);
+    } else {
+      vhost->file_bindings.insert(binding);
+    }
+    if (is_stored(*vhost, binding)) record(put_change(*vhost, binding));
     record_undo([this, vhost, binding] {
       vhost->routes.unbind(binding);
       changed(*vhost);

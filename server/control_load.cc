@@ -17,6 +17,7 @@ void Control::load(const config::StoredDefinitions& stored, config::MetadataStor
   load_queues(stored);
   complete_delay_queues();
   load_bindings(stored, failures == 0);
+  load_origins(stored);
   recording_ = true;
   if (stored.queues.empty() && stored.exchanges.empty() && stored.bindings.empty()) return;
   spdlog::info("definitions loaded: {} exchanges, {} queues, {} bindings in {} vhosts",
@@ -94,15 +95,20 @@ void Control::load_queues(const config::StoredDefinitions& stored) {
   }
 }
 
+exchange::Binding Control::to_binding(const config::BindingDefinition& definition) {
+  exchange::Binding binding;
+  binding.source = definition.source;
+  binding.destination = definition.destination;
+  binding.to_exchange = definition.destination_kind == config::DestinationKind::kExchange;
+  binding.routing_key = definition.routing_key;
+  binding.arguments = exchange::sort_arguments(definition.arguments);
+  return binding;
+}
+
 void Control::load_bindings(const config::StoredDefinitions& stored, bool drop_dangling) {
   for (const auto& [definition, origin] : stored.bindings) {
     Vhost& vhost = require_vhost(definition.vhost);
-    exchange::Binding binding;
-    binding.source = definition.source;
-    binding.destination = definition.destination;
-    binding.to_exchange = definition.destination_kind == config::DestinationKind::kExchange;
-    binding.routing_key = definition.routing_key;
-    binding.arguments = definition.arguments;
+    const exchange::Binding binding = to_binding(definition);
     const auto source = vhost.exchanges.find(binding.source);
     const bool complete = source != vhost.exchanges.end() &&
                           (binding.to_exchange ? vhost.exchanges.contains(binding.destination)
@@ -110,6 +116,7 @@ void Control::load_bindings(const config::StoredDefinitions& stored, bool drop_d
     if (complete &&
         !exchange::RouteBuilder::validate(exchange::routing_type(source->second.spec), binding)) {
       vhost.routes.bind(binding);
+      if (origin == config::Origin::kConfiguration) vhost.file_bindings.insert(binding);
       continue;
     }
     spdlog::error("stored binding from '{}' to '{}' in vhost '{}' not restored: {}", binding.source,

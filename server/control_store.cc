@@ -163,8 +163,7 @@ config::Change Control::put_change(const Vhost& vhost, const std::string& name,
   return config::put_queue(definition, queue.store_id, queue.origin);
 }
 
-config::Change Control::put_change(const Vhost& vhost, const exchange::Binding& binding,
-                                   config::Origin origin) const {
+config::Change Control::put_change(const Vhost& vhost, const exchange::Binding& binding) const {
   config::BindingDefinition definition;
   definition.vhost = vhost.name;
   definition.source = binding.source;
@@ -173,7 +172,9 @@ config::Change Control::put_change(const Vhost& vhost, const exchange::Binding& 
       binding.to_exchange ? config::DestinationKind::kExchange : config::DestinationKind::kQueue;
   definition.routing_key = binding.routing_key;
   definition.arguments = binding.arguments;
-  return config::put_binding(definition, origin);
+  const bool of_file = vhost.file_bindings.contains(binding);
+  return config::put_binding(definition,
+                             of_file ? config::Origin::kConfiguration : config::Origin::kClient);
 }
 
 }  // namespace leveret::server

@@ -123,12 +123,13 @@ void DataDirectory::lock(Purpose purpose) {
   int fd = ::open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR);
   const bool writable = fd >= 0;
   if (!writable && purpose == Purpose::kInspect && (errno == EROFS || errno == EACCES)) {
-    // A lock can be taken on a file that is only read. Where there is none, no broker is either.
+    // Where there is no such file, no broker is either.
     fd = ::open(name.c_str(), O_RDONLY | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT) return;
   }
   if (fd < 0) fail(fmt::format("cannot open {}: {}", kLockName, std::strerror(errno)));
-  if (::flock(fd, LOCK_EX | LOCK_NB) != 0) {
+  // NFS takes no exclusive lock on a file that is only read. A shared one keeps a broker away, too.
+  if (::flock(fd, (writable ? LOCK_EX : LOCK_SH) | LOCK_NB) != 0) {
     const int error = errno;
     const std::string who = holder(fd);
     ::close(fd);

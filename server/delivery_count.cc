@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "protocol/properties.h"
+#include "queue/message_headers.h"
 
 namespace leveret::server {
 
@@ -17,18 +18,7 @@ queue::MessageRef with_delivery_count(const queue::Message& message, std::uint32
   }
   headers.int64(kDeliveryCount, count);
   const std::string table = headers.take();
-  properties.headers = protocol::FieldTable(table);
-  const std::string encoded = protocol::encode_properties(properties);
-
-  queue::Message::Parts parts;
-  parts.exchange = message.exchange();
-  parts.routing_key = message.routing_key();
-  parts.properties = encoded;
-  parts.body_size = message.body_size();
-  parts.persistent = message.persistent();
-  parts.priority = message.priority();
-  parts.expiration_ms = message.expiration_ms();
-  return queue::Message::copy_with(message, parts);
+  return with_headers(message, protocol::FieldTable(table));
 }
 
 }  // namespace leveret::server

@@ -1,16 +1,17 @@
 #include "server/durable_store.h"
 
 #include <algorithm>
+#include <bit>
 #include <chrono>
 #include <random>
 #include <spdlog/spdlog.h>
 #include <stdexcept>
-#include <thread>
 #include <utility>
 
 #include "queue/store/posix_disk.h"
 #include "server/broker.h"
 #include "server/loop.h"
+#include "server/processors.h"
 #include "server/store_progress.h"
 
 namespace leveret::server {
@@ -25,6 +26,9 @@ constexpr std::uint64_t kFileBytesMax = 32u << 20;
 // A journal file is at most this part of the file system, the whole journal eight files.
 constexpr std::uint64_t kFilePart = 64;
 constexpr std::uint64_t kFiles = 8;
+// What it takes to go on on a full disk: acknowledgements, and two copies of the state of some
+// 100,000 queues.
+constexpr std::uint64_t kReserveBytesMax = 16u << 20;
 
 // Settlements that nobody waits for are on stable storage after this long at most, and a bit.
 constexpr std::chrono::milliseconds kSettleDelay{15};
@@ -47,20 +51,24 @@ void report(const Damage& damage) {
 }  // namespace
 
 DurableStore::DurableStore(const std::string& directory, const config::Durability& durability,
-                           const Clock& clock)
+                           std::uint64_t journal_most, const Clock& clock)
     : durability_(durability), worker_(std::make_unique<queue::store::ThreadWorker>()) {
   auto disk = queue::store::open_posix_disk(directory);
   if (!disk) throw std::runtime_error(disk.error().what);
   disk_ = std::move(*disk);
   Store::Options options;
   if (const auto space = disk_->space()) {
-    options.journal_file_bytes = std::clamp(space->total / kFilePart, kFileBytesMin, kFileBytesMax);
+    const std::uint64_t share = std::min(space->total / kFilePart, journal_most / kFiles);
+    options.journal_file_bytes =
+        std::min(std::clamp(share, kFileBytesMin, kFileBytesMax), space->file_max);
+    options.segment_bytes = space->file_max / 2;
   }
   options.journal_bytes = kFiles * options.journal_file_bytes;
+  options.reserve_bytes = std::bit_floor(std::min(options.journal_file_bytes, kReserveBytesMax));
   options.random = draw;
   options.on_failed = [this](const std::string& what) { on_failed(what); };
   options.on_damage = report;
-  options.recovery.threads = std::thread::hardware_concurrency();
+  options.recovery.threads = available_processors();
   options.recovery.progress = StoreProgress("reading the journal", clock,
                                             [](const auto& line) { spdlog::info("{}", line); });
   options.on_disk_trouble = [](const std::string& what) {
@@ -215,7 +223,8 @@ bool DurableStore::has_room(std::uint64_t bytes) const {
   const std::uint64_t file_bytes = store_->journal_file_bytes();
   if (bytes < file_bytes / 2) return true;
   const auto space = disk_->space();
-  return !space || space->free > bytes + file_bytes;
+  if (!space) return true;
+  return space->free > bytes + file_bytes && space->file_max / 2 > bytes;
 }
 
 void DurableStore::on_failed(const std::string& what) {

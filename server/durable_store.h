@@ -26,9 +26,10 @@ class Broker;
 // Built before the loops run; start() once they can take mail.
 class DurableStore {
  public:
-  // Reads the store. Throws std::runtime_error if it must not or cannot be used.
+  // Reads the store. `journal_most`: bytes that the journal may grow to, about, because a restart
+  // has to read it into memory. Throws std::runtime_error if the store must not or cannot be used.
   DurableStore(const std::string& directory, const config::Durability& durability,
-               const Clock& clock);
+               std::uint64_t journal_most, const Clock& clock);
   ~DurableStore();
 
   queue::store::Store& store() { return *store_; }

@@ -62,6 +62,13 @@ AmqpError precondition_error(std::string_view text) {
   return make_error(ReplyCode::kPreconditionFailed, std::string(text));
 }
 
+protocol::AmqpError header_too_large_error(const queue::Message& message, std::uint32_t frame_max) {
+  return make_error(ReplyCode::kContentTooLarge,
+                    "message from exchange " + quoted(message.exchange()) + ", routing key " +
+                        quoted(message.routing_key()) + ": its headers take more than frame_max, " +
+                        std::to_string(frame_max) + " bytes on this connection");
+}
+
 protocol::AmqpError delay_queue_error(std::string_view queue, std::string_view vhost) {
   return protocol::make_error(protocol::ReplyCode::kAccessRefused,
                               "queue '" + std::string(queue) + "' in vhost '" + std::string(vhost) +

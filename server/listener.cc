@@ -1,17 +1,20 @@
 #include "server/listener.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <memory>
 #include <spdlog/spdlog.h>
-#include <stdexcept>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <system_error>
 #include <unistd.h>
 #include <utility>
 
+#include <boost/asio/ip/v6_only.hpp>
+
 #include "server/broker.h"
+#include "server/listen_address.h"
 #include "server/loop.h"
 #include "server/session.h"
 
@@ -37,24 +40,87 @@ bool takes_reserved_descriptor(int descriptor) {
   return static_cast<rlim_t>(descriptor) + kReservedDescriptors >= limit.rlim_cur;
 }
 
+// What Linux reports of a connection that never came to be, or is no longer there, see accept(2).
+bool concerns_one_connection(int error) {
+  switch (error) {
+    case ECONNABORTED:
+    case EHOSTDOWN:
+    case EHOSTUNREACH:
+    case ENETDOWN:
+    case ENETUNREACH:
+    case ENONET:
+    case ENOPROTOOPT:
+    case EOPNOTSUPP:
+    case EPROTO:
+      return true;
+    default:
+      return false;
+  }
+}
+
+std::string text(const tcp::endpoint& endpoint) {
+  const std::string host = endpoint.address().to_string();
+  return (endpoint.address().is_v6() ? "[" + host + "]" : host) + ":" +
+         std::to_string(endpoint.port());
+}
+
+// A host may have been built or set up without IPv6.
+bool is_missing(const boost::system::error_code& error) {
+  return error == boost::asio::error::address_family_not_supported ||
+         error == boost::system::errc::address_not_available;
+}
+
+enum class Need : std::uint8_t { kNone, kWhereItExists, kAlways };
+
+struct WantedAddress {
+  boost::asio::ip::address address;
+  std::uint16_t port;
+  Need need;         // whether the start fails without it
+  bool shares_port;  // 0: the one that the kernel chose for the address before, if it is free
+};
+
+std::vector<WantedAddress> addresses_of(const std::vector<config::Listener>& listeners) {
+  std::vector<WantedAddress> all;
+  for (const config::Listener& listener : listeners) {
+    bool first = true;
+    for (const auto& address : listen_addresses(listener.address)) {
+      Need need = listener.address.empty() ? Need::kNone : Need::kWhereItExists;
+      if (first || address.is_v4()) need = Need::kAlways;
+      const auto same = std::find_if(all.begin(), all.end(), [&](const WantedAddress& one) {
+        return one.address == address && one.port == listener.port && one.port != 0;
+      });
+      if (same == all.end()) {
+        all.push_back({address, listener.port, need, listener.port == 0 && !first});
+      } else {
+        same->need = std::max(same->need, need);
+      }
+      first = false;
+    }
+  }
+  return all;
+}
+
+bool can_do_without(Need need, const boost::system::error_code& error) {
+  return need == Need::kNone || (need == Need::kWhereItExists && is_missing(error));
+}
+
 }  // namespace
 
-Listener::Listener(Broker& broker, Loop& loop, const config::Listener& settings)
+Listener::Listener(Broker& broker, Loop& loop, const tcp::endpoint& endpoint, Families families)
     : broker_(broker), loop_(loop), acceptor_(loop.io()), retry_(loop.io()) {
-  const std::string wanted = settings.address + ":" + std::to_string(settings.port);
   try {
-    const tcp::endpoint endpoint(boost::asio::ip::make_address(settings.address), settings.port);
     acceptor_.open(endpoint.protocol());
     acceptor_.set_option(tcp::acceptor::reuse_address(true));
+    if (endpoint.address().is_v6()) {
+      acceptor_.set_option(boost::asio::ip::v6_only(families == Families::kOwn));
+    }
     acceptor_.bind(endpoint);
     acceptor_.listen(kBacklog);
     acceptor_.non_blocking(true);
-    const tcp::endpoint bound = acceptor_.local_endpoint();
-    const std::string host = bound.address().to_string();
-    address_ =
-        (bound.address().is_v6() ? "[" + host + "]" : host) + ":" + std::to_string(bound.port());
+    address_ = text(acceptor_.local_endpoint());
   } catch (const boost::system::system_error& error) {
-    throw std::runtime_error("cannot listen on " + wanted + ": " + error.code().message());
+    throw ListenError("cannot listen on " + text(endpoint) + ": " + error.code().message(),
+                      error.code());
   }
 }
 
@@ -86,8 +152,7 @@ void Listener::accept() {
       hand_over(descriptor);
       continue;
     }
-    // A client may have gone before it was its turn.
-    if (errno == EINTR || errno == ECONNABORTED) continue;
+    if (errno == EINTR || concerns_one_connection(errno)) continue;
     if (errno == EAGAIN || errno == EWOULDBLOCK) break;
     return retry_later(std::generic_category().message(errno));
   }
@@ -112,6 +177,35 @@ void Listener::hand_over(int descriptor) {
                loop.add_session(session);
                session->start();
              }));
+}
+
+std::vector<std::unique_ptr<Listener>> open_listeners(Broker& broker, Loop& loop,
+                                                      std::vector<config::Listener> wanted) {
+  if (wanted.empty()) wanted.emplace_back();
+  const std::vector<WantedAddress> all = addresses_of(wanted);
+  std::vector<std::unique_ptr<Listener>> open;
+  const auto open_one = [&](const WantedAddress& one, std::uint16_t port) {
+    const bool beside_ipv4 = std::any_of(all.begin(), all.end(), [&one](const auto& other) {
+      return other.address.is_v4() && other.port == one.port;
+    });
+    open.push_back(std::make_unique<Listener>(
+        broker, loop, tcp::endpoint(one.address, port),
+        beside_ipv4 ? Listener::Families::kOwn : Listener::Families::kBoth));
+  };
+  for (const WantedAddress& one : all) {
+    try {
+      try {
+        open_one(one, one.shares_port ? open.back()->port() : one.port);
+      } catch (const ListenError& error) {
+        if (!one.shares_port || error.code != boost::asio::error::address_in_use) throw;
+        open_one(one, 0);
+      }
+    } catch (const ListenError& error) {
+      if (!can_do_without(one.need, error.code)) throw;
+      spdlog::warn("{}; left out", error.what());
+    }
+  }
+  return open;
 }
 
 }  // namespace leveret::server

@@ -1,7 +1,10 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
+#include <stdexcept>
 #include <string>
+#include <vector>
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -13,18 +16,30 @@ namespace leveret::server {
 class Broker;
 class Loop;
 
+class ListenError : public std::runtime_error {
+ public:
+  ListenError(const std::string& what, const boost::system::error_code& why)
+      : std::runtime_error(what), code(why) {}
+  const boost::system::error_code code;
+};
+
 // Accepts connections on one address and spreads them over the loops.
 //
 // Home loop: control.
 class Listener {
  public:
-  // Binds and listens; throws std::runtime_error that names the address.
-  Listener(Broker& broker, Loop& loop, const config::Listener& settings);
+  // An address of IPv6 may take IPv4 in, too: "::" then stands for all addresses.
+  enum class Families : std::uint8_t { kOwn, kBoth };
+
+  // Binds and listens; throws ListenError, which names the address.
+  Listener(Broker& broker, Loop& loop, const boost::asio::ip::tcp::endpoint& endpoint,
+           Families families);
 
   void start();
   void stop();
   // With the port the kernel chose, if it did.
   const std::string& address() const { return address_; }
+  std::uint16_t port() const { return acceptor_.local_endpoint().port(); }
 
  private:
   void wait();
@@ -40,5 +55,13 @@ class Listener {
   std::string address_;
   std::uint16_t next_loop_ = 0;
 };
+
+// Opens all that are wanted, each on all addresses that it stands for (see listen_addresses()), on
+// the same port where the kernel chooses it. None wanted: the default, port 5672 of this host only.
+// An address of IPv6 that this host does not have is left out with a warning where another one of
+// its listener is open; so is whatever keeps the default one from ::1. Else throws
+// std::runtime_error that names the address.
+std::vector<std::unique_ptr<Listener>> open_listeners(Broker& broker, Loop& loop,
+                                                      std::vector<config::Listener> wanted);
 
 }  // namespace leveret::server

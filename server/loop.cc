@@ -260,8 +260,9 @@ void Loop::install_settings(std::shared_ptr<const RuntimeSettings> settings) {
   settings_ = std::move(settings);
 }
 
-void Loop::set_alarm(const std::string& reason) {
+void Loop::set_alarm(const std::string& reason, bool memory_low) {
   alarm_ = reason;
+  memory_low_ = memory_low;
   for (const std::shared_ptr<Session>& session : sessions()) session->on_alarm_changed();
 }
 

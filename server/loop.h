@@ -113,6 +113,11 @@ class Loop {
   // Publishers send faster than the disk takes what memory cannot hold, or than the journal gets
   // shorter: they are not read.
   bool holds_publishers() const { return holds_publishers_; }
+  // Memory is short although queues have moved to the disk what they could: a consumer that has
+  // much unacknowledged gets nothing until it acknowledges some of it, or memory is there again.
+  bool holds_deliveries() const { return holds_deliveries_; }
+  // See QueueOptions::thrifty.
+  const bool* thrifty() const { return &thrifty_; }
   // To its channel, wherever that lives.
   void answer_published(const PublishedMail& mail);
   // The store has failed: nothing is confirmed any more.
@@ -152,7 +157,7 @@ class Loop {
   void install_settings(std::shared_ptr<const RuntimeSettings> settings);
   // Set while a memory or disk alarm is on; see Alarms. Empty: none.
   const std::string& alarm() const { return alarm_; }
-  void set_alarm(const std::string& reason);
+  void set_alarm(const std::string& reason, bool memory_low);
 
   exchange::Router& router() { return router_; }
   DeadLetters& dead_letters() { return *dead_letters_; }
@@ -202,7 +207,10 @@ class Loop {
   void run_durable();
   // Moves messages to the disk if they take too much memory.
   void page_out();
+  // The same, of so many bytes at least.
+  void page_out_largest(std::uint64_t wanted);
   void hold_publishers(bool hold);
+  void hold_deliveries(bool hold);
   // Has the state saved so that the disk space of what was consumed comes back.
   void free_space();
   void tick_sessions();
@@ -244,6 +252,9 @@ class Loop {
   MonotonicMs freed_at_ = 0;       // when free_space() asked last
   MonotonicMs paged_at_ = 0;       // when page_out() looked last
   MonotonicMs look_again_at_ = 0;  // not before that at each queue
+  int smaller_pages_ = 0;          // times that their sizes were halved for want of large queues
+  bool thrifty_ = false;
+  bool holds_deliveries_ = false;
 
   std::vector<std::unique_ptr<QueueHost>> queues_;  // by QueueId::index
   std::vector<std::uint32_t> generations_;
@@ -262,6 +273,7 @@ class Loop {
   std::shared_ptr<const config::AccessTable> access_;
   std::shared_ptr<const RuntimeSettings> settings_;
   std::string alarm_;
+  bool memory_low_ = false;  // by that alarm
   exchange::Router router_;
   std::unique_ptr<char[]> read_buffer_;
   std::vector<QueueId> route_scratch_;

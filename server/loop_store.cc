@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "queue/message.h"
+#include "queue/memory_count.h"
 #include "server/broker.h"
 #include "server/durable_store.h"
 #include "server/loop.h"
@@ -19,8 +19,10 @@ constexpr std::uint64_t kBudgetPart = 8;
 constexpr std::uint64_t kPageOutMost = 32 * 1024 * 1024;
 // Disk space of what was consumed comes back this often.
 constexpr MonotonicMs kFreeInterval = 1000;
-// A queue with less in memory is left alone.
-constexpr std::uint64_t kQueueBytesMin = 512 * 1024;
+// A queue with less in memory than so many times what it keeps there is left alone.
+constexpr std::uint64_t kKeptTimes = 2;
+// Queues that would keep less than this keep nothing: their first message may be large.
+constexpr std::uint64_t kKeepLeast = 4 * 1024;
 // After a look that did not find enough the next one waits for so many times what it took; if it
 // found nothing for longer, within these bounds.
 constexpr MonotonicMs kLookFactor = 2;
@@ -153,38 +155,62 @@ void Loop::hold_publishers(bool hold) {
   for (const std::shared_ptr<Session>& session : sessions()) session->resume_reading();
 }
 
+void Loop::hold_deliveries(bool hold) {
+  if (std::exchange(holds_deliveries_, hold) == hold || hold) return;
+  for (const auto& host : queues_) {
+    if (host) host->feed_starved();
+  }
+}
+
 void Loop::page_out() {
   if (now_ - paged_at_ < kPageOutInterval && !holds_publishers_) return;
   paged_at_ = now_;
   const auto held =
-      static_cast<std::uint64_t>(std::max<std::int64_t>(queue::Message::bytes_alive(), 0));
-  const std::uint64_t budget = settings_->limits.paging_budget_bytes;
+      static_cast<std::uint64_t>(std::max<std::int64_t>(queue::MemoryCount::total(), 0));
+  const MemoryPlan& plan = settings_->memory;
+  // What else takes memory is not known, but messages can make room for it.
+  const std::uint64_t budget = memory_low_ ? plan.paging_budget / 2 : plan.paging_budget;
+  const bool far_over = held > budget + budget / 4;
+  thrifty_ = far_over;
+  hold_deliveries(held > plan.delivery_budget || (memory_low_ && held > plan.delivery_budget / 2) ||
+                  (holds_deliveries_ && held > plan.delivery_budget / kBudgetPart * 7));
   const bool overflows = durable_->store().journal_overflows();
-  if (store_->pages_being_written() > 0) {
-    return hold_publishers(overflows || held > budget + budget / 4);
-  }
+  if (store_->pages_being_written() > 0) return hold_publishers(overflows || far_over);
   hold_publishers(overflows);
+  if (held <= budget / 2) smaller_pages_ = 0;
   if (held <= budget || now_ < look_again_at_) return;
+  page_out_largest(std::min(held - budget + budget / kBudgetPart, kPageOutMost));
+}
+
+void Loop::page_out_largest(std::uint64_t wanted) {
   const MonotonicMs begin = clock_.now_ms();
-  const std::uint64_t wanted = std::min(held - budget + budget / kBudgetPart, kPageOutMost);
+  queue::PageSizes sizes = settings_->memory.pages;
+  sizes.page_bytes >>= smaller_pages_;
+  sizes.keep_bytes >>= smaller_pages_;
   std::uint64_t left = wanted;
   std::vector<std::pair<std::uint64_t, QueueHost*>> largest;
   for (const auto& host : queues_) {
     if (!host) continue;
     const std::uint64_t bytes = host->bytes_in_memory();
-    if (bytes >= kQueueBytesMin) largest.emplace_back(bytes, host.get());
+    if (bytes >= kKeptTimes * sizes.keep_bytes) largest.emplace_back(bytes, host.get());
   }
   std::sort(largest.begin(), largest.end(), std::greater<>{});
+  const bool may_be_smaller = sizes.keep_bytes > kKeepLeast;
   for (const auto& [bytes, host] : largest) {
-    left -= host->page_out(std::min(bytes, left));
+    queue::PageSizes own = sizes;
+    own.page_bytes = std::clamp(bytes, sizes.page_bytes, settings_->memory.pages.page_bytes);
+    if (!may_be_smaller) own.keep_bytes = 0;
+    left -= host->page_out(std::min(bytes, left), own);
     if (left == 0) return;
   }
-  // The rest is in many small queues, or unacknowledged, and looking for it takes time.
+  // The rest is in smaller queues, whose turn it is next, or unacknowledged, and looking for it
+  // takes time.
+  if (may_be_smaller) ++smaller_pages_;
   const MonotonicMs end = clock_.now_ms();
   const MonotonicMs took = end - begin;
-  look_again_at_ =
-      end + (left < wanted ? kLookFactor * took
-                           : std::clamp(kInVainFactor * took, kInVainLeast, kInVainMost));
+  look_again_at_ = end + (left < wanted || may_be_smaller
+                              ? kLookFactor * took
+                              : std::clamp(kInVainFactor * took, kInVainLeast, kInVainMost));
 }
 
 }  // namespace leveret::server

@@ -14,6 +14,8 @@
 #include "server/logging.h"
 #include "server/options.h"
 #include "server/ping.h"
+#include "server/signals.h"
+#include "server/standard_files.h"
 #include "server/system_clock.h"
 
 namespace {
@@ -39,6 +41,12 @@ void raise_descriptor_limit() {
 }
 
 int serve(const Options& options) {
+  // Whoever reads the log may end.
+  std::signal(SIGPIPE, SIG_IGN);
+  // A limit on the size of files is an error of the write that meets it, like a full disk.
+  std::signal(SIGXFSZ, SIG_IGN);
+  leveret::server::start_logging();
+  leveret::server::Signals signals;
   auto configuration = load(options);
   const leveret::config::Settings as_read = configuration.settings;
   std::string& data_dir = configuration.settings.data_dir;
@@ -52,8 +60,6 @@ int serve(const Options& options) {
   const leveret::server::DataDirectory data_directory(data_dir);
   data_dir = data_directory.path();
   raise_descriptor_limit();
-  // A limit on the size of files is an error of the write that meets it, like a full disk.
-  std::signal(SIGXFSZ, SIG_IGN);
   const leveret::server::SystemClock clock;
   leveret::server::Broker broker(std::move(configuration),
                                  {options.config_file,
@@ -63,20 +69,19 @@ int serve(const Options& options) {
                                   as_read},
                                  clock);
   broker.start();
+  const leveret::server::Signals::Receiver receiver(
+      signals, [&broker](int signal) { broker.take_signal(signal); });
   spdlog::info("Server startup complete");
   return broker.run();
 }
 
 int ping(const Options& options) {
   const auto configuration = load(options);
-  leveret::config::Listener listener;
-  if (!configuration.settings.listeners.empty()) {
-    listener = configuration.settings.listeners.front();
-  }
-  const std::string problem = leveret::server::ping(listener);
+  const auto& listeners = configuration.settings.listeners;
+  const std::string problem =
+      leveret::server::ping(listeners.empty() ? leveret::config::Listener{} : listeners.front());
   if (problem.empty()) return 0;
-  std::fprintf(stderr, "%s:%u: %s\n", listener.address.c_str(), unsigned{listener.port},
-               problem.c_str());
+  std::fprintf(stderr, "%s\n", problem.c_str());
   return 1;
 }
 
@@ -122,13 +127,17 @@ int run(const Options& options) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  leveret::server::keep_standard_files();
   try {
-    return run(leveret::server::parse_options(argc, argv));
+    const int code = run(leveret::server::parse_options(argc, argv));
+    leveret::server::flush_log();
+    return code;
   } catch (const leveret::server::OptionError& error) {
     std::fprintf(stderr, "leveret: %s\nTry 'leveret --help'.\n", error.what());
     return kUsageError;
   } catch (const std::exception& error) {
-    std::fprintf(stderr, "%s\n", error.what());
+    leveret::server::flush_log();
+    leveret::server::print_error(error.what());
     return 1;
   }
 }

@@ -1,13 +1,15 @@
 #include "server/options.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <charconv>
 #include <cstdlib>
 #include <iterator>
 #include <sstream>
 #include <string_view>
+#include <sys/stat.h>
 
-#include "config/password.h"
+#include "server/environment.h"
 
 namespace leveret::server {
 namespace {
@@ -71,33 +73,37 @@ void set_option(Options* options, const std::string& name, const std::string& va
   }
 }
 
-// LEVERET_NAME, or RABBITMQ_NAME as RabbitMQ's container image has it; null if neither is set.
-const char* environment(const char* own, const char* rabbitmq) {
-  const char* value = std::getenv(own);
-  if (value == nullptr || *value == '\0') value = std::getenv(rabbitmq);
-  return value == nullptr || *value == '\0' ? nullptr : value;
+constexpr const char* kContainerFile = "/etc/leveret/leveret.yaml";
+
+// The file that LEVERET_CONFIG_FILE names; null: it names none.
+const char* named_config_file() {
+  const char* path = std::getenv("LEVERET_CONFIG_FILE");
+  return path == nullptr || *path == '\0' ? nullptr : path;
 }
 
-void apply_environment(config::Configuration* configuration) {
-  if (configuration->users_configured) return;
-  const char* user = environment("LEVERET_DEFAULT_USER", "RABBITMQ_DEFAULT_USER");
-  const char* password = environment("LEVERET_DEFAULT_PASS", "RABBITMQ_DEFAULT_PASS");
-  const char* vhost = environment("LEVERET_DEFAULT_VHOST", "RABBITMQ_DEFAULT_VHOST");
-  config::Definitions& definitions = configuration->definitions;
-  if (vhost != nullptr && std::none_of(definitions.vhosts.begin(), definitions.vhosts.end(),
-                                       [&](const auto& known) { return known.name == vhost; })) {
-    definitions.vhosts.push_back({.name = vhost, .description = "", .tags = {}, .limits = {}});
-    definitions.permissions.push_back({"guest", vhost, ".*", ".*", ".*"});
+// Empty: there is none.
+std::string find_container_file() {
+  const char* named = named_config_file();
+  const char* path = named == nullptr ? kContainerFile : named;
+  // One that is there but cannot be read, or a link to nothing, is a mistake to report, not to pass
+  // over.
+  struct stat ignored {};
+  if (lstat(path, &ignored) != 0 && (errno == ENOENT || errno == ENOTDIR)) return {};
+  return path;
+}
+
+// The clients of a container are outside of it.
+void apply_container_defaults(const Options& options, config::Configuration* configuration) {
+  config::Settings& settings = configuration->settings;
+  if (!configuration->listeners_configured && settings.listeners.empty()) {
+    settings.listeners.push_back({"0.0.0.0", config::Listener{}.port});
   }
-  for (config::UserDefinition& known : definitions.users) {
-    if (password != nullptr) {
-      known.password_hash = config::hash_password(password);
-      known.hashing_algorithm = "rabbit_password_hashing_sha256";
-    }
-    if (user != nullptr) known.name = user;
+  if (!configuration->loopback_users_configured) settings.loopback_users.clear();
+  if (options.config_file.empty() && named_config_file() != nullptr) {
+    configuration->notices.push_back(std::string("LEVERET_CONFIG_FILE names ") +
+                                     named_config_file() +
+                                     ", which is not there: the built-in configuration holds");
   }
-  if (user == nullptr) return;
-  for (config::PermissionDefinition& permission : definitions.permissions) permission.user = user;
 }
 
 }  // namespace
@@ -120,6 +126,8 @@ Options parse_options(int argc, const char* const* argv) {
       options.action = Options::Action::kRepair;
     } else if (name == "--json") {
       options.json = true;
+    } else if (name == "--container") {
+      options.container = true;
     } else if (name.starts_with("--")) {
       std::string value;
       if (const auto equals = name.find('='); equals != std::string::npos) {
@@ -138,6 +146,9 @@ Options parse_options(int argc, const char* const* argv) {
   if (options.json && options.action != Options::Action::kVerify &&
       options.action != Options::Action::kRepair) {
     throw OptionError("--json goes with --verify or --repair");
+  }
+  if (options.container && options.config_file.empty()) {
+    options.config_file = find_container_file();
   }
   return options;
 }
@@ -161,17 +172,22 @@ const char* help_text() {
   --loops N            event loops; 0: one up to two cores, beyond that one a core
   --loopback-users L   comma-separated users that may only connect from this host; none: no such
                        restriction (built-in default: guest)
+  --container          for a broker in a container: read the file that LEVERET_CONFIG_FILE names, or
+                       /etc/leveret/leveret.yaml, if it is there; where it does not decide, listen
+                       on every address and let guest come from anywhere
   --version            print the version and exit
   --help               print this and exit
 
-Without a configuration: 127.0.0.1:5672, user guest with password guest, vhost "/".
+Without a configuration: localhost:5672, user guest with password guest, vhost "/".
 Where no user is configured, the environment may name one: LEVERET_DEFAULT_USER,
-LEVERET_DEFAULT_PASS, LEVERET_DEFAULT_VHOST, or the same names with RABBITMQ_.
+LEVERET_DEFAULT_PASS, LEVERET_DEFAULT_VHOST, or the same names with RABBITMQ_. With _FILE behind
+any of them it names a file that holds the value.
 )";
 }
 
 void apply_overrides(const Options& options, config::Configuration* configuration) {
   config::Settings& settings = configuration->settings;
+  if (options.container) apply_container_defaults(options, configuration);
   if (options.port || options.bind) {
     if (settings.listeners.empty()) settings.listeners.emplace_back();
     settings.listeners.resize(1);
@@ -182,7 +198,11 @@ void apply_overrides(const Options& options, config::Configuration* configuratio
   if (options.log_level) settings.log.level = *options.log_level;
   if (options.loops) settings.loops = *options.loops;
   if (options.loopback_users) settings.loopback_users = *options.loopback_users;
-  apply_environment(configuration);
+  // Whoever asks a broker or looks at its data needs no user, and may not read secrets.
+  if (options.action == Options::Action::kServe ||
+      options.action == Options::Action::kCheckConfig) {
+    apply_environment(configuration);
+  }
 }
 
 }  // namespace leveret::server

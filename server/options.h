@@ -23,6 +23,10 @@ struct Options {
   };
   Action action = Action::kServe;
   bool json = false;  // kVerify, kRepair
+  // Defaults for clients that are on other hosts: see apply_overrides().
+  bool container = false;
+  // With `container`, and unless it is given: what LEVERET_CONFIG_FILE names, or
+  // /etc/leveret/leveret.yaml, if it is there.
   std::string config_file;
   std::optional<std::string> data_dir;
   std::optional<std::uint16_t> port;
@@ -43,7 +47,9 @@ Options parse_options(int argc, const char* const* argv);
 const char* help_text();
 
 // What the command line says wins over the file, and the environment's default user and vhost
-// stand in where the file names no users.
+// stand in where the file names no users (see apply_environment(), which throws). With
+// `options.container` the broker listens on every address, and guest may come from anywhere, each
+// only where the file has no key that says something else.
 void apply_overrides(const Options& options, config::Configuration* configuration);
 
 }  // namespace leveret::server

@@ -2,7 +2,7 @@
 
 #include <array>
 #include <chrono>
-#include <cstring>
+#include <vector>
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
@@ -11,6 +11,7 @@
 
 #include "protocol/frame.h"
 #include "protocol/methods.h"
+#include "server/listen_address.h"
 
 namespace leveret::server {
 namespace {
@@ -28,23 +29,24 @@ bool is_connection_start(const std::array<char, kAnswerBytes>& bytes) {
          at(10) == protocol::ConnectionStart::method_id;
 }
 
-}  // namespace
+// Those of this host where a broker that listens on `address` answers.
+std::vector<boost::asio::ip::address> reachable(const boost::asio::ip::address& address) {
+  using boost::asio::ip::address_v4;
+  using boost::asio::ip::address_v6;
+  if (!address.is_unspecified()) return {address};
+  if (address.is_v4()) return {address_v4::loopback()};
+  // A host, and most containers, may have no ::1 and yet listen on [::], for IPv4.
+  return {address_v6::loopback(), address_v4::loopback()};
+}
 
-std::string ping(const config::Listener& listener) {
-  boost::system::error_code error;
-  boost::asio::ip::address address = boost::asio::ip::make_address(listener.address, error);
-  if (error) return listener.address + " is not an address";
-  // A wildcard is not a place to connect to.
-  if (address.is_unspecified()) {
-    address = address.is_v6() ? boost::asio::ip::address(boost::asio::ip::address_v6::loopback())
-                              : boost::asio::ip::address(boost::asio::ip::address_v4::loopback());
-  }
+// Empty if it answers as it should.
+std::string ask(const tcp::endpoint& endpoint) {
   boost::asio::io_context io;
   tcp::socket socket(io);
   std::array<char, kAnswerBytes> answer{};
   std::string result = "no answer in time";
   static constexpr char kHeader[] = {'A', 'M', 'Q', 'P', 0, 0, 9, 1};
-  socket.async_connect({address, listener.port}, [&](const boost::system::error_code& failed) {
+  socket.async_connect(endpoint, [&](const boost::system::error_code& failed) {
     if (failed) {
       result = failed.message();
       return;
@@ -67,6 +69,18 @@ std::string ping(const config::Listener& listener) {
   });
   io.run_for(kTimeout);
   return result;
+}
+
+}  // namespace
+
+std::string ping(const config::Listener& listener) {
+  std::string problem;
+  for (const auto& address : reachable(listen_addresses(listener.address).front())) {
+    problem = ask({address, listener.port});
+    if (problem.empty()) return "";
+  }
+  const std::string host = listener.address.empty() ? "127.0.0.1" : listener.address;
+  return host + ":" + std::to_string(listener.port) + ": " + problem;
 }
 
 }  // namespace leveret::server

@@ -1,9 +1,11 @@
 #include <algorithm>
+#include <spdlog/spdlog.h>
 #include <utility>
 
 #include "exchange/delayed.h"
 #include "protocol/methods.h"
 #include "protocol/properties.h"
+#include "queue/message_headers.h"
 #include "server/broker.h"
 #include "server/channel.h"
 #include "server/direct_reply.h"
@@ -236,6 +238,7 @@ void Channel::route_publish(queue::MessageRef message, bool replied) {
   const bool unroutable = queues.empty() && !replied;
   const exchange::RouteSnapshotRef& routes = session_.vhost()->routes;
   if (mode_ == Mode::kTransaction) {
+    if (!charge_transaction(*message, queues.size())) return;
     tx_publishes_.push_back({std::move(message),
                              queues,
                              incoming_.mandatory,
@@ -262,6 +265,7 @@ void Channel::remember_publish(const queue::Message& message, const std::vector<
 
 void Channel::hand_out(const queue::MessageRef& message, const std::vector<QueueId>& queues) {
   follow_route(queues);
+  if (queues.size() > 1) session_.note_fan_out(queues.size());
   if (mode_ == Mode::kPlain) {
     bool refused = false;
     publish_to(message, 0, queues, &refused);
@@ -337,7 +341,10 @@ void Channel::return_unroutable(const queue::MessageRef& message) {
                           .reply_text = "NO_ROUTE",
                           .exchange = message->exchange(),
                           .routing_key = message->routing_key()});
-  write_content_frames(session_.output(), session_.frame_max(), id_, message);
+  // The address for a direct reply is longer than the name that the client has sent for it.
+  const queue::MessageRef fitted = queue::fitted(message, session_.frame_max());
+  write_content_frames(session_.output(), session_.frame_max(), id_,
+                       fitted ? fitted : with_headers(*message, {}));
   session_.note_delivery(size_before);
 }
 
@@ -363,8 +370,14 @@ void Channel::direct_reply(queue::MessageRef message) {
 
 bool Channel::on_direct_reply(const queue::MessageRef& message) {
   if (reply_name_ != message->routing_key()) return false;
+  const queue::MessageRef fitted = queue::fitted(message, session_.frame_max());
+  if (fitted == nullptr) {
+    spdlog::error("connection {}: a direct reply is not delivered: {}", session_.name(),
+                  header_too_large_error(*message, session_.frame_max()).text);
+    return false;
+  }
   const std::size_t size_before = session_.output().size();
-  write_message_frames(session_.output(), session_.frame_max(), id_, message,
+  write_message_frames(session_.output(), session_.frame_max(), id_, fitted,
                        DeliverStart{reply_tag_, next_delivery_tag(), false});
   session_.note_delivery(size_before);
   return true;

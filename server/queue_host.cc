@@ -28,16 +28,22 @@ std::uint16_t stricter(std::uint16_t a, std::uint16_t b) {
   return a == 0 || b == 0 ? std::max(a, b) : std::min(a, b);
 }
 
+void log_withheld(const QueueIdentity& queue, const ConsumerLink& link,
+                  const queue::Message& message) {
+  spdlog::error(
+      "consumer '{}' of queue '{}' in vhost '{}' does not get a message with routing key '{}': its "
+      "properties take {} bytes, too many for the frame_max of that connection; it stays in the "
+      "queue",
+      link.tag, queue.name, queue.vhost, message.routing_key(), message.properties().size());
+}
+
 }  // namespace
 
 QueueHost::QueueHost(Loop& loop, QueueIdentity identity, const config::QueueSettings& settings)
     : loop_(loop),
       identity_(std::move(identity)),
-      core_({identity_.store_id != 0,
-             identity_.auto_delete,
-             settings,
-             loop.store().journal_file(),
-             {}},
+      core_({identity_.store_id != 0, identity_.auto_delete, settings, loop.store().journal_file(),
+             loop.shared_settings()->memory.pages, loop.thrifty()},
             loop.now()) {
   store_key_ = loop_.store().attach(identity_.store_id, *this);
   if (identity_.store_id != 0) {
@@ -132,10 +138,10 @@ QueueHost::ConsumeResult QueueHost::consume(const ConsumeRequest& request) {
   link->prefetch = request.prefetch;
   link->priority = request.priority;
   link->wants_cancel_notice = request.wants_cancel_notice;
-  link->id =
-      core_.add_consumer({link.get(), request.no_ack, request.exclusive,
-                          stricter(request.prefetch, request.global_prefetch), request.priority},
-                         loop_.now());
+  link->id = core_.add_consumer({link.get(), request.no_ack, request.exclusive,
+                                 stricter(request.prefetch, request.global_prefetch),
+                                 request.priority, header_room(request.frame_max)},
+                                loop_.now());
   const ConsumerId id = link->id;
   links_.emplace(id, std::move(link));
   loop_.mark_dirty(*this);
@@ -145,6 +151,7 @@ QueueHost::ConsumeResult QueueHost::consume(const ConsumeRequest& request) {
 void QueueHost::cancel(ConsumerId id) {
   const ConsumerLink* link = find_link(id);
   if (link == nullptr) return;
+  if ((link->paused & kPausedByMemory) != 0) --starved_;
   const bool in_turn = settings().single_active_consumer && !link->no_ack;
   if (in_turn && link->bytes_under_way > 0) wait_for_returns(link->to.loop);
   EffectsLease effects(loop_);
@@ -172,21 +179,27 @@ void QueueHost::returns_came(std::uint64_t wait) {
   loop_.mark_dirty(*this);
 }
 
-void QueueHost::get(bool no_ack, GetAnswer answer) {
-  if (!getters_.empty() || !try_get(no_ack, answer))
-    getters_.push_back({no_ack, std::move(answer)});
+std::uint32_t QueueHost::header_room(std::uint32_t frame_max) const {
+  return counts_deliveries() ? frame_max - kDeliveryCountBytes : frame_max;
 }
 
-bool QueueHost::try_get(bool no_ack, const GetAnswer& answer) {
+void QueueHost::get(Getter getter) {
+  if (!getters_.empty() || !try_get(getter)) getters_.push_back(std::move(getter));
+}
+
+bool QueueHost::try_get(const Getter& getter) {
   EffectsLease effects(loop_);
   const bool ready = core_.ready_to_get(loop_.now(), effects.get());
   std::optional<queue::MessageQueue::Got> got;
-  if (ready) got = core_.get(no_ack, loop_.now(), effects.get());
+  if (ready) {
+    got = core_.get(getter.no_ack, loop_.now(), effects.get(), header_room(getter.frame_max));
+  }
+  if (got) delivered_at_ = loop_.now();
   if (got && counts_deliveries()) {
     got->message = with_delivery_count(*got->message, got->delivery_count);
   }
   execute(*effects);
-  if (ready) answer(std::move(got));
+  if (ready) getter.answer(std::move(got));
   return ready;
 }
 
@@ -194,15 +207,20 @@ void QueueHost::store_answered(Effects& effects) {
   execute(effects);
   while (!getters_.empty()) {
     const Getter first = getters_.front();
-    if (!try_get(first.no_ack, first.answer)) break;
+    if (!try_get(first)) break;
     getters_.pop_front();
   }
   loop_.mark_dirty(*this);
 }
 
-std::uint64_t QueueHost::page_out(std::uint64_t bytes) {
+std::uint64_t QueueHost::page_out(std::uint64_t bytes, queue::PageSizes sizes) {
+  // What was read for a client must not go back to the disk before that client gets it.
+  constexpr MonotonicMs kInUseMs = 1000;
+  if (!links_.empty() || !getters_.empty() || loop_.now() - delivered_at_ < kInUseMs) {
+    sizes.keep_bytes = std::max<std::uint64_t>(sizes.keep_bytes, 1);
+  }
   EffectsLease effects(loop_);
-  const std::uint64_t taken = core_.page_out(bytes, effects.get());
+  const std::uint64_t taken = core_.page_out(bytes, sizes, effects.get());
   execute(*effects);
   return taken;
 }
@@ -225,6 +243,7 @@ void QueueHost::settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) 
       break;
   }
   execute(*effects);
+  feed_starved();
   if (core_.counts().ready == 0) return;
   // Credit that came back is used before the client's next method is looked at, as in RabbitMQ: a
   // cancel that follows an ack does not keep the next message from being delivered.
@@ -269,6 +288,7 @@ void QueueHost::resume(ConsumerId id, PauseReason reason) {
   ConsumerLink* link = find_link(id);
   if (link == nullptr || (link->paused & reason) == 0) return;
   link->paused &= static_cast<std::uint8_t>(~reason);
+  if (reason == kPausedByMemory) --starved_;
   if (link->paused != 0) return;
   core_.resume_consumer(id);
   if (core_.counts().ready == 0) return;
@@ -397,9 +417,13 @@ void QueueHost::execute(Effects& effects) {
 void QueueHost::deliver(queue::Effect& effect) {
   delivered_at_ = loop_.now();
   auto& link = *static_cast<ConsumerLink*>(effect.cookie);
+  if (effect.withheld) [[unlikely]]
+    return log_withheld(identity_, link, *effect.message);
   if (effect.delivery_count > 0 && counts_deliveries()) {
     effect.message = with_delivery_count(*effect.message, effect.delivery_count);
   }
+  if (loop_.holds_deliveries()) [[unlikely]]
+    starve(link);
   if (link.local != nullptr) {
     if (!link.local->channel->deliver(*link.local, identity_.id, effect)) {
       pause(link.id, kPausedByOutput);
@@ -419,6 +443,33 @@ void QueueHost::deliver(queue::Effect& effect) {
   link.bytes_under_way += mail.message->footprint();
   loop_.send(link.to.loop, std::move(mail));
   if (link.bytes_under_way >= kWindowBytes) pause(link.id, kPausedByWindow);
+}
+
+void QueueHost::starve(ConsumerLink& link) {
+  if (link.no_ack || (link.paused & kPausedByMemory) != 0) return;
+  const std::uint64_t unacked = core_.unacked_bytes(link.id);
+  if (unacked < kUnackedAlways) return;
+  pause(link.id, kPausedByMemory);
+  ++starved_;
+  if (std::exchange(link.starved_logged, true)) return;
+  spdlog::warn(
+      "memory is short, and consumer '{}' of queue '{}' in vhost '{}' has {} MiB unacknowledged: "
+      "it "
+      "gets no more until it acknowledges; a prefetch count avoids this",
+      link.tag, identity_.name, identity_.vhost, unacked >> 20);
+}
+
+void QueueHost::feed_starved() {
+  if (starved_ == 0) [[likely]]
+    return;
+  std::vector<ConsumerId> fed;
+  for (const auto& [id, link] : links_) {
+    if ((link->paused & kPausedByMemory) != 0 &&
+        (!loop_.holds_deliveries() || core_.unacked_bytes(id) < kUnackedAlways)) {
+      fed.push_back(id);
+    }
+  }
+  for (ConsumerId id : fed) resume(id, kPausedByMemory);
 }
 
 void QueueHost::cancel_notice(ConsumerLink& link) {

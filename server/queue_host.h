@@ -29,6 +29,7 @@ enum PauseReason : std::uint8_t {
   kPausedByOutput = 1,    // bytes wait for its socket
   kPausedByPrefetch = 2,  // its channel is at its global prefetch
   kPausedByWindow = 4,    // too many bytes are under way to its loop
+  kPausedByMemory = 8,    // memory is short, and it has much unacknowledged
 };
 
 // A consumer as its queue's home loop knows it.
@@ -45,6 +46,7 @@ struct ConsumerLink {
   std::uint8_t paused = 0;            // PauseReason bits
   std::uint64_t bytes_under_way = 0;  // to another loop, not yet in its socket's buffer
   bool wants_cancel_notice = false;
+  bool starved_logged = false;
 };
 
 struct ConsumeRequest {
@@ -56,6 +58,7 @@ struct ConsumeRequest {
   bool exclusive = false;
   std::uint16_t prefetch = 0;
   std::uint16_t global_prefetch = 0;
+  std::uint32_t frame_max = UINT32_MAX;
   std::int32_t priority = 0;
   bool wants_cancel_notice = false;
 };
@@ -119,7 +122,12 @@ class QueueHost final : public queue::store::StoredQueue {
   void cancel(ConsumerId id);
   // Answers at once if the next message is at hand, else when it is.
   using GetAnswer = std::function<void(std::optional<queue::MessageQueue::Got>)>;
-  void get(bool no_ack, GetAnswer answer);
+  struct Getter {
+    bool no_ack;
+    std::uint32_t frame_max;
+    GetAnswer answer;
+  };
+  void get(Getter getter);
   void settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs);
   // The broker ends in good order, and nobody gets anything any more.
   void unmark_rest();
@@ -130,6 +138,9 @@ class QueueHost final : public queue::store::StoredQueue {
 
   void pause(ConsumerId id, PauseReason reason);
   void resume(ConsumerId id, PauseReason reason);
+  // Resumes consumers that were paused for want of memory: all if that is over, else those that
+  // have acknowledged enough.
+  void feed_starved();
   // Its channel's; 0: none. A consumer that could have more than all of its channel would be sent
   // what it has to give back.
   void set_global_prefetch(ConsumerId id, std::uint16_t count);
@@ -163,7 +174,7 @@ class QueueHost final : public queue::store::StoredQueue {
   void store_answered(queue::Effects& effects) override;
   std::uint64_t bytes_in_memory() const { return core_.bytes_in_memory(); }
   // Returns how many it took out of memory.
-  std::uint64_t page_out(std::uint64_t bytes);
+  std::uint64_t page_out(std::uint64_t bytes, queue::PageSizes sizes);
 
   // What became of a dead letter that the core keeps; see there.
   std::optional<queue::Effect> dead_letter_moved(MessageSeq seq);
@@ -194,13 +205,17 @@ class QueueHost final : public queue::store::StoredQueue {
   bool publish_delayed(const queue::Message& message);
   void execute(Effects& effects);
   void deliver(queue::Effect& effect);
+  // Pauses a consumer that has much unacknowledged while memory is short.
+  void starve(ConsumerLink& link);
   // As RabbitMQ 3.10 does: basic.get is always told the count, a consumer from 1 on.
   bool counts_deliveries() const { return settings().type == config::QueueType::kQuorum; }
   void cancel_notice(ConsumerLink& link);
   // The channels of its consumers watch what they have not acknowledged.
   void tell_ack_timeout();
   void reschedule();
-  bool try_get(bool no_ack, const GetAnswer& answer);
+  bool try_get(const Getter& getter);
+  // What is left of a frame for a header when the count of deliveries is added to it.
+  std::uint32_t header_room(std::uint32_t frame_max) const;
   // The active consumer, of that loop, has gone: the next one gets nothing until what was under way
   // to it is back.
   void wait_for_returns(std::uint16_t loop);
@@ -213,15 +228,12 @@ class QueueHost final : public queue::store::StoredQueue {
   queue::MessageQueue core_;
   boost::unordered_flat_map<ConsumerId, std::unique_ptr<ConsumerLink>, std::hash<ConsumerId>>
       links_;
-  struct Getter {
-    bool no_ack;
-    GetAnswer answer;
-  };
   std::deque<Getter> getters_;  // wait for the store
   std::unique_ptr<Deletion> deletion_;
   queue::store::QueueStore::Key store_key_ = 0;
   MonotonicMs timer_at_ = 0;  // 0: not scheduled
   MonotonicMs delivered_at_ = 0;
+  std::size_t starved_ = 0;              // consumers paused for want of memory
   std::uint64_t waits_for_returns_ = 0;  // the number of the last one
   bool dirty_ = false;
 };

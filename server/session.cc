@@ -99,9 +99,14 @@ void Session::on_event(const SocketEvents::Event& event) {
   if (asked_again_ || !readable_ || !std::exchange(reading_, false)) {
     // What came has to wait, but shows that the client lives.
     if (event.readable) last_read_ = loop_->now();
-    return;
+  } else {
+    on_readable();
   }
-  on_readable();
+  // A blocked publisher is not read, so the end of its stream would not be met before the alarm's.
+  // What it has sent behind the publish that waits is for nobody: its confirms cannot reach it.
+  if (hung_up_ && publish_held_ && !ended_ && !loop_->alarm().empty()) {
+    end("closed by the client while it was blocked");
+  }
 }
 
 void Session::on_readable() {

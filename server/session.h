@@ -130,6 +130,9 @@ class Session : public std::enable_shared_from_this<Session> {
     lags_ = true;
     lags_behind_quick_ = quick;
   }
+  // A publish goes to so many queues. One read may bring thousands of such messages, whose entries
+  // would fill the memory before the loop looks at it: after many, input waits for that look.
+  void note_fan_out(std::size_t queues);
   // Bytes published to queues of other loops and not yet taken there.
   void add_in_flight(std::uint64_t bytes) { in_flight_bytes_ += bytes; }
 
@@ -192,6 +195,7 @@ class Session : public std::enable_shared_from_this<Session> {
   bool passes_gate(std::string_view input);
   bool may_publish();
   bool may_take_content(std::string_view input);
+  static void resume_fan_out(Loop& loop, ConnectionId id);
   bool hold_publish();
   // Closes the connection if its user has too many channels for another one.
   void check_channel_limit(ChannelId channel);
@@ -292,6 +296,7 @@ class Session : public std::enable_shared_from_this<Session> {
   int moves_ = 0;
   std::uint16_t move_to_ = 0;
   std::size_t read_most_ = Loop::kReadBufferBytes;
+  std::size_t fanned_out_ = 0;  // entries of queues since input last waited for them
   std::uint64_t in_flight_bytes_ = 0;
   std::int64_t content_taken_ = 0;  // while an alarm is on
   bool holds_cancel_notices_ = false;

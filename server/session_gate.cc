@@ -51,7 +51,11 @@ bool Session::passes_gate(std::string_view input) {
 }
 
 bool Session::may_publish() {
-  if (published_ && !loop_->alarm().empty()) return hold_publish();
+  if (!loop_->alarm().empty()) {
+    // The client is told, also if this is its first message.
+    if (!std::exchange(published_, true)) on_alarm_changed();
+    return hold_publish();
+  }
   if (waits_for_tokens_) return hold_publish();
   for (PublishAccount* account : {user_account_, vhost_account_}) {
     if (account == nullptr || account->admit(id_)) continue;
@@ -98,6 +102,24 @@ void Session::take_content_slowly() {
 bool Session::hold_publish() {
   publish_held_ = true;
   return false;
+}
+
+void Session::note_fan_out(std::size_t queues) {
+  constexpr std::size_t kEntriesAtOnce = 65536;
+  fanned_out_ += queues;
+  if (fanned_out_ < kEntriesAtOnce || awaiting_) return;
+  fanned_out_ = 0;
+  hold_input();
+  loop_->send(loop_->index(), Task([id = id_](Loop& loop) { resume_fan_out(loop, id); }));
+}
+
+void Session::resume_fan_out(Loop& loop, ConnectionId id) {
+  Session* session = loop.find_session(id);
+  if (session == nullptr || session->cleaned_up_) return;
+  session->awaiting_ = false;
+  if (!session->input_waits()) return session->answered();
+  session->hold_input();
+  loop.call_at(loop.now() + 1, [id](Loop& later) { resume_fan_out(later, id); });
 }
 
 void Session::check_channel_limit(ChannelId channel) {

@@ -88,8 +88,10 @@ void Session::authenticate(const protocol::ConnectionStep& step) {
     start_linger();
     return;
   }
-  // Without the capability the client only understands a closed socket.
-  end("login refused");
+  // Without the capability the client only understands a closed socket. It gets that late, as from
+  // RabbitMQ, so that passwords are guessed slowly.
+  hold_input();
+  start_linger();
 }
 
 void Session::open_vhost(const protocol::ConnectionStep& step) {

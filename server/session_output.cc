@@ -121,11 +121,17 @@ void Session::on_tick() {
   }
   take_content_slowly();
   const MonotonicMs interval = MonotonicMs{fsm_.heartbeat_s()} * 1000;
-  if (interval == 0) return;
-  if (now - last_write_ >= interval / 2 && output_.empty()) {
+  // The end of a blocked publisher's stream may wait behind what it could not send. If it has died,
+  // its kernel answers a heartbeat with a reset.
+  constexpr MonotonicMs kBlockedProbeMs = 5000;
+  const bool due = interval == 0
+                       ? publish_held_ && blocked_sent_ && now - last_write_ >= kBlockedProbeMs
+                       : now - last_write_ >= interval / 2;
+  if (due && output_.empty()) {
     protocol::write_heartbeat(output_.buffer());
     touch_output();
   }
+  if (interval == 0) return;
   // What the peer sent may be unread because reading is paused. If that is because of what waits
   // for the peer itself, it shows that it lives by taking some of it.
   if (!reading_) last_read_ = input_waits() ? now : std::max(last_read_, last_write_);

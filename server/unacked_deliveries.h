@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "protocol/base/ids.h"
+#include "queue/counted_allocator.h"
 #include "server/mail.h"
 
 namespace leveret::server {
@@ -54,7 +55,7 @@ class UnackedDeliveries {
  private:
   void drop_settled();
 
-  std::deque<Entry> entries_;
+  std::deque<Entry, queue::CountedAllocator<Entry>> entries_;
   std::size_t alive_ = 0;
 };
 

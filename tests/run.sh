@@ -45,7 +45,7 @@ client_packages=(
 )
 full_packages=(
   clang-14 clang-format-14 lld-14 libclang-rt-14-dev
-  strace e2fsprogs xfsprogs mount util-linux valgrind
+  strace e2fsprogs xfsprogs btrfs-progs mount util-linux valgrind dpkg-dev file
 )
 
 names=() outcomes=() counts=() seconds=()
@@ -204,6 +204,7 @@ crashes() {
   stage "power cuts after declares" 300 crash_tests crash_loop.py --rounds 100 --declares
   stage "damage at rest" 600 crash_tests damage.py --trials 30 --verify
   stage "disk faults" 600 crash_tests disk_faults.py
+  stage "small containers" 900 crash_tests containers.py
   stage "deep queue" 600 crash_tests deep_queue.py --messages 1000000
 }
 
@@ -227,6 +228,7 @@ fi
 if [ $mode = full ]; then
   stage "format" 120 check_format
   stage "instructions a message" 300 instructions
+  stage "installed and packaged" 120 bash tests/installed.sh build/release
   crashes
   sanitizers
   stage "build of the fuzzers" 1500 build_fuzzers

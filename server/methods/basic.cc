@@ -52,7 +52,9 @@ void reply_got(Channel& channel, const QueueId& queue, bool no_ack, std::uint64_
                const queue::MessageQueue::Got& got) {
   const std::uint64_t tag = channel.next_delivery_tag();
   const bool elsewhere = got.appended && queue.loop != channel.session().loop().index();
-  if (!no_ack) channel.add_unacked({tag, queue, got.seq, 0, elsewhere ? store_key : 0, false});
+  if (!no_ack) {
+    channel.add_got({tag, queue, got.seq, 0, elsewhere ? store_key : 0, false}, *got.message);
+  }
   channel.reply(protocol::BasicGetOk{.delivery_tag = tag,
                                      .redelivered = got.redelivered,
                                      .exchange = got.message->exchange(),
@@ -73,29 +75,36 @@ void on_get(Channel& channel, std::string_view args) {
   const protocol::AmqpError no_queue = no_queue_error(*name, session.vhost_name());
   const auto id = session.vhost()->routes->find_queue(*name);
   if (!id) return channel.fail(no_queue);
+  // An answer that waited for memory would keep the acknowledgements behind it from being read.
+  if (!get.no_ack && !channel.may_get()) return channel.reply(protocol::BasicGetEmpty{});
   if (session.move_towards(id->loop, true)) return;
   session.await_queue<GetResult>(
       *id,
-      [no_queue, no_ack = get.no_ack, connection = session.id()](QueueHost* host,
-                                                                 const auto& reply) {
+      [no_queue, no_ack = get.no_ack, connection = session.id(), frame_max = session.frame_max()](
+          QueueHost* host, const auto& reply) {
         if (host == nullptr) return reply({no_queue, std::nullopt, 0, 0});
         if (auto error = host->check_owner(connection)) {
           return reply({std::move(error), std::nullopt, 0, 0});
         }
         host->touch();
-        host->get(no_ack, [reply, key = host->store_key(), timeout_ms = host->ack_timeout_ms()](
-                              std::optional<queue::MessageQueue::Got> got) {
-          reply({std::nullopt, std::move(got), key, timeout_ms});
-        });
+        host->get({no_ack, frame_max,
+                   [reply, key = host->store_key(), timeout_ms = host->ack_timeout_ms()](
+                       std::optional<queue::MessageQueue::Got> got) {
+                     reply({std::nullopt, std::move(got), key, timeout_ms});
+                   }});
       },
       [&channel, queue = *id, name = *name, no_ack = get.no_ack](const GetResult& result) {
         if (result.error) return channel.fail(*result.error);
         if (!result.got) return channel.reply(protocol::BasicGetEmpty{});
+        if (result.got->withheld) {
+          return channel.fail(
+              header_too_large_error(*result.got->message, channel.session().frame_max()));
+        }
         reply_got(channel, queue, no_ack, result.store_key, *result.got);
         if (!no_ack) channel.set_get_ack_timeout(queue, name, result.ack_timeout_ms);
       },
       [queue = *id, no_ack = get.no_ack](Loop& loop, const GetResult& result) {
-        if (no_ack || !result.got) return;
+        if (no_ack || !result.got || result.got->withheld) return;
         loop.send(queue.loop, SettleMail{SettleMail::Kind::kUndeliver, queue, {result.got->seq}});
       });
 }

@@ -118,6 +118,7 @@ void on_basic_consume(Channel& channel, std::string_view args) {
   request.exclusive = consume.exclusive;
   request.prefetch = channel.prefetch();
   request.global_prefetch = channel.global_prefetch();
+  request.frame_max = session.frame_max();
   request.priority = arguments.priority;
   consumer.own_ack_timeout_ms = arguments.timeout_ms;
   start_consuming({&channel, *id, *name, consume.nowait, std::move(request)});

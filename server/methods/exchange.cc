@@ -54,9 +54,10 @@ void on_declare(Channel& channel, std::string_view args) {
   wanted.internal = declare.internal;
   wanted.arguments = declare.arguments.bytes();
   if (!declare.passive && !exchange::parse_exchange_type(declare.type)) {
-    return channel.fail(
-        protocol::make_error(protocol::ReplyCode::kCommandInvalid,
-                             "unknown exchange type '" + std::string(declare.type) + "'"));
+    const bool mild = session.settings().compatibility.unknown_exchange_type_closes_channel;
+    return channel.fail(protocol::make_error(
+        mild ? protocol::ReplyCode::kPreconditionFailed : protocol::ReplyCode::kCommandInvalid,
+        "unknown exchange type '" + std::string(declare.type) + "'"));
   }
   if (wanted.name.empty()) return channel.fail(default_exchange_error());
   if (!declare.passive) {

@@ -20,7 +20,9 @@ import time
 from contextlib import contextmanager
 from pathlib import Path
 
+import payload
 from broker import Broker, NotStarted
+from bulk import BulkConnection, Publish, ack_frame
 from disks import LoopDisk, NotPossible, Tmpfs, need
 from stream import WINDOW, Stream, missing
 from wire import ClosedByBroker, NoReply, SocketClosed, connect
@@ -30,6 +32,8 @@ QUEUES = ["one", "two"]
 FAILURES = (NotStarted, SocketClosed, NoReply, ClosedByBroker, AssertionError, OSError)
 RESUME_WITHIN = 5.0
 FULL_SECONDS = 4.0
+FULL_KEYS, FULL_MESSAGES = 0x46550001 << 32, 600
+SETTLED_SECONDS = 0.5
 
 
 class Case:
@@ -140,6 +144,50 @@ def space(case, sudden):
     case.check(seconds is not None and seconds < RESUME_WITHIN, f"publishing resumes after {seconds} s")
     case.facts.append(f"resumed after {seconds or -1:.1f} s")
     time.sleep(0.5)
+    case.restart_and_compare()
+
+
+def acknowledged(case, restart):
+    """With not an octet free all messages are delivered, and acknowledged for good; then there is space, and publishing
+    goes on. `restart`: the broker was stopped and started on the full disk."""
+    case.start()
+    publisher = BulkConnection(case.broker.address)
+    publisher.call("confirm.select")
+    way, keys = Publish("", QUEUES[0]), {FULL_KEYS + number for number in range(FULL_MESSAGES)}
+    publisher.send(b"".join(way.frames(payload.make_body(key, 4096)) for key in sorted(keys)))
+    confirmed = 0
+    while confirmed < FULL_MESSAGES:
+        confirmed = max([confirmed, *(event[1] for event in publisher.events(10) if event[0] == "ack")])
+    publisher.drop()
+    fill_up(case.disk.folder / "filler", 0)
+    if restart:
+        case.check(case.broker.end() == 0, "the broker does not end in order on a full disk")
+        fill_up(case.disk.folder / "filler.2", 0)
+        case.broker.start()
+    begin = time.monotonic()
+    consumer = BulkConnection(case.broker.address)
+    first = consumer.get(QUEUES[0])
+    case.facts.append(f"basic.get answered after {time.monotonic() - begin:.1f} s")
+    consumer.send(ack_frame(first[1]))
+    found = {payload.read_key(first[3])}
+    consumer.call("basic.consume", queue=QUEUES[0])
+    while len(found) < FULL_MESSAGES and (events := consumer.events(20)):
+        for event in events:
+            if event[0] == "deliver":
+                found.add(payload.read_key(event[3]))
+                # One by one, since each sync then has something to write.
+                consumer.send(ack_frame(event[1]))
+    case.check(found == keys, f"{len(keys - found)} of {FULL_MESSAGES} messages are not delivered")
+    consumer.sync()
+    time.sleep(SETTLED_SECONDS)
+    case.facts.append(f"all taken after {time.monotonic() - begin:.1f} s")
+    case.check(case.up(), f"the broker ended with {case.broker.process.poll()}:\n{case.broker.life()[-1500:]}")
+    stream = case.stream()
+    for filler in case.disk.folder.glob("filler*"):
+        filler.unlink()
+    seconds = stream.await_confirm(time.time(), 10)
+    case.check(seconds is not None and seconds < RESUME_WITHIN, f"publishing resumes after {seconds} s")
+    case.facts.append(f"publishing resumed after {seconds or -1:.1f} s")
     case.restart_and_compare()
 
 
@@ -352,6 +400,10 @@ def small_ext4(directory):
     return LoopDisk(directory, "ext4", 160 * MEBI)
 
 
+def small_btrfs(directory):
+    return LoopDisk(directory, "btrfs", 512 * MEBI)
+
+
 def roomy_ext4(directory):
     return LoopDisk(directory, "ext4", 2048 * MEBI)
 
@@ -366,6 +418,10 @@ CASES = {
     "space-ext4": run_on(small_ext4, space, False, disk_free_limit="20MB"),
     "sudden-tmpfs": run_on(small_tmpfs, space, True, disk_free_limit="20MB"),
     "sudden-ext4": run_on(small_ext4, space, True, disk_free_limit="20MB"),
+    "acks-ext4": run_on(small_ext4, acknowledged, False, disk_free_limit="20MB"),
+    "acks-btrfs": run_on(small_btrfs, acknowledged, False, disk_free_limit="20MB"),
+    "restart-ext4": run_on(small_ext4, acknowledged, True, disk_free_limit="20MB"),
+    "restart-btrfs": run_on(small_btrfs, acknowledged, True, disk_free_limit="20MB"),
     "inodes": run_on(few_inodes, inodes, disk_free_limit="20MB"),
     "sync-1": failing("fdatasync", "EIO", 1),
     "sync-8": failing("fdatasync", "EIO", 8),

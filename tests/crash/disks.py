@@ -11,7 +11,8 @@ from pathlib import Path
 SHUTDOWN = 0x8004587D       # _IOR('X', 125, u32), of ext4 and XFS
 NO_LOG_FLUSH = 2
 LIBC = ctypes.CDLL(None, use_errno=True)
-MAKE = {"ext4": ["mkfs.ext4", "-q", "-F", "-E", "lazy_itable_init=0"], "xfs": ["mkfs.xfs", "-q", "-f"]}
+MAKE = {"ext4": ["mkfs.ext4", "-q", "-F", "-E", "lazy_itable_init=0"], "xfs": ["mkfs.xfs", "-q", "-f"],
+        "btrfs": ["mkfs.btrfs", "-q", "-f"]}
 
 
 class NotPossible(Exception):

@@ -112,11 +112,12 @@ def test_a_message_that_was_begun_is_finished(start_daemon, connect):
     assert channel.bodies(queue) == ["first", "half"]
 
 
-def begin_large(channel, queue, mebibytes):
-    """Send the beginning of a publish; returns the frames of its body."""
+def begin_large(channel, queue, mebibytes, has_begun=False):
+    """Send the beginning of a publish, or what follows its method; returns the frames of its body."""
     size = int(mebibytes * 2**20)
     step = channel.connection.frame_max - 8
-    channel.send("basic.publish", exchange="", routing_key=queue)
+    if not has_begun:
+        channel.send("basic.publish", exchange="", routing_key=queue)
     channel.header(size)
     return b"".join(frame(FRAME_BODY, channel.number, bytes(min(step, size - at))) for at in range(0, size, step))
 
@@ -134,11 +135,13 @@ def offer(channel, data, seconds):
 
 
 def test_a_large_message_waits_at_its_content_header(start_daemon, connect):
-    """Also if it is the first one of its connection, which a small one is let through as."""
-    daemon = start_daemon(FULL)
+    daemon = start_daemon()
     channel = connect(daemon.address).channel()
     queue = queue_of(channel)
-    body = begin_large(channel, queue, 40)
+    channel.send("basic.publish", exchange="", routing_key=queue)
+    channel.connection.channel().sync()
+    daemon.reload(FULL, RELOADED)
+    body = begin_large(channel, queue, 40, has_begun=True)
     expect_blocked(channel)
     sent = offer(channel, body, 1.5)
     assert sent < len(body) / 2
@@ -188,10 +191,13 @@ def test_a_publish_on_a_channel_that_was_closed_is_ignored_at_once(blocked):
 
 @pytest.mark.slow
 def test_a_blocked_connections_heartbeats_are_read_and_none_kills_it(start_daemon, connect):
-    daemon = start_daemon(FULL)
+    daemon = start_daemon()
     reading, held = (connect(daemon.address, heartbeat=2).channel() for _ in range(2))
     for channel in (reading, held):
         channel.publish("", "nowhere", b"x")
+        channel.sync()
+    daemon.reload(FULL, RELOADED)
+    for channel in (reading, held):
         expect_blocked(channel)
     held.publish("", "nowhere", b"x")
     end = time.monotonic() + 6
@@ -206,9 +212,20 @@ def test_a_blocked_connections_heartbeats_are_read_and_none_kills_it(start_daemo
 
 
 def test_a_dead_client_is_noticed_while_it_is_blocked(start_daemon, connect):
-    daemon = start_daemon(FULL)
-    channel = connect(daemon.address, heartbeat=1).channel()
-    channel.queue("gone-with-it", exclusive=True)
+    daemon = start_daemon()
+    channel = connect(daemon.address, heartbeat=2).channel()
     channel.publish("", "nowhere", b"x")
+    channel.queue("gone-with-it", exclusive=True)
+    daemon.reload(FULL, RELOADED)
     expect_blocked(channel)
     connect(daemon.address).own_soon("gone-with-it", timeout=20)
+
+
+@pytest.mark.parametrize("mebibytes", [0, 40])
+def test_one_that_dies_is_noticed_without_heartbeats(blocked, connect, mebibytes):
+    """Also if the end of its stream waits behind what it could not send."""
+    daemon, channel, queue = blocked
+    channel.queue("mine", exclusive=True)
+    offer(channel, begin_large(channel, queue, mebibytes), 0.5)
+    channel.connection.drop()
+    assert connect(daemon.address).own_soon("mine", timeout=30) == "mine"

@@ -77,8 +77,26 @@ def test_a_publisher_is_blocked_and_others_are_served(start_daemon, connect):
     queue = queue_of(other)
     publisher.publish("", queue, b"first")
     expect_blocked(publisher)
+    assert other.ready(queue) == 0
+    daemon.reload(CONFIG, "configuration reloaded")
     other.consume(queue, no_ack=True)
     assert other.delivery().body == b"first"
+
+
+def test_an_alarm_holds_from_the_first_message_of_a_connection_on(start_daemon, connect):
+    """Else whoever connects for each message is never stopped."""
+    daemon = start_daemon(FULL)
+    daemon.wait_log("disk alarm: ")
+    queue = queue_of(connect(daemon.address).channel(), durable=True)
+    publishers = [connect(daemon.address).channel() for _ in range(10)]
+    for publisher in publishers:
+        publisher.call("confirm.select")
+        publisher.publish("", queue, b"x" * 1000, delivery_mode=2)
+        expect_blocked(publisher)
+    assert not any(publisher.drain("basic.ack", settle=0.01) for publisher in publishers)
+    daemon.reload(CONFIG, "configuration reloaded")
+    for publisher in publishers:
+        publisher.wait("basic.ack")
 
 
 def test_a_reload_with_a_lower_limit_unblocks_soon(start_daemon, connect):

@@ -362,7 +362,7 @@ def test_a_vhost_that_holds_nothing_goes_with_its_place_in_the_configuration(dae
     daemon.write_config("".join(line for line in CONFIG.splitlines(True) if "other" not in line))
     before = len(daemon.output())
     daemon.start()
-    assert "vhost 'other'" not in daemon.output()[before:]
+    assert "] vhost 'other'" not in daemon.output()[before:]
     end(daemon, signal.SIGTERM)
     with contextlib.closing(sqlite3.connect(daemon.data / "definitions.db")) as database:
         assert database.execute("SELECT name FROM vhosts").fetchall() == [("/",)]

@@ -153,3 +153,10 @@ def test_255_octet_keys_pass_through_bound_exchanges(channel, name):
     channel.bind_exchange(second, first, key)
     channel.publish(first, key, b"x")
     assert channel.get_soon(queue).routing_key == key
+
+
+@pytest.mark.better
+def test_an_unknown_type_may_close_the_channel_only(start_daemon, connect):
+    daemon = start_daemon("compatibility: {unknown_exchange_type: close_channel}")
+    connect(daemon.address).channel().refused(
+        "exchange.declare", 406, "PRECONDITION_FAILED - unknown exchange type 'odd'", exchange="x", type="odd")

@@ -8,16 +8,10 @@ from pathlib import Path
 import pytest
 from amqp_codec import FRAME_BODY, FRAME_HEADER, FRAME_METHOD, frame, header_payload, method_payload
 from daemon import CONFIG
-from test_disk_alarm import publish_until_blocked
+from test_disk_alarm import expect_blocked, limited
 
 # Figures of resident memory mean nothing under a sanitizer, which takes several times as much.
 pytestmark = pytest.mark.memory
-WATERMARK_MIB = 80
-
-
-@pytest.fixture
-def small(start_daemon):
-    return start_daemon(config=CONFIG.replace("limits:\n", f"limits:\n  memory_watermark: {WATERMARK_MIB}MiB\n"))
 
 
 def resident_mib(daemon):
@@ -30,17 +24,24 @@ def peak_mib(daemon):
     return int(re.search(r"VmHWM:\s+(\d+) kB", status)[1]) / 1024
 
 
-def test_a_publisher_is_blocked_at_the_watermark_and_goes_on_below_it(small, connect):
-    publisher, other = connect(small.address).channel(), connect(small.address).channel()
+def test_a_publisher_is_blocked_at_the_watermark_and_goes_on_below_it(start_daemon, connect):
+    daemon = start_daemon()
+    publisher, other = connect(daemon.address).channel(), connect(daemon.address).channel()
     queue = publisher.queue(exclusive=False, auto_delete=False)
-    publish_until_blocked(publisher, queue)
-    assert publisher.connection.wait(0, "connection.blocked").reason == "low on memory"
+    for body in "ab":
+        publisher.publish("", queue, body)
+    publisher.await_ready(queue, 2)
+    # Less than the program itself takes.
+    daemon.reload(limited("memory_watermark: 1MiB"), "configuration reloaded")
+    expect_blocked(publisher, "low on memory")
     # Who does not publish is served all the time.
-    assert other.call("queue.declare", queue=queue, passive=True).message_count > 0
-    assert other.get(queue)
-    other.call("queue.purge", queue=queue)
+    assert other.get(queue).body == b"a"
+    publisher.publish("", queue, b"c")
+    time.sleep(0.5)
+    assert other.ready(queue) == 1
+    daemon.reload(CONFIG, "configuration reloaded")
     publisher.connection.wait(0, "connection.unblocked", timeout=10)
-    publisher.sync()
+    other.await_ready(queue, 2)
 
 
 def test_a_consumer_that_does_not_read_holds_little_memory(start_daemon, connect):

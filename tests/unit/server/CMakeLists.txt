@@ -1,6 +1,7 @@
 add_executable(test_server
   ack_timeouts_test.cc
   broker_test.cc
+  cgroup_test.cc
   check_store_test.cc
   confirms_test.cc
   control_load_test.cc
@@ -11,13 +12,17 @@ add_executable(test_server
   delivery_count_test.cc
   disk_space_test.cc
   idle_memory_test.cc
+  listen_address_test.cc
+  log_sink_test.cc
   mailbox_test.cc
+  memory_plan_test.cc
   message_frames_test.cc
   message_history_test.cc
   names_test.cc
   options_test.cc
   outboxes_test.cc
   output_queue_test.cc
+  printable_text_test.cc
   publish_memo_test.cc
   queue_deletion_test.cc
   route_cache_test.cc

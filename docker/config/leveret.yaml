@@ -1,5 +1,5 @@
 # An example configuration for the container; config/leveret.example.yaml has every setting.
-# compose.yaml mounts it as /etc/leveret/leveret.yaml.
+# compose.yaml mounts its directory as /etc/leveret.
 
 # Without this section the broker listens on 0.0.0.0:5672 in a container. Port 5672 is also what
 # compose.yaml publishes.

@@ -1,0 +1,168 @@
+#include "server/environment.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdlib>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "config/password.h"
+#include "config/yaml_environment.h"
+#include "protocol/limits.h"
+
+namespace leveret::server {
+namespace {
+
+constexpr std::array<const char*, 2> kPrefixes = {"LEVERET_DEFAULT_", "RABBITMQ_DEFAULT_"};
+constexpr std::array<const char*, 3> kDefaults = {"USER", "PASS", "VHOST"};
+
+constexpr const char* kNoTls = "there is no TLS here, so have a proxy do it in front of the broker";
+constexpr const char* kNoManagement = "there is no management interface here";
+constexpr const char* kListeners = "set `listeners` in the configuration";
+constexpr const char* kOwnFile = "give the configuration with --config or LEVERET_CONFIG_FILE";
+constexpr const char* kLogging = "set `logging` in the configuration";
+
+// Variables that mean something to RabbitMQ or to its container image, and what to do about them
+// here. Those of clusters are not among them: a single broker loses nothing without them.
+constexpr std::pair<const char*, const char*> kWithoutEffect[] = {
+    {"RABBITMQ_VM_MEMORY_HIGH_WATERMARK", "set `limits.memory_watermark` in the configuration"},
+    {"RABBITMQ_SSL_CACERTFILE", kNoTls},
+    {"RABBITMQ_SSL_CERTFILE", kNoTls},
+    {"RABBITMQ_SSL_DEPTH", kNoTls},
+    {"RABBITMQ_SSL_FAIL_IF_NO_PEER_CERT", kNoTls},
+    {"RABBITMQ_SSL_KEYFILE", kNoTls},
+    {"RABBITMQ_SSL_VERIFY", kNoTls},
+    {"RABBITMQ_MANAGEMENT_SSL_CACERTFILE", kNoManagement},
+    {"RABBITMQ_MANAGEMENT_SSL_CERTFILE", kNoManagement},
+    {"RABBITMQ_MANAGEMENT_SSL_DEPTH", kNoManagement},
+    {"RABBITMQ_MANAGEMENT_SSL_FAIL_IF_NO_PEER_CERT", kNoManagement},
+    {"RABBITMQ_MANAGEMENT_SSL_KEYFILE", kNoManagement},
+    {"RABBITMQ_MANAGEMENT_SSL_VERIFY", kNoManagement},
+    {"RABBITMQ_NODE_IP_ADDRESS", kListeners},
+    {"RABBITMQ_NODE_PORT", kListeners},
+    {"RABBITMQ_CONFIG_FILE", kOwnFile},
+    {"RABBITMQ_CONFIG_FILES", kOwnFile},
+    {"RABBITMQ_ADVANCED_CONFIG_FILE", kOwnFile},
+    {"RABBITMQ_LOG", kLogging},
+    {"RABBITMQ_LOGS", kLogging},
+    {"RABBITMQ_MNESIA_BASE", "set `data_dir` in the configuration"},
+    {"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", "set in the configuration what is meant by them"},
+};
+
+bool has_text(const char* value) {
+  return value != nullptr && *value != '\0';
+}
+
+std::string read_value(const std::string& variable, const std::string& path) {
+  std::string error;
+  std::string text = config::read_secret_file(path, "", &error);
+  if (!text.empty()) return text;
+  throw EnvironmentError(variable + ": no value in '" + path + "': " + error +
+                         "; expected a text file with the value and nothing else");
+}
+
+struct Given {
+  std::string variable;  // empty: there is none
+  std::string value;
+};
+
+// `name`, or what stands in the file that `name`_FILE names.
+Given read_variable(const std::string& name) {
+  const std::string file_name = name + "_FILE";
+  const char* value = std::getenv(name.c_str());
+  const char* path = std::getenv(file_name.c_str());
+  if (has_text(value) && has_text(path)) {
+    throw EnvironmentError(name + " and " + file_name + " are both set; expected one of them");
+  }
+  if (has_text(value)) return {name, value};
+  if (has_text(path)) return {file_name, read_value(file_name, path)};
+  if (path != nullptr) return {file_name, ""};
+  return {value == nullptr ? "" : name, ""};
+}
+
+// An empty variable counts only where no other one says more.
+Given read_default(const std::string& what) {
+  Given result;
+  for (const char* prefix : kPrefixes) {
+    Given given = read_variable(prefix + what);
+    if (!given.value.empty()) return given;
+    if (!given.variable.empty()) result = std::move(given);
+  }
+  return result;
+}
+
+void note_without_effect(const config::Configuration& configuration,
+                         std::vector<std::string>* notices) {
+  for (const auto& [name, cure] : kWithoutEffect) {
+    if (has_text(std::getenv(name))) {
+      notices->push_back(std::string(name) + " has no effect: " + cure);
+    }
+  }
+  if (!configuration.users_configured) return;
+  for (const char* prefix : kPrefixes) {
+    for (const char* what : kDefaults) {
+      for (const char* suffix : {"", "_FILE"}) {
+        const std::string name = std::string(prefix) + what + suffix;
+        if (!has_text(std::getenv(name.c_str()))) continue;
+        notices->push_back(name + " has no effect, because the configuration names users");
+      }
+    }
+  }
+}
+
+void set_vhost(const std::string& name, config::Definitions* definitions) {
+  if (std::any_of(definitions->vhosts.begin(), definitions->vhosts.end(),
+                  [&](const auto& known) { return known.name == name; })) {
+    return;
+  }
+  definitions->vhosts.push_back({.name = name, .description = "", .tags = {}, .limits = {}});
+  definitions->permissions.push_back({"guest", name, ".*", ".*", ".*"});
+}
+
+void set_user(const std::string& name, config::Definitions* definitions) {
+  for (auto& user : definitions->users) user.name = name;
+  for (auto& permission : definitions->permissions) permission.user = name;
+  for (auto& permission : definitions->topic_permissions) permission.user = name;
+}
+
+void set_password(const std::string& password, config::Definitions* definitions) {
+  for (config::UserDefinition& user : definitions->users) {
+    user.password_hash = config::hash_password(password);
+    user.hashing_algorithm = "rabbit_password_hashing_sha256";
+  }
+}
+
+}  // namespace
+
+void apply_environment(config::Configuration* configuration) {
+  std::vector<std::string>& notices = configuration->notices;
+  note_without_effect(*configuration, &notices);
+  if (configuration->users_configured) return;
+  const Given user = read_default("USER");
+  const Given password = read_default("PASS");
+  const Given vhost = read_default("VHOST");
+  if (!password.variable.empty() && password.value.empty()) {
+    throw EnvironmentError(password.variable +
+                           " is empty; set a password, or unset the variable to have the password "
+                           "guest");
+  }
+  for (const Given& name : {user, vhost}) {
+    if (name.value.size() > protocol::kShortStringMax) {
+      throw EnvironmentError(name.variable + " gives a name of " +
+                             std::to_string(name.value.size()) + " bytes; expected at most 255");
+    }
+    if (!name.variable.empty() && name.value.empty()) {
+      notices.push_back(name.variable + " is empty and has no effect");
+    }
+  }
+  if (!user.value.empty() && password.variable.empty()) {
+    notices.push_back(user.variable + " is set without a password, which is guest then: set " +
+                      user.variable.substr(0, user.variable.find("USER")) + "PASS, too");
+  }
+  if (!vhost.value.empty()) set_vhost(vhost.value, &configuration->definitions);
+  if (!password.value.empty()) set_password(password.value, &configuration->definitions);
+  if (!user.value.empty()) set_user(user.value, &configuration->definitions);
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,38 @@
+#pragma once
+
+#include <cstdint>
+
+#include "config/settings.h"
+#include "queue/page.h"
+
+namespace leveret::server {
+
+// Bytes that a consumer, or a channel by basic.get, may have unacknowledged however short memory
+// is.
+inline constexpr std::uint64_t kUnackedAlways = std::uint64_t{256} * 1024;
+
+// How the memory that this process may use is shared out: the one place that decides it, so that
+// what holds messages together stays below the watermark at which publishers are blocked, and that
+// below the limit at which the kernel kills. All in bytes. The defaults are those of a large
+// machine, for queues that are restored before the configuration has reached their loop.
+struct MemoryPlan {
+  // From here on publishers are blocked. Resident memory, as the system counts it.
+  std::uint64_t watermark = ~std::uint64_t{0};
+  // Messages, and what queues and channels note of them: with more, queues move theirs to the disk.
+  std::uint64_t paging_budget = 128u << 20;
+  // With more, although queues have moved what they could, who has much unacknowledged gets no
+  // more until it acknowledges. No transaction may collect more.
+  std::uint64_t delivery_budget = ~std::uint64_t{0};
+  // Of a queue beside the disk, and of the pages that it moves. Smaller in a small container, and
+  // smaller again when many queues share the budget.
+  queue::PageSizes pages;
+  // A restart reads all of the journal into memory.
+  std::uint64_t journal = 256u << 20;
+  // A larger message would take too much of it by itself.
+  std::uint64_t message = 128u << 20;
+};
+
+// `available`: see available_memory().
+MemoryPlan plan_memory(const config::Limits& limits, std::uint64_t available);
+
+}  // namespace leveret::server

@@ -1,0 +1,217 @@
+#!/usr/bin/env python3
+"""A broker with its defaults under a real memory limit is neither killed nor blocked for good."""
+import argparse
+import re
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+from broker import Broker
+from bulk import CHANNEL, BulkConnection, Publish, Refused, ack_frame
+from cgroups import memory_group
+from disk_faults import FAILURES
+from disks import NotPossible
+from wire import frame, header_payload
+
+MEBI = 2**20
+PATIENCE = 60
+
+
+class Container:
+    def __init__(self, broker, limit):
+        self.broker, self.limit, self.peak = broker, limit, 0
+
+    def client(self):
+        return BulkConnection(self.broker.address, timeout=PATIENCE)
+
+    def declare(self, *queues, **options):
+        client = self.client()
+        for queue in queues:
+            client.call("queue.declare", queue=queue, durable=True, **options)
+            client.call("queue.bind", queue=queue, exchange="amq.fanout")
+        client.close()
+
+    def publish(self, frames, count):
+        """As fast as the broker reads; returns when all is confirmed."""
+        client = self.client()
+        client.call("confirm.select")
+        at_once = max(1, MEBI // len(frames))
+        for sent in range(0, count, at_once):
+            client.send(frames * min(at_once, count - sent))
+        while not any(event[:2] == ("ack", count) for event in expect(client)):
+            pass
+        client.close()
+
+    def fill(self, size, times=1.5):
+        """A queue with so many times the container's memory."""
+        count = int(self.limit * times / (size + 200))
+        self.declare("jobs")
+        self.publish(Publish("", "jobs").frames(bytes(size)), count)
+        return count
+
+    def drain(self, queue, count, answer=b""):
+        """Without a prefetch count; `answer` is published for each message on the same connection."""
+        client = self.client()
+        client.call("basic.consume", queue=queue)
+        while count > 0:
+            tags = [event[1] for event in expect(client) if event[0] == "deliver"]
+            if tags:
+                client.send(answer * len(tags) + ack_frame(tags[-1], multiple=True))
+            count -= len(tags)
+        client.close()
+
+    def note_peak(self):
+        assert self.broker.process.poll() is None, "the broker has ended"
+        status = Path(f"/proc/{self.broker.pid()}/status").read_text()
+        self.peak = max(self.peak, int(re.search(r"VmHWM:\s+(\d+)", status)[1]) * 1024)
+
+    def crash(self):
+        self.note_peak()
+        self.broker.kill()
+        self.broker.start()
+
+
+def expect(client):
+    events = client.events(PATIENCE)
+    assert events, f"nothing moves for {PATIENCE} s; blocked: {client.blocked}"
+    return events
+
+
+def backlog(container, size):
+    count = container.fill(size)
+    container.crash()
+    container.drain("jobs", count)
+
+
+def large_headers(container):
+    container.declare("jobs")
+    header = header_payload(0, {"delivery_mode": 2, "headers": {"trace": "x" * 100000}})
+    count = container.limit * 2 // len(header)
+    container.publish(Publish("", "jobs").method + frame(2, CHANNEL, header), count)
+    container.drain("jobs", count)
+
+
+def fan_out(container, queues, size, count):
+    names = [f"idle-{number}" for number in range(queues)]
+    container.declare(*names)
+    container.publish(Publish("amq.fanout", "").frames(bytes(size)), count)
+    container.crash()
+    container.drain(names[-1], count)
+    client = container.client()
+    for name in names:
+        client.call("queue.purge", queue=name)
+    container.crash()
+
+
+def many_queues(container, size):
+    names = [f"idle-{number}" for number in range(500)]
+    container.declare(*names)
+    each = int(container.limit * 1.5 / size / len(names)) + 1
+    for name in names:
+        container.publish(Publish("", name).frames(bytes(size)), each)
+    container.crash()
+    for name in names:
+        container.drain(name, each)
+
+
+def hoarder(container, size):
+    """A consumer takes all it is given and acknowledges nothing; then it dies, and another one works."""
+    count = container.fill(size)
+    greedy = container.client()
+    greedy.call("basic.consume", queue="jobs")
+    while greedy.events(1):
+        pass
+    container.publish(Publish("", "jobs").frames(b"more"), 10)
+    greedy.drop()
+    container.drain("jobs", count + 10)
+
+
+def getter(container):
+    count = container.fill(100000)
+    greedy = container.client()
+    while greedy.get("jobs"):
+        pass
+    greedy.drop()
+    container.drain("jobs", count)
+
+
+def worker(container):
+    count = container.fill(1000)
+    container.declare("results")
+    container.drain("jobs", count, Publish("", "results").frames(bytes(1000)))
+
+
+def dead_letters(container):
+    count = container.fill(1000, times=0.1)
+    container.declare("waiting", arguments={"x-message-ttl": 2000, "x-dead-letter-exchange": "",
+                                            "x-dead-letter-routing-key": "jobs"})
+    container.publish(Publish("", "waiting").frames(bytes(1000)), count * 14)
+    time.sleep(4)
+    container.drain("jobs", count * 15)
+
+
+def transaction(container):
+    container.declare("jobs")
+    client = container.client()
+    client.call("tx.select")
+    for _ in range(container.limit * 2 // MEBI):
+        client.send(Publish("", "jobs").frames(bytes(MEBI)))
+    try:
+        client.call("tx.commit")
+        raise AssertionError("a transaction of twice the memory was committed")
+    except Refused as refusal:
+        assert "commit more often" in str(refusal), refusal
+    container.publish(Publish("", "jobs").frames(b"more"), 10)
+
+
+CASES = {
+    "backlog-16": (backlog, 16), "backlog-1k": (backlog, 1000), "backlog-8m": (backlog, 8 * MEBI),
+    "headers": (large_headers,),
+    "fan-out-100": (fan_out, 100, 16, 100000), "fan-out-1000": (fan_out, 1000, 16, 5000),
+    "queues-1k": (many_queues, 1000), "queues-300k": (many_queues, 300000),
+    "hoarder-16": (hoarder, 16), "hoarder-1m": (hoarder, MEBI), "getter": (getter,),
+    "worker": (worker,), "dead-letters": (dead_letters,), "transaction": (transaction,),
+}
+
+
+def run(name, mebibytes, loops):
+    """True if the case has passed."""
+    with tempfile.TemporaryDirectory(prefix="leveret-container.") as folder, memory_group(mebibytes * MEBI) as prefix:
+        broker = Broker(folder, Path(folder) / "data", loops, prefix)
+        container, begin = Container(broker, mebibytes * MEBI), time.monotonic()
+        try:
+            broker.start()
+            assert f"of {mebibytes} MiB" in broker.life(), "the limit of the group above is not seen"
+            case, *arguments = CASES[name]
+            case(container, *arguments)
+            container.note_peak()
+        except FAILURES as error:
+            warnings = [line for line in broker.output().splitlines() if "[info]" not in line][-4:]
+            print(f"{name} in {mebibytes} MiB: WRONG, exit code {broker.process.poll()}: {error!r}", *warnings,
+                  sep="\n    ", flush=True)
+            return False
+        finally:
+            broker.kill_if_running()
+        print(f"{name} in {mebibytes} MiB: {container.peak // MEBI} MiB at most, {time.monotonic() - begin:.0f} s: ok",
+              flush=True)
+        return True
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("cases", nargs="*", metavar="CASE", help=", ".join(CASES))
+    parser.add_argument("--mebibytes", type=int, default=128)
+    parser.add_argument("--loops", type=int, default=1)
+    options = parser.parse_args()
+    try:
+        results = [run(name, options.mebibytes, options.loops) for name in options.cases or CASES]
+    except NotPossible as reason:
+        print(f"containers: not possible here: {reason}")
+        return 0
+    print(f"crash: {sum(results)} passed, {results.count(False)} failed")
+    return 0 if all(results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

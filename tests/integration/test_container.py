@@ -1,0 +1,56 @@
+"""What the environment and --container decide, and what they leave to the user's file."""
+import subprocess
+
+import pytest
+from amqp_wire import ClosedByBroker, connect
+from daemon import binary
+from process import running
+
+
+def may_log_in(address, user, password):
+    try:
+        connect(address, user=user, password=password).close()
+    except ClosedByBroker:
+        return False
+    return True
+
+
+@pytest.mark.parametrize("form", ["{}", "{}\n", "{}\r\n", "\ufeff{}\r\n"])
+def test_user_and_password_may_stand_in_files(tmp_path, monkeypatch, form):
+    for variable, value in (("USER", "app"), ("PASS", "s3cret ")):
+        (tmp_path / variable).write_bytes(form.format(value).encode())
+        monkeypatch.setenv(f"RABBITMQ_DEFAULT_{variable}_FILE", str(tmp_path / variable))
+    with running(tmp_path, "--port", "0") as one:
+        address = one.wait_start()[0]
+        assert may_log_in(address, "app", "s3cret ")
+        assert not may_log_in(address, "app", "guest")
+        assert not may_log_in(address, "guest", "guest")
+
+
+@pytest.mark.parametrize(("variables", "reason"), [
+    ({"RABBITMQ_DEFAULT_PASS": ""}, "RABBITMQ_DEFAULT_PASS is empty"),
+    ({"RABBITMQ_DEFAULT_PASS_FILE": "empty"}, "it is empty"),
+    ({"RABBITMQ_DEFAULT_PASS_FILE": "missing"}, "No such file"),
+    ({"RABBITMQ_DEFAULT_PASS_FILE": "empty", "RABBITMQ_DEFAULT_PASS": "x"}, "are both set"),
+])
+def test_a_password_that_is_not_there_stops_the_start(tmp_path, variables, reason):
+    (tmp_path / "empty").write_text("\n")
+    result = subprocess.run([binary().resolve(), "--port", "0", "--data-dir", "data"], env=variables, cwd=tmp_path,
+                            capture_output=True, text=True, timeout=20, check=False)
+    assert result.returncode == 1
+    assert reason in result.stderr
+
+
+def test_variables_of_rabbitmq_that_do_nothing_are_named(tmp_path, monkeypatch):
+    monkeypatch.setenv("RABBITMQ_VM_MEMORY_HIGH_WATERMARK", "0.5")
+    with running(tmp_path, "--port", "0") as one:
+        assert "limits.memory_watermark" in one.wait_line("RABBITMQ_VM_MEMORY_HIGH_WATERMARK has no effect")
+
+
+@pytest.mark.parametrize("text", [
+    '{"listeners": [{"address": "127.0.0.1", "port": 0}]}', '  "listeners": ["127.0.0.1:0"]',
+    "listeners.tcp.1 = 127.0.0.1:0"])
+def test_listeners_of_the_file_hold_however_they_are_written(tmp_path, text):
+    (tmp_path / "mine").write_text(text)
+    with running(tmp_path, "--container", "--config", str(tmp_path / "mine")) as one:
+        assert [host for host, _ in one.wait_start()] == ["127.0.0.1"]

@@ -1,0 +1,106 @@
+"""A small container: what queues hold goes to the disk, what clients hold is bounded, and nobody is blocked for good."""
+import pytest
+from amqp_codec import FRAME_BODY, FRAME_HEADER, FRAME_METHOD, frame, header_payload, method_payload
+from amqp_wire import NoReply
+from test_disk_alarm import limited
+from test_flow_control import peak_mib, resident_mib
+
+pytestmark = pytest.mark.memory
+WATERMARK_MIB = 80
+# Resident memory is looked at four times a second.
+SLACK_MIB = 25
+
+
+@pytest.fixture
+def small(start_daemon):
+    return start_daemon(limited(f"memory_watermark: {WATERMARK_MIB}MiB"))
+
+
+def publish_many(channel, exchange, key, body, count):
+    """Publish persistent messages with confirms, a thousand under way."""
+    one = (frame(FRAME_METHOD, channel.number, method_payload("basic.publish", exchange=exchange, routing_key=key))
+           + frame(FRAME_HEADER, channel.number, header_payload(len(body), {"delivery_mode": 2}))
+           + frame(FRAME_BODY, channel.number, body))
+    at_once = max(1, min(1000, 2**20 // len(one)))
+    channel.call("confirm.select")
+    confirmed = 0
+    for sent in range(0, count, at_once):
+        channel.connection.send(one * min(at_once, count - sent), timeout=60)
+        while confirmed < sent:
+            confirmed = channel.wait("basic.ack", timeout=60).delivery_tag
+    while confirmed < count:
+        confirmed = channel.wait("basic.ack", timeout=60).delivery_tag
+
+
+def keep(channel, name):
+    return channel.queue(name, durable=True, exclusive=False, auto_delete=False)
+
+
+def test_a_backlog_larger_than_the_watermark_goes_to_the_disk(small, connect):
+    channel = connect(small.address).channel()
+    queue = keep(channel, "backlog")
+    publish_many(channel, "", queue, b"x" * 1000, 150000)
+    assert channel.ready(queue) == 150000
+    assert peak_mib(small) < WATERMARK_MIB + SLACK_MIB
+    assert channel.get(queue).body == b"x" * 1000
+
+
+def test_a_fan_out_to_idle_queues_takes_no_memory_for_ever(small, connect):
+    """Two million entries of queues for twenty thousand messages, which are small themselves."""
+    channel = connect(small.address).channel()
+    queues = [keep(channel, f"idle-{number}") for number in range(100)]
+    for queue in queues:
+        channel.call("queue.bind", queue=queue, exchange="amq.fanout")
+    publish_many(channel, "amq.fanout", "", b"state=on;lamp=12", 20000)
+    assert peak_mib(small) < WATERMARK_MIB + SLACK_MIB
+    assert [channel.ready(queue) for queue in (queues[0], queues[-1])] == [20000, 20000]
+
+
+def receive(channel, settle):
+    """All deliveries until there is none for that long."""
+    count = 0
+    try:
+        while True:
+            channel.delivery(timeout=settle)
+            count += 1
+    except NoReply:
+        return count
+
+
+def test_a_consumer_without_prefetch_that_does_not_acknowledge_is_fed_within_bounds(small, connect):
+    channel = connect(small.address).channel()
+    queue = keep(channel, "large")
+    publish_many(channel, "", queue, b"x" * 100000, 2000)
+    greedy = connect(small.address).channel()
+    greedy.consume(queue)
+    got = receive(greedy, settle=2)
+    assert 100 < got < 2000
+    assert peak_mib(small) < WATERMARK_MIB + SLACK_MIB
+    assert "a prefetch count avoids this" in small.output()
+    # Others are served, and so is this one once it acknowledges.
+    assert connect(small.address).channel().get(queue)
+    greedy.ack(got, multiple=True)
+    assert receive(greedy, settle=2) > 100
+
+
+def test_workers_that_publish_their_results_bring_a_backlog_down(small, connect):
+    channel = connect(small.address).channel()
+    jobs, results = keep(channel, "jobs"), keep(channel, "results")
+    publish_many(channel, "", jobs, b"x" * 1000, 100000)
+    worker = connect(small.address).channel()
+    worker.call("basic.qos", prefetch_count=10)
+    worker.consume(jobs)
+    for _ in range(2000):
+        delivery = worker.delivery(timeout=30)
+        worker.publish("", results, b"ok", delivery_mode=2)
+        worker.ack(delivery.delivery_tag)
+    worker.await_ready(results, 2000)
+
+
+def test_memory_of_a_drained_backlog_is_there_again(small, connect):
+    channel = connect(small.address).channel()
+    queue = keep(channel, "purged")
+    publish_many(channel, "", queue, b"x" * 1000, 50000)
+    channel.call("queue.purge", queue=queue)
+    publish_many(channel, "", queue, b"x" * 1000, 50000)
+    assert resident_mib(small) < WATERMARK_MIB
