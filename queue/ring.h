@@ -40,7 +40,7 @@ class Ring {
   }
 
   void clear() {
-    items_ = {};
+    items_ = Items(nullptr, Release{0});
     begin_ = size_ = 0;
   }
 

@@ -349,6 +349,7 @@ void Simulation::check_disk_is_released() {
   std::uint64_t states = 0;
   const auto names = disk_.list();
   for (const std::string& text : *names) {
+    if (text == Reserve::kFileName) continue;
     const auto name = FileName::parse(text);
     if (!name) {
       // What nobody could vouch for after a crash in the middle of the first saved state is set

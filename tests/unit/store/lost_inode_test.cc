@@ -30,6 +30,7 @@ class DiskWithABadFile final : public Disk {
   DiskFailure sync_directory() override { return disk_.sync_directory(); }
   DiskResult<std::vector<std::string>> list() override { return disk_.list(); }
   DiskResult<Space> space() override { return disk_.space(); }
+  bool copies_on_write() override { return false; }
 
  private:
   Disk& disk_;
