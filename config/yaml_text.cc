@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cerrno>
+#include <charconv>
 #include <cstdio>
 #include <cstring>
 #include <memory>
@@ -116,6 +117,34 @@ YamlText decode_yaml(const std::string& bytes, const std::string& name) {
     ++result.characters;
     if (text[at] == '\n') place = {place.line + 1, 1, nullptr};
     at = end;
+  }
+  return result;
+}
+
+std::string with_yaml_escapes(const std::string& text) {
+  if (!text.starts_with('{')) return text;
+  // The ten bits of the surrogate at that place, if it is one of those from `first` on; else more.
+  const auto bits_at = [&text](std::size_t at, unsigned first) {
+    unsigned unit = 0;
+    if (at + 6 <= text.size() && text.compare(at, 2, "\\u") == 0) {
+      std::from_chars(&text[at + 2], &text[at + 6], unit, 16);
+    }
+    return unit - first;
+  };
+  std::string result;
+  for (std::size_t at = 0; at < text.size();) {
+    const unsigned high = bits_at(at, 0xD800);
+    const unsigned low = bits_at(at + 6, 0xDC00);
+    if (high < 0x400 && low < 0x400) {
+      std::array<char, 11> escape{};
+      std::snprintf(escape.data(), escape.size(), "\\U%08X", 0x10000 + (high << 10 | low));
+      result += escape.data();
+      at += 12;
+    } else {
+      const std::size_t size = text[at] == '\\' ? 2 : 1;
+      result.append(text, at, size);
+      at += size;
+    }
   }
   return result;
 }

@@ -22,4 +22,8 @@ std::string read_text_file(const std::string& path);
 // kYamlBytesMax.
 YamlText decode_yaml(const std::string& bytes, const std::string& name);
 
+// JSON escapes a character beyond U+FFFF as two surrogates, which YAML refuses. In a text that
+// begins with { they become the one escape that YAML has for it.
+std::string with_yaml_escapes(const std::string& text);
+
 }  // namespace leveret::config

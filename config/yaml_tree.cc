@@ -279,7 +279,7 @@ YamlNode parse_yaml(const std::string& bytes, const std::string& name,
                     std::vector<std::string>* notices) {
   const YamlText source = decode_yaml(bytes, name);
   try {
-    std::istringstream input(source.text);
+    std::istringstream input(with_yaml_escapes(source.text));
     YAML::Parser parser(input);
     TreeBuilder builder(name, notices);
     if (!parser.HandleNextDocument(builder)) return {};
@@ -300,7 +300,11 @@ YamlNode parse_yaml(const std::string& bytes, const std::string& name,
     // yaml-cpp loses the column at the end of its input.
     const bool at_end = error.mark.pos >= source.characters;
     const YamlPlace place = at_end ? source.end : place_of(error.mark);
-    const std::string cure = yaml_cure(error.msg, line_at(source.text, place.line));
+    // After `key:` and a non-breaking space it is the next line that makes no sense.
+    const std::string_view before = line_at(source.text, std::max(place.line - 1, 1));
+    const bool glued = before.find(":\xC2\xA0") != std::string_view::npos;
+    const std::string cure =
+        yaml_cure(error.msg, glued ? before : line_at(source.text, place.line));
     throw ConfigError(place_text(name, place) + "not valid YAML: " + error.msg +
                       (cure.empty() ? "" : "; " + cure));
   }

@@ -95,7 +95,7 @@ def in_own_network():
                 fcntl.ioctl(any_socket, siocsifflags, struct.pack("16sH14x", b"lo", iff_up))
             try:
                 result.append(function())
-            except BaseException as error:  # for the test's own thread
+            except BaseException as error:  # noqa: BLE001 (the caller raises it)
                 result.append(error)
 
         thread = threading.Thread(target=enter)

@@ -64,6 +64,11 @@ TEST(RabbitMqFiles, DefinitionsThatWereWrittenByHandAreRecognised) {
             "a");
 }
 
+TEST(RabbitMqFiles, EscapesOfJsonAreRead) {
+  const char* text = R"({"queues": [{"name": "\ud83d\ude00 \u00e4 \\ud83d\\ude00"}]})";
+  EXPECT_EQ(load_yaml(text, "f.json").definitions.queues.at(0).name, R"(😀 ä \ud83d\ude00)");
+}
+
 TEST(RabbitMqFiles, NothingThatRestrictsIsLeftOut) {
   EXPECT_TRUE(load_yaml("{parameters: [], listeners: [localhost]}", "f").listeners_configured);
   test::expect_cures(

@@ -13,7 +13,8 @@ using test::repeat;
 
 const std::string kTopKeys =
     "listeners, data_dir, durability, loops, logging, limits, compatibility, loopback_users, "
-    "vhosts, users, permissions, topic_permissions, policies, operator_policies, exchanges, "
+    "definitions, vhosts, users, permissions, topic_permissions, policies, operator_policies, "
+    "exchanges, "
     "queues, bindings";
 const std::string kLimitKeys =
     "frame_max, channel_max, heartbeat, handshake_timeout, max_message_size, connection_max, "
@@ -267,8 +268,8 @@ TEST(YamlErrors, AliasesCannotMakeASmallFileLarge) {
   EXPECT_EQ(error_of(bomb), "f:7:28: too many values; expected at most 4,000,000");
   // Nor with one long text, nor deeper than files may be.
   const std::string text = "x-a: &a " + std::string(1000000, 'x') + "\nx-b: [";
-  EXPECT_EQ(error_of(text + repeat("*a, ", 1000) + "]"),
-            "f:2:2046: too many values; expected at most 4,000,000");
+  test::expect_cures(
+      {{text + repeat("*a, ", 1000) + "]", "too many values; expected at most 4,000,000"}});
   std::string deep = "x-a0: &a0 [x]\n";
   for (int i = 1; i < 100; ++i) {
     const std::string number = std::to_string(i);

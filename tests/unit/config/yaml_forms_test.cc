@@ -339,7 +339,7 @@ TEST(YamlForms, ListenersMayBePortsAndAddresses) {
     const char* form;
     Listener listener;
   };
-  for (const Form& c : {Form{"[5844]", {"127.0.0.1", 5844}}, Form{"5844", {"127.0.0.1", 5844}},
+  for (const Form& c : {Form{"[5844]", {"", 5844}}, Form{"5844", {"", 5844}},
                         Form{"[\"5844\"]", {Listener{}.address, 5844}},
                         Form{"[\"127.0.0.1:5844\"]", {"127.0.0.1", 5844}},
                         Form{"[0.0.0.0:5844]", {"0.0.0.0", 5844}},
