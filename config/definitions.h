@@ -79,6 +79,9 @@ struct BindingDefinition {
   DestinationKind destination_kind = DestinationKind::kQueue;
   std::string routing_key;
   std::string arguments;
+  // Of one that is stored; see exchange::Binding.
+  std::int64_t ordinal = 0;
+  std::int64_t expires_at_ms = 0;
 };
 
 enum class ApplyTo : std::uint8_t {

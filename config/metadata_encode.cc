@@ -190,6 +190,8 @@ bool read(const Row& row, Stored<BindingDefinition>* to) {
       .text(&binding.destination)
       .text(&binding.routing_key)
       .bytes(&binding.arguments)
+      .number(&binding.ordinal)
+      .number(&binding.expires_at_ms)
       .name(kOrigins, &to->origin)
       .ok();
 }
@@ -287,8 +289,8 @@ Change put_binding(const BindingDefinition& binding, Origin origin) {
   return {Kind::kBinding,
           false,
           {binding.vhost, binding.source, name_of(kDestinationKinds, binding.destination_kind),
-           binding.destination, binding.routing_key, Blob{binding.arguments},
-           name_of(kOrigins, origin)}};
+           binding.destination, binding.routing_key, Blob{binding.arguments}, binding.ordinal,
+           binding.expires_at_ms, name_of(kOrigins, origin)}};
 }
 
 Change put_policy(const PolicyDefinition& policy, Origin origin) {

@@ -168,6 +168,8 @@ class Recovery {
         kept += static_cast<std::int64_t>(joined.size() - before);
       }
     }
+    // The copies may be of different versions, and the row that says which may be lost.
+    for (const Migration& step : known_migrations()) step(&result_.contents);
     result_.meta.version = newest.version == 0 ? version_ : newest.version;
     result_.meta.generation = newest.generation + 1;
     raise_next_store_id(newest.version == 0);
@@ -211,7 +213,7 @@ class Recovery {
     std::erase_if(result_.contents,
                   [](const auto& table) { return find_table(table.first) == nullptr; });
     ++result_.meta.generation;
-    result_.notices.push_back("definitions brought from version " + std::to_string(from) +
+    result_.notices.push_back(std::string(kMigrationNotice) + std::to_string(from) +
                               " of the format to " + std::to_string(version_));
   }
 

@@ -71,6 +71,8 @@ const std::array<Table, 10>& tables() {
         {"destination", kText},
         {"routing_key", kText},
         {"arguments", kBlob},
+        {"ordinal", kInteger},
+        {"expires_at_ms", kInteger},
         {"origin", kText}}},
       {"policies",
        2,
@@ -105,13 +107,24 @@ const std::array<Table, 10>& tables() {
 
 // Version 2: a policy says whether it merges with others. Before, none did.
 void add_merge(Contents* contents) {
+  constexpr std::size_t kColumnsBefore = 7;
   for (const char* name : {"policies", "operator_policies"}) {
     for (auto& [key, row] : (*contents)[name]) {
-      if (row.empty()) continue;
+      if (row.size() != kColumnsBefore) continue;
       // Before the origin, which is last.
       Value origin = std::exchange(row.back(), std::int64_t{0});
       row.push_back(std::move(origin));
     }
+  }
+}
+
+// Version 3: a binding has an age, and may have an end. Those that are there count as made in the
+// order of their keys, in which they were loaded until now.
+void add_binding_age(Contents* contents) {
+  constexpr std::size_t kColumnsBefore = 7;
+  std::int64_t ordinal = 0;
+  for (auto& [key, row] : (*contents)["bindings"]) {
+    if (row.size() == kColumnsBefore) row.insert(row.end() - 1, {++ordinal, std::int64_t{0}});
   }
 }
 
@@ -195,7 +208,7 @@ std::vector<std::string> create_statements() {
 }
 
 std::span<const Migration> known_migrations() {
-  static const std::array<Migration, 1> all{add_merge};
+  static const std::array<Migration, 2> all{add_merge, add_binding_age};
   return all;
 }
 

@@ -72,8 +72,11 @@ std::vector<std::string> create_statements();
 std::string create_statement(const Table& table);
 const Table& meta_table();
 
-// Brings the rows of one version to the next. migrations[0] leads from version 1 to 2.
+// Brings the rows of one version to the next. migrations[0] leads from version 1 to 2. Each leaves
+// rows alone that are of a later version already.
 using Migration = std::function<void(Contents*)>;
 std::span<const Migration> known_migrations();
+// How the notice of a migration begins, the only one that tells of no damage.
+inline constexpr std::string_view kMigrationNotice = "definitions brought from version ";
 
 }  // namespace leveret::config

@@ -68,7 +68,10 @@ void Broker::open_store() {
   config::MetadataOptions options;
   options.directory = directory;
   store_ = std::make_unique<config::MetadataStore>(options);
-  for (const std::string& notice : store_->notices()) spdlog::error("{}", notice);
+  for (const std::string& notice : store_->notices()) {
+    const bool harmless = notice.starts_with(config::kMigrationNotice);
+    spdlog::log(harmless ? spdlog::level::info : spdlog::level::err, "{}", notice);
+  }
   stored_ = store_->take_stored();
   store_->avoid_store_ids(durable_->store().last_id());
   control_->load(stored_, *store_);

@@ -110,12 +110,15 @@ void bind_row(sqlite::Statement& insert, const Row& row) {
   }
 }
 
-// As version 1 wrote it: policies without the column `merge`, which is the last but two.
-void write_version_1(const std::string& path, const std::vector<Change>& changes) {
+// As an earlier version wrote it: bindings without age and end, and in version 1 policies without
+// the column `merge`.
+void write_version(int version, const std::string& path, const std::vector<Change>& changes) {
   sqlite::Database database(path);
   for (std::string sql : create_statements()) {
     const std::size_t at = sql.find("merge INTEGER NOT NULL, ");
-    if (at != std::string::npos) sql.erase(at, 24);
+    if (at != std::string::npos && version == 1) sql.erase(at, 24);
+    const std::size_t age = sql.find("ordinal ");
+    if (age != std::string::npos) sql.erase(age, sql.find("origin ") - age);
     database.execute(sql);
   }
   Contents contents;
@@ -129,15 +132,37 @@ void write_version_1(const std::string& path, const std::vector<Change>& changes
   };
   for (Change change : changes) {
     const std::string table = table_of(change.kind).name;
-    if (change.kind == Kind::kPolicy || change.kind == Kind::kOperatorPolicy) {
+    if (change.kind == Kind::kBinding) change.row.erase(change.row.end() - 3, change.row.end() - 1);
+    if (version == 1 && (change.kind == Kind::kPolicy || change.kind == Kind::kOperatorPolicy)) {
       change.row.erase(change.row.end() - 2);
     }
     insert(table, change.row);
     contents[table].emplace(key_of(table, change.row), change.row);
   }
-  Meta meta{1, 1, 1, 0, 0};
+  Meta meta{version, 1, 1, 0, 0};
   count_rows(contents, &meta);
   insert(std::string(kMetaTable), meta_row(meta));
+}
+
+TEST(MetadataMigration, BindingsOfVersion2GetAnAgeThatStays) {
+  for (const bool damaged : {false, true}) {
+    const TestDirectory directory;
+    for (const char* name : {kPrimaryFile, kMirrorFile}) {
+      write_version(2, directory.file(name),
+                    {put_binding(binding_to("q", "b"), Origin::kClient),
+                     put_binding(binding_to("q", "a"), Origin::kConfiguration)});
+      if (damaged) directory.write(name, directory.read(name).replace(0, 16, 16, 'x'));
+    }
+    for (int start = 0; start < 2; ++start) {
+      const StoredDefinitions all = reopened(directory);
+      ASSERT_EQ(all.bindings.size(), 2u);
+      EXPECT_EQ(all.bindings[0].origin, Origin::kConfiguration);
+      EXPECT_EQ(all.bindings[0].definition.ordinal, 1);
+      EXPECT_EQ(all.bindings[1].definition.routing_key, "b");
+      EXPECT_EQ(all.bindings[1].definition.ordinal, 2);
+      EXPECT_EQ(all.bindings[1].definition.expires_at_ms, 0);
+    }
+  }
 }
 
 TEST(MetadataMigration, PoliciesOfVersion1DoNotMerge) {
@@ -146,9 +171,10 @@ TEST(MetadataMigration, PoliciesOfVersion1DoNotMerge) {
     const PolicyDefinition policy{"/", "p", "^a", ApplyTo::kQueues, 3, "definition"};
     const PolicyDefinition limit{"/", "o", "^b", ApplyTo::kAll, -3, "limits"};
     for (const char* name : {kPrimaryFile, kMirrorFile}) {
-      write_version_1(directory.file(name), {put_queue(queue_named("q"), 9, Origin::kClient),
-                                             put_policy(policy, Origin::kClient),
-                                             put_operator_policy(limit, Origin::kClient)});
+      write_version(
+          1, directory.file(name),
+          {put_queue(queue_named("q"), 9, Origin::kClient), put_policy(policy, Origin::kClient),
+           put_operator_policy(limit, Origin::kClient)});
       if (damaged) directory.write(name, directory.read(name).replace(0, 16, 16, 'x'));
     }
     const StoredDefinitions all = reopened(directory);
