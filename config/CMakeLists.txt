@@ -22,6 +22,14 @@ add_library(leveret_config STATIC
   rabbitmq_conf.cc
   rabbitmq_definitions.cc
   restart_only.cc
+  router_binding.cc
+  router_settings.cc
+  rule/evaluate.cc
+  rule/expression.cc
+  rule/lexer.cc
+  rule/like.cc
+  rule/parser.cc
+  rule/value.cc
   sqlite.cc
   yaml_arguments.cc
   yaml_definitions.cc

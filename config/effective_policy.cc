@@ -224,17 +224,26 @@ EffectiveQueue effective_queue(const QueueSettings& from_arguments, AppliedPolic
 }
 
 EffectiveExchange effective_exchange(const std::optional<std::string>& alternate_argument,
-                                     AppliedPolicies policies) {
+                                     AppliedPolicies policies,
+                                     protocol::FieldTable router_arguments) {
   EffectiveExchange result;
   result.alternate_exchange = alternate_argument;
   result.policy.policies = std::move(policies);
   ClaimsByKey claims;
   add_claims(result.policy.policies, PolicyKey::kBothTypes, &Claims::policy, &claims);
   if (alternate_argument) claims[kAlternateExchange].argument = true;
+  for (const std::string_view key : kRouterKeys) {
+    if (router_arguments.find(key)) claims[key].argument = true;
+  }
+  // They were checked when the exchange was declared.
+  static_cast<void>(read_router_arguments(router_arguments, &result.router));
   for (const auto& [key, claim] : claims) {
     const Source source = first_of(claim, {Source::kArgument, Source::kPolicy});
     if (key == kAlternateExchange) take_string(key, source, claim, &result.alternate_exchange);
     result.policy.keys.push_back(from(source, key, claim));
+    if (const auto& policy = result.policy.keys.back().policy) {
+      set_router_key(key, *protocol::FieldTable(policy->definition).find(key), &result.router);
+    }
   }
   return result;
 }

@@ -10,6 +10,7 @@
 #include "config/arguments.h"
 #include "config/definitions.h"
 #include "config/policy.h"
+#include "config/router_settings.h"
 
 // What arguments, policies and operator policies come to for one object, and who set what.
 namespace leveret::config {
@@ -59,10 +60,12 @@ EffectiveQueue effective_queue(const QueueSettings& from_arguments, AppliedPolic
 struct EffectiveExchange {
   std::optional<std::string> alternate_exchange;
   EffectivePolicy policy;
+  RouterSettings router;
 };
 
-// The exchange's own argument wins over the policies' alternate-exchange.
+// The exchange's own arguments win over policies. `router_arguments`: those of an x-router.
 EffectiveExchange effective_exchange(const std::optional<std::string>& alternate_argument,
-                                     AppliedPolicies policies);
+                                     AppliedPolicies policies,
+                                     protocol::FieldTable router_arguments = {});
 
 }  // namespace leveret::config

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "config/policy_keys.h"
+#include "config/router_settings.h"
 #include "protocol/erlang_text.h"
 
 namespace leveret::config {
@@ -76,9 +77,10 @@ std::optional<AmqpError> check_deduplication(FieldTable arguments) {
 
 std::optional<AmqpError> check_type_arguments(const ObjectName& exchange, std::string_view type,
                                               FieldTable arguments) {
-  if (type == "x-delayed-message") {
-    const std::optional<FieldValue> delayed = arguments.find("x-delayed-type");
-    type = delayed ? delayed->string().value_or("") : "";
+  type = routing_type_name(type, arguments);
+  if (type == "x-router") {
+    RouterSettings ignored;
+    return read_router_arguments(arguments, &ignored);
   }
   if (type == "x-recent-history") return check_history_length(arguments);
   if (type == "x-message-deduplication") return check_deduplication(arguments);
@@ -145,6 +147,24 @@ std::optional<AmqpError> parse_binding_weight(std::string_view key, std::uint32_
   }
   *weight = value;
   return std::nullopt;
+}
+
+std::optional<AmqpError> check_mqtt_filter(std::string_view filter) {
+  for (std::size_t i = 0; i < filter.size(); ++i) {
+    if (filter[i] != '+' && filter[i] != '#') continue;
+    const bool begins_level = i == 0 || filter[i - 1] == '/';
+    const bool ends_well = i + 1 == filter.size() || (filter[i] == '+' && filter[i + 1] == '/');
+    if (begins_level && ends_well) continue;
+    return refused(
+        "invalid topic filter: expected + as a whole level, and # as the whole last one");
+  }
+  return std::nullopt;
+}
+
+std::string_view routing_type_name(std::string_view type, FieldTable arguments) {
+  if (type != "x-delayed-message") return type;
+  const std::optional<FieldValue> delayed = arguments.find("x-delayed-type");
+  return delayed ? delayed->string().value_or("") : "";
 }
 
 }  // namespace leveret::config

@@ -16,7 +16,8 @@ namespace leveret::config {
 
 inline constexpr auto kExchangeTypes = std::to_array<std::string_view>(
     {"direct", "fanout", "topic", "headers", "x-consistent-hash", "x-random", "x-local-random",
-     "x-modulus-hash", "x-delayed-message", "x-recent-history", "x-message-deduplication"});
+     "x-modulus-hash", "x-delayed-message", "x-recent-history", "x-message-deduplication",
+     "x-router", "x-mqtt-topic"});
 
 // What an x-consistent-hash exchange takes the hash of.
 struct HashSource {
@@ -58,5 +59,11 @@ DeduplicationSettings deduplication_settings(protocol::FieldTable arguments);
 // weight takes a lot of memory and time, there is a limit: 4294967295.
 std::optional<protocol::AmqpError> parse_binding_weight(std::string_view key,
                                                         std::uint32_t* weight);
+
+// 406 unless + and # stand for whole levels, and # for the last.
+std::optional<protocol::AmqpError> check_mqtt_filter(std::string_view filter);
+
+// The type by which an exchange routes: its own, or the one that it delays.
+std::string_view routing_type_name(std::string_view type, protocol::FieldTable arguments);
 
 }  // namespace leveret::config

@@ -3,6 +3,7 @@
 #include <array>
 #include <initializer_list>
 
+#include "config/router_settings.h"
 #include "protocol/erlang_text.h"
 #include "protocol/limits.h"
 
@@ -48,6 +49,14 @@ bool non_negative(const FieldValue& value) {
 }
 bool positive(const FieldValue& value) {
   return at_least(value, 1);
+}
+template <std::size_t index>
+constexpr PolicyKey router_key(std::string_view what) {
+  const auto fits = [](const FieldValue& value) {
+    RouterSettings ignored;
+    return set_router_key(kRouterKeys[index], value, &ignored) == nullptr;
+  };
+  return {kRouterKeys[index], PolicyKey::kBothTypes, false, fits, what};
 }
 bool a_strategy(const FieldValue& value) {
   return one_of(value, {"at-most-once", "at-least-once"});
@@ -121,6 +130,11 @@ constexpr auto kKeys = std::to_array<PolicyKey>({
     {"stream-max-segment-size-bytes", Key::kNoType, false, non_negative, "segment size"},
     {"target-group-size", Key::kQuorumOnly, true, any, ""},
     {"x-message-deduplication", Key::kBothTypes, false, a_boolean, "message deduplication"},
+    router_key<0>("way to settle conflicts (all, first, last, reject)"),
+    router_key<1>("control queue name"),
+    router_key<2>("boolean"),
+    router_key<3>("announce exchange name"),
+    router_key<4>("body size (16 MiB at most)"),
 });
 
 std::string map_text(FieldTable table) {

@@ -18,7 +18,7 @@ namespace leveret::config {
 
 namespace {
 
-enum class Form : std::uint8_t { kMilliseconds, kBytes, kCount, kSwitch, kWord, kText };
+enum class Form : std::uint8_t { kMilliseconds, kBytes, kCount, kSwitch, kWord, kName, kRule };
 
 struct Known {
   std::string_view name;
@@ -45,21 +45,29 @@ constexpr auto kQueueKeys = std::to_array<Known>({
     {"queue-type", Form::kWord},
     {"queue-leader-locator", Form::kWord},
     {"dead-letter-strategy", Form::kWord},
-    {"dead-letter-exchange", Form::kText},
-    {"dead-letter-routing-key", Form::kText},
+    {"dead-letter-exchange", Form::kName},
+    {"dead-letter-routing-key", Form::kName},
 });
 constexpr auto kExchangeKeys = std::to_array<Known>({
-    {"alternate-exchange", Form::kText},
-    {"hash-header", Form::kText},
+    {"alternate-exchange", Form::kName},
+    {"hash-header", Form::kName},
     {"hash-property", Form::kWord},
     {"x-delayed-type", Form::kWord},
     {"x-recent-history-length", Form::kCount},
     {"x-cache-size", Form::kCount},
     {"x-cache-ttl", Form::kMilliseconds},
     {"x-cache-persistence", Form::kWord},
+    {"x-conflict", Form::kWord},
+    {"x-control-queue", Form::kName},
+    {"x-declare-queues", Form::kSwitch},
+    {"x-announce-exchange", Form::kName},
+    {"x-max-examined-body", Form::kBytes},
 });
 // Of bindings to headers exchanges. All other arguments there are headers to compare with.
 constexpr auto kBindingKeys = std::to_array<Known>({{"x-match", Form::kWord}});
+// Of bindings with a rule.
+constexpr auto kRuleKeys =
+    std::to_array<Known>({{"x-rule", Form::kRule}, {"x-priority", Form::kCount}});
 // All values of all keys that are words.
 constexpr auto kWords = std::to_array<std::string_view>({"drop-head",
                                                          "reject-publish",
@@ -87,7 +95,10 @@ constexpr auto kWords = std::to_array<std::string_view>({"drop-head",
                                                          "all",
                                                          "any",
                                                          "all-with-x",
-                                                         "any-with-x"});
+                                                         "any-with-x",
+                                                         "first",
+                                                         "last",
+                                                         "reject"});
 
 const Known* find_known(std::string_view name, std::span<const Known> keys) {
   const auto found =
@@ -115,7 +126,11 @@ void rewrite(Form form, const YamlValue& value, YamlNode* node) {
   std::optional<std::string> result;
   const char* expected = "";
   switch (form) {
-    case Form::kText:
+    case Form::kName:
+      // 404 may be a name; `false` is hardly meant as one, and is refused later.
+      if (node->text.find_first_of("0123456789") != std::string::npos) node->plain = false;
+      return;
+    case Form::kRule:
       node->plain = false;
       return;
     case Form::kWord:
@@ -178,8 +193,11 @@ class ArgumentReader {
   }
 
   void read_binding(YamlNode* arguments, const std::string& path) {
+    const bool has_rule =
+        find_value(arguments, "x-rule") != nullptr && find_value(arguments, "x-match") == nullptr;
     for (YamlEntry& entry : arguments->entries) {
       apply(find_known(entry.key, kBindingKeys), &entry, path);
+      if (has_rule) apply(find_known(entry.key, kRuleKeys), &entry, path);
     }
   }
 

@@ -12,6 +12,7 @@
 #include "config/arguments.h"
 #include "config/exchange_rules.h"
 #include "config/policy.h"
+#include "config/router_binding.h"
 #include "config/yaml_loader.h"
 #include "config/yaml_users.h"
 
@@ -168,7 +169,7 @@ class DefinitionsReader {
   Definitions out_;
   std::set<std::string> vhosts_;
   std::set<std::string> users_;
-  // With their types.
+  // With the types by which they route.
   std::map<Key, std::string> exchanges_;
   std::set<Key> queues_;
 };
@@ -307,12 +308,15 @@ void DefinitionsReader::read_exchanges() {
       fail_argument(fields, *error);
     }
     if (exchange.type == kDelayedMessage) check_delayed(fields, exchange);
+    const std::string_view routes_as =
+        routing_type_name(exchange.type, protocol::FieldTable(exchange.arguments));
     if (const auto error = check_type_arguments({exchange.vhost, exchange.name}, exchange.type,
                                                 protocol::FieldTable(exchange.arguments))) {
-      fields.require("arguments")
-          .fail(explanation(*error) + "; expected " + expected_arguments(error->text));
+      const YamlValue arguments = fields.require("arguments");
+      if (routes_as == "x-router") arguments.fail(explanation(*error));
+      arguments.fail(explanation(*error) + "; expected " + expected_arguments(error->text));
     }
-    if (!exchanges_.emplace(Key{exchange.vhost, exchange.name}, exchange.type).second) {
+    if (!exchanges_.emplace(Key{exchange.vhost, exchange.name}, routes_as).second) {
       fail_duplicate(item, "exchange '" + exchange.name + "' in vhost '" + exchange.vhost + "'");
     }
     out_.exchanges.push_back(std::move(exchange));
@@ -401,6 +405,17 @@ void DefinitionsReader::check_binding_key(const YamlFields& fields,
     if (binding.destination_kind == DestinationKind::kExchange) {
       fields.require("destination_type")
           .fail("is exchange; expected queue, for an x-local-random exchange");
+    }
+  }
+  if (source->second == "x-router") {
+    RouterBinding ignored;
+    if (const auto error = read_router_binding(protocol::FieldTable(binding.arguments), &ignored)) {
+      fields.require("arguments").fail(explanation(*error));
+    }
+  }
+  if (source->second == "x-mqtt-topic") {
+    if (const auto error = check_mqtt_filter(binding.routing_key)) {
+      fields.require("routing_key").fail(explanation(*error));
     }
   }
   if (source->second != "x-consistent-hash") return;

@@ -1,0 +1,95 @@
+#include "config/rule/lexer.h"
+
+#include <algorithm>
+
+#include "config/rule/like.h"
+
+namespace leveret::config::rule {
+namespace {
+
+using Kind = Token::Kind;
+
+bool is_digit(char c) {
+  return c >= '0' && c <= '9';
+}
+
+char capital(char c) {
+  return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+}
+
+// Letters beyond ASCII count, but not the punctuation that word processors put in: as a part of a
+// name a curly quote or a non-breaking space would make a rule that is never true.
+bool begins_with_letter(std::string_view text) {
+  const char c = capital(text.front());
+  if ((c & 0x80) != 0) return c != '\xC2' && c != '\xE2';
+  return (c >= 'A' && c <= 'Z') || c == '_' || c == '$';
+}
+
+Token word(std::string_view rest) {
+  std::size_t size = 1;
+  while (size < rest.size() && (is_digit(rest[size]) || begins_with_letter(rest.substr(size)))) {
+    ++size;
+  }
+  return {Kind::kWord, rest.substr(0, size)};
+}
+
+// With any letters that cling to it, so that the parser refuses 10k as a whole.
+Token number(std::string_view rest) {
+  std::size_t size = 1;
+  for (; size < rest.size(); ++size) {
+    const char c = rest[size];
+    const bool sign_of_exponent = (c == '+' || c == '-') && capital(rest[size - 1]) == 'E';
+    if (!is_digit(c) && c != '.' && !sign_of_exponent && !begins_with_letter(rest.substr(size))) {
+      break;
+    }
+  }
+  return {Kind::kNumber, rest.substr(0, size)};
+}
+
+Token quoted(std::string_view rest) {
+  const char quote = rest.front();
+  for (std::size_t at = rest.find(quote, 1); at != std::string_view::npos;
+       at = rest.find(quote, at + 2)) {
+    if (rest.substr(at + 1).starts_with(quote)) continue;
+    return {quote == '"' ? Kind::kQuotedName : Kind::kText, rest.substr(0, at + 1)};
+  }
+  return {Kind::kUnclosed, rest};
+}
+
+Token first_token(std::string_view rest) {
+  if (rest.empty()) return {Kind::kEnd, rest};
+  if (begins_with_letter(rest)) return word(rest);
+  if (is_digit(rest[0]) || (rest[0] == '.' && rest.size() > 1 && is_digit(rest[1]))) {
+    return number(rest);
+  }
+  if (rest[0] == '\'' || rest[0] == '"') return quoted(rest);
+  for (const std::string_view pair : {"<>", "<=", ">=", "!="}) {
+    if (rest.starts_with(pair)) return {Kind::kSymbol, rest.substr(0, 2)};
+  }
+  return {Kind::kSymbol, rest.substr(0, character_size(rest))};
+}
+
+}  // namespace
+
+bool Token::is(std::string_view wanted) const {
+  return std::equal(text.begin(), text.end(), wanted.begin(), wanted.end(),
+                    [](char own, char other) { return capital(own) == other; });
+}
+
+std::string Token::unquoted() const {
+  std::string plain;
+  for (std::size_t i = 1; i + 1 < text.size(); ++i) {
+    plain += text[i];
+    if (text[i] == text.front()) ++i;
+  }
+  return plain;
+}
+
+Token take_token(std::string_view* rest) {
+  rest->remove_prefix(std::min(rest->find_first_not_of(" \t\r\n\f"), rest->size()));
+  const Token token = first_token(*rest);
+  rest->remove_prefix(token.text.size());
+  return token;
+}
+
+}  // namespace leveret::config::rule

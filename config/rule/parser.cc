@@ -1,0 +1,341 @@
+#include "config/rule/parser.h"
+
+#include <algorithm>
+#include <charconv>
+#include <span>
+#include <utility>
+
+#include "config/rule/lexer.h"
+#include "config/rule/like.h"
+#include "protocol/utf8.h"
+
+namespace leveret::config::rule {
+namespace {
+
+using Spelling = std::pair<std::string_view, Operator>;
+constexpr auto kComparisons = std::to_array<Spelling>({{"=", Operator::kEqual},
+                                                       {"<>", Operator::kNotEqual},
+                                                       {"!=", Operator::kNotEqual},
+                                                       {"<", Operator::kLess},
+                                                       {"<=", Operator::kLessOrEqual},
+                                                       {">", Operator::kGreater},
+                                                       {">=", Operator::kGreaterOrEqual}});
+constexpr auto kSums = std::to_array<Spelling>({{"+", Operator::kAdd}, {"-", Operator::kSubtract}});
+constexpr auto kProducts =
+    std::to_array<Spelling>({{"*", Operator::kMultiply}, {"/", Operator::kDivide}});
+constexpr auto kKeywords =
+    std::to_array<std::string_view>({"AND", "OR", "NOT", "BETWEEN", "IN", "LIKE", "ESCAPE", "IS"});
+constexpr const char* kTooDeep = "a depth of at most 64 levels";
+
+template <typename Number>
+std::optional<Number> read_number(std::string_view text) {
+  Number number{};
+  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
+  return error == std::errc() && end == text.end() ? std::optional(number) : std::nullopt;
+}
+
+Expression constant(const Value& value) {
+  Expression result;
+  result.constant = value;
+  return result;
+}
+
+Expression text_constant(std::string text) {
+  Expression result;
+  result.text = std::make_unique<const std::string>(std::move(text));
+  result.constant = Value::of_text(*result.text);
+  return result;
+}
+
+bool may_be_anything(const Expression& part) {
+  return part.op == Operator::kField ||
+         (part.op == Operator::kConstant && part.constant.kind == Value::Kind::kNull);
+}
+
+bool may_be_condition(const Expression& part) {
+  return may_be_anything(part) || part.op >= Operator::kEqual ||
+         part.constant.kind == Value::Kind::kBoolean;
+}
+
+bool may_be_number(const Expression& part) {
+  return may_be_anything(part) || part.constant.is_number() ||
+         (part.op >= Operator::kAdd && part.op <= Operator::kDivide);
+}
+
+// Recursive descent. After the first mistake every token is the end, so all levels return.
+class Parser {
+ public:
+  explicit Parser(std::string_view text) : text_(text), rest_(text) { advance(); }
+
+  std::optional<Expression> parse(std::string* error) {
+    Expression rule = as_condition(disjunction());
+    if (token_.kind != Token::Kind::kEnd) fail("an operator or the end of the rule");
+    if (error_.empty()) return rule;
+    *error = error_;
+    return std::nullopt;
+  }
+
+ private:
+  using Level = Expression (Parser::*)();
+
+  Token advance() {
+    const Token taken = std::exchange(token_, take_token(&rest_));
+    if (token_.kind == Token::Kind::kUnclosed) fail("a closing quote");
+    return taken;
+  }
+
+  bool take(std::string_view wanted) {
+    const bool there = token_.is(wanted);
+    if (there) advance();
+    return there;
+  }
+
+  std::optional<Operator> take_operator(std::span<const Spelling> spellings) {
+    for (const auto& [text, op] : spellings) {
+      if (take(text)) return op;
+    }
+    return std::nullopt;
+  }
+
+  void expect(std::string_view wanted) {
+    if (!take(wanted)) fail("'" + std::string(wanted) + "'");
+  }
+
+  void fail(const std::string& expected) { fail_at(token_, expected); }
+
+  void fail_at(const Token& at, const std::string& expected) {
+    if (!error_.empty()) return;
+    constexpr std::size_t kShownMax = 30;
+    const auto column =
+        1 + std::count_if(text_.data(), at.text.data(), [](char c) { return (c & 0xC0) != 0x80; });
+    const std::string shown(at.text.substr(0, protocol::utf8_cut(at.text, kShownMax)));
+    error_ = "column " + std::to_string(column) + ": expected " + expected + ", found " +
+             (shown.empty() ? "the end" : shown);
+    rest_ = {};
+    token_ = {};
+  }
+
+  void append(Expression* to, Expression operand) {
+    if (operand.depth >= kRuleDepthMax) return fail(kTooDeep);
+    to->depth = std::max(to->depth, static_cast<std::uint8_t>(operand.depth + 1));
+    to->operands.push_back(std::move(operand));
+  }
+
+  template <typename... Operands>
+  Expression make(Operator op, Operands... operands) {
+    Expression result;
+    result.op = op;
+    (append(&result, std::move(operands)), ...);
+    return result;
+  }
+
+  // Every way on which the parser calls itself leads through here.
+  Expression nested(Level level) {
+    if (++nesting_ > kRuleDepthMax) fail(kTooDeep);
+    Expression result = (this->*level)();
+    --nesting_;
+    return result;
+  }
+
+  Expression as_condition(Expression part) {
+    if (!may_be_condition(part)) fail("a comparison");
+    return part;
+  }
+
+  Expression as_number(const Token& begin, Expression part) {
+    if (!may_be_number(part)) fail_at(begin, "a number or a field");
+    return part;
+  }
+
+  Expression junction(std::string_view keyword, Operator op, Level level) {
+    Expression first = (this->*level)();
+    if (!token_.is(keyword)) return first;
+    Expression all = make(op);
+    const auto add = [&](Expression part) {
+      if (part.op != op) return append(&all, as_condition(std::move(part)));
+      for (Expression& operand : part.operands) append(&all, std::move(operand));
+    };
+    add(std::move(first));
+    while (take(keyword)) add((this->*level)());
+    return all;
+  }
+
+  Expression disjunction() { return junction("OR", Operator::kOr, &Parser::conjunction); }
+  Expression conjunction() { return junction("AND", Operator::kAnd, &Parser::negation); }
+
+  Expression negation() {
+    if (!take("NOT")) return predicate();
+    return make(Operator::kNot, as_condition(nested(&Parser::negation)));
+  }
+
+  Expression predicate() {
+    Expression result = sum();
+    if (const auto op = take_operator(kComparisons)) return make(*op, std::move(result), sum());
+    const bool is = take("IS");
+    const bool negated = take("NOT");
+    if (is) {
+      expect("NULL");
+      result = make(Operator::kIsNull, std::move(result));
+    } else if (take("BETWEEN")) {
+      result = make(Operator::kBetween, std::move(result), sum());
+      expect("AND");
+      append(&result, sum());
+    } else if (take("IN")) {
+      expect("(");
+      result = make(Operator::kIn, std::move(result), sum());
+      while (take(",")) append(&result, sum());
+      expect(")");
+    } else if (take("LIKE")) {
+      result = make(Operator::kLike, std::move(result), like_pattern());
+    } else if (negated) {
+      fail("BETWEEN, IN or LIKE");
+    }
+    if (negated) return make(Operator::kNot, std::move(result));
+    return result;
+  }
+
+  std::string text() {
+    if (token_.kind == Token::Kind::kText) return advance().unquoted();
+    fail("text in single quotes");
+    return {};
+  }
+
+  Expression like_pattern() {
+    const Token begin = token_;
+    const std::string pattern = text();
+    if (pattern.size() > kLikeBytesMax) fail_at(begin, "a pattern of at most 255 bytes");
+    std::string escape;
+    if (take("ESCAPE")) {
+      const Token given = token_;
+      escape = text();
+      if (escape.empty() || character_size(escape) != escape.size()) {
+        fail_at(given, "one character");
+      }
+    }
+    const auto compiled = compile_like(pattern, escape);
+    if (!compiled) fail_at(begin, "%, _ or the escape character after each escape character");
+    return text_constant(compiled.value_or(""));
+  }
+
+  Expression arithmetic(std::span<const Spelling> spellings, Level level) {
+    const Token begin = token_;
+    Expression result = (this->*level)();
+    while (const auto op = take_operator(spellings)) {
+      result = make(*op, as_number(begin, std::move(result)));
+      const Token next = token_;
+      append(&result, as_number(next, (this->*level)()));
+    }
+    return result;
+  }
+
+  Expression sum() { return arithmetic(kSums, &Parser::product); }
+  Expression product() { return arithmetic(kProducts, &Parser::signed_value); }
+
+  Expression signed_value() {
+    const auto sign = take_operator(kSums);
+    if (token_.kind == Token::Kind::kNumber) return number(sign == Operator::kSubtract ? "-" : "");
+    if (!sign) return value();
+    const Token begin = token_;
+    return make(*sign, constant(Value::of_integer(0)),
+                as_number(begin, nested(&Parser::signed_value)));
+  }
+
+  Expression number(std::string digits) {
+    const Token given = advance();
+    digits += given.text;
+    if (const auto whole = read_number<std::int64_t>(digits)) {
+      return constant(Value::of_integer(*whole));
+    }
+    const auto real = read_number<double>(digits);
+    if (!real) fail_at(given, "a number such as 12, 48.31 or 1e6");
+    return constant(Value::of_real(real.value_or(0)));
+  }
+
+  Expression value() {
+    if (take("(")) {
+      Expression inner = nested(&Parser::disjunction);
+      expect(")");
+      return inner;
+    }
+    if (token_.kind == Token::Kind::kText) return text_constant(text());
+    if (take("TRUE")) return constant(Value::of_boolean(true));
+    if (take("FALSE")) return constant(Value::of_boolean(false));
+    if (take("NULL")) return constant({});
+    if (std::any_of(kKeywords.begin(), kKeywords.end(), [&](auto one) { return token_.is(one); })) {
+      fail("a value");
+    }
+    Expression result = make(Operator::kField);
+    result.field = std::make_shared<const Field>(field());
+    return result;
+  }
+
+  std::string name(const char* expected) {
+    if (token_.kind == Token::Kind::kWord) return std::string(advance().text);
+    if (token_.kind == Token::Kind::kQuotedName) return advance().unquoted();
+    fail(expected);
+    return {};
+  }
+
+  Field field() {
+    const std::string_view word = token_.text;
+    Field result;
+    result.name = name("a value");
+    if (word == "routing_key") result.kind = Field::Kind::kRoutingKey;
+    if (word == "exchange") result.kind = Field::Kind::kExchange;
+    if (word == "size") result.kind = Field::Kind::kSize;
+    if (word == "body") read_path(&result);
+    if (word == "properties" && take(".")) read_property(&result);
+    if (token_.is(".")) fail("an operator, or double quotes around a header's name with a dot");
+    return result;
+  }
+
+  void read_property(Field* field) {
+    const auto* found = std::find(kPropertyNames.begin(), kPropertyNames.end(), token_.text);
+    if (found == kPropertyNames.end()) return fail("a property such as content_type or priority");
+    field->kind = static_cast<Field::Kind>(static_cast<int>(Field::Kind::kContentType) +
+                                           (found - kPropertyNames.begin()));
+    field->name = advance().text;
+  }
+
+  void read_path(Field* field) {
+    while (token_.is(".") || token_.is("[")) {
+      if (field->path.size() == kRuleDepthMax) return fail(kTooDeep);
+      if (advance().is(".")) {
+        std::string member = name("the name of a member");
+        field->name += "." + std::to_string(member.size()) + ":" + member;
+        field->path.emplace_back(std::move(member));
+        continue;
+      }
+      const auto index = read_number<std::size_t>(token_.text);
+      if (!index) return fail("an index from 0 on");
+      advance();
+      expect("]");
+      field->name += "[" + std::to_string(*index);
+      field->path.emplace_back(*index);
+    }
+    field->kind = field->path.empty() ? Field::Kind::kBody : Field::Kind::kJson;
+    field->hash = std::hash<std::string>()(field->name);
+  }
+
+  const std::string_view text_;
+  std::string_view rest_;
+  Token token_;
+  std::size_t nesting_ = 0;
+  std::string error_;
+};
+
+}  // namespace
+
+std::optional<Expression> parse(std::string_view text, std::string* error) {
+  if (text.size() > kRuleBytesMax) {
+    *error = "column 1: expected a length of at most " + std::to_string(kRuleBytesMax) +
+             " bytes, found " + std::to_string(text.size());
+  } else if (!protocol::valid_utf8(text)) {
+    *error = "column 1: expected text in UTF-8";
+  } else {
+    return Parser(text).parse(error);
+  }
+  return std::nullopt;
+}
+
+}  // namespace leveret::config::rule
