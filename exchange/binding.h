@@ -1,10 +1,14 @@
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 
+#include "config/router_settings.h"
+#include "exchange/content/router_counters.h"
 #include "exchange/exchange_type.h"
 #include "exchange/history.h"
 #include "protocol/base/ids.h"
@@ -22,17 +26,28 @@ struct ExchangeSpec {
   std::optional<QueueId> delay_queue = {};
   // Of one that routes as x-recent-history: its last messages.
   std::shared_ptr<History> history = {};
+  // Of one that routes as x-router.
+  config::RouterSettings router = {};
+  std::shared_ptr<RouterCounters> counters = {};
 };
 
-// One binding. Two bindings are the same if all five parts are (arguments byte for byte).
+// One binding. Two bindings are the same if their first five parts are (arguments byte for byte).
 struct Binding {
   std::string source = {};
   std::string destination = {};
   bool to_exchange = false;
   std::string routing_key = {};
   std::string arguments = {};  // entries of the arguments table
+  // Its age: later bindings of the vhost have higher ones. 0: it gets the next when it is bound.
+  std::int64_t ordinal = 0;
+  std::int64_t expires_at_ms = 0;  // wall clock; 0: never. Of subscriptions.
 
-  friend bool operator==(const Binding&, const Binding&) = default;
+  auto identity() const {
+    return std::tie(source, destination, to_exchange, routing_key, arguments);
+  }
+  friend bool operator==(const Binding& a, const Binding& b) {
+    return a.identity() == b.identity();
+  }
 };
 
 // The entries of an arguments table sorted by name. RabbitMQ takes two bindings for the same if

@@ -10,7 +10,9 @@ Binding BindingRecord::to_binding() const {
           .destination = std::string(destination->name.view()),
           .to_exchange = destination->destination.is_exchange(),
           .routing_key = std::string(routing_key.view()),
-          .arguments = std::string(arguments.view())};
+          .arguments = std::string(arguments.view()),
+          .ordinal = ordinal,
+          .expires_at_ms = expires_at_ms};
 }
 
 BindingIndex::Identity BindingIndex::RecordTraits::lookup(const BindingRecord* record) {
@@ -52,6 +54,8 @@ BindingRecord& BindingIndex::add(ExchangeRecord& source, Endpoint& destination,
   owned->destination = &destination;
   owned->routing_key = SharedString(binding.routing_key);
   owned->arguments = SharedString(binding.arguments);
+  owned->ordinal = binding.ordinal;
+  owned->expires_at_ms = binding.expires_at_ms;
   BindingRecord* record = owned.get();
   by_identity_.insert(RecordTraits::lookup(record), [record] { return record; });
   owned.release();

@@ -25,12 +25,14 @@ using ToDestinationHook =
 struct ExchangeRecord;
 struct Endpoint;
 
-// One binding as the builder keeps it: 64 bytes and the key.
+// One binding as the builder keeps it: 80 bytes and the key.
 struct BindingRecord : FromSourceHook, ToDestinationHook {
   ExchangeRecord* source = nullptr;
   Endpoint* destination = nullptr;
   SharedString routing_key;
   SharedString arguments;
+  std::int64_t ordinal = 0;
+  std::int64_t expires_at_ms = 0;
 
   Binding to_binding() const;
 };
@@ -64,6 +66,7 @@ struct ExchangeRecord : Endpoint {
   ExchangeSlot slot() const { return destination.exchange_slot(); }
 
   Outgoing outgoing;
+  bool is_router = false;
 };
 
 // Every binding of a vhost, by identity, by source and by destination. Owns the records; adding and

@@ -26,6 +26,9 @@ std::int64_t delay_of(protocol::FieldTable headers);
 
 // The type by which an exchange routes: its own, or the one that it delays.
 ExchangeType routing_type(const ExchangeSpec& spec);
+inline bool is_router(const ExchangeSpec& spec) {
+  return routing_type(spec) == ExchangeType::kRouter;
+}
 
 // The arguments of an x-delayed-message: 406 without x-delayed-type, or if that is
 // x-delayed-message itself; 503 for a type that there is not.

@@ -1,25 +1,13 @@
 #include "exchange/exchange_type.h"
 
-#include <array>
+#include "config/exchange_rules.h"
 
 namespace leveret::exchange {
 namespace {
 
 // In the order of the enumeration.
-constexpr std::array<std::string_view, 11> kNames{
-    "direct",
-    "fanout",
-    "topic",
-    "headers",
-    "x-consistent-hash",
-    "x-random",
-    "x-local-random",
-    "x-modulus-hash",
-    "x-delayed-message",
-    "x-recent-history",
-    "x-message-deduplication",
-};
-static_assert(static_cast<std::size_t>(ExchangeType::kMessageDeduplication) + 1 == kNames.size());
+constexpr auto& kNames = config::kExchangeTypes;
+static_assert(static_cast<std::size_t>(ExchangeType::kMqttTopic) + 1 == kNames.size());
 
 }  // namespace
 

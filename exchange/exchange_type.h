@@ -18,7 +18,14 @@ enum class ExchangeType : std::uint8_t {
   kDelayedMessage,
   kRecentHistory,
   kMessageDeduplication,
+  kRouter,
+  kMqttTopic,
 };
+
+// Whether topic permissions apply.
+inline bool has_topics(ExchangeType type) {
+  return type == ExchangeType::kTopic || type == ExchangeType::kMqttTopic;
+}
 
 // "direct" and so on; empty for a type this broker does not have.
 std::optional<ExchangeType> parse_exchange_type(std::string_view name);

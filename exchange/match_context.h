@@ -4,6 +4,8 @@
 #include <string_view>
 #include <vector>
 
+#include "exchange/content/message_fields.h"
+#include "exchange/content/rule_index.h"
 #include "exchange/destination_collector.h"
 #include "exchange/header_condition.h"
 #include "exchange/random_numbers.h"
@@ -20,10 +22,14 @@ struct MatchContext {
   SortedHeaders headers;
   RandomNumbers random;
   std::vector<std::shared_ptr<History>> histories;
+  MessageFields fields;
+  RuleIndex::Candidates candidates;
+  bool keys_only = false;  // the exchange that is asked now is to leave its rules aside
 
   void begin(std::vector<QueueId>* queues) {
     found.begin(queues);
     headers.forget();
+    fields.forget();
     histories.clear();
   }
 };

@@ -4,12 +4,14 @@
 
 #include "config/exchange_rules.h"
 #include "exchange/consistent_hash.h"
+#include "exchange/content/content_matcher.h"
 #include "exchange/deduplication.h"
 #include "exchange/delayed.h"
 #include "exchange/direct.h"
 #include "exchange/fanout.h"
 #include "exchange/headers.h"
 #include "exchange/modulus_hash.h"
+#include "exchange/mqtt_topic.h"
 #include "exchange/random.h"
 #include "exchange/topic.h"
 
@@ -37,6 +39,10 @@ std::unique_ptr<Matcher> make_matcher(const ExchangeSpec& spec) {
     case ExchangeType::kMessageDeduplication:
       return make_deduplication_matcher(
           config::deduplication_settings(protocol::FieldTable(spec.arguments)));
+    case ExchangeType::kRouter:
+      return std::make_unique<ContentMatcher>(spec);
+    case ExchangeType::kMqttTopic:
+      return std::make_unique<MqttTopicMatcher>();
     case ExchangeType::kDelayedMessage:
       break;
   }

@@ -17,6 +17,8 @@ struct BoundKey {
   SharedString arguments;  // entries of the arguments table
   Destination destination;
   SharedString destination_name = {};
+  std::int64_t ordinal = 0;  // see Binding
+  std::uint64_t id = 0;      // no other binding has it as long as this one is there
 };
 
 // The bindings of one exchange: what an exchange type is.
@@ -29,6 +31,8 @@ class Matcher {
   virtual ~Matcher() = default;
 
   virtual std::unique_ptr<Matcher> clone() const = 0;
+  // A policy has changed the exchange.
+  virtual void configure(const ExchangeSpec& /*spec*/) {}
   virtual void add(const BoundKey& binding) = 0;
   // REQUIRES: the same binding was added and not removed since.
   virtual void remove(const BoundKey& binding) = 0;
@@ -38,6 +42,8 @@ class Matcher {
   // Whether match() looks at more than the message's routing keys: its headers or properties, or
   // chance. What it gives must then not be kept for the next message with the same keys.
   virtual bool looks_beyond_keys() const { return false; }
+  // Neither a binding nor an alternate exchange has taken a message. Any thread.
+  virtual void note_unroutable() const {}
 };
 
 // An exchange type without bindings yet.

@@ -24,13 +24,6 @@ int OrderedDestinations::compare(std::string_view name, const Destination& desti
   return name.compare(node.name.view());
 }
 
-// A change goes down from the root and owns every node on its way. So a node with one owner here
-// has a parent that nobody else sees.
-OrderedDestinations::Node& OrderedDestinations::own(Ref<Node>* slot) {
-  if (!(*slot)->has_one_owner()) *slot = new Node(**slot);
-  return **slot;
-}
-
 void OrderedDestinations::add(const SharedString& name, const Destination& destination) {
   insert(&root_, name, destination);
 }
@@ -45,7 +38,7 @@ void OrderedDestinations::insert(Ref<Node>* slot, const SharedString& name,
     *slot = new Node(name, destination);
     return;
   }
-  Node& node = own(slot);
+  Node& node = unshared(slot);
   const int side = compare(name.view(), destination, node);
   if (side == 0) {
     node.destination = destination;
@@ -68,7 +61,7 @@ void OrderedDestinations::insert(Ref<Node>* slot, const SharedString& name,
 void OrderedDestinations::erase(Ref<Node>* slot, std::string_view name,
                                 const Destination& destination) {
   LEVERET_ASSERT(*slot);
-  Node& node = own(slot);
+  Node& node = unshared(slot);
   const int side = compare(name, destination, node);
   if (side != 0) {
     erase(side < 0 ? &node.left : &node.right, name, destination);
@@ -82,12 +75,12 @@ Ref<OrderedDestinations::Node> OrderedDestinations::merge(Ref<Node> left, Ref<No
   if (!left) return right;
   if (!right) return left;
   if (left->priority > right->priority) {
-    Node& top = own(&left);
+    Node& top = unshared(&left);
     top.right = merge(std::move(top.right), std::move(right));
     top.count();
     return left;
   }
-  Node& top = own(&right);
+  Node& top = unshared(&right);
   top.left = merge(std::move(left), std::move(top.left));
   top.count();
   return right;

@@ -52,7 +52,6 @@ class OrderedDestinations {
 
   // Below 0: the wanted one stands left of the node; 0: it is the node.
   static int compare(std::string_view name, const Destination& destination, const Node& node);
-  static Node& own(Ref<Node>* slot);
   static void insert(Ref<Node>* slot, const SharedString& name, const Destination& destination);
   static void erase(Ref<Node>* slot, std::string_view name, const Destination& destination);
   static Ref<Node> merge(Ref<Node> left, Ref<Node> right);

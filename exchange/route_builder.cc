@@ -1,10 +1,15 @@
 #include "exchange/route_builder.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
+#include "config/exchange_rules.h"
+#include "config/router_binding.h"
 #include "exchange/binding_index.h"
 #include "exchange/consistent_hash.h"
+#include "exchange/content/rule_register.h"
+#include "exchange/delayed.h"
 #include "exchange/headers.h"
 #include "exchange/random.h"
 #include "exchange/route_tables.h"
@@ -21,8 +26,8 @@ std::vector<Binding> to_bindings(const List& records) {
 }
 
 BoundKey bound_key(const BindingRecord& record) {
-  return {record.routing_key, record.arguments, record.destination->destination,
-          record.destination->name};
+  return {record.routing_key,       record.arguments, record.destination->destination,
+          record.destination->name, record.ordinal,   reinterpret_cast<std::uintptr_t>(&record)};
 }
 
 }  // namespace
@@ -35,6 +40,8 @@ struct RouteBuilder::State {
   StringMap<ExchangeRecord*> exchanges;
   StringMap<QueueRecord*> queues;
   BindingIndex bindings;
+  RuleRegister rules;
+  std::int64_t last_ordinal = 0;
 
   // As the next snapshot shows it.
   RouteTables tables;
@@ -96,6 +103,7 @@ BindingRecord* RouteBuilder::State::find_binding(const Binding& binding) const {
 
 void RouteBuilder::State::remove_binding(BindingRecord& record) {
   edit(*record.source).matcher->remove(bound_key(record));
+  if (record.source->is_router) rules.remove(record);
   bindings.remove(record);
 }
 
@@ -114,7 +122,8 @@ void RouteBuilder::put_exchange(const ExchangeSpec& spec) {
   if (const ExchangeRecord* record = state_->find_exchange(spec.name)) {
     const Exchange& now = **state_->tables.exchanges.find(record->slot());
     LEVERET_ASSERT(now.info.type == spec.type);
-    if (now.info.internal == spec.internal && now.delay_queue == spec.delay_queue &&
+    if (!record->is_router && now.info.internal == spec.internal &&
+        now.delay_queue == spec.delay_queue &&
         now.alternate.view() == spec.alternate_exchange.value_or(std::string())) {
       return;
     }
@@ -122,10 +131,12 @@ void RouteBuilder::put_exchange(const ExchangeSpec& spec) {
     exchange.info.internal = spec.internal;
     exchange.set_alternate(spec.alternate_exchange);
     exchange.delay_queue = spec.delay_queue;
+    exchange.matcher->configure(spec);
     return;
   }
   const ExchangeSlot slot = state_->take_slot();
   auto* record = new ExchangeRecord(spec.name, slot);
+  record->is_router = is_router(spec);
   const auto name = [&] { return record->name; };
   *state_->tables.exchange_slots.insert(spec.name, name).value = slot;
   *state_->tables.exchanges.insert(slot, [slot] { return slot; }).value = new Exchange(spec);
@@ -141,6 +152,7 @@ std::vector<Binding> RouteBuilder::remove_exchange(std::string_view name) {
   while (!record->outgoing.empty()) {
     BindingRecord& binding = record->outgoing.front();
     removed.push_back(binding.to_binding());
+    if (record->is_router) state_->rules.remove(binding);
     state_->bindings.remove(binding);
   }
   state_->remove_incoming(*record, &removed);
@@ -165,15 +177,14 @@ void RouteBuilder::put_queue(std::string_view name, QueueId id) {
     return;
   }
   *state_->tables.queues.edit(name) = id;
-  BoundKey moved{{}, {}, Destination::queue(id), known->name};
   for (const BindingRecord& binding : known->incoming) {
-    moved.routing_key = binding.routing_key;
-    moved.arguments = binding.arguments;
+    BoundKey moved = bound_key(binding);
+    moved.destination = Destination::queue(id);
     Matcher& matcher = *state_->edit(*binding.source).matcher;
     matcher.remove(bound_key(binding));
     matcher.add(moved);
   }
-  known->destination = moved.destination;
+  known->destination = Destination::queue(id);
 }
 
 std::vector<Binding> RouteBuilder::remove_queue(std::string_view name) {
@@ -198,6 +209,12 @@ std::optional<protocol::AmqpError> RouteBuilder::validate(ExchangeType source_ty
       return validate_consistent_hash_binding(binding);
     case ExchangeType::kLocalRandom:
       return validate_local_random_binding(binding);
+    case ExchangeType::kRouter: {
+      config::RouterBinding ignored;
+      return config::read_router_binding(protocol::FieldTable(binding.arguments), &ignored);
+    }
+    case ExchangeType::kMqttTopic:
+      return config::check_mqtt_filter(binding.routing_key);
     default:
       return std::nullopt;
   }
@@ -210,13 +227,25 @@ bool RouteBuilder::bind(const Binding& binding) {
   if (state_->bindings.find({source, destination, binding.routing_key, binding.arguments})) {
     return false;
   }
-  const BindingRecord& record = state_->bindings.add(*source, *destination, binding);
+  BindingRecord& record = state_->bindings.add(*source, *destination, binding);
+  if (record.ordinal == 0) record.ordinal = state_->last_ordinal + 1;
+  reserve_ordinal(record.ordinal);
+  if (source->is_router) state_->rules.add(record);
   state_->edit(*source).matcher->add(bound_key(record));
   return true;
 }
 
 bool RouteBuilder::contains(const Binding& binding) const {
   return state_->find_binding(binding) != nullptr;
+}
+
+std::optional<Binding> RouteBuilder::find(const Binding& binding) const {
+  const BindingRecord* record = state_->find_binding(binding);
+  return record == nullptr ? std::nullopt : std::optional(record->to_binding());
+}
+
+void RouteBuilder::reserve_ordinal(std::int64_t ordinal) {
+  state_->last_ordinal = std::max(state_->last_ordinal, ordinal);
 }
 
 bool RouteBuilder::unbind(const Binding& binding) {
@@ -244,6 +273,32 @@ std::vector<Binding> RouteBuilder::bindings_to(std::string_view destination,
 
 std::size_t RouteBuilder::binding_count() const {
   return state_->bindings.size();
+}
+
+std::vector<Binding> RouteBuilder::own_with_rule_of(const Binding& binding) const {
+  const Endpoint* destination = state_->find_endpoint(binding.destination, binding.to_exchange);
+  if (destination == nullptr) return {};
+  return state_->rules.find(state_->find_exchange(binding.source), binding, destination);
+}
+
+std::optional<Binding> RouteBuilder::any_with_rule_of(const Binding& binding) const {
+  const auto found = state_->rules.find(state_->find_exchange(binding.source), binding, nullptr);
+  return found.empty() ? std::nullopt : std::optional(found.front());
+}
+
+std::vector<Binding> RouteBuilder::expired(std::int64_t wall_ms) const {
+  return state_->rules.expired(wall_ms);
+}
+
+std::int64_t RouteBuilder::next_expiry_ms() const {
+  return state_->rules.next_expiry_ms();
+}
+
+void RouteBuilder::set_control_queues(std::vector<QueueId> queues) {
+  std::sort(queues.begin(), queues.end());
+  state_->tables.control_queues =
+      queues.empty() ? nullptr : std::make_shared<const std::vector<QueueId>>(std::move(queues));
+  state_->changed = true;
 }
 
 std::uint64_t RouteBuilder::next_version() const {

@@ -24,7 +24,7 @@ class RouteBuilder {
   RouteBuilder();
   ~RouteBuilder();
 
-  // Also replaces the alternate exchange of an exchange that exists (a policy changed).
+  // Also replaces what policies decide of an exchange that exists.
   // REQUIRES: the type is that of the exchange, if it exists.
   void put_exchange(const ExchangeSpec& spec);
   // Removes it and every binding from and to it; returns those bindings. Exchanges that refer to it
@@ -44,6 +44,10 @@ class RouteBuilder {
   // False if the same binding exists. REQUIRES: source and destination exist; validate() passed.
   bool bind(const Binding& binding);
   bool contains(const Binding& binding) const;
+  // The same binding with its age and its end.
+  std::optional<Binding> find(const Binding& binding) const;
+  // New bindings get higher ordinals than this one.
+  void reserve_ordinal(std::int64_t ordinal);
   // False if there is no such binding.
   bool unbind(const Binding& binding);
 
@@ -52,6 +56,15 @@ class RouteBuilder {
   std::vector<Binding> bindings_from(std::string_view exchange) const;
   std::vector<Binding> bindings_to(std::string_view destination, bool to_exchange) const;
   std::size_t binding_count() const;
+
+  // Bindings of routers, see RuleRegister: with the same source and rule as this valid one, to its
+  // own destination, or to any.
+  std::vector<Binding> own_with_rule_of(const Binding& binding) const;
+  std::optional<Binding> any_with_rule_of(const Binding& binding) const;
+  // Those whose time is up, for the caller to unbind, and when the next one's is; INT64_MAX: never.
+  std::vector<Binding> expired(std::int64_t wall_ms) const;
+  std::int64_t next_expiry_ms() const;
+  void set_control_queues(std::vector<QueueId> queues);
 
   // Number of the snapshot that has all changes up to now.
   std::uint64_t next_version() const;

@@ -1,5 +1,7 @@
 #include "exchange/route_tables.h"
 
+#include <algorithm>
+
 namespace leveret::exchange {
 
 Exchange::Exchange(const ExchangeSpec& spec)
@@ -25,6 +27,10 @@ void Exchange::set_alternate(const std::optional<std::string>& name) {
 const Exchange* RouteTables::find_exchange(std::string_view name) const {
   const ExchangeSlot* slot = exchange_slots.find(name);
   return slot == nullptr ? nullptr : exchanges.find(*slot)->get();
+}
+
+bool RouteTables::is_control_queue(const QueueId& id) const {
+  return control_queues && std::binary_search(control_queues->begin(), control_queues->end(), id);
 }
 
 }  // namespace leveret::exchange

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "exchange/destination_set.h"
 #include "exchange/exchange_type.h"
@@ -61,9 +62,12 @@ struct RouteTables {
   StringMap<QueueId> queues;
   StringMap<ExchangeSlot> exchange_slots;
   PersistentMap<ExchangeSlotTraits> exchanges;
+  // Those that routers consume, sorted; null: none.
+  std::shared_ptr<const std::vector<QueueId>> control_queues;
 
   // Null if there is none of that name.
   const Exchange* find_exchange(std::string_view name) const;
+  bool is_control_queue(const QueueId& id) const;
 };
 
 }  // namespace leveret::exchange

@@ -1,5 +1,6 @@
 #include "exchange/router.h"
 
+#include <algorithm>
 #include <random>
 
 #include "exchange/delayed.h"
@@ -8,11 +9,76 @@
 namespace leveret::exchange {
 namespace {
 
-void route_by_queue_name(const RouteTables& tables, const RouteRequest& request,
-                         MatchContext& context) {
-  for_each_key(request, [&](std::string_view key) {
-    if (const QueueId* id = tables.queues.find(key)) context.found.add_queue(*id);
-  });
+enum class Alternates : std::uint8_t { kFollowed, kIgnored };
+
+// False: there is none.
+bool visit_alternate(const RouteTables& tables, const Exchange& exchange, MatchContext& context) {
+  if (exchange.alternate.empty()) return false;
+  const ExchangeSlot* alternate = tables.exchange_slots.find(exchange.alternate.view());
+  if (alternate != nullptr) context.found.visit_exchange(*alternate);
+  return alternate != nullptr;
+}
+
+// Asks the exchanges that are to be visited, and those that they lead to.
+RouteOutcome ask_exchanges(const RouteTables& tables, const RouteRequest& request,
+                           Alternates alternates, MatchContext& context) {
+  RouteOutcome outcome;
+  while (const std::optional<ExchangeSlot> slot = context.found.next_exchange()) {
+    const Exchange& exchange = **tables.exchanges.find(*slot);
+    if (exchange.delay_queue) {
+      outcome.cacheable = false;
+      if (!request.ignore_delay && delay_of(request.headers) > 0) {
+        context.found.add_queue(*exchange.delay_queue);
+        outcome.delayed = true;
+        continue;
+      }
+    }
+    if (exchange.history) {
+      outcome.cacheable = false;
+      if (is_remembered(request.headers)) context.histories.push_back(exchange.history);
+    }
+    const std::size_t given_before = context.found.given();
+    exchange.matcher->match(request, context);
+    context.keys_only = false;
+    if (exchange.matcher->looks_beyond_keys()) outcome.cacheable = false;
+    // A destination that other exchanges gave already counts: the bindings took the message.
+    if (context.found.given() != given_before || alternates == Alternates::kIgnored) continue;
+    if (!visit_alternate(tables, exchange, context) && !request.probe) {
+      exchange.matcher->note_unroutable();
+    }
+  }
+  return outcome;
+}
+
+// `start`: null for the default exchange. Leaves nothing in *queues.
+bool all_keys_have_queues(const RouteTables& tables, const ExchangeSlot* start,
+                          const RouteRequest& request, MatchContext& context,
+                          std::vector<QueueId>* queues) {
+  RouteRequest alone = request;
+  alone.extra_keys = {};
+  alone.ignore_delay = alone.probe = true;
+  const auto has_queue = [&](std::string_view key, bool keys_only) {
+    if (start == nullptr) return tables.queues.find(key) != nullptr;
+    alone.routing_key = key;
+    context.keys_only = keys_only;
+    context.found.visit_exchange(*start);
+    ask_exchanges(tables, alone, Alternates::kIgnored, context);
+    const bool found = !queues->empty();
+    context.found.begin(queues);
+    context.histories.clear();
+    return found;
+  };
+  return (request.routing_key.empty() || has_queue(request.routing_key, false)) &&
+         std::all_of(request.extra_keys.begin(), request.extra_keys.end(),
+                     [&](std::string_view key) { return has_queue(key, true); });
+}
+
+// The alternate exchange gets the message, and cannot hand it back to the exchange's own bindings.
+void divert(const RouteTables& tables, ExchangeSlot start, MatchContext& context) {
+  context.found.visit_exchange(start);
+  context.found.next_exchange();
+  const Exchange& exchange = **tables.exchanges.find(start);
+  if (!visit_alternate(tables, exchange, context)) exchange.matcher->note_unroutable();
 }
 
 }  // namespace
@@ -34,39 +100,26 @@ RouteOutcome Router::route(const RouteSnapshot& snapshot, const RouteRequest& re
   const RouteTables& tables = snapshot.tables();
   MatchContext& context = *context_;
   context.begin(queues);
-  RouteOutcome outcome;
-  if (request.exchange.empty()) {
-    route_by_queue_name(tables, request, context);
-    return outcome;
+  const ExchangeSlot* start = nullptr;
+  if (!request.exchange.empty()) {
+    start = tables.exchange_slots.find(request.exchange);
+    if (start == nullptr) return {.status = RouteStatus::kNoExchange};
   }
-  const ExchangeSlot* start = tables.exchange_slots.find(request.exchange);
-  if (start == nullptr) {
-    outcome.status = RouteStatus::kNoExchange;
-    return outcome;
+  if (request.require_all && !all_keys_have_queues(tables, start, request, context, queues)) {
+    if (start != nullptr && !request.mandatory) divert(tables, *start, context);
+  } else if (start != nullptr) {
+    context.found.visit_exchange(*start);
+  } else {
+    for_each_key(request, [&](std::string_view key) {
+      if (const QueueId* id = tables.queues.find(key)) context.found.add_queue(*id);
+    });
   }
-  context.found.visit_exchange(*start);
-  while (const std::optional<ExchangeSlot> slot = context.found.next_exchange()) {
-    const Exchange& exchange = **tables.exchanges.find(*slot);
-    if (exchange.delay_queue) {
-      outcome.cacheable = false;
-      if (!request.ignore_delay && delay_of(request.headers) > 0) {
-        context.found.add_queue(*exchange.delay_queue);
-        outcome.delayed = true;
-        continue;
-      }
-    }
-    if (exchange.history) {
-      outcome.cacheable = false;
-      if (is_remembered(request.headers)) context.histories.push_back(exchange.history);
-    }
-    const std::size_t given_before = context.found.given();
-    exchange.matcher->match(request, context);
-    if (exchange.matcher->looks_beyond_keys()) outcome.cacheable = false;
-    // A destination that other exchanges gave already counts: the bindings took the message.
-    if (context.found.given() != given_before || exchange.alternate.empty()) continue;
-    const ExchangeSlot* alternate = tables.exchange_slots.find(exchange.alternate.view());
-    if (alternate != nullptr) context.found.visit_exchange(*alternate);
-  }
+  RouteOutcome outcome = ask_exchanges(tables, request, Alternates::kFollowed, context);
+  outcome.to_control_queue =
+      tables.control_queues && std::any_of(queues->begin(), queues->end(), [&](const QueueId& id) {
+        return tables.is_control_queue(id);
+      });
+  if (request.require_all || outcome.to_control_queue) outcome.cacheable = false;
   return outcome;
 }
 

@@ -23,10 +23,15 @@ struct RouteRequest {
   // Flags and list of the message's properties, or empty; only read by exchanges that route by
   // them.
   std::string_view properties = {};
+  std::string_view body = {};
   // Where the message goes once its delay is over, or if it had none.
   bool ignore_delay = false;
   // Where the message would go: no exchange remembers that it was there.
   bool probe = false;
+  // x-require-all: unless the routing key, if there is one, and each extra key lead to a queue, the
+  // message goes to the alternate exchange alone, and if it is mandatory not even there.
+  bool require_all = false;
+  bool mandatory = false;
 };
 
 enum class RouteStatus : std::uint8_t { kOk, kNoExchange };
@@ -38,6 +43,8 @@ struct RouteOutcome {
   bool cacheable = true;
   // An x-delayed-message keeps it for now.
   bool delayed = false;
+  // One of the queues is a router's control queue.
+  bool to_control_queue = false;
 };
 
 // Finds the queues a message goes to: bindings, exchange-to-exchange bindings, alternate exchanges.

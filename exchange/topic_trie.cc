@@ -7,19 +7,18 @@
 namespace leveret::exchange {
 namespace {
 
-constexpr std::string_view kStar = "*";
 constexpr std::string_view kHash = "#";
 
 // The pattern's words, with each run of wildcards that has a `#` as its `*`s and one `#`.
-std::vector<std::string_view> normal_words(std::string_view pattern) {
+std::vector<std::string_view> normal_words(std::string_view pattern, const TopicSyntax& syntax) {
   std::vector<std::string_view> words;
   bool hash_pending = false;
-  for_each_word(pattern, [&](std::string_view word) {
+  for_each_word(pattern, syntax.separator, [&](std::string_view word) {
     if (word == kHash) {
       hash_pending = true;
       return;
     }
-    if (hash_pending && word != kStar) {
+    if (hash_pending && word != syntax.one_word) {
       words.push_back(kHash);
       hash_pending = false;
     }
@@ -55,14 +54,14 @@ void intrusive_ptr_release(const TopicTrie::Node* node) {
   busy = false;
 }
 
-Ref<TopicTrie::Node>* TopicTrie::find_branch(Node& node, std::string_view word) {
-  if (word == kStar) return node.star ? &node.star : nullptr;
+Ref<TopicTrie::Node>* TopicTrie::find_branch(Node& node, std::string_view word) const {
+  if (word == syntax_.one_word) return node.star ? &node.star : nullptr;
   if (word == kHash) return node.hash ? &node.hash : nullptr;
   return node.words.edit(word);
 }
 
-Ref<TopicTrie::Node>* TopicTrie::make_branch(Node& node, std::string_view word) {
-  Ref<Node>* branch = word == kStar ? &node.star
+Ref<TopicTrie::Node>* TopicTrie::make_branch(Node& node, std::string_view word) const {
+  Ref<Node>* branch = word == syntax_.one_word ? &node.star
                       : word == kHash
                           ? &node.hash
                           : node.words.insert(word, [&] { return SharedString(word); }).value;
@@ -70,8 +69,8 @@ Ref<TopicTrie::Node>* TopicTrie::make_branch(Node& node, std::string_view word) 
   return branch;
 }
 
-void TopicTrie::cut_branch(Node& node, std::string_view word) {
-  if (word == kStar) {
+void TopicTrie::cut_branch(Node& node, std::string_view word) const {
+  if (word == syntax_.one_word) {
     node.star = nullptr;
   } else if (word == kHash) {
     node.hash = nullptr;
@@ -80,26 +79,22 @@ void TopicTrie::cut_branch(Node& node, std::string_view word) {
   }
 }
 
-TopicTrie::Node& TopicTrie::own(Ref<Node>& node) {
-  if (!node->has_one_owner()) node = new Node(*node);
-  return *node;
-}
-
 void TopicTrie::add(std::string_view pattern, const Destination& destination) {
   if (!root_) root_ = new Node;
   Ref<Node>* at = &root_;
-  for (const std::string_view word : normal_words(pattern)) at = make_branch(own(*at), word);
-  own(*at).ends.add(destination);
+  for (const std::string_view word : normal_words(pattern, syntax_))
+    at = make_branch(unshared(at), word);
+  unshared(at).ends.add(destination);
 }
 
 void TopicTrie::remove(std::string_view pattern, const Destination& destination) {
   LEVERET_ASSERT(root_);
-  const std::vector<std::string_view> words = normal_words(pattern);
-  std::vector<Node*> way{&own(root_)};
+  const std::vector<std::string_view> words = normal_words(pattern, syntax_);
+  std::vector<Node*> way{&unshared(&root_)};
   for (const std::string_view word : words) {
     Ref<Node>* branch = find_branch(*way.back(), word);
     LEVERET_ASSERT(branch != nullptr);
-    way.push_back(&own(*branch));
+    way.push_back(&unshared(branch));
   }
   way.back()->ends.remove(destination);
   for (std::size_t i = words.size(); i > 0; --i) {

@@ -11,13 +11,18 @@
 
 namespace leveret::exchange {
 
-// Calls visit(word) for the words of a key or pattern: what dots separate. Words may be empty; the
+struct TopicSyntax {
+  char separator = '.';
+  std::string_view one_word = "*";  // called star below
+};
+
+// Calls visit(word) for the words of a key or pattern. Words may be empty; the
 // empty key has none.
 template <typename Visit>
-void for_each_word(std::string_view key, Visit&& visit) {
+void for_each_word(std::string_view key, char separator, Visit&& visit) {
   if (key.empty()) return;
   while (true) {
-    const std::size_t dot = key.find('.');
+    const std::size_t dot = key.find(separator);
     visit(key.substr(0, dot));
     if (dot == std::string_view::npos) return;
     key.remove_prefix(dot + 1);
@@ -32,6 +37,9 @@ void for_each_word(std::string_view key, Visit&& visit) {
 class TopicTrie {
  public:
   class Scratch;
+
+  TopicTrie() = default;
+  explicit TopicTrie(TopicSyntax syntax) : syntax_(syntax) {}
 
   void add(std::string_view pattern, const Destination& destination);
   // REQUIRES: the pattern leads to the destination.
@@ -54,11 +62,11 @@ class TopicTrie {
   friend void intrusive_ptr_release(const Node* node);
 
   // What is next to the node at `word` of a pattern. Null if there is none.
-  static Ref<Node>* find_branch(Node& node, std::string_view word);
-  static Ref<Node>* make_branch(Node& node, std::string_view word);
-  static void cut_branch(Node& node, std::string_view word);
-  static Node& own(Ref<Node>& node);
+  Ref<Node>* find_branch(Node& node, std::string_view word) const;
+  Ref<Node>* make_branch(Node& node, std::string_view word) const;
+  void cut_branch(Node& node, std::string_view word) const;
 
+  TopicSyntax syntax_;
   Ref<Node> root_;
 };
 
@@ -110,7 +118,8 @@ void TopicTrie::match(std::string_view key, Scratch& scratch, Found&& found) con
   scratch.begin();
   scratch.reached_.push_back(root_.get());
   scratch.enter(root_.get(), found);
-  for_each_word(key, [&](std::string_view word) { scratch.advance(word, found); });
+  for_each_word(key, syntax_.separator,
+                [&](std::string_view word) { scratch.advance(word, found); });
   for (const Node* node : scratch.reached_) found(node->ends);
 }
 

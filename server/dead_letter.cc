@@ -7,6 +7,7 @@
 #include "protocol/properties.h"
 #include "server/death_history.h"
 #include "server/delayed_message.h"
+#include "server/extra_keys.h"
 #include "server/joint_publish.h"
 #include "server/loop.h"
 #include "server/queue_host.h"
@@ -85,10 +86,10 @@ std::optional<DeadLetters::Way> DeadLetters::find_way(const Letter& letter, bool
   properties.expiration.reset();
   const std::vector<std::string_view> extra = history.cc_keys();
   std::string encoded = protocol::encode_properties(properties);
-  loop_.router().route(
-      *vhost->routes,
-      {letter.exchange, letter.key(), extra, *properties.headers, encoded, false, probe},
-      &targets_);
+  loop_.router().route(*vhost->routes,
+                       {letter.exchange, letter.key(), extra, *properties.headers, encoded,
+                        dead.body(), false, probe},
+                       &targets_);
   return Way{std::move(history), std::move(encoded), targets_, loop_.router().histories(),
              vhost->routes->version()};
 }
@@ -125,10 +126,15 @@ bool DeadLetters::publish_delayed(const Letter& letter) {
   if (vhost == nullptr || !vhost->routes->find_exchange(letter.exchange)) return false;
   const Resumed resumed = resume(*letter.effect.message);
   const std::vector<std::string_view> extra(resumed.extra_keys.begin(), resumed.extra_keys.end());
-  loop_.router().route(*vhost->routes,
-                       {letter.exchange, resumed.message->routing_key(), extra,
-                        protocol::FieldTable(resumed.headers), resumed.message->properties(), true},
-                       &targets_);
+  exchange::RouteRequest request{letter.exchange,
+                                 resumed.message->routing_key(),
+                                 extra,
+                                 protocol::FieldTable(resumed.headers),
+                                 resumed.message->properties(),
+                                 resumed.message->body()};
+  request.ignore_delay = true;
+  request.require_all = requires_all(request.headers);
+  loop_.router().route(*vhost->routes, request, &targets_);
   remember(loop_.router().histories(), resumed.message, vhost->routes->version());
   hand_over(letter, resumed.message, nullptr);
   return true;

@@ -20,6 +20,11 @@ std::optional<protocol::AmqpError> read_extra_keys(protocol::FieldTable headers,
   return std::nullopt;
 }
 
+bool requires_all(protocol::FieldTable headers) {
+  const auto value = headers.find("x-require-all");
+  return value && (value->boolean() == true || value->string() == "true" || value->integer() == 1);
+}
+
 std::string without(protocol::FieldTable table, std::string_view name) {
   protocol::FieldTableBuilder kept;
   for (const auto& entry : table) {

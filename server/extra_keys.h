@@ -20,6 +20,9 @@ std::optional<protocol::AmqpError> read_extra_keys(protocol::FieldTable headers,
                                                    std::string_view name,
                                                    std::vector<std::string>* keys);
 
+// Whether the header x-require-all is true; some clients can only send that as text.
+bool requires_all(protocol::FieldTable headers);
+
 // The entries of a table but for those of that name.
 std::string without(protocol::FieldTable table, std::string_view name);
 

@@ -23,9 +23,10 @@ std::vector<QueueId> targets_of(Loop& loop, const VhostView& vhost,
   // It was an array when the message came.
   static_cast<void>(read_extra_keys(headers, kCc, &keys));
   const std::vector<std::string_view> extra(keys.begin(), keys.end());
-  loop.router().route(
-      *vhost.routes,
-      {binding.destination, message.routing_key(), extra, headers, message.properties()}, &targets);
+  loop.router().route(*vhost.routes,
+                      {binding.destination, message.routing_key(), extra, headers,
+                       message.properties(), message.body()},
+                      &targets);
   return targets;
 }
 

@@ -34,4 +34,12 @@ class RefCounted {
 template <typename T>
 using Ref = boost::intrusive_ptr<T>;
 
+// The object, to be changed: a copy of it, put into *slot, if anybody else owns it, too. In a tree
+// a change has to do this for every node on its way down from the root.
+template <typename T>
+T& unshared(Ref<T>* slot) {
+  if (!(*slot)->has_one_owner()) *slot = new T(**slot);
+  return **slot;
+}
+
 }  // namespace leveret::exchange

@@ -12,6 +12,9 @@ target_link_libraries(queue_bench PRIVATE leveret_queue benchmark::benchmark_mai
 add_executable(message_bench message_bench.cc)
 target_link_libraries(message_bench PRIVATE leveret_server benchmark::benchmark_main)
 
+add_executable(rule_bench rule_bench.cc)
+target_link_libraries(rule_bench PRIVATE leveret_exchange benchmark::benchmark_main)
+
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/route_bench.cc)
   add_executable(route_bench route_bench.cc)
   target_link_libraries(route_bench PRIVATE leveret_exchange benchmark::benchmark_main)

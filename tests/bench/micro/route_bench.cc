@@ -34,6 +34,8 @@ Binding make_binding(ExchangeType type, std::uint32_t number) {
     case ExchangeType::kRecentHistory:
     case ExchangeType::kDelayedMessage:
     case ExchangeType::kMessageDeduplication:
+    case ExchangeType::kRouter:
+    case ExchangeType::kMqttTopic:
       break;
     case ExchangeType::kConsistentHash:
       binding.routing_key = "10";

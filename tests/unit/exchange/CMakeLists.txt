@@ -6,6 +6,7 @@ add_executable(test_exchange
   destination_set_test.cc
   headers_test.cc
   naive_router.cc
+  naive_rule.cc
   one_destination_test.cc
   ordered_destinations_test.cc
   persistent_map_test.cc
@@ -13,6 +14,8 @@ add_executable(test_exchange
   route_builder_test.cc
   router_model_test.cc
   router_test.cc
+  rule_model_test.cc
+  rule_test.cc
   snapshot_threads_test.cc
   topic_trie_test.cc
 )

@@ -67,7 +67,8 @@ TEST_F(Delayed, AMessageWhoseDelayIsOverIgnoresIt) {
   const RouteSnapshotRef snapshot = routes.builder.snapshot();
   std::vector<QueueId> queues;
   const std::string headers = delay(5);
-  routes.router.route(*snapshot, {"d", "k", {}, protocol::FieldTable(headers), {}, true}, &queues);
+  routes.router.route(*snapshot, {"d", "k", {}, protocol::FieldTable(headers), {}, {}, true},
+                      &queues);
   EXPECT_EQ(queues, (std::vector<QueueId>{{0, 1, 0}}));
 }
 

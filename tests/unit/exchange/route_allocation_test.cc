@@ -9,6 +9,7 @@
 #include "exchange/route_builder.h"
 #include "exchange/router.h"
 #include "protocol/properties.h"
+#include "router_rig.h"
 
 namespace {
 thread_local std::uint64_t allocations = 0;
@@ -101,6 +102,23 @@ TEST(RouteAllocation, AWarmRouterAllocatesNothing) {
   const std::uint64_t before = allocations;
   route_everywhere();
   EXPECT_EQ(allocations, before);
+}
+
+TEST(RouteAllocation, RulesAllocateNothingOnceWarm) {
+  RouterRig rig;
+  rig.routes.bind(
+      RouterRig::binding(0, "body.items[0].name LIKE 'a long%name _f a thing' AND size * 2 > 9"));
+  rig.routes.bind(
+      RouterRig::binding(1, "body > '{' AND properties.type IS NULL AND body.n IN (1, 2)"));
+  const RouteSnapshotRef snapshot = rig.routes.snapshot();
+  const RouteRequest request{.exchange = "r",
+                             .body = R"({"items": [{"name": "a long\tname of a thing"}], "n": 2})"};
+  std::vector<QueueId> queues;
+  rig.router.route(*snapshot, request, &queues);
+  const std::uint64_t before = allocations;
+  rig.router.route(*snapshot, request, &queues);
+  EXPECT_EQ(allocations, before);
+  EXPECT_EQ(queues.size(), 2u);
 }
 
 }  // namespace

@@ -1,0 +1,72 @@
+#include "exchange/content/content_matcher.h"
+
+#include "exchange/match_context.h"
+#include "protocol/base/assert.h"
+
+namespace leveret::exchange {
+namespace {
+
+using config::Conflict;
+
+Recipient recipient_of(const BoundKey& binding) {
+  Recipient recipient{{}, binding.destination, binding.ordinal, binding.id};
+  const auto error =
+      config::read_router_binding(protocol::FieldTable(binding.arguments.view()), &recipient.terms);
+  LEVERET_ASSERT(!error);
+  return recipient;
+}
+
+}  // namespace
+
+std::unique_ptr<Matcher> ContentMatcher::clone() const {
+  return std::make_unique<ContentMatcher>(*this);
+}
+
+void ContentMatcher::configure(const ExchangeSpec& spec) {
+  conflict_ = spec.router.conflict;
+  body_bytes_max_ = spec.router.body_bytes_max;
+  counters_ = spec.counters;
+}
+
+void ContentMatcher::add(const BoundKey& binding) {
+  index_.add(std::make_shared<const Recipient>(recipient_of(binding)), binding.routing_key);
+}
+
+void ContentMatcher::remove(const BoundKey& binding) {
+  index_.remove(recipient_of(binding), binding.routing_key);
+}
+
+bool ContentMatcher::prefers(const Recipient& one, const Recipient& other) const {
+  if (conflict_ == Conflict::kLast) return one.ordinal > other.ordinal;
+  if (one.terms.priority != other.terms.priority) return one.terms.priority > other.terms.priority;
+  return one.ordinal < other.ordinal;
+}
+
+void ContentMatcher::match(const RouteRequest& request, MatchContext& context) const {
+  RuleIndex::Candidates& candidates = context.candidates;
+  candidates.clear();
+  context.fields.show(request, body_bytes_max_);
+  for_each_key(request, [&](std::string_view key) { index_.find_by_key(key, &candidates); });
+  if (!context.keys_only) index_.find_by_rule(context.fields, &candidates);
+
+  const Recipient* chosen = nullptr;
+  const auto consider = [&](const Recipient* candidate, bool matches) {
+    if (chosen != nullptr && !prefers(*candidate, *chosen)) return;
+    if (!matches && !holds(*candidate->terms.rule, context.fields)) return;
+    if (conflict_ == Conflict::kFirst || conflict_ == Conflict::kLast) {
+      chosen = candidate;
+    } else {
+      context.found.add(candidate->destination);
+    }
+  };
+  for (const Recipient* candidate : candidates.matching) consider(candidate, true);
+  for (const Recipient* candidate : candidates.undecided) consider(candidate, false);
+  if (chosen != nullptr) context.found.add(chosen->destination);
+  if (context.fields.refused_body() && counters_ && !request.probe) ++counters_->bodies_too_large;
+}
+
+void ContentMatcher::note_unroutable() const {
+  if (counters_) ++counters_->without_recipient;
+}
+
+}  // namespace leveret::exchange

@@ -1,0 +1,33 @@
+#pragma once
+
+#include <memory>
+
+#include "exchange/content/rule_index.h"
+#include "exchange/matcher.h"
+
+namespace leveret::exchange {
+
+// x-router: destinations whose rule holds for the message, or that have no rule and one of its
+// keys; all of them, or the one that the exchange's x-conflict chooses.
+class ContentMatcher final : public Matcher {
+ public:
+  explicit ContentMatcher(const ExchangeSpec& spec) { configure(spec); }
+
+  std::unique_ptr<Matcher> clone() const override;
+  void configure(const ExchangeSpec& spec) override;
+  void add(const BoundKey& binding) override;
+  void remove(const BoundKey& binding) override;
+  void match(const RouteRequest& request, MatchContext& context) const override;
+  bool looks_beyond_keys() const override { return true; }
+  void note_unroutable() const override;
+
+ private:
+  bool prefers(const Recipient& one, const Recipient& other) const;
+
+  RuleIndex index_;
+  config::Conflict conflict_ = config::Conflict::kAll;
+  std::uint64_t body_bytes_max_ = 0;
+  std::shared_ptr<RouterCounters> counters_;  // null: nobody counts
+};
+
+}  // namespace leveret::exchange

@@ -1,0 +1,158 @@
+#include "exchange/content/json_body.h"
+
+#include <algorithm>
+#include <array>
+#include <simdjson.h>
+#include <vector>
+
+namespace leveret::exchange {
+
+using config::rule::Field;
+using config::rule::Value;
+namespace json = simdjson::ondemand;
+
+class JsonBody::Reader {
+ public:
+  void open(std::string_view text) {
+    size_ = text.size();
+    if (padded_.size() < size_ + simdjson::SIMDJSON_PADDING) {
+      padded_.resize(size_ + simdjson::SIMDJSON_PADDING);
+      decoded_.resize(size_);
+    }
+    // Nothing of the text before may be taken for a part of this one.
+    std::fill_n(std::copy(text.begin(), text.end(), padded_.begin()), simdjson::SIMDJSON_PADDING,
+                ' ');
+    has_escapes_ = text.find('\\') != std::string_view::npos;
+    ++opened_;
+    is_json_ = is_enclosed(text) && scan();
+  }
+
+  Value find(const Field& field) {
+    if (!is_json_) return {};
+    Known& known = known_[field.hash % known_.size()];
+    if (known.opened != opened_ || known.name != field.name) {
+      known = {opened_, field.name, walk(field)};
+    }
+    return known.value;
+  }
+
+ private:
+  struct Known {
+    std::uint64_t opened = 0;
+    std::string_view name;
+    Value value;
+  };
+
+  static bool is_enclosed(std::string_view text) {
+    constexpr std::string_view kSpace = " \t\r\n";
+    const std::size_t first = text.find_first_not_of(kSpace);
+    if (first == std::string_view::npos) return false;
+    const char last = text[text.find_last_not_of(kSpace)];
+    return (text[first] == '{' && last == '}') || (text[first] == '[' && last == ']');
+  }
+
+  bool scan() {
+    stumbled_ = false;
+    return passes(parser_.iterate(padded_.data(), size_, padded_.size()).get(document_));
+  }
+
+  bool passes(simdjson::error_code error) {
+    stumbled_ |= error != simdjson::SUCCESS && error != simdjson::INCORRECT_TYPE;
+    return error == simdjson::SUCCESS;
+  }
+
+  // Not inlined, so that a value that is known costs little.
+  [[gnu::noinline]] Value walk(const Field& field) {
+    if (stumbled_ && !scan()) return {};
+    document_.rewind();
+    json::value at;
+    if (!passes(document_.get_value().get(at))) return {};
+    for (const Field::Step& step : field.path) {
+      if (!std::visit([&](const auto& to) { return enter(to, &at); }, step)) return {};
+    }
+    return decode(at);
+  }
+
+  bool enter(const std::string& name, json::value* at) {
+    json::object object;
+    if (!passes(at->get_object().get(object))) return false;
+    const bool verbatim = !has_escapes_ && name.find('"') == std::string::npos;
+    for (auto next : object) {
+      if (!passes(next.error())) return false;
+      json::field& member = next.value_unsafe();
+      std::string_view key;
+      if (verbatim) {
+        const std::string_view rest(member.key().raw(), padded_.data() + size_);
+        if (rest.size() <= name.size() || rest[name.size()] != '"') continue;
+        key = rest.substr(0, name.size());
+      } else if (!passes(member.unescaped_key().get(key))) {
+        return false;
+      }
+      if (key != name) continue;
+      *at = member.value();
+      return true;
+    }
+    return false;
+  }
+
+  bool enter(std::size_t index, json::value* at) {
+    json::array array;
+    if (!passes(at->get_array().get(array))) return false;
+    for (auto next : array) {
+      if (!passes(next.error())) return false;
+      if (index-- > 0) continue;
+      *at = next.value_unsafe();
+      return true;
+    }
+    return false;
+  }
+
+  Value decode(json::value at) {
+    json::json_type type{};
+    if (!passes(at.type().get(type))) return {};
+    if (type == json::json_type::object || type == json::json_type::array) {
+      return {Value::Kind::kOpaque};
+    }
+    if (type == json::json_type::string) return decode_text(at);
+    if (std::int64_t whole = 0; at.get(whole) == simdjson::SUCCESS) return Value::of_integer(whole);
+    if (double real = 0; at.get(real) == simdjson::SUCCESS) return Value::of_real(real);
+    if (bool truth = false; at.get(truth) == simdjson::SUCCESS) return Value::of_boolean(truth);
+    return {};
+  }
+
+  // The parser writes over its strings after a rewind. No string grows by being decoded, so each
+  // has room at the offset that it has in the text.
+  Value decode_text(json::value at) {
+    char* place = decoded_.data() + (at.raw_json_token().data() - padded_.data());
+    std::string_view text;
+    if (!passes(at.get(text))) return {};
+    return Value::of_text({place, text.copy(place, text.size())});
+  }
+
+  json::parser parser_;
+  json::document document_;
+  std::vector<char> padded_;
+  std::vector<char> decoded_;
+  std::size_t size_ = 0;
+  bool has_escapes_ = false;
+  bool is_json_ = false;
+  bool stumbled_ = false;  // the document has met a mistake, and cannot be rewound
+  std::uint64_t opened_ = 0;
+  std::array<Known, 1024> known_{};
+};
+
+JsonBody::JsonBody() = default;
+JsonBody::~JsonBody() = default;
+
+void JsonBody::open(std::string_view text) {
+  if (!reader_) reader_ = std::make_unique<Reader>();
+  // Programs on Windows write a byte order mark.
+  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
+  reader_->open(text);
+}
+
+Value JsonBody::find(const Field& field) {
+  return reader_->find(field);
+}
+
+}  // namespace leveret::exchange

@@ -1,0 +1,201 @@
+#include "exchange/content/rule_index.h"
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <cmath>
+#include <string>
+
+#include "exchange/content/index_paths.h"
+#include "exchange/persistent/interval_tree.h"
+
+namespace leveret::exchange {
+namespace {
+
+using config::rule::Field;
+using config::rule::Value;
+template <typename Bound>
+using Recipients = IntervalTree<Bound, std::shared_ptr<const Recipient>>;
+
+// A value that outlives the rule that it came from.
+struct Constant {
+  explicit Constant(const Value& of) : text(of.text), value(of) { value.text = text.view(); }
+
+  SharedString text;
+  Value value;
+};
+
+// The same for values that compare equal, and independent for all others.
+std::uint64_t hash_of(Value value, unsigned round) {
+  using Kind = Value::Kind;
+  if (value.kind == Kind::kReal && value.real >= -0x1p63 && value.real < 0x1p63 &&
+      value.real == std::trunc(value.real)) {
+    value = Value::of_integer(static_cast<std::int64_t>(value.real));
+  }
+  const std::uint64_t salt = std::uint64_t{round} << 8 | static_cast<std::uint64_t>(value.kind);
+  if (value.kind == Kind::kText) return hash_bytes(value.text, salt);
+  using Bytes = std::array<char, 8>;
+  const auto bytes = value.kind == Kind::kReal ? std::bit_cast<Bytes>(value.real)
+                                               : std::bit_cast<Bytes>(value.integer);
+  return hash_bytes({bytes.data(), bytes.size()}, salt);
+}
+
+// One path of a recipient, on its way into the index or out of it.
+struct Change {
+  const IndexPath& path;
+  Recipients<double>::Id id;
+  const std::shared_ptr<const Recipient>& added;  // null: out of it
+
+  template <typename Bound>
+  void apply(const Bound& low, const Bound& high, Recipients<Bound>* to) const {
+    added ? to->insert(low, high, id, added) : to->erase(low, id);
+  }
+};
+
+template <typename Bound, typename Point>
+void collect(const Recipients<Bound>& from, const Point& at, RuleIndex::Candidates* found) {
+  from.for_each_at(at, [found](const std::shared_ptr<const Recipient>& recipient) {
+    if (found->seen.insert(recipient.get())) found->undecided.push_back(recipient.get());
+  });
+}
+
+}  // namespace
+
+// The rules whose equalities up to here a message has met.
+class RuleIndex::Node : public RefCounted {
+ public:
+  // Makes the node if there is none, and drops it if nothing is left in it.
+  static void change(Ref<Node>* slot, const Change& change, std::size_t depth) {
+    if (!*slot) *slot = new Node;
+    Node& node = unshared(slot);
+    if (depth == change.path.equalities.size() && change.path.ranges.empty()) {
+      change.apply(false, false, change.path.decides ? &node.matching_ : &node.undecided_);
+    } else {
+      node.change_branch(change, depth);
+    }
+    if (node.matching_.empty() && node.undecided_.empty() && node.headers_.empty() &&
+        node.others_.empty()) {
+      *slot = nullptr;
+    }
+  }
+
+  void find_here(Candidates* found) const {
+    matching_.for_each_at(false,
+                          [found](const auto& one) { found->matching.push_back(one.get()); });
+    collect(undecided_, false, found);
+  }
+
+  void find(MessageFields& message, Candidates* found) const {
+    find_here(found);
+    // Rules may name many more headers than a message has.
+    for (const auto& header : headers_.empty() ? protocol::FieldTable() : message.headers()) {
+      const Branch* branch = headers_.find(header.name);
+      // Of two headers with one name the first counts.
+      if (branch == nullptr || !found->seen.insert(branch)) continue;
+      follow(*branch, Value::of_header(header.value), message, found);
+    }
+    if (others_.empty()) return;
+    others_.for_each([&](const SharedString&, const Branch& branch) {
+      follow(branch, message.get(*branch.field), message, found);
+    });
+  }
+
+ private:
+  struct ByConstant {
+    using Key = Constant;
+    using Value = Ref<Node>;
+    using Lookup = config::rule::Value;
+    static Lookup lookup(const Key& key) { return key.value; }
+    static bool equal(const Key& key, const Lookup& other) {
+      return std::is_eq(compare(key.value, other));
+    }
+    static std::uint64_t hash(const Lookup& value, unsigned round) { return hash_of(value, round); }
+  };
+  // What depends on one field.
+  struct Branch {
+    std::shared_ptr<const Field> field;
+    PersistentMap<ByConstant> equal;
+    Recipients<double> numbers;
+    Recipients<std::string> texts;
+  };
+
+  void change_branch(const Change& change, std::size_t depth) {
+    const IndexPath& path = change.path;
+    const bool by_equality = depth < path.equalities.size();
+    const auto& field = by_equality ? path.equalities[depth].field : path.ranges.front().field;
+    StringMap<Branch>& branches = field->kind == Field::Kind::kHeader ? headers_ : others_;
+    Branch& branch = *branches.insert(field->name, [&] { return SharedString(field->name); }).value;
+    if (!branch.field) branch.field = field;
+    if (by_equality) {
+      const Value& value = path.equalities[depth].value;
+      Ref<Node>* next = branch.equal.insert(value, [&] { return Constant(value); }).value;
+      Node::change(next, change, depth + 1);
+      if (!*next) branch.equal.erase(value);
+    } else if (const IndexPath::Range& range = path.ranges.front(); range.of_text) {
+      change.apply(range.text_low, range.text_high, &branch.texts);
+    } else {
+      change.apply(range.low, range.high, &branch.numbers);
+    }
+    if (branch.equal.empty() && branch.numbers.empty() && branch.texts.empty()) {
+      branches.erase(field->name);
+    }
+  }
+
+  static void follow(const Branch& branch, const Value& value, MessageFields& message,
+                     Candidates* found) {
+    if (value.kind == Value::Kind::kNull || value.kind == Value::Kind::kOpaque) return;
+    if (value.is_number()) collect(branch.numbers, value.real, found);
+    if (value.kind == Value::Kind::kText && !branch.texts.empty()) {
+      collect(branch.texts, std::min(value.text, kAboveAllText), found);
+    }
+    if (branch.equal.empty()) return;
+    if (const Ref<Node>* next = branch.equal.find(value)) (*next)->find(message, found);
+  }
+
+  // Those with no further condition to look up, so all at one point.
+  Recipients<bool> matching_;
+  Recipients<bool> undecided_;
+  StringMap<Branch> headers_;
+  StringMap<Branch> others_;
+};
+
+void intrusive_ptr_add_ref(const RuleIndex::Node* node) {
+  node->acquire();
+}
+
+void intrusive_ptr_release(const RuleIndex::Node* node) {
+  if (node->release()) delete node;
+}
+
+void RuleIndex::add(const std::shared_ptr<const Recipient>& recipient, const SharedString& key) {
+  change(*recipient, key, recipient);
+}
+
+void RuleIndex::remove(const Recipient& recipient, const SharedString& key) {
+  change(recipient, key, nullptr);
+}
+
+void RuleIndex::change(const Recipient& recipient, const SharedString& key,
+                       const std::shared_ptr<const Recipient>& added) {
+  if (!recipient.terms.rule) {
+    Ref<Node>* node = by_key_.insert(key.view(), [&] { return key; }).value;
+    Node::change(node, {IndexPath{{}, {}, /*decides=*/true}, {recipient.id, 0}, added}, 0);
+    if (!*node) by_key_.erase(key.view());
+    return;
+  }
+  std::uint64_t number = 0;
+  for (const IndexPath& path : index_paths(*recipient.terms.rule)) {
+    Node::change(&root_, {path, {recipient.id, number++}, added}, 0);
+  }
+}
+
+void RuleIndex::find_by_key(std::string_view key, Candidates* found) const {
+  const Ref<Node>* node = by_key_.find(key);
+  if (node != nullptr && found->seen.insert(node->get())) (*node)->find_here(found);
+}
+
+void RuleIndex::find_by_rule(MessageFields& message, Candidates* found) const {
+  if (root_) root_->find(message, found);
+}
+
+}  // namespace leveret::exchange

@@ -1,0 +1,27 @@
+// Any bytes as a body. What is found in them must not depend on what was looked for before, nor on
+// earlier bodies.
+#include <cstdint>
+#include <string>
+
+#include "config/rule/parser.h"
+#include "exchange/content/json_body.h"
+#include "protocol/base/assert.h"
+
+using namespace leveret;
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  const std::string_view text(reinterpret_cast<const char*>(data), size);
+  std::string error;
+  static const auto paths = config::rule::parse(
+      "body.a OR body.a.b OR body.b[1].a OR body.c OR body[0] OR body[2][1].a", &error);
+  static exchange::JsonBody used;
+  used.open(text);
+  for (const config::rule::Expression& path : paths->operands) {
+    exchange::JsonBody fresh;
+    fresh.open(text);
+    const config::rule::Value a = used.find(*path.field);
+    const config::rule::Value b = fresh.find(*path.field);
+    LEVERET_ASSERT(a.kind == b.kind && a.integer == b.integer && a.text == b.text);
+  }
+  return 0;
+}

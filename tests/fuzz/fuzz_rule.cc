@@ -1,0 +1,33 @@
+// The first line is a rule, the rest a body. The index must agree with plain evaluation, which asks
+// for the fields in another order.
+#include <cstdint>
+#include <string>
+
+#include "config/rule/parser.h"
+#include "exchange/content/message_fields.h"
+#include "protocol/base/assert.h"
+#include "tests/unit/exchange/router_rig.h"
+
+using namespace leveret;
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  const std::string_view input(reinterpret_cast<const char*>(data), size);
+  const std::string text(input.substr(0, input.find('\n')));
+  const std::string_view body = input.substr(std::min(size, text.size() + 1));
+  std::string error;
+  const auto rule = config::rule::parse(text, &error);
+  LEVERET_ASSERT(rule.has_value() == error.empty());
+  if (!rule) return 0;
+
+  const std::string headers = protocol::FieldTableBuilder().int32("n", 5).string("s", body).take();
+  const exchange::RouteRequest request{
+      .exchange = "r", .headers = protocol::FieldTable(headers), .body = body};
+  exchange::MessageFields fields;
+  fields.show(request, UINT64_MAX);
+  static exchange::RouterRig rig;
+  const exchange::Binding binding = exchange::RouterRig::binding(0, text);
+  rig.routes.bind(binding);
+  LEVERET_ASSERT(holds(*rule, fields) == (rig.route(headers, body) == "0"));
+  LEVERET_ASSERT(rig.routes.unbind(binding));
+  return 0;
+}
