@@ -17,6 +17,10 @@ MessageRef with_headers(const Message& message, protocol::FieldTable headers) {
   protocol::BasicProperties properties;
   protocol::parse_properties(message.properties(), &properties);
   properties.headers = headers;
+  return with_properties(message, properties);
+}
+
+MessageRef with_properties(const Message& message, const protocol::BasicProperties& properties) {
   const std::string encoded = protocol::encode_properties(properties);
 
   Message::Parts parts;

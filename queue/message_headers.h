@@ -4,10 +4,13 @@
 #include <string_view>
 
 #include "protocol/field_table.h"
+#include "protocol/properties.h"
 #include "queue/message.h"
 
 namespace leveret::queue {
 
+// A copy of the message. REQUIRES: delivery mode, priority and expiration are its own.
+MessageRef with_properties(const Message& message, const protocol::BasicProperties& properties);
 // A copy of the message with these headers in place of its own.
 MessageRef with_headers(const Message& message, protocol::FieldTable headers);
 

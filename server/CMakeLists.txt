@@ -68,6 +68,11 @@ add_library(leveret_server STATIC
   publish_rates.cc
   queue_host.cc
   queue_host_deletion.cc
+  routers/control_queue_reader.cc
+  routers/control_request.cc
+  routers/router_messages.cc
+  routers/routers.cc
+  routers/subscriptions.cc
   server_properties.cc
   session.cc
   session_ack_timer.cc

@@ -188,6 +188,8 @@ class Channel {
     std::optional<protocol::AmqpError> refusal;  // to be told when all of the content has come
     // CC and BCC keys of this message, if any.
     std::vector<std::string> extra_keys;
+    bool require_all = false;
+    bool to_control_queue = false;
     std::string headers;
     Histories histories;  // that are to remember it
     // One with the same properties would be treated the same.
@@ -204,10 +206,8 @@ class Channel {
   std::optional<protocol::AmqpError> read_header_keys(protocol::FieldTable headers,
                                                       std::string* without_bcc, bool* rewrite);
   // Valid until the next call on this loop.
-  // Also finds incoming_.histories.
+  // Also finds incoming_.histories and incoming_.to_control_queue.
   const std::vector<QueueId>& find_route(const queue::Message& message);
-  // Whether the message would reach a queue if no exchange delayed it.
-  bool routes_later(const queue::Message& message, const std::vector<std::string_view>& extra_keys);
   void finish_publish();
   // `replied`: a requester has it.
   void route_publish(queue::MessageRef message, bool replied);

@@ -3,8 +3,10 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
+#include "exchange/delayed.h"
 #include "server/errors.h"
 #include "server/queue_host.h"
+#include "server/routers/routers.h"
 
 namespace leveret::server {
 
@@ -13,7 +15,10 @@ using protocol::make_error;
 using protocol::ReplyCode;
 
 Control::Control(Broker& broker, Loop& loop)
-    : broker_(broker), loop_(loop), slots_(broker.loop_count()) {}
+    : broker_(broker),
+      loop_(loop),
+      slots_(broker.loop_count()),
+      routers_(std::make_unique<Routers>(*this)) {}
 
 Control::~Control() = default;
 
@@ -93,11 +98,21 @@ config::EffectiveQueue Control::in_force(const Vhost& vhost, const std::string& 
   return result;
 }
 
-config::EffectiveExchange Control::in_force(
-    const Vhost& vhost, const std::string& name,
-    const std::optional<std::string>& alternate_argument) const {
-  return config::effective_exchange(
-      alternate_argument, policies_.match(vhost.name, config::PolicyTarget::kExchange, name));
+bool Control::bring_into_force(const Vhost& vhost, ExchangeRecord* exchange) {
+  exchange::ExchangeSpec& spec = exchange->spec;
+  const bool is_router = exchange::is_router(spec);
+  config::EffectiveExchange now = config::effective_exchange(
+      exchange->alternate_argument,
+      policies_.match(vhost.name, config::PolicyTarget::kExchange, spec.name),
+      is_router ? protocol::FieldTable(spec.arguments) : protocol::FieldTable());
+  if (!is_router) now.router = {};
+  const bool differs =
+      now.alternate_exchange != spec.alternate_exchange || now.router != spec.router;
+  spec.alternate_exchange = std::move(now.alternate_exchange);
+  spec.router = std::move(now.router);
+  exchange->policy = std::move(now.policy);
+  routers_->note_changed(vhost, spec);
+  return differs;
 }
 
 }  // namespace leveret::server

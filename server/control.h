@@ -10,7 +10,6 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <tuple>
 #include <unordered_map>
 #include <vector>
 
@@ -47,6 +46,8 @@ class Control {
   ~Control();
 
   Loop& loop() { return loop_; }
+  class Routers;
+  Routers& routers() { return *routers_; }
 
   void declare_exchange(const ExchangeDeclaration& wanted, const Reply<ErrorResult>& reply);
   void delete_exchange(const std::string& vhost, const std::string& name, bool if_unused,
@@ -116,8 +117,7 @@ class Control {
   };
   struct BindingOrder {
     bool operator()(const exchange::Binding& a, const exchange::Binding& b) const {
-      return std::tie(a.source, a.destination, a.to_exchange, a.routing_key, a.arguments) <
-             std::tie(b.source, b.destination, b.to_exchange, b.routing_key, b.arguments);
+      return a.identity() < b.identity();
     }
   };
   using BindingSet = std::set<exchange::Binding, BindingOrder>;
@@ -128,6 +128,8 @@ class Control {
     exchange::RouteBuilder routes;
     // Those that the configuration file alone has made. Some may be gone again.
     BindingSet file_bindings;
+    // During the start: the file's bindings of routers to what is not durable, for their ages.
+    BindingSet earlier_file_bindings;
     std::map<std::string, ExchangeRecord, std::less<>> exchanges;
     std::unordered_map<std::string, QueueRecord> queues;
     std::size_t connections = 0;
@@ -189,6 +191,11 @@ class Control {
 
   void put_exchange(Vhost& vhost, const ExchangeDeclaration& wanted, exchange::ExchangeType type,
                     const std::optional<std::string>& alternate);
+  // False: it is there already.
+  bool add_binding(Vhost& vhost, const exchange::Binding& binding, config::Origin origin);
+  // REQUIRES: they are as the routes have them, with their ages.
+  void remove_bindings(Vhost& vhost, const std::vector<exchange::Binding>& bindings,
+                       bool may_auto_delete);
   // The following add to *removal what goes. These bindings are gone:
   void note_lost(const Vhost& vhost, const std::vector<exchange::Binding>& lost, Removal* removal);
   // An exchange with its bindings. REQUIRES: it exists.
@@ -256,8 +263,8 @@ class Control {
   // Match the policies of now.
   config::EffectiveQueue in_force(const Vhost& vhost, const std::string& name,
                                   const config::QueueSettings& from_arguments) const;
-  config::EffectiveExchange in_force(const Vhost& vhost, const std::string& name,
-                                     const std::optional<std::string>& alternate_argument) const;
+  // Puts what they come to into *exchange. True: its spec has changed.
+  bool bring_into_force(const Vhost& vhost, ExchangeRecord* exchange);
   // `fresh`: of an object that is new, about which nothing is said unless a policy applies.
   static void log_policy(std::string_view kind, const Vhost& vhost, const std::string& name,
                          const config::EffectivePolicy& policy, bool fresh);
@@ -307,6 +314,7 @@ class Control {
   std::deque<ControlTurn> storing_;  // submitted to the store, oldest first
   std::uint64_t epoch_ = 0;          // counts roll-backs; answers for turns of before are stale
   std::vector<std::function<void()>> after_roll_back_;
+  std::unique_ptr<Routers> routers_;
 };
 
 // Runs task(Control&) on the control loop, in the order of the calls from one loop.

@@ -68,8 +68,9 @@ void Control::apply(const config::Configuration& configuration) {
   review_vhosts(definitions);
   apply_exchanges(definitions);
   apply_queues(definitions);
-  apply_bindings(definitions);
+  // First, since a policy decides whether a router rejects a binding.
   apply_policies();
+  apply_bindings(definitions);
 }
 
 void Control::review_vhosts(const config::Definitions& definitions) {
@@ -142,6 +143,10 @@ void Control::apply_bindings(const config::Definitions& definitions) {
     BindingChange change;
     change.vhost = binding.vhost;
     change.binding = to_binding(binding);
+    if (Vhost* vhost = find_vhost(binding.vhost)) {
+      const auto earlier = vhost->earlier_file_bindings.extract(change.binding);
+      if (earlier) change.binding.ordinal = earlier.value().ordinal;
+    }
     change.origin = config::Origin::kConfiguration;
     change_binding(change, [change](Loop&, const ErrorResult& error) {
       if (error) {
@@ -162,13 +167,12 @@ void Control::log_policy(std::string_view kind, const Vhost& vhost, const std::s
 void Control::apply_policies() {
   for (auto& [vhost_name, vhost] : vhosts_) {
     for (auto& [name, record] : vhost->exchanges) {
-      auto [alternate, policy] = in_force(*vhost, name, record.alternate_argument);
-      if (policy != record.policy) {
-        log_policy("exchange", *vhost, name, policy, /*fresh=*/false);
+      const config::EffectivePolicy before = record.policy;
+      const bool differs = bring_into_force(*vhost, &record);
+      if (before != record.policy) {
+        log_policy("exchange", *vhost, name, record.policy, /*fresh=*/false);
       }
-      record.policy = std::move(policy);
-      if (alternate == record.spec.alternate_exchange) continue;
-      record.spec.alternate_exchange = std::move(alternate);
+      if (!differs) continue;
       vhost->routes.put_exchange(record.spec);
       changed(*vhost);
     }

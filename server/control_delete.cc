@@ -9,6 +9,7 @@
 #include "server/dead_letter.h"
 #include "server/errors.h"
 #include "server/queue_host.h"
+#include "server/routers/routers.h"
 
 // Deletion of queues. One that is stored goes in three steps: its home loop says whether the
 // conditions hold, the store forgets it, and only then its home loop empties it. Whoever wants to
@@ -276,6 +277,7 @@ void Control::finish_delete(const QueueRemoval& removal, const QueueDeleted& res
     Removal with_it;
     with_it.bindings = vhost.routes.remove_queue(removal.name);
     vhost.queues.erase(removal.name);
+    routers_->note_queue_gone(removal.id);
     take_unbound(vhost, &with_it);
     // An exchange may have got another binding since the store forgot it.
     if (removal.forgotten) record_what_goes(vhost, removal, /*stored=*/true);

@@ -2,11 +2,13 @@
 #include <utility>
 
 #include "config/exchange_rules.h"
+#include "exchange/content/subscription.h"
 #include "exchange/delayed.h"
 #include "server/control.h"
 #include "server/delayed_message.h"
 #include "server/errors.h"
 #include "server/message_history.h"
+#include "server/routers/routers.h"
 
 // The control loop's work on exchanges and bindings.
 namespace leveret::server {
@@ -39,6 +41,19 @@ std::string_view text(bool value) {
   return value ? "true" : "false";
 }
 
+// Whoever leaves an argument out is content with what the router has, be that from a policy.
+std::optional<AmqpError> compare_router(const std::string& object,
+                                        const config::RouterSettings& current,
+                                        protocol::FieldTable received) {
+  config::RouterSettings wanted = current;
+  for (const auto& [key, value] : received) {
+    if (config::set_router_key(key, value, &wanted) == nullptr && wanted == current) continue;
+    return precondition_error("inequivalent arg '" + std::string(key) + "' for " + object +
+                              ": received '" + value.to_text() + "' but current is another value");
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 Control::ErrorResult Control::compare_exchange(const std::string& vhost,
@@ -57,6 +72,12 @@ Control::ErrorResult Control::compare_exchange(const std::string& vhost,
   }
   if (record.spec.internal != wanted.internal) {
     return inequivalent("internal", object, text(wanted.internal), text(record.spec.internal));
+  }
+  if (is_router(record.spec)) {
+    if (auto error =
+            compare_router(object, record.spec.router, protocol::FieldTable(wanted.arguments))) {
+      return error;
+    }
   }
   return config::compare_exchange_arguments({vhost, wanted.name},
                                             protocol::FieldTable(record.spec.arguments),
@@ -103,6 +124,9 @@ void Control::declare_exchange(const ExchangeDeclaration& wanted, const Reply<Er
                                                 protocol::FieldTable(wanted.arguments))) {
     return reply(loop_, std::move(error));
   }
+  if (auto error = routers_->provide_control_queue(*vhost, wanted.name, wanted.router)) {
+    return reply(loop_, std::move(error));
+  }
   put_exchange(*vhost, wanted, *type, alternate);
   wait(changes_before, reply, again);
 }
@@ -119,9 +143,10 @@ void Control::put_exchange(Vhost& vhost, const ExchangeDeclaration& wanted,
   record.spec.type = type;
   record.spec.internal = wanted.internal;
   record.spec.arguments = wanted.arguments;
-  config::EffectiveExchange effective = in_force(vhost, wanted.name, alternate);
-  record.spec.alternate_exchange = std::move(effective.alternate_exchange);
-  record.policy = std::move(effective.policy);
+  if (is_router(record.spec)) {
+    record.spec.counters = std::make_shared<exchange::RouterCounters>();
+  }
+  bring_into_force(vhost, &record);
   log_policy("exchange", vhost, wanted.name, record.policy, /*fresh=*/true);
   if (exchange::routing_type(record.spec) == exchange::ExchangeType::kRecentHistory) {
     record.spec.history = std::make_shared<MessageHistory>(
@@ -133,9 +158,10 @@ void Control::put_exchange(Vhost& vhost, const ExchangeDeclaration& wanted,
   }
   vhost.routes.put_exchange(record.spec);
   if (is_stored(record)) this->record(put_change(vhost, record));
-  record_undo([this, &vhost, name = wanted.name] {
-    vhost.routes.remove_exchange(name);
-    vhost.exchanges.erase(name);
+  record_undo([this, &vhost, spec = record.spec] {
+    vhost.routes.remove_exchange(spec.name);
+    vhost.exchanges.erase(spec.name);
+    routers_->note_changed(vhost, spec);
     changed(vhost);
   });
   vhost.exchanges[wanted.name] = std::move(record);
@@ -180,6 +206,7 @@ void Control::take_exchange(Vhost& vhost, const std::string& name, Removal* remo
   note_lost(vhost, vhost.routes.remove_exchange(name), removal);
   const auto at = vhost.exchanges.find(name);
   if (is_stored(at->second)) record(config::removal(put_change(vhost, at->second)));
+  routers_->note_changed(vhost, at->second.spec);
   removal->exchanges.push_back(std::move(at->second));
   vhost.exchanges.erase(at);
   drop_delay_queue(vhost, removal->exchanges.back());
@@ -202,10 +229,7 @@ void Control::take_unbound(Vhost& vhost, Removal* removal) {
 void Control::restore(Vhost& vhost, const Removal& removal) {
   for (ExchangeRecord exchange : removal.exchanges) {
     if (vhost.exchanges.contains(exchange.spec.name)) continue;
-    config::EffectiveExchange effective =
-        in_force(vhost, exchange.spec.name, exchange.alternate_argument);
-    exchange.spec.alternate_exchange = std::move(effective.alternate_exchange);
-    exchange.policy = std::move(effective.policy);
+    bring_into_force(vhost, &exchange);
     exchange.leaving_with.clear();
     vhost.routes.put_exchange(exchange.spec);
     const auto delays = vhost.queues.find(delay_queue_name(exchange.spec.name));
@@ -226,6 +250,32 @@ void Control::restore(Vhost& vhost, const Removal& removal) {
   changed(vhost);
 }
 
+bool Control::add_binding(Vhost& vhost, const Binding& binding, config::Origin origin) {
+  const bool is_new = vhost.routes.bind(binding);
+  // What the file has made is the client's, too, from now on, and stays when the file changes.
+  const bool adopted = origin == config::Origin::kClient && vhost.file_bindings.erase(binding) > 0;
+  if (is_new && origin == config::Origin::kConfiguration) vhost.file_bindings.insert(binding);
+  if ((is_new || adopted) && is_stored(vhost, binding)) record(put_change(vhost, binding));
+  if (!is_new) return false;
+  record_undo([this, &vhost, binding] {
+    vhost.routes.unbind(binding);
+    changed(vhost);
+  });
+  changed(vhost);
+  return true;
+}
+
+void Control::remove_bindings(Vhost& vhost, const std::vector<Binding>& bindings,
+                              bool may_auto_delete) {
+  if (bindings.empty()) return;
+  for (const Binding& binding : bindings) vhost.routes.unbind(binding);
+  Removal removal;
+  note_lost(vhost, bindings, &removal);
+  if (may_auto_delete) take_unbound(vhost, &removal);
+  record_undo([this, &vhost, removal] { restore(vhost, removal); });
+  changed(vhost);
+}
+
 void Control::change_binding(const BindingChange& change, const Reply<ErrorResult>& reply) {
   const Binding& binding = change.binding;
   Vhost* vhost = find_vhost(change.vhost);
@@ -240,7 +290,7 @@ void Control::change_binding(const BindingChange& change, const Reply<ErrorResul
     if (!change.add) return nothing_to_do();
     return reply(loop_, no_exchange_error(binding.source, change.vhost));
   }
-  if (change.refusal_if_topic && source->second.spec.type == exchange::ExchangeType::kTopic) {
+  if (change.refusal_if_topic && has_topics(source->second.spec.type)) {
     return reply(loop_, change.refusal_if_topic);
   }
   if (binding.to_exchange) {
@@ -269,6 +319,9 @@ void Control::change_binding(const BindingChange& change, const Reply<ErrorResul
                                                       binding)) {
       return reply(loop_, std::move(error));
     }
+    if (auto error = check_conflict(vhost->routes, source->second.spec, binding)) {
+      return reply(loop_, std::move(error));
+    }
     // Passed: a queue.
     if (source->second.spec.type == exchange::ExchangeType::kLocalRandom &&
         vhost->queues.at(binding.destination).from_arguments.type == config::QueueType::kQuorum) {
@@ -282,33 +335,13 @@ void Control::change_binding(const BindingChange& change, const Reply<ErrorResul
       leaving->second.after_delete.push_back(again);
       return;
     }
-    const bool by_client = change.origin == config::Origin::kClient;
-    if (!vhost->routes.bind(binding)) {
-      // What the file has made is the client's, too, from now on, and stays when the file changes.
-      if (by_client && vhost->file_bindings.erase(binding) > 0 && is_stored(*vhost, binding)) {
-        record(put_change(*vhost, binding));
-      }
-      // The answer does not depend on whether that can be stored.
+    // The answer for one that is there does not depend on whether its origin can be stored.
+    if (!add_binding(*vhost, binding, change.origin)) {
       return wait(turn_.changes.size(), reply, again);
     }
-    if (by_client) {
-      vhost->file_bindings.erase(binding);
-    } else {
-      vhost->file_bindings.insert(binding);
-    }
-    if (is_stored(*vhost, binding)) record(put_change(*vhost, binding));
-    record_undo([this, vhost, binding] {
-      vhost->routes.unbind(binding);
-      changed(*vhost);
-    });
-  } else {
-    if (!vhost->routes.unbind(binding)) return nothing_to_do();
-    Removal removal;
-    note_lost(*vhost, {binding}, &removal);
-    take_unbound(*vhost, &removal);
-    record_undo([this, vhost, removal] { restore(*vhost, removal); });
+  } else if (const std::optional<Binding> bound = vhost->routes.find(binding)) {
+    remove_bindings(*vhost, {*bound}, /*may_auto_delete=*/true);
   }
-  changed(*vhost);
   if (!change.add || !source->second.spec.history) return wait(changes_before, reply, again);
   // What comes from now on takes the binding; what came before is handed over before the answer.
   const auto hand_over = [reply, change, history = source->second.spec.history,

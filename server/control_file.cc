@@ -67,7 +67,8 @@ void Control::follow_file(const config::Definitions& file) {
 void Control::drop_file_binding(Vhost& vhost, const Binding& binding) {
   vhost.file_bindings.erase(binding);
   // A client, or the deletion of its queue, has taken it away before.
-  if (!vhost.routes.contains(binding)) return;
+  const std::optional<Binding> bound = vhost.routes.find(binding);
+  if (!bound) return;
   const std::string text = to_text(vhost.name, binding);
   if (!origins_noted_) {
     spdlog::warn(
@@ -81,7 +82,7 @@ void Control::drop_file_binding(Vhost& vhost, const Binding& binding) {
   // An exchange that is to go with its last binding stays: this was no client's doing.
   vhost.routes.unbind(binding);
   changed(vhost);
-  record_undo([this, &vhost, binding] {
+  record_undo([this, &vhost, binding = *bound] {
     vhost.file_bindings.insert(binding);
     restore(vhost, {{}, {binding}});
   });

@@ -102,6 +102,8 @@ exchange::Binding Control::to_binding(const config::BindingDefinition& definitio
   binding.to_exchange = definition.destination_kind == config::DestinationKind::kExchange;
   binding.routing_key = definition.routing_key;
   binding.arguments = exchange::sort_arguments(definition.arguments);
+  binding.ordinal = definition.ordinal;
+  binding.expires_at_ms = definition.expires_at_ms;
   return binding;
 }
 
@@ -117,6 +119,13 @@ void Control::load_bindings(const config::StoredDefinitions& stored, bool drop_d
         !exchange::RouteBuilder::validate(exchange::routing_type(source->second.spec), binding)) {
       vhost.routes.bind(binding);
       if (origin == config::Origin::kConfiguration) vhost.file_bindings.insert(binding);
+      continue;
+    }
+    if (!complete && origin == config::Origin::kConfiguration && source != vhost.exchanges.end() &&
+        is_router(source->second.spec)) {
+      vhost.earlier_file_bindings.insert(binding);
+      vhost.routes.reserve_ordinal(binding.ordinal);
+      turn_.changes.push_back(config::removal(config::put_binding(definition, origin)));
       continue;
     }
     spdlog::error("stored binding from '{}' to '{}' in vhost '{}' not restored: {}", binding.source,

@@ -25,6 +25,9 @@ struct ExchangeDeclaration {
   config::Origin origin = config::Origin::kClient;
   // The answer if there is no such exchange yet: its user may not make one with these arguments.
   std::optional<protocol::AmqpError> refusal_if_new;
+  // What a client's arguments for an x-router say. A router of the file gets its control queue
+  // later, since the file may declare that itself.
+  config::RouterSettings router;
 };
 
 struct QueueDeclaration {

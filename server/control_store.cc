@@ -2,8 +2,10 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
+#include "exchange/delayed.h"
 #include "server/control.h"
 #include "server/queue_host.h"
+#include "server/routers/routers.h"
 
 // The way of a turn's changes to the store and to the loops, and back if they cannot be stored.
 namespace leveret::server {
@@ -36,6 +38,7 @@ void Control::when_installed(const std::function<void(Loop&)>& then) {
 }
 
 bool Control::finish_turn() {
+  routers_->finish_turn();
   if (!any_changed_ && turn_.waiting.empty() && turn_.changes.empty() && turn_.settings.empty()) {
     return false;
   }
@@ -120,6 +123,7 @@ void Control::roll_back(const std::string& why) {
 }
 
 void Control::store_now() {
+  routers_->finish_turn();
   started_ = true;
   if (store_ == nullptr) return;
   store_->commit(std::exchange(turn_.changes, {}));
@@ -134,6 +138,8 @@ bool Control::is_stored(const ExchangeRecord& exchange) const {
 bool Control::is_stored(const Vhost& vhost, const exchange::Binding& binding) const {
   const auto source = vhost.exchanges.find(binding.source);
   if (source == vhost.exchanges.end() || !source->second.durable) return false;
+  // The file makes it again at every start, and then it must be as old as it was.
+  if (is_router(source->second.spec) && vhost.file_bindings.contains(binding)) return true;
   if (binding.to_exchange) {
     const auto destination = vhost.exchanges.find(binding.destination);
     return destination != vhost.exchanges.end() && destination->second.durable;
@@ -172,6 +178,10 @@ config::Change Control::put_change(const Vhost& vhost, const exchange::Binding& 
       binding.to_exchange ? config::DestinationKind::kExchange : config::DestinationKind::kQueue;
   definition.routing_key = binding.routing_key;
   definition.arguments = binding.arguments;
+  if (const auto bound = vhost.routes.find(binding)) {
+    definition.ordinal = bound->ordinal;
+    definition.expires_at_ms = bound->expires_at_ms;
+  }
   const bool of_file = vhost.file_bindings.contains(binding);
   return config::put_binding(definition,
                              of_file ? config::Origin::kConfiguration : config::Origin::kClient);

@@ -14,6 +14,7 @@
 #include "server/extra_keys.h"
 #include "server/joint_publish.h"
 #include "server/message_frames.h"
+#include "server/routers/control_request.h"
 #include "server/session.h"
 
 // basic.publish from its content header to its queues.
@@ -46,6 +47,7 @@ void Channel::on_content_header(const protocol::ContentHeader& header, bool comp
   incoming_.headers.clear();
   incoming_.properties.clear();
   incoming_.repeatable = true;
+  incoming_.require_all = incoming_.to_control_queue = false;
   queue::Message::Parts parts{incoming_.exchange, incoming_.routing_key, header.properties,
                               header.body_size};
   // Two zero bytes: no property at all, the usual case of a light publisher.
@@ -100,7 +102,7 @@ std::optional<AmqpError> Channel::authorize_publish() {
                                 "cannot publish to internal exchange '" + std::string(name) +
                                     "' in vhost '" + session_.vhost_name() + "'");
   }
-  if (info->type == exchange::ExchangeType::kTopic) return authorize_topic(incoming_.routing_key);
+  if (has_topics(info->type)) return authorize_topic(incoming_.routing_key);
   return std::nullopt;
 }
 
@@ -159,7 +161,9 @@ std::optional<AmqpError> Channel::read_properties(std::string_view raw,
     properties.reply_to = reply_name_;
     rewrite = true;
   }
-  if (rewrite || !incoming_.extra_keys.empty()) incoming_.repeatable = false;
+  if (rewrite || !incoming_.extra_keys.empty() || incoming_.require_all) {
+    incoming_.repeatable = false;
+  }
   if (rewrite) {
     incoming_.properties = protocol::encode_properties(properties);
     parts->properties = incoming_.properties;
@@ -171,6 +175,7 @@ std::optional<AmqpError> Channel::read_header_keys(FieldTable headers, std::stri
                                                    bool* rewrite) {
   if (auto error = read_extra_keys(headers, kCc, &incoming_.extra_keys)) return error;
   if (auto error = read_extra_keys(headers, kBcc, &incoming_.extra_keys)) return error;
+  incoming_.require_all = requires_all(headers);
   const auto info = session_.vhost()->routes->find_exchange(incoming_.exchange);
   const bool delayed = info && info->type == exchange::ExchangeType::kDelayedMessage &&
                        exchange::delay_of(headers) > 0;
@@ -179,7 +184,7 @@ std::optional<AmqpError> Channel::read_header_keys(FieldTable headers, std::stri
     *without_bcc = without(headers, kBcc);
     *rewrite = true;
   }
-  if (info && info->type == exchange::ExchangeType::kTopic) {
+  if (info && has_topics(info->type)) {
     for (const std::string& key : incoming_.extra_keys) {
       if (auto error = authorize_topic(key)) return error;
     }
@@ -190,7 +195,7 @@ std::optional<AmqpError> Channel::read_header_keys(FieldTable headers, std::stri
 const std::vector<QueueId>& Channel::find_route(const queue::Message& message) {
   VhostView& vhost = *session_.vhost();
   const exchange::RouteSnapshot& routes = *vhost.routes;
-  const bool plain = incoming_.extra_keys.empty();
+  const bool plain = incoming_.extra_keys.empty() && !incoming_.require_all;
   if (plain) {
     const auto* known =
         route_cache_.find(incoming_.exchange, incoming_.routing_key, route_versions());
@@ -200,28 +205,25 @@ const std::vector<QueueId>& Channel::find_route(const queue::Message& message) {
   std::vector<QueueId>& queues = loop.route_scratch();
   const std::vector<std::string_view> extra(incoming_.extra_keys.begin(),
                                             incoming_.extra_keys.end());
-  const exchange::RouteOutcome outcome =
-      loop.router().route(routes,
-                          {incoming_.exchange, incoming_.routing_key, extra,
-                           FieldTable(incoming_.headers), message.properties()},
-                          &queues);
+  exchange::RouteRequest request{
+      incoming_.exchange,   incoming_.routing_key, extra, FieldTable(incoming_.headers),
+      message.properties(), message.body()};
+  request.require_all = incoming_.require_all;
+  request.mandatory = incoming_.mandatory;
+  const exchange::RouteOutcome outcome = loop.router().route(routes, request, &queues);
+  incoming_.to_control_queue = outcome.to_control_queue;
   if (!loop.router().histories().empty()) incoming_.histories = loop.router().histories();
   // What would be lost when its delay is over goes back at once.
-  if (outcome.delayed && incoming_.mandatory && !routes_later(message, extra)) queues.clear();
+  if (outcome.delayed && incoming_.mandatory) {
+    request.ignore_delay = request.probe = true;
+    std::vector<QueueId> later;
+    loop.router().route(routes, request, &later);
+    if (later.empty()) queues.clear();
+  }
   if (plain && outcome.cacheable && outcome.status == exchange::RouteStatus::kOk) {
     route_cache_.put(incoming_.exchange, incoming_.routing_key, route_versions(), queues);
   }
   return queues;
-}
-
-bool Channel::routes_later(const queue::Message& message,
-                           const std::vector<std::string_view>& extra_keys) {
-  std::vector<QueueId> queues;
-  session_.loop().router().route(*session_.vhost()->routes,
-                                 {incoming_.exchange, incoming_.routing_key, extra_keys,
-                                  FieldTable(incoming_.headers), message.properties(), true, true},
-                                 &queues);
-  return !queues.empty();
 }
 
 void Channel::finish_publish() {
@@ -235,6 +237,7 @@ void Channel::finish_publish() {
 
 void Channel::route_publish(queue::MessageRef message, bool replied) {
   const std::vector<QueueId>& queues = find_route(*message);
+  if (incoming_.to_control_queue) message = with_publisher(*message, session_.user());
   const bool unroutable = queues.empty() && !replied;
   const exchange::RouteSnapshotRef& routes = session_.vhost()->routes;
   if (mode_ == Mode::kTransaction) {

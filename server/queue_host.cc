@@ -161,6 +161,32 @@ void QueueHost::cancel(ConsumerId id) {
   loop_.mark_dirty(*this);
 }
 
+void QueueHost::consume_inner(std::shared_ptr<InnerConsumer> consumer) {
+  constexpr std::uint16_t kPrefetch = 256;
+  std::vector<ConsumerId> others;
+  for (const auto& [id, other] : links_) {
+    cancel_notice(*other);
+    others.push_back(id);
+  }
+  auto link = std::make_unique<ConsumerLink>();
+  link->inner = std::move(consumer);
+  const ConsumerId id = core_.add_consumer(
+      {.cookie = link.get(), .exclusive = true, .prefetch = kPrefetch}, loop_.now());
+  link->id = id;
+  links_.emplace(id, std::move(link));
+  // Only now, or an auto-delete queue would go with the last of them.
+  for (const ConsumerId other : others) cancel(other);
+  loop_.mark_dirty(*this);
+}
+
+void QueueHost::cancel_inner() {
+  if (links_.empty()) return;
+  const ConsumerLink& link = *links_.begin()->second;
+  if (!link.inner) return;
+  for (const MessageSeq seq : link.inner->unacknowledged()) core_.undeliver(seq);
+  cancel(link.id);
+}
+
 // Its loop gives back what has missed the consumer, and answers behind that.
 void QueueHost::wait_for_returns(std::uint16_t loop) {
   core_.hold_deliveries(true);
@@ -430,6 +456,7 @@ void QueueHost::deliver(queue::Effect& effect) {
     }
     return;
   }
+  if (link.inner) return link.inner->take(effect);
   DeliverMail mail{link.to,
                    link.key,
                    link.id,

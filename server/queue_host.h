@@ -32,12 +32,22 @@ enum PauseReason : std::uint8_t {
   kPausedByMemory = 8,    // memory is short, and it has much unacknowledged
 };
 
+// The broker itself as a consumer. It acknowledges with QueueHost::settle().
+class InnerConsumer {
+ public:
+  virtual ~InnerConsumer() = default;
+  // Must not call the queue.
+  virtual void take(const queue::Effect& delivery) = 0;
+  virtual std::vector<MessageSeq> unacknowledged() const = 0;
+};
+
 // A consumer as its queue's home loop knows it.
 struct ConsumerLink {
   ConsumerId id;
   ChannelAddress to;
   ConsumerKey key = 0;
-  Consumer* local = nullptr;  // null: its channel lives on another loop
+  Consumer* local = nullptr;             // null: its channel lives on another loop
+  std::shared_ptr<InnerConsumer> inner;  // then there is no channel
   std::string tag;
   bool no_ack = false;
   bool exclusive = false;
@@ -120,6 +130,10 @@ class QueueHost final : public queue::store::StoredQueue {
   // Deliveries begin with the next pump, so that consume-ok comes first.
   ConsumeResult consume(const ConsumeRequest& request);
   void cancel(ConsumerId id);
+  // Makes it the exclusive consumer; clients that consume here are cancelled.
+  void consume_inner(std::shared_ptr<InnerConsumer> consumer);
+  // What it has not acknowledged is ready again.
+  void cancel_inner();
   // Answers at once if the next message is at hand, else when it is.
   using GetAnswer = std::function<void(std::optional<queue::MessageQueue::Got>)>;
   struct Getter {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "config/arguments.h"
+#include "config/exchange_rules.h"
 #include "server/control.h"
 #include "server/errors.h"
 #include "server/methods/dispatch.h"
@@ -40,6 +41,19 @@ ErrorResult refuse_alternate(Channel& channel, const std::string& name,
   return refuse_access(channel, Access::kWrite, "exchange", *alternate);
 }
 
+// A new router declares and consumes its control queue, and publishes announcements, for this user.
+ErrorResult refuse_router(Channel& channel, ExchangeDeclaration* wanted) {
+  const protocol::FieldTable arguments(wanted->arguments);
+  if (config::routing_type_name(wanted->type, arguments) != "x-router") return std::nullopt;
+  if (auto error = config::read_router_arguments(arguments, &wanted->router)) return error;
+  if (const std::string& queue = wanted->router.control_queue; !queue.empty()) {
+    if (auto refusal = refuse_access(channel, Access::kConfigure, "queue", queue)) return refusal;
+    if (auto refusal = refuse_access(channel, Access::kRead, "queue", queue)) return refusal;
+  }
+  const std::optional<std::string>& announce = wanted->router.announce_exchange;
+  return announce ? refuse_access(channel, Access::kWrite, "exchange", *announce) : std::nullopt;
+}
+
 void on_declare(Channel& channel, std::string_view args) {
   protocol::ExchangeDeclare declare;
   if (!channel.decode(args, &declare)) return;
@@ -63,6 +77,7 @@ void on_declare(Channel& channel, std::string_view args) {
   if (!declare.passive) {
     if (!require_access(channel, Access::kConfigure, "exchange", wanted.name)) return;
     wanted.refusal_if_new = refuse_alternate(channel, wanted.name, declare.arguments);
+    if (!wanted.refusal_if_new) wanted.refusal_if_new = refuse_router(channel, &wanted);
   }
   change_definitions(
       channel, declare.nowait,

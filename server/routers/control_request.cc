@@ -1,0 +1,62 @@
+#include "server/routers/control_request.h"
+
+#include <utility>
+
+#include "protocol/properties.h"
+#include "queue/message_headers.h"
+#include "server/errors.h"
+
+namespace leveret::server {
+namespace {
+
+using config::Access;
+
+std::optional<Refusal> read_into(const queue::Message& message, const RouterName& router,
+                                 const config::AccessTable& users, ControlRequest* request) {
+  protocol::BasicProperties properties;
+  protocol::parse_properties(message.properties(), &properties);
+  // Whoever can have a message die could make it act for the user who published it elsewhere.
+  const bool dead_letter = properties.headers && properties.headers->find("x-death");
+  if (!properties.user_id || dead_letter) {
+    return Refusal{"unknown-user",
+                   "its user is not known: expected a message that a client has published to the "
+                   "control queue"};
+  }
+  request->user = *properties.user_id;
+  const auto access = users.find(request->user, router.vhost);
+  if (!access) {
+    return Refusal{"unknown-user", "user '" + request->user + "' is not known in this vhost"};
+  }
+
+  std::string error;
+  auto parsed = exchange::parse_control_message(message.body(), &error);
+  if (!parsed) return Refusal{"malformed", error};
+  request->message = *std::move(parsed);
+
+  const std::string& queue = request->message.queue;
+  const auto refused = [&](std::string_view kind, const std::string& name) {
+    return Refusal{"access-refused", refused_error(kind, name, router.vhost, request->user).text};
+  };
+  if (!access->allows(Access::kWrite, queue)) return refused("queue", queue);
+  if (!access->allows(Access::kRead, router.exchange)) return refused("exchange", router.exchange);
+  request->may_declare = access->allows(Access::kConfigure, queue) && !queue.starts_with("amq.");
+  return std::nullopt;
+}
+
+}  // namespace
+
+queue::MessageRef with_publisher(const queue::Message& message, std::string_view user) {
+  protocol::BasicProperties properties;
+  protocol::parse_properties(message.properties(), &properties);
+  properties.user_id = user;
+  return with_properties(message, properties);
+}
+
+ControlRequest read_control_request(const queue::Message& message, const RouterName& router,
+                                    const config::AccessTable& users) {
+  ControlRequest request;
+  request.refusal = read_into(message, router, users, &request);
+  return request;
+}
+
+}  // namespace leveret::server

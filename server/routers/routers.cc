@@ -1,0 +1,171 @@
+#include "server/routers/routers.h"
+
+#include <algorithm>
+#include <chrono>
+#include <spdlog/spdlog.h>
+#include <utility>
+
+#include "exchange/delayed.h"
+#include "server/errors.h"
+#include "server/routers/control_queue_reader.h"
+#include "server/routers/router_messages.h"
+
+namespace leveret::server {
+namespace {
+
+constexpr std::int64_t kTickMostMs = 1000;
+// Subscriptions that end at about the same time share a transaction.
+constexpr std::int64_t kTickLeastMs = 10;
+constexpr MonotonicMs kCountsIntervalMs = 10000;
+
+}  // namespace
+
+Control::Routers::Routers(Control& control) : control_(control), timer_(control.loop_.io()) {}
+
+const Control::ExchangeRecord* Control::Routers::find(const RouterName& name) {
+  const Vhost* vhost = control_.find_vhost(name.vhost);
+  if (vhost == nullptr) return nullptr;
+  const auto at = vhost->exchanges.find(name.exchange);
+  return at == vhost->exchanges.end() || !is_router(at->second.spec) ? nullptr : &at->second;
+}
+
+Control::ErrorResult Control::Routers::create_durable_queue(Vhost& vhost, const std::string& name) {
+  QueueDeclaration wanted;
+  wanted.vhost = vhost.name;
+  wanted.name = name;
+  wanted.loop = control_.take_home();
+  wanted.durable = true;
+  wanted.arguments = arguments_of(vhost, wanted, nullptr);
+  return control_.create_queue(vhost, wanted);
+}
+
+Control::ErrorResult Control::Routers::provide_control_queue(
+    Vhost& vhost, const std::string& exchange, const config::RouterSettings& settings) {
+  const std::string& name = settings.control_queue;
+  if (name.empty()) return std::nullopt;
+  const auto queue = vhost.queues.find(name);
+  if (queue == vhost.queues.end()) return create_durable_queue(vhost, name);
+  if (queue->second.exclusive) return locked_error(name, vhost.name);
+  const auto reader = readers_.find(queue->second.id);
+  if (reader == readers_.end() || reader->second.exchange == exchange) return std::nullopt;
+  return precondition_error("queue '" + name + "' in vhost '" + vhost.name +
+                            "' is the control queue of exchange '" + reader->second.exchange + "'");
+}
+
+void Control::Routers::note_changed(const Vhost& vhost, const exchange::ExchangeSpec& spec) {
+  if (is_router(spec)) changed_.insert({vhost.name, spec.name});
+}
+
+void Control::Routers::note_queue_gone(const QueueId& id) {
+  if (const auto at = readers_.find(id); at != readers_.end()) changed_.insert(at->second);
+}
+
+void Control::Routers::finish_turn() {
+  // What ended while the broker was down gets no message.
+  if (!control_.started_) {
+    for (auto& [name, vhost] : control_.vhosts_) expire_subscriptions(*vhost);
+  }
+  for (const RouterName& name : std::exchange(changed_, {})) review(name);
+}
+
+void Control::Routers::review(const RouterName& name) {
+  const ExchangeRecord* router = find(name);
+  Known& known = known_[name];
+  if (router == nullptr) {
+    move_reader(name, &known, std::nullopt);
+    known_.erase(name);
+    return;
+  }
+  const config::RouterSettings& settings = router->spec.router;
+  const bool is_new = std::exchange(known.counters, router->spec.counters) != router->spec.counters;
+  const config::RouterSettings before = std::exchange(known.settings, settings);
+  move_reader(name, &known, find_control_queue(name, &known));
+  if (is_new) tick_by(control_.find_vhost(name.vhost)->routes.next_expiry_ms());
+  const bool is_news = is_new || before.control_queue != settings.control_queue ||
+                       before.announce_exchange != settings.announce_exchange;
+  if (!is_news || !settings.announce_exchange) return;
+  control_.wait([name, settings, event = control_.started_ ? "declared" : "started"](
+                    Loop& loop) { announce(loop, name, settings, event); },
+                [](const protocol::AmqpError&) {});
+}
+
+std::optional<QueueId> Control::Routers::find_control_queue(const RouterName& name, Known* known) {
+  if (known->settings.control_queue.empty()) return std::nullopt;
+  Vhost& vhost = *control_.find_vhost(name.vhost);
+  const ErrorResult error = provide_control_queue(vhost, name.exchange, known->settings);
+  const std::string before = std::exchange(known->trouble, error ? error->text : "");
+  if (!error) return vhost.queues.at(known->settings.control_queue).id;
+  if (before != error->text) {
+    spdlog::error("router '{}' in vhost '{}' has no control queue: {}", name.exchange, name.vhost,
+                  error->text);
+  }
+  return std::nullopt;
+}
+
+void Control::Routers::move_reader(const RouterName& name, Known* known,
+                                   std::optional<QueueId> to) {
+  const std::optional<QueueId> from = std::exchange(known->control_queue, to);
+  if (from == to) return;
+  if (from) {
+    readers_.erase(*from);
+    control_.loop_.send(from->loop, Task([id = *from](Loop& home) {
+                          if (QueueHost* host = home.find_queue(id)) host->cancel_inner();
+                        }));
+  }
+  if (to) {
+    readers_[*to] = name;
+    control_.loop_.send(
+        to->loop, Task([id = *to, name](Loop& home) {
+          QueueHost* host = home.find_queue(id);
+          if (host == nullptr) return;
+          host->consume_inner(std::make_shared<ControlQueueReader>(home, *host, name));
+        }));
+  }
+  std::vector<QueueId> all;
+  for (const auto& [id, router] : readers_) {
+    if (router.vhost == name.vhost) all.push_back(id);
+  }
+  Vhost& vhost = *control_.find_vhost(name.vhost);
+  vhost.routes.set_control_queues(std::move(all));
+  control_.changed(vhost);
+}
+
+void Control::Routers::tick_by(std::int64_t wall_ms) {
+  const std::chrono::milliseconds wait(
+      std::clamp(wall_ms - control_.loop_.wall_ms(), kTickLeastMs, kTickMostMs));
+  const auto due = std::chrono::steady_clock::now() + wait;
+  if (std::exchange(ticking_, true) && timer_.expiry() <= due) return;
+  timer_.expires_at(due);
+  timer_.async_wait([this](const boost::system::error_code& error) {
+    if (!error) tick();
+  });
+}
+
+void Control::Routers::tick() {
+  ticking_ = false;
+  if (known_.empty() || control_.broker_.stopping()) return;
+  for (auto& [name, vhost] : control_.vhosts_) {
+    expire_subscriptions(*vhost);
+    tick_by(vhost->routes.next_expiry_ms());
+  }
+  for (auto& [name, known] : known_) {
+    log_counts(name, &known);
+    // A control queue that could not be had, or not be stored, is tried again.
+    if (!known.settings.control_queue.empty()) changed_.insert(name);
+  }
+}
+
+void Control::Routers::log_counts(const RouterName& name, Known* known) {
+  const exchange::RouterCounters& counters = *known->counters;
+  const std::array counts{counters.without_recipient.load(), counters.malformed.load(),
+                          counters.bodies_too_large.load()};
+  if (counts == known->logged_counts || control_.loop_.now() < known->log_again_at) return;
+  known->logged_counts = counts;
+  known->log_again_at = control_.loop_.now() + kCountsIntervalMs;
+  spdlog::warn(
+      "router '{}' in vhost '{}' so far: {} messages without a recipient, {} malformed control "
+      "messages, {} bodies too large to examine",
+      name.exchange, name.vhost, counts[0], counts[1], counts[2]);
+}
+
+}  // namespace leveret::server
