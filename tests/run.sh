@@ -45,7 +45,7 @@ client_packages=(
 )
 full_packages=(
   clang-14 clang-format-14 lld-14 libclang-rt-14-dev
-  strace e2fsprogs xfsprogs btrfs-progs mount util-linux valgrind dpkg-dev file
+  strace e2fsprogs xfsprogs btrfs-progs mount util-linux valgrind dpkg-dev file mypy
 )
 
 names=() outcomes=() counts=() seconds=()
@@ -227,6 +227,7 @@ if [ $mode != quick ]; then
 fi
 if [ $mode = full ]; then
   stage "format" 120 check_format
+  stage "types of the examples" 120 /usr/bin/mypy --strict --ignore-missing-imports --cache-dir "$work/mypy" exchange/examples
   stage "instructions a message" 300 instructions
   stage "installed and packaged" 120 bash tests/installed.sh build/release
   crashes
