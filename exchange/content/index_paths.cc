@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <iterator>
+#include <numeric>
 #include <tuple>
 #include <utility>
 
@@ -110,6 +111,15 @@ Paths alternatives(const Expression& rule) {
   return all;
 }
 
+Paths conjunction(const Expression& rule) {
+  std::vector<Paths> parts;
+  for (const Expression& operand : rule.operands) parts.push_back(paths_of(operand));
+  // A long list comes last, so that it is not copied for each of the other conditions.
+  std::stable_sort(parts.begin(), parts.end(),
+                   [](const Paths& a, const Paths& b) { return a.size() < b.size(); });
+  return std::accumulate(parts.begin() + 1, parts.end(), parts.front(), both);
+}
+
 Paths paths_of(const Expression& rule) {
   const std::vector<Expression>& operands = rule.operands;
   switch (rule.op) {
@@ -130,11 +140,8 @@ Paths paths_of(const Expression& rule) {
     case Operator::kIn:
     case Operator::kOr:
       return alternatives(rule);
-    case Operator::kAnd: {
-      Paths all{{{}, {}, /*decides=*/true}};
-      for (const Expression& operand : operands) all = both(all, paths_of(operand));
-      return all;
-    }
+    case Operator::kAnd:
+      return conjunction(rule);
     default:
       return everything();
   }

@@ -26,7 +26,7 @@ MISTAKES = {
     "unknown exchange type": ("type: topic", "type: topics", "type: topics"),
     "binding to nothing": ("destination: lim-r-q", "destination: lim-r-z", "lim-r-z"),
     "unknown policy key": ("{alternate-exchange: pol-ae}", "{alternate-exchanges: pol-ae}", "alternate-exchanges"),
-    "policy value of another type": ("{alternate-exchange: pol-ae}", "{alternate-exchange: false}", "exchange: false"),
+    "policy value of another type": ("{alternate-exchange: pol-ae}", "{alternate-exchange: 5}", "exchange: 5"),
     "unknown apply-to": ("apply-to: exchanges", "apply-to: everything", "everything"),
 }
 
