@@ -62,6 +62,27 @@ void put_text(YamlNode* node, std::string key, std::string text) {
   put(node, std::move(key), std::move(value));
 }
 
+// rabbitmqctl writes some mappings as lists of pairs: [["max-length", 5]].
+void pairs_to_mapping(YamlNode* node) {
+  const auto is_pair = [](const YamlNode& item) { return item.items.size() == 2; };
+  if (node == nullptr || node->kind != YamlNode::Kind::kSequence ||
+      !std::all_of(node->items.begin(), node->items.end(), is_pair)) {
+    return;
+  }
+  node->kind = YamlNode::Kind::kMap;
+  for (YamlNode& pair : std::exchange(node->items, {})) {
+    put(node, pair.items[0].text, std::move(pair.items[1]));
+  }
+}
+
+// The export of one vhost names it in policies only. All of it goes to the default vhost.
+bool is_of_one_vhost(YamlNode* root) {
+  YamlNode* queues = find(root, "queues");
+  return is_rabbitmq_export(*root) && find(root, "vhosts") == nullptr && queues != nullptr &&
+         std::none_of(queues->items.begin(), queues->items.end(),
+                      [](YamlNode& queue) { return find(&queue, "vhost") != nullptr; });
+}
+
 // Before 3.6, users were exported without the algorithm of their hashes, which was MD5.
 bool hashes_with_md5(std::string_view version) {
   return version.starts_with("2.") ||
@@ -83,6 +104,7 @@ class Adoption {
 
   void adopt(YamlNode* root, std::span<const std::string_view> own_keys) {
     version_ = text_of(root, "rabbit_version", text_of(root, "rabbitmq_version"));
+    of_one_vhost_ = is_of_one_vhost(root);
     YamlNode parameters = take(root, "parameters");
     const YamlNode global_parameters = take(root, "global_parameters");
     std::erase_if(root->entries, [&](const YamlEntry& entry) {
@@ -154,12 +176,6 @@ class Adoption {
     });
   }
 
-  // RabbitMQ writes them as an empty list.
-  static void drop_empty_limits(YamlNode* item) {
-    const YamlNode* limits = find(item, "limits");
-    if (limits != nullptr && limits->entries.empty()) take(item, "limits");
-  }
-
   bool adopt_vhost(YamlNode* vhost) {
     YamlNode metadata = take(vhost, "metadata");
     for (YamlEntry& entry : metadata.entries) {
@@ -173,14 +189,14 @@ class Adoption {
     if (type != nullptr && type->text != "classic" && type->text != "quorum") {
       take(vhost, "default_queue_type");
     }
-    drop_empty_limits(vhost);
+    pairs_to_mapping(find(vhost, "limits"));
     keep_keys(vhost, "vhosts", {"name", "description", "tags", "default_queue_type", "limits"},
               {"tracing", "metadata", "cluster_state", "protected_from_deletion"});
     return true;
   }
 
   bool adopt_user(YamlNode* user) {
-    drop_empty_limits(user);
+    pairs_to_mapping(find(user, "limits"));
     if (find(user, "password_hash") == nullptr) take(user, "hashing_algorithm");
     if (hashes_with_md5(version_) && find(user, "hashing_algorithm") == nullptr &&
         find(user, "password_hash") != nullptr) {
@@ -245,7 +261,9 @@ class Adoption {
   bool adopt_policy(YamlNode* policy) {
     keep_keys(policy, "policies",
               {"name", "vhost", "pattern", "apply-to", "priority", "merge", "definition"});
+    if (of_one_vhost_) take(policy, "vhost");
     YamlNode* definition = find(policy, "definition");
+    pairs_to_mapping(definition);
     if (definition == nullptr || definition->kind != YamlNode::Kind::kMap) return true;
     const std::string name = text_of(policy, "name");
     std::erase_if(definition->entries, [&](const YamlEntry& entry) {
@@ -319,6 +337,7 @@ class Adoption {
   const std::string& file_;
   std::vector<std::string>* const notices_;
   std::string version_;
+  bool of_one_vhost_ = false;
   std::set<std::pair<std::string, std::string>> told_;                    // section and key
   std::set<std::tuple<std::string, std::string, std::string>> left_out_;  // kind, vhost and name
   std::vector<YamlNode> none_;

@@ -21,7 +21,7 @@ constexpr const char* kExport = R"({
  "parameters": [
   {"component": "vhost-limits", "vhost": "/", "name": "limits", "value": {"max-connections": 50}},
   {"component": "operator_policy", "vhost": "/", "name": "cap",
-   "value": {"pattern": "", "definition": {"max-length": 9}, "priority": 0, "apply-to": "queues"}},
+   "value": {"pattern": "", "definition": [["max-length", 9]], "apply-to": "queues"}},
   {"component": "shovel", "vhost": "/", "name": "mover", "value": {}}],
  "global_parameters": [{"name": "internal_cluster_id", "value": "x"}],
  "queues": [{"name": "jobs", "vhost": "/", "durable": true, "type": "quorum", "arguments": {}},
@@ -62,6 +62,12 @@ TEST(RabbitMqFiles, DefinitionsThatWereWrittenByHandAreRecognised) {
                 .definitions.vhosts.at(0)
                 .name,
             "a");
+}
+
+TEST(RabbitMqFiles, TheExportOfOneVhostKeepsItsPolicies) {
+  const char* text = R"({"rabbit_version": "3.10.8", "queues": [{"name": "q"}],
+   "policies": [{"vhost": "shop", "name": "p", "pattern": "", "definition": {"expires": 1}}]})";
+  EXPECT_EQ(load_yaml(text, "f").definitions.policies.at(0).vhost, "/");
 }
 
 TEST(RabbitMqFiles, EscapesOfJsonAreRead) {
