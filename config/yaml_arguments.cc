@@ -208,7 +208,13 @@ class ArgumentReader {
       std::string_view name = entry.key;
       if (name == kMessageDeduplication) name.remove_prefix(2);
       const Known* known = find_known(name, kQueueKeys);
-      apply(known != nullptr ? known : find_known(name, kExchangeKeys), &entry, path);
+      if (known == nullptr) known = find_known(name, kExchangeKeys);
+      // Where there is no unit to suggest, a policy's wrong value gets RabbitMQ's own refusal.
+      if (known == nullptr || known->form == Form::kName) continue;
+      if (known->form == Form::kCount && !entry.value.secret && !parse_integer(entry.value.text)) {
+        continue;
+      }
+      apply(known, &entry, path);
     }
   }
 

@@ -31,10 +31,10 @@ struct Rule {
 };
 
 const std::initializer_list<Rule> kRules = {
-    {"alternate-exchange", "alternate exchange name", {"a", "''", "'1'", "1"}, {"true", "[a]"}},
+    {"alternate-exchange", "alternate exchange name", {"a", "''", "'1'"}, {"1", "true", "[a]"}},
     {"consumer-timeout", "consumer timeout", {"0", "1"}, {"-1", "1.5", "a", "true"}},
-    {"dead-letter-exchange", "dead letter exchange name", {"a", "''", "1", "1.5"}, {"true"}},
-    {"dead-letter-routing-key", "dead letter routing key", {"a", "''", "1"}, {"true"}},
+    {"dead-letter-exchange", "dead letter exchange name", {"a", "''"}, {"1", "1.5", "true"}},
+    {"dead-letter-routing-key", "dead letter routing key", {"a", "''"}, {"1", "true"}},
     {"dead-letter-strategy",
      "dead letter strategy",
      {"at-most-once", "at-least-once"},

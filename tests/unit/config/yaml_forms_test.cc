@@ -230,7 +230,7 @@ TEST(YamlForms, KnownKeysOfPoliciesAndExchangesAreReadSoToo) {
   const Definitions definitions =
       load(
           "policies: [{name: p, pattern: '', definition: {message-ttl: 10m, max_length: '5',\n"
-          "  overflow: Drop-Head, alternate-exchange: 1, queue-version: 2.0}}]\n"
+          "  overflow: Drop-Head, alternate-exchange: '1', queue-version: 2.0}}]\n"
           "exchanges: [{name: x, type: x-message-deduplication,\n"
           "  arguments: {x-cache-size: 1_000, x-cache-ttl: 1m}}]\n")
           .definitions;
