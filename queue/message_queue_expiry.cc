@@ -152,7 +152,9 @@ void MessageQueue::keep_soon(Page& page, std::vector<Entry> entries, MonotonicMs
     return a.expires_at != b.expires_at ? a.expires_at < b.expires_at : a.seq < b.seq;
   });
   const std::uint64_t share =
-      std::clamp<std::uint64_t>(kSoonBytes / pages_.size(), kSoonOfPageMin, kSoonOfPageMax);
+      thrifty_ != nullptr && *thrifty_
+          ? kSoonOfPageMin
+          : std::clamp<std::uint64_t>(kSoonBytes / pages_.size(), kSoonOfPageMin, kSoonOfPageMax);
   std::size_t due = 0;
   std::uint64_t bytes = 0;
   page.unread_due = kNever;

@@ -11,8 +11,8 @@ constexpr std::uint64_t kMebibyte = 1024 * 1024;
 // what the allocator cannot give back.
 constexpr std::uint64_t kPagingPart = 3;
 constexpr std::uint64_t kPagingPartMost = 2;  // of a budget that is configured
-// A message of 16 bytes takes about four times the memory that it takes in the journal.
-constexpr std::uint64_t kJournalPart = 4;
+// At a restart an entry of a fan-out takes about six times the memory that it takes in the journal.
+constexpr std::uint64_t kJournalPart = 6;
 // Of all the memory: a large message is in it once while it comes, and once more while its room
 // grows.
 constexpr std::uint64_t kMessagePart = 4;

@@ -104,6 +104,17 @@ def fan_out(container, queues, size, count):
     container.crash()
 
 
+def restarts(container):
+    """Killed when it holds the most entries, just before and while they go to the disk."""
+    names = [f"idle-{number}" for number in range(100)]
+    container.declare(*names)
+    count = container.limit // 32000
+    for _ in range(5):
+        container.publish(Publish("amq.fanout", "").frames(bytes(16)), count)
+        container.crash()
+    container.drain(names[0], 5 * count)
+
+
 def many_queues(container, size):
     names = [f"idle-{number}" for number in range(500)]
     container.declare(*names)
@@ -167,7 +178,7 @@ def transaction(container):
 
 CASES = {
     "backlog-16": (backlog, 16), "backlog-1k": (backlog, 1000), "backlog-8m": (backlog, 8 * MEBI),
-    "headers": (large_headers,),
+    "headers": (large_headers,), "restarts": (restarts,),
     "fan-out-100": (fan_out, 100, 16, 100000), "fan-out-1000": (fan_out, 1000, 16, 5000),
     "queues-1k": (many_queues, 1000), "queues-300k": (many_queues, 300000),
     "hoarder-16": (hoarder, 16), "hoarder-1m": (hoarder, MEBI), "getter": (getter,),

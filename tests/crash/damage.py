@@ -67,7 +67,7 @@ def make_store(name, directory, options, seed, deep, kill):
     folder = broker.data
     kinds = defaultdict(list)
     for path in sorted(folder.rglob("*")):
-        if path.is_file() and path.stat().st_size and path.suffix != ".lock":
+        if path.is_file() and path.stat().st_size and path.suffix not in (".lock", ".reserve"):
             kinds[kind_of(path)].append(path.relative_to(folder))
     print(f"{name}: {content.count()} messages, " +
           ", ".join(f"{len(files)} {kind}" for kind, files in sorted(kinds.items())), flush=True)
