@@ -45,7 +45,8 @@ std::vector<std::int64_t> counts_in(const Message& message) {
   protocol::BasicProperties properties;
   protocol::parse_properties(message.properties(), &properties);
   std::vector<std::int64_t> counts;
-  for (const auto& item : *properties.headers->find("x-death")->array()) {
+  const auto deaths = properties.headers->find("x-death")->array();
+  for (const auto& item : *deaths) {
     counts.push_back(*item.table()->find("count")->integer());
   }
   return counts;
