@@ -14,17 +14,18 @@ namespace json = simdjson::ondemand;
 class JsonBody::Reader {
  public:
   void open(std::string_view text) {
-    size_ = text.size();
+    const std::string_view fence = fence_for(text);
+    size_ = text.size() + fence.size();
     if (padded_.size() < size_ + simdjson::SIMDJSON_PADDING) {
       padded_.resize(size_ + simdjson::SIMDJSON_PADDING);
       decoded_.resize(size_);
     }
+    std::copy(fence.begin(), fence.end(), std::copy(text.begin(), text.end(), padded_.data()));
     // Nothing of the text before may be taken for a part of this one.
-    std::fill_n(std::copy(text.begin(), text.end(), padded_.begin()), simdjson::SIMDJSON_PADDING,
-                ' ');
+    std::fill_n(padded_.data() + size_, simdjson::SIMDJSON_PADDING, ' ');
     has_escapes_ = text.find('\\') != std::string_view::npos;
     ++opened_;
-    is_json_ = is_enclosed(text) && scan();
+    is_json_ = !fence.empty() && scan();
   }
 
   Value find(const Field& field) {
@@ -43,12 +44,16 @@ class JsonBody::Reader {
     Value value;
   };
 
-  static bool is_enclosed(std::string_view text) {
+  // The parser walks past its last token in a text that closes too few brackets, so the text is
+  // followed by tokens at which every walk fails. Empty: the text is no object and no array.
+  static std::string_view fence_for(std::string_view text) {
     constexpr std::string_view kSpace = " \t\r\n";
     const std::size_t first = text.find_first_not_of(kSpace);
-    if (first == std::string_view::npos) return false;
+    if (first == std::string_view::npos) return {};
     const char last = text[text.find_last_not_of(kSpace)];
-    return (text[first] == '{' && last == '}') || (text[first] == '[' && last == ']');
+    if (text[first] == '{' && last == '}') return "::{}";
+    if (text[first] == '[' && last == ']') return "::[]";
+    return {};
   }
 
   bool scan() {
