@@ -23,8 +23,8 @@ def waiting(tmp_path):
 def wait_ready_for_signals(pid):
     """A process has a moment before its first instruction; nothing can be done about signals there."""
     limit = time.monotonic() + TIMEOUT
-    status = Path(f"/proc/{pid}/status")
-    while not int(status.read_text().split("SigBlk:")[1].split()[0], 16) >> signal.SIGTERM - 1 & 1:
+    # The mask of blocked signals would not tell: it is full for a moment whenever a thread starts.
+    while not any("signals" in name.read_text() for name in Path(f"/proc/{pid}/task").glob("*/comm")):
         assert time.monotonic() < limit
         time.sleep(0.001)
 
