@@ -12,6 +12,8 @@
 #include "server/control.h"
 #include "server/data_directory.h"
 #include "server/logging.h"
+#include "server/memory.h"
+#include "server/memory_plan.h"
 #include "server/options.h"
 #include "server/ping.h"
 #include "server/signals.h"
@@ -45,6 +47,9 @@ int serve(const Options& options) {
   std::signal(SIGPIPE, SIG_IGN);
   // A limit on the size of files is an error of the write that meets it, like a full disk.
   std::signal(SIGXFSZ, SIG_IGN);
+  // The threads of the log and of signals would get heaps of their own, which loops then share out.
+  leveret::server::fit_allocator(
+      leveret::server::plan_memory({}, leveret::server::available_memory()).watermark);
   leveret::server::start_logging();
   leveret::server::Signals signals;
   auto configuration = load(options);

@@ -10,7 +10,8 @@ std::uint64_t available_memory();
 // Bytes of RAM it uses now.
 std::uint64_t resident_memory();
 
-// With a low watermark, in bytes, has malloc keep little that is free. Before loops start.
+// With a low watermark, in bytes, has malloc keep little that is free. Heaps that threads have
+// got before the call stay in use.
 void fit_allocator(std::uint64_t watermark);
 
 }  // namespace leveret::server
