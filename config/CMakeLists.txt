@@ -14,7 +14,7 @@ add_library(leveret_config STATIC
   metadata_row.cc
   metadata_salvage.cc
   metadata_schema.cc
-  metadata_store.cc
+  metadata_database.cc
   password.cc
   pattern.cc
   policy.cc

@@ -25,7 +25,7 @@ struct StoredQueue {
   Origin origin = Origin::kClient;
 };
 
-// Everything the store holds, sorted by key. Exchanges and queues are durable.
+// Everything the database holds, sorted by key. Exchanges and queues are durable.
 struct StoredDefinitions {
   std::vector<Stored<VhostDefinition>> vhosts;
   std::vector<Stored<UserDefinition>> users;

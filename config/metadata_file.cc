@@ -146,7 +146,7 @@ void write_rows(const std::string& path, const Meta& meta, const Contents& conte
 
 [[noreturn]] void fail(const std::string& path, const char* what) {
   const int error = errno;
-  throw StoreError(path + ": " + what + ": " + std::generic_category().message(error));
+  throw DatabaseError(path + ": " + what + ": " + std::generic_category().message(error));
 }
 
 // With hashes of passwords in it, it is for this user alone; SQLite keeps the mode for the log.

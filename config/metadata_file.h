@@ -13,13 +13,14 @@
 
 namespace leveret::config {
 
-// The store cannot be opened for a reason other than damage: permissions, another process, a later
-// version, a full disk. what() names the file.
-class StoreError : public std::runtime_error {
+// The database cannot be opened for a reason other than damage: permissions, another process, a
+// later version, a full disk. what() names the file.
+class DatabaseError : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-// One copy of the store, open for writing. Calls from one thread at a time; sqlite::Error from any.
+// One copy of the database, open for writing. Calls from one thread at a time; sqlite::Error from
+// any.
 //
 // Write-ahead log and full synchronisation: a commit is one sync of the log. The file is locked for
 // this process.
@@ -63,14 +64,14 @@ struct Inspection {
 
 // Reads the whole file and checks its structure, schema, checksums and sums. A file of a version
 // later than `version` is sound as far as its meta goes, and its contents are not read. Throws
-// StoreError if the file cannot be opened for a reason other than damage.
+// DatabaseError if the file cannot be opened for a reason other than damage.
 Inspection inspect_file(const std::string& path, std::int64_t version);
 
 // Writes a file anew, at `path` only once it is complete and durable. A write-ahead log that
-// belonged to the file before it is removed. Throws sqlite::Error or StoreError.
+// belonged to the file before it is removed. Throws sqlite::Error or DatabaseError.
 void write_file(const std::string& path, const Meta& meta, const Contents& contents);
 
-// Both throw StoreError. A file that is missing counts as removed.
+// Both throw DatabaseError. A file that is missing counts as removed.
 void remove_file(const std::string& path);
 // Makes a file's bytes or a directory's entries durable.
 void sync_path(const std::string& path);

@@ -114,7 +114,7 @@ void read_all(const std::string& path, std::int64_t version, Inspection* result)
 }
 
 [[noreturn]] void refuse(const std::string& path, const std::string& why) {
-  throw StoreError(path + ": " + why);
+  throw DatabaseError(path + ": " + why);
 }
 
 }  // namespace

@@ -126,9 +126,10 @@ class Recovery {
 
   void check_version(const Copy& copy, const Meta& meta) const {
     if (meta.version <= version_) return;
-    throw StoreError(copy.path + ": has version " + std::to_string(meta.version) +
-                     " of the format, written by a later Leveret; this one reads versions up to " +
-                     std::to_string(version_));
+    throw DatabaseError(
+        copy.path + ": has version " + std::to_string(meta.version) +
+        " of the format, written by a later Leveret; this one reads versions up to " +
+        std::to_string(version_));
   }
 
   bool any_exists() const {
@@ -246,7 +247,7 @@ class Recovery {
     try {
       write_file(path_of(name), result_.meta, result_.contents);
     } catch (const sqlite::Error& error) {
-      throw StoreError(path_of(name) + ": cannot be written: " + error.what());
+      throw DatabaseError(path_of(name) + ": cannot be written: " + error.what());
     }
   }
 
@@ -265,8 +266,8 @@ class Recovery {
 
   static void move(const std::string& from, const std::string& to) {
     if (std::rename(from.c_str(), to.c_str()) == 0 || errno == ENOENT) return;
-    throw StoreError(from + ": cannot be set aside as " + to + ": " +
-                     std::generic_category().message(errno));
+    throw DatabaseError(from + ": cannot be set aside as " + to + ": " +
+                        std::generic_category().message(errno));
   }
 
   const std::string directory_;

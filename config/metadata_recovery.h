@@ -25,8 +25,8 @@ struct Recovered {
 // Reads both copies and leaves two that are sound and equal: from the newer sound one, else from
 // every good row of both, brought to the newest version. Damaged files are set aside as
 // NAME.damaged-N, files of an earlier version as NAME.version-V-N. An interruption at any point
-// loses nothing. Throws StoreError if a copy is of a later version, or cannot be used for a reason
-// other than damage.
+// loses nothing. Throws DatabaseError if a copy is of a later version, or cannot be used for a
+// reason other than damage.
 Recovered recover_copies(const std::string& directory, std::span<const Migration> migrations);
 
 struct CopiesCheck {

@@ -237,7 +237,7 @@ void read_page(const Pages& pages, std::uint32_t number, Salvaged* result) {
 
 std::string read_bytes(const std::string& path, bool must_exist) {
   std::ifstream in(path, std::ios::binary);
-  if (!in && must_exist) throw StoreError(path + ": cannot be read");
+  if (!in && must_exist) throw DatabaseError(path + ": cannot be read");
   return {std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
 }
 

@@ -284,11 +284,6 @@ YamlValue YamlFields::require(std::string_view key) const {
   return *std::move(found);
 }
 
-std::string YamlFields::name_or(std::string_view key, const char* otherwise) const {
-  const auto found = find(key);
-  return found ? found->name() : std::string(otherwise);
-}
-
 bool YamlFields::boolean_or(std::string_view key, bool otherwise) const {
   const auto found = find(key);
   return found ? found->boolean() : otherwise;

@@ -89,7 +89,6 @@ class YamlFields {
   YamlValue require(std::string_view key) const;
 
   // The values of keys that may be left out.
-  std::string name_or(std::string_view key, const char* otherwise) const;
   bool boolean_or(std::string_view key, bool otherwise) const;
   std::int64_t integer_or(std::string_view key, std::int64_t otherwise, std::int64_t min,
                           std::int64_t max) const;

@@ -24,7 +24,6 @@ ConnectionStep::Kind ConnectionFsm::no_frame(const FrameParser::Result& cut,
                                              std::string_view* input, Buffer& out,
                                              ConnectionStep* step) {
   if (cut.status == FrameParser::Status::kNeedMore) {
-    wanted_bytes_ = cut.wanted;
     return Kind::kNeedMore;
   }
   // Where the next frame begins is unknown from here on.
@@ -42,7 +41,6 @@ ConnectionStep::Kind ConnectionFsm::rare_frame(const Frame& frame, ChannelFsm* c
                                                std::size_t frame_bytes, std::string_view* input,
                                                Buffer& out, ConnectionStep* step) {
   if (channel != nullptr && channel->state() == ChannelFsm::State::kPeerClosing) {
-    wanted_bytes_ = 0;
     return Kind::kNeedMore;
   }
   input->remove_prefix(frame_bytes);

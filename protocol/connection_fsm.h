@@ -135,8 +135,6 @@ class ConnectionFsm {
   std::uint32_t frame_max() const { return frame_max_; }
   std::uint16_t channel_max() const { return channel_max_; }
   std::uint16_t heartbeat_s() const { return heartbeat_s_; }
-  // Total bytes the incomplete frame at the front will have; 0 if not known. For buffer sizing.
-  std::size_t wanted_bytes() const { return wanted_bytes_; }
 
  private:
   using Kind = ConnectionStep::Kind;
@@ -242,7 +240,6 @@ class ConnectionFsm {
   ChannelId last_channel_id_;
   ChannelFsm* last_channel_ = nullptr;
   std::unordered_map<ChannelId, ChannelFsm> channels_;
-  std::size_t wanted_bytes_ = 0;
   std::string client_properties_;
 };
 

@@ -61,7 +61,6 @@ ConnectionStep::Kind ConnectionFsm::advance_rare(std::string_view* input, Buffer
     case State::kAuthenticating:
     case State::kCheckingVhost:
     case State::kPeerClosing:
-      wanted_bytes_ = 0;
       return Kind::kNeedMore;
     case State::kDraining:
       *input = {};
@@ -92,7 +91,6 @@ ConnectionStep::Kind ConnectionFsm::protocol_header(std::string_view* input, Buf
     return Kind::kBadHeader;
   }
   if (seen.size() < kProtocolHeaderBytes) {
-    wanted_bytes_ = kProtocolHeaderBytes;
     return Kind::kNeedMore;
   }
   input->remove_prefix(kProtocolHeaderBytes);

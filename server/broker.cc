@@ -67,7 +67,7 @@ void Broker::open_store() {
   const std::string& directory = configuration_.settings.data_dir;
   config::MetadataOptions options;
   options.directory = directory;
-  store_ = std::make_unique<config::MetadataStore>(options);
+  store_ = std::make_unique<config::MetadataDatabase>(options);
   for (const std::string& notice : store_->notices()) {
     const bool harmless = notice.starts_with(config::kMigrationNotice);
     spdlog::log(harmless ? spdlog::level::info : spdlog::level::err, "{}", notice);

@@ -9,7 +9,7 @@
 
 #include <boost/asio/steady_timer.hpp>
 
-#include "config/metadata_store.h"
+#include "config/metadata_database.h"
 #include "config/yaml_loader.h"
 #include "protocol/amqp_error.h"
 #include "protocol/base/clock.h"
@@ -89,7 +89,7 @@ class Broker {
   std::vector<std::unique_ptr<Loop>> loops_;
   std::shared_ptr<const PublishRates> publish_rates_ = std::make_shared<PublishRates>();
   config::StoredDefinitions stored_;  // as of the start
-  std::unique_ptr<config::MetadataStore> store_;
+  std::unique_ptr<config::MetadataDatabase> store_;
   std::unique_ptr<DurableStore> durable_;
   std::unique_ptr<Control> control_;
   std::vector<std::unique_ptr<Listener>> listeners_;

@@ -16,7 +16,7 @@
 #include "config/arguments.h"
 #include "config/configured_names.h"
 #include "config/effective_policy.h"
-#include "config/metadata_store.h"
+#include "config/metadata_database.h"
 #include "config/policy.h"
 #include "config/yaml_loader.h"
 #include "exchange/route_builder.h"
@@ -72,14 +72,14 @@ class Control {
 
   // At start, before apply(): brings back what is stored, and from now on stores what changes.
   // Without it nothing is stored. `store` must outlive this.
-  void load(const config::StoredDefinitions& stored, config::MetadataStore& store);
+  void load(const config::StoredDefinitions& stored, config::MetadataDatabase& store);
   // At start and on reload, before apply(), if there is a configuration file: what came from it and
   // is no longer in it goes, and the log says so. Exchanges and queues stay, for they may hold
   // messages, and so does what a client has made, too.
   void follow_file(const config::Definitions& file);
   // At start and on reload. Objects that exist with other properties are kept and reported.
   void apply(const config::Configuration& configuration);
-  // At start, after apply(): stores on this thread what was not stored yet. Throws StoreError.
+  // At start, after apply(): stores on this thread what was not stored yet. Throws DatabaseError.
   void store_now();
 
   // Runs on the loop that is the last to install what has changed up to now.
@@ -307,7 +307,7 @@ class Control {
   std::uint16_t next_home_ = 0;
   bool any_changed_ = false;
 
-  config::MetadataStore* store_ = nullptr;
+  config::MetadataDatabase* store_ = nullptr;
   bool recording_ = true;
   bool started_ = false;
   ControlTurn turn_;

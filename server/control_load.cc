@@ -8,7 +8,7 @@
 // Bringing back what is stored, at start.
 namespace leveret::server {
 
-void Control::load(const config::StoredDefinitions& stored, config::MetadataStore& store) {
+void Control::load(const config::StoredDefinitions& stored, config::MetadataDatabase& store) {
   store_ = &store;
   recording_ = false;
   std::size_t failures = 0;

@@ -269,7 +269,6 @@ void Store::write_state() {
   };
   if (const auto error = settle()) return postpone_state(*error);
   journal_->note_saved(saved.number);
-  states_saved_.fetch_add(1, std::memory_order_relaxed);
 }
 
 }  // namespace leveret::queue::store

@@ -75,7 +75,6 @@ class Store {
   // publishes had better wait: a restart takes time and memory for each message of the journal. Any
   // thread; the loops get a turn when a state was saved.
   bool journal_overflows() const;
-  std::uint64_t states_saved() const { return states_saved_.load(std::memory_order_relaxed); }
 
  private:
   struct Wish {
@@ -127,7 +126,6 @@ class Store {
   std::uint32_t closed_up_to_ = 0;  // files that are complete
   std::uint32_t saved_file_ = 0;    // journal's current file when the last state was saved
   std::uint32_t state_number_ = 0;
-  std::atomic<std::uint64_t> states_saved_{0};
   std::atomic<bool> failed_{false};
 };
 

@@ -6,7 +6,7 @@ add_executable(test_config
   metadata_damage_test.cc
   metadata_migration_test.cc
   metadata_model_test.cc
-  metadata_store_test.cc
+  metadata_database_test.cc
   password_test.cc
   pattern_test.cc
   policy_keys_test.cc

@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
+#include "config/metadata_database.h"
 #include "config/metadata_recovery.h"
 #include "config/metadata_salvage.h"
-#include "config/metadata_store.h"
-#include "metadata_test_store.h"
+#include "metadata_test_database.h"
 
 namespace leveret::config {
 namespace {
@@ -16,7 +16,7 @@ constexpr int kQueues = 120;
 
 // Some pages of rows, one of them over several pages.
 void fill(const TestDirectory& directory) {
-  MetadataStore store(options_for(directory));
+  MetadataDatabase store(options_for(directory));
   std::vector<Change> changes{put_vhost({"/", "", {}, {}}, Origin::kConfiguration)};
   for (int i = 0; i < kQueues; ++i) {
     QueueDefinition queue = queue_named("queue-" + std::to_string(i));
@@ -95,7 +95,7 @@ TEST(MetadataDamage, WhateverIsInTheHeaderTheStoreCanBeWrittenTo) {
       files.primary[at] = static_cast<char>(byte);
       put_files(directory, files);
       {
-        MetadataStore store(options_for(directory));
+        MetadataDatabase store(options_for(directory));
         store.commit({put_queue(queue_named("new"), store.take_store_id(), Origin::kClient)});
       }
       ASSERT_EQ(rows_of(reopened(directory)), kRows + 1) << at << " " << byte;
@@ -228,7 +228,7 @@ TEST(MetadataDamage, TheNewerOfTwoSoundFilesWins) {
   fill(directory);
   const Files old = files_of(directory);
   {
-    MetadataStore store(options_for(directory));
+    MetadataDatabase store(options_for(directory));
     store.commit({put_queue(queue_named("new"), 1000, Origin::kClient)});
   }
   const Files fresh = files_of(directory);
@@ -248,7 +248,7 @@ TEST(MetadataDamage, APageOfAnEarlierStateIsFound) {
   fill(directory);
   const std::string before = directory.read(kPrimaryFile);
   {
-    MetadataStore store(options_for(directory));
+    MetadataDatabase store(options_for(directory));
     QueueDefinition queue = queue_named("queue-77");
     queue.auto_delete = true;
     store.commit({put_queue(queue, 78, Origin::kClient)});
@@ -276,7 +276,7 @@ TEST(MetadataDamage, DamageInTheLogOfACrashedBrokerLosesNothing) {
   const TestDirectory directory, crashed;
   std::set<std::string> names;
   {
-    MetadataStore store(options_for(directory));
+    MetadataDatabase store(options_for(directory));
     for (int i = 1; i <= 30; ++i) {
       store.commit({put_queue(queue_named("q" + std::to_string(i)), i, Origin::kClient)});
     }
@@ -302,7 +302,7 @@ TEST(MetadataDamage, DamageInTheLogOfACrashedBrokerLosesNothing) {
 TEST(MetadataDamage, DamageInBothLogsCostsTheRowsThatItHitAndIsReported) {
   const TestDirectory directory, crashed;
   {
-    MetadataStore store(options_for(directory));
+    MetadataDatabase store(options_for(directory));
     for (int i = 1; i <= 30; ++i) {
       store.commit({put_queue(queue_named("queue-" + std::to_string(i)), i, Origin::kClient)});
     }
@@ -323,7 +323,7 @@ TEST(MetadataDamage, DamageInBothLogsCostsTheRowsThatItHitAndIsReported) {
 TEST(MetadataDamage, ATornLastTransactionIsNoDamage) {
   const TestDirectory directory, crashed;
   {
-    MetadataStore store(options_for(directory));
+    MetadataDatabase store(options_for(directory));
     for (int i = 1; i <= 5; ++i) {
       store.commit({put_queue(queue_named("queue-" + std::to_string(i)), i, Origin::kClient)});
     }
@@ -343,7 +343,7 @@ TEST(MetadataDamage, ATornLastTransactionIsNoDamage) {
 
 TEST(MetadataDamage, SalvageReadsRowsThatAreOnlyInTheLog) {
   const TestDirectory directory;
-  MetadataStore store(options_for(directory));
+  MetadataDatabase store(options_for(directory));
   for (int i = 1; i <= 30; ++i) {
     store.commit({put_queue(queue_named("q" + std::to_string(i)), i, Origin::kClient)});
   }
@@ -357,7 +357,7 @@ TEST(MetadataDamage, SalvageDoesNotBringBackWhatWasRemoved) {
   const TestDirectory directory;
   fill(directory);
   {
-    MetadataStore store(options_for(directory));
+    MetadataDatabase store(options_for(directory));
     std::vector<Change> changes;
     for (int i = 0; i < kQueues; ++i) {
       if (i % 10 == 0) continue;

@@ -3,15 +3,15 @@
 #include <utility>
 #include <vector>
 
-#include "config/metadata_store.h"
+#include "config/metadata_database.h"
 #include "config/sqlite.h"
-#include "metadata_test_store.h"
+#include "metadata_test_database.h"
 
 namespace leveret::config {
 namespace {
 
 void fill(const TestDirectory& directory) {
-  MetadataStore store(options_for(directory));
+  MetadataDatabase store(options_for(directory));
   store.commit({put_vhost({"/", "old", {}, {}}, Origin::kClient),
                 put_queue(queue_named("q"), 9, Origin::kClient)});
 }
@@ -35,7 +35,7 @@ TEST(MetadataMigration, AStepRunsOnceAndTheOldFilesAreKept) {
   MetadataOptions options = options_for(directory);
   options.migrations = kStep;
   {
-    MetadataStore store(options);
+    MetadataDatabase store(options);
     ASSERT_EQ(store.notices().size(), 1u);
     EXPECT_EQ(store.notices()[0],
               "definitions brought from version " + kNow + " of the format to " + kNext);
@@ -48,7 +48,7 @@ TEST(MetadataMigration, AStepRunsOnceAndTheOldFilesAreKept) {
   EXPECT_EQ(directory.read("definitions.db.version-" + kNow + "-1"), before);
   EXPECT_EQ(inspect_file(directory.file(kMirrorFile), current_version() + 1).meta.version,
             current_version() + 1);
-  MetadataStore store(options);
+  MetadataDatabase store(options);
   EXPECT_TRUE(store.notices().empty());
   EXPECT_EQ(store.take_stored().vhosts.at(0).definition.description, "changed since");
 }
@@ -61,7 +61,7 @@ TEST(MetadataMigration, SalvagedRowsAreMigrated) {
   }
   MetadataOptions options = options_for(directory);
   options.migrations = kStep;
-  MetadataStore store(options);
+  MetadataDatabase store(options);
   const StoredDefinitions all = store.take_stored();
   ASSERT_EQ(all.vhosts.size(), 1u);
   EXPECT_EQ(all.vhosts[0].definition.description, "migrated");
@@ -73,7 +73,7 @@ TEST(MetadataMigration, FilesOfALaterVersionAreRefusedAndNotTouched) {
   MetadataOptions later = options_for(directory);
   later.migrations = kStep;
   fill(directory);
-  { const MetadataStore store(later); }
+  { const MetadataDatabase store(later); }
   std::filesystem::remove(directory.file("definitions.db.version-" + kNow + "-1"));
   std::filesystem::remove(directory.file("definitions.mirror.db.version-" + kNow + "-1"));
   const std::string before = directory.read(kPrimaryFile);
@@ -85,9 +85,9 @@ TEST(MetadataMigration, FilesOfALaterVersionAreRefusedAndNotTouched) {
       }
     }
     try {
-      const MetadataStore store(options_for(directory));
+      const MetadataDatabase store(options_for(directory));
       ADD_FAILURE() << "opened";
-    } catch (const StoreError& error) {
+    } catch (const DatabaseError& error) {
       EXPECT_EQ(error.what(), directory.file(kPrimaryFile) + ": has version " + kNext +
                                   " of the format, written by a later Leveret; this one reads "
                                   "versions up to " +

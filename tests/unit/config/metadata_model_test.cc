@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "config/metadata_store.h"
-#include "metadata_test_store.h"
+#include "config/metadata_database.h"
+#include "metadata_test_database.h"
 
 namespace leveret::config {
 namespace {
@@ -88,7 +88,7 @@ RC_GTEST_PROP(MetadataModel, AnyChangesSurviveAnyRestarts, ()) {
   std::int64_t highest_id = 0;
   const int runs = *rc::gen::inRange(1, 4);
   for (int run = 0; run <= runs; ++run) {
-    MetadataStore store(options_for(directory));
+    MetadataDatabase store(options_for(directory));
     RC_ASSERT(store.notices().empty());
     RC_ASSERT(model_of(store.take_stored()) == model);
     RC_ASSERT(store.take_store_id() > static_cast<std::uint64_t>(highest_id));

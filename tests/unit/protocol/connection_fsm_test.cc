@@ -78,7 +78,6 @@ TEST(ConnectionFsm, ABeginningOfAHeaderWaitsForTheRest) {
     std::string_view input = part;
     EXPECT_EQ(fsm.resume(&input, out).kind, Kind::kNeedMore);
     EXPECT_EQ(input.size(), size);
-    EXPECT_EQ(fsm.wanted_bytes(), kHeader091.size());
     EXPECT_TRUE(out.empty());
   }
 }

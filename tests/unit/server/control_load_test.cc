@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 #include <string>
 
-#include "config/metadata_store.h"
+#include "config/metadata_database.h"
 #include "server/control.h"
 #include "tests/unit/server/running_broker.h"
 
@@ -13,7 +13,7 @@ TEST(ControlLoad, AQueueWithArgumentsThatAreNoLongerValidIsStillThereForItsMessa
   using namespace std::string_literals;
   const std::string no_number = "\x0cx-max-lengthS\0\0\0\4many"s;
   const RunningBroker::Prepare store_queue = [&no_number](const std::string& directory) {
-    config::MetadataStore store({.directory = directory});
+    config::MetadataDatabase store({.directory = directory});
     store.commit({config::put_queue({"/", "jobs", true, false, no_number}, store.take_store_id(),
                                     config::Origin::kClient)});
   };

@@ -9,9 +9,9 @@
 #include <string>
 #include <string_view>
 
+#include "config/metadata_database.h"
 #include "config/metadata_recovery.h"
 #include "config/metadata_salvage.h"
-#include "config/metadata_store.h"
 
 namespace {
 
@@ -42,7 +42,7 @@ std::string sound_file(const std::string& directory) {
   {
     MetadataOptions options;
     options.directory = directory;
-    MetadataStore store(options);
+    MetadataDatabase store(options);
     store.commit({put_vhost({"/", "", {"tag"}, {}}, Origin::kClient),
                   put_queue({"/", "q", true, false, std::string(3000, 'a')}, 1, Origin::kClient),
                   put_binding({"/", "x", "q", DestinationKind::kQueue, "k", ""}, Origin::kClient)});
@@ -80,9 +80,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   MetadataOptions options;
   options.directory = directory;
   try {
-    MetadataStore store(options);
+    MetadataDatabase store(options);
     store.commit({put_queue({"/", "r", true, false, ""}, store.take_store_id(), Origin::kClient)});
-  } catch (const StoreError& error) {
+  } catch (const DatabaseError& error) {
     // The one thing that bytes may bring about: they name a later version.
     if (std::string_view(error.what()).find("later") == std::string_view::npos) {
       std::fprintf(stderr, "%s\n", error.what());
@@ -90,7 +90,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     }
     return 0;
   }
-  MetadataStore again(options);
+  MetadataDatabase again(options);
   if (!again.notices().empty()) std::abort();
   if (again.take_stored().queues.empty()) std::abort();
   return 0;

@@ -31,7 +31,7 @@ struct MetadataOptions {
 //
 // Threads: open, commit() and start() on the owner's. After start(), one writer thread has the
 // files; submit() and resume() may come from any thread, take_store_id() from the owner's alone.
-class MetadataStore {
+class MetadataDatabase {
  public:
   // Called on the writer thread when the changes are durable, or with the reason why they never
   // will be.
@@ -39,14 +39,14 @@ class MetadataStore {
   // Called on the writer thread, once, when the disk failed: nothing can be stored any more.
   using OnFailure = std::function<void(const std::string& error)>;
 
-  // Opens or creates both copies, and repairs them; see recover_copies(). Throws StoreError.
-  explicit MetadataStore(const MetadataOptions& options);
+  // Opens or creates both copies, and repairs them; see recover_copies(). Throws DatabaseError.
+  explicit MetadataDatabase(const MetadataOptions& options);
   // Stores what was submitted.
-  ~MetadataStore();
+  ~MetadataDatabase();
 
   // What opening found out of order and what it did about it, for the log.
   const std::vector<std::string>& notices() const { return notices_; }
-  // What the store held when it was opened; to be called once.
+  // What the database held when it was opened; to be called once.
   StoredDefinitions take_stored() { return std::move(stored_); }
   std::uint64_t take_store_id() { return next_store_id_++; }
   // Messages of queues with ids up to this one are still stored somewhere: they are not given out,
@@ -55,7 +55,7 @@ class MetadataStore {
     next_store_id_ = std::max(next_store_id_, up_to + 1);
   }
 
-  // Stores on this thread. Throws StoreError; then nothing has changed. REQUIRES: not started.
+  // Stores on this thread. Throws DatabaseError; then nothing has changed. REQUIRES: not started.
   void commit(const std::vector<Change>& changes);
 
   void start(OnFailure on_failure);
@@ -82,7 +82,7 @@ class MetadataStore {
   void store_together(std::span<Item> items);
   void write_mirror();
   // Runs work(), which may throw sqlite::Error; returns the error's text. Every error but a lack of
-  // room or memory is the end of the store.
+  // room or memory is the end of the database.
   template <typename Work>
   std::optional<std::string> attempt(const char* file, Work work);
 

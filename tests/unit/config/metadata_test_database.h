@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "config/metadata_database.h"
 #include "config/metadata_recovery.h"
-#include "config/metadata_store.h"
 
 namespace leveret::config {
 
@@ -97,7 +97,7 @@ inline StoredDefinitions reopened(const TestDirectory& directory,
                                   std::vector<std::string>* notices = nullptr) {
   StoredDefinitions stored;
   {
-    MetadataStore store(options_for(directory));
+    MetadataDatabase store(options_for(directory));
     if (notices != nullptr) *notices = store.notices();
     stored = store.take_stored();
   }

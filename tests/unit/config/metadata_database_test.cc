@@ -1,4 +1,4 @@
-#include "config/metadata_store.h"
+#include "config/metadata_database.h"
 
 #include <future>
 #include <gtest/gtest.h>
@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "config/sqlite.h"
-#include "metadata_test_store.h"
+#include "metadata_test_database.h"
 
 namespace leveret::config {
 namespace {
@@ -16,17 +16,17 @@ namespace {
 using Error = std::optional<std::string>;
 
 // Submits and waits for the answer.
-Error store(MetadataStore& store, std::vector<Change> changes) {
+Error store(MetadataDatabase& store, std::vector<Change> changes) {
   std::promise<Error> answer;
   store.submit(std::move(changes), [&](const Error& error) { answer.set_value(error); });
   return answer.get_future().get();
 }
 
-TEST(MetadataStore, KeepsEveryColumnOfEveryKind) {
+TEST(MetadataDatabase, KeepsEveryColumnOfEveryKind) {
   const TestDirectory directory;
   const std::string odd("a\0\xff'\"\n:;", 9);
   {
-    MetadataStore store(options_for(directory));
+    MetadataDatabase store(options_for(directory));
     VhostDefinition vhost{odd, "what it is for", {"one", "", odd}, {7, -1}};
     UserDefinition user{"u", "hash", "rabbit_password_hashing_sha512", {"administrator"}, {1, 2}};
     ExchangeDefinition exchange;
@@ -98,10 +98,10 @@ TEST(MetadataStore, KeepsEveryColumnOfEveryKind) {
   EXPECT_EQ(all.parameters[0].definition.value, odd);
 }
 
-TEST(MetadataStore, APutReplacesAndARemovalNeedsTheKeyAlone) {
+TEST(MetadataDatabase, APutReplacesAndARemovalNeedsTheKeyAlone) {
   const TestDirectory directory;
   {
-    MetadataStore store(options_for(directory));
+    MetadataDatabase store(options_for(directory));
     QueueDefinition queue = queue_named("q");
     store.commit({put_queue(queue, 1, Origin::kClient), put_queue(queue_named("gone"), 2, {})});
     queue.auto_delete = true;
@@ -114,10 +114,10 @@ TEST(MetadataStore, APutReplacesAndARemovalNeedsTheKeyAlone) {
   EXPECT_EQ(all.queues[0].store_id, 3u);
 }
 
-TEST(MetadataStore, BindingsThatDifferInArgumentsAloneAreTwo) {
+TEST(MetadataDatabase, BindingsThatDifferInArgumentsAloneAreTwo) {
   const TestDirectory directory;
   {
-    MetadataStore store(options_for(directory));
+    MetadataDatabase store(options_for(directory));
     BindingDefinition one = binding_to("q", "k"), two = one;
     two.arguments = "x";
     store.commit({put_binding(one, {}), put_binding(two, {})});
@@ -125,10 +125,10 @@ TEST(MetadataStore, BindingsThatDifferInArgumentsAloneAreTwo) {
   EXPECT_EQ(reopened(directory).bindings.size(), 2u);
 }
 
-TEST(MetadataStore, StoreIdsBeginAtOneAndAreNeverReused) {
+TEST(MetadataDatabase, StoreIdsBeginAtOneAndAreNeverReused) {
   const TestDirectory directory;
   {
-    MetadataStore store(options_for(directory));
+    MetadataDatabase store(options_for(directory));
     EXPECT_EQ(store.take_store_id(), 1u);
     EXPECT_EQ(store.take_store_id(), 2u);
     const Change put = put_queue(queue_named("q"), 2, Origin::kClient);
@@ -136,7 +136,7 @@ TEST(MetadataStore, StoreIdsBeginAtOneAndAreNeverReused) {
     store.commit({removal(put)});
   }
   {
-    MetadataStore store(options_for(directory));
+    MetadataDatabase store(options_for(directory));
     EXPECT_EQ(store.take_store_id(), 3u);
   }
   // Not even when the counter is lost with both copies.
@@ -154,15 +154,15 @@ TEST(MetadataStore, StoreIdsBeginAtOneAndAreNeverReused) {
     }
     directory.write(name, bytes);
   }
-  MetadataStore store(options_for(directory));
+  MetadataDatabase store(options_for(directory));
   EXPECT_GT(store.take_store_id(), 1000u);
 }
 
-TEST(MetadataStore, WhatWaitsTogetherIsOneTransaction) {
+TEST(MetadataDatabase, WhatWaitsTogetherIsOneTransaction) {
   const TestDirectory directory;
   constexpr int kSubmits = 200;
   {
-    MetadataStore store(options_for(directory));
+    MetadataDatabase store(options_for(directory));
     std::promise<void> all_done;
     std::vector<int> order;
     for (int i = 0; i < kSubmits; ++i) {
@@ -182,9 +182,9 @@ TEST(MetadataStore, WhatWaitsTogetherIsOneTransaction) {
   EXPECT_EQ(inspect_file(directory.file(kPrimaryFile), current_version()).meta.generation, 2);
 }
 
-TEST(MetadataStore, ACompletionMeansThatTheFileHasIt) {
+TEST(MetadataDatabase, ACompletionMeansThatTheFileHasIt) {
   const TestDirectory directory, copy;
-  MetadataStore original(options_for(directory));
+  MetadataDatabase original(options_for(directory));
   original.start([](const std::string& error) { ADD_FAILURE() << error; });
   ASSERT_EQ(store(original, {put_queue(queue_named("q"), 1, Origin::kClient)}), std::nullopt);
   // As a crash at this moment leaves it; the mirror may be behind.
@@ -192,10 +192,10 @@ TEST(MetadataStore, ACompletionMeansThatTheFileHasIt) {
   EXPECT_EQ(reopened(copy).queues.size(), 1u);
 }
 
-TEST(MetadataStore, StopStoresWhatWasSubmitted) {
+TEST(MetadataDatabase, StopStoresWhatWasSubmitted) {
   const TestDirectory directory;
   {
-    MetadataStore store(options_for(directory));
+    MetadataDatabase store(options_for(directory));
     store.start([](const std::string& error) { ADD_FAILURE() << error; });
     for (int i = 1; i <= 50; ++i) {
       store.submit({put_queue(queue_named(std::to_string(i)), i, {})}, [](const Error&) {});
@@ -209,12 +209,12 @@ Change big(const std::string& name, std::size_t pages) {
   return put_vhost({name, std::string(pages * 4096, 'x'), {}, {}}, Origin::kClient);
 }
 
-TEST(MetadataStore, AFullDiskRefusesUntilResumeAndHarmsNothing) {
+TEST(MetadataDatabase, AFullDiskRefusesUntilResumeAndHarmsNothing) {
   const TestDirectory directory;
   {
     MetadataOptions options = options_for(directory);
     options.pages_max = 40;
-    MetadataStore full(options);
+    MetadataDatabase full(options);
     full.start([](const std::string& error) { ADD_FAILURE() << error; });
     const Change small = put_queue(queue_named("q"), 1, Origin::kClient);
     EXPECT_EQ(store(full, {small}), std::nullopt);
@@ -231,13 +231,13 @@ TEST(MetadataStore, AFullDiskRefusesUntilResumeAndHarmsNothing) {
   EXPECT_TRUE(all.vhosts.empty());
 }
 
-TEST(MetadataStore, ATransactionIsStoredWholeOrNotAtAll) {
+TEST(MetadataDatabase, ATransactionIsStoredWholeOrNotAtAll) {
   const TestDirectory directory;
   {
     MetadataOptions options = options_for(directory);
     options.pages_max = 40;
-    MetadataStore full(options);
-    EXPECT_THROW(full.commit({put_queue(queue_named("q"), 1, {}), big("big", 60)}), StoreError);
+    MetadataDatabase full(options);
+    EXPECT_THROW(full.commit({put_queue(queue_named("q"), 1, {}), big("big", 60)}), DatabaseError);
     full.commit({put_queue(queue_named("r"), 2, {})});
   }
   const StoredDefinitions all = reopened(directory);
@@ -245,18 +245,18 @@ TEST(MetadataStore, ATransactionIsStoredWholeOrNotAtAll) {
   EXPECT_EQ(all.queues[0].definition.name, "r");
 }
 
-TEST(MetadataStore, LogsDoNotGrowWithoutBound) {
+TEST(MetadataDatabase, LogsDoNotGrowWithoutBound) {
   const TestDirectory directory;
-  MetadataStore original(options_for(directory));
+  MetadataDatabase original(options_for(directory));
   original.start([](const std::string& error) { ADD_FAILURE() << error; });
   for (int i = 0; i < 60; ++i) ASSERT_EQ(store(original, {big("v", 50)}), std::nullopt);
   EXPECT_LT(std::filesystem::file_size(directory.file(kPrimaryFile) + std::string("-wal")),
             std::uintmax_t{8} << 20);
 }
 
-TEST(MetadataStore, FilesAreForTheirUserAlone) {
+TEST(MetadataDatabase, FilesAreForTheirUserAlone) {
   const TestDirectory directory;
-  MetadataStore store(options_for(directory));
+  MetadataDatabase store(options_for(directory));
   store.commit({put_queue(queue_named("q"), 1, Origin::kClient)});
   for (const std::string& name : directory.names()) {
     struct stat status {};
@@ -265,25 +265,25 @@ TEST(MetadataStore, FilesAreForTheirUserAlone) {
   }
 }
 
-TEST(MetadataStore, OnlyOneProcessMayHaveIt) {
+TEST(MetadataDatabase, OnlyOneProcessMayHaveIt) {
   const TestDirectory directory;
-  const MetadataStore first(options_for(directory));
+  const MetadataDatabase first(options_for(directory));
   try {
-    const MetadataStore second(options_for(directory));
+    const MetadataDatabase second(options_for(directory));
     ADD_FAILURE() << "opened twice";
-  } catch (const StoreError& error) {
+  } catch (const DatabaseError& error) {
     EXPECT_NE(std::string(error.what()).find("in use by another process"), std::string::npos)
         << error.what();
   }
 }
 
-TEST(MetadataStore, ADirectoryInTheWayIsAClearErrorAndStays) {
+TEST(MetadataDatabase, ADirectoryInTheWayIsAClearErrorAndStays) {
   const TestDirectory directory;
   std::filesystem::create_directory(directory.file(kPrimaryFile));
   try {
-    const MetadataStore store(options_for(directory));
+    const MetadataDatabase store(options_for(directory));
     ADD_FAILURE() << "opened";
-  } catch (const StoreError& error) {
+  } catch (const DatabaseError& error) {
     EXPECT_EQ(error.what(), directory.file(kPrimaryFile) + ": is not a file");
   }
 }

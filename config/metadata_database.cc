@@ -1,4 +1,4 @@
-#include "config/metadata_store.h"
+#include "config/metadata_database.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -25,7 +25,7 @@ std::unique_ptr<MetadataFile> open_copy(const MetadataOptions& options, const ch
   try {
     return std::make_unique<MetadataFile>(path, meta, options.pages_max);
   } catch (const sqlite::Error& error) {
-    throw StoreError(path + ": cannot be opened: " + error.what());
+    throw DatabaseError(path + ": cannot be opened: " + error.what());
   }
 }
 
@@ -35,7 +35,7 @@ void move_changes(std::vector<Change>& from, std::vector<Change>* to) {
 
 }  // namespace
 
-MetadataStore::MetadataStore(const MetadataOptions& options) : directory_(options.directory) {
+MetadataDatabase::MetadataDatabase(const MetadataOptions& options) : directory_(options.directory) {
   Recovered recovered = recover_copies(options.directory, options.migrations);
   notices_ = std::move(recovered.notices);
   stored_ = decode(recovered.contents, &notices_);
@@ -44,26 +44,26 @@ MetadataStore::MetadataStore(const MetadataOptions& options) : directory_(option
   mirror_ = open_copy(options, kMirrorFile, recovered.meta);
 }
 
-MetadataStore::~MetadataStore() {
+MetadataDatabase::~MetadataDatabase() {
   stop();
 }
 
-void MetadataStore::commit(const std::vector<Change>& changes) {
+void MetadataDatabase::commit(const std::vector<Change>& changes) {
   if (changes.empty()) return;
   try {
     primary_->apply(changes, primary_->meta().generation + 1);
     mirror_->apply(changes, primary_->meta().generation);
   } catch (const sqlite::Error& error) {
-    throw StoreError("definitions cannot be stored in " + directory_ + ": " + error.what());
+    throw DatabaseError("definitions cannot be stored in " + directory_ + ": " + error.what());
   }
 }
 
-void MetadataStore::start(OnFailure on_failure) {
+void MetadataDatabase::start(OnFailure on_failure) {
   on_failure_ = std::move(on_failure);
   thread_ = start_thread("definitions", [this] { run(); });
 }
 
-void MetadataStore::submit(std::vector<Change> changes, Done done) {
+void MetadataDatabase::submit(std::vector<Change> changes, Done done) {
   {
     const std::lock_guard lock(mutex_);
     items_.push_back({std::move(changes), std::move(done)});
@@ -71,11 +71,11 @@ void MetadataStore::submit(std::vector<Change> changes, Done done) {
   wake_.notify_one();
 }
 
-void MetadataStore::resume() {
+void MetadataDatabase::resume() {
   submit({}, nullptr);
 }
 
-void MetadataStore::stop() {
+void MetadataDatabase::stop() {
   if (!thread_.joinable()) return;
   {
     const std::lock_guard lock(mutex_);
@@ -85,7 +85,7 @@ void MetadataStore::stop() {
   thread_.join();
 }
 
-void MetadataStore::run() {
+void MetadataDatabase::run() {
   for (;;) {
     std::vector<Item> items = wait_for_items();
     const bool idle = items.empty();
@@ -102,7 +102,7 @@ void MetadataStore::run() {
   if (!unmirrored_.empty()) write_mirror();
 }
 
-std::vector<MetadataStore::Item> MetadataStore::wait_for_items() {
+std::vector<MetadataDatabase::Item> MetadataDatabase::wait_for_items() {
   std::unique_lock lock(mutex_);
   const auto ready = [this] { return !items_.empty() || stopping_; };
   if (unmirrored_.empty()) {
@@ -113,7 +113,7 @@ std::vector<MetadataStore::Item> MetadataStore::wait_for_items() {
   return std::exchange(items_, {});
 }
 
-void MetadataStore::store(std::vector<Item> items) {
+void MetadataDatabase::store(std::vector<Item> items) {
   const std::span<Item> all(items);
   for (std::size_t first = 0; first < all.size();) {
     std::size_t end = first;
@@ -124,7 +124,7 @@ void MetadataStore::store(std::vector<Item> items) {
   }
 }
 
-void MetadataStore::store_together(std::span<Item> items) {
+void MetadataDatabase::store_together(std::span<Item> items) {
   std::vector<Change> changes;
   for (Item& item : items) move_changes(item.changes, &changes);
   if (!refusal_ && !changes.empty()) {
@@ -138,7 +138,7 @@ void MetadataStore::store_together(std::span<Item> items) {
   attempt(kPrimaryFile, [this] { primary_->tidy(); });
 }
 
-void MetadataStore::write_mirror() {
+void MetadataDatabase::write_mirror() {
   if (failed_) return;
   const auto error = attempt(kMirrorFile, [this] {
     mirror_->apply(unmirrored_, primary_->meta().generation);
@@ -155,7 +155,7 @@ void MetadataStore::write_mirror() {
 }
 
 template <typename Work>
-std::optional<std::string> MetadataStore::attempt(const char* file, Work work) {
+std::optional<std::string> MetadataDatabase::attempt(const char* file, Work work) {
   try {
     work();
     return std::nullopt;
