@@ -65,7 +65,7 @@ void MetadataDatabase::start(OnFailure on_failure) {
 
 void MetadataDatabase::submit(std::vector<Change> changes, Done done) {
   {
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     items_.push_back({std::move(changes), std::move(done)});
   }
   wake_.notify_one();
@@ -78,7 +78,7 @@ void MetadataDatabase::resume() {
 void MetadataDatabase::stop() {
   if (!thread_.joinable()) return;
   {
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     stopping_ = true;
   }
   wake_.notify_one();
@@ -96,19 +96,20 @@ void MetadataDatabase::run() {
       write_mirror();
     }
     if (!idle) continue;
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     if (stopping_ && items_.empty()) break;
   }
   if (!unmirrored_.empty()) write_mirror();
 }
 
 std::vector<MetadataDatabase::Item> MetadataDatabase::wait_for_items() {
-  std::unique_lock lock(mutex_);
-  const auto ready = [this] { return !items_.empty() || stopping_; };
+  Lock lock(mutex_);
+  const auto ready = [this]() LV_REQUIRES(mutex_) { return !items_.empty() || stopping_; };
   if (unmirrored_.empty()) {
-    wake_.wait(lock, ready);
+    wake_.wait(lock.native(), ready);
   } else {
-    wake_.wait_until(lock, std::max(unmirrored_since_, Clock::now() + kMirrorPause), ready);
+    wake_.wait_until(lock.native(), std::max(unmirrored_since_, Clock::now() + kMirrorPause),
+                     ready);
   }
   return std::exchange(items_, {});
 }

@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <span>
 #include <string>
@@ -16,6 +15,7 @@
 #include "config/metadata_encode.h"
 #include "config/metadata_file.h"
 #include "config/metadata_schema.h"
+#include "protocol/base/mutex.h"
 
 namespace leveret::config {
 
@@ -99,10 +99,10 @@ class MetadataDatabase {
   bool failed_ = false;
   OnFailure on_failure_;
 
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable wake_;
-  std::vector<Item> items_;  // mutex_
-  bool stopping_ = false;    // mutex_
+  std::vector<Item> items_ LV_GUARDED_BY(mutex_);
+  bool stopping_ LV_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

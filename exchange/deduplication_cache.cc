@@ -15,7 +15,7 @@ DeduplicationCache::DeduplicationCache(const config::DeduplicationSettings& sett
 
 bool DeduplicationCache::enter(std::string_view value, std::optional<std::int64_t> ttl_ms) {
   const std::optional<std::int64_t> ttl = ttl_ms ? ttl_ms : settings_.ttl_ms;
-  const std::lock_guard lock(mutex_);
+  const Lock lock(mutex_);
   const MonotonicMs now = clock_.now_ms();
   drop_expired(now);
   if (by_value_.contains(value)) return false;
@@ -28,7 +28,7 @@ bool DeduplicationCache::enter(std::string_view value, std::optional<std::int64_
 }
 
 bool DeduplicationCache::contains(std::string_view value) const {
-  const std::lock_guard lock(mutex_);
+  const Lock lock(mutex_);
   const auto at = by_value_.find(value);
   if (at == by_value_.end()) return false;
   const auto expiry = at->second->expiry;
@@ -36,7 +36,7 @@ bool DeduplicationCache::contains(std::string_view value) const {
 }
 
 std::size_t DeduplicationCache::size() const {
-  const std::lock_guard lock(mutex_);
+  const Lock lock(mutex_);
   return by_age_.size();
 }
 

@@ -3,7 +3,6 @@
 #include <cstdint>
 #include <list>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,6 +12,7 @@
 #include "config/exchange_rules.h"
 #include "exchange/persistent/hash.h"
 #include "protocol/base/clock.h"
+#include "protocol/base/mutex.h"
 
 namespace leveret::exchange {
 
@@ -45,16 +45,17 @@ class DeduplicationCache {
     std::size_t operator()(std::string_view value) const { return hash_bytes(value); }
   };
 
-  void drop_expired(MonotonicMs now);
-  void drop(ByAge::iterator entry);
+  void drop_expired(MonotonicMs now) LV_REQUIRES(mutex_);
+  void drop(ByAge::iterator entry) LV_REQUIRES(mutex_);
 
   const config::DeduplicationSettings settings_;
   const Clock& clock_;
-  mutable std::mutex mutex_;
-  // Under the mutex. The keys of by_value_ are the strings of by_age_.
-  ByAge by_age_;
-  ByExpiry by_expiry_;
-  boost::unordered_flat_map<std::string_view, ByAge::iterator, Hash> by_value_;
+  mutable Mutex mutex_;
+  // The keys of by_value_ are the strings of by_age_.
+  ByAge by_age_ LV_GUARDED_BY(mutex_);
+  ByExpiry by_expiry_ LV_GUARDED_BY(mutex_);
+  boost::unordered_flat_map<std::string_view, ByAge::iterator, Hash> by_value_
+      LV_GUARDED_BY(mutex_);
 };
 
 }  // namespace leveret::exchange

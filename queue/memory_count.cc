@@ -1,8 +1,9 @@
 #include "queue/memory_count.h"
 
 #include <atomic>
-#include <mutex>
 #include <set>
+
+#include "protocol/base/mutex.h"
 
 namespace leveret::queue {
 namespace {
@@ -10,10 +11,10 @@ namespace {
 struct Counter;
 
 struct Registry {
-  std::mutex mutex;
-  std::set<Counter*> counters;
+  Mutex mutex;
+  std::set<Counter*> counters LV_GUARDED_BY(mutex);
   // What threads that have ended left behind.
-  std::int64_t ended = 0;
+  std::int64_t ended LV_GUARDED_BY(mutex) = 0;
 };
 
 // Never destroyed: threads may end after the program's statics.
@@ -27,11 +28,11 @@ struct Counter {
   std::atomic<std::int64_t> bytes{0};
 
   Counter() {
-    const std::lock_guard lock(registry().mutex);
+    const Lock lock(registry().mutex);
     registry().counters.insert(this);
   }
   ~Counter() {
-    const std::lock_guard lock(registry().mutex);
+    const Lock lock(registry().mutex);
     registry().counters.erase(this);
     registry().ended += bytes.load(std::memory_order_relaxed);
   }
@@ -47,7 +48,7 @@ void MemoryCount::add(std::int64_t bytes) {
 }
 
 std::int64_t MemoryCount::total() {
-  const std::lock_guard lock(registry().mutex);
+  const Lock lock(registry().mutex);
   std::int64_t sum = registry().ended;
   for (const Counter* each : registry().counters)
     sum += each->bytes.load(std::memory_order_relaxed);

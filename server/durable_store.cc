@@ -164,7 +164,7 @@ queue::store::JournalPosition DurableStore::confirmed() const {
 }
 
 queue::store::JournalPosition DurableStore::hold_confirms() {
-  const std::lock_guard lock(held_mutex_);
+  const Lock lock(held_mutex_);
   const queue::store::JournalPosition from = store_->journal().written();
   held_.insert(from);
   held_from_.store(*held_.begin(), std::memory_order_seq_cst);
@@ -173,7 +173,7 @@ queue::store::JournalPosition DurableStore::hold_confirms() {
 
 void DurableStore::release_confirms(queue::store::JournalPosition held) {
   {
-    const std::lock_guard lock(held_mutex_);
+    const Lock lock(held_mutex_);
     held_.erase(held_.find(held));
     held_from_.store(held_.empty() ? kNotHeld : *held_.begin(), std::memory_order_seq_cst);
   }
@@ -193,7 +193,7 @@ void DurableStore::written(bool waited_for) {
 }
 
 void DurableStore::on_slow_sync(std::chrono::milliseconds took) {
-  const std::lock_guard lock(slow_mutex_);
+  const Lock lock(slow_mutex_);
   ++slow_syncs_;
   slowest_sync_ = std::max(slowest_sync_, took);
   const auto now = std::chrono::steady_clock::now();

@@ -6,12 +6,12 @@
 #include <functional>
 #include <limits>
 #include <memory>
-#include <mutex>
 #include <set>
 #include <string>
 
 #include "config/settings.h"
 #include "protocol/base/clock.h"
+#include "protocol/base/mutex.h"
 #include "queue/store/disk.h"
 #include "queue/store/journal_thread.h"
 #include "queue/store/store.h"
@@ -82,14 +82,14 @@ class DurableStore {
   std::unique_ptr<queue::store::JournalThread> journal_thread_;
   std::atomic<bool> failed_{false};
   std::atomic<int> full_{0};  // how many find it full
-  std::mutex held_mutex_;
-  std::multiset<queue::store::JournalPosition> held_;
+  Mutex held_mutex_;
+  std::multiset<queue::store::JournalPosition> held_ LV_GUARDED_BY(held_mutex_);
   std::atomic<queue::store::JournalPosition> held_from_{kNotHeld};  // the least
   // Since they were last told of.
-  std::mutex slow_mutex_;
-  int slow_syncs_ = 0;
-  std::chrono::milliseconds slowest_sync_{0};
-  std::chrono::steady_clock::time_point slow_syncs_told_at_;
+  Mutex slow_mutex_;
+  int slow_syncs_ LV_GUARDED_BY(slow_mutex_) = 0;
+  std::chrono::milliseconds slowest_sync_ LV_GUARDED_BY(slow_mutex_){0};
+  std::chrono::steady_clock::time_point slow_syncs_told_at_ LV_GUARDED_BY(slow_mutex_);
 };
 
 }  // namespace leveret::server

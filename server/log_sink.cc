@@ -60,7 +60,7 @@ LogSink::LogSink()
 
 LogSink::~LogSink() {
   {
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     ending_ = true;
   }
   work_.notify_one();
@@ -75,7 +75,7 @@ void LogSink::open(const std::string& file) {
     throw std::runtime_error("cannot write the log: " + file + ": " + describe(errno));
   }
   {
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     file_ = file;
     if (next_descriptor_ >= 0) ::close(next_descriptor_);
     next_descriptor_ = descriptor;
@@ -85,21 +85,21 @@ void LogSink::open(const std::string& file) {
 
 void LogSink::reopen() {
   {
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     reopen_ = !file_.empty();
   }
   work_.notify_one();
 }
 
 bool LogSink::wait_written(std::chrono::milliseconds patience) {
-  std::unique_lock lock(mutex_);
-  return written_.wait_for(lock, patience,
+  Lock lock(mutex_);
+  return written_.wait_for(lock.native(), patience,
                            [this, logged = logged_.load()] { return settled_.load() >= logged; });
 }
 
 void LogSink::log(const spdlog::details::log_msg& message) {
   {
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     spdlog::memory_buf_t line;
     formatter_->format(message, line);
     if (waiting_.size() + line.size() > kWaitingMax) drop_oldest();
@@ -114,7 +114,7 @@ void LogSink::set_pattern(const std::string& pattern) {
 }
 
 void LogSink::set_formatter(std::unique_ptr<spdlog::formatter> formatter) {
-  const std::lock_guard lock(mutex_);
+  const Lock lock(mutex_);
   formatter_ = std::move(formatter);
 }
 
@@ -127,10 +127,11 @@ void LogSink::drop_oldest() {
 }
 
 void LogSink::run() {
-  std::unique_lock lock(mutex_);
+  Lock lock(mutex_);
   while (true) {
-    work_.wait(lock,
-               [this] { return !waiting_.empty() || reopen_ || next_descriptor_ >= 0 || ending_; });
+    work_.wait(lock.native(), [this]() LV_REQUIRES(mutex_) {
+      return !waiting_.empty() || reopen_ || next_descriptor_ >= 0 || ending_;
+    });
     if (waiting_.empty() && ending_) return;
     const std::string text = std::exchange(waiting_, {});
     const std::uint64_t logged = logged_.load();
@@ -178,9 +179,11 @@ bool LogSink::wait_to_retry(int error) {
     print_error("cannot write the log: " + describe(error));
   }
   {
-    std::unique_lock lock(mutex_);
-    const auto wanted = [this] { return reopen_ || next_descriptor_ >= 0 || ending_; };
-    if (!full_pipe) work_.wait_for(lock, kRetry, wanted);
+    Lock lock(mutex_);
+    const auto wanted = [this]() LV_REQUIRES(mutex_) {
+      return reopen_ || next_descriptor_ >= 0 || ending_;
+    };
+    if (!full_pipe) work_.wait_for(lock.native(), kRetry, wanted);
     if (ending_) return false;
   }
   switch_files();
@@ -191,7 +194,7 @@ void LogSink::switch_files() {
   int next = -1;
   std::string again;
   {
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     next = std::exchange(next_descriptor_, -1);
     if (std::exchange(reopen_, false)) again = file_;
   }

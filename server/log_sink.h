@@ -5,11 +5,12 @@
 #include <condition_variable>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <spdlog/sinks/sink.h>
 #include <string>
 #include <string_view>
 #include <thread>
+
+#include "protocol/base/mutex.h"
 
 namespace leveret::server {
 
@@ -49,7 +50,7 @@ class LogSink final : public spdlog::sinks::sink {
   void set_formatter(std::unique_ptr<spdlog::formatter> formatter) override;
 
  private:
-  void drop_oldest();
+  void drop_oldest() LV_REQUIRES(mutex_);
 
   // The thread's.
   void run();
@@ -60,16 +61,17 @@ class LogSink final : public spdlog::sinks::sink {
   void switch_files();
   void open_again(const std::string& file);
 
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable work_;     // for the thread
   std::condition_variable written_;  // for those who wait for it
-  std::unique_ptr<spdlog::formatter> formatter_;
-  std::string waiting_;       // whole lines
-  std::uint64_t lost_ = 0;    // lines that are missing in front of them
-  std::string file_;          // empty: standard output
-  int next_descriptor_ = -1;  // of a file that was opened, until the thread takes it
-  bool reopen_ = false;
-  bool ending_ = false;
+  std::unique_ptr<spdlog::formatter> formatter_ LV_GUARDED_BY(mutex_);
+  std::string waiting_ LV_GUARDED_BY(mutex_);     // whole lines
+  std::uint64_t lost_ LV_GUARDED_BY(mutex_) = 0;  // lines that are missing in front of them
+  std::string file_ LV_GUARDED_BY(mutex_);        // empty: standard output
+  int next_descriptor_ LV_GUARDED_BY(mutex_) =
+      -1;  // of a file that was opened, until the thread takes it
+  bool reopen_ LV_GUARDED_BY(mutex_) = false;
+  bool ending_ LV_GUARDED_BY(mutex_) = false;
   std::atomic<std::uint64_t> logged_{0};   // lines
   std::atomic<std::uint64_t> settled_{0};  // of these, written or given up
 

@@ -33,13 +33,13 @@ std::vector<QueueId> targets_of(Loop& loop, const VhostView& vhost,
 }  // namespace
 
 void MessageHistory::add(const queue::MessageRef& message, std::uint64_t routes) {
-  const std::scoped_lock lock(mutex_);
+  const Lock lock(mutex_);
   messages_.emplace_back(message, routes);
   if (messages_.size() > length_) messages_.pop_front();
 }
 
 std::vector<queue::MessageRef> MessageHistory::before(std::uint64_t routes) const {
-  const std::scoped_lock lock(mutex_);
+  const Lock lock(mutex_);
   std::vector<queue::MessageRef> found;
   for (const auto& [message, version] : messages_) {
     if (version < routes) found.push_back(message);

@@ -4,13 +4,13 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "exchange/binding.h"
 #include "exchange/history.h"
+#include "protocol/base/mutex.h"
 #include "queue/message.h"
 
 namespace leveret::server {
@@ -29,9 +29,9 @@ class MessageHistory final : public exchange::History {
   std::vector<queue::MessageRef> before(std::uint64_t routes) const;
 
  private:
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   const std::size_t length_;
-  std::deque<std::pair<queue::MessageRef, std::uint64_t>> messages_;
+  std::deque<std::pair<queue::MessageRef, std::uint64_t>> messages_ LV_GUARDED_BY(mutex_);
 };
 
 using Histories = std::vector<std::shared_ptr<exchange::History>>;

@@ -29,7 +29,7 @@ Signals::Signals() {
 
 Signals::~Signals() {
   {
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     ending_ = true;
   }
   pthread_kill(thread_.native_handle(), SIGTERM);
@@ -42,7 +42,7 @@ void Signals::run() {
     int signal = 0;
     sigwait(&taken, &signal);
     if (signal == SIGHUP) reopen_log();
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     if (receive_) {
       receive_(signal);
     } else if (ending_) {
@@ -59,13 +59,13 @@ void Signals::run() {
 }
 
 Signals::Receiver::Receiver(Signals& signals, Receive receive) : signals_(signals) {
-  const std::lock_guard lock(signals_.mutex_);
+  const Lock lock(signals_.mutex_);
   if (std::exchange(signals_.hang_up_waits_, false)) receive(SIGHUP);
   signals_.receive_ = std::move(receive);
 }
 
 Signals::Receiver::~Receiver() {
-  const std::lock_guard lock(signals_.mutex_);
+  const Lock lock(signals_.mutex_);
   signals_.receive_ = nullptr;
   signals_.ending_ = true;
 }

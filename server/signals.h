@@ -1,8 +1,9 @@
 #pragma once
 
 #include <functional>
-#include <mutex>
 #include <thread>
+
+#include "protocol/base/mutex.h"
 
 namespace leveret::server {
 
@@ -41,10 +42,10 @@ class Signals {
  private:
   void run();
 
-  std::mutex mutex_;
-  Receive receive_;
-  bool hang_up_waits_ = false;
-  bool ending_ = false;  // there was a receiver, or this is being destroyed
+  Mutex mutex_;
+  Receive receive_ LV_GUARDED_BY(mutex_);
+  bool hang_up_waits_ LV_GUARDED_BY(mutex_) = false;
+  bool ending_ LV_GUARDED_BY(mutex_) = false;  // there was a receiver, or this is being destroyed
   std::thread thread_;
 };
 

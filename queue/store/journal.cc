@@ -86,7 +86,7 @@ DiskResult<std::unique_ptr<Journal::OpenFile>> Journal::create(
 }
 
 bool Journal::prepare() {
-  const std::lock_guard one(prepare_mutex_);
+  const Lock one(prepare_mutex_);
   return prepare_next() && reserve_.fill();
 }
 
@@ -96,14 +96,14 @@ bool Journal::prepare_next() {
   std::vector<JournalPlace> closed;
   JournalPlace synced;
   {
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     if (failure_) return false;
     number = next_number_++;
     closed = closed_untold_;
     synced = synced_;
   }
   auto created = create(number, options_.file_bytes, 0, closed, synced);
-  const std::lock_guard lock(mutex_);
+  const Lock lock(mutex_);
   if (!created) {
     if (!created.error().no_space()) fail(created.error());
     return false;
@@ -224,12 +224,12 @@ DiskFailure Journal::write(RecordBatch* batch) {
 }
 
 void Journal::note_synced() {
-  const std::lock_guard lock(mutex_);
+  const Lock lock(mutex_);
   if (synced_ != synced_told_ || !closed_untold_.empty()) write_notes();
 }
 
 void Journal::note_saved(std::uint32_t state) {
-  const std::lock_guard lock(mutex_);
+  const Lock lock(mutex_);
   saved_untold_ = state;
   write_notes();
 }
@@ -259,7 +259,7 @@ void Journal::write_notes() {
 }
 
 Journal::Appended Journal::append(RecordBatch& batch) {
-  const std::lock_guard lock(mutex_);
+  const Lock lock(mutex_);
   if (failure_) return {Outcome::kFailed, 0};
   Appended result;
   // With what comes of closing a file.
@@ -278,13 +278,13 @@ Journal::Appended Journal::append(RecordBatch& batch) {
 }
 
 bool Journal::sync() {
-  const std::lock_guard one(sync_mutex_);
+  const Lock one(sync_mutex_);
   return sync_alone();
 }
 
 std::optional<bool> Journal::try_sync() {
-  const std::unique_lock one(sync_mutex_, std::try_to_lock);
-  if (!one.owns_lock()) return std::nullopt;
+  if (!sync_mutex_.try_lock()) return std::nullopt;
+  const Lock one(sync_mutex_, std::adopt_lock);
   return sync_alone();
 }
 
@@ -293,7 +293,7 @@ bool Journal::sync_alone() {
   JournalPlace place;
   std::vector<SyncPart> parts;
   {
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     if (failure_) return false;
     position = written_.load(std::memory_order_relaxed);
     if (current_) place = {current_->name.number, current_->end};
@@ -303,7 +303,7 @@ bool Journal::sync_alone() {
   for (auto part = parts.begin(); part != parts.end(); ++part) {
     const DiskFailure error = sync_part(*part);
     if (!error) continue;
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     if (!error->disk_full()) {
       fail(*error);
       return false;
@@ -311,7 +311,7 @@ bool Journal::sync_alone() {
     for (; part != parts.end(); ++part) sync_later(part->file);
     return false;
   }
-  const std::lock_guard lock(mutex_);
+  const Lock lock(mutex_);
   counters_.syncs += parts.size();
   fill_ahead(position - durable_.load(std::memory_order_relaxed));
   durable_.store(position, std::memory_order_seq_cst);
@@ -377,17 +377,17 @@ void Journal::fill_ahead(std::uint64_t synced_bytes) {
 }
 
 JournalPlace Journal::synced() const {
-  const std::lock_guard lock(mutex_);
+  const Lock lock(mutex_);
   return synced_;
 }
 
 std::vector<Journal::FileInfo> Journal::closed_files() const {
-  const std::lock_guard lock(mutex_);
+  const Lock lock(mutex_);
   return closed_;
 }
 
 void Journal::adopt(const FileInfo& file) {
-  const std::lock_guard lock(mutex_);
+  const Lock lock(mutex_);
   closed_.push_back(file);
   closed_untold_.push_back({file.name.number, file.bytes});
 }
@@ -395,7 +395,7 @@ void Journal::adopt(const FileInfo& file) {
 DiskFailure Journal::retire(std::uint32_t up_to) {
   std::vector<FileInfo> files;
   {
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     std::erase_if(closed_, [&](const FileInfo& file) {
       if (file.name.number > up_to) return false;
       files.push_back(file);
@@ -409,7 +409,7 @@ DiskFailure Journal::retire(std::uint32_t up_to) {
     auto error = file->damaged ? disk_.rename(name, set_aside_name(name)) : disk_.remove(name);
     if (error = unless_lost(disk_, name, std::move(error)); !error) continue;
     // It goes another time.
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     closed_.insert(closed_.begin(), file, files.end());
     return error;
   }
@@ -420,14 +420,14 @@ bool Journal::close() {
   if (!sync()) return false;
   bool used = false;
   {
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     used = current_ != nullptr;
   }
   if (used) {
     note_synced();
     if (!sync()) return false;
   }
-  const std::lock_guard lock(mutex_);
+  const Lock lock(mutex_);
   // Only space is lost if these fail.
   if (next_ && next_->unsynced) {
     next_->file->truncate(next_->end);
@@ -442,12 +442,12 @@ bool Journal::close() {
 }
 
 std::optional<std::string> Journal::failure() const {
-  const std::lock_guard lock(mutex_);
+  const Lock lock(mutex_);
   return failure_;
 }
 
 Journal::Counters Journal::counters() const {
-  const std::lock_guard lock(mutex_);
+  const Lock lock(mutex_);
   return counters_;
 }
 

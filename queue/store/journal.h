@@ -4,11 +4,11 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "protocol/base/mutex.h"
 #include "queue/store/disk.h"
 #include "queue/store/file_name.h"
 #include "queue/store/record_batch.h"
@@ -135,64 +135,63 @@ class Journal {
                                                const std::vector<JournalPlace>& closed,
                                                const JournalPlace& synced);
   DiskResult<std::unique_ptr<OpenFile>> create_next(std::uint64_t file_bytes,
-                                                    std::uint64_t least_bytes) {
+                                                    std::uint64_t least_bytes) LV_REQUIRES(mutex_) {
     return create(next_number_++, file_bytes, least_bytes, closed_untold_, synced_);
   }
-  bool prepare_next();
+  bool prepare_next() LV_REQUIRES(prepare_mutex_);
   // One for the current file's successor, smaller on a disk that is almost full.
-  DiskResult<std::unique_ptr<OpenFile>> create_in_need(std::uint64_t least_bytes);
+  DiskResult<std::unique_ptr<OpenFile>> create_in_need(std::uint64_t least_bytes)
+      LV_REQUIRES(mutex_);
   // Whether a small file still fits when a whole one does not.
   bool has_last_room(std::uint64_t least_bytes);
-  // REQUIRES: sync_mutex_ for these.
-  bool sync_alone();
-  DiskFailure sync_part(const SyncPart& part);
-  // REQUIRES: mutex_.
-  void sync_later(const std::shared_ptr<OpenFile>& file);
+  bool sync_alone() LV_REQUIRES(sync_mutex_);
+  DiskFailure sync_part(const SyncPart& part) LV_REQUIRES(sync_mutex_);
+  void sync_later(const std::shared_ptr<OpenFile>& file) LV_REQUIRES(mutex_);
   // Hands the disk what it had no space for once more. The kernel still has it, or this fails.
-  DiskFailure write_refused(const SyncPart& part);
+  DiskFailure write_refused(const SyncPart& part) LV_REQUIRES(sync_mutex_);
   // Writes zeros where the next records will stand, if syncs are small. A file system notes when
   // allocated space is first written, and a sync waits for that note: so one sync pays for many.
   // With large ones the zeros would cost more than that. A failure shows with the next append.
-  // REQUIRES: mutex_.
-  void fill_ahead(std::uint64_t synced_bytes);
-  Appended fail(const DiskError& error);
-  Appended not_appended(const DiskError& error) {
+  void fill_ahead(std::uint64_t synced_bytes) LV_REQUIRES(mutex_);
+  Appended fail(const DiskError& error) LV_REQUIRES(mutex_);
+  Appended not_appended(const DiskError& error) LV_REQUIRES(mutex_) {
     return error.no_space() ? Appended{Outcome::kNoSpace, 0} : fail(error);
   }
   // The current file takes no more.
-  bool rotate(std::uint64_t least_bytes, Appended* result);
+  bool rotate(std::uint64_t least_bytes, Appended* result) LV_REQUIRES(mutex_);
   // What an earlier write has left behind the end of the current file goes.
-  DiskFailure cut_torn();
+  DiskFailure cut_torn() LV_REQUIRES(mutex_);
   // What the journal itself has to say, for notes_.
-  void collect_notes();
-  std::uint64_t notes_bytes_max() const;
-  void write_notes();
+  void collect_notes() LV_REQUIRES(mutex_);
+  std::uint64_t notes_bytes_max() const LV_REQUIRES(mutex_);
+  void write_notes() LV_REQUIRES(mutex_);
   // Behind what the current file has. `batch` may be null.
-  DiskFailure write(RecordBatch* batch);
+  DiskFailure write(RecordBatch* batch) LV_REQUIRES(mutex_);
 
   Disk& disk_;
   const Options options_;
   const bool fills_ahead_;
   Reserve reserve_;
 
-  mutable std::mutex mutex_;  // a turn's append, a sync's begin and end; never held over a sync
-  std::shared_ptr<OpenFile> current_;
-  std::unique_ptr<OpenFile> next_;
-  std::vector<std::shared_ptr<OpenFile>> to_sync_;  // closed with unsynced bytes
-  std::vector<FileInfo> closed_;
-  std::vector<JournalPlace> closed_untold_;
-  JournalPlace synced_;
-  JournalPlace synced_told_;
-  std::uint32_t saved_untold_ = 0;
-  int small_syncs_ = 0;  // in a row
-  RecordBatch notes_;
-  std::vector<iovec> parts_;
-  std::uint32_t next_number_;
-  std::optional<std::string> failure_;
-  Counters counters_;
+  mutable Mutex mutex_;  // a turn's append, a sync's begin and end; never held over a sync
+  std::shared_ptr<OpenFile> current_ LV_GUARDED_BY(mutex_);
+  std::unique_ptr<OpenFile> next_ LV_GUARDED_BY(mutex_);
+  std::vector<std::shared_ptr<OpenFile>> to_sync_
+      LV_GUARDED_BY(mutex_);  // closed with unsynced bytes
+  std::vector<FileInfo> closed_ LV_GUARDED_BY(mutex_);
+  std::vector<JournalPlace> closed_untold_ LV_GUARDED_BY(mutex_);
+  JournalPlace synced_ LV_GUARDED_BY(mutex_);
+  JournalPlace synced_told_ LV_GUARDED_BY(mutex_);
+  std::uint32_t saved_untold_ LV_GUARDED_BY(mutex_) = 0;
+  int small_syncs_ LV_GUARDED_BY(mutex_) = 0;  // in a row
+  RecordBatch notes_ LV_GUARDED_BY(mutex_);
+  std::vector<iovec> parts_ LV_GUARDED_BY(mutex_);
+  std::uint32_t next_number_ LV_GUARDED_BY(mutex_);
+  std::optional<std::string> failure_ LV_GUARDED_BY(mutex_);
+  Counters counters_ LV_GUARDED_BY(mutex_);
 
-  std::mutex prepare_mutex_;
-  std::mutex sync_mutex_;  // of the one that syncs
+  Mutex prepare_mutex_;
+  Mutex sync_mutex_;  // of the one that syncs
   std::atomic<bool> has_next_{false};
   std::atomic<std::uint32_t> current_number_{0};
   std::atomic<JournalPosition> written_{0};

@@ -28,7 +28,7 @@ JournalThread::JournalThread(Journal& journal, Options options)
 
 JournalThread::~JournalThread() {
   {
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     stop_ = true;
   }
   wake_.notify_one();
@@ -41,7 +41,7 @@ void JournalThread::want_sync() {
   if (options_.mode != Mode::kWhenWanted) return note_written();
   if (wanted_.exchange(true, std::memory_order_acq_rel)) return;
   // The thread looks at the flag with the lock held, before it sleeps.
-  { const std::lock_guard lock(mutex_); }
+  { const Lock lock(mutex_); }
   wake_.notify_one();
 }
 
@@ -50,7 +50,7 @@ void JournalThread::note_written() {
   steady_clock::rep nothing = 0;
   const steady_clock::rep now = steady_clock::now().time_since_epoch().count();
   if (!noted_at_.compare_exchange_strong(nothing, now, std::memory_order_acq_rel)) return;
-  { const std::lock_guard lock(mutex_); }
+  { const Lock lock(mutex_); }
   wake_.notify_one();
 }
 
@@ -93,17 +93,17 @@ void JournalThread::look_for_rotation() {
   }
   if (journal_.prepared()) return;
   {
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     next_wanted_ = true;
   }
   wake_preparer_.notify_one();
 }
 
 void JournalThread::prepare_files() {
-  std::unique_lock lock(mutex_);
+  Lock lock(mutex_);
   while (true) {
-    wake_preparer_.wait_for(lock, out_of_space_ ? kSpaceRetry : kForever,
-                            [this] { return stop_ || next_wanted_; });
+    wake_preparer_.wait_for(lock.native(), out_of_space_ ? kSpaceRetry : kForever,
+                            [this]() LV_REQUIRES(mutex_) { return stop_ || next_wanted_; });
     if (stop_) return;
     next_wanted_ = false;
     lock.unlock();
@@ -131,7 +131,7 @@ void JournalThread::run() {
     if (at == 0) return std::nullopt;
     return Time(steady_clock::duration(at));
   };
-  std::unique_lock lock(mutex_);
+  Lock lock(mutex_);
   while (true) {
     const auto since = written_at();
     const bool due = since && steady_clock::now() >= *since + options_.interval;
@@ -161,7 +161,7 @@ void JournalThread::run() {
     const auto left = written_at();
     Time until = std::min(note_at, steady_clock::now() + kForever);
     if (left) until = std::min(until, *left + options_.interval);
-    wake_.wait_until(lock, until, [&] {
+    wake_.wait_until(lock.native(), until, [&]() LV_REQUIRES(mutex_) {
       if (stop_ || failed) return stop_;
       return wanted_.load(std::memory_order_acquire) || (!left && written_at());
     });

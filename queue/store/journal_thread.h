@@ -3,9 +3,9 @@
 #include <chrono>
 #include <condition_variable>
 #include <functional>
-#include <mutex>
 #include <thread>
 
+#include "protocol/base/mutex.h"
 #include "queue/store/journal.h"
 
 namespace leveret::queue::store {
@@ -66,11 +66,11 @@ class JournalThread {
   std::atomic<std::chrono::steady_clock::rep> noted_at_{0};
   std::atomic<bool> wanted_{false};
   std::atomic<bool> sync_refused_{false};  // the disk was full
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable wake_;
   std::condition_variable wake_preparer_;
-  bool stop_ = false;
-  bool next_wanted_ = false;
+  bool stop_ LV_GUARDED_BY(mutex_) = false;
+  bool next_wanted_ LV_GUARDED_BY(mutex_) = false;
   bool out_of_space_ = false;  // the preparer's
   std::uint32_t known_file_ = 0;
   std::thread thread_;

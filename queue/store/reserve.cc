@@ -33,7 +33,7 @@ DiskFailure Reserve::grow() {
 
 bool Reserve::fill() {
   if (whole()) return true;
-  const std::lock_guard lock(mutex_);
+  const Lock lock(mutex_);
   open();
   if (size_ < bytes_) {
     const auto space = disk_.space();
@@ -53,15 +53,17 @@ bool Reserve::shrink_to(std::uint64_t size) {
 }
 
 bool Reserve::release(std::uint64_t least_bytes) {
-  const std::unique_lock lock(mutex_, std::try_to_lock);
-  if (!lock || bytes_ == 0 || !open() || size_ <= least_bytes) return false;
+  if (!mutex_.try_lock()) return false;
+  const Lock lock(mutex_, std::adopt_lock);
+  if (bytes_ == 0 || !open() || size_ <= least_bytes) return false;
   const std::uint64_t parts_left = (size_ - least_bytes - 1) / part();
   return parts_left >= kParts / 2 && shrink_to(parts_left * part());
 }
 
 bool Reserve::release_all() {
-  const std::unique_lock lock(mutex_, std::try_to_lock);
-  return lock && bytes_ > 0 && open() && size_ > 0 && shrink_to(0);
+  if (!mutex_.try_lock()) return false;
+  const Lock lock(mutex_, std::adopt_lock);
+  return bytes_ > 0 && open() && size_ > 0 && shrink_to(0);
 }
 
 }  // namespace leveret::queue::store

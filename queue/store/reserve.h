@@ -3,8 +3,8 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 
+#include "protocol/base/mutex.h"
 #include "queue/store/disk.h"
 
 namespace leveret::queue::store {
@@ -37,19 +37,18 @@ class Reserve {
  private:
   static constexpr std::uint64_t kParts = 4;
 
-  // REQUIRES: mutex_ for these.
   // Opens what an earlier process has left; false: nothing.
-  bool open();
-  bool shrink_to(std::uint64_t size);
-  DiskFailure grow();
+  bool open() LV_REQUIRES(mutex_);
+  bool shrink_to(std::uint64_t size) LV_REQUIRES(mutex_);
+  DiskFailure grow() LV_REQUIRES(mutex_);
 
   Disk& disk_;
   const std::uint64_t bytes_;
   std::atomic<bool> whole_;
-  std::mutex mutex_;
+  Mutex mutex_;
   // Stays open: descriptors may run out, too.
-  std::unique_ptr<File> file_;
-  std::uint64_t size_ = 0;
+  std::unique_ptr<File> file_ LV_GUARDED_BY(mutex_);
+  std::uint64_t size_ LV_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace leveret::queue::store

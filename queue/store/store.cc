@@ -61,7 +61,7 @@ Store::Store(Disk& disk, const Clock& clock, Worker& worker, Options options)
 Store::~Store() = default;
 
 RestoredQueue Store::take_restored(StoreId id) {
-  const std::lock_guard lock(restored_mutex_);
+  const Lock lock(restored_mutex_);
   const auto at = recovered_.queues.find(id);
   if (at == recovered_.queues.end()) return {};
   RestoredQueue queue = std::move(at->second);
@@ -70,7 +70,7 @@ RestoredQueue Store::take_restored(StoreId id) {
 }
 
 std::pair<std::uint64_t, std::uint64_t> Store::drop_unclaimed() {
-  const std::lock_guard lock(restored_mutex_);
+  const Lock lock(restored_mutex_);
   std::uint64_t messages = 0;
   std::uint64_t queues = 0;
   std::vector<PageLocation> pages;

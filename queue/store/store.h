@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <stdexcept>
 #include <string>
@@ -12,6 +11,7 @@
 #include <vector>
 
 #include "protocol/base/clock.h"
+#include "protocol/base/mutex.h"
 #include "queue/store/disk.h"
 #include "queue/store/journal.h"
 #include "queue/store/queue_store.h"
@@ -51,8 +51,8 @@ class Store {
 
   Journal& journal() { return *journal_; }
   std::uint64_t journal_file_bytes() const { return options_.journal_file_bytes; }
-  // As found at the start, but for the queues, which are taken.
-  const Recovered& recovered() const { return recovered_; }
+  // As found at the start, but for the queues, which are taken. REQUIRES: no loop runs yet.
+  const Recovered& recovered() const LV_ANALYSIS(no_thread_safety_analysis) { return recovered_; }
   // What is known of a durable queue; empty if nothing. Any thread; once for each.
   RestoredQueue take_restored(StoreId id);
   // Forgets messages of queues that nobody asked for: how many messages of how many queues. No
@@ -104,9 +104,9 @@ class Store {
   const std::int64_t wall_minus_monotonic_;
   Worker& worker_;
   const Options options_;
-  Recovered recovered_;
+  Recovered recovered_ LV_GUARDED_BY(restored_mutex_);
   StoreId last_id_ = 0;
-  std::mutex restored_mutex_;
+  Mutex restored_mutex_;
   Segments segments_;
   std::unique_ptr<Journal> journal_;
 

@@ -10,7 +10,7 @@ ThreadWorker::ThreadWorker() : thread_(start_thread("store", [this] { run(); }))
 
 ThreadWorker::~ThreadWorker() {
   {
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     stop_ = true;
   }
   wake_.notify_one();
@@ -19,7 +19,7 @@ ThreadWorker::~ThreadWorker() {
 
 void ThreadWorker::post(std::function<void()> job) {
   {
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     jobs_.push_back(std::move(job));
   }
   wake_.notify_one();
@@ -27,16 +27,18 @@ void ThreadWorker::post(std::function<void()> job) {
 
 void ThreadWorker::post_first(std::function<void()> job) {
   {
-    const std::lock_guard lock(mutex_);
+    const Lock lock(mutex_);
     first_jobs_.push_back(std::move(job));
   }
   wake_.notify_one();
 }
 
 void ThreadWorker::run() {
-  std::unique_lock lock(mutex_);
+  Lock lock(mutex_);
   while (true) {
-    wake_.wait(lock, [this] { return stop_ || !jobs_.empty() || !first_jobs_.empty(); });
+    wake_.wait(lock.native(), [this]() LV_REQUIRES(mutex_) {
+      return stop_ || !jobs_.empty() || !first_jobs_.empty();
+    });
     auto& jobs = first_jobs_.empty() ? jobs_ : first_jobs_;
     if (jobs.empty()) return;
     auto job = std::move(jobs.front());

@@ -3,9 +3,10 @@
 #include <condition_variable>
 #include <deque>
 #include <functional>
-#include <mutex>
 #include <thread>
 #include <utility>
+
+#include "protocol/base/mutex.h"
 
 namespace leveret::queue::store {
 
@@ -33,11 +34,11 @@ class ThreadWorker final : public Worker {
  private:
   void run();
 
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable wake_;
-  std::deque<std::function<void()>> jobs_;
-  std::deque<std::function<void()>> first_jobs_;
-  bool stop_ = false;
+  std::deque<std::function<void()>> jobs_ LV_GUARDED_BY(mutex_);
+  std::deque<std::function<void()>> first_jobs_ LV_GUARDED_BY(mutex_);
+  bool stop_ LV_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

@@ -15,7 +15,7 @@ void Workers::start(std::function<void()> work) {
     try {
       work();
     } catch (...) {
-      const std::lock_guard lock(mutex_);
+      const Lock lock(mutex_);
       if (!error_) error_ = std::current_exception();
       stop_ = true;
     }
@@ -65,7 +65,7 @@ void Workers::join() {
 }
 
 void Workers::rethrow() {
-  const std::lock_guard lock(mutex_);
+  const Lock lock(mutex_);
   if (error_) std::rethrow_exception(std::exchange(error_, nullptr));
 }
 

@@ -4,9 +4,10 @@
 #include <cstdint>
 #include <exception>
 #include <functional>
-#include <mutex>
 #include <thread>
 #include <vector>
+
+#include "protocol/base/mutex.h"
 
 namespace leveret::bench {
 
@@ -37,8 +38,8 @@ class Workers {
   const int timeout_seconds_;
   std::atomic<bool> stop_{false};
   std::vector<std::thread> threads_;
-  std::mutex mutex_;
-  std::exception_ptr error_;
+  Mutex mutex_;
+  std::exception_ptr error_ LV_GUARDED_BY(mutex_);
 };
 
 // Calls work(0) to work(lanes - 1) on threads of their own, and throws what one of them threw when
