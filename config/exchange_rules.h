@@ -1,6 +1,5 @@
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -8,16 +7,12 @@
 #include <string_view>
 
 #include "config/arguments.h"
+#include "config/exchange_types.h"
 #include "protocol/amqp_error.h"
 #include "protocol/field_table.h"
 
 // What single exchange types ask of their arguments and binding keys.
 namespace leveret::config {
-
-inline constexpr auto kExchangeTypes = std::to_array<std::string_view>(
-    {"direct", "fanout", "topic", "headers", "x-consistent-hash", "x-random", "x-local-random",
-     "x-modulus-hash", "x-delayed-message", "x-recent-history", "x-message-deduplication",
-     "x-router", "x-mqtt-topic"});
 
 // What an x-consistent-hash exchange takes the hash of.
 struct HashSource {

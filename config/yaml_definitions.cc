@@ -32,11 +32,8 @@ bool is_reserved(const std::string& name) {
 }
 
 bool is_predeclared_exchange(const std::string& name) {
-  for (const char* known : {"amq.direct", "amq.fanout", "amq.topic", "amq.headers", "amq.match",
-                            "amq.rabbitmq.trace"}) {
-    if (name == known) return true;
-  }
-  return false;
+  return std::any_of(kPredeclaredExchanges.begin(), kPredeclaredExchanges.end(),
+                     [&name](const PredeclaredExchange& known) { return known.name == name; });
 }
 
 bool is_exchange_type(std::string_view type) {

@@ -187,4 +187,12 @@ void ConsistentHashMatcher::match(const RouteRequest& request, MatchContext& con
   context.found.add(member->destination);
 }
 
+const TypeDefinition kConsistentHashType{
+    [](const ExchangeSpec& spec) -> std::unique_ptr<Matcher> {
+      return std::make_unique<ConsistentHashMatcher>(
+          config::hash_source(protocol::FieldTable(spec.arguments)));
+    },
+    validate_consistent_hash_binding,
+};
+
 }  // namespace leveret::exchange

@@ -62,4 +62,11 @@ std::unique_ptr<Matcher> make_deduplication_matcher(const config::DeduplicationS
       std::make_shared<DeduplicationCache>(settings, kClock));
 }
 
+const TypeDefinition kMessageDeduplicationType{
+    [](const ExchangeSpec& spec) -> std::unique_ptr<Matcher> {
+      return make_deduplication_matcher(
+          config::deduplication_settings(protocol::FieldTable(spec.arguments)));
+    },
+};
+
 }  // namespace leveret::exchange

@@ -3,6 +3,8 @@
 #include <charconv>
 #include <string>
 
+#include "exchange/matcher.h"
+
 namespace leveret::exchange {
 namespace {
 
@@ -66,5 +68,8 @@ std::optional<protocol::AmqpError> validate_delayed(protocol::FieldTable argumen
       protocol::ReplyCode::kPreconditionFailed,
       "Invalid argument, 'x-delayed-message' can't be used for 'x-delayed-type'");
 }
+
+// Such an exchange has the matcher of its routing_type().
+const TypeDefinition kDelayedMessageType{};
 
 }  // namespace leveret::exchange

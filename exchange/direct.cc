@@ -27,4 +27,6 @@ void DirectMatcher::match(const RouteRequest& request, MatchContext& context) co
   });
 }
 
+const TypeDefinition kDirectType{make_plain<DirectMatcher>};
+
 }  // namespace leveret::exchange

@@ -1,13 +1,10 @@
 #include "exchange/exchange_type.h"
 
-#include "config/exchange_rules.h"
-
 namespace leveret::exchange {
 namespace {
 
 // In the order of the enumeration.
 constexpr auto& kNames = config::kExchangeTypes;
-static_assert(static_cast<std::size_t>(ExchangeType::kMqttTopic) + 1 == kNames.size());
 
 }  // namespace
 

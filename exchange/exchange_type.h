@@ -4,23 +4,13 @@
 #include <optional>
 #include <string_view>
 
+#include "config/exchange_types.h"
+
 namespace leveret::exchange {
 
-enum class ExchangeType : std::uint8_t {
-  kDirect,
-  kFanout,
-  kTopic,
-  kHeaders,
-  kConsistentHash,
-  kRandom,
-  kLocalRandom,
-  kModulusHash,
-  kDelayedMessage,
-  kRecentHistory,
-  kMessageDeduplication,
-  kRouter,
-  kMqttTopic,
-};
+#define LEVERET_ENUMERATOR(enumerator, name) enumerator,
+enum class ExchangeType : std::uint8_t { LEVERET_EXCHANGE_TYPES(LEVERET_ENUMERATOR) };
+#undef LEVERET_ENUMERATOR
 
 // Whether topic permissions apply.
 inline bool has_topics(ExchangeType type) {

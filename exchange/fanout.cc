@@ -20,4 +20,8 @@ void FanoutMatcher::match(const RouteRequest&, MatchContext& context) const {
   context.found.add(destinations_);
 }
 
+const TypeDefinition kFanoutType{make_plain<FanoutMatcher>};
+
+const TypeDefinition kRecentHistoryType{make_plain<FanoutMatcher>};
+
 }  // namespace leveret::exchange

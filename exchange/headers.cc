@@ -173,4 +173,11 @@ void HeadersMatcher::match(const RouteRequest& request, MatchContext& context) c
   }
 }
 
+const TypeDefinition kHeadersType{
+    make_plain<HeadersMatcher>,
+    [](const Binding& binding) {
+      return validate_headers_binding(protocol::FieldTable(binding.arguments));
+    },
+};
+
 }  // namespace leveret::exchange

@@ -1,10 +1,12 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "exchange/binding.h"
 #include "exchange/destination_set.h"
 #include "exchange/persistent/shared_string.h"
+#include "protocol/amqp_error.h"
 
 namespace leveret::exchange {
 
@@ -45,6 +47,24 @@ class Matcher {
   // Neither a binding nor an alternate exchange has taken a message. Any thread.
   virtual void note_unroutable() const {}
 };
+
+// What the file of an exchange type defines for its line in config/exchange_types.h.
+struct TypeDefinition {
+  std::unique_ptr<Matcher> (*make_matcher)(const ExchangeSpec&) = nullptr;
+  // Why the type refuses a binding. Null: it takes all.
+  std::optional<protocol::AmqpError> (*validate)(const Binding&) = nullptr;
+};
+#define LEVERET_DECLARE_TYPE(enumerator, name) extern const TypeDefinition enumerator##Type;
+LEVERET_EXCHANGE_TYPES(LEVERET_DECLARE_TYPE)
+#undef LEVERET_DECLARE_TYPE
+
+// TypeDefinition::make_matcher of a type that has no arguments.
+template <typename Type>
+std::unique_ptr<Matcher> make_plain(const ExchangeSpec& /*spec*/) {
+  return std::make_unique<Type>();
+}
+
+const TypeDefinition& definition_of(ExchangeType type);
 
 // An exchange type without bindings yet.
 std::unique_ptr<Matcher> make_matcher(const ExchangeSpec& spec);

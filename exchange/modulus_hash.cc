@@ -25,4 +25,6 @@ void ModulusHashMatcher::match(const RouteRequest& request, MatchContext& contex
   context.found.add(destinations_.at(hash % destinations_.size()));
 }
 
+const TypeDefinition kModulusHashType{make_plain<ModulusHashMatcher>};
+
 }  // namespace leveret::exchange

@@ -1,5 +1,6 @@
 #include "exchange/mqtt_topic.h"
 
+#include "config/exchange_rules.h"
 #include "exchange/match_context.h"
 
 namespace leveret::exchange {
@@ -24,5 +25,10 @@ void MqttTopicMatcher::match(const RouteRequest& request, MatchContext& context)
     filters.match(topic, context.topic, [&](const DestinationSet& set) { context.found.add(set); });
   });
 }
+
+const TypeDefinition kMqttTopicType{
+    make_plain<MqttTopicMatcher>,
+    [](const Binding& binding) { return config::check_mqtt_filter(binding.routing_key); },
+};
 
 }  // namespace leveret::exchange

@@ -31,4 +31,8 @@ void RandomMatcher::match(const RouteRequest&, MatchContext& context) const {
   context.found.add(destinations_.at(context.random.below(destinations_.size())));
 }
 
+const TypeDefinition kRandomType{make_plain<RandomMatcher>};
+
+const TypeDefinition kLocalRandomType{make_plain<RandomMatcher>, validate_local_random_binding};
+
 }  // namespace leveret::exchange

@@ -7,11 +7,8 @@
 #include "config/exchange_rules.h"
 #include "config/router_binding.h"
 #include "exchange/binding_index.h"
-#include "exchange/consistent_hash.h"
 #include "exchange/content/rule_register.h"
 #include "exchange/delayed.h"
-#include "exchange/headers.h"
-#include "exchange/random.h"
 #include "exchange/route_tables.h"
 #include "protocol/base/assert.h"
 
@@ -202,22 +199,8 @@ std::vector<Binding> RouteBuilder::remove_queue(std::string_view name) {
 
 std::optional<protocol::AmqpError> RouteBuilder::validate(ExchangeType source_type,
                                                           const Binding& binding) {
-  switch (source_type) {
-    case ExchangeType::kHeaders:
-      return validate_headers_binding(protocol::FieldTable(binding.arguments));
-    case ExchangeType::kConsistentHash:
-      return validate_consistent_hash_binding(binding);
-    case ExchangeType::kLocalRandom:
-      return validate_local_random_binding(binding);
-    case ExchangeType::kRouter: {
-      config::RouterBinding ignored;
-      return config::read_router_binding(protocol::FieldTable(binding.arguments), &ignored);
-    }
-    case ExchangeType::kMqttTopic:
-      return config::check_mqtt_filter(binding.routing_key);
-    default:
-      return std::nullopt;
-  }
+  const auto of_type = definition_of(source_type).validate;
+  return of_type == nullptr ? std::nullopt : of_type(binding);
 }
 
 bool RouteBuilder::bind(const Binding& binding) {

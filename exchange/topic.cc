@@ -22,4 +22,6 @@ void TopicMatcher::match(const RouteRequest& request, MatchContext& context) con
   });
 }
 
+const TypeDefinition kTopicType{make_plain<TopicMatcher>};
+
 }  // namespace leveret::exchange

@@ -69,4 +69,14 @@ void ContentMatcher::note_unroutable() const {
   if (counters_) ++counters_->without_recipient;
 }
 
+const TypeDefinition kRouterType{
+    [](const ExchangeSpec& spec) -> std::unique_ptr<Matcher> {
+      return std::make_unique<ContentMatcher>(spec);
+    },
+    [](const Binding& binding) {
+      config::RouterBinding ignored;
+      return config::read_router_binding(protocol::FieldTable(binding.arguments), &ignored);
+    },
+};
+
 }  // namespace leveret::exchange

@@ -1,0 +1,45 @@
+#pragma once
+
+#include <array>
+#include <string_view>
+
+// The one list of exchange types: the enumerator, and the name that clients, YAML and the metadata
+// database use. For kDirect a file in exchange/ defines kDirectType; see exchange/matcher.h.
+#define LEVERET_EXCHANGE_TYPES(TYPE)                     \
+  TYPE(kDirect, "direct")                                \
+  TYPE(kFanout, "fanout")                                \
+  TYPE(kTopic, "topic")                                  \
+  TYPE(kHeaders, "headers")                              \
+  TYPE(kConsistentHash, "x-consistent-hash")             \
+  TYPE(kRandom, "x-random")                              \
+  TYPE(kLocalRandom, "x-local-random")                   \
+  TYPE(kModulusHash, "x-modulus-hash")                   \
+  TYPE(kDelayedMessage, "x-delayed-message")             \
+  TYPE(kRecentHistory, "x-recent-history")               \
+  TYPE(kMessageDeduplication, "x-message-deduplication") \
+  TYPE(kRouter, "x-router")                              \
+  TYPE(kMqttTopic, "x-mqtt-topic")
+
+namespace leveret::config {
+
+#define LEVERET_TYPE_NAME(enumerator, name) name,
+inline constexpr auto kExchangeTypes =
+    std::to_array<std::string_view>({LEVERET_EXCHANGE_TYPES(LEVERET_TYPE_NAME)});
+#undef LEVERET_TYPE_NAME
+
+// An exchange that every vhost has.
+struct PredeclaredExchange {
+  std::string_view name;
+  std::string_view type;
+  bool internal = false;
+};
+inline constexpr std::array<PredeclaredExchange, 6> kPredeclaredExchanges{{
+    {"amq.direct", "direct"},
+    {"amq.fanout", "fanout"},
+    {"amq.topic", "topic"},
+    {"amq.headers", "headers"},
+    {"amq.match", "headers"},
+    {"amq.rabbitmq.trace", "topic", true},
+}};
+
+}  // namespace leveret::config
