@@ -8,6 +8,7 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 option(LEVERET_TESTS "Build unit tests and micro benchmarks" ON)
 option(LEVERET_FUZZ "Build libFuzzer harnesses (Clang only)" OFF)
+option(LEVERET_UNITY "Compile the sources of a library in batches, which parse headers once" ON)
 set(LEVERET_SANITIZE "" CACHE STRING "Sanitizers to build with, e.g. address,undefined or thread")
 
 find_program(CCACHE ccache)
@@ -47,10 +48,25 @@ endif()
 if(LEVERET_FUZZ)
   target_compile_options(leveret_flags INTERFACE -fsanitize=fuzzer-no-link)
 endif()
+# What is compiled does not depend on where the checkout lies, so ccache serves all of them.
+target_compile_options(leveret_flags INTERFACE -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 target_include_directories(leveret_flags INTERFACE ${CMAKE_SOURCE_DIR})
 target_compile_definitions(leveret_flags INTERFACE LEVERET_VERSION="${PROJECT_VERSION}"
                                                    BOOST_ASIO_NO_DEPRECATED
                                                    BOOST_ERROR_CODE_HEADER_ONLY)
+
+# leveret_library(NAME FOLDER...): the static library leveret_NAME, of all sources in these folders.
+function(leveret_library name)
+  list(TRANSFORM ARGN APPEND /*.cc OUTPUT_VARIABLE patterns)
+  file(GLOB sources CONFIGURE_DEPENDS ${patterns})
+  list(FILTER sources EXCLUDE REGEX "/(main|boost_json)\\.cc$")
+  add_library(leveret_${name} STATIC ${sources})
+  target_link_libraries(leveret_${name} PUBLIC leveret_flags)
+  set_target_properties(leveret_${name} PROPERTIES UNITY_BUILD ${LEVERET_UNITY}
+                                                   UNITY_BUILD_BATCH_SIZE 16)
+  # In a batch GCC takes the sources for headers.
+  target_compile_options(leveret_${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+endfunction()
 
 add_subdirectory(protocol)
 add_subdirectory(config)

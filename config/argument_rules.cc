@@ -11,12 +11,8 @@ using protocol::FieldValue;
 
 namespace {
 
-std::string text(std::string_view view) {
-  return std::string(view);
-}
-
 Complaint tuple(std::string_view what, std::int64_t value) {
-  return "{" + text(what) + "," + std::to_string(value) + "}";
+  return "{" + std::string(what) + "," + std::to_string(value) + "}";
 }
 
 }  // namespace
@@ -31,12 +27,12 @@ Complaint quoted(const std::string& message) {
 }
 
 Complaint unacceptable_type(const FieldValue& value) {
-  return "{unacceptable_type," + text(value.type_name()) + "}";
+  return "{unacceptable_type," + std::string(value.type_name()) + "}";
 }
 
 Complaint read_integer(const FieldValue& value, std::int64_t* out) {
   const std::optional<std::int64_t> integer = value.type == 'T' ? std::nullopt : value.integer();
-  if (!integer) return quoted("expected integer, got " + text(value.type_name()));
+  if (!integer) return quoted("expected integer, got " + std::string(value.type_name()));
   *out = *integer;
   return {};
 }
@@ -111,7 +107,7 @@ Complaint check_delivery_limit(const FieldValue& value, FieldTable, QueueSetting
 Complaint check_dead_letter_exchange(const FieldValue& value, FieldTable, QueueSettings* out) {
   const auto exchange = value.string();
   if (!exchange) return unacceptable_type(value);
-  out->dead_letter_exchange = text(*exchange);
+  out->dead_letter_exchange = std::string(*exchange);
   return {};
 }
 
@@ -122,7 +118,7 @@ Complaint check_dead_letter_routing_key(const FieldValue& value, FieldTable argu
   if (!arguments.find(kDeadLetterExchange)) return "routing_key_but_no_dlx_defined";
   // RabbitMQ takes it, and then cannot deliver what has died.
   if (key->size() > protocol::kShortStringMax) return "routing_key_too_long";
-  out->dead_letter_routing_key = text(*key);
+  out->dead_letter_routing_key = std::string(*key);
   return {};
 }
 
@@ -157,7 +153,7 @@ Complaint check_queue_mode(const FieldValue& value, FieldTable, QueueSettings*) 
   const auto mode = value.string();
   if (!mode) return unacceptable_type(value);
   if (*mode == "default" || *mode == "lazy") return {};
-  return quoted("unsupported queue mode '" + text(*mode) + "'");
+  return quoted("unsupported queue mode '" + std::string(*mode) + "'");
 }
 
 Complaint check_queue_version(const FieldValue& value, FieldTable, QueueSettings*) {

@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "config/argument_rules.h"
+#include "config/refusals.h"
 
 namespace leveret::config {
 
@@ -24,10 +25,6 @@ std::string describe(std::string_view kind, const ObjectName& object) {
   return text(kind) + " '" + text(object.name) + "' in vhost '" + text(object.vhost) + "'";
 }
 
-AmqpError refused(const std::string& explanation) {
-  return protocol::make_error(ReplyCode::kPreconditionFailed, explanation);
-}
-
 std::string_view type_module(QueueType type) {
   return type == QueueType::kQuorum ? "rabbit_quorum_queue" : "rabbit_classic_queue";
 }
@@ -40,19 +37,19 @@ QueueType type_of(FieldTable arguments) {
 
 AmqpError invalid_argument(const ObjectName& queue, std::string_view key,
                            const Complaint& complaint) {
-  return refused("invalid arg '" + text(key) + "' for " + describe("queue", queue) + ": " +
-                 complaint);
+  return precondition_error("invalid arg '" + text(key) + "' for " + describe("queue", queue) +
+                            ": " + complaint);
 }
 
 AmqpError wrong_queue_type(const ObjectName& queue, std::string_view key, QueueType type) {
-  return refused("invalid arg '" + text(key) + "' for " + describe("queue", queue) +
-                 " of queue type " + text(type_module(type)));
+  return precondition_error("invalid arg '" + text(key) + "' for " + describe("queue", queue) +
+                            " of queue type " + text(type_module(type)));
 }
 
 AmqpError invalid_type(std::string_view kind, const ObjectName& object, std::string_view key,
                        const FieldValue& value) {
-  return refused("invalid type '" + text(value.type_name()) + "' for arg '" + text(key) + "' in " +
-                 describe(kind, object));
+  return precondition_error("invalid type '" + text(value.type_name()) + "' for arg '" + text(key) +
+                            "' in " + describe(kind, object));
 }
 
 std::optional<AmqpError> check_queue_type(const ObjectName& queue, FieldTable arguments) {
@@ -76,7 +73,8 @@ std::optional<AmqpError> check_quorum_properties(const ObjectName& queue, bool d
                       : !durable  ? "non-durable"
                                   : nullptr;
   if (wrong == nullptr) return std::nullopt;
-  return refused("invalid property '" + text(wrong) + "' for " + describe("queue", queue));
+  return precondition_error("invalid property '" + text(wrong) + "' for " +
+                            describe("queue", queue));
 }
 
 std::string value_text(const FieldValue& value) {
@@ -105,9 +103,10 @@ std::optional<AmqpError> compare_one(std::string_view kind, const ObjectName& ob
       (old_value ? *old_value : *new_value).string() == std::string_view("classic")) {
     return std::nullopt;
   }
-  return refused("inequivalent arg '" + text(key) + "' for " + describe(kind, object) +
-                 ": received " + (both ? bare_text(*new_value) : typed_text(new_value)) +
-                 " but current is " + (both ? bare_text(*old_value) : typed_text(old_value)));
+  return precondition_error("inequivalent arg '" + text(key) + "' for " + describe(kind, object) +
+                            ": received " + (both ? bare_text(*new_value) : typed_text(new_value)) +
+                            " but current is " +
+                            (both ? bare_text(*old_value) : typed_text(old_value)));
 }
 
 }  // namespace
@@ -118,7 +117,7 @@ std::optional<AmqpError> parse_queue_arguments(const ObjectName& queue, FieldTab
   QueueSettings settings;
   settings.type = type_of(arguments);
   if (queue.name.empty() && settings.type == QueueType::kQuorum) {
-    return refused("Cannot declare a server-named queue for type rabbit_quorum_queue");
+    return precondition_error("Cannot declare a server-named queue for type rabbit_quorum_queue");
   }
   const std::optional<FieldValue> exchange = arguments.find(kDeadLetterExchange);
   if (exchange && !exchange->string()) {

@@ -18,7 +18,7 @@ namespace {
 using Source = EffectiveKey::Source;
 using Policy = std::shared_ptr<const PolicyDefinition>;
 
-constexpr std::string_view kAlternateExchange = "alternate-exchange";
+constexpr std::string_view kAlternateKey = "alternate-exchange";
 constexpr std::string_view kDeadLetterExchange = "dead-letter-exchange";
 constexpr std::string_view kDeadLetterRoutingKey = "dead-letter-routing-key";
 constexpr std::string_view kDeadLetterStrategy = "dead-letter-strategy";
@@ -174,7 +174,7 @@ Source settle(std::string_view key, const Claims& claims, QueueSettings* setting
   return source;
 }
 
-std::string value_text(const EffectiveKey& key) {
+std::string effective_text(const EffectiveKey& key) {
   const auto value = value_in(key.policy, key.name);
   if (!value) return {};
   const auto string = value->string();
@@ -185,7 +185,7 @@ std::string value_text(const EffectiveKey& key) {
 
 bool operator==(const EffectiveKey& a, const EffectiveKey& b) {
   if (a.name != b.name || a.source != b.source || !a.policy != !b.policy) return false;
-  return !a.policy || (a.policy->name == b.policy->name && value_text(a) == value_text(b));
+  return !a.policy || (a.policy->name == b.policy->name && effective_text(a) == effective_text(b));
 }
 
 const EffectiveKey* EffectivePolicy::find(std::string_view name) const {
@@ -198,7 +198,7 @@ std::string EffectivePolicy::to_text() const {
   std::string text;
   for (const EffectiveKey& key : keys) {
     if (!text.empty()) text += ", ";
-    text += std::string(key.name) + value_text(key);
+    text += std::string(key.name) + effective_text(key);
     if (!key.policy) {
       text += " (argument)";
     } else {
@@ -231,7 +231,7 @@ EffectiveExchange effective_exchange(const std::optional<std::string>& alternate
   result.policy.policies = std::move(policies);
   ClaimsByKey claims;
   add_claims(result.policy.policies, PolicyKey::kBothTypes, &Claims::policy, &claims);
-  if (alternate_argument) claims[kAlternateExchange].argument = true;
+  if (alternate_argument) claims[kAlternateKey].argument = true;
   for (const std::string_view key : kRouterKeys) {
     if (router_arguments.find(key)) claims[key].argument = true;
   }
@@ -239,7 +239,7 @@ EffectiveExchange effective_exchange(const std::optional<std::string>& alternate
   static_cast<void>(read_router_arguments(router_arguments, &result.router));
   for (const auto& [key, claim] : claims) {
     const Source source = first_of(claim, {Source::kArgument, Source::kPolicy});
-    if (key == kAlternateExchange) take_string(key, source, claim, &result.alternate_exchange);
+    if (key == kAlternateKey) take_string(key, source, claim, &result.alternate_exchange);
     result.policy.keys.push_back(from(source, key, claim));
     if (const auto& policy = result.policy.keys.back().policy) {
       set_router_key(key, *protocol::FieldTable(policy->definition).find(key), &result.router);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "config/policy_keys.h"
+#include "config/refusals.h"
 #include "config/router_settings.h"
 #include "protocol/erlang_text.h"
 
@@ -23,10 +24,6 @@ constexpr std::string_view kCacheSize = "x-cache-size";
 constexpr std::string_view kCacheTtl = "x-cache-ttl";
 constexpr std::string_view kCachePersistence = "x-cache-persistence";
 
-AmqpError refused(std::string text) {
-  return protocol::make_error(protocol::ReplyCode::kPreconditionFailed, std::move(text));
-}
-
 std::optional<HashSource::Kind> parse_property(std::string_view name) {
   if (name == "correlation_id") return HashSource::Kind::kCorrelationId;
   if (name == "message_id") return HashSource::Kind::kMessageId;
@@ -38,12 +35,12 @@ std::optional<AmqpError> check_history_length(FieldTable arguments) {
   const std::optional<FieldValue> value = arguments.find(kHistoryLength);
   const auto length = value ? value->integer() : std::nullopt;
   if (!value || (length && *length > 0)) return std::nullopt;
-  return refused("Invalid argument " + erlang_text(*value) + ", '" + std::string(kHistoryLength) +
-                 "' must be a positive integer");
+  return precondition_error("Invalid argument " + erlang_text(*value) + ", '" +
+                            std::string(kHistoryLength) + "' must be a positive integer");
 }
 
 // As the plugin reads numbers: integers of any width, and text.
-std::optional<std::int64_t> positive(const FieldValue& value) {
+std::optional<std::int64_t> positive_number(const FieldValue& value) {
   std::int64_t number = 0;
   if (const auto text = value.string()) {
     const char* end = text->data() + text->size();
@@ -57,20 +54,22 @@ std::optional<std::int64_t> positive(const FieldValue& value) {
 
 std::optional<AmqpError> check_deduplication(FieldTable arguments) {
   const std::optional<FieldValue> size = arguments.find(kCacheSize);
-  if (!size || !positive(*size)) {
-    return refused("Missing or invalid argument, 'x-cache-size' must be an integer greater than 0");
+  if (!size || !positive_number(*size)) {
+    return precondition_error(
+        "Missing or invalid argument, 'x-cache-size' must be an integer greater than 0");
   }
   const std::optional<FieldValue> ttl = arguments.find(kCacheTtl);
-  if (ttl && !positive(*ttl)) {
-    return refused("Invalid argument, 'x-cache-ttl' must be an integer greater than 0");
+  if (ttl && !positive_number(*ttl)) {
+    return precondition_error("Invalid argument, 'x-cache-ttl' must be an integer greater than 0");
   }
   const std::optional<FieldValue> persistence = arguments.find(kCachePersistence);
   if (!persistence || persistence->string() == "memory") return std::nullopt;
   if (persistence->string() == "disk") {
-    return refused(
+    return precondition_error(
         "Invalid argument, 'x-cache-persistence' can't be 'disk': the cache is kept in memory");
   }
-  return refused("Invalid argument, 'x-cache-persistence' must be either 'disk' or 'memory'");
+  return precondition_error(
+      "Invalid argument, 'x-cache-persistence' must be either 'disk' or 'memory'");
 }
 
 }  // namespace
@@ -88,17 +87,17 @@ std::optional<AmqpError> check_type_arguments(const ObjectName& exchange, std::s
   for (const std::string_view name : {kHashHeader, kHashProperty}) {
     const std::optional<FieldValue> value = arguments.find(name);
     if (!value || value->string()) continue;
-    return refused("invalid type '" + std::string(value->type_name()) + "' for arg '" +
-                   std::string(name) + "' in exchange '" + std::string(exchange.name) +
-                   "' in vhost '" + std::string(exchange.vhost) + "'");
+    return precondition_error("invalid type '" + std::string(value->type_name()) + "' for arg '" +
+                              std::string(name) + "' in exchange '" + std::string(exchange.name) +
+                              "' in vhost '" + std::string(exchange.vhost) + "'");
   }
   const std::optional<FieldValue> property = arguments.find(kHashProperty);
   if (!property) return std::nullopt;
   if (arguments.find(kHashHeader)) {
-    return refused("hash-header and hash-property are mutually exclusive");
+    return precondition_error("hash-header and hash-property are mutually exclusive");
   }
   if (parse_property(*property->string())) return std::nullopt;
-  return refused("Unsupported property: " + std::string(*property->string()));
+  return precondition_error("Unsupported property: " + std::string(*property->string()));
 }
 
 HashSource hash_source(FieldTable arguments) {
@@ -119,10 +118,10 @@ std::size_t history_length(FieldTable arguments) {
 DeduplicationSettings deduplication_settings(FieldTable arguments) {
   DeduplicationSettings settings;
   if (const std::optional<FieldValue> size = arguments.find(kCacheSize)) {
-    settings.size = static_cast<std::uint64_t>(positive(*size).value_or(1));
+    settings.size = static_cast<std::uint64_t>(positive_number(*size).value_or(1));
   }
   if (const std::optional<FieldValue> ttl = arguments.find(kCacheTtl)) {
-    settings.ttl_ms = positive(*ttl);
+    settings.ttl_ms = positive_number(*ttl);
   }
   return settings;
 }
@@ -133,17 +132,18 @@ std::optional<AmqpError> parse_binding_weight(std::string_view key, std::uint32_
   const bool negative = digits.starts_with('-');
   if (negative || digits.starts_with('+')) digits.remove_prefix(1);
   if (digits.empty() || digits.find_first_not_of("0123456789") != std::string_view::npos) {
-    return refused("The binding key must be an integer: " + protocol::erlang_binary(key));
+    return precondition_error("The binding key must be an integer: " +
+                              protocol::erlang_binary(key));
   }
   std::uint32_t value = 0;
   const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), value);
   const bool too_large = parsed.ec == std::errc::result_out_of_range;
   if (negative || (!too_large && value == 0)) {
-    return refused("The binding key must be greater than 0");
+    return precondition_error("The binding key must be greater than 0");
   }
   if (too_large) {
-    return refused("The binding key must not be greater than " +
-                   std::to_string(std::numeric_limits<std::uint32_t>::max()));
+    return precondition_error("The binding key must not be greater than " +
+                              std::to_string(std::numeric_limits<std::uint32_t>::max()));
   }
   *weight = value;
   return std::nullopt;
@@ -155,7 +155,7 @@ std::optional<AmqpError> check_mqtt_filter(std::string_view filter) {
     const bool begins_level = i == 0 || filter[i - 1] == '/';
     const bool ends_well = i + 1 == filter.size() || (filter[i] == '+' && filter[i + 1] == '/');
     if (begins_level && ends_well) continue;
-    return refused(
+    return precondition_error(
         "invalid topic filter: expected + as a whole level, and # as the whole last one");
   }
   return std::nullopt;

@@ -89,7 +89,7 @@ using Key = PolicyKey;
 
 // Many steer what a single broker does not have (mirrors, streams, federation): they are taken so
 // that existing policies load, and do nothing; those with `any` whatever they say.
-constexpr auto kKeys = std::to_array<PolicyKey>({
+constexpr auto kPolicyKeys = std::to_array<PolicyKey>({
     {"alternate-exchange", Key::kBothTypes, false, a_string, "alternate exchange name"},
     {"consumer-disconnected-timeout", Key::kQuorumOnly, false, any, ""},
     {"consumer-timeout", Key::kBothTypes, false, non_negative, "consumer timeout"},
@@ -158,7 +158,7 @@ std::string list_text(protocol::FieldArray array) {
 }  // namespace
 
 const PolicyKey* find_policy_key(std::string_view name) {
-  for (const PolicyKey& key : kKeys) {
+  for (const PolicyKey& key : kPolicyKeys) {
     if (key.name == name) return &key;
   }
   return nullptr;

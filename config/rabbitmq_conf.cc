@@ -21,7 +21,7 @@ struct Setting {
   YamlPlace value_place;
 };
 
-std::string_view trim(std::string_view text) {
+std::string_view trim_setting(std::string_view text) {
   constexpr std::string_view kSpaces = " \t\r";
   const std::size_t begin = text.find_first_not_of(kSpaces);
   if (begin == text.npos) return {};
@@ -36,20 +36,20 @@ bool is_key(std::string_view text) {
 
 // Without the comment behind it. Single quotes keep a # and spaces.
 std::string_view value_of(std::string_view text) {
-  text = trim(text);
+  text = trim_setting(text);
   if (text.starts_with('\'')) {
     const std::size_t end = text.find('\'', 1);
     if (end != text.npos) return text.substr(1, end - 1);
   }
-  return trim(text.substr(0, text.find('#')));
+  return trim_setting(text.substr(0, text.find('#')));
 }
 
 // Of one line; empty if it is none.
-std::optional<Setting> split(std::string_view line, int number) {
+std::optional<Setting> split_setting(std::string_view line, int number) {
   const std::size_t equals = line.find('=');
-  if (equals == line.npos || !is_key(trim(line.substr(0, equals)))) return std::nullopt;
+  if (equals == line.npos || !is_key(trim_setting(line.substr(0, equals)))) return std::nullopt;
   Setting result;
-  result.key = trim(line.substr(0, equals));
+  result.key = trim_setting(line.substr(0, equals));
   result.value = value_of(line.substr(equals + 1));
   const auto column = [line](std::string_view part) {
     return part.empty() ? 1 : static_cast<int>(part.data() - line.data()) + 1;
@@ -67,7 +67,7 @@ void each_line(std::string_view text, Use use) {
     const std::size_t end = std::min(text.find('\n'), text.size());
     const std::string_view line = text.substr(0, end);
     text.remove_prefix(std::min(end + 1, text.size()));
-    const std::string_view words = trim(line);
+    const std::string_view words = trim_setting(line);
     if (!words.empty() && !words.starts_with('#') && !use(line, number)) return;
   }
 }
@@ -322,7 +322,7 @@ class Conversion {
 bool is_rabbitmq_conf(const std::string& text) {
   bool result = false;
   each_line(text, [&](std::string_view line, int number) {
-    const auto setting = split(line, number);
+    const auto setting = split_setting(line, number);
     // In YAML, a line such as `a: b = c` has its colon first.
     result = setting && !setting->value.empty();
     return false;
@@ -334,7 +334,7 @@ YamlNode parse_rabbitmq_conf(const std::string& text, const std::string& name,
                              std::vector<std::string>* notices) {
   Conversion conversion(name, notices);
   each_line(text, [&](std::string_view line, int number) {
-    const auto setting = split(line, number);
+    const auto setting = split_setting(line, number);
     if (!setting) {
       throw ConfigError(place_text(name, {number, 1, nullptr}) +
                         "no setting of rabbitmq.conf; expected KEY = VALUE");

@@ -24,7 +24,7 @@ using Names = std::initializer_list<std::string_view>;
 constexpr auto kAboutTheFile = std::to_array<std::string_view>(
     {"rabbit_version", "rabbitmq_version", "product_name", "product_version",
      "rabbitmq_definition_format", "original_vhost_name"});
-constexpr auto kSections = std::to_array<std::string_view>(
+constexpr auto kExportSections = std::to_array<std::string_view>(
     {"vhosts", "users", "permissions", "topic_permissions", "policies", "operator_policies",
      "exchanges", "queues", "bindings"});
 // RabbitMQ has them without being told, and so have we, but for the last two.
@@ -110,7 +110,7 @@ class Adoption {
     std::erase_if(root->entries, [&](const YamlEntry& entry) {
       if (contains(kAboutTheFile, entry.key)) return true;
       const auto is_same = [&](std::string_view key) { return same_spelling(entry.key, key); };
-      const bool known = std::any_of(kSections.begin(), kSections.end(), is_same) ||
+      const bool known = std::any_of(kExportSections.begin(), kExportSections.end(), is_same) ||
                          std::any_of(own_keys.begin(), own_keys.end(), is_same);
       if (!known) note(entry.place, "'" + entry.key + "' has no meaning here and is left out");
       return !known;
@@ -347,7 +347,7 @@ class Adoption {
 
 bool has_only_definitions(const YamlNode& root) {
   return std::all_of(root.entries.begin(), root.entries.end(),
-                     [](const YamlEntry& entry) { return contains(kSections, entry.key); });
+                     [](const YamlEntry& entry) { return contains(kExportSections, entry.key); });
 }
 
 bool is_rabbitmq_export(const YamlNode& root) {

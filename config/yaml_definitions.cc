@@ -25,7 +25,7 @@ constexpr const char* kDefaultVhost = "/";
 constexpr std::string_view kDelayedMessage = "x-delayed-message";
 
 // vhost and name.
-using Key = std::pair<std::string, std::string>;
+using ObjectKey = std::pair<std::string, std::string>;
 
 bool is_reserved(const std::string& name) {
   return name.starts_with("amq.");
@@ -167,8 +167,8 @@ class DefinitionsReader {
   std::set<std::string> vhosts_;
   std::set<std::string> users_;
   // With the types by which they route.
-  std::map<Key, std::string> exchanges_;
-  std::set<Key> queues_;
+  std::map<ObjectKey, std::string> exchanges_;
+  std::set<ObjectKey> queues_;
 };
 
 void DefinitionsReader::read_vhosts() {
@@ -214,7 +214,7 @@ void DefinitionsReader::read_users() {
 }
 
 void DefinitionsReader::read_permissions() {
-  std::set<Key> seen;
+  std::set<ObjectKey> seen;
   each_item("permissions", [&](const YamlValue& item) {
     const YamlFields fields(item, {"user", "vhost", "configure", "write", "read"});
     PermissionDefinition permission;
@@ -257,7 +257,7 @@ void DefinitionsReader::read_topic_permissions() {
 
 void DefinitionsReader::read_policies(std::string_view key, bool operators,
                                       std::vector<PolicyDefinition>* out) {
-  std::set<Key> seen;
+  std::set<ObjectKey> seen;
   each_item(key, [&](const YamlValue& item) {
     const YamlFields fields(
         item, {"name", "vhost", "pattern", "apply-to", "priority", "merge", "definition"});
@@ -313,7 +313,7 @@ void DefinitionsReader::read_exchanges() {
       if (routes_as == "x-router") arguments.fail(explanation(*error));
       arguments.fail(explanation(*error) + "; expected " + expected_arguments(error->text));
     }
-    if (!exchanges_.emplace(Key{exchange.vhost, exchange.name}, routes_as).second) {
+    if (!exchanges_.emplace(ObjectKey{exchange.vhost, exchange.name}, routes_as).second) {
       fail_duplicate(item, "exchange '" + exchange.name + "' in vhost '" + exchange.vhost + "'");
     }
     out_.exchanges.push_back(std::move(exchange));

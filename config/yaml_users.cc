@@ -14,7 +14,7 @@ namespace leveret::config {
 
 namespace {
 
-constexpr std::int64_t kLimitMax = 2147483647;
+constexpr std::int64_t kUserLimitMax = 2147483647;
 constexpr std::uint64_t kBytesRateMax = 1000000000000;
 constexpr std::string_view kSha256 = "rabbit_password_hashing_sha256";
 constexpr std::string_view kPassword = "password";
@@ -91,7 +91,7 @@ void read_password(const YamlFields& fields, UserDefinition* user) {
 PublishLimits read_publish_limits(const YamlFields& limits) {
   // 0 would stop a publisher for good, without a word to it.
   PublishLimits result;
-  result.max_rate = limits.limit_or("max_publish_rate", -1, -1, kLimitMax);
+  result.max_rate = limits.limit_or("max_publish_rate", -1, -1, kUserLimitMax);
   if (result.max_rate == 0) {
     limits.require("max_publish_rate")
         .fail_expected("messages a second from 1 on, or -1 for no limit");
@@ -116,8 +116,8 @@ UserDefinition read_user(const YamlValue& value) {
   if (const auto given = fields.find("limits")) {
     const YamlFields limits(
         *given, {"max_connections", "max_channels", "max_publish_rate", "max_publish_bytes_rate"});
-    user.limits.max_connections = limits.limit_or("max_connections", -1, -1, kLimitMax);
-    user.limits.max_channels = limits.limit_or("max_channels", -1, -1, kLimitMax);
+    user.limits.max_connections = limits.limit_or("max_connections", -1, -1, kUserLimitMax);
+    user.limits.max_channels = limits.limit_or("max_channels", -1, -1, kUserLimitMax);
     user.limits.publish = read_publish_limits(limits);
   }
   return user;

@@ -38,7 +38,7 @@ std::string negotiation_failure(const Negotiated& n) {
 }
 
 template <class M>
-bool is(const ConnectionStep& step) {
+bool is_method(const ConnectionStep& step) {
   return step.class_id == M::class_id && step.method_id == M::method_id;
 }
 
@@ -132,9 +132,9 @@ ConnectionStep::Kind ConnectionFsm::handshake_frame(const Frame& frame, Buffer& 
 }
 
 ConnectionStep::Kind ConnectionFsm::handshake_method(Buffer& out, ConnectionStep* step) {
-  if (state_ == State::kStarting && is<ConnectionStartOk>(*step)) return start_ok(step);
-  if (state_ == State::kTuning && is<ConnectionTuneOk>(*step)) return tune_ok(out, step);
-  if (state_ == State::kOpening && is<ConnectionOpen>(*step)) return open(step);
+  if (state_ == State::kStarting && is_method<ConnectionStartOk>(*step)) return start_ok(step);
+  if (state_ == State::kTuning && is_method<ConnectionTuneOk>(*step)) return tune_ok(out, step);
+  if (state_ == State::kOpening && is_method<ConnectionOpen>(*step)) return open(step);
   return unexpected_method(out, step);
 }
 

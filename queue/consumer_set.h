@@ -10,18 +10,24 @@
 
 namespace leveret::queue {
 
-// A consumer and its credit.
-struct QueueConsumer : boost::intrusive::list_base_hook<> {
-  ConsumerId id;
+// The terms on which a consumer gets messages, from its channel to its queue.
+struct ConsumerSpec {
+  // The server's own handle; comes back in effects.
   void* cookie = nullptr;
   bool no_ack = false;
   bool exclusive = false;
-  bool paused = false;
-  std::uint16_t prefetch = 0;
+  std::uint16_t prefetch = 0;  // unacked messages at most; 0: no limit; ignored with no_ack
   std::int32_t priority = 0;
+  // A message whose header cannot be made to fit is withheld from it: see Effect::withheld.
+  std::uint32_t frame_max = UINT32_MAX;
+};
+
+// A consumer and its credit.
+struct QueueConsumer : ConsumerSpec, boost::intrusive::list_base_hook<> {
+  ConsumerId id;
+  bool paused = false;
   std::uint32_t unacked = 0;
   std::uint64_t unacked_bytes = 0;  // memory, roughly
-  std::uint32_t frame_max = UINT32_MAX;
   // Messages whose headers it cannot take. They count as unacked until it leaves.
   std::vector<MessageSeq> withheld;
   bool withheld_too_many = false;

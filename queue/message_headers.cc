@@ -13,6 +13,24 @@ constexpr std::string_view kDeaths = "x-death";
 
 }  // namespace
 
+MessageRef rebuilt(const Message& message, const Changes& changes) {
+  return Message::copy_with(
+      message, {.exchange = changes.exchange.value_or(message.exchange()),
+                .routing_key = changes.routing_key.value_or(message.routing_key()),
+                .properties = changes.properties.value_or(message.properties()),
+                .body_size = message.body_size(),
+                .persistent = message.persistent(),
+                .priority = changes.priority.value_or(message.priority()),
+                .expiration_ms = changes.expiration_ms.value_or(message.expiration_ms())});
+}
+
+MessageRef with_publisher(const Message& message, std::string_view user) {
+  protocol::BasicProperties properties;
+  protocol::parse_properties(message.properties(), &properties);
+  properties.user_id = user;
+  return with_properties(message, properties);
+}
+
 MessageRef with_headers(const Message& message, protocol::FieldTable headers) {
   protocol::BasicProperties properties;
   protocol::parse_properties(message.properties(), &properties);
@@ -22,16 +40,7 @@ MessageRef with_headers(const Message& message, protocol::FieldTable headers) {
 
 MessageRef with_properties(const Message& message, const protocol::BasicProperties& properties) {
   const std::string encoded = protocol::encode_properties(properties);
-
-  Message::Parts parts;
-  parts.exchange = message.exchange();
-  parts.routing_key = message.routing_key();
-  parts.properties = encoded;
-  parts.body_size = message.body_size();
-  parts.persistent = message.persistent();
-  parts.priority = message.priority();
-  parts.expiration_ms = message.expiration_ms();
-  return Message::copy_with(message, parts);
+  return rebuilt(message, {.properties = encoded});
 }
 
 MessageRef with_shorter_history(const Message& message, std::uint32_t frame_max) {

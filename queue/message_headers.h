@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "protocol/field_table.h"
@@ -8,6 +9,21 @@
 #include "queue/message.h"
 
 namespace leveret::queue {
+
+// What a copy of a message has in place of the original's; see Message::Parts.
+struct Changes {
+  std::optional<std::string_view> exchange = {};
+  std::optional<std::string_view> routing_key = {};
+  std::optional<std::string_view> properties = {};
+  std::optional<std::uint8_t> priority = {};
+  std::optional<std::int64_t> expiration_ms = {};
+};
+// The one place that makes a message out of another: body and persistence stay.
+MessageRef rebuilt(const Message& message, const Changes& changes);
+
+// The same message with this user_id. So the broker records, in memory and on the disk, who has
+// published to a control queue; any other user_id has been checked at its publish.
+MessageRef with_publisher(const Message& message, std::string_view user);
 
 // A copy of the message. REQUIRES: delivery mode, priority and expiration are its own.
 MessageRef with_properties(const Message& message, const protocol::BasicProperties& properties);

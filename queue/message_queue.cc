@@ -17,25 +17,17 @@ constexpr std::uint64_t kMarkAhead = 4096;
 MessageQueue::MessageQueue(const QueueOptions& options, MonotonicMs now)
     : durable_(options.durable),
       auto_delete_(options.auto_delete),
-      page_sizes_(options.page_sizes),
       settings_(options.settings),
       ready_(options.settings.max_priority.value_or(0)),
       consumers_(options.settings.single_active_consumer),
-      last_used_(now),
-      journal_file_(options.journal_file),
-      thrifty_(options.thrifty) {
+      mark_(options.journal_file != nullptr),
+      paged_(options, settings_, ready_, deadlines_, mark_),
+      last_used_(now) {
   apply_deduplication();
 }
 
 MessageQueue::~MessageQueue() {
   consumers_.clear();
-}
-
-MonotonicMs MessageQueue::expiry(const Message& message, MonotonicMs published_at) const {
-  MonotonicMs at = kNever;
-  if (settings_.message_ttl_ms) at = published_at + *settings_.message_ttl_ms;
-  if (message.expiration_ms() >= 0) at = std::min(at, published_at + message.expiration_ms());
-  return at;
 }
 
 bool MessageQueue::would_overflow(const Message& message) const {
@@ -51,7 +43,7 @@ bool MessageQueue::would_overflow(const Message& message) const {
     waiting -= delivered;
   }
   return exceeds(settings_.max_length, waiting + dead_.size() + 1) ||
-         exceeds(settings_.max_length_bytes, bytes + dead_bytes_ + message.body_size());
+         exceeds(settings_.max_length_bytes, bytes + dead_.body_bytes() + message.body_size());
 }
 
 MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, MonotonicMs now,
@@ -62,7 +54,7 @@ MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, Mon
   entry.published_at = now;
   // In RabbitMQ its consumers would have had by now what waits for the end of the turn.
   if (!ready_.empty() && !held_back_ && (settings_.max_length || settings_.max_length_bytes) &&
-      paged_ == 0 && consumers_.any_ready()) {
+      paged_.count() == 0 && consumers_.any_ready()) {
     expire(now, effects);
     held_back_ = !ready_.empty();
   }
@@ -87,21 +79,21 @@ MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, Mon
       consumer = nullptr;
     }
     // The mark stands before the message in the journal, so nobody has to wait for it.
-    if (consumer != nullptr && mark_ != kEverything) {
-      request_mark(kEverything, last_seq_ - 1, effects);
+    if (consumer != nullptr && mark_.requested() != kEverything) {
+      mark_.request(kEverything, last_seq_ - 1, effects);
     }
     entry.appended = true;
-    entry.journal_file = journal_file();
+    entry.journal_file = paged_.journal_file();
     Effect append;
     append.kind = Effect::Kind::kAppend;
     append.seq = entry.seq;
     append.journal_file = entry.journal_file;
     append.published_at = now;
-    append.redelivered = last_seq_ <= mark_ && last_seq_ > durable_mark_;
+    append.redelivered = mark_.is_pending(last_seq_);
     append.message = message;
     effects->push_back(std::move(append));
   }
-  entry.expires_at = expiry(*message, now);
+  entry.expires_at = expiry(settings_, *message, now);
   if (consumer != nullptr) {
     deliver(*consumer, std::move(entry), effects);
     return PublishResult::kAccepted;
@@ -112,7 +104,7 @@ MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, Mon
     return PublishResult::kAccepted;
   }
   header_bytes_ = (7 * header_bytes_ + message->body_frame_at()) / 8;
-  add_deadline(entry);
+  paged_.add_deadline(entry);
   ready_.push(std::move(entry));
   if (!held_back_) enforce_limits(effects);
   return PublishResult::kAccepted;
@@ -132,7 +124,7 @@ void MessageQueue::enforce_limits(Effects* effects) {
                                   : ready_.lowest();
     if (const auto oldest = ready_.pop_oldest(level)) {
       discard(*oldest, DeadLetterReason::kMaxLength, effects);
-    } else if (!read_first_page(level, effects)) {
+    } else if (!paged_.read_first_page(level, effects)) {
       break;  // dropped once the page has come back
     }
   }
@@ -156,7 +148,7 @@ void MessageQueue::deliver(QueueConsumer& consumer, Entry entry, Effects* effect
     return withhold(consumer, std::move(entry));
   }
   effects->push_back(std::move(effect));
-  if (entry.appended) delivered_up_to_ = std::max(delivered_up_to_, entry.seq.value);
+  if (entry.appended) mark_.note_delivered(entry.seq.value);
   if (consumer.no_ack) {
     discard(entry, std::nullopt, effects);
     return;
@@ -191,7 +183,7 @@ void MessageQueue::hold(Entry entry, ConsumerId consumer) {
 void MessageQueue::discard(const Entry& entry, std::optional<DeadLetterReason> reason,
                            Effects* effects) {
   if (deduplication_) deduplication_->remove(entry.seq);
-  if (reason && settings_.keeps_dead_letters()) return keep_dead(entry, *reason, effects);
+  if (reason && settings_.keeps_dead_letters()) return dead_.keep(entry, *reason, effects);
   if (!unwritten_.empty()) unwritten_.erase(entry.seq.value);
   const bool dead_letter = reason && settings_.dead_letter_exchange;
   if (dead_letter || entry.appended) {
@@ -199,7 +191,7 @@ void MessageQueue::discard(const Entry& entry, std::optional<DeadLetterReason> r
     effect.kind = dead_letter ? Effect::Kind::kDeadLetter : Effect::Kind::kSettle;
     effect.seq = entry.seq;
     effect.appended = entry.appended;
-    effect.journal_file = needed_journal_file(entry);
+    effect.journal_file = paged_.needed_journal_file(entry);
     if (dead_letter) {
       effect.reason = *reason;
       effect.delivery_count = entry.delivery_count;
@@ -207,18 +199,13 @@ void MessageQueue::discard(const Entry& entry, std::optional<DeadLetterReason> r
       effect.message = entry.message;
     }
   }
-  if (entry.page != 0) settle_in_page(entry, effects);
+  if (entry.page != 0) paged_.settle_in_page(entry, effects);
 }
 
 ConsumerId MessageQueue::add_consumer(const ConsumerSpec& spec, MonotonicMs now) {
   last_used_ = now;
   QueueConsumer consumer;
-  consumer.cookie = spec.cookie;
-  consumer.no_ack = spec.no_ack;
-  consumer.exclusive = spec.exclusive;
-  consumer.prefetch = spec.prefetch;
-  consumer.priority = spec.priority;
-  consumer.frame_max = spec.frame_max;
+  static_cast<ConsumerSpec&>(consumer) = spec;
   return consumers_.add(std::move(consumer)).id;
 }
 
@@ -273,19 +260,19 @@ bool MessageQueue::pump(MonotonicMs now, std::size_t budget, Effects* effects) {
     if (budget == 0) return true;
     const Entry* front = ready_.front();
     if (front == nullptr) {
-      read_ahead(effects);
+      paged_.read_ahead(effects);
       // A page that could not be written has its messages at hand.
       if (ready_.front() == nullptr) return false;
       continue;
     }
     if (!may_deliver(*front)) {
-      if (front->seq.value > mark_) request_mark(kEverything, last_seq_, effects);
+      if (front->seq.value > mark_.requested()) mark_.request(kEverything, last_seq_, effects);
       return false;
     }
     QueueConsumer* consumer = consumers_.next();
     if (consumer == nullptr) return false;
     deliver(*consumer, ready_.pop_front(), effects);
-    if (paged_ > 0) read_ahead(effects);
+    if (paged_.count() > 0) paged_.read_ahead(effects);
     --budget;
   }
   held_back_ = false;
@@ -296,12 +283,12 @@ bool MessageQueue::ready_to_get(MonotonicMs now, Effects* effects) {
   last_used_ = now;
   expire(now, effects);
   if (ready_.empty()) return true;
-  read_ahead(effects);
+  paged_.read_ahead(effects);
   const Entry* front = ready_.front();
   if (front == nullptr) return false;
   if (may_deliver(*front)) return true;
-  if (front->seq.value > mark_) {
-    request_mark(consumers_.empty() ? last_seq_ + kMarkAhead : kEverything, last_seq_, effects);
+  if (front->seq.value > mark_.requested()) {
+    mark_.request(consumers_.empty() ? last_seq_ + kMarkAhead : kEverything, last_seq_, effects);
   }
   return false;
 }
@@ -318,26 +305,21 @@ std::optional<MessageQueue::Got> MessageQueue::get(bool no_ack, MonotonicMs now,
   Entry entry = ready_.pop_front();
   Got got{entry.seq,     std::move(message), entry.redelivered, entry.delivery_count,
           ready_.size(), entry.appended};
-  if (entry.appended) delivered_up_to_ = std::max(delivered_up_to_, entry.seq.value);
+  if (entry.appended) mark_.note_delivered(entry.seq.value);
   if (no_ack) {
     discard(entry, std::nullopt, effects);
   } else {
     hold(std::move(entry), ConsumerId{});
   }
-  if (paged_ > 0) read_ahead(effects);
+  if (paged_.count() > 0) paged_.read_ahead(effects);
   return got;
 }
 
 std::uint64_t MessageQueue::purge(Effects* effects) {
   const std::uint64_t count = ready_.size();
-  std::vector<PageNumber> in_pages;
-  for (const auto& [number, page] : pages_) {
-    if (!page->resident) in_pages.push_back(number);
-  }
-  for (PageNumber number : in_pages) settle_page(*pages_.find(number)->second, effects);
+  paged_.purge(deduplication_.get(), effects);
   while (!ready_.empty()) discard(ready_.pop_front(), std::nullopt, effects);
   deadlines_.clear();
-  forget_soon();
   return count;
 }
 
@@ -353,17 +335,14 @@ std::uint64_t MessageQueue::clear_for_deletion(Effects* effects) {
   const auto unacked = std::exchange(unacked_, {});
   for (const auto& [seq, held] : unacked) discard(held.entry, std::nullopt, effects);
   unacked_bytes_ = 0;
-  for (const auto& [seq, dead] : std::exchange(dead_, {})) {
-    discard(dead.entry, std::nullopt, effects);
-  }
-  dead_bytes_ = dead_waiting_ = 0;
-  retry_dead_at_ = kNever;
+  std::exchange(dead_, {}).for_each(
+      [&](const Entry& entry) { discard(entry, std::nullopt, effects); });
   return purge(effects);
 }
 
 QueueCounts MessageQueue::counts() const {
   return {ready_.size(),  unacked_.size(), consumers_.size(), ready_.body_bytes(),
-          unacked_bytes_, paged_,          dead_.size()};
+          unacked_bytes_, paged_.count(),  dead_.size()};
 }
 
 bool MessageQueue::has_exclusive_consumer() const {

@@ -4,7 +4,7 @@
 
 #include "queue/message_queue.h"
 
-// Settlements and settings changes of a queue.
+// Settlements, expiry and changes of the settings of a queue.
 namespace leveret::queue {
 namespace {
 
@@ -58,8 +58,8 @@ void MessageQueue::requeue(std::span<const MessageSeq> seqs, Effects* effects) {
       continue;
     }
     // Its count must survive, too.
-    if (settings_.delivery_limit && entry.appended) append_again(entry, effects);
-    add_deadline(entry);
+    if (settings_.delivery_limit && entry.appended) paged_.append_again(entry, effects);
+    paged_.add_deadline(entry);
     ready_.put_back(std::move(entry));
   }
   enforce_limits(effects);
@@ -68,7 +68,7 @@ void MessageQueue::requeue(std::span<const MessageSeq> seqs, Effects* effects) {
 void MessageQueue::undeliver(MessageSeq seq) {
   auto unacked = take_unacked(seq);
   if (!unacked) return;
-  add_deadline(unacked->entry);
+  paged_.add_deadline(unacked->entry);
   ready_.put_back(std::move(unacked->entry));
 }
 
@@ -81,24 +81,20 @@ void MessageQueue::apply_settings(const config::QueueSettings& settings, Monoton
   apply_deduplication();
   if (ttl_changed) {
     deadlines_.clear();
-    forget_soon();
+    paged_.review_deadlines();
     ready_.for_each([this](Entry& entry) {
-      entry.expires_at = expiry(*entry.message, entry.published_at);
+      entry.expires_at = expiry(settings_, *entry.message, entry.published_at);
       if (entry.expires_at == kNever) return;
       deadlines_.add({entry.expires_at, entry.seq, entry.message->priority()});
     });
     for (auto& [seq, unacked] : unacked_) {
-      unacked.entry.expires_at = expiry(*unacked.entry.message, unacked.entry.published_at);
-    }
-    pages_deadline_ = kNever;
-    for (const auto& [number, page] : pages_) {
-      pages_deadline_ = std::min(pages_deadline_, page_deadline(*page));
+      unacked.entry.expires_at =
+          expiry(settings_, *unacked.entry.message, unacked.entry.published_at);
     }
   }
   expire(now, effects);
   enforce_limits(effects);
-  if (dead_waiting_ > 0) retry_dead_at_ = now;
-  retry_dead(now, effects);
+  dead_.retry_at_once(now, effects);
 }
 
 void MessageQueue::apply_deduplication() {
@@ -110,15 +106,87 @@ void MessageQueue::apply_deduplication() {
   for (const auto& [seq, unacked] : unacked_) {
     deduplication_->add(*unacked.entry.message, unacked.entry.seq);
   }
-  for (const auto& [number, page] : pages_) {
-    if (page->resident || page->run == nullptr) continue;
-    for (const Entry& entry : alive_in_run(*page)) {
+  paged_.for_each_page([this](const Page& page) {
+    if (page.resident || page.run == nullptr) return;
+    for (const Entry& entry : paged_.alive_in_run(page)) {
       deduplication_->add(*entry.message, entry.seq);
+    }
+  });
+}
+
+void MessageQueue::touch(MonotonicMs now) {
+  last_used_ = now;
+}
+
+std::optional<Effect> MessageQueue::dead_letter_moved(MessageSeq seq, MonotonicMs now,
+                                                      Effects* effects) {
+  const std::optional<Entry> entry = dead_.take(seq, now);
+  if (!entry) return std::nullopt;
+  if (!unwritten_.empty()) unwritten_.erase(seq.value);
+  Effect settle;
+  settle.kind = Effect::Kind::kSettle;
+  settle.seq = seq;
+  settle.appended = entry->appended;
+  settle.journal_file = paged_.needed_journal_file(*entry);
+  paged_.settle_in_page(*entry, effects);
+  return settle;
+}
+
+void MessageQueue::dead_letter_failed(MessageSeq seq, MonotonicMs now, Effects* effects) {
+  KeptDeadLetters::Letter* letter = dead_.find_under_way(seq);
+  if (letter == nullptr) return;
+  if (!settings_.keeps_dead_letters()) {
+    const auto settle = dead_letter_moved(seq, now, effects);
+    if (settle->appended) effects->push_back(*settle);
+    return;
+  }
+  dead_.postpone(*letter, now);
+  // A letter whose own record is still to come is noted when it fails again.
+  if (letter->entry.appended && !unwritten_.contains(seq.value) && letter->note_death()) {
+    paged_.append_again(letter->entry, effects);
+  }
+}
+
+void MessageQueue::expire(MonotonicMs now, Effects* effects) {
+  if (paged_.deadline() <= now) paged_.look_at_due_pages(now, effects);
+  // They expire in their order, wherever they are, so that dead letters come in order, too.
+  const auto limit = std::min(paged_.unread_due(), PagedMessages::DuePoint{now + 1, 0});
+  while (const auto due = deadlines_.take_before(limit.at, MessageSeq(limit.seq))) {
+    if (held_back_ && consumers_.any_ready()) {
+      // It would have been delivered before it expired, and so would all others.
+      deadlines_.add(*due);
+      expires_next_at_ = now + 1;
+      return;
+    }
+    if (const auto entry = ready_.take(due->seq, due->priority)) {
+      discard(*entry, DeadLetterReason::kExpired, effects);
+    } else if (const auto paged = paged_.take_expired(due->seq, effects)) {
+      discard(*paged, DeadLetterReason::kExpired, effects);
     }
   }
 }
 
-void MessageQueue::touch(MonotonicMs now) {
+std::optional<MonotonicMs> MessageQueue::soonest_deadline() const {
+  std::optional<MonotonicMs> next = deadlines_.next();
+  if (next) next = std::max(*next, expires_next_at_);
+  next = paged_.next_look(next);
+  if (dead_.retry_at() != kNever) next = std::min(next.value_or(kNever), dead_.retry_at());
+  if (settings_.expires_ms && consumers_.empty()) {
+    const MonotonicMs unused_at = last_used_ + *settings_.expires_ms;
+    next = next ? std::min(*next, unused_at) : unused_at;
+  }
+  return next;
+}
+
+void MessageQueue::on_timer(MonotonicMs now, Effects* effects) {
+  expire(now, effects);
+  dead_.retry(now, effects);
+  if (!settings_.expires_ms || !consumers_.empty()) return;
+  if (last_used_ + *settings_.expires_ms > now) return;
+  Effect effect;
+  effect.kind = Effect::Kind::kExpired;
+  effects->push_back(std::move(effect));
+  // Once is enough; if the deletion does not come about, the clock starts again.
   last_used_ = now;
 }
 

@@ -31,9 +31,6 @@ add_library(leveret_server STATIC
   disk_space.cc
   durable_store.cc
   environment.cc
-  errors.cc
-  expiration.cc
-  extra_keys.cc
   idle_memory.cc
   joint_publish.cc
   listen_address.cc
@@ -83,7 +80,6 @@ add_library(leveret_server STATIC
   signals.cc
   socket_events.cc
   standard_files.cc
-  store_progress.cc
   token_bucket.cc
   transport.cc
   unacked_deliveries.cc

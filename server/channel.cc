@@ -6,12 +6,12 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
+#include "config/refusals.h"
 #include "protocol/frame_encoder.h"
 #include "protocol/methods.h"
 #include "server/ack_timeouts.h"
 #include "server/dead_letter.h"
 #include "server/direct_reply.h"
-#include "server/errors.h"
 #include "server/message_frames.h"
 #include "server/methods/dispatch.h"
 #include "server/methods/reply.h"
@@ -183,7 +183,7 @@ bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {
   entries.clear();
   const bool known = multiple ? unacked_.take_up_to(tag, &entries) : unacked_.take(tag, &entries);
   if (!known) {
-    fail(precondition_error("unknown delivery tag " + std::to_string(tag)));
+    fail(config::precondition_error("unknown delivery tag " + std::to_string(tag)));
     return false;
   }
   if (mode_ == Mode::kTransaction) {

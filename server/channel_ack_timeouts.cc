@@ -2,9 +2,9 @@
 #include <chrono>
 #include <utility>
 
+#include "config/refusals.h"
 #include "server/ack_timeouts.h"
 #include "server/channel.h"
-#include "server/errors.h"
 #include "server/session.h"
 
 // The part of a channel that sees to it that deliveries are acknowledged in time.
@@ -76,7 +76,7 @@ std::optional<MonotonicMs> Channel::check_ack_timeouts() {
   ack_timeouts_->forget_before(oldest->tag);
   const auto begin = std::chrono::steady_clock::now();
   if (const auto overdue = ack_timeouts_->find_overdue(now, unacked_)) {
-    session_fail(precondition_error(overdue_text(id_, *overdue)));
+    session_fail(config::precondition_error(overdue_text(id_, *overdue)));
     return std::nullopt;
   }
   const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(

@@ -3,10 +3,10 @@
 #include <set>
 #include <utility>
 
+#include "config/refusals.h"
 #include "protocol/methods.h"
 #include "server/channel.h"
 #include "server/dead_letter.h"
-#include "server/errors.h"
 #include "server/methods/reply.h"
 #include "server/session.h"
 
@@ -31,8 +31,8 @@ bool Channel::charge_transaction(const queue::Message& message, std::size_t queu
   tx_bytes_ += queue::memory_of(message) + queues * sizeof(queue::Entry);
   const std::uint64_t most = session_.settings().memory.delivery_budget;
   if (tx_bytes_ <= most || tx_publishes_.empty()) return true;
-  fail(precondition_error("transaction takes more than " + std::to_string(most >> 20) +
-                          " MiB of memory; commit more often, or raise memory_watermark"));
+  fail(config::precondition_error("transaction takes more than " + std::to_string(most >> 20) +
+                                  " MiB of memory; commit more often, or raise memory_watermark"));
   return false;
 }
 
@@ -126,7 +126,7 @@ void Channel::commit() {
 
 void Channel::finish_commit() {
   if (commit_refused_) {
-    fail(precondition_error("partial tx completion"));
+    fail(config::precondition_error("partial tx completion"));
   } else {
     reply(protocol::TxCommitOk{});
   }

@@ -19,10 +19,10 @@
 #include "queue/store/format_file.h"
 #include "queue/store/posix_disk.h"
 #include "queue/store/repair.h"
+#include "queue/store/store_progress.h"
 #include "queue/store/verify.h"
 #include "server/check_store_report.h"
 #include "server/data_directory.h"
-#include "server/store_progress.h"
 #include "server/system_clock.h"
 
 namespace leveret::server {
@@ -56,7 +56,7 @@ T value_of(store::DiskResult<T> result) {
   return std::move(*result);
 }
 
-StoreProgress progress(const char* what, const Clock& clock) {
+queue::store::StoreProgress progress(const char* what, const Clock& clock) {
   return {what, clock, [](const std::string& line) { std::fprintf(stderr, "%s\n", line.c_str()); }};
 }
 

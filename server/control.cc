@@ -3,8 +3,8 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
+#include "config/refusals.h"
 #include "exchange/delayed.h"
-#include "server/errors.h"
 #include "server/queue_host.h"
 #include "server/routers/routers.h"
 

@@ -2,10 +2,10 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
+#include "config/refusals.h"
 #include "exchange/delayed.h"
 #include "server/control.h"
 #include "server/delayed_message.h"
-#include "server/errors.h"
 
 // The queues in which x-delayed-message exchanges keep messages until they are due. Each exchange
 // has one; it comes and goes with the exchange, and is stored if that is. No route leads to it, no

@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "config/refusals.h"
 #include "server/control.h"
 #include "server/dead_letter.h"
-#include "server/errors.h"
 #include "server/queue_host.h"
 #include "server/routers/routers.h"
 
@@ -41,10 +41,10 @@ void Control::delete_queue(const QueueDeletion& wanted, const Reply<QueueDeleted
     return;
   }
   if (record.from_arguments.delays) {
-    return reply(loop_, {delay_queue_error(wanted.name, wanted.vhost), 0});
+    return reply(loop_, {config::delay_queue_error(wanted.name, wanted.vhost), 0});
   }
   if (record.exclusive && record.owner != wanted.connection) {
-    return reply(loop_, {locked_error(wanted.name, wanted.vhost), 0});
+    return reply(loop_, {config::locked_error(wanted.name, wanted.vhost), 0});
   }
   start_delete(*vhost, wanted.name, wanted.if_unused, wanted.if_empty, reply);
 }

@@ -2,11 +2,11 @@
 #include <utility>
 
 #include "config/exchange_rules.h"
+#include "config/refusals.h"
 #include "exchange/content/subscription.h"
 #include "exchange/delayed.h"
 #include "server/control.h"
 #include "server/delayed_message.h"
-#include "server/errors.h"
 #include "server/message_history.h"
 #include "server/routers/routers.h"
 
@@ -26,9 +26,9 @@ std::string exchange_text(const std::string& name, const std::string& vhost) {
 
 AmqpError inequivalent(const char* key, const std::string& object, std::string_view received,
                        std::string_view current) {
-  return precondition_error("inequivalent arg '" + std::string(key) + "' for " + object +
-                            ": received '" + std::string(received) + "' but current is '" +
-                            std::string(current) + "'");
+  return config::precondition_error("inequivalent arg '" + std::string(key) + "' for " + object +
+                                    ": received '" + std::string(received) + "' but current is '" +
+                                    std::string(current) + "'");
 }
 
 // A type as RabbitMQ prints it: an Erlang atom, which is quoted if a hyphen is in it.
@@ -37,7 +37,7 @@ std::string atom_text(std::string_view type) {
   return type.find('-') == std::string_view::npos ? name : "'" + name + "'";
 }
 
-std::string_view text(bool value) {
+std::string_view flag_text(bool value) {
   return value ? "true" : "false";
 }
 
@@ -48,8 +48,9 @@ std::optional<AmqpError> compare_router(const std::string& object,
   config::RouterSettings wanted = current;
   for (const auto& [key, value] : received) {
     if (config::set_router_key(key, value, &wanted) == nullptr && wanted == current) continue;
-    return precondition_error("inequivalent arg '" + std::string(key) + "' for " + object +
-                              ": received '" + value.to_text() + "' but current is another value");
+    return config::precondition_error("inequivalent arg '" + std::string(key) + "' for " + object +
+                                      ": received '" + value.to_text() +
+                                      "' but current is another value");
   }
   return std::nullopt;
 }
@@ -65,13 +66,15 @@ Control::ErrorResult Control::compare_exchange(const std::string& vhost,
     return inequivalent("type", object, atom_text(wanted.type), atom_text(type));
   }
   if (record.durable != wanted.durable) {
-    return inequivalent("durable", object, text(wanted.durable), text(record.durable));
+    return inequivalent("durable", object, flag_text(wanted.durable), flag_text(record.durable));
   }
   if (record.auto_delete != wanted.auto_delete) {
-    return inequivalent("auto_delete", object, text(wanted.auto_delete), text(record.auto_delete));
+    return inequivalent("auto_delete", object, flag_text(wanted.auto_delete),
+                        flag_text(record.auto_delete));
   }
   if (record.spec.internal != wanted.internal) {
-    return inequivalent("internal", object, text(wanted.internal), text(record.spec.internal));
+    return inequivalent("internal", object, flag_text(wanted.internal),
+                        flag_text(record.spec.internal));
   }
   if (is_router(record.spec)) {
     if (auto error =
@@ -86,7 +89,7 @@ Control::ErrorResult Control::compare_exchange(const std::string& vhost,
 
 void Control::declare_exchange(const ExchangeDeclaration& wanted, const Reply<ErrorResult>& reply) {
   Vhost* vhost = find_vhost(wanted.vhost);
-  if (vhost == nullptr) return reply(loop_, no_exchange_error(wanted.name, wanted.vhost));
+  if (vhost == nullptr) return reply(loop_, config::no_exchange_error(wanted.name, wanted.vhost));
   const auto at = vhost->exchanges.find(wanted.name);
   const std::size_t changes_before = turn_.changes.size();
   const auto again = [this, wanted, reply] { declare_exchange(wanted, reply); };
@@ -99,9 +102,9 @@ void Control::declare_exchange(const ExchangeDeclaration& wanted, const Reply<Er
     // Perhaps created a moment ago and not stored yet.
     return wait(changes_before, reply, again);
   }
-  if (wanted.passive) return reply(loop_, no_exchange_error(wanted.name, wanted.vhost));
+  if (wanted.passive) return reply(loop_, config::no_exchange_error(wanted.name, wanted.vhost));
   if (wanted.name.starts_with("amq.")) {
-    return reply(loop_, reserved_name_error("exchange", wanted.name));
+    return reply(loop_, config::reserved_name_error("exchange", wanted.name));
   }
   const auto type = exchange::parse_exchange_type(wanted.type);
   if (!type) {
@@ -180,7 +183,7 @@ void Control::delete_exchange(const std::string& vhost_name, const std::string& 
   const std::size_t changes_before = turn_.changes.size();
   if (vhost->exchanges.contains(name)) {
     if (if_unused && vhost->routes.source_count(name) > 0) {
-      return reply(loop_, precondition_error(exchange_text(name, vhost_name) + " in use"));
+      return reply(loop_, config::precondition_error(exchange_text(name, vhost_name) + " in use"));
     }
     Removal removal;
     take_exchange(*vhost, name, &removal);
@@ -288,7 +291,7 @@ void Control::change_binding(const BindingChange& change, const Reply<ErrorResul
   const auto nothing_to_do = [&] { wait(changes_before, reply, again); };
   if (!has_source) {
     if (!change.add) return nothing_to_do();
-    return reply(loop_, no_exchange_error(binding.source, change.vhost));
+    return reply(loop_, config::no_exchange_error(binding.source, change.vhost));
   }
   if (change.refusal_if_topic && has_topics(source->second.spec.type)) {
     return reply(loop_, change.refusal_if_topic);
@@ -296,13 +299,13 @@ void Control::change_binding(const BindingChange& change, const Reply<ErrorResul
   if (binding.to_exchange) {
     if (!vhost->exchanges.contains(binding.destination)) {
       if (!change.add) return nothing_to_do();
-      return reply(loop_, no_exchange_error(binding.destination, change.vhost));
+      return reply(loop_, config::no_exchange_error(binding.destination, change.vhost));
     }
   } else {
     const auto queue = vhost->queues.find(binding.destination);
     if (queue == vhost->queues.end() || queue->second.from_arguments.delays) {
       if (!change.add) return nothing_to_do();
-      return reply(loop_, no_queue_error(binding.destination, change.vhost));
+      return reply(loop_, config::no_queue_error(binding.destination, change.vhost));
     }
     if (queue->second.deleting) {
       queue->second.after_delete.push_back(again);
@@ -311,7 +314,7 @@ void Control::change_binding(const BindingChange& change, const Reply<ErrorResul
     // Taking away a binding that is not there is no access.
     if (queue->second.exclusive && queue->second.owner != change.connection &&
         (change.add || vhost->routes.contains(binding))) {
-      return reply(loop_, locked_error(binding.destination, change.vhost));
+      return reply(loop_, config::locked_error(binding.destination, change.vhost));
     }
   }
   if (change.add) {
@@ -325,8 +328,9 @@ void Control::change_binding(const BindingChange& change, const Reply<ErrorResul
     // Passed: a queue.
     if (source->second.spec.type == exchange::ExchangeType::kLocalRandom &&
         vhost->queues.at(binding.destination).from_arguments.type == config::QueueType::kQuorum) {
-      return reply(loop_, precondition_error("Queue type rabbit_quorum_queue not valid for this "
-                                             "exchange type"));
+      return reply(loop_,
+                   config::precondition_error("Queue type rabbit_quorum_queue not valid for this "
+                                              "exchange type"));
     }
   }
   if (change.add) {

@@ -2,8 +2,8 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
+#include "config/refusals.h"
 #include "server/control.h"
-#include "server/errors.h"
 #include "server/queue_host.h"
 
 // The control loop's work on queues.
@@ -17,12 +17,12 @@ namespace {
 // mail. Who declares more does that for others: the next ones live elsewhere.
 constexpr std::uint64_t kQueuesTogether = 1024;
 
-AmqpError inequivalent(const char* key, const std::string& name, const std::string& vhost,
-                       bool received, bool current) {
+AmqpError inequivalent_flag(const char* key, const std::string& name, const std::string& vhost,
+                            bool received, bool current) {
   const auto text = [](bool value) { return value ? "'true'" : "'false'"; };
-  return precondition_error("inequivalent arg '" + std::string(key) + "' for queue '" + name +
-                            "' in vhost '" + vhost + "': received " + text(received) +
-                            " but current is " + text(current));
+  return config::precondition_error("inequivalent arg '" + std::string(key) + "' for queue '" +
+                                    name + "' in vhost '" + vhost + "': received " +
+                                    text(received) + " but current is " + text(current));
 }
 
 }  // namespace
@@ -31,15 +31,15 @@ Control::ErrorResult Control::compare_queue(const Vhost& vhost, const QueueRecor
                                             const QueueDeclaration& wanted) const {
   const bool owner_matches = record.exclusive ? record.owner == wanted.connection : true;
   if (!owner_matches || (!wanted.passive && record.exclusive != wanted.exclusive)) {
-    return locked_error(wanted.name, vhost.name);
+    return config::locked_error(wanted.name, vhost.name);
   }
   if (wanted.passive) return std::nullopt;
   if (record.durable != wanted.durable) {
-    return inequivalent("durable", wanted.name, vhost.name, wanted.durable, record.durable);
+    return inequivalent_flag("durable", wanted.name, vhost.name, wanted.durable, record.durable);
   }
   if (record.auto_delete != wanted.auto_delete) {
-    return inequivalent("auto_delete", wanted.name, vhost.name, wanted.auto_delete,
-                        record.auto_delete);
+    return inequivalent_flag("auto_delete", wanted.name, vhost.name, wanted.auto_delete,
+                             record.auto_delete);
   }
   const std::string arguments = arguments_of(vhost, wanted, &record);
   return config::compare_queue_arguments({vhost.name, wanted.name},
@@ -62,7 +62,7 @@ std::string Control::arguments_of(const Vhost& vhost, const QueueDeclaration& wa
 void Control::declare_queue(const QueueDeclaration& wanted, const Reply<QueueDeclared>& reply) {
   Vhost* vhost = find_vhost(wanted.vhost);
   if (vhost == nullptr) {
-    return reply(loop_, {no_queue_error(wanted.name, wanted.vhost), {}});
+    return reply(loop_, {config::no_queue_error(wanted.name, wanted.vhost), {}});
   }
   const auto at = vhost->queues.find(wanted.name);
   if (at != vhost->queues.end()) {
@@ -83,7 +83,7 @@ void Control::declare_queue(const QueueDeclaration& wanted, const Reply<QueueDec
     return;
   }
   if (wanted.passive) {
-    return reply(loop_, {no_queue_error(wanted.name, wanted.vhost), {}});
+    return reply(loop_, {config::no_queue_error(wanted.name, wanted.vhost), {}});
   }
   if (wanted.refusal_if_new) return reply(loop_, {wanted.refusal_if_new, {}});
   // A connection that is gone already must not leave an exclusive queue behind.
@@ -110,12 +110,14 @@ Control::ErrorResult Control::create_queue(Vhost& vhost, const QueueDeclaration&
     return error;
   }
   if (wanted.server_named && record.from_arguments.type == config::QueueType::kQuorum) {
-    return precondition_error("Cannot declare a server-named queue for type rabbit_quorum_queue");
+    return config::precondition_error(
+        "Cannot declare a server-named queue for type rabbit_quorum_queue");
   }
   const std::int64_t queue_max = vhost.definition.limits.max_queues;
   if (queue_max >= 0 && queue_count(vhost) >= static_cast<std::uint64_t>(queue_max)) {
-    return precondition_error("cannot declare queue '" + wanted.name + "': queue limit in vhost '" +
-                              vhost.name + "' (" + std::to_string(queue_max) + ") is reached");
+    return config::precondition_error("cannot declare queue '" + wanted.name +
+                                      "': queue limit in vhost '" + vhost.name + "' (" +
+                                      std::to_string(queue_max) + ") is reached");
   }
   put_queue(vhost, wanted, std::move(record));
   return std::nullopt;

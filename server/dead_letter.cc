@@ -4,10 +4,12 @@
 #include <optional>
 #include <utility>
 
+#include "exchange/extra_keys.h"
 #include "protocol/properties.h"
+#include "queue/message_headers.h"
+#include "queue/store/open_record.h"
 #include "server/death_history.h"
 #include "server/delayed_message.h"
-#include "server/extra_keys.h"
 #include "server/joint_publish.h"
 #include "server/loop.h"
 #include "server/queue_host.h"
@@ -95,15 +97,10 @@ std::optional<DeadLetters::Way> DeadLetters::find_way(const Letter& letter, bool
 }
 
 queue::MessageRef DeadLetters::copy(const Letter& letter, const Way& way) {
-  const queue::Message& dead = *letter.effect.message;
-  queue::Message::Parts parts;
-  parts.exchange = letter.exchange;
-  parts.routing_key = letter.key();
-  parts.properties = way.properties;
-  parts.body_size = dead.body_size();
-  parts.persistent = dead.persistent();
-  parts.priority = dead.priority();
-  return queue::Message::copy_with(dead, parts);
+  return rebuilt(*letter.effect.message, {.exchange = letter.exchange,
+                                          .routing_key = letter.key(),
+                                          .properties = way.properties,
+                                          .expiration_ms = -1});
 }
 
 bool DeadLetters::has_remote(const std::vector<QueueId>& targets) const {
@@ -133,7 +130,7 @@ bool DeadLetters::publish_delayed(const Letter& letter) {
                                  resumed.message->properties(),
                                  resumed.message->body()};
   request.ignore_delay = true;
-  request.require_all = requires_all(request.headers);
+  request.require_all = exchange::requires_all(request.headers);
   loop_.router().route(*vhost->routes, request, &targets_);
   remember(loop_.router().histories(), resumed.message, vhost->routes->version());
   hand_over(letter, resumed.message, nullptr);
@@ -153,13 +150,12 @@ void DeadLetters::hand_over(const Letter& letter, const queue::MessageRef& messa
   }
   // It goes nowhere, or is not stored where it was.
   queue::store::QueueStore& store = loop_.store();
-  store.begin_record();
+  const queue::store::OpenRecord record(store, message);
   for (const QueueId& id : targets) {
     QueueHost* host = loop_.find_queue(id);
     if (host != nullptr && (!takes || takes(*host))) host->publish(message);
   }
   if (letter.effect.appended) store.settle_with_record(letter.source, letter.effect);
-  store.end_record(message);
 }
 
 }  // namespace leveret::server

@@ -2,6 +2,7 @@
 #include <memory>
 #include <utility>
 
+#include "queue/store/open_record.h"
 #include "server/dead_letter.h"
 #include "server/joint_publish.h"
 #include "server/loop.h"
@@ -47,13 +48,12 @@ void DeadLetters::move_here(const Letter& letter, const Way& way) {
   const queue::MessageRef message = copy(letter, way);
   remember(way.histories, message, way.routes);
   queue::store::QueueStore& store = loop_.store();
-  store.begin_record();
+  const queue::store::OpenRecord record(store, message);
   for (const QueueId& id : way.targets) {
     QueueHost* host = loop_.find_queue(id);
     if (host != nullptr && way.leads_to(*host)) host->publish(message);
   }
   loop_.find_queue(letter.queue_id)->dead_letter_moved(letter.effect.seq);
-  store.end_record(message);
 }
 
 void DeadLetters::move_jointly(const Letter& letter, const Way& way) {

@@ -3,9 +3,10 @@
 #include <limits>
 
 #include "exchange/delayed.h"
+#include "exchange/extra_keys.h"
 #include "protocol/properties.h"
-#include "server/expiration.h"
-#include "server/extra_keys.h"
+#include "queue/expiration.h"
+#include "queue/message_headers.h"
 
 namespace leveret::server {
 namespace {
@@ -18,7 +19,7 @@ constexpr std::int64_t kTogetherMs = 10000;
 std::string headers_after(protocol::FieldTable headers) {
   protocol::FieldTableBuilder after;
   for (const auto& entry : headers) {
-    if (entry.name == kBcc) continue;
+    if (entry.name == exchange::kBcc) continue;
     const std::int64_t ms =
         entry.name == exchange::kDelayHeader ? exchange::delay_of(entry.value) : 0;
     if (ms == 0) {
@@ -41,16 +42,9 @@ std::string delay_queue_name(std::string_view exchange) {
 queue::MessageRef hold_back(const queue::Message& message, std::int64_t wall_ms) {
   protocol::BasicProperties properties;
   protocol::parse_properties(message.properties(), &properties);
-  queue::Message::Parts parts;
-  parts.exchange = message.exchange();
-  parts.routing_key = message.routing_key();
-  parts.properties = message.properties();
-  parts.body_size = message.body_size();
-  parts.persistent = message.persistent();
-  parts.expiration_ms =
-      properties.headers ? exchange::delay_of(*properties.headers) : std::int64_t{0};
-  parts.priority = static_cast<std::uint8_t>((wall_ms + parts.expiration_ms) / kTogetherMs % 256);
-  return queue::Message::copy_with(message, parts);
+  const std::int64_t delay_ms = properties.headers ? exchange::delay_of(*properties.headers) : 0;
+  const auto priority = static_cast<std::uint8_t>((wall_ms + delay_ms) / kTogetherMs % 256);
+  return rebuilt(message, {.priority = priority, .expiration_ms = delay_ms});
 }
 
 Resumed resume(const queue::Message& held) {
@@ -58,25 +52,23 @@ Resumed resume(const queue::Message& held) {
   protocol::BasicProperties properties;
   protocol::parse_properties(held.properties(), &properties);
   if (properties.headers) {
-    // They were arrays when the message came.
-    static_cast<void>(read_extra_keys(*properties.headers, kCc, &resumed.extra_keys));
-    static_cast<void>(read_extra_keys(*properties.headers, kBcc, &resumed.extra_keys));
+    // Both headers were arrays when the message came.
+    static_cast<void>(
+        exchange::read_extra_keys(*properties.headers, exchange::kCc, &resumed.extra_keys));
+    static_cast<void>(
+        exchange::read_extra_keys(*properties.headers, exchange::kBcc, &resumed.extra_keys));
     resumed.headers = headers_after(*properties.headers);
     properties.headers = protocol::FieldTable(resumed.headers);
   }
   const std::string encoded = protocol::encode_properties(properties);
-  queue::Message::Parts parts;
-  parts.exchange = held.exchange();
-  parts.routing_key = held.routing_key();
-  parts.properties = encoded;
-  parts.body_size = held.body_size();
-  parts.persistent = held.persistent();
-  parts.priority = properties.priority.value_or(0);
-  // It was checked when the message came, and counts from now on.
+  std::int64_t expiration_ms = -1;
+  // The expiration was checked when the message came, and counts from now on.
   if (properties.expiration) {
-    static_cast<void>(parse_expiration(*properties.expiration, &parts.expiration_ms));
+    static_cast<void>(queue::parse_expiration(*properties.expiration, &expiration_ms));
   }
-  resumed.message = queue::Message::copy_with(held, parts);
+  resumed.message = rebuilt(held, {.properties = encoded,
+                                   .priority = properties.priority.value_or(0),
+                                   .expiration_ms = expiration_ms});
   return resumed;
 }
 

@@ -9,10 +9,10 @@
 #include <utility>
 
 #include "queue/store/posix_disk.h"
+#include "queue/store/store_progress.h"
 #include "server/broker.h"
 #include "server/loop.h"
 #include "server/processors.h"
-#include "server/store_progress.h"
 
 namespace leveret::server {
 namespace {
@@ -69,8 +69,8 @@ DurableStore::DurableStore(const std::string& directory, const config::Durabilit
   options.on_failed = [this](const std::string& what) { on_failed(what); };
   options.on_damage = report;
   options.recovery.threads = available_processors();
-  options.recovery.progress = StoreProgress("reading the journal", clock,
-                                            [](const auto& line) { spdlog::info("{}", line); });
+  options.recovery.progress = queue::store::StoreProgress(
+      "reading the journal", clock, [](const auto& line) { spdlog::info("{}", line); });
   options.on_disk_trouble = [](const std::string& what) {
     spdlog::warn("{}; trying again later", what);
   };

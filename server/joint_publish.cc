@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "queue/store/open_record.h"
 #include "server/loop.h"
 #include "server/queue_host.h"
 #include "server/session.h"
@@ -49,7 +50,7 @@ struct Part {
 
 Part publish_here(Loop& loop, const Joint& joint, const std::vector<QueueId>& queues) {
   Part part;
-  loop.store().begin_record();
+  queue::store::OpenRecord record(loop.store(), joint.message);
   for (const QueueId& id : queues) {
     QueueHost* host = loop.find_queue(id);
     if (host == nullptr || (joint.takes && !joint.takes(*host))) continue;
@@ -57,7 +58,7 @@ Part publish_here(Loop& loop, const Joint& joint, const std::vector<QueueId>& qu
     part.stored_apart |= host->settings().delays || host->settings().deduplicates;
   }
   bool apart = false;
-  part.targets = loop.store().hold_record(&apart);
+  part.targets = record.hold(&apart);
   part.stored_apart |= apart;
   return part;
 }

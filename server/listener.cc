@@ -58,7 +58,7 @@ bool concerns_one_connection(int error) {
   }
 }
 
-std::string text(const tcp::endpoint& endpoint) {
+std::string address_text(const tcp::endpoint& endpoint) {
   const std::string host = endpoint.address().to_string();
   return (endpoint.address().is_v6() ? "[" + host + "]" : host) + ":" +
          std::to_string(endpoint.port());
@@ -117,9 +117,9 @@ Listener::Listener(Broker& broker, Loop& loop, const tcp::endpoint& endpoint, Fa
     acceptor_.bind(endpoint);
     acceptor_.listen(kBacklog);
     acceptor_.non_blocking(true);
-    address_ = text(acceptor_.local_endpoint());
+    address_ = address_text(acceptor_.local_endpoint());
   } catch (const boost::system::system_error& error) {
-    throw ListenError("cannot listen on " + text(endpoint) + ": " + error.code().message(),
+    throw ListenError("cannot listen on " + address_text(endpoint) + ": " + error.code().message(),
                       error.code());
   }
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "queue/store/open_record.h"
 #include "server/broker.h"
 #include "server/dead_letter.h"
 #include "server/durable_store.h"
@@ -168,9 +169,9 @@ void Loop::handle(Mail& mail) {
 void Loop::handle_publish(PublishMail& mail) {
   PublishedMail answer{mail.from, mail.publish_seq, true, mail.message->footprint()};
   if (QueueHost* host = find_queue(mail.queue)) {
-    store_->begin_record();
+    queue::store::OpenRecord record(*store_, mail.message);
     answer.accepted = host->publish(mail.message);
-    if (store_->end_record(mail.message) && mail.publish_seq != 0) {
+    if (record.close() && mail.publish_seq != 0) {
       return send_when_durable(std::move(answer));
     }
   }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "protocol/amqp_error.h"
 #include "protocol/base/ids.h"
 #include "protocol/limits.h"
 #include "protocol/whole_publish.h"
@@ -35,5 +36,8 @@ inline bool may_relay_frames(const protocol::WholePublish& publish, std::uint32_
 // Header and body frames alone, behind basic.get-ok or basic.return.
 void write_content_frames(OutputQueue& output, std::uint32_t frame_max, ChannelId channel,
                           const queue::MessageRef& message);
+
+// The properties of a message do not fit a frame of the connection that is to get it.
+protocol::AmqpError header_too_large_error(const queue::Message& message, std::uint32_t frame_max);
 
 }  // namespace leveret::server

@@ -2,8 +2,8 @@
 
 #include <string_view>
 
+#include "exchange/extra_keys.h"
 #include "protocol/properties.h"
-#include "server/extra_keys.h"
 #include "server/loop.h"
 
 namespace leveret::server {
@@ -21,7 +21,7 @@ std::vector<QueueId> targets_of(Loop& loop, const VhostView& vhost,
   const protocol::FieldTable headers = properties.headers.value_or(protocol::FieldTable());
   std::vector<std::string> keys;
   // It was an array when the message came.
-  static_cast<void>(read_extra_keys(headers, kCc, &keys));
+  static_cast<void>(exchange::read_extra_keys(headers, exchange::kCc, &keys));
   const std::vector<std::string_view> extra(keys.begin(), keys.end());
   loop.router().route(*vhost.routes,
                       {binding.destination, message.routing_key(), extra, headers,

@@ -2,16 +2,17 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
+#include "config/refusals.h"
 #include "exchange/delayed.h"
+#include "exchange/extra_keys.h"
 #include "protocol/methods.h"
 #include "protocol/properties.h"
+#include "queue/expiration.h"
 #include "queue/message_headers.h"
+#include "queue/store/open_record.h"
 #include "server/broker.h"
 #include "server/channel.h"
 #include "server/direct_reply.h"
-#include "server/errors.h"
-#include "server/expiration.h"
-#include "server/extra_keys.h"
 #include "server/joint_publish.h"
 #include "server/message_frames.h"
 #include "server/routers/control_request.h"
@@ -36,10 +37,10 @@ void Channel::on_content_header(const protocol::ContentHeader& header, bool comp
   method_id_ = protocol::BasicPublish::method_id;
   const std::uint64_t size_max = session_.settings().limits.max_message_size;
   if (header.body_size > size_max) {
-    return refuse_publish(
-        precondition_error("message size " + std::to_string(header.body_size) +
-                           " is larger than configured max size " + std::to_string(size_max)),
-        complete);
+    return refuse_publish(config::precondition_error(
+                              "message size " + std::to_string(header.body_size) +
+                              " is larger than configured max size " + std::to_string(size_max)),
+                          complete);
   }
   if (auto error = authorize_publish()) return refuse_publish(std::move(*error), complete);
   incoming_.extra_keys.clear();
@@ -93,10 +94,10 @@ std::optional<AmqpError> Channel::authorize_publish() {
   }
   const std::string_view name = incoming_.exchange;
   if (!access->allows(config::Access::kWrite, name)) {
-    return refused_error("exchange", name, session_.vhost_name(), session_.user());
+    return config::refused_error("exchange", name, session_.vhost_name(), session_.user());
   }
   const auto info = routes.find_exchange(name);
-  if (!info) return no_exchange_error(name, session_.vhost_name());
+  if (!info) return config::no_exchange_error(name, session_.vhost_name());
   if (info->internal) {
     return protocol::make_error(protocol::ReplyCode::kAccessRefused,
                                 "cannot publish to internal exchange '" + std::string(name) +
@@ -112,8 +113,8 @@ std::optional<AmqpError> Channel::authorize_topic(std::string_view routing_key) 
       access->allows_topic(config::Access::kWrite, incoming_.exchange, routing_key)) {
     return std::nullopt;
   }
-  return topic_refused_error(routing_key, incoming_.exchange, session_.vhost_name(),
-                             session_.user());
+  return config::topic_refused_error(routing_key, incoming_.exchange, session_.vhost_name(),
+                                     session_.user());
 }
 
 std::optional<AmqpError> Channel::read_properties(std::string_view raw,
@@ -133,16 +134,18 @@ std::optional<AmqpError> Channel::read_properties(std::string_view raw,
   if (properties.user_id) incoming_.repeatable = false;
   if (properties.user_id && *properties.user_id != session_.user() &&
       !session_.user_may_impersonate()) {
-    return precondition_error("user_id property set to '" + std::string(*properties.user_id) +
-                              "' but authenticated user was '" + session_.user() + "'");
+    return config::precondition_error("user_id property set to '" +
+                                      std::string(*properties.user_id) +
+                                      "' but authenticated user was '" + session_.user() + "'");
   }
   if (properties.expiration) {
-    if (auto error = parse_expiration(*properties.expiration, &parts->expiration_ms)) return error;
+    if (auto error = queue::parse_expiration(*properties.expiration, &parts->expiration_ms))
+      return error;
   }
   if (properties.delivery_mode) {
     if (*properties.delivery_mode != 1 && *properties.delivery_mode != 2) {
-      return precondition_error("invalid message: {delivery_mode_unknown," +
-                                std::to_string(*properties.delivery_mode) + "}");
+      return config::precondition_error("invalid message: {delivery_mode_unknown," +
+                                        std::to_string(*properties.delivery_mode) + "}");
     }
     parts->persistent = *properties.delivery_mode == 2;
   }
@@ -157,7 +160,8 @@ std::optional<AmqpError> Channel::read_properties(std::string_view raw,
     incoming_.headers.assign(properties.headers->bytes());
   }
   if (properties.reply_to && *properties.reply_to == kReplyTo) {
-    if (reply_name_.empty()) return precondition_error("fast reply consumer does not exist");
+    if (reply_name_.empty())
+      return config::precondition_error("fast reply consumer does not exist");
     properties.reply_to = reply_name_;
     rewrite = true;
   }
@@ -173,15 +177,17 @@ std::optional<AmqpError> Channel::read_properties(std::string_view raw,
 
 std::optional<AmqpError> Channel::read_header_keys(FieldTable headers, std::string* without_bcc,
                                                    bool* rewrite) {
-  if (auto error = read_extra_keys(headers, kCc, &incoming_.extra_keys)) return error;
-  if (auto error = read_extra_keys(headers, kBcc, &incoming_.extra_keys)) return error;
-  incoming_.require_all = requires_all(headers);
+  if (auto error = exchange::read_extra_keys(headers, exchange::kCc, &incoming_.extra_keys))
+    return error;
+  if (auto error = exchange::read_extra_keys(headers, exchange::kBcc, &incoming_.extra_keys))
+    return error;
+  incoming_.require_all = exchange::requires_all(headers);
   const auto info = session_.vhost()->routes->find_exchange(incoming_.exchange);
   const bool delayed = info && info->type == exchange::ExchangeType::kDelayedMessage &&
                        exchange::delay_of(headers) > 0;
   // A message that is held back needs it once more; it goes when the delay is over.
-  if (headers.find(kBcc) && !delayed) {
-    *without_bcc = without(headers, kBcc);
+  if (headers.find(exchange::kBcc) && !delayed) {
+    *without_bcc = exchange::without(headers, exchange::kBcc);
     *rewrite = true;
   }
   if (info && has_topics(info->type)) {
@@ -310,7 +316,7 @@ std::uint32_t Channel::publish_to(const queue::MessageRef& message, std::uint64_
   }
   std::uint32_t pending = 0;
   queue::store::QueueStore& store = loop.store();
-  store.begin_record();
+  queue::store::OpenRecord record(store, message);
   for (const QueueId& id : queues) {
     if (id.loop == loop.index()) {
       // A queue that is gone counts as done, as in RabbitMQ.
@@ -324,7 +330,7 @@ std::uint32_t Channel::publish_to(const queue::MessageRef& message, std::uint64_
     session_.add_in_flight(message->footprint());
     ++pending;
   }
-  if (store.end_record(message) && publish_seq != 0) {
+  if (record.close() && publish_seq != 0) {
     if (store.failed()) {
       *refused = true;
     } else {

@@ -4,6 +4,8 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
+#include "config/refusals.h"
+#include "queue/store/open_record.h"
 #include "server/broker.h"
 #include "server/channel.h"
 #include "server/control.h"
@@ -11,7 +13,6 @@
 #include "server/delayed_message.h"
 #include "server/delivery_count.h"
 #include "server/effects_lease.h"
-#include "server/errors.h"
 #include "server/loop.h"
 #include "server/session.h"
 
@@ -91,11 +92,11 @@ bool QueueHost::publish(const queue::MessageRef& message) {
 // Other queues may have the message as it came, so this one is a record of its own.
 bool QueueHost::publish_delayed(const queue::Message& message) {
   const queue::MessageRef held = hold_back(message, loop_.wall_ms());
-  loop_.store().begin_record();
+  queue::store::OpenRecord record(loop_.store(), held);
   EffectsLease effects(loop_);
   const auto result = core_.publish(held, loop_.now(), effects.get());
   execute(*effects);
-  if (loop_.store().end_record(held)) loop_.store().note_appended();
+  if (record.close()) loop_.store().note_appended();
   return result == queue::MessageQueue::PublishResult::kAccepted;
 }
 
@@ -103,7 +104,7 @@ std::optional<protocol::AmqpError> QueueHost::check_owner(ConnectionId connectio
   if (identity_.exclusive_owner == ConnectionId{} || identity_.exclusive_owner == connection) {
     return std::nullopt;
   }
-  return locked_error(identity_.name, identity_.vhost);
+  return config::locked_error(identity_.name, identity_.vhost);
 }
 
 protocol::AmqpError QueueHost::in_use_error(const char* what) const {

@@ -11,7 +11,7 @@ namespace {
 
 constexpr int kPatienceMs = 1000;
 // A pipe that can be written to takes as much at once.
-constexpr std::size_t kPiece = 4096;
+constexpr std::size_t kErrorPiece = 4096;
 
 }  // namespace
 
@@ -28,7 +28,7 @@ void print_error(std::string_view text) {
   while (!rest.empty()) {
     pollfd ready{STDERR_FILENO, POLLOUT, 0};
     if (::poll(&ready, 1, kPatienceMs) <= 0) return;
-    const ssize_t size = ::write(STDERR_FILENO, rest.data(), std::min(rest.size(), kPiece));
+    const ssize_t size = ::write(STDERR_FILENO, rest.data(), std::min(rest.size(), kErrorPiece));
     if (size <= 0) return;
     rest.remove_prefix(static_cast<std::size_t>(size));
   }

@@ -33,7 +33,7 @@ tcp::endpoint endpoint_of(int descriptor, Ask ask) {
   return endpoint;
 }
 
-std::string text(const tcp::endpoint& endpoint) {
+std::string endpoint_text(const tcp::endpoint& endpoint) {
   return plain(endpoint.address()).to_string() + ":" + std::to_string(endpoint.port());
 }
 
@@ -50,7 +50,7 @@ Transport::Transport(int descriptor) : descriptor_(descriptor) {
   const tcp::endpoint peer = endpoint_of(descriptor_, ::getpeername);
   peer_host_ = plain(peer.address()).to_string();
   peer_is_loopback_ = plain(peer.address()).is_loopback();
-  name_ = text(peer) + " -> " + text(endpoint_of(descriptor_, ::getsockname));
+  name_ = endpoint_text(peer) + " -> " + endpoint_text(endpoint_of(descriptor_, ::getsockname));
 }
 
 Transport::Transport(Transport&& from) noexcept

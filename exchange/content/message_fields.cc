@@ -9,7 +9,6 @@ namespace {
 
 using config::rule::Field;
 using config::rule::Value;
-using Kind = Field::Kind;
 
 Value value_of(const std::optional<std::string_view>& text) {
   return text ? Value::of_text(*text) : Value{};
@@ -20,33 +19,33 @@ Value value_of(const std::optional<Number>& number) {
   return number ? Value::of_integer(static_cast<std::int64_t>(*number)) : Value{};
 }
 
-Value property(Kind kind, const protocol::BasicProperties& all) {
+Value property(Field::Kind kind, const protocol::BasicProperties& all) {
   switch (kind) {
-    case Kind::kContentType:
+    case Field::Kind::kContentType:
       return value_of(all.content_type);
-    case Kind::kContentEncoding:
+    case Field::Kind::kContentEncoding:
       return value_of(all.content_encoding);
-    case Kind::kDeliveryMode:
+    case Field::Kind::kDeliveryMode:
       return value_of(all.delivery_mode);
-    case Kind::kPriority:
+    case Field::Kind::kPriority:
       return value_of(all.priority);
-    case Kind::kCorrelationId:
+    case Field::Kind::kCorrelationId:
       return value_of(all.correlation_id);
-    case Kind::kReplyTo:
+    case Field::Kind::kReplyTo:
       return value_of(all.reply_to);
-    case Kind::kExpiration:
+    case Field::Kind::kExpiration:
       return value_of(all.expiration);
-    case Kind::kMessageId:
+    case Field::Kind::kMessageId:
       return value_of(all.message_id);
-    case Kind::kTimestamp:
+    case Field::Kind::kTimestamp:
       return value_of(all.timestamp);
-    case Kind::kType:
+    case Field::Kind::kType:
       return value_of(all.type);
-    case Kind::kUserId:
+    case Field::Kind::kUserId:
       return value_of(all.user_id);
-    case Kind::kAppId:
+    case Field::Kind::kAppId:
       return value_of(all.app_id);
-    case Kind::kClusterId:
+    case Field::Kind::kClusterId:
       return value_of(all.cluster_id);
     default:
       return {};
@@ -57,18 +56,18 @@ Value property(Kind kind, const protocol::BasicProperties& all) {
 
 Value MessageFields::get(const Field& field) {
   switch (field.kind) {
-    case Kind::kHeader: {
+    case Field::Kind::kHeader: {
       const auto header = request_->headers.find(field.name);
       return header ? Value::of_header(*header) : Value{};
     }
-    case Kind::kRoutingKey:
+    case Field::Kind::kRoutingKey:
       return Value::of_text(request_->routing_key);
-    case Kind::kExchange:
+    case Field::Kind::kExchange:
       return Value::of_text(request_->exchange);
-    case Kind::kSize:
+    case Field::Kind::kSize:
       return Value::of_integer(static_cast<std::int64_t>(request_->body.size()));
-    case Kind::kBody:
-    case Kind::kJson:
+    case Field::Kind::kBody:
+    case Field::Kind::kJson:
       return get_body(field);
     default:
       if (!properties_) protocol::parse_properties(request_->properties, &properties_.emplace());
@@ -79,7 +78,7 @@ Value MessageFields::get(const Field& field) {
 Value MessageFields::get_body(const Field& field) {
   body_asked_for_ = true;
   if (body_too_large_) return {};
-  if (field.kind == Kind::kBody) {
+  if (field.kind == Field::Kind::kBody) {
     if (!is_utf8_) is_utf8_ = protocol::valid_utf8(request_->body);
     return *is_utf8_ ? Value::of_text(request_->body) : Value{};
   }

@@ -13,7 +13,7 @@ namespace leveret::queue::store {
 namespace {
 
 // How often progress is told: a few milliseconds' work.
-constexpr std::uint64_t kReportBytes = 4u << 20;
+constexpr std::uint64_t kAliveReportBytes = 4u << 20;
 
 class AliveReader {
  public:
@@ -70,7 +70,7 @@ void AliveReader::read_file(const Journal::FileInfo& info, bool reports) {
   MessageRecord parsed;
   RecordReader reader(**file, info.name, 0, info.bytes, [](const Damage&) {});
   while (const auto record = reader.next()) {
-    if (record->offset - counted >= kReportBytes) count_up_to(record->offset);
+    if (record->offset - counted >= kAliveReportBytes) count_up_to(record->offset);
     if (record->type != RecordType::kMessage) continue;
     if (!parse_message_record(record->payload, &parsed)) continue;
     MessageRef message;

@@ -14,7 +14,7 @@
 namespace leveret::queue::store {
 namespace {
 
-constexpr std::uint64_t kReportBytes = 1024 * 1024;
+constexpr std::uint64_t kCheckReportBytes = 1024 * 1024;
 
 bool is_zero(std::string_view bytes) {
   return std::all_of(bytes.begin(), bytes.end(), [](char byte) { return byte == '\0'; });
@@ -146,7 +146,7 @@ void check_file(Disk& disk, const FileName& name, const FileCheck& check) {
       check.on_damage({text, record->offset + without_padding, record->padding.size(),
                        "bytes between two records are not zero"});
     }
-    if (reader.sound_end() - reported >= kReportBytes) {
+    if (reader.sound_end() - reported >= kCheckReportBytes) {
       check.on_bytes(reader.sound_end() - reported);
       reported = reader.sound_end();
     }

@@ -26,4 +26,7 @@ void append_queue_state(const QueueState& state, std::string* payload);
 // False: not such a payload.
 bool parse_queue_states(std::string_view payload, std::vector<QueueState>* states);
 
+// States of many small queues share a record of about this size.
+inline constexpr std::size_t kStateBytes = 64 * 1024;
+
 }  // namespace leveret::queue::store

@@ -20,11 +20,10 @@
 namespace leveret::queue::store {
 namespace {
 
-constexpr std::uint64_t kWriteBytes = 1024 * 1024;
+constexpr std::uint64_t kRepairWriteBytes = 1024 * 1024;
 // Pages of a damaged segment that are in memory at once.
 constexpr std::uint64_t kPagesBytes = 64 * 1024 * 1024;
-constexpr std::size_t kStateBytes = 64 * 1024;
-constexpr std::size_t kBlock = 4096;
+constexpr std::size_t kRepairBlock = 4096;
 
 // What the queue has in pages; its other messages go to the journal.
 struct RepairedQueue {
@@ -99,10 +98,10 @@ DiskFailure Repair::copy_stretch(const std::string& name, const Damage& damage, 
   if (auto error = damaged_.remove(name); error && error->code != ENOENT) return error;
   auto to = damaged_.open(name, Disk::OpenMode::kCreate);
   if (!to) return to.error();
-  std::vector<char> block(kBlock);
+  std::vector<char> block(kRepairBlock);
   for (std::uint64_t at = 0; at < damage.bytes; at += block.size()) {
     const std::uint64_t offset = damage.offset + at;
-    block.resize(std::min<std::uint64_t>(kBlock, damage.bytes - at));
+    block.resize(std::min<std::uint64_t>(kRepairBlock, damage.bytes - at));
     std::fill(block.begin(), block.end(), '\0');  // stands for what the disk does not give
     static_cast<void>(from.read_at(offset, block));
     const iovec part{block.data(), block.size()};
@@ -292,7 +291,7 @@ DiskFailure Repair::write_journal() {
     // It stands in an older file, too, as long as that is there.
     batch.add_message({entry.published_wall_ms, true}, entry.message, entry.targets, {});
     report(entry.message->image().size());
-    if (batch.bytes() < kWriteBytes) continue;
+    if (batch.bytes() < kRepairWriteBytes) continue;
     if (auto error = flush()) return error;
   }
   if (auto error = flush()) return error;

@@ -1,7 +1,7 @@
 #include <optional>
 #include <string>
 
-#include "server/errors.h"
+#include "config/refusals.h"
 #include "server/message_frames.h"
 #include "server/methods/basic_consume.h"
 #include "server/methods/dispatch.h"
@@ -72,7 +72,7 @@ void on_get(Channel& channel, std::string_view args) {
   const auto name = channel.resolve_queue_name(get.queue);
   if (!name || !require_access(channel, Access::kRead, "queue", *name)) return;
   Session& session = channel.session();
-  const protocol::AmqpError no_queue = no_queue_error(*name, session.vhost_name());
+  const protocol::AmqpError no_queue = config::no_queue_error(*name, session.vhost_name());
   const auto id = session.vhost()->routes->find_queue(*name);
   if (!id) return channel.fail(no_queue);
   // An answer that waited for memory would keep the acknowledgements behind it from being read.

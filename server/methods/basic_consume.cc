@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "config/arguments.h"
+#include "config/refusals.h"
 #include "server/direct_reply.h"
-#include "server/errors.h"
 #include "server/methods/dispatch.h"
 #include "server/methods/reply.h"
 
@@ -18,10 +18,10 @@ using protocol::ReplyCode;
 
 void consume_replies(Channel& channel, const protocol::BasicConsume& consume) {
   if (!consume.no_ack) {
-    return channel.fail(precondition_error("reply consumer cannot acknowledge"));
+    return channel.fail(config::precondition_error("reply consumer cannot acknowledge"));
   }
   if (channel.has_reply_consumer()) {
-    return channel.fail(precondition_error("reply consumer already set"));
+    return channel.fail(config::precondition_error("reply consumer already set"));
   }
   std::string tag =
       consume.consumer_tag.empty() ? channel.new_consumer_tag() : std::string(consume.consumer_tag);
@@ -63,8 +63,9 @@ void start_consuming(const Consuming& wanted) {
   Session& session = wanted.channel->session();
   session.await_queue<Result>(
       wanted.queue,
-      [request = wanted.request, no_queue = no_queue_error(wanted.name, session.vhost_name())](
-          QueueHost* host, const auto& reply) {
+      [request = wanted.request,
+       no_queue = config::no_queue_error(wanted.name, session.vhost_name())](QueueHost* host,
+                                                                             const auto& reply) {
         if (host == nullptr) return reply(QueueHost::ConsumeResult{no_queue, {}, 0});
         if (host->is_leaving()) return host->when_decided([reply] { reply(std::nullopt); });
         reply(host->consume(request));
@@ -99,7 +100,7 @@ void on_basic_consume(Channel& channel, std::string_view args) {
   if (!name || !require_access(channel, config::Access::kRead, "queue", *name)) return;
   Session& session = channel.session();
   const auto id = session.vhost()->routes->find_queue(*name);
-  if (!id) return channel.fail(no_queue_error(*name, session.vhost_name()));
+  if (!id) return channel.fail(config::no_queue_error(*name, session.vhost_name()));
   config::ConsumerArguments arguments;
   if (auto error = config::parse_consumer_arguments({session.vhost_name(), *name},
                                                     consume.arguments, &arguments)) {

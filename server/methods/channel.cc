@@ -1,4 +1,4 @@
-#include "server/errors.h"
+#include "config/refusals.h"
 #include "server/methods/dispatch.h"
 #include "server/methods/reply.h"
 

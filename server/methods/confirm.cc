@@ -1,4 +1,4 @@
-#include "server/errors.h"
+#include "config/refusals.h"
 #include "server/methods/dispatch.h"
 #include "server/methods/reply.h"
 
@@ -9,7 +9,7 @@ void on_confirm_method(Channel& channel, std::uint16_t method_id, std::string_vi
   protocol::ConfirmSelect select;
   if (!channel.decode(args, &select)) return;
   if (channel.mode() == Channel::Mode::kTransaction) {
-    return channel.fail(precondition_error("cannot switch from tx to confirm mode"));
+    return channel.fail(config::precondition_error("cannot switch from tx to confirm mode"));
   }
   channel.set_mode(Channel::Mode::kConfirm);
   if (!select.nowait) channel.reply(protocol::ConfirmSelectOk{});

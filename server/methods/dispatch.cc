@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "server/errors.h"
+#include "config/refusals.h"
 #include "server/methods/reply.h"
 
 namespace leveret::server {
@@ -35,7 +35,7 @@ std::optional<protocol::AmqpError> refuse_access(Channel& channel, config::Acces
   Session& session = channel.session();
   const std::string_view checked = kind == "exchange" && name.empty() ? "amq.default" : name;
   if (session.access()->allows(access, checked)) return std::nullopt;
-  return refused_error(kind, name, session.vhost_name(), session.user());
+  return config::refused_error(kind, name, session.vhost_name(), session.user());
 }
 
 bool require_access(Channel& channel, config::Access access, std::string_view kind,

@@ -4,8 +4,8 @@
 
 #include "config/arguments.h"
 #include "config/exchange_rules.h"
+#include "config/refusals.h"
 #include "server/control.h"
-#include "server/errors.h"
 #include "server/methods/dispatch.h"
 #include "server/methods/reply.h"
 #include "server/names.h"
@@ -54,7 +54,7 @@ ErrorResult refuse_router(Channel& channel, ExchangeDeclaration* wanted) {
   return announce ? refuse_access(channel, Access::kWrite, "exchange", *announce) : std::nullopt;
 }
 
-void on_declare(Channel& channel, std::string_view args) {
+void on_exchange_declare(Channel& channel, std::string_view args) {
   protocol::ExchangeDeclare declare;
   if (!channel.decode(args, &declare)) return;
   Session& session = channel.session();
@@ -73,7 +73,7 @@ void on_declare(Channel& channel, std::string_view args) {
         mild ? protocol::ReplyCode::kPreconditionFailed : protocol::ReplyCode::kCommandInvalid,
         "unknown exchange type '" + std::string(declare.type) + "'"));
   }
-  if (wanted.name.empty()) return channel.fail(default_exchange_error());
+  if (wanted.name.empty()) return channel.fail(config::default_exchange_error());
   if (!declare.passive) {
     if (!require_access(channel, Access::kConfigure, "exchange", wanted.name)) return;
     wanted.refusal_if_new = refuse_alternate(channel, wanted.name, declare.arguments);
@@ -87,11 +87,11 @@ void on_declare(Channel& channel, std::string_view args) {
       protocol::ExchangeDeclareOk{});
 }
 
-void on_delete(Channel& channel, std::string_view args) {
+void on_exchange_delete(Channel& channel, std::string_view args) {
   protocol::ExchangeDelete request;
   if (!channel.decode(args, &request)) return;
   const std::string name = strip_line_ends(request.exchange);
-  if (name.empty()) return channel.fail(default_exchange_error());
+  if (name.empty()) return channel.fail(config::default_exchange_error());
   if (!require_access(channel, Access::kConfigure, "exchange", name)) return;
   change_definitions(
       channel, request.nowait,
@@ -134,13 +134,13 @@ bool check_binding_access(Channel& channel, BindingChange* change) {
     return false;
   }
   if (binding.source.empty() || (binding.to_exchange && binding.destination.empty())) {
-    channel.fail(default_exchange_error());
+    channel.fail(config::default_exchange_error());
     return false;
   }
   if (!require_access(channel, Access::kRead, "exchange", binding.source)) return false;
   if (!session.access()->allows_topic(Access::kRead, binding.source, binding.routing_key)) {
-    change->refusal_if_topic = topic_refused_error(binding.routing_key, binding.source,
-                                                   session.vhost_name(), session.user());
+    change->refusal_if_topic = config::topic_refused_error(binding.routing_key, binding.source,
+                                                           session.vhost_name(), session.user());
   }
   return true;
 }
@@ -148,9 +148,9 @@ bool check_binding_access(Channel& channel, BindingChange* change) {
 void on_exchange_method(Channel& channel, std::uint16_t method_id, std::string_view args) {
   switch (method_id) {
     case protocol::ExchangeDeclare::method_id:
-      return on_declare(channel, args);
+      return on_exchange_declare(channel, args);
     case protocol::ExchangeDelete::method_id:
-      return on_delete(channel, args);
+      return on_exchange_delete(channel, args);
     case protocol::ExchangeBind::method_id:
       return on_binding<protocol::ExchangeBind>(channel, args, true, protocol::ExchangeBindOk{});
     case protocol::ExchangeUnbind::method_id:

@@ -3,10 +3,10 @@
 #include <utility>
 
 #include "config/arguments.h"
+#include "config/refusals.h"
 #include "server/broker.h"
 #include "server/control.h"
 #include "server/direct_reply.h"
-#include "server/errors.h"
 #include "server/methods/dispatch.h"
 #include "server/methods/reply.h"
 #include "server/names.h"
@@ -46,7 +46,7 @@ void declare_reply_name(Channel& channel, const std::string& name, bool nowait) 
   };
   if (name == kReplyTo) return exists();
   const auto no_queue = [&channel, name] {
-    channel.fail(no_queue_error(name, channel.session().vhost_name()));
+    channel.fail(config::no_queue_error(name, channel.session().vhost_name()));
   };
   const auto address = parse_direct_reply_name(name);
   Session& session = channel.session();
@@ -72,7 +72,7 @@ ErrorResult refuse_dead_letter(Channel& channel, const std::string& name,
   return refuse_access(channel, Access::kWrite, "exchange", *target);
 }
 
-void on_declare(Channel& channel, std::string_view args) {
+void on_queue_declare(Channel& channel, std::string_view args) {
   protocol::QueueDeclare declare;
   if (!channel.decode(args, &declare)) return;
   Session& session = channel.session();
@@ -94,7 +94,7 @@ void on_declare(Channel& channel, std::string_view args) {
       wanted.name = random_name("amq.gen-");
       wanted.server_named = true;
     } else if (wanted.name.starts_with("amq.")) {
-      return channel.fail(reserved_name_error("queue", wanted.name));
+      return channel.fail(config::reserved_name_error("queue", wanted.name));
     }
     if (!require_access(channel, Access::kConfigure, "queue", wanted.name)) return;
     wanted.refusal_if_new = refuse_dead_letter(channel, wanted.name, declare.arguments);
@@ -158,7 +158,7 @@ void on_purge(Channel& channel, std::string_view args) {
   const auto name = channel.resolve_queue_name(purge.queue);
   if (!name || !require_access(channel, Access::kRead, "queue", *name)) return;
   Session& session = channel.session();
-  const AmqpError no_queue = no_queue_error(*name, session.vhost_name());
+  const AmqpError no_queue = config::no_queue_error(*name, session.vhost_name());
   const auto id = session.vhost()->routes->find_queue(*name);
   if (!id) return channel.fail(no_queue);
   session.await_queue<Purged>(
@@ -177,7 +177,7 @@ void on_purge(Channel& channel, std::string_view args) {
       [](Loop&, const Purged&) {});
 }
 
-void on_delete(Channel& channel, std::string_view args) {
+void on_queue_delete(Channel& channel, std::string_view args) {
   protocol::QueueDelete request;
   if (!channel.decode(args, &request)) return;
   const auto name = channel.resolve_queue_name(request.queue);
@@ -211,7 +211,7 @@ void on_delete(Channel& channel, std::string_view args) {
 void on_queue_method(Channel& channel, std::uint16_t method_id, std::string_view args) {
   switch (method_id) {
     case protocol::QueueDeclare::method_id:
-      return on_declare(channel, args);
+      return on_queue_declare(channel, args);
     case protocol::QueueBind::method_id:
       return on_bind(channel, args, true);
     case protocol::QueueUnbind::method_id:
@@ -219,7 +219,7 @@ void on_queue_method(Channel& channel, std::uint16_t method_id, std::string_view
     case protocol::QueuePurge::method_id:
       return on_purge(channel, args);
     case protocol::QueueDelete::method_id:
-      return on_delete(channel, args);
+      return on_queue_delete(channel, args);
     default:
       return refuse_unknown_method(channel);
   }

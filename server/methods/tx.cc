@@ -1,4 +1,4 @@
-#include "server/errors.h"
+#include "config/refusals.h"
 #include "server/methods/dispatch.h"
 #include "server/methods/reply.h"
 
@@ -18,7 +18,7 @@ void on_tx_method(Channel& channel, std::uint16_t method_id, std::string_view ar
     case protocol::TxSelect::method_id:
       if (!expect_no_arguments<protocol::TxSelect>(channel, args)) return;
       if (channel.mode() == Channel::Mode::kConfirm) {
-        return channel.fail(precondition_error("cannot switch from confirm to tx mode"));
+        return channel.fail(config::precondition_error("cannot switch from confirm to tx mode"));
       }
       channel.set_mode(Channel::Mode::kTransaction);
       return channel.reply(protocol::TxSelectOk{});
@@ -30,7 +30,7 @@ void on_tx_method(Channel& channel, std::uint16_t method_id, std::string_view ar
         return;
       }
       if (channel.mode() != Channel::Mode::kTransaction) {
-        return channel.fail(precondition_error("channel is not transactional"));
+        return channel.fail(config::precondition_error("channel is not transactional"));
       }
       if (method_id == protocol::TxCommit::method_id) return channel.commit();
       channel.rollback();

@@ -2,9 +2,9 @@
 
 #include <utility>
 
+#include "config/refusals.h"
 #include "protocol/properties.h"
 #include "queue/message_headers.h"
-#include "server/errors.h"
 
 namespace leveret::server {
 namespace {
@@ -35,7 +35,8 @@ std::optional<Refusal> read_into(const queue::Message& message, const RouterName
 
   const std::string& queue = request->message.queue;
   const auto refused = [&](std::string_view kind, const std::string& name) {
-    return Refusal{"access-refused", refused_error(kind, name, router.vhost, request->user).text};
+    return Refusal{"access-refused",
+                   config::refused_error(kind, name, router.vhost, request->user).text};
   };
   if (!access->allows(Access::kWrite, queue)) return refused("queue", queue);
   if (!access->allows(Access::kRead, router.exchange)) return refused("exchange", router.exchange);
@@ -44,13 +45,6 @@ std::optional<Refusal> read_into(const queue::Message& message, const RouterName
 }
 
 }  // namespace
-
-queue::MessageRef with_publisher(const queue::Message& message, std::string_view user) {
-  protocol::BasicProperties properties;
-  protocol::parse_properties(message.properties(), &properties);
-  properties.user_id = user;
-  return with_properties(message, properties);
-}
 
 ControlRequest read_control_request(const queue::Message& message, const RouterName& router,
                                     const config::AccessTable& users) {

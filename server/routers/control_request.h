@@ -40,10 +40,6 @@ using ControlRequests = std::vector<ControlRequest>;
 // be done now. Called on any loop.
 using ControlAnswer = std::function<void(Loop&, std::optional<ControlRequests>)>;
 
-// The same message with this user_id. So the broker records, in memory and on the disk, who has
-// published to a control queue; any other user_id has been checked at its publish.
-queue::MessageRef with_publisher(const queue::Message& message, std::string_view user);
-
 // Parses the message, and refuses it unless its publisher could make the binding with queue.bind.
 ControlRequest read_control_request(const queue::Message& message, const RouterName& router,
                                     const config::AccessTable& users);

@@ -5,8 +5,8 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
+#include "config/refusals.h"
 #include "exchange/delayed.h"
-#include "server/errors.h"
 #include "server/routers/control_queue_reader.h"
 #include "server/routers/router_messages.h"
 
@@ -45,11 +45,12 @@ Control::ErrorResult Control::Routers::provide_control_queue(
   if (name.empty()) return std::nullopt;
   const auto queue = vhost.queues.find(name);
   if (queue == vhost.queues.end()) return create_durable_queue(vhost, name);
-  if (queue->second.exclusive) return locked_error(name, vhost.name);
+  if (queue->second.exclusive) return config::locked_error(name, vhost.name);
   const auto reader = readers_.find(queue->second.id);
   if (reader == readers_.end() || reader->second.exchange == exchange) return std::nullopt;
-  return precondition_error("queue '" + name + "' in vhost '" + vhost.name +
-                            "' is the control queue of exchange '" + reader->second.exchange + "'");
+  return config::precondition_error("queue '" + name + "' in vhost '" + vhost.name +
+                                    "' is the control queue of exchange '" +
+                                    reader->second.exchange + "'");
 }
 
 void Control::Routers::note_changed(const Vhost& vhost, const exchange::ExchangeSpec& spec) {

@@ -1,8 +1,8 @@
 #include <algorithm>
 #include <spdlog/spdlog.h>
 
+#include "config/refusals.h"
 #include "exchange/content/subscription.h"
-#include "server/errors.h"
 #include "server/routers/routers.h"
 
 // Control messages become bindings, and bindings whose time is up go.
@@ -60,7 +60,7 @@ std::optional<Refusal> Control::Routers::provide_recipient(Vhost& vhost,
                                                            const ControlRequest& request) {
   const std::string& name = request.message.queue;
   const Refusal forbidden{"access-refused",
-                          refused_error("queue", name, vhost.name, request.user).text};
+                          config::refused_error("queue", name, vhost.name, request.user).text};
   if (const auto at = vhost.queues.find(name); at != vhost.queues.end()) {
     const QueueRecord& queue = at->second;
     if (queue.from_arguments.delays || readers_.contains(queue.id)) return forbidden;
@@ -69,10 +69,10 @@ std::optional<Refusal> Control::Routers::provide_recipient(Vhost& vhost,
     if (owner != control_.connections_.end() && owner->second.info.user == request.user) {
       return std::nullopt;
     }
-    return Refusal{"access-refused", locked_error(name, vhost.name).text};
+    return Refusal{"access-refused", config::locked_error(name, vhost.name).text};
   }
   if (!router.router.declares_queues) {
-    return Refusal{"no-queue", no_queue_error(name, vhost.name).text};
+    return Refusal{"no-queue", config::no_queue_error(name, vhost.name).text};
   }
   if (request.message.op == exchange::ControlMessage::Op::kUnsubscribe) return std::nullopt;
   if (!request.may_declare) return forbidden;

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <type_traits>
 
+#include "queue/store/open_record.h"
 #include "tests/sim/trace.h"
 
 namespace leveret::sim {
@@ -192,7 +193,7 @@ void Life::publish(std::size_t index, const Message::Parts& parts, std::size_t b
   if (remote && queues.size() > 1 && message->persistent()) {
     return publish_jointly(index, id, message, queues);
   }
-  loop.store->begin_record();
+  OpenRecord record(*loop.store, message);
   for (QueueName name : queues) {
     Host& target = *host(name);
     if (target.plan().loop == index) {
@@ -202,12 +203,12 @@ void Life::publish(std::size_t index, const Message::Parts& parts, std::size_t b
     const std::size_t home = target.plan().loop;
     send(index, home, [this, home, id, name, message] {
       Loop& there = loops_[home];
-      there.store->begin_record();
+      OpenRecord own(*there.store, message);
       if (Host* alive = host(name)) alive->publish(message, id);
-      if (there.store->end_record(message)) confirm_when_durable(home, id, {name});
+      if (own.close()) confirm_when_durable(home, id, {name});
     });
   }
-  if (loop.store->end_record(message)) confirm_when_durable(index, id, queues);
+  if (record.close()) confirm_when_durable(index, id, queues);
 }
 
 void Life::publish_jointly(std::size_t index, Id id, const MessageRef& message,
@@ -242,14 +243,14 @@ void Life::start_joint(const std::shared_ptr<Joint>& joint) {
 Life::Part Life::publish_part(std::size_t index, const Joint& joint) {
   Part part;
   Loop& loop = loops_[index];
-  loop.store->begin_record();
+  OpenRecord record(*loop.store, joint.message);
   for (QueueName name : joint.queues) {
     Host* target = host(name);
     if (target != nullptr && target->plan().loop == index) {
       target->publish(joint.message, joint.id, true);
     }
   }
-  part.places = loop.store->hold_record();
+  part.places = record.hold();
   for (const MessageTarget& place : part.places) held_[{place.place.queue, place.place.seq}] = {};
   // They are written by the loop that has heard of all parts.
   for (const Note& note : loop.notes) {
@@ -364,7 +365,7 @@ void Life::publish_letter(std::size_t index, const Letter& letter) {
     loop.store->settle_later(letter.key, letter.effect);
     return start_joint(joint);
   }
-  loop.store->begin_record();
+  OpenRecord record(*loop.store, message);
   for (QueueName name : targets) {
     host(name)->publish(message, id);
     note_moved(letter, name, id);
@@ -377,7 +378,7 @@ void Life::publish_letter(std::size_t index, const Letter& letter) {
     }
     loop.store->settle_with_record(letter.key, letter.effect);
   }
-  loop.store->end_record(message);
+  record.close();
 }
 
 }  // namespace leveret::sim

@@ -6,12 +6,12 @@
 namespace leveret::bench {
 namespace {
 
-constexpr std::uint64_t kConnections = 8;
+constexpr std::uint64_t kChurnConnections = 8;
 
 }  // namespace
 
 Churn::Churn(const Options& options) : options_(options) {
-  for (std::uint64_t i = 0; i < options.connections.value_or(kConnections); ++i) {
+  for (std::uint64_t i = 0; i < options.connections.value_or(kChurnConnections); ++i) {
     lanes_.push_back(std::make_unique<Lane>());
   }
 }

@@ -19,15 +19,15 @@
 namespace leveret::bench {
 namespace {
 
-constexpr std::uint64_t kQueues = 100;
+constexpr std::uint64_t kFanoutQueues = 100;
 constexpr std::uint64_t kUnderWay = 16;
-constexpr std::size_t kTimeBytes = 8;
+constexpr std::size_t kStampBytes = 8;
 
 }  // namespace
 
 void run_fanout(const Options& options, Report* report) {
-  if (options.size < kTimeBytes) throw BenchError("fanout: --size must be at least 8");
-  const std::uint64_t queues = options.queues.value_or(kQueues);
+  if (options.size < kStampBytes) throw BenchError("fanout: --size must be at least 8");
+  const std::uint64_t queues = options.queues.value_or(kFanoutQueues);
   const std::uint64_t consumers = options.consumers.value_or(1);
   const std::uint64_t window = options.confirms.value_or(kUnderWay);
   if (consumers == 0 || window == 0) {

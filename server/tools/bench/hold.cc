@@ -10,7 +10,7 @@
 namespace leveret::bench {
 namespace {
 
-constexpr int kNapMs = 100;
+constexpr int kHoldNapMs = 100;
 
 std::atomic<bool> signalled{false};
 static_assert(std::atomic<bool>::is_always_lock_free);  // for a signal handler
@@ -33,7 +33,7 @@ void hold() {
   pollfd wait{input_has_an_end() ? STDIN_FILENO : -1, POLLIN, 0};
   while (!signalled) {
     // Naps: a signal may go to another thread.
-    if (::poll(&wait, 1, kNapMs) <= 0) continue;
+    if (::poll(&wait, 1, kHoldNapMs) <= 0) continue;
     char bytes[256];
     if (::read(STDIN_FILENO, bytes, sizeof bytes) <= 0) return;
   }

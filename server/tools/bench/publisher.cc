@@ -16,7 +16,7 @@ namespace {
 constexpr std::size_t kWriteBytes = 64 * 1024;
 // One connection does not keep others waiting for longer.
 constexpr int kWritesMax = 4;
-constexpr int kNapMs = 50;
+constexpr int kPublisherNapMs = 50;
 
 // The only thread that changes it.
 void add(std::atomic<std::uint64_t>* counter, std::uint64_t n) {
@@ -116,7 +116,7 @@ void Publisher::publish(std::uint64_t time_ns, const std::atomic<bool>& stop) {
     pending_.remove_prefix(taken);
     if (taken > 0) continue;
     pollfd wait{socket(), POLLOUT, 0};
-    ::poll(&wait, 1, kNapMs);
+    ::poll(&wait, 1, kPublisherNapMs);
   }
 }
 

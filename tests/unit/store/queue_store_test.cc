@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 #include <utility>
 
+#include "queue/store/open_record.h"
 #include "queue_store_fixture.h"
 
 namespace leveret::queue::store {
@@ -117,18 +118,18 @@ TEST_F(QueueStoreTest, GetWaitsUntilTheDeliveryMarkIsDurable) {
 TEST_F(QueueStoreTest, MessageThatDiesWhileItIsPublishedIsNotBack) {
   QueueStore& loop = rig().loop();
   const MessageRef dying = message("a");
-  loop.begin_record();
+  OpenRecord outer(loop, dying);
   StoreRig::Queue& source = publish_without_time(dying);
   ASSERT_EQ(source.dead_letters().size(), 1u);
   Effects effects;
   // Its dead letter is published while its own record is still open.
-  loop.begin_record();
   const MessageRef letter = message("letter");
+  OpenRecord record(loop, letter);
   rig().queue(2).core().publish(letter, 0, &effects);
   rig().queue(2).execute(effects);
   loop.settle_with_record(source.key, source.dead_letters()[0]);
-  EXPECT_TRUE(loop.end_record(letter));
-  EXPECT_TRUE(loop.end_record(dying)) << "its confirm must wait for the letter";
+  EXPECT_TRUE(record.close());
+  EXPECT_TRUE(outer.close()) << "its confirm must wait for the letter";
   rig().turn();
   kill();
   EXPECT_EQ(on_disk(1), "");
@@ -139,11 +140,11 @@ TEST_F(QueueStoreTest, HeldMessageIsSettledBehindItsRecord) {
   StoreRig::Queue& queue = rig().queue(1);
   QueueStore& loop = rig().loop();
   const MessageRef held = message("a");
-  loop.begin_record();
+  OpenRecord record(loop, held);
   Effects effects;
   queue.core().publish(held, 0, &effects);
   queue.execute(effects);
-  const auto places = loop.hold_record();
+  const auto places = record.hold();
   Effects purged;
   queue.core().purge(&purged);
   queue.execute(purged);
@@ -160,11 +161,11 @@ TEST_F(QueueStoreTest, HeldMessageIsDeliveredBehindItsRecordAndTheNextBehindIt) 
   StoreRig::Queue& queue = rig().queue(1);
   QueueStore& loop = rig().loop();
   const MessageRef held = message("a");
-  loop.begin_record();
+  OpenRecord record(loop, held);
   Effects effects;
   queue.core().publish_unwritten(held, 0, &effects);
   queue.execute(effects);
-  const auto places = loop.hold_record();
+  const auto places = record.hold();
   queue.publish("b");
   rig().settle_down();
   EXPECT_FALSE(queue.core().ready_to_get(0, &effects));
@@ -182,11 +183,12 @@ TEST_F(QueueStoreTest, HeldMessageIsDeliveredBehindItsRecordAndTheNextBehindIt) 
 TEST_F(QueueStoreTest, HeldMessageThatDiesIsWaitedForNoMore) {
   StoreRig::Queue& queue = rig().queue(1);
   QueueStore& loop = rig().loop();
-  loop.begin_record();
+  const MessageRef held = message("a");
+  OpenRecord record(loop, held);
   Effects effects;
-  queue.core().publish_unwritten(message("a"), 0, &effects);
+  queue.core().publish_unwritten(held, 0, &effects);
   queue.execute(effects);
-  loop.hold_record();
+  record.hold();
   queue.core().purge(&effects);
   queue.execute(effects);
   queue.publish("b");
@@ -199,11 +201,11 @@ TEST_F(QueueStoreTest, HeldMessageOfAPageIsSettledBehindItsRecordToo) {
   QueueStore& loop = rig().loop();
   for (int i = 0; i < 6; ++i) queue.publish(std::string(100, 'a'));
   const MessageRef held = message(std::string(100, 'h'));
-  loop.begin_record();
+  OpenRecord record(loop, held);
   Effects effects;
   queue.core().publish(held, 0, &effects);
   queue.execute(effects);
-  const auto places = loop.hold_record();
+  const auto places = record.hold();
   for (int i = 0; i < 6; ++i) queue.publish(std::string(100, 'a'));
   queue.page_out();
   rig().settle_down();
@@ -223,11 +225,11 @@ TEST_F(QueueStoreTest, WhoeverPurgesIsToldWhenHeldMessagesAreGoneForGood) {
   StoreRig::Queue& queue = rig().queue(1);
   QueueStore& loop = rig().loop();
   const MessageRef held = message("a");
-  loop.begin_record();
+  OpenRecord record(loop, held);
   Effects effects;
   queue.core().publish_unwritten(held, 0, &effects);
   queue.execute(effects);
-  const auto places = loop.hold_record();
+  const auto places = record.hold();
   EXPECT_EQ(queue.core().purge(&effects), 1u);
   queue.execute(effects);
   bool told = false;
@@ -251,11 +253,11 @@ TEST_F(QueueStoreTest, HeldMessageThatIsReturnedIsWrittenWithItsOtherQueues) {
   StoreRig::Queue& queue = rig().queue(1, settings);
   QueueStore& loop = rig().loop();
   const MessageRef held = message("a");
-  loop.begin_record();
+  OpenRecord record(loop, held);
   Effects effects;
   queue.core().publish(held, 0, &effects);
   queue.execute(effects);
-  const auto places = loop.hold_record();
+  const auto places = record.hold();
   ASSERT_EQ(get(queue), "a");
   queue.requeue(queue.last_got());
   rig().turn();
@@ -361,10 +363,10 @@ TEST_F(QueueStoreTest, LetterToAnotherLoopLeavesItsQueueWithItsRecord) {
   QueueStore& loop = rig().loop();
   loop.settle_later(source.key, source.dead_letters().back());
   const MessageRef letter = message("letter");
-  loop.begin_record();
+  OpenRecord record(loop, letter);
   rig().queue(2).core().publish_unwritten(letter, 0, &effects);
   rig().queue(2).execute(effects);
-  const auto places = loop.hold_record();
+  const auto places = record.hold();
   rig().settle_down();
   EXPECT_EQ(restart(disk_, false).recovered.queues.at(1).entries.size(), 1u);
   EXPECT_FALSE(restart(disk_, false).recovered.queues.contains(2));
@@ -380,19 +382,19 @@ TEST_F(QueueStoreTest, LetterToAnotherLoopLeavesItsQueueWithItsRecord) {
 TEST_F(QueueStoreTest, LetterOfAMessageThatDiesWhileItIsPublishedIsInItsNewQueueOnly) {
   QueueStore& loop = rig().loop();
   const MessageRef dying = message("a");
-  loop.begin_record();
+  OpenRecord outer(loop, dying);
   StoreRig::Queue& source = publish_without_time(dying);
   ASSERT_EQ(source.dead_letters().size(), 1u);
   Effects effects;
   loop.settle_later(source.key, source.dead_letters()[0]);
   const MessageRef letter = message("letter");
-  loop.begin_record();
+  OpenRecord record(loop, letter);
   rig().queue(2).core().publish_unwritten(letter, 0, &effects);
   rig().queue(2).execute(effects);
-  const auto places = loop.hold_record();
+  const auto places = record.hold();
   loop.write_held(letter, places, source.key, source.dead_letters()[0]);
   loop.release(places);
-  EXPECT_TRUE(loop.end_record(dying)) << "its confirm must wait for the letter";
+  EXPECT_TRUE(outer.close()) << "its confirm must wait for the letter";
   rig().turn();
   kill();
   EXPECT_EQ(on_disk(1), "");

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "queue/store/open_record.h"
+
 namespace leveret::queue::store {
 namespace {
 
@@ -74,13 +76,13 @@ void SmallBroker::publish(const std::string& name, const std::vector<StoreId>& q
   parts.priority = content.priority;
   const MessageRef message = Message::create(parts, std::string(content.size, 'b'));
   for (StoreId id : queues) find(id);
-  queue_store_->begin_record();
+  OpenRecord record(*queue_store_, message);
   for (StoreId id : queues) {
     Effects effects;
     find(id).core().publish(message, clock_.now_ms(), &effects);
     execute(find(id), &effects);
   }
-  queue_store_->end_record(message);
+  record.close();
   run();
 }
 

@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "queue/store/open_record.h"
 #include "store_words.h"
 
 namespace leveret::queue::store {
@@ -128,13 +129,13 @@ void StoreRig::remove(StoreId id) {
 
 void StoreRig::publish(std::string_view body, const std::vector<StoreId>& queues) {
   const MessageRef published = message(body);
-  loop_->begin_record();
+  OpenRecord record(*loop_, published);
   for (StoreId id : queues) {
     Effects effects;
     queue(id).core().publish(published, clock_.now_ms(), &effects);
     queue(id).execute(effects);
   }
-  loop_->end_record(published);
+  record.close();
 }
 
 bool StoreRig::turn() {

@@ -6,7 +6,7 @@
 
 #include "protocol/base/clock.h"
 
-namespace leveret::server {
+namespace leveret::queue::store {
 
 // Says how far something slow has come, about once a second: "reading the journal: 62 % of 243
 // MiB". Says nothing if it takes less than a second. One thread.
@@ -24,4 +24,4 @@ class StoreProgress {
   MonotonicMs said_at_;
 };
 
-}  // namespace leveret::server
+}  // namespace leveret::queue::store

@@ -1,11 +1,11 @@
-#include "server/expiration.h"
+#include "queue/expiration.h"
 
 #include <charconv>
 #include <string>
 
-#include "server/errors.h"
+#include "config/refusals.h"
 
-namespace leveret::server {
+namespace leveret::queue {
 namespace {
 
 // Ten years in milliseconds: RabbitMQ's bound on times to live.
@@ -15,7 +15,7 @@ constexpr std::int64_t kExpirationMax = 315360000000;
 
 std::optional<protocol::AmqpError> parse_expiration(std::string_view text, std::int64_t* ms) {
   const auto invalid = [text](const std::string& why) {
-    return precondition_error("invalid expiration '" + std::string(text) + "': " + why);
+    return config::precondition_error("invalid expiration '" + std::string(text) + "': " + why);
   };
   std::string_view digits = text;
   if (digits.starts_with('+')) digits.remove_prefix(1);
@@ -32,4 +32,4 @@ std::optional<protocol::AmqpError> parse_expiration(std::string_view text, std::
   return std::nullopt;
 }
 
-}  // namespace leveret::server
+}  // namespace leveret::queue

@@ -1,8 +1,8 @@
-#include "server/extra_keys.h"
+#include "exchange/extra_keys.h"
 
-#include "server/errors.h"
+#include "config/refusals.h"
 
-namespace leveret::server {
+namespace leveret::exchange {
 
 std::optional<protocol::AmqpError> read_extra_keys(protocol::FieldTable headers,
                                                    std::string_view name,
@@ -11,8 +11,9 @@ std::optional<protocol::AmqpError> read_extra_keys(protocol::FieldTable headers,
   if (!value) return std::nullopt;
   const auto array = value->array();
   if (!array) {
-    return precondition_error("invalid message: {unacceptable_type_in_header,\"" +
-                              std::string(name) + "\"," + std::string(value->type_name()) + "}");
+    return config::precondition_error("invalid message: {unacceptable_type_in_header,\"" +
+                                      std::string(name) + "\"," + std::string(value->type_name()) +
+                                      "}");
   }
   for (const protocol::FieldValue& key : *array) {
     if (const auto text = key.string()) keys->emplace_back(*text);
@@ -33,4 +34,4 @@ std::string without(protocol::FieldTable table, std::string_view name) {
   return kept.take();
 }
 
-}  // namespace leveret::server
+}  // namespace leveret::exchange

@@ -3,12 +3,10 @@
 #include <cstdint>
 #include <string_view>
 
-#include "config/access.h"
 #include "protocol/amqp_error.h"
-#include "queue/message.h"
 
 // Errors that several methods share, with RabbitMQ's texts.
-namespace leveret::server {
+namespace leveret::config {
 
 protocol::AmqpError no_queue_error(std::string_view queue, std::string_view vhost);
 protocol::AmqpError no_exchange_error(std::string_view exchange, std::string_view vhost);
@@ -23,9 +21,7 @@ protocol::AmqpError default_exchange_error();
 // Names beginning with amq. belong to the broker.
 protocol::AmqpError reserved_name_error(std::string_view kind, std::string_view name);
 protocol::AmqpError precondition_error(std::string_view text);
-// The properties of a message do not fit a frame of the connection that is to get it.
-protocol::AmqpError header_too_large_error(const queue::Message& message, std::uint32_t frame_max);
 // The queue belongs to an x-delayed-message exchange.
 protocol::AmqpError delay_queue_error(std::string_view queue, std::string_view vhost);
 
-}  // namespace leveret::server
+}  // namespace leveret::config

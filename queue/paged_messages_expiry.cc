@@ -1,10 +1,13 @@
 #include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <utility>
 #include <vector>
 
-#include "queue/message_queue.h"
+#include "queue/paged_messages.h"
 
-// Expiry: of messages in memory, and of those in pages.
+// Expiry of messages in pages.
 //
 // A page is read when a message in it is due. With random expirations that would be again and
 // again, so the messages that are due next stay in memory then, and pages are read one at a time.
@@ -24,7 +27,7 @@ constexpr MonotonicMs kReadGapMs = 2;
 
 }  // namespace
 
-void MessageQueue::add_deadline(const Entry& entry) {
+void PagedMessages::add_deadline(const Entry& entry) {
   if (entry.expires_at == kNever) return;
   deadlines_.add({entry.expires_at, entry.seq, entry.message->priority()});
   if (deadlines_.size() <= kDeadlinesSlack + 2 * ready_.size()) return;
@@ -39,56 +42,7 @@ void MessageQueue::add_deadline(const Entry& entry) {
   });
 }
 
-void MessageQueue::expire(MonotonicMs now, Effects* effects) {
-  if (pages_deadline_ <= now) look_at_due_pages(now, effects);
-  // They expire in their order, wherever they are, so that dead letters come in order, too.
-  const DuePoint limit = std::min(unread_due_, DuePoint{now + 1, 0});
-  while (const auto due = deadlines_.take_before(limit.at, MessageSeq(limit.seq))) {
-    if (held_back_ && consumers_.any_ready()) {
-      // It would have been delivered before it expired, and so would all others.
-      deadlines_.add(*due);
-      expires_next_at_ = now + 1;
-      return;
-    }
-    if (const auto entry = ready_.take(due->seq, due->priority)) {
-      discard(*entry, DeadLetterReason::kExpired, effects);
-    } else if (!soon_.empty()) {
-      expire_in_page(due->seq, effects);
-    }
-  }
-}
-
-std::optional<MonotonicMs> MessageQueue::soonest_deadline() const {
-  std::optional<MonotonicMs> next = deadlines_.next();
-  if (next) next = std::max(*next, expires_next_at_);
-  if (due_page_ != 0) {
-    // Nothing expires before that has been read.
-    next.reset();
-    if (!reading_due_page_) next = read_due_at_;
-  } else if (pages_deadline_ != kNever) {
-    next = std::min(next.value_or(kNever), pages_deadline_);
-  }
-  if (retry_dead_at_ != kNever) next = std::min(next.value_or(kNever), retry_dead_at_);
-  if (settings_.expires_ms && consumers_.empty()) {
-    const MonotonicMs unused_at = last_used_ + *settings_.expires_ms;
-    next = next ? std::min(*next, unused_at) : unused_at;
-  }
-  return next;
-}
-
-void MessageQueue::on_timer(MonotonicMs now, Effects* effects) {
-  expire(now, effects);
-  retry_dead(now, effects);
-  if (!settings_.expires_ms || !consumers_.empty()) return;
-  if (last_used_ + *settings_.expires_ms > now) return;
-  Effect effect;
-  effect.kind = Effect::Kind::kExpired;
-  effects->push_back(std::move(effect));
-  // Once is enough; if the deletion does not come about, the clock starts again.
-  last_used_ = now;
-}
-
-MonotonicMs MessageQueue::page_deadline(const Page& page) const {
+MonotonicMs PagedMessages::page_deadline(const Page& page) const {
   if (page.resident || page.count == 0) return kNever;
   if (page.unread_due) return *page.unread_due;
   MonotonicMs at = page.own_expiry_min;
@@ -98,7 +52,7 @@ MonotonicMs MessageQueue::page_deadline(const Page& page) const {
   return at;
 }
 
-void MessageQueue::look_at_due_pages(MonotonicMs now, Effects* effects) {
+void PagedMessages::look_at_due_pages(MonotonicMs now, Effects* effects) {
   if (reading_due_page_) return;
   if (due_page_ != 0) {
     if (now < read_due_at_) return;
@@ -118,7 +72,7 @@ void MessageQueue::look_at_due_pages(MonotonicMs now, Effects* effects) {
         if (!page->alive.contains(entry.seq.value)) continue;
         entries.push_back(entry);
         entries.back().page = number;
-        entries.back().expires_at = expiry(*entry.message, entry.published_at);
+        entries.back().expires_at = expiry(settings_, *entry.message, entry.published_at);
       }
       keep_soon(*page, std::move(entries), now);
       at = page_deadline(*page);
@@ -132,13 +86,13 @@ void MessageQueue::look_at_due_pages(MonotonicMs now, Effects* effects) {
   if (due_page_ != 0) look_at_due_pages(now, effects);
 }
 
-void MessageQueue::forget_due_page() {
+void PagedMessages::forget_due_page() {
   due_page_ = 0;
   reading_due_page_ = false;
   unread_due_ = {};
 }
 
-void MessageQueue::keep_soon(Page& page, std::vector<Entry> entries, MonotonicMs now) {
+void PagedMessages::keep_soon(Page& page, std::vector<Entry> entries, MonotonicMs now) {
   page.own_expiry_min = kNever;
   page.published_min = kNever;
   for (const Entry& entry : entries) {
@@ -167,35 +121,31 @@ void MessageQueue::keep_soon(Page& page, std::vector<Entry> entries, MonotonicMs
     bytes += entry.message->footprint();
     const std::uint64_t seq = entry.seq.value;
     deadlines_.add({entry.expires_at, entry.seq, entry.message->priority()});
-    if (const auto [at, added] = soon_.try_emplace(seq, std::move(entry)); added) {
-      soon_bytes_ += at->second.message->footprint();
-    }
+    soon_.try_emplace(seq, std::move(entry));
   }
   // Where reading brings little, there is time for others in between.
   if (due < page.count / kFewDue) read_due_at_ = now + kReadGapMs;
 }
 
-std::optional<Entry> MessageQueue::take_soon(std::uint64_t seq) {
+std::optional<Entry> PagedMessages::take_soon(std::uint64_t seq) {
   const auto at = soon_.find(seq);
   if (at == soon_.end()) return std::nullopt;
   Entry entry = std::move(at->second);
   soon_.erase(at);
-  soon_bytes_ -= entry.message->footprint();
   return entry;
 }
 
-void MessageQueue::forget_soon() {
+void PagedMessages::forget_soon() {
   soon_.clear();
-  soon_bytes_ = 0;
   for (const auto& [number, page] : pages_) page->unread_due.reset();
 }
 
-void MessageQueue::expire_in_page(MessageSeq seq, Effects* effects) {
+std::optional<Entry> PagedMessages::take_expired(MessageSeq seq, Effects* effects) {
   auto entry = take_soon(seq.value);
-  if (!entry) return;
+  if (!entry) return std::nullopt;
   // It may have gone otherwise: with its page, or since that is in memory again.
   Page* page = page_of(*entry);
-  if (page == nullptr || page->resident || !page->alive.contains(seq.value)) return;
+  if (page == nullptr || page->resident || !page->alive.contains(seq.value)) return std::nullopt;
   ready_.forget_in_page(page->level, 1, entry->message->body_size());
   --paged_;
   paged_bytes_ -= entry->message->body_size();
@@ -208,7 +158,22 @@ void MessageQueue::expire_in_page(MessageSeq seq, Effects* effects) {
       entry->page = 0;
     }
   }
-  discard(*entry, DeadLetterReason::kExpired, effects);
+  return entry;
+}
+
+void PagedMessages::review_deadlines() {
+  forget_soon();
+  pages_deadline_ = kNever;
+  for (const auto& [number, page] : pages_) {
+    pages_deadline_ = std::min(pages_deadline_, page_deadline(*page));
+  }
+}
+
+std::optional<MonotonicMs> PagedMessages::next_look(std::optional<MonotonicMs> in_memory) const {
+  // Nothing expires before a due page has been read.
+  if (due_page_ != 0) return reading_due_page_ ? std::nullopt : std::optional(read_due_at_);
+  if (pages_deadline_ == kNever) return in_memory;
+  return std::min(in_memory.value_or(kNever), pages_deadline_);
 }
 
 }  // namespace leveret::queue

@@ -1,10 +1,8 @@
+#include "queue/paged_messages.h"
+
 #include <algorithm>
 #include <map>
-#include <utility>
 
-#include "queue/message_queue.h"
-
-// Messages of a queue that are on the disk beside the journal, and which of them may be delivered.
 namespace leveret::queue {
 namespace {
 
@@ -13,57 +11,19 @@ constexpr std::uint64_t kLargePage = 4;
 
 }  // namespace
 
-// Marks.
-
-bool MessageQueue::may_deliver(const Entry& entry) const {
-  if (!entry.appended) return true;
-  const std::uint64_t seq = entry.seq.value;
-  if (!unwritten_.empty() && unwritten_.contains(seq)) return false;
-  if (journal_file_ == nullptr) return true;
-  return seq <= durable_mark_ || (seq <= mark_ && seq > mark_gate_);
-}
-
-void MessageQueue::request_mark(std::uint64_t up_to, std::uint64_t gate, Effects* effects) {
-  if (journal_file_ == nullptr) return;
-  mark_ = up_to;
-  mark_gate_ = gate;
-  Effect& effect = effects->emplace_back();
-  effect.kind = Effect::Kind::kMark;
-  effect.seq = MessageSeq(up_to);
-  effect.count = ++mark_count_;
-}
-
-// Nobody is there to deliver to: what was not delivered is not marked any longer.
-void MessageQueue::unmark_rest(Effects* effects) {
-  if (mark_ <= delivered_up_to_) return;
-  request_mark(delivered_up_to_, last_seq_, effects);
-  durable_mark_ = std::min(durable_mark_, mark_);
-}
-
-void MessageQueue::mark_durable(std::uint32_t count) {
-  if (count == mark_count_) durable_mark_ = mark_;
-}
-
-// Pages.
-
-std::uint64_t MessageQueue::bytes_in_memory() const {
-  return ready_.body_bytes() - paged_bytes_ +
-         (ready_.size() - paged_) * (kMessageOverhead + header_bytes_);
-}
-
-const Page* MessageQueue::find_page(PageNumber number) const {
+const Page* PagedMessages::find_page(PageNumber number) const {
   const auto at = pages_.find(number);
   return at == pages_.end() ? nullptr : at->second.get();
 }
 
-Page* MessageQueue::page_of(const Entry& entry) const {
+Page* PagedMessages::page_of(const Entry& entry) const {
   if (entry.page == 0) return nullptr;
   const auto at = pages_.find(entry.page);
   return at == pages_.end() ? nullptr : at->second.get();
 }
 
-Page& MessageQueue::add_page(std::size_t level, std::shared_ptr<const std::vector<Entry>> run,
-                             bool resident) {
+Page& PagedMessages::add_page(std::size_t level, std::shared_ptr<const std::vector<Entry>> run,
+                              bool resident) {
   auto page = std::make_unique<Page>();
   page->number = ++last_page_;
   page->level = level;
@@ -93,27 +53,28 @@ Page& MessageQueue::add_page(std::size_t level, std::shared_ptr<const std::vecto
   return added;
 }
 
-void MessageQueue::write(Page& page, Effects* effects) {
+void PagedMessages::write(Page& page, Effects* effects) {
   page.failed = false;
   Effect& effect = effects->emplace_back();
   effect.kind = Effect::Kind::kPageOut;
   effect.page = page.number;
 }
 
-std::uint64_t MessageQueue::page_out(std::uint64_t bytes, const PageSizes& sizes,
-                                     Effects* effects) {
+std::uint64_t PagedMessages::page_out(std::uint64_t bytes, const PageSizes& sizes,
+                                      const LastUnacked& last_unacked, Effects* effects) {
   std::uint64_t left = bytes;
   for (std::size_t level = 0; level < ready_.levels() && left > 0; ++level) {
-    page_out_level(level, sizes, &left, effects);
+    page_out_level(level, sizes, last_unacked, &left, effects);
   }
   return bytes - left;
 }
 
-void MessageQueue::page_out_level(std::size_t level, const PageSizes& sizes, std::uint64_t* bytes,
-                                  Effects* effects) {
+void PagedMessages::page_out_level(std::size_t level, const PageSizes& sizes,
+                                   const LastUnacked& last_unacked, std::uint64_t* bytes,
+                                   Effects* effects) {
   while (*bytes > 0) {
     std::vector<Entry> taken = ready_.take_run(level, sizes.page_bytes, sizes.keep_bytes);
-    if (taken.empty()) return page_out_returned(level, sizes, bytes, effects);
+    if (taken.empty()) return page_out_returned(level, sizes, last_unacked, bytes, effects);
     for (auto begin = taken.begin(); begin != taken.end();) {
       const auto end = std::find_if(begin, taken.end(), [&](const Entry& entry) {
         return entry.seq.value - begin->seq.value >= kPageSeqsMax;
@@ -124,16 +85,13 @@ void MessageQueue::page_out_level(std::size_t level, const PageSizes& sizes, std
   }
 }
 
-void MessageQueue::page_out_returned(std::size_t level, const PageSizes& sizes,
-                                     std::uint64_t* bytes, Effects* effects) {
+void PagedMessages::page_out_returned(std::size_t level, const PageSizes& sizes,
+                                      const LastUnacked& last_unacked, std::uint64_t* bytes,
+                                      Effects* effects) {
   const auto keep = ready_.keep_before_pages(level, sizes.keep_bytes, sizes.page_bytes);
   if (!keep) return;
   // An unacked message that comes back must not find later ones before it, nor a page around it.
-  MessageSeq last_kept = *keep;
-  for (const auto& [seq, unacked] : unacked_) {
-    if (seq <= last_kept.value || ready_.level_of(*unacked.entry.message) != level) continue;
-    last_kept = unacked.entry.seq;
-  }
+  const MessageSeq last_kept = std::max(*keep, last_unacked(level));
   while (*bytes > 0) {
     std::vector<Entry> taken = ready_.take_returned(level, sizes.page_bytes, last_kept);
     if (taken.empty()) return;
@@ -141,8 +99,8 @@ void MessageQueue::page_out_returned(std::size_t level, const PageSizes& sizes,
   }
 }
 
-PageNumber MessageQueue::move_to_page(std::size_t level, std::vector<Entry> taken,
-                                      std::uint64_t* bytes, Effects* effects) {
+PageNumber PagedMessages::move_to_page(std::size_t level, std::vector<Entry> taken,
+                                       std::uint64_t* bytes, Effects* effects) {
   auto run = std::make_shared<std::vector<Entry>>(std::move(taken));
   for (Entry& entry : *run) {
     *bytes -= std::min<std::uint64_t>(*bytes, entry.message->footprint());
@@ -155,8 +113,8 @@ PageNumber MessageQueue::move_to_page(std::size_t level, std::vector<Entry> take
   return page.number;
 }
 
-void MessageQueue::page_stored(PageNumber number, const PageLocation& where, Released* released,
-                               Effects* effects) {
+void PagedMessages::page_stored(PageNumber number, const PageLocation& where, Released* released,
+                                Effects* effects) {
   const auto at = pages_.find(number);
   if (at == pages_.end()) return;
   Page& page = *at->second;
@@ -173,42 +131,37 @@ void MessageQueue::page_stored(PageNumber number, const PageLocation& where, Rel
   if (page.count == 0) drop_page(page, effects);
 }
 
-void MessageQueue::page_failed(PageNumber number, Effects* effects) {
+bool PagedMessages::page_failed(PageNumber number, Effects* effects) {
   const auto at = pages_.find(number);
-  if (at == pages_.end()) return;
+  if (at == pages_.end()) return false;
   Page& page = *at->second;
-  page.failed = true;
-  // What came from another page has left that, and is nowhere now.
-  const auto homeless = [](const Entry& entry) {
-    return entry.appended && entry.journal_file == 0;
-  };
-  if (!page.resident && page.count > 0) {
-    auto run = std::make_shared<std::vector<Entry>>(*page.run);
-    for (Entry& entry : *run) {
-      if (homeless(entry) && page.alive.contains(entry.seq.value)) append_again(entry, effects);
-    }
-    page.run = std::move(run);
-    return;
+  if (page.resident || page.count == 0) {
+    pages_.erase(at);
+    return true;
   }
-  const auto leave = [&](Entry& entry) {
-    if (entry.page != number) return;
-    entry.page = 0;
-    if (homeless(entry)) append_again(entry, effects);
-  };
-  ready_.for_each(leave);
-  for (auto& [seq, unacked] : unacked_) leave(unacked.entry);
-  for (auto& [seq, dead] : dead_) leave(dead.entry);
-  pages_.erase(at);
+  page.failed = true;
+  auto run = std::make_shared<std::vector<Entry>>(*page.run);
+  for (Entry& entry : *run) {
+    if (page.alive.contains(entry.seq.value)) leave_failed(entry, effects);
+  }
+  page.run = std::move(run);
+  return false;
 }
 
-void MessageQueue::read(Page& page, Effects* effects) {
+void PagedMessages::leave_failed(Entry& entry, Effects* effects) {
+  entry.page = 0;
+  // What came from another page has left that, and is nowhere now.
+  if (entry.appended && entry.journal_file == 0) append_again(entry, effects);
+}
+
+void PagedMessages::read(Page& page, Effects* effects) {
   if (std::exchange(page.loading, true)) return;
   Effect& effect = effects->emplace_back();
   effect.kind = Effect::Kind::kPageIn;
   effect.page = page.number;
 }
 
-void MessageQueue::read_ahead(Effects* effects) {
+void PagedMessages::read_ahead(Effects* effects) {
   if (paged_ == 0) return;
   for (std::size_t level = ready_.levels(); level-- > 0;) {
     const PageNumber number = ready_.first_page(level);
@@ -225,7 +178,7 @@ void MessageQueue::read_ahead(Effects* effects) {
   }
 }
 
-bool MessageQueue::read_first_page(std::size_t level, Effects* effects) {
+bool PagedMessages::read_first_page(std::size_t level, Effects* effects) {
   const PageNumber number = ready_.first_page(level);
   Page& page = *pages_.find(number)->second;
   if (page.run == nullptr) {
@@ -237,19 +190,19 @@ bool MessageQueue::read_first_page(std::size_t level, Effects* effects) {
   return true;
 }
 
-std::vector<Entry> MessageQueue::alive_in_run(const Page& page) const {
+std::vector<Entry> PagedMessages::alive_in_run(const Page& page) const {
   std::vector<Entry> entries;
   for (const Entry& entry : *page.run) {
     if (!page.alive.contains(entry.seq.value)) continue;
     entries.push_back(entry);
-    entries.back().expires_at = expiry(*entry.message, entry.published_at);
+    entries.back().expires_at = expiry(settings_, *entry.message, entry.published_at);
     // One that could not be written is none; its messages stay with the journal.
     entries.back().page = page.failed ? 0 : page.number;
   }
   return entries;
 }
 
-void MessageQueue::load(Page& page, std::vector<Entry> entries) {
+void PagedMessages::load(Page& page, std::vector<Entry> entries) {
   paged_ -= page.count;
   paged_bytes_ -= page.body_bytes;
   const std::uint64_t count = std::exchange(page.count, entries.size());
@@ -264,15 +217,16 @@ void MessageQueue::load(Page& page, std::vector<Entry> entries) {
   ready_.load_first_page(page.level, std::move(entries), count, body_bytes);
 }
 
-void MessageQueue::page_loaded(PageNumber number, std::vector<LoadedMessage> messages,
-                               MonotonicMs now, Effects* effects) {
+PagedMessages::Loaded PagedMessages::page_loaded(PageNumber number,
+                                                 std::vector<LoadedMessage> messages,
+                                                 MonotonicMs now, Deduplication* deduplication,
+                                                 Effects* effects) {
   const bool was_due = number == due_page_;
   if (was_due) forget_due_page();
   const auto at = pages_.find(number);
   if (at == pages_.end() || at->second->resident) {
     if (at != pages_.end()) at->second->loading = false;
-    if (was_due) expire(now, effects);
-    return;
+    return was_due ? Loaded::kForExpiry : Loaded::kInVain;
   }
   Page& page = *at->second;
   page.loading = false;
@@ -285,25 +239,23 @@ void MessageQueue::page_loaded(PageNumber number, std::vector<LoadedMessage> mes
     entry.seq = message.seq;
     entry.message = std::move(message.message);
     entry.published_at = message.published_at;
-    entry.expires_at = expiry(*entry.message, entry.published_at);
+    entry.expires_at = expiry(settings_, *entry.message, entry.published_at);
     entry.delivery_count = message.delivery_count;
     entry.page = number;
-    entry.redelivered = message.redelivered || entry.seq.value <= redelivered_up_to_;
+    entry.redelivered = message.redelivered || mark_.maybe_delivered_before_start(entry.seq.value);
     entry.appended = page.appended.contains(entry.seq.value);
   }
-  if (deduplication_) {
+  if (deduplication != nullptr) {
     page.alive.for_each([&](std::uint64_t seq) {
-      if (!read.contains(seq)) deduplication_->remove(MessageSeq(seq));
+      if (!read.contains(seq)) deduplication->remove(MessageSeq(seq));
     });
-    for (const Entry& entry : entries) deduplication_->add(*entry.message, entry.seq);
+    for (const Entry& entry : entries) deduplication->add(*entry.message, entry.seq);
   }
   page.alive = page.alive.common(read);
   if (ready_.first_page(page.level) == number) {
     load(page, std::move(entries));
     if (page.count == 0) drop_page(page, effects);
-    expire(now, effects);
-    enforce_limits(effects);
-    return;
+    return Loaded::kIntoMemory;
   }
   // It was read for what expired in it. What was lost counts no more.
   std::uint64_t body_bytes = 0;
@@ -318,10 +270,10 @@ void MessageQueue::page_loaded(PageNumber number, std::vector<LoadedMessage> mes
   } else {
     keep_soon(page, std::move(entries), now);
   }
-  expire(now, effects);
+  return Loaded::kForExpiry;
 }
 
-void MessageQueue::settle_in_page(const Entry& entry, Effects* effects) {
+void PagedMessages::settle_in_page(const Entry& entry, Effects* effects) {
   Page* page = page_of(entry);
   if (page == nullptr || !page->alive.erase(entry.seq.value)) return;
   --page->count;
@@ -330,7 +282,7 @@ void MessageQueue::settle_in_page(const Entry& entry, Effects* effects) {
 }
 
 // It holds nothing that is needed.
-void MessageQueue::drop_page(Page& page, Effects* effects) {
+void PagedMessages::drop_page(Page& page, Effects* effects) {
   if (!page.resident) ready_.remove_page(page.level, page.number);
   page.resident = true;
   if (page.stored) {
@@ -344,7 +296,7 @@ void MessageQueue::drop_page(Page& page, Effects* effects) {
 }
 
 // All of a page that is not in memory is settled.
-void MessageQueue::settle_page(Page& page, Effects* effects) {
+void PagedMessages::settle_page(Page& page, Deduplication* deduplication, Effects* effects) {
   const auto settle = [effects](std::uint64_t first, std::uint64_t count, std::uint32_t file) {
     Effect& effect = effects->emplace_back();
     effect.kind = Effect::Kind::kSettle;
@@ -368,88 +320,22 @@ void MessageQueue::settle_page(Page& page, Effects* effects) {
   paged_bytes_ -= page.body_bytes;
   page.count = 0;
   page.body_bytes = 0;
-  if (deduplication_) {
-    page.alive.for_each([&](std::uint64_t seq) { deduplication_->remove(MessageSeq(seq)); });
+  if (deduplication != nullptr) {
+    page.alive.for_each([&](std::uint64_t seq) { deduplication->remove(MessageSeq(seq)); });
   }
   page.alive = SeqSet();
   drop_page(page, effects);
 }
 
-// Recovery.
-
-// Pages in memory, as if they could not be written.
-void MessageQueue::restore_between(std::size_t level, std::vector<Entry>& entries, std::size_t* at,
-                                   std::uint64_t end, Effects* effects) {
-  while (*at < entries.size() && entries[*at].seq.value < end) {
-    const std::uint64_t too_far = std::min(end, entries[*at].seq.value + kPageSeqsMax);
-    auto run = std::make_shared<std::vector<Entry>>();
-    for (; *at < entries.size() && entries[*at].seq.value < too_far; ++*at) {
-      run->push_back(std::move(entries[*at]));
-      if (run->back().page != 0) append_again(run->back(), effects);
-    }
-    Page& between = add_page(level, std::move(run), false);
-    between.failed = true;
-    ready_.append_page(between);
+void PagedMessages::purge(Deduplication* deduplication, Effects* effects) {
+  std::vector<PageNumber> in_pages;
+  for (const auto& [number, page] : pages_) {
+    if (!page->resident) in_pages.push_back(number);
   }
-}
-
-void MessageQueue::restore(RestoredQueue restored, Effects* effects) {
-  last_seq_ = restored.last_seq;
-  const bool all_marked = restored.delivered_up_to == kEverything;
-  redelivered_up_to_ = all_marked ? last_seq_ : restored.delivered_up_to;
-  delivered_up_to_ = redelivered_up_to_;
-  mark_ = durable_mark_ = redelivered_up_to_;
-  mark_gate_ = last_seq_;
-  if (all_marked) request_mark(redelivered_up_to_, last_seq_, effects);
-
-  std::vector<std::vector<Page>> pages(ready_.levels());
-  std::vector<PageNumber> numbers;
-  for (Page& page : restored.pages) {
-    page.number = ++last_page_;
-    numbers.push_back(page.number);
-    page.level = std::min(page.level, ready_.levels() - 1);
-    if (page.resident) {
-      if (page.count == 0) continue;
-      pages_.emplace(page.number, std::make_unique<Page>(std::move(page)));
-    } else {
-      pages[page.level].push_back(std::move(page));
-    }
+  for (PageNumber number : in_pages) {
+    settle_page(*pages_.find(number)->second, deduplication, effects);
   }
-  std::vector<std::vector<Entry>> entries(ready_.levels());
-  for (Entry& entry : restored.entries) {
-    if (entry.page != 0) entry.page = numbers[entry.page - 1];
-    entry.redelivered = entry.seq.value <= redelivered_up_to_;
-    entry.appended = true;
-    entry.expires_at = expiry(*entry.message, entry.published_at);
-    // It comes from a page that lay between others, and needs another place.
-    if (entry.journal_file == 0 && entry.page == 0) append_again(entry, effects);
-    if (restore_dead(entry)) continue;
-    if (deduplication_) deduplication_->add(*entry.message, entry.seq);
-    entries[ready_.level_of(*entry.message)].push_back(std::move(entry));
-  }
-  for (std::size_t level = 0; level < ready_.levels(); ++level) {
-    std::size_t at = 0;
-    const auto push_until = [&](std::uint64_t seq) {
-      for (; at < entries[level].size() && entries[level][at].seq.value < seq; ++at) {
-        add_deadline(entries[level][at]);
-        ready_.push(std::move(entries[level][at]));
-      }
-    };
-    for (Page& page : pages[level]) {
-      if (ready_.first_page(level) == 0) {
-        push_until(page.alive.first());
-      } else {
-        restore_between(level, entries[level], &at, page.alive.first(), effects);
-      }
-      paged_ += page.count;
-      paged_bytes_ += page.body_bytes;
-      ready_.append_page(page);
-      const PageNumber number = page.number;
-      const auto added = pages_.emplace(number, std::make_unique<Page>(std::move(page))).first;
-      pages_deadline_ = std::min(pages_deadline_, page_deadline(*added->second));
-    }
-    push_until(kEverything);
-  }
+  forget_soon();
 }
 
 }  // namespace leveret::queue

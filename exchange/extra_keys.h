@@ -9,7 +9,7 @@
 #include "protocol/field_table.h"
 
 // The headers CC and BCC: more routing keys for one message.
-namespace leveret::server {
+namespace leveret::exchange {
 
 inline constexpr std::string_view kCc = "CC";
 inline constexpr std::string_view kBcc = "BCC";
@@ -26,4 +26,4 @@ bool requires_all(protocol::FieldTable headers);
 // The entries of a table but for those of that name.
 std::string without(protocol::FieldTable table, std::string_view name);
 
-}  // namespace leveret::server
+}  // namespace leveret::exchange

@@ -1,10 +1,10 @@
-#include "server/store_progress.h"
+#include "queue/store/store_progress.h"
 
 #include <gtest/gtest.h>
 #include <string>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::queue::store {
 namespace {
 
 class TestClock final : public Clock {
@@ -50,4 +50,4 @@ TEST_F(Progress, OddNumbersAreNoObstacle) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::queue::store

@@ -1,8 +1,8 @@
-#include "server/errors.h"
+#include "config/refusals.h"
 
 #include <string>
 
-namespace leveret::server {
+namespace leveret::config {
 
 using protocol::AmqpError;
 using protocol::make_error;
@@ -10,7 +10,7 @@ using protocol::ReplyCode;
 
 namespace {
 
-std::string quoted(std::string_view name) {
+std::string in_quotes(std::string_view name) {
   return "'" + std::string(name) + "'";
 }
 
@@ -18,18 +18,18 @@ std::string quoted(std::string_view name) {
 
 AmqpError no_queue_error(std::string_view queue, std::string_view vhost) {
   return make_error(ReplyCode::kNotFound,
-                    "no queue " + quoted(queue) + " in vhost " + quoted(vhost));
+                    "no queue " + in_quotes(queue) + " in vhost " + in_quotes(vhost));
 }
 
 AmqpError no_exchange_error(std::string_view exchange, std::string_view vhost) {
   return make_error(ReplyCode::kNotFound,
-                    "no exchange " + quoted(exchange) + " in vhost " + quoted(vhost));
+                    "no exchange " + in_quotes(exchange) + " in vhost " + in_quotes(vhost));
 }
 
 AmqpError locked_error(std::string_view queue, std::string_view vhost) {
   return make_error(ReplyCode::kResourceLocked,
-                    "cannot obtain exclusive access to locked queue " + quoted(queue) +
-                        " in vhost " + quoted(vhost) +
+                    "cannot obtain exclusive access to locked queue " + in_quotes(queue) +
+                        " in vhost " + in_quotes(vhost) +
                         ". It could be originally declared on another connection or the exclusive "
                         "property value does not match that of the original declaration.");
 }
@@ -37,16 +37,17 @@ AmqpError locked_error(std::string_view queue, std::string_view vhost) {
 AmqpError refused_error(std::string_view kind, std::string_view name, std::string_view vhost,
                         std::string_view user) {
   const std::string_view shown = kind == "exchange" && name.empty() ? "amq.default" : name;
-  return make_error(ReplyCode::kAccessRefused, "access to " + std::string(kind) + " " +
-                                                   quoted(shown) + " in vhost " + quoted(vhost) +
-                                                   " refused for user " + quoted(user));
+  return make_error(ReplyCode::kAccessRefused,
+                    "access to " + std::string(kind) + " " + in_quotes(shown) + " in vhost " +
+                        in_quotes(vhost) + " refused for user " + in_quotes(user));
 }
 
 AmqpError topic_refused_error(std::string_view routing_key, std::string_view exchange,
                               std::string_view vhost, std::string_view user) {
-  return make_error(ReplyCode::kAccessRefused,
-                    "access to topic " + quoted(routing_key) + " in exchange " + quoted(exchange) +
-                        " in vhost " + quoted(vhost) + " refused for user " + quoted(user));
+  return make_error(ReplyCode::kAccessRefused, "access to topic " + in_quotes(routing_key) +
+                                                   " in exchange " + in_quotes(exchange) +
+                                                   " in vhost " + in_quotes(vhost) +
+                                                   " refused for user " + in_quotes(user));
 }
 
 AmqpError default_exchange_error() {
@@ -54,19 +55,12 @@ AmqpError default_exchange_error() {
 }
 
 AmqpError reserved_name_error(std::string_view kind, std::string_view name) {
-  return make_error(ReplyCode::kAccessRefused, std::string(kind) + " name " + quoted(name) +
+  return make_error(ReplyCode::kAccessRefused, std::string(kind) + " name " + in_quotes(name) +
                                                    " contains reserved prefix 'amq.*'");
 }
 
 AmqpError precondition_error(std::string_view text) {
   return make_error(ReplyCode::kPreconditionFailed, std::string(text));
-}
-
-protocol::AmqpError header_too_large_error(const queue::Message& message, std::uint32_t frame_max) {
-  return make_error(ReplyCode::kContentTooLarge,
-                    "message from exchange " + quoted(message.exchange()) + ", routing key " +
-                        quoted(message.routing_key()) + ": its headers take more than frame_max, " +
-                        std::to_string(frame_max) + " bytes on this connection");
 }
 
 protocol::AmqpError delay_queue_error(std::string_view queue, std::string_view vhost) {
@@ -75,4 +69,4 @@ protocol::AmqpError delay_queue_error(std::string_view queue, std::string_view v
                                   "' holds delayed messages of an exchange and goes with it");
 }
 
-}  // namespace leveret::server
+}  // namespace leveret::config

@@ -1,0 +1,112 @@
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "queue/message_queue.h"
+
+// What the store asks of a queue, and tells it.
+namespace leveret::queue {
+
+template <typename Visit>
+void MessageQueue::for_each_in_memory(const Visit& visit) {
+  dead_.for_each(visit);
+  ready_.for_each(visit);
+  for (auto& [seq, unacked] : unacked_) visit(unacked.entry);
+}
+
+void MessageQueue::restore(RestoredQueue restored, Effects* effects) {
+  last_seq_ = restored.last_seq;
+  mark_.restore(restored.delivered_up_to, last_seq_, effects);
+  const auto is_ready = [this](const Entry& entry) {
+    if (dead_.restore(entry, last_used_)) return false;
+    if (deduplication_) deduplication_->add(*entry.message, entry.seq);
+    return true;
+  };
+  paged_.restore(std::move(restored), is_ready, effects);
+}
+
+bool MessageQueue::may_deliver(const Entry& entry) const {
+  if (!entry.appended) return true;
+  const std::uint64_t seq = entry.seq.value;
+  return (unwritten_.empty() || !unwritten_.contains(seq)) && mark_.allows(seq);
+}
+
+std::uint64_t MessageQueue::bytes_in_memory() const {
+  return ready_.body_bytes() - paged_.body_bytes() +
+         (ready_.size() - paged_.count()) * (kMessageOverhead + header_bytes_);
+}
+
+std::uint64_t MessageQueue::page_out(std::uint64_t bytes, const PageSizes& sizes,
+                                     Effects* effects) {
+  const auto last_unacked = [this](std::size_t level) {
+    std::uint64_t last = 0;
+    for (const auto& [seq, unacked] : unacked_) {
+      if (seq > last && ready_.level_of(*unacked.entry.message) == level) last = seq;
+    }
+    return MessageSeq(last);
+  };
+  return paged_.page_out(bytes, sizes, last_unacked, effects);
+}
+
+void MessageQueue::page_failed(PageNumber number, Effects* effects) {
+  if (!paged_.page_failed(number, effects)) return;
+  for_each_in_memory([&](Entry& entry) {
+    if (entry.page == number) paged_.leave_failed(entry, effects);
+  });
+}
+
+void MessageQueue::page_loaded(PageNumber number, std::vector<LoadedMessage> messages,
+                               MonotonicMs now, Effects* effects) {
+  const auto loaded =
+      paged_.page_loaded(number, std::move(messages), now, deduplication_.get(), effects);
+  if (loaded != PagedMessages::Loaded::kInVain) expire(now, effects);
+  if (loaded == PagedMessages::Loaded::kIntoMemory) enforce_limits(effects);
+}
+
+std::uint64_t MessageQueue::bytes_in_journal(std::uint32_t up_to) {
+  std::uint64_t bytes = 0;
+  const auto add = [&](const Entry& entry) {
+    const std::uint32_t file = paged_.needed_journal_file(entry);
+    if (file != 0 && file <= up_to) bytes += entry.message->image().size();
+  };
+  for_each_in_memory(add);
+  paged_.for_each_page([&add](const Page& page) {
+    if (page.resident || !page.failed) return;
+    for (const Entry& entry : *page.run) {
+      if (page.alive.contains(entry.seq.value)) add(entry);
+    }
+  });
+  return bytes;
+}
+
+void MessageQueue::leave_journal(std::uint32_t up_to, bool rewrite, Effects* effects) {
+  const auto needs = [&](const Entry& entry) {
+    // In one that is being written: it will have left soon.
+    if (paged_.page_of(entry) != nullptr) return false;
+    return entry.appended && entry.journal_file != 0 && entry.journal_file <= up_to;
+  };
+  paged_.write_failed_again(effects);
+  const auto append = [&](Entry& entry) {
+    if (needs(entry)) paged_.append_again(entry, effects);
+  };
+  if (rewrite) return for_each_in_memory(append);
+  dead_.for_each(append);
+  for (std::size_t level = 0; level < ready_.levels(); ++level) {
+    std::vector<Entry*> entries;
+    for (auto& [seq, unacked] : unacked_) {
+      if (ready_.level_of(*unacked.entry.message) == level && needs(unacked.entry)) {
+        entries.push_back(&unacked.entry);
+      }
+    }
+    ready_.for_each_in_order(level, [&](Entry& entry) {
+      if (needs(entry)) entries.push_back(&entry);
+    });
+    std::sort(entries.begin(), entries.end(),
+              [](const Entry* a, const Entry* b) { return a->seq < b->seq; });
+    paged_.copy_to_pages(level, entries, effects);
+  }
+}
+
+}  // namespace leveret::queue

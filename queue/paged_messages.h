@@ -1,0 +1,191 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include <boost/unordered/unordered_flat_map.hpp>
+
+#include "queue/deadlines.h"
+#include "queue/deduplication.h"
+#include "queue/delivery_mark.h"
+#include "queue/effects.h"
+#include "queue/page.h"
+#include "queue/queue_options.h"
+#include "queue/ready_list.h"
+
+namespace leveret::queue {
+
+// What the store still has of a queue when the broker starts.
+struct RestoredQueue {
+  std::uint64_t last_seq = 0;
+  // Messages up to this one may have been delivered.
+  std::uint64_t delivered_up_to = 0;
+  // By their first seqs. The messages of a resident one are among the entries. No message of
+  // another in the same level, nor an entry, has its seq between two of a page that is not
+  // resident.
+  std::vector<Page> pages;
+  // By seq. `page`: counts from 1, a resident one. One that is neither in a page nor in a journal
+  // file is appended again.
+  std::vector<Entry> entries;
+};
+
+// A message of a page that was read back.
+struct LoadedMessage {
+  MessageSeq seq;
+  MessageRef message;
+  MonotonicMs published_at = 0;
+  std::uint32_t delivery_count = 0;
+  bool redelivered = false;  // it was when the page was written
+};
+
+// The messages of one queue that are in pages on the disk, and their ways between memory, pages and
+// the journal. The queue's ready list knows where in its order each page stands.
+//
+// Lifetime: a member of its MessageQueue, as is all that it refers to.
+class PagedMessages {
+ public:
+  // Journal files, and how many of a page's messages no longer need each.
+  using Released = std::vector<std::pair<std::uint32_t, std::uint32_t>>;
+  // The greatest seq of a level that is unacknowledged; 0: none is.
+  using LastUnacked = std::function<MessageSeq(std::size_t level)>;
+  // A place in the order of expiry.
+  struct DuePoint {
+    MonotonicMs at = kNever;
+    std::uint64_t seq = 0;
+    auto operator<=>(const DuePoint&) const = default;
+  };
+
+  PagedMessages(const QueueOptions& options, const config::QueueSettings& settings,
+                ReadyList& ready, Deadlines& deadlines, const DeliveryMark& mark)
+      : settings_(settings),
+        ready_(ready),
+        deadlines_(deadlines),
+        mark_(mark),
+        page_sizes_(options.page_sizes),
+        journal_file_(options.journal_file),
+        thrifty_(options.thrifty) {}
+
+  // Of the ready messages that are in pages only.
+  std::uint64_t count() const { return paged_; }
+  std::uint64_t body_bytes() const { return paged_bytes_; }
+  const PageSizes& sizes() const { return page_sizes_; }
+  const Page* find_page(PageNumber number) const;
+  Page* page_of(const Entry& entry) const;
+  // Calls visit(const Page&) for each.
+  template <typename Visit>
+  void for_each_page(Visit&& visit) const {
+    for (const auto& [number, page] : pages_) visit(*page);
+  }
+  // The messages of a page that is not stored yet.
+  std::vector<Entry> alive_in_run(const Page& page) const;
+
+  // To the disk and back; MessageQueue has the contracts of the functions that it passes on.
+
+  std::uint64_t page_out(std::uint64_t bytes, const PageSizes& sizes,
+                         const LastUnacked& last_unacked, Effects* effects);
+  void page_stored(PageNumber number, const PageLocation& where, Released* released,
+                   Effects* effects);
+  // True: the page is forgotten, and each entry in memory that names it needs leave_failed().
+  bool page_failed(PageNumber number, Effects* effects);
+  void leave_failed(Entry& entry, Effects* effects);
+  // Has the next page read if what is in memory before it runs low.
+  void read_ahead(Effects* effects);
+  // True: its messages are in memory. REQUIRES: the level has a page.
+  bool read_first_page(std::size_t level, Effects* effects);
+  enum class Loaded : std::uint8_t { kInVain, kForExpiry, kIntoMemory };
+  // `deduplication` may be null, here and below.
+  Loaded page_loaded(PageNumber number, std::vector<LoadedMessage> messages, MonotonicMs now,
+                     Deduplication* deduplication, Effects* effects);
+  // The message is not its page's any more.
+  void settle_in_page(const Entry& entry, Effects* effects);
+  // Settles all that is in pages only.
+  void purge(Deduplication* deduplication, Effects* effects);
+  std::vector<PageLocation> take_gone_pages() { return std::exchange(gone_pages_, {}); }
+
+  // The journal, and recovery: paged_messages_journal.cc.
+
+  std::uint32_t journal_file() const { return journal_file_ == nullptr ? 0 : *journal_file_; }
+  // 0: a stored page has the message.
+  std::uint32_t needed_journal_file(const Entry& entry) const;
+  // Moves the message from its page or its journal file to the current one.
+  void append_again(Entry& entry, Effects* effects);
+  // The entries, sorted by seq, stay in memory.
+  void copy_to_pages(std::size_t level, const std::vector<Entry*>& entries, Effects* effects);
+  void write_failed_again(Effects* effects);
+  // Fills the ready list with the pages, and with the entries for which is_ready() is true.
+  void restore(RestoredQueue restored, const std::function<bool(const Entry&)>& is_ready,
+               Effects* effects);
+
+  // Expiry: paged_messages_expiry.cc.
+
+  // For an entry that is about to join the ready list.
+  void add_deadline(const Entry& entry);
+  // No page has a message that expires before.
+  MonotonicMs deadline() const { return pages_deadline_; }
+  // When expiry has something to do, given the next deadline of a message in memory.
+  std::optional<MonotonicMs> next_look(std::optional<MonotonicMs> in_memory) const;
+  // Takes what is due, or soon, out of pages in memory, and has one read that is not.
+  void look_at_due_pages(MonotonicMs now, Effects* effects);
+  // The first message that is due but must be read; nothing expires behind it.
+  const DuePoint& unread_due() const { return unread_due_; }
+  // Empty: no page has that message any more.
+  std::optional<Entry> take_expired(MessageSeq seq, Effects* effects);
+  // The queue's time to live has changed.
+  void review_deadlines();
+
+ private:
+  Page& add_page(std::size_t level, std::shared_ptr<const std::vector<Entry>> run, bool resident);
+  void page_out_level(std::size_t level, const PageSizes& sizes, const LastUnacked& last_unacked,
+                      std::uint64_t* bytes, Effects* effects);
+  // What came back from consumers.
+  void page_out_returned(std::size_t level, const PageSizes& sizes, const LastUnacked& last_unacked,
+                         std::uint64_t* bytes, Effects* effects);
+  // Makes a page of what is ready no more in memory.
+  PageNumber move_to_page(std::size_t level, std::vector<Entry> taken, std::uint64_t* bytes,
+                          Effects* effects);
+  // Recovery: what was in memory between two pages, up to `end`, from entries[*at] on.
+  void restore_between(std::size_t level, std::vector<Entry>& entries, std::size_t* at,
+                       std::uint64_t end, Effects* effects);
+
+  static void write(Page& page, Effects* effects);
+  static void read(Page& page, Effects* effects);
+  void load(Page& page, std::vector<Entry> entries);
+  void settle_page(Page& page, Deduplication* deduplication, Effects* effects);
+  void drop_page(Page& page, Effects* effects);
+  MonotonicMs page_deadline(const Page& page) const;
+  void forget_due_page();
+  // Of a page that is not resident, keeps messages that are due or next to be so in memory.
+  // `entries`: all of the page that are alive.
+  void keep_soon(Page& page, std::vector<Entry> entries, MonotonicMs now);
+  std::optional<Entry> take_soon(std::uint64_t seq);
+  void forget_soon();
+
+  const config::QueueSettings& settings_;
+  ReadyList& ready_;
+  Deadlines& deadlines_;
+  const DeliveryMark& mark_;
+  const PageSizes page_sizes_;
+  const std::uint32_t* journal_file_;
+  const bool* thrifty_;
+  boost::unordered_flat_map<PageNumber, std::unique_ptr<Page>> pages_;
+  PageNumber last_page_ = 0;
+  std::uint64_t paged_ = 0;              // messages in pages only
+  std::uint64_t paged_bytes_ = 0;        // their bodies
+  MonotonicMs pages_deadline_ = kNever;  // no page has a message that expires before
+  std::vector<PageLocation> gone_pages_;
+
+  // Messages of pages that are not resident, by seq: those that are due next, so that a page is not
+  // read again for each. Some may have gone with their page.
+  boost::unordered_flat_map<std::uint64_t, Entry> soon_;
+  DuePoint unread_due_;
+  PageNumber due_page_ = 0;  // where that is; 0: there is none
+  bool reading_due_page_ = false;
+  MonotonicMs read_due_at_ = 0;  // the next page is not read for that before
+};
+
+}  // namespace leveret::queue

@@ -1,0 +1,33 @@
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "config/arguments.h"
+#include "queue/page.h"
+
+namespace leveret::queue {
+
+struct QueueOptions {
+  bool durable = false;
+  bool auto_delete = false;
+  config::QueueSettings settings;
+  // Number of the journal file that appends go to at the moment, or a lower one; kept up to date by
+  // its owner. Null: 0.
+  const std::uint32_t* journal_file = nullptr;
+  PageSizes page_sizes = {};
+  // Kept up to date by its owner: no more is read ahead of consumers than they need next. Null:
+  // false.
+  const bool* thrifty = nullptr;
+};
+
+// When a message expires in a queue with these settings; kNever: it does not.
+inline MonotonicMs expiry(const config::QueueSettings& settings, const Message& message,
+                          MonotonicMs published_at) {
+  MonotonicMs at = kNever;
+  if (settings.message_ttl_ms) at = published_at + *settings.message_ttl_ms;
+  if (message.expiration_ms() >= 0) at = std::min(at, published_at + message.expiration_ms());
+  return at;
+}
+
+}  // namespace leveret::queue

@@ -1,0 +1,41 @@
+#include "queue/store/attached_queues.h"
+
+#include <algorithm>
+
+#include "protocol/base/assert.h"
+
+namespace leveret::queue::store {
+
+QueueKey AttachedQueues::attach(StoreId id, StoredQueue& queue) {
+  const QueueKey key = id != 0 ? id : (QueueKey{1} << 63 | ++last_transient_);
+  queues_[key] = &queue;
+  return key;
+}
+
+StoredQueue* AttachedQueues::find(QueueKey key) const {
+  const auto at = queues_.find(key);
+  return at == queues_.end() ? nullptr : at->second;
+}
+
+void AttachedQueues::unneed(std::uint32_t file, std::uint64_t count) {
+  if (file == 0) return;
+  const auto at = needed_.find(file);
+  LEVERET_ASSERT(at != needed_.end() && at->second >= count);
+  if ((at->second -= count) == 0) needed_.erase(at);
+}
+
+std::vector<std::pair<QueueKey, StoredQueue*>> AttachedQueues::durable() const {
+  std::vector<std::pair<QueueKey, StoredQueue*>> found;
+  for (const auto& [key, queue] : queues_) {
+    if (is_durable(key)) found.emplace_back(key, queue);
+  }
+  return found;
+}
+
+std::uint32_t AttachedQueues::oldest_needed() const {
+  std::uint32_t oldest = UINT32_MAX;
+  for (const auto& [file, count] : needed_) oldest = std::min(oldest, file);
+  return oldest;
+}
+
+}  // namespace leveret::queue::store

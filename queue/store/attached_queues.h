@@ -1,0 +1,66 @@
+#pragma once
+
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include <boost/unordered/unordered_flat_map.hpp>
+
+#include "queue/message_queue.h"
+#include "queue/store/record_batch.h"
+
+namespace leveret::queue::store {
+
+// A queue as the store sees it. Its owner carries effects out, those for the store by giving them
+// back to the QueueStore.
+class StoredQueue {
+ public:
+  virtual ~StoredQueue() = default;
+  virtual MessageQueue& core() = 0;
+  // Effects of something the store told the core; deliveries may be possible now.
+  virtual void store_answered(Effects& effects) = 0;
+};
+
+// Names a queue in the store: its StoreId, or a number beyond those if nothing of it outlives a
+// restart.
+using QueueKey = std::uint64_t;
+inline bool is_durable(QueueKey key) {
+  return (key >> 63) == 0;
+}
+
+// The queues of one QueueStore, and the journal files that their messages need.
+class AttachedQueues {
+ public:
+  // `id`: 0 for a queue that is not durable.
+  QueueKey attach(StoreId id, StoredQueue& queue);
+  void detach(QueueKey key) { queues_.erase(key); }
+  // Null: the queue is gone.
+  StoredQueue* find(QueueKey key) const;
+  std::vector<std::pair<QueueKey, StoredQueue*>> durable() const;
+  // Calls command(MessageQueue&, Effects*), and has the queue's owner carry out the effects. False:
+  // the queue is gone.
+  template <typename Command>
+  bool tell(QueueKey key, Command command) const {
+    StoredQueue* queue = find(key);
+    if (queue == nullptr) return false;
+    Effects effects;
+    command(queue->core(), &effects);
+    queue->store_answered(effects);
+    return true;
+  }
+
+  // One message more, or `count` fewer, need that journal file. 0 is no file.
+  void need(std::uint32_t file) {
+    if (file != 0) ++needed_[file];
+  }
+  void unneed(std::uint32_t file, std::uint64_t count = 1);
+  // UINT32_MAX: no file is needed.
+  std::uint32_t oldest_needed() const;
+
+ private:
+  boost::unordered_flat_map<QueueKey, StoredQueue*> queues_;
+  QueueKey last_transient_ = 0;
+  boost::unordered_flat_map<std::uint32_t, std::uint64_t> needed_;  // messages, by file
+};
+
+}  // namespace leveret::queue::store

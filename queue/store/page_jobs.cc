@@ -1,0 +1,111 @@
+#include "queue/store/page_jobs.h"
+
+#include <chrono>
+#include <optional>
+#include <thread>
+
+namespace leveret::queue::store {
+namespace {
+
+// A page that no descriptor is left for is tried again after this long.
+constexpr std::chrono::milliseconds kDescriptorRetry{20};
+
+}  // namespace
+
+void PageJobs::page_out(QueueKey key, PageNumber number) {
+  StoredQueue* queue = queues_.find(key);
+  const Page* page = queue == nullptr ? nullptr : queue->core().find_page(number);
+  if (page == nullptr || page->run == nullptr) return;
+  page_writes_.push_back({key, number, page->run});
+}
+
+void PageJobs::write_pages(std::int64_t wall, const std::function<void()>& then) {
+  std::vector<PageWrite> segment;
+  std::uint64_t bytes = 0;
+  for (PageWrite& page : std::exchange(page_writes_, {})) {
+    std::uint64_t page_bytes = 0;
+    for (const Entry& entry : *page.run) page_bytes += memory_of(*entry.message);
+    if (!segment.empty() && bytes + page_bytes > parts_.segment_bytes) {
+      write_segment(std::exchange(segment, {}), wall, then);
+      bytes = 0;
+    }
+    bytes += page_bytes;
+    segment.push_back(std::move(page));
+  }
+  write_segment(std::move(segment), wall, then);
+}
+
+void PageJobs::write_segment(std::vector<PageWrite> writes, std::int64_t wall,
+                             const std::function<void()>& then) {
+  ++jobs_;
+  parts_.worker->post(
+      [this, pages = std::move(writes), wall, then, alive = std::weak_ptr<int>(alive_)] {
+        auto written = parts_.segments->write(pages, wall);
+        parts_.post([this, pages, written = std::move(written), then, alive] {
+          if (alive.expired()) return;
+          pages_written(pages, written);
+          then();
+        });
+      });
+}
+
+void PageJobs::pages_written(const std::vector<PageWrite>& pages,
+                             const DiskResult<std::vector<PageLocation>>& written) {
+  --jobs_;
+  if (!written) parts_.on_disk_error(written.error());
+  for (std::size_t i = 0; i < pages.size(); ++i) {
+    const bool found = queues_.tell(pages[i].queue, [&](MessageQueue& core, Effects* effects) {
+      if (!written) return core.page_failed(pages[i].page, effects);
+      MessageQueue::Released released;
+      core.page_stored(pages[i].page, (*written)[i], &released, effects);
+      for (const auto& [file, count] : released) queues_.unneed(file, count);
+    });
+    if (!found && written) gone_.push_back((*written)[i]);
+  }
+}
+
+void PageJobs::page_in(QueueKey key, PageNumber number) {
+  StoredQueue* queue = queues_.find(key);
+  const Page* page = queue == nullptr ? nullptr : queue->core().find_page(number);
+  if (page == nullptr || !page->stored) return;
+  read_page(key, number, page->location, std::weak_ptr<int>(alive_));
+}
+
+void PageJobs::read_page(QueueKey key, PageNumber number, const PageLocation& where,
+                         const std::weak_ptr<int>& alive) {
+  parts_.worker->post_first([this, key, number, where, alive] {
+    auto damages = std::make_shared<std::vector<Damage>>();
+    auto messages =
+        std::make_shared<std::optional<std::vector<PageMessage>>>(parts_.segments->try_read(
+            key, where, [&](const Damage& damage) { damages->push_back(damage); }));
+    if (!*messages) std::this_thread::sleep_for(kDescriptorRetry);
+    parts_.post([this, key, number, where, messages, damages, alive] {
+      if (alive.expired()) return;
+      if (!*messages) return read_page(key, number, where, alive);
+      page_read(key, number, std::move(**messages), where, *damages);
+    });
+  });
+}
+
+void PageJobs::page_read(QueueKey key, PageNumber number, std::vector<PageMessage> messages,
+                         const PageLocation& where, const std::vector<Damage>& damages) {
+  for (const Damage& damage : damages) parts_.on_damage(damage);
+  std::vector<LoadedMessage> loaded;
+  loaded.reserve(messages.size());
+  for (PageMessage& message : messages) {
+    loaded.push_back({message.seq, std::move(message.message),
+                      message.published_wall_ms - where.wall_minus_monotonic,
+                      message.delivery_count, message.redelivered});
+  }
+  queues_.tell(key, [&](MessageQueue& core, Effects* effects) {
+    core.page_loaded(number, std::move(loaded), parts_.clock->now_ms(), effects);
+  });
+}
+
+void PageJobs::page_gone(QueueKey key) {
+  if (StoredQueue* queue = queues_.find(key)) {
+    for (const PageLocation& where : queue->core().take_gone_pages()) gone_.push_back(where);
+  }
+}
+
+}  // namespace leveret::queue::store

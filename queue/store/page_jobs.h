@@ -1,0 +1,56 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "queue/store/attached_queues.h"
+#include "queue/store/store_parts.h"
+
+namespace leveret::queue::store {
+
+// Pages of one loop's queues on their way to the worker, which writes and reads them, and back.
+//
+// Lifetime: a member of its QueueStore. Answers of the worker that come later are dropped.
+class PageJobs {
+ public:
+  PageJobs(const StoreParts& parts, AttachedQueues& queues) : parts_(parts), queues_(queues) {}
+
+  // The effects of these names.
+  void page_out(QueueKey key, PageNumber number);
+  void page_in(QueueKey key, PageNumber number);
+  void page_gone(QueueKey key);
+
+  // write_pages() has something to do.
+  bool has_pending() const { return !page_writes_.empty(); }
+  // Gives the worker what page_out() has collected; then() runs on the loop after each file.
+  // `wall`: wall clock minus monotonic clock, in milliseconds.
+  void write_pages(std::int64_t wall, const std::function<void()>& then);
+  std::uint64_t being_written() const { return jobs_; }
+  // Pages on the disk that only wait for a state to be saved.
+  std::size_t gone() const { return gone_.size(); }
+  std::vector<PageLocation> take_gone() { return std::exchange(gone_, {}); }
+
+ private:
+  void write_segment(std::vector<PageWrite> writes, std::int64_t wall,
+                     const std::function<void()>& then);
+  void pages_written(const std::vector<PageWrite>& pages,
+                     const DiskResult<std::vector<PageLocation>>& written);
+  // Tries on the worker until there is a descriptor to read the page with.
+  void read_page(QueueKey key, PageNumber number, const PageLocation& where,
+                 const std::weak_ptr<int>& alive);
+  void page_read(QueueKey key, PageNumber number, std::vector<PageMessage> messages,
+                 const PageLocation& where, const std::vector<Damage>& damages);
+
+  const StoreParts& parts_;
+  AttachedQueues& queues_;
+  std::vector<PageWrite> page_writes_;  // of this turn
+  std::uint64_t jobs_ = 0;
+  std::vector<PageLocation> gone_;
+  std::shared_ptr<int> alive_ = std::make_shared<int>(0);
+};
+
+}  // namespace leveret::queue::store

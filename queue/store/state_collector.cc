@@ -1,0 +1,85 @@
+#include "queue/store/state_collector.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <set>
+#include <utility>
+
+#include "protocol/base/assert.h"
+#include "queue/store/queue_state.h"
+
+namespace leveret::queue::store {
+
+void StateCollector::begin(std::uint32_t up_to, std::uint64_t rewrite_bytes,
+                           std::function<void(State)> then) {
+  LEVERET_ASSERT(!collecting_);
+  collecting_ = {up_to, rewrite_bytes, std::move(then), false};
+}
+
+void StateCollector::proceed(std::uint32_t current_file, RecordBatch* batch) {
+  if (!std::exchange(collecting_->left, true) && leave_journal()) return;
+  if (held_.append_moving(collecting_->up_to, current_file, batch)) return;
+  const auto then = std::move(collecting_->then);
+  collecting_.reset();
+  then(current_state());
+}
+
+bool StateCollector::leave_journal() {
+  const std::uint32_t up_to = collecting_->up_to;
+  const std::uint32_t oldest = queues_.oldest_needed();
+  if (oldest == UINT32_MAX || oldest > up_to) return false;
+  const auto durable = queues_.durable();
+  std::uint64_t bytes = 0;
+  for (const auto& [key, queue] : durable) bytes += queue->core().bytes_in_journal(up_to);
+  const bool rewrite = bytes < collecting_->rewrite_bytes;
+  for (const auto& [key, queue] : durable) {
+    queues_.tell(key, [&](MessageQueue& core, Effects* effects) {
+      core.leave_journal(up_to, rewrite, effects);
+    });
+  }
+  return true;
+}
+
+StateCollector::State StateCollector::current_state() {
+  State state;
+  std::string payload;
+  auto held_seqs = held_.held_seqs();
+  for (const auto& [key, queue] : queues_.durable()) {
+    const std::set<std::uint64_t>& held = held_seqs[key];
+    const MessageQueue& core = queue->core();
+    QueueState one;
+    one.queue = key;
+    one.last_seq = core.last_seq();
+    one.delivered_up_to = core.delivery_mark();
+    core.for_each_page([&](const Page& page) {
+      if (!page.stored) return;
+      Page saved;
+      saved.level = page.level;
+      saved.top_level = page.top_level;
+      saved.location = page.location;
+      saved.alive = page.alive.common(page.appended);
+      // A held message counts only when its record is written.
+      const auto end = held.upper_bound(saved.alive.last());
+      for (auto seq = held.lower_bound(saved.alive.first()); seq != end; ++seq) {
+        saved.alive.erase(*seq);
+      }
+      const std::uint64_t count = saved.alive.size();
+      if (count == 0) return;
+      saved.body_bytes = page.body_bytes / page.count * count;
+      const auto to_wall = [shift = page.location.wall_minus_monotonic](MonotonicMs at) {
+        return at == kNever ? kNever : at + shift;
+      };
+      saved.published_min = to_wall(page.published_min);
+      saved.own_expiry_min = to_wall(page.own_expiry_min);
+      one.pages.push_back(std::move(saved));
+    });
+    append_queue_state(one, &payload);
+    if (payload.size() >= kStateBytes) state.queue_states.push_back(std::exchange(payload, {}));
+  }
+  if (!payload.empty()) state.queue_states.push_back(std::move(payload));
+  state.gone = pages_.take_gone();
+  state.oldest_needed = std::min(queues_.oldest_needed(), held_.oldest_file());
+  return state;
+}
+
+}  // namespace leveret::queue::store

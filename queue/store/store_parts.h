@@ -1,0 +1,29 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+
+#include "protocol/base/clock.h"
+#include "queue/store/journal.h"
+#include "queue/store/segments.h"
+#include "queue/store/worker.h"
+
+namespace leveret::queue::store {
+
+// What the Store lends to the QueueStore of one loop.
+struct StoreParts {
+  Journal* journal = nullptr;
+  Worker* worker = nullptr;
+  Segments* segments = nullptr;  // touched on the worker only
+  const Clock* clock = nullptr;
+  std::int64_t wall_minus_monotonic = 0;     // milliseconds, when the process started
+  std::uint64_t segment_bytes = UINT64_MAX;  // see Store::Options
+  // Runs the task on this loop, soon; any thread.
+  std::function<void(std::function<void()>)> post;
+  // Damage that was found when a page was read; on this loop.
+  std::function<void(const Damage&)> on_damage;
+  // A page could not be written; on this loop.
+  std::function<void(const DiskError&)> on_disk_error;
+};
+
+}  // namespace leveret::queue::store
