@@ -10,17 +10,17 @@
 
 #include "config/merge.h"
 #include "config/restart_only.h"
-#include "server/alarms.h"
-#include "server/control.h"
-#include "server/durable_store.h"
-#include "server/listener.h"
-#include "server/logging.h"
-#include "server/memory.h"
-#include "server/memory_plan.h"
-#include "server/processors.h"
-#include "server/queue_host.h"
-#include "server/server_properties.h"
-#include "server/session.h"
+#include "server/alarms/alarms.h"
+#include "server/amqp/server_properties.h"
+#include "server/amqp/session.h"
+#include "server/durability/running_store.h"
+#include "server/net/listener.h"
+#include "server/process/logging.h"
+#include "server/process/memory.h"
+#include "server/process/memory_plan.h"
+#include "server/process/processors.h"
+#include "server/queues/queue_host.h"
+#include "server/vhosts/control.h"
 
 namespace leveret::server {
 namespace {

@@ -14,8 +14,8 @@
 #include "protocol/amqp_error.h"
 #include "protocol/base/clock.h"
 #include "queue/store/store.h"
-#include "server/loop.h"
-#include "server/publish_rates.h"
+#include "server/loop/loop.h"
+#include "server/rates/publish_rates.h"
 
 namespace leveret::server {
 

@@ -8,17 +8,17 @@
 
 #include "config/yaml_loader.h"
 #include "server/broker.h"
-#include "server/check_store.h"
-#include "server/control.h"
-#include "server/data_directory.h"
-#include "server/logging.h"
-#include "server/memory.h"
-#include "server/memory_plan.h"
+#include "server/check/check_store.h"
+#include "server/durability/data_directory.h"
+#include "server/loop/system_clock.h"
 #include "server/options.h"
 #include "server/ping.h"
-#include "server/signals.h"
-#include "server/standard_files.h"
-#include "server/system_clock.h"
+#include "server/process/logging.h"
+#include "server/process/memory.h"
+#include "server/process/memory_plan.h"
+#include "server/process/signals.h"
+#include "server/process/standard_files.h"
+#include "server/vhosts/control.h"
 
 namespace {
 

@@ -11,7 +11,7 @@
 
 #include "protocol/frame.h"
 #include "protocol/methods.h"
-#include "server/listen_address.h"
+#include "server/net/listen_address.h"
 
 namespace leveret::server {
 namespace {

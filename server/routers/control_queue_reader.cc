@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "server/control.h"
 #include "server/routers/router_messages.h"
 #include "server/routers/routers.h"
+#include "server/vhosts/control.h"
 
 namespace leveret::server {
 namespace {

@@ -3,7 +3,7 @@
 #include <deque>
 #include <memory>
 
-#include "server/queue_host.h"
+#include "server/queues/queue_host.h"
 #include "server/routers/control_request.h"
 
 namespace leveret::server {

@@ -9,9 +9,9 @@
 
 #include "protocol/properties.h"
 #include "queue/message_headers.h"
-#include "server/joint_publish.h"
-#include "server/loop.h"
-#include "server/message_history.h"
+#include "server/loop/loop.h"
+#include "server/queues/joint_publish.h"
+#include "server/queues/message_history.h"
 
 namespace leveret::server {
 namespace {

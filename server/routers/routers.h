@@ -9,8 +9,8 @@
 
 #include <boost/asio/steady_timer.hpp>
 
-#include "server/control.h"
 #include "server/routers/control_request.h"
+#include "server/vhosts/control.h"
 
 namespace leveret::server {
 

@@ -16,9 +16,9 @@
 #include <boost/asio/post.hpp>
 
 #include "server/broker.h"
-#include "server/loop.h"
-#include "server/queue_host.h"
-#include "server/system_clock.h"
+#include "server/loop/loop.h"
+#include "server/loop/system_clock.h"
+#include "server/queues/queue_host.h"
 
 namespace leveret::server {
 

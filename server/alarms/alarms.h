@@ -1,0 +1,59 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include <boost/asio/steady_timer.hpp>
+
+#include "config/settings.h"
+#include "queue/store/disk.h"
+#include "server/alarms/disk_space.h"
+#include "server/alarms/idle_memory.h"
+
+namespace leveret::server {
+
+class Broker;
+class Loop;
+
+// Watches memory and the space on the disk. While either is low, publishers are blocked, with
+// RabbitMQ's words for the reason.
+//
+// Home loop: control.
+class Alarms {
+ public:
+  // `disk` must outlive it.
+  Alarms(Broker& broker, Loop& loop, const config::Limits& limits, queue::store::Disk& disk);
+
+  void start();
+  void set_limits(const config::Limits& limits);
+  // The message store has no space for what publishers send: as if the disk were low on space.
+  // False: that was known.
+  bool set_store_full(bool full);
+  // New limits hold from now on, not from the next look.
+  void check_now();
+
+ private:
+  void watch_memory();
+  void watch_disk();
+  void check_memory();
+  void give_back_memory(std::uint64_t used, std::uint64_t messages);
+  // When to look again.
+  std::chrono::milliseconds check_disk();
+  // Tells all loops if the reason to block publishers is another one than before.
+  void publish();
+
+  Broker& broker_;
+  Loop& loop_;
+  queue::store::Disk& disk_;
+  boost::asio::steady_timer memory_timer_;
+  boost::asio::steady_timer disk_timer_;
+  std::uint64_t memory_limit_ = 0;
+  IdleMemory idle_memory_;
+  DiskSpaceWatch disk_space_;
+  bool disk_unknown_ = false;  // how much is free on it
+  bool memory_low_ = false;
+  bool store_full_ = false;
+  std::string reason_;  // of the alarm that is on; empty: none
+};
+
+}  // namespace leveret::server

@@ -1,0 +1,156 @@
+#include "server/amqp/methods/basic_consume.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "config/arguments.h"
+#include "config/refusals.h"
+#include "server/amqp/direct_reply.h"
+#include "server/amqp/methods/dispatch.h"
+#include "server/amqp/methods/reply.h"
+
+namespace leveret::server {
+namespace {
+
+using protocol::make_error;
+using protocol::ReplyCode;
+
+void consume_replies(Channel& channel, const protocol::BasicConsume& consume) {
+  if (!consume.no_ack) {
+    return channel.fail(config::precondition_error("reply consumer cannot acknowledge"));
+  }
+  if (channel.has_reply_consumer()) {
+    return channel.fail(config::precondition_error("reply consumer already set"));
+  }
+  std::string tag =
+      consume.consumer_tag.empty() ? channel.new_consumer_tag() : std::string(consume.consumer_tag);
+  channel.set_reply_consumer(std::move(tag));
+  if (!consume.nowait) {
+    channel.reply(protocol::BasicConsumeOk{.consumer_tag = channel.reply_consumer_tag()});
+  }
+}
+
+// False: an error was sent.
+bool check_consume(Channel& channel, const protocol::BasicConsume& consume) {
+  Session& session = channel.session();
+  const std::string tag(consume.consumer_tag);
+  if (!tag.empty() &&
+      (channel.find_consumer(tag) != nullptr || channel.reply_consumer_tag() == tag)) {
+    channel.fail(make_error(ReplyCode::kNotAllowed, "attempt to reuse consumer tag '" + tag + "'"));
+    return false;
+  }
+  const std::uint32_t limit = session.settings().limits.consumers_per_channel;
+  if (limit != 0 && channel.consumer_count() >= limit) {
+    channel.fail(make_error(ReplyCode::kNotAllowed, "reached maximum (" + std::to_string(limit) +
+                                                        ") of consumers per channel"));
+    return false;
+  }
+  return true;
+}
+
+struct Consuming {
+  Channel* channel;
+  QueueId queue;
+  std::string name;
+  bool nowait;
+  ConsumeRequest request;
+};
+
+void start_consuming(const Consuming& wanted) {
+  // Empty: the queue was about to go, and may still be there.
+  using Result = std::optional<QueueHost::ConsumeResult>;
+  Session& session = wanted.channel->session();
+  session.await_queue<Result>(
+      wanted.queue,
+      [request = wanted.request,
+       no_queue = config::no_queue_error(wanted.name, session.vhost_name())](QueueHost* host,
+                                                                             const auto& reply) {
+        if (host == nullptr) return reply(QueueHost::ConsumeResult{no_queue, {}, 0});
+        if (host->is_leaving()) return host->when_decided([reply] { reply(std::nullopt); });
+        reply(host->consume(request));
+      },
+      [wanted](const Result& result) {
+        if (!result) return start_consuming(wanted);
+        Channel& channel = *wanted.channel;
+        const ConsumeRequest& request = wanted.request;
+        if (result->error) {
+          channel.remove_consumer(request.key);
+          return channel.fail(*result->error);
+        }
+        if (!wanted.nowait) channel.reply(protocol::BasicConsumeOk{.consumer_tag = request.tag});
+        channel.consumer_started(request.key, result->id, wanted.name, result->ack_timeout_ms);
+      },
+      [queue = wanted.queue](Loop& loop, const Result& result) {
+        if (!result || result->error) return;
+        loop.send(queue.loop, Task([queue, id = result->id](Loop& home) {
+                    if (QueueHost* host = home.find_queue(queue)) host->cancel(id);
+                  }));
+      });
+}
+
+}  // namespace
+
+void on_basic_consume(Channel& channel, std::string_view args) {
+  protocol::BasicConsume consume;
+  if (!channel.decode(args, &consume)) return;
+  if (!check_consume(channel, consume)) return;
+  if (consume.queue == kReplyTo) return consume_replies(channel, consume);
+  const auto name = channel.resolve_queue_name(consume.queue);
+  if (!name || !require_access(channel, config::Access::kRead, "queue", *name)) return;
+  Session& session = channel.session();
+  const auto id = session.vhost()->routes->find_queue(*name);
+  if (!id) return channel.fail(config::no_queue_error(*name, session.vhost_name()));
+  config::ConsumerArguments arguments;
+  if (auto error = config::parse_consumer_arguments({session.vhost_name(), *name},
+                                                    consume.arguments, &arguments)) {
+    return channel.fail(std::move(*error));
+  }
+  if (session.move_towards(id->loop, true)) return;
+  std::string tag =
+      consume.consumer_tag.empty() ? channel.new_consumer_tag() : std::string(consume.consumer_tag);
+  Consumer& consumer = channel.add_consumer(tag, *id, consume.no_ack);
+  ConsumeRequest request;
+  request.from = channel.address();
+  request.key = consumer.key;
+  request.local = id->loop == session.loop().index() ? &consumer : nullptr;
+  request.tag = std::move(tag);
+  request.no_ack = consume.no_ack;
+  request.exclusive = consume.exclusive;
+  request.prefetch = channel.prefetch();
+  request.global_prefetch = channel.global_prefetch();
+  request.frame_max = session.frame_max();
+  request.priority = arguments.priority;
+  consumer.own_ack_timeout_ms = arguments.timeout_ms;
+  start_consuming({&channel, *id, *name, consume.nowait, std::move(request)});
+}
+
+void on_basic_cancel(Channel& channel, std::string_view args) {
+  protocol::BasicCancel cancel;
+  if (!channel.decode(args, &cancel)) return;
+  const std::string tag(cancel.consumer_tag);
+  const bool nowait = cancel.nowait;
+  const auto reply = [&channel, tag, nowait] {
+    if (!nowait) channel.reply(protocol::BasicCancelOk{.consumer_tag = tag});
+  };
+  if (channel.has_reply_consumer() && channel.reply_consumer_tag() == tag) {
+    channel.clear_reply_consumer();
+    return reply();
+  }
+  Consumer* consumer = channel.find_consumer(tag);
+  if (consumer == nullptr) return reply();
+  const ConsumerKey key = consumer->key;
+  channel.session().ask_queue(
+      consumer->queue,
+      [id = consumer->id](QueueHost* host) {
+        if (host != nullptr) host->cancel(id);
+        return true;
+      },
+      [&channel, key, reply](bool) {
+        // Deliveries that were under way have arrived by now.
+        channel.remove_consumer(key);
+        reply();
+      });
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,405 @@
+#include <algorithm>
+#include <spdlog/spdlog.h>
+#include <utility>
+
+#include "config/refusals.h"
+#include "exchange/delayed.h"
+#include "exchange/extra_keys.h"
+#include "protocol/methods.h"
+#include "protocol/properties.h"
+#include "queue/expiration.h"
+#include "queue/message_headers.h"
+#include "queue/store/open_record.h"
+#include "server/amqp/channel.h"
+#include "server/amqp/direct_reply.h"
+#include "server/amqp/message_frames.h"
+#include "server/amqp/session.h"
+#include "server/broker.h"
+#include "server/queues/joint_publish.h"
+#include "server/routers/control_request.h"
+
+// basic.publish from its content header to its queues.
+namespace leveret::server {
+
+using protocol::AmqpError;
+using protocol::BasicProperties;
+using protocol::FieldTable;
+
+void Channel::begin_publish(std::string_view exchange, std::string_view routing_key,
+                            bool mandatory) {
+  incoming_.exchange.assign(exchange);
+  incoming_.routing_key.assign(routing_key);
+  incoming_.mandatory = mandatory;
+}
+
+void Channel::on_content_header(const protocol::ContentHeader& header, bool complete) {
+  class_id_ = protocol::BasicPublish::class_id;
+  method_id_ = protocol::BasicPublish::method_id;
+  const std::uint64_t size_max = session_.settings().limits.max_message_size;
+  if (header.body_size > size_max) {
+    return refuse_publish(config::precondition_error(
+                              "message size " + std::to_string(header.body_size) +
+                              " is larger than configured max size " + std::to_string(size_max)),
+                          complete);
+  }
+  if (auto error = authorize_publish()) return refuse_publish(std::move(*error), complete);
+  incoming_.extra_keys.clear();
+  incoming_.histories.clear();
+  incoming_.headers.clear();
+  incoming_.properties.clear();
+  incoming_.repeatable = true;
+  incoming_.require_all = incoming_.to_control_queue = false;
+  queue::Message::Parts parts{incoming_.exchange, incoming_.routing_key, header.properties,
+                              header.body_size};
+  // Two zero bytes: no property at all, the usual case of a light publisher.
+  if (header.properties != std::string_view("\0\0", 2)) {
+    if (auto error = read_properties(header.properties, &parts)) {
+      return refuse_publish(std::move(*error), complete);
+    }
+  }
+  if (parts.persistent && !session_.loop().has_room(header.body_size)) {
+    // At once: a full disk may keep the rest from being read.
+    return fail(protocol::make_error(protocol::ReplyCode::kContentTooLarge,
+                                     "message size " + std::to_string(header.body_size) +
+                                         " is larger than what is free on the disk"));
+  }
+  incoming_.message = queue::Message::create(parts);
+  if (complete) finish_publish();
+}
+
+void Channel::on_content_body(std::string_view body, bool complete) {
+  if (incoming_.message) queue::Message::append_body(incoming_.message, body);
+  if (!complete) return;
+  class_id_ = protocol::BasicPublish::class_id;
+  method_id_ = protocol::BasicPublish::method_id;
+  if (incoming_.refusal) return fail(*std::exchange(incoming_.refusal, std::nullopt));
+  if (incoming_.message) finish_publish();
+}
+
+// A client that hears of it earlier may answer in the middle of the content.
+void Channel::refuse_publish(AmqpError error, bool complete) {
+  if (complete) return fail(std::move(error));
+  incoming_.refusal = std::move(error);
+}
+
+RouteVersions Channel::route_versions() const {
+  return {session_.vhost()->routes->version(), session_.access()->version()};
+}
+
+std::optional<AmqpError> Channel::authorize_publish() {
+  const exchange::RouteSnapshot& routes = *session_.vhost()->routes;
+  const config::VhostAccess* access = session_.access();
+  if (route_cache_.find(incoming_.exchange, incoming_.routing_key, route_versions())) {
+    return std::nullopt;
+  }
+  const std::string_view name = incoming_.exchange;
+  if (!access->allows(config::Access::kWrite, name)) {
+    return config::refused_error("exchange", name, session_.vhost_name(), session_.user());
+  }
+  const auto info = routes.find_exchange(name);
+  if (!info) return config::no_exchange_error(name, session_.vhost_name());
+  if (info->internal) {
+    return protocol::make_error(protocol::ReplyCode::kAccessRefused,
+                                "cannot publish to internal exchange '" + std::string(name) +
+                                    "' in vhost '" + session_.vhost_name() + "'");
+  }
+  if (has_topics(info->type)) return authorize_topic(incoming_.routing_key);
+  return std::nullopt;
+}
+
+std::optional<AmqpError> Channel::authorize_topic(std::string_view routing_key) {
+  const config::VhostAccess* access = session_.access();
+  if (!access->has_topic_permissions() ||
+      access->allows_topic(config::Access::kWrite, incoming_.exchange, routing_key)) {
+    return std::nullopt;
+  }
+  return config::topic_refused_error(routing_key, incoming_.exchange, session_.vhost_name(),
+                                     session_.user());
+}
+
+std::optional<AmqpError> Channel::read_properties(std::string_view raw,
+                                                  queue::Message::Parts* parts) {
+  BasicProperties properties;
+  switch (protocol::parse_properties(raw, &properties)) {
+    case protocol::WireError::kNone:
+      break;
+    case protocol::WireError::kBadTable:
+    case protocol::WireError::kTableTooDeep:
+      return protocol::make_error(protocol::ReplyCode::kInternalError, "");
+    default:
+      return protocol::make_error(protocol::ReplyCode::kFrameError,
+                                  "cannot decode the content properties");
+  }
+  // The rules for it may change with the user.
+  if (properties.user_id) incoming_.repeatable = false;
+  if (properties.user_id && *properties.user_id != session_.user() &&
+      !session_.user_may_impersonate()) {
+    return config::precondition_error("user_id property set to '" +
+                                      std::string(*properties.user_id) +
+                                      "' but authenticated user was '" + session_.user() + "'");
+  }
+  if (properties.expiration) {
+    if (auto error = queue::parse_expiration(*properties.expiration, &parts->expiration_ms))
+      return error;
+  }
+  if (properties.delivery_mode) {
+    if (*properties.delivery_mode != 1 && *properties.delivery_mode != 2) {
+      return config::precondition_error("invalid message: {delivery_mode_unknown," +
+                                        std::to_string(*properties.delivery_mode) + "}");
+    }
+    parts->persistent = *properties.delivery_mode == 2;
+  }
+  parts->priority = properties.priority.value_or(0);
+  bool rewrite = false;
+  std::string headers_without_bcc;
+  if (properties.headers && !properties.headers->empty()) {
+    if (auto error = read_header_keys(*properties.headers, &headers_without_bcc, &rewrite)) {
+      return error;
+    }
+    if (rewrite) properties.headers = FieldTable(headers_without_bcc);
+    incoming_.headers.assign(properties.headers->bytes());
+  }
+  if (properties.reply_to && *properties.reply_to == kReplyTo) {
+    if (reply_name_.empty())
+      return config::precondition_error("fast reply consumer does not exist");
+    properties.reply_to = reply_name_;
+    rewrite = true;
+  }
+  if (rewrite || !incoming_.extra_keys.empty() || incoming_.require_all) {
+    incoming_.repeatable = false;
+  }
+  if (rewrite) {
+    incoming_.properties = protocol::encode_properties(properties);
+    parts->properties = incoming_.properties;
+  }
+  return std::nullopt;
+}
+
+std::optional<AmqpError> Channel::read_header_keys(FieldTable headers, std::string* without_bcc,
+                                                   bool* rewrite) {
+  if (auto error = exchange::read_extra_keys(headers, exchange::kCc, &incoming_.extra_keys))
+    return error;
+  if (auto error = exchange::read_extra_keys(headers, exchange::kBcc, &incoming_.extra_keys))
+    return error;
+  incoming_.require_all = exchange::requires_all(headers);
+  const auto info = session_.vhost()->routes->find_exchange(incoming_.exchange);
+  const bool delayed = info && info->type == exchange::ExchangeType::kDelayedMessage &&
+                       exchange::delay_of(headers) > 0;
+  // A message that is held back needs it once more; it goes when the delay is over.
+  if (headers.find(exchange::kBcc) && !delayed) {
+    *without_bcc = exchange::without(headers, exchange::kBcc);
+    *rewrite = true;
+  }
+  if (info && has_topics(info->type)) {
+    for (const std::string& key : incoming_.extra_keys) {
+      if (auto error = authorize_topic(key)) return error;
+    }
+  }
+  return std::nullopt;
+}
+
+const std::vector<QueueId>& Channel::find_route(const queue::Message& message) {
+  VhostView& vhost = *session_.vhost();
+  const exchange::RouteSnapshot& routes = *vhost.routes;
+  const bool plain = incoming_.extra_keys.empty() && !incoming_.require_all;
+  if (plain) {
+    const auto* known =
+        route_cache_.find(incoming_.exchange, incoming_.routing_key, route_versions());
+    if (known != nullptr) return *known;
+  }
+  Loop& loop = session_.loop();
+  std::vector<QueueId>& queues = loop.route_scratch();
+  const std::vector<std::string_view> extra(incoming_.extra_keys.begin(),
+                                            incoming_.extra_keys.end());
+  exchange::RouteRequest request{
+      incoming_.exchange,   incoming_.routing_key, extra, FieldTable(incoming_.headers),
+      message.properties(), message.body()};
+  request.require_all = incoming_.require_all;
+  request.mandatory = incoming_.mandatory;
+  const exchange::RouteOutcome outcome = loop.router().route(routes, request, &queues);
+  incoming_.to_control_queue = outcome.to_control_queue;
+  if (!loop.router().histories().empty()) incoming_.histories = loop.router().histories();
+  // What would be lost when its delay is over goes back at once.
+  if (outcome.delayed && incoming_.mandatory) {
+    request.ignore_delay = request.probe = true;
+    std::vector<QueueId> later;
+    loop.router().route(routes, request, &later);
+    if (later.empty()) queues.clear();
+  }
+  if (plain && outcome.cacheable && outcome.status == exchange::RouteStatus::kOk) {
+    route_cache_.put(incoming_.exchange, incoming_.routing_key, route_versions(), queues);
+  }
+  return queues;
+}
+
+void Channel::finish_publish() {
+  queue::MessageRef message = std::move(incoming_.message);
+  session_.note_publish(message->body_size());
+  if (incoming_.exchange.empty() && incoming_.routing_key.starts_with(kReplyTo)) {
+    return direct_reply(std::move(message));
+  }
+  route_publish(std::move(message), /*replied=*/false);
+}
+
+void Channel::route_publish(queue::MessageRef message, bool replied) {
+  const std::vector<QueueId>& queues = find_route(*message);
+  if (incoming_.to_control_queue) message = with_publisher(*message, session_.user());
+  const bool unroutable = queues.empty() && !replied;
+  const exchange::RouteSnapshotRef& routes = session_.vhost()->routes;
+  if (mode_ == Mode::kTransaction) {
+    if (!charge_transaction(*message, queues.size())) return;
+    tx_publishes_.push_back({std::move(message),
+                             queues,
+                             incoming_.mandatory,
+                             replied,
+                             std::exchange(incoming_.histories, {}),
+                             routes,
+                             {}});
+    if (incoming_.exchange.empty() && !replied) note_missing(&tx_publishes_.back().missing);
+    return;
+  }
+  if (!incoming_.histories.empty()) remember(incoming_.histories, message, routes->version());
+  if (unroutable && incoming_.mandatory) return_unroutable(message);
+  if (!replied && incoming_.repeatable) remember_publish(*message, queues);
+  hand_out(message, queues);
+}
+
+void Channel::remember_publish(const queue::Message& message, const std::vector<QueueId>& queues) {
+  if (queues.empty() || queues.size() > PublishMemo::kQueuesMax) return;
+  const RouteVersions versions = route_versions();
+  // Only what the exchange and the key alone decide is in the cache.
+  if (!route_cache_.find(incoming_.exchange, incoming_.routing_key, versions)) return;
+  memo_.put(message, incoming_.mandatory, versions, queues);
+}
+
+void Channel::hand_out(const queue::MessageRef& message, const std::vector<QueueId>& queues) {
+  follow_route(queues);
+  if (queues.size() > 1) session_.note_fan_out(queues.size());
+  if (mode_ == Mode::kPlain) {
+    bool refused = false;
+    publish_to(message, 0, queues, &refused);
+    return;
+  }
+  // One more outcome than the queues give, settled last: whatever they answer in between, the tag
+  // is not told before all of them were asked.
+  const std::uint64_t tag = confirms_.add(1);
+  bool refused = false;
+  const std::uint32_t pending = publish_to(message, tag, queues, &refused);
+  if (pending > 0) confirms_.expect_more(tag, pending);
+  settle_publish(tag, !refused);
+}
+
+void Channel::settle_publish(std::uint64_t tag, bool accepted) {
+  confirms_.settle(tag, accepted);
+  mark_confirms();
+}
+
+// A publisher whose messages all go to one other loop had better live there.
+void Channel::follow_route(const std::vector<QueueId>& queues) {
+  const std::uint16_t here = session_.loop().index();
+  if (queues.empty() || queues.front().loop == here || mode_ == Mode::kTransaction) return;
+  for (const QueueId& id : queues) {
+    if (id.loop != queues.front().loop) return;
+  }
+  session_.move_towards(queues.front().loop, false);
+}
+
+std::uint32_t Channel::publish_to(const queue::MessageRef& message, std::uint64_t publish_seq,
+                                  const std::vector<QueueId>& queues, bool* refused) {
+  if (queues.empty()) return 0;
+  Loop& loop = session_.loop();
+  const bool remote = std::any_of(queues.begin(), queues.end(),
+                                  [&](const QueueId& id) { return id.loop != loop.index(); });
+  if (remote && queues.size() > 1 && message->persistent()) {
+    publish_jointly(loop, session_, {address(), publish_seq, message}, queues);
+    return publish_seq == 0 ? 0 : 1;
+  }
+  std::uint32_t pending = 0;
+  queue::store::QueueStore& store = loop.store();
+  queue::store::OpenRecord record(store, message);
+  for (const QueueId& id : queues) {
+    if (id.loop == loop.index()) {
+      // A queue that is gone counts as done, as in RabbitMQ.
+      QueueHost* host = loop.find_queue(id);
+      if (host == nullptr) continue;
+      if (!host->publish(message)) *refused = true;
+      if (host->lags()) session_.note_lag(host->delivers(loop.now()));
+      continue;
+    }
+    loop.send(id.loop, PublishMail{address(), publish_seq, message, id});
+    session_.add_in_flight(message->footprint());
+    ++pending;
+  }
+  if (record.close() && publish_seq != 0) {
+    if (store.failed()) {
+      *refused = true;
+    } else {
+      loop.send_when_durable({address(), publish_seq, true, 0});
+      ++pending;
+    }
+  }
+  return publish_seq == 0 ? 0 : pending;
+}
+
+void Channel::return_unroutable(const queue::MessageRef& message) {
+  const std::size_t size_before = session_.output().size();
+  // Confirms of earlier publishes keep their place before it.
+  write_confirms();
+  session_.write(id_, protocol::BasicReturn{
+                          .reply_code = static_cast<std::uint16_t>(protocol::ReplyCode::kNoRoute),
+                          .reply_text = "NO_ROUTE",
+                          .exchange = message->exchange(),
+                          .routing_key = message->routing_key()});
+  // The address for a direct reply is longer than the name that the client has sent for it.
+  const queue::MessageRef fitted = queue::fitted(message, session_.frame_max());
+  write_content_frames(session_.output(), session_.frame_max(), id_,
+                       fitted ? fitted : with_headers(*message, {}));
+  session_.note_delivery(size_before);
+}
+
+void Channel::direct_reply(queue::MessageRef message) {
+  const auto address = parse_direct_reply_name(message->routing_key());
+  Loop& loop = session_.loop();
+  if (!address || address->loop >= loop.broker().loop_count()) {
+    return route_publish(std::move(message), false);
+  }
+  const auto hand_over = [message, to = *address](Loop& home) {
+    Session* session = home.find_session(to.connection);
+    Channel* channel = session == nullptr ? nullptr : session->find_channel(to.channel);
+    return channel != nullptr && channel->on_direct_reply(message);
+  };
+  if (address->loop == loop.index() || incoming_.mandatory) {
+    // Whoever wants to know whether the requester is still there waits for the answer.
+    return session_.ask_loop(address->loop, hand_over,
+                             [this, message](bool replied) { route_publish(message, replied); });
+  }
+  loop.send(address->loop, Task([hand_over](Loop& home) { hand_over(home); }));
+  route_publish(std::move(message), true);
+}
+
+bool Channel::on_direct_reply(const queue::MessageRef& message) {
+  if (reply_name_ != message->routing_key()) return false;
+  const queue::MessageRef fitted = queue::fitted(message, session_.frame_max());
+  if (fitted == nullptr) {
+    spdlog::error("connection {}: a direct reply is not delivered: {}", session_.name(),
+                  header_too_large_error(*message, session_.frame_max()).text);
+    return false;
+  }
+  const std::size_t size_before = session_.output().size();
+  write_message_frames(session_.output(), session_.frame_max(), id_, fitted,
+                       DeliverStart{reply_tag_, next_delivery_tag(), false});
+  session_.note_delivery(size_before);
+  return true;
+}
+
+void Channel::set_reply_consumer(std::string tag) {
+  reply_tag_ = std::move(tag);
+  reply_name_ = direct_reply_name(address());
+}
+
+void Channel::clear_reply_consumer() {
+  reply_tag_.clear();
+  reply_name_.clear();
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,18 @@
+#pragma once
+
+#include "config/settings.h"
+#include "protocol/connection_fsm.h"
+#include "server/process/memory_plan.h"
+
+namespace leveret::server {
+
+// What sessions need of the configuration; replaced whole when it is reloaded. Immutable.
+struct RuntimeSettings {
+  config::Limits limits;
+  config::Compatibility compatibility;
+  MemoryPlan memory;
+  std::vector<std::string> loopback_users;
+  protocol::ServerOffer offer;
+};
+
+}  // namespace leveret::server

@@ -1,0 +1,161 @@
+#include "server/queues/dead_letter.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "exchange/extra_keys.h"
+#include "protocol/properties.h"
+#include "queue/message_headers.h"
+#include "queue/store/open_record.h"
+#include "server/loop/loop.h"
+#include "server/queues/death_history.h"
+#include "server/queues/delayed_message.h"
+#include "server/queues/joint_publish.h"
+#include "server/queues/queue_host.h"
+
+namespace leveret::server {
+
+void DeadLetters::add(const QueueHost& source, const queue::Effect& effect) {
+  const config::QueueSettings& settings = source.settings();
+  Letter letter;
+  letter.effect = effect;
+  letter.queue_id = source.id();
+  letter.source = source.store_key();
+  letter.vhost = source.identity().vhost;
+  letter.queue = source.identity().name;
+  letter.exchange = settings.dead_letter_exchange.value_or("");
+  letter.has_routing_key = settings.dead_letter_routing_key.has_value();
+  letter.routing_key = settings.dead_letter_routing_key.value_or("");
+  letter.delayed = settings.delays;
+  letters_.push_back(std::move(letter));
+}
+
+void DeadLetters::run() {
+  if (running_ || letters_.empty()) return;
+  running_ = true;
+  while (!letters_.empty()) {
+    const Letter letter = std::move(letters_.front());
+    letters_.pop_front();
+    if (letter.effect.kept) {
+      move(letter);
+    } else if (!publish(letter)) {
+      settle(letter);
+    }
+  }
+  running_ = false;
+}
+
+void DeadLetters::settle(const Letter& letter) {
+  if (letter.effect.appended) loop_.store().settle(letter.source, letter.effect);
+}
+
+void DeadLetters::when_gone(queue::store::QueueStore::Key source, std::function<void()> then) {
+  const auto at = leaving_.find(source);
+  if (at == leaving_.end()) return then();
+  at->second.when_ended(std::move(then));
+}
+
+void DeadLetters::leave(const Letter& letter, JointLetter joint,
+                        const std::vector<QueueId>& targets) {
+  joint.source = letter.source;
+  joint.dead = letter.effect;
+  joint.durable = [this, source = letter.source, number = leaving_[letter.source].begin()] {
+    UnderWay& leaving = leaving_[source];
+    leaving.end(number);
+    if (!leaving.any()) leaving_.erase(source);
+  };
+  dead_letter_jointly(loop_, joint, targets);
+}
+
+bool DeadLetters::Way::leads_to(const QueueHost& host) const {
+  return !history.is_cycle(host.identity().name);
+}
+
+std::optional<DeadLetters::Way> DeadLetters::find_way(const Letter& letter, bool probe) {
+  VhostView* vhost = loop_.find_vhost(letter.vhost);
+  if (vhost == nullptr || !vhost->routes->find_exchange(letter.exchange)) return std::nullopt;
+  const queue::Message& dead = *letter.effect.message;
+  protocol::BasicProperties properties;
+  protocol::parse_properties(dead.properties(), &properties);
+  DeathHistory history = DeathHistory::after(properties, {.queue = letter.queue,
+                                                          .reason = letter.effect.reason,
+                                                          .exchange = dead.exchange(),
+                                                          .routing_key = dead.routing_key(),
+                                                          .seconds = loop_.wall_ms() / 1000,
+                                                          .keep_cc = !letter.has_routing_key});
+  properties.headers = protocol::FieldTable(history.headers());
+  properties.expiration.reset();
+  const std::vector<std::string_view> extra = history.cc_keys();
+  std::string encoded = protocol::encode_properties(properties);
+  loop_.router().route(*vhost->routes,
+                       {letter.exchange, letter.key(), extra, *properties.headers, encoded,
+                        dead.body(), false, probe},
+                       &targets_);
+  return Way{std::move(history), std::move(encoded), targets_, loop_.router().histories(),
+             vhost->routes->version()};
+}
+
+queue::MessageRef DeadLetters::copy(const Letter& letter, const Way& way) {
+  return rebuilt(*letter.effect.message, {.exchange = letter.exchange,
+                                          .routing_key = letter.key(),
+                                          .properties = way.properties,
+                                          .expiration_ms = -1});
+}
+
+bool DeadLetters::has_remote(const std::vector<QueueId>& targets) const {
+  return std::any_of(targets.begin(), targets.end(),
+                     [this](const QueueId& id) { return id.loop != loop_.index(); });
+}
+
+bool DeadLetters::publish(const Letter& letter) {
+  if (letter.delayed) return publish_delayed(letter);
+  const std::optional<Way> way = find_way(letter, false);
+  if (!way) return false;
+  const queue::MessageRef message = copy(letter, *way);
+  remember(way->histories, message, way->routes);
+  hand_over(letter, message, [way = *way](const QueueHost& host) { return way.leads_to(host); });
+  return true;
+}
+
+bool DeadLetters::publish_delayed(const Letter& letter) {
+  VhostView* vhost = loop_.find_vhost(letter.vhost);
+  if (vhost == nullptr || !vhost->routes->find_exchange(letter.exchange)) return false;
+  const Resumed resumed = resume(*letter.effect.message);
+  const std::vector<std::string_view> extra(resumed.extra_keys.begin(), resumed.extra_keys.end());
+  exchange::RouteRequest request{letter.exchange,
+                                 resumed.message->routing_key(),
+                                 extra,
+                                 protocol::FieldTable(resumed.headers),
+                                 resumed.message->properties(),
+                                 resumed.message->body()};
+  request.ignore_delay = true;
+  request.require_all = exchange::requires_all(request.headers);
+  loop_.router().route(*vhost->routes, request, &targets_);
+  remember(loop_.router().histories(), resumed.message, vhost->routes->version());
+  hand_over(letter, resumed.message, nullptr);
+  return true;
+}
+
+void DeadLetters::hand_over(const Letter& letter, const queue::MessageRef& message,
+                            const std::function<bool(const QueueHost&)>& takes) {
+  const std::vector<QueueId> targets = targets_;
+  const bool stored = letter.effect.appended && !targets.empty();
+  if (stored || has_remote(targets)) {
+    JointLetter joint;
+    joint.message = message;
+    joint.takes = takes;
+    joint.moved = [this, number = moving_.begin()] { moving_.end(number); };
+    return leave(letter, std::move(joint), targets);
+  }
+  // It goes nowhere, or is not stored where it was.
+  queue::store::QueueStore& store = loop_.store();
+  const queue::store::OpenRecord record(store, message);
+  for (const QueueId& id : targets) {
+    QueueHost* host = loop_.find_queue(id);
+    if (host != nullptr && (!takes || takes(*host))) host->publish(message);
+  }
+  if (letter.effect.appended) store.settle_with_record(letter.source, letter.effect);
+}
+
+}  // namespace leveret::server

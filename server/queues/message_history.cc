@@ -1,0 +1,69 @@
+#include "server/queues/message_history.h"
+
+#include <string_view>
+
+#include "exchange/extra_keys.h"
+#include "protocol/properties.h"
+#include "server/loop/loop.h"
+
+namespace leveret::server {
+namespace {
+
+std::vector<QueueId> targets_of(Loop& loop, const VhostView& vhost,
+                                const exchange::Binding& binding, const queue::Message& message) {
+  std::vector<QueueId> targets;
+  if (!binding.to_exchange) {
+    if (const auto queue = vhost.routes->find_queue(binding.destination)) targets.push_back(*queue);
+    return targets;
+  }
+  protocol::BasicProperties properties;
+  protocol::parse_properties(message.properties(), &properties);
+  const protocol::FieldTable headers = properties.headers.value_or(protocol::FieldTable());
+  std::vector<std::string> keys;
+  // It was an array when the message came.
+  static_cast<void>(exchange::read_extra_keys(headers, exchange::kCc, &keys));
+  const std::vector<std::string_view> extra(keys.begin(), keys.end());
+  loop.router().route(*vhost.routes,
+                      {binding.destination, message.routing_key(), extra, headers,
+                       message.properties(), message.body()},
+                      &targets);
+  return targets;
+}
+
+}  // namespace
+
+void MessageHistory::add(const queue::MessageRef& message, std::uint64_t routes) {
+  const Lock lock(mutex_);
+  messages_.emplace_back(message, routes);
+  if (messages_.size() > length_) messages_.pop_front();
+}
+
+std::vector<queue::MessageRef> MessageHistory::before(std::uint64_t routes) const {
+  const Lock lock(mutex_);
+  std::vector<queue::MessageRef> found;
+  for (const auto& [message, version] : messages_) {
+    if (version < routes) found.push_back(message);
+  }
+  return found;
+}
+
+void remember(const Histories& histories, const queue::MessageRef& message, std::uint64_t routes) {
+  // Control makes no others.
+  for (const auto& history : histories) {
+    static_cast<MessageHistory&>(*history).add(message, routes);
+  }
+}
+
+void replay(Loop& loop, const std::string& vhost_name, const exchange::Binding& binding,
+            const exchange::History& history, std::uint64_t routes) {
+  const VhostView* vhost = loop.find_vhost(vhost_name);
+  if (vhost == nullptr) return;
+  for (const queue::MessageRef& message :
+       static_cast<const MessageHistory&>(history).before(routes)) {
+    for (const QueueId& queue : targets_of(loop, *vhost, binding, *message)) {
+      loop.send(queue.loop, PublishMail{{}, 0, message, queue});
+    }
+  }
+}
+
+}  // namespace leveret::server
