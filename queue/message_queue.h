@@ -203,6 +203,8 @@ class MessageQueue {
   std::uint64_t bytes_in_journal(std::uint32_t up_to);
   // Those messages get another place: by kAppend again (`rewrite`), or by pages.
   void leave_journal(std::uint32_t up_to, bool rewrite, Effects* effects);
+  // Of kept dead letters, roughly: they leave a journal file only for another one.
+  std::uint64_t bytes_bound_to_journal();
   // A kMark effect with this count is durable.
   void mark_durable(std::uint32_t count) { mark_.note_durable(count); }
   std::uint64_t last_seq() const { return last_seq_; }

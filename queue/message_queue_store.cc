@@ -109,4 +109,12 @@ void MessageQueue::leave_journal(std::uint32_t up_to, bool rewrite, Effects* eff
   }
 }
 
+std::uint64_t MessageQueue::bytes_bound_to_journal() {
+  std::uint64_t bytes = 0;
+  dead_.for_each([&bytes](const Entry& entry) {
+    if (entry.appended) bytes += memory_of(*entry.message);
+  });
+  return bytes;
+}
+
 }  // namespace leveret::queue

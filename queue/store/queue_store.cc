@@ -44,6 +44,12 @@ void QueueStore::append(Key key, const Effect& effect) {
   info.published_wall_ms = effect.published_at + wall_minus_monotonic_;
   info.rewritten = effect.rewritten;
   if (effect.rewritten) {
+    // A message that dies while it is published has its first record still to come, which would
+    // count.
+    if (MessageTarget* open = find_in_open_record(target.place)) {
+      open->delivery_count = target.delivery_count;
+      return;
+    }
     if (HeldRecords::Held* held = held_.find(target.place)) {
       // The message must first stand in the journal with its other queues.
       held->again = {target, effect.message, info.published_wall_ms};
@@ -58,6 +64,16 @@ void QueueStore::append(Key key, const Effect& effect) {
   record.published_wall_ms = effect.published_at + wall_minus_monotonic_;
   record.targets.push_back(target);
   record.appended = true;
+}
+
+MessageTarget* QueueStore::find_in_open_record(const QueueSeq& place) {
+  for (std::size_t i = 0; i < open_records_; ++i) {
+    std::vector<MessageTarget>& targets = records_[i]->targets;
+    const auto at = std::find_if(targets.rbegin(), targets.rend(),
+                                 [&](const MessageTarget& it) { return it.place == place; });
+    if (at != targets.rend()) return &*at;
+  }
+  return nullptr;
 }
 
 QueueStore::Record* QueueStore::take_from_open_record(const QueueSeq& place) {

@@ -153,6 +153,7 @@ class QueueStore {
   void add_settle(StoreId id, std::uint64_t seq, std::uint32_t count) {
     add_run(id, seq, count, &settles_);
   }
+  MessageTarget* find_in_open_record(const QueueSeq& place);
   // The message has gone before its record was written: it need not be. Returns the record it was
   // to stand in; null: in none.
   Record* take_from_open_record(const QueueSeq& place);

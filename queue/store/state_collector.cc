@@ -47,6 +47,7 @@ StateCollector::State StateCollector::current_state() {
   for (const auto& [key, queue] : queues_.durable()) {
     const std::set<std::uint64_t>& held = held_seqs[key];
     const MessageQueue& core = queue->core();
+    state.bytes_bound_to_journal += queue->core().bytes_bound_to_journal();
     QueueState one;
     one.queue = key;
     one.last_seq = core.last_seq();

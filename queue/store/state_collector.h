@@ -23,6 +23,7 @@ class StateCollector {
     std::vector<PageLocation> gone;  // pages that the state does not speak of any more
     // The oldest journal file that a message needs.
     std::uint32_t oldest_needed = ~std::uint32_t{0};
+    std::uint64_t bytes_bound_to_journal = 0;  // see MessageQueue
   };
 
   StateCollector(AttachedQueues& queues, HeldRecords& held, PageJobs& pages)

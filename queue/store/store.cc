@@ -142,7 +142,8 @@ void Store::shrink_journal() {
 bool Store::journal_overflows() const {
   if (!save_posted_ && !saving_) return false;
   const std::int64_t length = static_cast<std::int64_t>(journal_->written()) - journal_begin_;
-  return length > static_cast<std::int64_t>(options_.journal_bytes + options_.journal_file_bytes);
+  return length > static_cast<std::int64_t>(options_.journal_bytes + journal_extra_ +
+                                            options_.journal_file_bytes);
 }
 
 void Store::note_journal_length() {
@@ -162,8 +163,10 @@ void Store::begin_saving(Wish wish) {
   retire_up_to_ = 0;
   std::size_t left = files.size();
   for (const Journal::FileInfo& file : files) {
-    const bool fits = bytes + options_.journal_file_bytes <= options_.journal_bytes;
-    if (fits && left <= kFilesMax && !wish.shrink) break;
+    const bool fits =
+        bytes + options_.journal_file_bytes <= options_.journal_bytes + journal_extra_;
+    const bool few = left <= kFilesMax + journal_extra_ / options_.journal_file_bytes;
+    if (fits && few && !wish.shrink) break;
     bytes -= std::min(bytes, file.bytes);
     --left;
     retire_up_to_ = file.name.number;
@@ -210,6 +213,9 @@ void Store::state_collected(QueueStore::State state) {
 }
 
 void Store::finish_saving() {
+  std::uint64_t bound = 0;
+  for (const QueueStore::State& state : states_) bound += state.bytes_bound_to_journal;
+  journal_extra_ = 2 * bound;
   write_state();
   note_journal_length();
   saving_ = false;

@@ -118,6 +118,10 @@ class Store {
   std::atomic<bool> saving_{false};
   // Position from which on the journal is kept, if all its files were of this process.
   std::atomic<std::int64_t> journal_begin_{0};
+  // Bytes by which the journal may be longer than its limit: twice what cannot go to pages. With
+  // less room those messages would be appended again without end, each time filling the files they
+  // left.
+  std::atomic<std::uint64_t> journal_extra_{0};
   std::size_t turns_missing_ = 0;
   std::size_t states_missing_ = 0;
   std::vector<QueueStore::State> states_;
