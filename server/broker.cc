@@ -6,26 +6,33 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
-#include <boost/asio/post.hpp>
-
 #include "config/merge.h"
 #include "config/restart_only.h"
 #include "server/alarms/alarms.h"
 #include "server/amqp/server_properties.h"
-#include "server/amqp/session.h"
+#include "server/amqp/sessions.h"
 #include "server/durability/running_store.h"
+#include "server/loop/asio_events.h"
 #include "server/net/listener.h"
+#include "server/net/tcp_transport.h"
 #include "server/process/logging.h"
 #include "server/process/memory.h"
 #include "server/process/memory_plan.h"
 #include "server/process/processors.h"
-#include "server/queues/queue_host.h"
+#include "server/queues/home_queues.h"
+#include "server/queues/loop_routes.h"
+#include "server/queues/paging.h"
+#include "server/routers/routers.h"
+#include "server/vhosts/apply.h"
 #include "server/vhosts/control.h"
+#include "server/vhosts/file_origins.h"
+#include "server/vhosts/load.h"
+#include "server/vhosts/queue_deletion.h"
 
 namespace leveret::server {
 namespace {
 
-constexpr std::chrono::milliseconds kStopPoll{20};
+constexpr MonotonicMs kStopPollMs = 20;
 // Clients have this long to answer connection.close at shutdown.
 constexpr int kStopPolls = 150;
 
@@ -37,44 +44,53 @@ std::uint16_t choose_loop_count(std::uint16_t configured) {
   return static_cast<std::uint16_t>(cores <= 2 ? 1 : std::min(cores, 64u));
 }
 
+// The store has given the loop its TurnJournal.
+void add_parts(Loop& loop) {
+  loop.add_part<LoopRoutes>(loop);
+  loop.add_part<Paging>(loop);
+  loop.add_part<HomeQueues>(loop, [&loop](const QueueIdentity& queue, bool expired) {
+    send_to_control(loop, [queue, expired](Control& control) {
+      delete_idle_queue(control, queue.vhost, queue.name, queue.id, expired);
+    });
+  });
+  loop.add_part<Users>();
+  loop.add_part<Sessions>(loop);
+}
+
 }  // namespace
 
 Broker::Broker(config::Configuration configuration, ConfigurationSource source, const Clock& clock)
     : configuration_(std::move(configuration)),
       source_(std::move(source)),
-      clock_(clock),
-      loop_count_(choose_loop_count(configuration_.settings.loops)) {
-  for (std::uint16_t i = 0; i <= loop_count_; ++i) {
-    loops_.push_back(std::make_unique<Loop>(*this, i, loop_count_, clock_));
-  }
-  const MemoryPlan memory = plan_memory(configuration_.settings.limits, available_memory());
+      loops_(choose_loop_count(configuration_.settings.loops), clock) {
+  const config::Settings& settings = configuration_.settings;
+  const MemoryPlan memory = plan_memory(settings.limits, available_memory());
   fit_allocator(memory.watermark);
-  durable_ = std::make_unique<DurableStore>(
-      configuration_.settings.data_dir, configuration_.settings.durability, memory.journal, clock_);
-  durable_->attach(*this);
-  control_ = std::make_unique<Control>(*this, control_loop());
-  alarms_ = std::make_unique<Alarms>(*this, control_loop(), configuration_.settings.limits,
-                                     durable_->disk());
-  stop_timer_ = std::make_unique<boost::asio::steady_timer>(control_loop().io());
+  control_loop().add_part<AsioEvents>(control_loop());
+  const RunningStore::Events events{
+      .space_changed = [this] { control_loop().post([this](Loop&) { on_store_space_changed(); }); },
+      .failed = [this] { on_store_failed(); }};
+  store_ = std::make_unique<RunningStore>(loops_, settings.data_dir, settings.durability,
+                                          memory.journal, events);
+  for (std::uint16_t i = 0; i < loops_.count(); ++i) add_parts(loops_.at(i));
+  alarms_ = std::make_unique<Alarms>(control_loop(), settings.limits, store_->disk(),
+                                     std::bind_front(&Broker::publish_alarm, this));
 }
 
-Broker::~Broker() {
-  // Its answers go to the loops.
-  store_.reset();
-}
+Broker::~Broker() = default;
 
-void Broker::open_store() {
-  const std::string& directory = configuration_.settings.data_dir;
+void Broker::load_database() {
   config::MetadataOptions options;
-  options.directory = directory;
-  store_ = std::make_unique<config::MetadataDatabase>(options);
-  for (const std::string& notice : store_->notices()) {
+  options.directory = configuration_.settings.data_dir;
+  database_ = std::make_unique<config::MetadataDatabase>(options);
+  for (const std::string& notice : database_->notices()) {
     const bool harmless = notice.starts_with(config::kMigrationNotice);
     spdlog::log(harmless ? spdlog::level::info : spdlog::level::err, "{}", notice);
   }
-  stored_ = store_->take_stored();
-  store_->avoid_store_ids(durable_->store().last_id());
-  control_->load(stored_, *store_);
+  stored_ = database_->take_stored();
+  database_->avoid_store_ids(store_->store().last_id());
+  control_loop().add_part<Routers>(control_loop().add_part<Control>(control_loop(), *database_));
+  load_definitions(control(), stored_);
 }
 
 config::Configuration Broker::configuration_in_force() const {
@@ -84,41 +100,39 @@ config::Configuration Broker::configuration_in_force() const {
 }
 
 void Broker::start() {
-  open_store();
+  load_database();
   const config::Configuration in_force = configuration_in_force();
   publish_settings(in_force);
-  if (!source_.file.empty()) control_->follow_file(configuration_.definitions);
-  control_->apply(in_force);
-  control_->store_now();
-  if (store_) {
-    store_->start([this](const std::string& error) {
-      std::vector<Mail> mails;
-      mails.emplace_back(Task([error](Loop& loop) {
-        spdlog::critical("definitions can no longer be stored, shutting down: {}", error);
-        loop.broker().exit_code_ = 1;
-        if (!loop.broker().stopping()) loop.broker().request_stop();
-      }));
-      control_loop().deliver(std::move(mails));
+  if (!source_.file.empty()) follow_file(control(), configuration_.definitions);
+  apply_configuration(control(), in_force);
+  control().watcher->finish_turn();
+  control().turn.commit_start();
+  database_->start([this](const std::string& error) {
+    control_loop().post([this, error](Loop&) {
+      spdlog::critical("definitions can no longer be stored, shutting down: {}", error);
+      exit_code_ = 1;
+      if (!loops_.stopping()) request_stop();
     });
-  }
+  });
   // Every queue that there is has taken its messages by then.
-  control_->when_installed([this](Loop&) {
-    const auto [messages, queues] = durable_->store().drop_unclaimed();
+  control().turn.when_installed([this](Loop&) {
+    const auto [messages, queues] = store_->store().drop_unclaimed();
     if (messages > 0) {
       spdlog::warn("{} messages of {} queues that no longer exist were dropped", messages, queues);
     }
     // Files that nothing needs any more go, so that the next start need not read them.
-    durable_->store().save_state(true);
+    store_->store().save_state(true);
   });
-  control_->finish_turn();
+  control_loop().take(Step::kWrite);
   control_loop().flush_outboxes();
-  listeners_ = open_listeners(*this, control_loop(), configuration_.settings.listeners);
+  listeners_ = open_listeners(control_loop(), std::bind_front(&Broker::on_accept, this),
+                              configuration_.settings.listeners);
   alarms_->start();
   // An alarm reaches the loops before their first connection.
   control_loop().flush_outboxes();
-  durable_->start();
-  for (std::uint16_t i = 0; i < loop_count_; ++i) {
-    loops_[i]->start("loop-" + std::to_string(i));
+  store_->start();
+  for (std::uint16_t i = 0; i < loops_.count(); ++i) {
+    loops_.at(i).start("loop-" + std::to_string(i));
   }
   for (const auto& listener : listeners_) {
     listener->start();
@@ -128,49 +142,43 @@ void Broker::start() {
 
 int Broker::run() {
   control_loop().run();
-  for (std::uint16_t i = 0; i < loop_count_; ++i) loops_[i]->stop();
-  for (std::uint16_t i = 0; i < loop_count_; ++i) loops_[i]->join();
-  if (store_) store_->stop();
-  durable_->stop();
+  for (std::uint16_t i = 0; i < loops_.count(); ++i) loops_.at(i).stop();
+  for (std::uint16_t i = 0; i < loops_.count(); ++i) loops_.at(i).join();
+  database_->stop();
+  store_->stop();
   return exit_code_.load(std::memory_order_acquire);
 }
 
-queue::store::Store& Broker::store() {
-  return durable_->store();
+void Broker::on_accept(int descriptor) {
+  const auto to = static_cast<std::uint16_t>(last_connection_ % loops_.count());
+  // Tasks are copied, sockets are not.
+  const auto transport =
+      std::make_shared<std::unique_ptr<Transport>>(std::make_unique<TcpTransport>(descriptor));
+  control_loop().send(to, Task([transport, id = ConnectionId(++last_connection_)](Loop& loop) {
+                        sessions_of(loop).accept(id, std::move(*transport));
+                      }));
 }
 
-void Broker::store_failed() {
+// The loops have heard of the failure before, so their publishers get nacks ahead of the close.
+void Broker::on_store_failed() {
   exit_code_.store(1, std::memory_order_release);
-  for (std::uint16_t i = 0; i < loop_count_; ++i) {
-    std::vector<Mail> mail;
-    mail.emplace_back(Task([](Loop& loop) { loop.fail_store(); }));
-    loops_[i]->deliver(std::move(mail));
-  }
-  // Behind them: what they have to tell publishers goes out with the closing of the connections.
-  std::vector<Mail> mail;
-  mail.emplace_back(Task([this](Loop&) { request_stop(); }));
-  control_loop().deliver(std::move(mail));
+  control_loop().post([this](Loop&) { request_stop(); });
 }
 
-void Broker::store_space_changed() {
-  std::vector<Mail> mail;
-  mail.emplace_back(Task([this](Loop&) {
-    const bool full = durable_->full();
-    if (!alarms_->set_store_full(full)) return;
-    if (full) {
-      spdlog::warn("no space for the journal, publishers are blocked");
-    } else {
-      spdlog::info("there is space for the journal");
-    }
-    for (std::uint16_t i = 0; i < loop_count_ && !full; ++i) {
-      control_loop().send(i, Task([](Loop&) {}));
-    }
-  }));
-  control_loop().deliver(std::move(mail));
+void Broker::on_store_space_changed() {
+  const bool full = store_->commit_point().full();
+  if (!alarms_->set_store_full(full)) return;
+  if (full) return spdlog::warn("no space for the journal, publishers are blocked");
+  spdlog::info("there is space for the journal");
+  // A turn lets each loop write what it has kept.
+  loops_.send_to_all(control_loop(), [](Loop&) {});
 }
 
-bool Broker::finish_control_turn() {
-  return control_->finish_turn();
+void Broker::publish_alarm(const std::string& reason, bool memory_low) {
+  loops_.send_to_all(control_loop(), [reason, memory_low](Loop& loop) {
+    paging_of(loop).set_alarm(!reason.empty(), memory_low);
+    sessions_of(loop).set_alarm(reason);
+  });
 }
 
 void Broker::publish_settings(const config::Configuration& configuration) {
@@ -179,24 +187,21 @@ void Broker::publish_settings(const config::Configuration& configuration) {
   settings->compatibility = configuration.settings.compatibility;
   settings->memory = plan_memory(settings->limits, available_memory());
   settings->limits.max_message_size = settings->memory.message;
-  settings->loopback_users = configuration.settings.loopback_users;
   settings->offer.server_properties = server_properties();
   settings->offer.channel_max = settings->limits.channel_max;
   settings->offer.frame_max = settings->limits.frame_max;
   settings->offer.heartbeat_s = settings->limits.heartbeat_s;
-  auto access = std::make_shared<const config::AccessTable>(configuration.definitions);
+  const Users users{std::make_shared<const config::AccessTable>(configuration.definitions),
+                    configuration.settings.loopback_users};
   publish_rates_ = std::make_shared<const PublishRates>(configuration.definitions, *publish_rates_);
-  for (std::uint16_t i = 0; i < loop_count_; ++i) {
-    control_loop().send(i, Task([settings, access, rates = publish_rates_](Loop& loop) {
-                          loop.install_settings(settings);
-                          loop.install_publish_rates(*rates);
-                          loop.install_access(access);
-                        }));
-  }
+  loops_.send_to_all(control_loop(), [settings, users, rates = publish_rates_](Loop& loop) {
+    paging_of(loop).set_plan(settings->memory);
+    sessions_of(loop).install(settings, users, *rates);
+  });
 }
 
 void Broker::take_signal(int signal) {
-  boost::asio::post(control_loop().io(), [this, signal] {
+  control_loop().post([this, signal](Loop&) {
     if (signal == SIGHUP) return reload();
     spdlog::info("{} received, shutting down", signal == SIGTERM ? "SIGTERM" : "SIGINT");
     request_stop();
@@ -228,45 +233,31 @@ void Broker::reload() {
   publish_settings(in_force);
   alarms_->set_limits(in_force.settings.limits);
   alarms_->check_now();
-  control_->follow_file(configuration_.definitions);
-  control_->apply(in_force);
-  // Said once it holds everywhere.
-  control_->when_installed(
+  follow_file(control(), configuration_.definitions);
+  apply_configuration(control(), in_force);
+  // The log says so once every loop has the new configuration.
+  control().turn.when_installed(
       [file = source_.file](Loop&) { spdlog::info("configuration reloaded from {}", file); });
 }
 
-protocol::AmqpError Broker::shutdown_error() {
-  return protocol::make_error(protocol::ReplyCode::kConnectionForced,
-                              "broker forced connection closure with reason 'shutdown'");
-}
-
 void Broker::request_stop() {
-  if (stopping_.exchange(true, std::memory_order_acq_rel)) {
+  if (!loops_.begin_stopping()) {
     control_loop().stop();
     return;
   }
   for (const auto& listener : listeners_) listener->stop();
-  const auto error = shutdown_error();
-  for (std::uint16_t i = 0; i < loop_count_; ++i) {
-    control_loop().send(i, Task([error](Loop& loop) {
-                          for (const auto& session : loop.sessions()) {
-                            session->close_by_server(error);
-                          }
-                        }));
-  }
+  loops_.send_to_all(control_loop(), [](Loop& loop) { sessions_of(loop).close_for_shutdown(); });
   wait_for_connections(kStopPolls);
 }
 
 void Broker::wait_for_connections(int polls_left) {
-  if (control_->connection_count() == 0 || polls_left == 0) {
+  if (control().connections.count() == 0 || polls_left == 0) {
     spdlog::info("shutdown complete");
     control_loop().stop();
     return;
   }
-  stop_timer_->expires_after(kStopPoll);
-  stop_timer_->async_wait([this, polls_left](const boost::system::error_code& error) {
-    if (!error) wait_for_connections(polls_left - 1);
-  });
+  control_loop().call_at(control_loop().now() + kStopPollMs,
+                         [this, polls_left](Loop&) { wait_for_connections(polls_left - 1); });
 }
 
 std::vector<std::string> Broker::addresses() const {

@@ -7,22 +7,18 @@
 #include <string>
 #include <vector>
 
-#include <boost/asio/steady_timer.hpp>
-
 #include "config/metadata_database.h"
 #include "config/yaml_loader.h"
-#include "protocol/amqp_error.h"
 #include "protocol/base/clock.h"
-#include "queue/store/store.h"
 #include "server/loop/loop.h"
 #include "server/rates/publish_rates.h"
 
 namespace leveret::server {
 
 class Alarms;
-class Control;
-class DurableStore;
 class Listener;
+class RunningStore;
+struct Control;
 
 // Where the configuration comes from, so that it can be read again.
 struct ConfigurationSource {
@@ -33,71 +29,56 @@ struct ConfigurationSource {
   config::Settings started_with;
 };
 
-// The whole daemon: loops, control, listeners, alarms. Owns them all and ends them in order.
+// The whole daemon: puts the rooms together, owns them and ends them in order.
 class Broker {
  public:
   Broker(config::Configuration configuration, ConfigurationSource source, const Clock& clock);
   ~Broker();
 
-  // Loads what is stored, brings the configuration into force and opens the listeners. Without a
-  // data directory nothing is stored. Throws std::runtime_error with the file or the address when
-  // one cannot be opened.
+  // Loads what is stored, brings the configuration into force and opens the listeners. Throws
+  // std::runtime_error with the file or the address when one cannot be opened.
   void start();
-  // Runs until request_stop(); connections have been closed and threads ended when it returns. The
-  // result is the exit code: 1 after a failure that ended the broker, else 0.
+  // Runs until a signal or a failure; connections have been closed and threads ended when it
+  // returns. The result is the exit code: 1 after a failure that ended the broker, else 0.
   int run();
 
-  // SIGHUP: reload(); others: request_stop(). Any thread, as soon as start() has returned.
+  // SIGHUP reloads the configuration; others stop the broker. Any thread, as soon as start() has
+  // returned.
   void take_signal(int signal);
 
-  // Control loop.
-  void request_stop();
-  void reload();
-
-  std::uint16_t loop_count() const { return loop_count_; }
-  // loop(loop_count()) is the control loop.
-  Loop& loop(std::uint16_t index) { return *loops_[index]; }
-  Control& control() { return *control_; }
-  queue::store::Store& store();
-  // The disk has failed: publishers are told, and run() returns soon. Any thread.
-  void store_failed();
-  // The journal finds no space, or finds some again. Any thread.
-  void store_space_changed();
-  ConnectionId next_connection_id() { return ConnectionId(++last_connection_); }
+  Loops& loops() { return loops_; }
   // "127.0.0.1:5672" of each listener.
   std::vector<std::string> addresses() const;
 
-  // Any loop. Once true, sessions are closed with shutdown_error().
-  bool stopping() const { return stopping_.load(std::memory_order_acquire); }
-  static protocol::AmqpError shutdown_error();
-
-  // Called by the control loop at the end of its turn; true if there was anything to do.
-  bool finish_control_turn();
-
  private:
-  Loop& control_loop() { return *loops_[loop_count_]; }
-  void open_store();
+  // These run on the control loop, or before it runs.
+  Loop& control_loop() { return loops_.control(); }
+  Control& control() { return control_loop().part<Control>(); }
+  void load_database();
   // The configuration with what clients made of users, permissions and policies.
   config::Configuration configuration_in_force() const;
   void publish_settings(const config::Configuration& configuration);
+  void publish_alarm(const std::string& reason, bool memory_low);
+  void on_accept(int descriptor);
+  void on_store_space_changed();
+  void reload();
+  void request_stop();
   void wait_for_connections(int polls_left);
+  // Any thread.
+  void on_store_failed();
 
   config::Configuration configuration_;
   const ConfigurationSource source_;
-  const Clock& clock_;
-  const std::uint16_t loop_count_;
-  std::vector<std::unique_ptr<Loop>> loops_;
   std::shared_ptr<const PublishRates> publish_rates_ = std::make_shared<PublishRates>();
   config::StoredDefinitions stored_;  // as of the start
-  std::unique_ptr<config::MetadataDatabase> store_;
-  std::unique_ptr<DurableStore> durable_;
-  std::unique_ptr<Control> control_;
+  std::uint64_t last_connection_ = 0;
+  std::atomic<int> exit_code_{0};
+  // The loops are destroyed last, because the threads of the others post to them.
+  Loops loops_;
+  std::unique_ptr<RunningStore> store_;
+  std::unique_ptr<config::MetadataDatabase> database_;
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::unique_ptr<Alarms> alarms_;
-  std::unique_ptr<boost::asio::steady_timer> stop_timer_;
-  std::atomic<std::uint64_t> last_connection_{0};
-  std::atomic<bool> stopping_{false};
-  std::atomic<int> exit_code_{0};
 };
 
 }  // namespace leveret::server

@@ -18,7 +18,6 @@
 #include "server/process/memory_plan.h"
 #include "server/process/signals.h"
 #include "server/process/standard_files.h"
-#include "server/vhosts/control.h"
 
 namespace {
 

@@ -85,8 +85,8 @@ const char* named_config_file() {
 std::string find_container_file() {
   const char* named = named_config_file();
   const char* path = named == nullptr ? kContainerFile : named;
-  // One that is there but cannot be read, or a link to nothing, is a mistake to report, not to pass
-  // over.
+  // A file that is there but cannot be read, or a link to nothing, is a mistake to report, not to
+  // pass over.
   struct stat ignored {};
   if (lstat(path, &ignored) != 0 && (errno == ENOENT || errno == ENOTDIR)) return {};
   return path;

@@ -29,7 +29,7 @@ bool is_connection_start(const std::array<char, kAnswerBytes>& bytes) {
          at(10) == protocol::ConnectionStart::method_id;
 }
 
-// Those of this host where a broker that listens on `address` answers.
+// The addresses of this host where a broker that listens on `address` answers.
 std::vector<boost::asio::ip::address> reachable(const boost::asio::ip::address& address) {
   using boost::asio::ip::address_v4;
   using boost::asio::ip::address_v6;

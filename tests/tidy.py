@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""Rules of the code base that no compiler checks: include arrows, file and line lengths, words."""
+"""Rules of the code base that no compiler checks: arrows between folders and rooms, home loops, lengths, words."""
 import re
 import sys
+from collections import defaultdict
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -13,21 +14,36 @@ MAY_INCLUDE = {
     "server": {"server", "queue", "exchange", "config", "protocol"},
 }
 COLUMNS_MAX = 100
-LINES_MAX = 800
+LINES_MAX = 600
 BANNED = re.compile(r"\b(TO" r"DO|FIX" r"ME|X" r"XX)\b")
-INCLUDE = re.compile(r'^#include "([a-z]+)/')
+INCLUDE = re.compile(r'^#include "(.*)"', re.M)
+HOME_CLASS = re.compile(r"^// Home loop:.*\n(?://.*\n)*class (\w+).*\n((?:.*\n)*?)(?: private:|};)", re.M)
+DECLARATION = re.compile(r"^((?:  //.*\n)*)  (?!static|using|explicit)\w[^\n(=]*[ &*](\w+)\(", re.M)
+LOCAL_NAME = re.compile(
+    r"^(?!template|using|namespace|static_assert)"
+    r"(?:(?:struct|class|enum class) (\w+)|[a-zA-Z][^(=\n{]*[ *&](\w+)(?:\(| =|\[|\{|;))", re.M)
 
 
-def files():
+def read_sources():
     # Not git's list: this must work in an unpacked archive, and in a checkout of another user.
-    return sorted(str(path.relative_to(ROOT)) for folder in [*MAY_INCLUDE, "tests"]
-                  for path in (ROOT / folder).rglob("*") if path.suffix in (".h", ".cc"))
+    return {str(path.relative_to(ROOT)): path.read_text(encoding="utf-8") for folder in [*MAY_INCLUDE, "tests"]
+            for path in sorted((ROOT / folder).rglob("*")) if path.suffix in (".h", ".cc")}
 
 
-def problems(name):
-    folder = name.split("/")[0]
-    lines = (ROOT / name).read_text(encoding="utf-8").split("\n")
-    if len(lines) > LINES_MAX and folder != "tests":
+def read_rooms(cmake):
+    """The rooms of server/ in their order, each with those that it may use."""
+    return {"tools": [], **{name: used.split() for name, used in re.findall(r"^room\((\w+)(.*)\)", cmake, re.M)}}
+
+
+def room_of(name):
+    """None for a file that is in no room."""
+    parts = name.split("/")
+    return parts[1] if parts[0] == "server" and len(parts) > 2 else None
+
+
+def text_problems(name, text):
+    lines = text.split("\n")
+    if len(lines) > LINES_MAX and not name.startswith("tests/"):
         yield f"{name}: {len(lines)} lines, more than {LINES_MAX}"
     if name.endswith(".h") and "#pragma once" not in lines:
         yield f"{name}: no #pragma once"
@@ -35,17 +51,72 @@ def problems(name):
         if len(line) > COLUMNS_MAX:
             yield f"{name}:{number}: {len(line)} columns, more than {COLUMNS_MAX}"
         if BANNED.search(line):
-            yield f"{name}:{number}: unfinished work belongs in the issue tracker"
-        include = INCLUDE.match(line)
-        if include and folder in MAY_INCLUDE and include[1] not in MAY_INCLUDE[folder]:
-            yield f"{name}:{number}: {folder}/ may not include {include[1]}/"
+            yield f"{name}:{number}: unfinished work is not noted in the code"
+
+
+def arrow_problems(sources, rooms):
+    for place, (room, used) in enumerate(rooms.items()):
+        for other in sorted(set(used) - set(list(rooms)[:place])):
+            yield f"server/CMakeLists.txt: {room} uses {other}, which does not stand before it"
+    for name, text in sources.items():
+        folder, room = name.split("/")[0], room_of(name)
+        if (own := room_of(name.removeprefix("tests/unit/"))) and own not in rooms:
+            yield f"{name}: {own} is no room of server/CMakeLists.txt"
+            continue
+        for header in INCLUDE.findall(text) if folder in MAY_INCLUDE else []:
+            if header.split("/")[0] not in MAY_INCLUDE[folder]:
+                yield f"{name}: {folder}/ may not include {header}"
+            elif room and header.startswith("server/") and room_of(header) not in [room, *rooms[room]]:
+                yield f"{name}: the room {room} may not include {header}"
+
+
+def unchecked_functions(sources):
+    """Public functions of classes with a home loop, defined outside the class, that do not begin by asserting it."""
+    server = {name: text for name, text in sources.items() if name.startswith("server/")}
+    for owner, public in (found for text in server.values() for found in HOME_CLASS.findall(text)):
+        functions = "|".join(name for comment, name in DECLARATION.findall(public) if "Any thread" not in comment)
+        for name, text in server.items():
+            for found in re.finditer(rf"^\w.*\b({owner}::(?:{functions}))\([^{{;]*{{\n(.*)", text, re.M):
+                if "assert_home();" not in found[2]:
+                    yield name, found[1], found.start(2)
+
+
+def thread_problems(sources):
+    for name, function, _ in unchecked_functions(sources):
+        yield f"{name}: {function}() does not begin with assert_home()"
+    for name, text in sources.items():
+        if name.startswith("tests/") or name == "protocol/base/mutex.h":
+            continue
+        if re.search(r"std::\w*mutex\b", text):
+            yield f"{name}: Clang cannot check a std::mutex; use protocol/base/mutex.h"
+        for mutex in re.findall(r"\bMutex (\w+);", text):
+            if not re.search(rf"LV_(GUARDED_BY|REQUIRES)\({mutex}\)", text):
+                yield f"{name}: nothing says what {mutex} guards"
+
+
+def name_problems(sources):
+    """The sources of a library are compiled in batches, where two local names would meet."""
+    places = defaultdict(set)
+    for name, text in sources.items():
+        if name.startswith("tests/") or name == "server/main.cc":
+            continue
+        space = tuple(re.findall(r"^namespace (\S+) {", text, re.M))
+        for block in re.findall(r"^namespace {$(.*?)^}  // namespace$", text, re.M | re.S):
+            for found in LOCAL_NAME.findall(block):
+                places[space, room_of(name), "".join(found)].add(name)
+    for (_, _, local), names in places.items():
+        if len(names) > 1:
+            yield f"{' and '.join(sorted(names))}: each has a local {local}"
 
 
 def main():
-    names = files()
-    found = [problem for name in names for problem in problems(name)]
-    print("\n".join(found) if found else f"{len(names)} files, no problem")
+    sources = read_sources()
+    rooms = read_rooms((ROOT / "server/CMakeLists.txt").read_text(encoding="utf-8"))
+    found = [problem for name, text in sources.items() for problem in text_problems(name, text)]
+    found += [*arrow_problems(sources, rooms), *thread_problems(sources), *name_problems(sources)]
+    print("\n".join(found) if found else f"{len(sources)} files, no problem")
     return 1 if found else 0
 
 
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main())

@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "queue/message.h"
-#include "server/broker.h"
 #include "server/loop/loop.h"
 #include "server/process/memory.h"
 #include "server/process/memory_plan.h"
@@ -24,12 +23,14 @@ constexpr std::uint64_t kMegabyte = 1'000'000;
 
 }  // namespace
 
-Alarms::Alarms(Broker& broker, Loop& loop, const config::Limits& limits, queue::store::Disk& disk)
-    : broker_(broker), loop_(loop), disk_(disk), memory_timer_(loop.io()), disk_timer_(loop.io()) {
+Alarms::Alarms(Loop& loop, const config::Limits& limits, queue::store::Disk& disk,
+               OnChange on_change)
+    : loop_(loop), disk_(disk), on_change_(std::move(on_change)) {
   set_limits(limits);
 }
 
 void Alarms::set_limits(const config::Limits& limits) {
+  loop_.assert_home();
   const auto memory = static_cast<double>(available_memory());
   memory_limit_ = plan_memory(limits, available_memory()).watermark;
   disk_space_.set_limit(limits.disk_free_relative
@@ -38,6 +39,7 @@ void Alarms::set_limits(const config::Limits& limits) {
 }
 
 void Alarms::start() {
+  loop_.assert_home();
   spdlog::info("memory watermark: {} MiB of {} MiB", memory_limit_ >> 20, available_memory() >> 20);
   spdlog::info("disk free limit: {} MB", disk_space_.limit() / kMegabyte);
   watch_memory();
@@ -45,6 +47,7 @@ void Alarms::start() {
 }
 
 void Alarms::check_now() {
+  loop_.assert_home();
   check_memory();
   check_disk();
 }
@@ -52,17 +55,11 @@ void Alarms::check_now() {
 void Alarms::watch_memory() {
   check_memory();
   if (disk_space_.low() || store_full_) disk_.reclaim_space();
-  memory_timer_.expires_after(kInterval);
-  memory_timer_.async_wait([this](const boost::system::error_code& error) {
-    if (!error) watch_memory();
-  });
+  loop_.call_at(loop_.clock().now_ms() + kInterval.count(), [this](Loop&) { watch_memory(); });
 }
 
 void Alarms::watch_disk() {
-  disk_timer_.expires_after(check_disk());
-  disk_timer_.async_wait([this](const boost::system::error_code& error) {
-    if (!error) watch_disk();
-  });
+  loop_.call_at(loop_.clock().now_ms() + check_disk().count(), [this](Loop&) { watch_disk(); });
 }
 
 void Alarms::check_memory() {
@@ -89,7 +86,7 @@ void Alarms::check_memory() {
 void Alarms::give_back_memory(std::uint64_t used, std::uint64_t messages) {
   timespec cpu{};
   clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &cpu);
-  IdleMemory::Look look{std::chrono::steady_clock::now(), used, messages,
+  IdleMemory::Look look{now(), used, messages,
                         std::chrono::seconds(cpu.tv_sec) + std::chrono::nanoseconds(cpu.tv_nsec)};
   if (!idle_memory_.should_go(look)) return;
   malloc_trim(0);
@@ -109,7 +106,7 @@ std::chrono::milliseconds Alarms::check_disk() {
   }
   disk_unknown_ = false;
   const bool was_low = disk_space_.low();
-  const auto again = disk_space_.note(space->free, std::chrono::steady_clock::now());
+  const auto again = disk_space_.note(space->free, now());
   if (disk_space_.low() == was_low) return again;
   if (disk_space_.low()) {
     spdlog::warn("disk alarm: {} MB free, limit {} MB; publishers are blocked",
@@ -122,6 +119,7 @@ std::chrono::milliseconds Alarms::check_disk() {
 }
 
 bool Alarms::set_store_full(bool full) {
+  loop_.assert_home();
   if (std::exchange(store_full_, full) == full) return false;
   publish();
   return true;
@@ -140,9 +138,11 @@ void Alarms::publish() {
   if (reason == reason_) return;
   reason_ = reason;
   if (reason.empty()) spdlog::warn("no alarm is left, publishers go on");
-  for (std::uint16_t i = 0; i < broker_.loop_count(); ++i) {
-    loop_.send(i, Task([reason, low = memory_low_](Loop& loop) { loop.set_alarm(reason, low); }));
-  }
+  on_change_(reason, memory_low_);
+}
+
+std::chrono::steady_clock::time_point Alarms::now() const {
+  return std::chrono::steady_clock::time_point(std::chrono::milliseconds(loop_.clock().now_ms()));
 }
 
 }  // namespace leveret::server

@@ -1,9 +1,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
-
-#include <boost/asio/steady_timer.hpp>
 
 #include "config/settings.h"
 #include "queue/store/disk.h"
@@ -12,7 +11,6 @@
 
 namespace leveret::server {
 
-class Broker;
 class Loop;
 
 // Watches memory and the space on the disk. While either is low, publishers are blocked, with
@@ -21,8 +19,11 @@ class Loop;
 // Home loop: control.
 class Alarms {
  public:
+  // `reason`: why publishers are blocked; empty: they are not.
+  using OnChange = std::function<void(const std::string& reason, bool memory_low)>;
+
   // `disk` must outlive it.
-  Alarms(Broker& broker, Loop& loop, const config::Limits& limits, queue::store::Disk& disk);
+  Alarms(Loop& loop, const config::Limits& limits, queue::store::Disk& disk, OnChange on_change);
 
   void start();
   void set_limits(const config::Limits& limits);
@@ -39,14 +40,13 @@ class Alarms {
   void give_back_memory(std::uint64_t used, std::uint64_t messages);
   // When to look again.
   std::chrono::milliseconds check_disk();
-  // Tells all loops if the reason to block publishers is another one than before.
+  // Calls on_change() if the reason to block publishers is another one than before.
   void publish();
+  std::chrono::steady_clock::time_point now() const;
 
-  Broker& broker_;
   Loop& loop_;
   queue::store::Disk& disk_;
-  boost::asio::steady_timer memory_timer_;
-  boost::asio::steady_timer disk_timer_;
+  const OnChange on_change_;
   std::uint64_t memory_limit_ = 0;
   IdleMemory idle_memory_;
   DiskSpaceWatch disk_space_;

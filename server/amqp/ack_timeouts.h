@@ -18,8 +18,6 @@ namespace leveret::server {
 // No delivery has a time stamp of its own. Now and then mark() notes how far delivery tags have
 // got; a delivery is taken to be as old as the first mark behind it. So a timeout is never found
 // early, and late by a mark and a check: by less than a fifth of it, or two seconds.
-//
-// Home loop: the channel's.
 class AckTimeouts {
  public:
   struct Watch {

@@ -9,6 +9,7 @@
 #include "config/refusals.h"
 #include "protocol/frame_encoder.h"
 #include "protocol/methods.h"
+#include "queue/message_headers.h"
 #include "server/amqp/ack_timeouts.h"
 #include "server/amqp/direct_reply.h"
 #include "server/amqp/message_frames.h"
@@ -16,16 +17,12 @@
 #include "server/amqp/methods/reply.h"
 #include "server/amqp/names.h"
 #include "server/amqp/session.h"
+#include "server/durability/turn_journal.h"
 #include "server/queues/dead_letter.h"
+#include "server/queues/home_queues.h"
+#include "server/queues/paging.h"
 
 namespace leveret::server {
-namespace {
-
-// After this long a client has noted what it has published.
-constexpr std::chrono::microseconds kPublishNoted{250};
-
-}  // namespace
-
 using protocol::AmqpError;
 
 Channel::Channel(Session& session, ChannelId id, std::uint32_t generation)
@@ -34,16 +31,19 @@ Channel::Channel(Session& session, ChannelId id, std::uint32_t generation)
 Channel::~Channel() = default;
 
 ChannelAddress Channel::address() const {
+  session_.loop().assert_home();
   return {session_.id(), session_.loop().index(), id_, generation_};
 }
 
 void Channel::on_method(std::uint16_t class_id, std::uint16_t method_id, std::string_view args) {
+  session_.loop().assert_home();
   class_id_ = class_id;
   method_id_ = method_id;
   dispatch_method(*this, class_id, method_id, args);
 }
 
 void Channel::fail(AmqpError error) {
+  session_.loop().assert_home();
   if (error.class_id == 0 && error.method_id == 0) {
     error.class_id = class_id_;
     error.method_id = method_id_;
@@ -56,31 +56,37 @@ void Channel::session_fail(AmqpError error) {
 }
 
 std::optional<std::string> Channel::resolve_queue_name(std::string_view name) {
+  session_.loop().assert_home();
   if (!name.empty()) return strip_line_ends(name);
   if (!last_queue_.empty()) return last_queue_;
   fail(protocol::make_error(protocol::ReplyCode::kNotFound, "no previously declared queue"));
   return std::nullopt;
 }
 
-Consumer* Channel::find_consumer(std::string_view tag) {
+ChannelConsumer* Channel::find_consumer(std::string_view tag) {
+  session_.loop().assert_home();
   const auto at = consumers_by_tag_.find(tag);
   return at == consumers_by_tag_.end() ? nullptr : at->second;
 }
 
-Consumer& Channel::add_consumer(std::string tag, const QueueId& queue, bool no_ack) {
-  auto consumer = std::make_unique<Consumer>();
+ChannelConsumer& Channel::add_consumer(std::string tag, const QueueId& queue,
+                                       const queue::ConsumerSpec& terms) {
+  session_.loop().assert_home();
+  auto consumer = std::make_unique<ChannelConsumer>();
   consumer->channel = this;
   consumer->key = ++last_consumer_key_;
   consumer->tag = std::move(tag);
   consumer->queue = queue;
-  consumer->no_ack = no_ack;
-  Consumer& added = *consumer;
+  consumer->terms = terms;
+  consumer->to = address();
+  ChannelConsumer& added = *consumer;
   consumers_by_tag_.emplace(added.tag, &added);
   consumers_.emplace(added.key, std::move(consumer));
   return added;
 }
 
 void Channel::remove_consumer(ConsumerKey key) {
+  session_.loop().assert_home();
   if (ack_timeouts_) ack_timeouts_->consumer_gone(key);
   const auto at = consumers_.find(key);
   if (at == consumers_.end()) return;
@@ -90,38 +96,57 @@ void Channel::remove_consumer(ConsumerKey key) {
 
 void Channel::consumer_started(ConsumerKey key, ConsumerId id, const std::string& queue,
                                std::int64_t queue_ack_timeout_ms) {
+  session_.loop().assert_home();
   const auto at = consumers_.find(key);
   if (at == consumers_.end()) return;
-  Consumer& consumer = *at->second;
+  ChannelConsumer& consumer = *at->second;
   consumer.id = id;
   set_ack_timeout(consumer, queue, consumer.own_ack_timeout_ms.value_or(queue_ack_timeout_ms));
-  // It begins on a channel that is at its global prefetch.
+  // The consumer may begin on a channel that is at its global prefetch.
   if (global_paused_) hold_back(consumer, true);
 }
 
 std::string Channel::new_consumer_tag() {
+  session_.loop().assert_home();
   return random_name("amq.ctag-");
 }
 
-bool Channel::deliver(Consumer& consumer, const QueueId& queue, queue::Effect& effect) {
+Receiver::Taken ChannelConsumer::deliver(const queue::Effect& delivery) {
+  Session& session = channel->session();
+  if (delivery.appended) session.note_reliance();
+  channel->deliver(*this, delivery.message, delivery.seq, delivery.redelivered, 0);
+  return session.after_delivery(queue, delivery.consumer);
+}
+
+Receiver::Taken ChannelConsumer::relay(const protocol::WholePublish& publish) {
+  Session& session = channel->session();
+  if (!may_relay_frames(publish, session.frame_max())) return Taken::kNo;
+  const std::size_t size_before = session.output().size();
+  write_relayed_frames(session.output(), channel->id(), publish,
+                       DeliverStart{tag, channel->next_delivery_tag(), false});
+  session.note_delivery(size_before);
+  return session.after_delivery(queue, id);
+}
+
+void Channel::deliver(const ChannelConsumer& consumer, const queue::MessageRef& message,
+                      MessageSeq seq, bool redelivered, std::uint64_t store_key) {
+  session_.loop().assert_home();
   const std::uint64_t tag = ++last_delivery_tag_;
   const std::size_t size_before = session_.output().size();
-  write_delivery(consumer, effect.message, tag, effect.redelivered);
-  if (effect.appended) session_.note_reliance();
-  if (!effect.no_ack) {
+  write_message_frames(session_.output(), session_.frame_max(), id_, message,
+                       DeliverStart{consumer.tag, tag, redelivered});
+  if (!consumer.terms.no_ack) {
     last_served_ = consumer.key;
-    unacked_.add({tag, queue, effect.seq, consumer.key, 0, false});
+    unacked_.add({tag, consumer.queue, seq, consumer.key, store_key, false});
     ++consumer_unacked_;
     if (consumer.ack_timeout_ms != 0) watch_acks();
     if (global_prefetch_ != 0) update_global_pause();
   }
   session_.note_delivery(size_before);
-  if (!session_.output_full()) return true;
-  session_.remember_paused(queue, effect.consumer);
-  return false;
 }
 
-bool Channel::on_remote_delivery(DeliverMail& mail) {
+bool Channel::on_remote_delivery(const DeliverMail& mail) {
+  session_.loop().assert_home();
   const auto at = consumers_.find(mail.consumer);
   if (at == consumers_.end()) return false;
   if (!mail.no_ack && (global_prefetch_ != 0 || at->second->returning)) {
@@ -131,27 +156,12 @@ bool Channel::on_remote_delivery(DeliverMail& mail) {
       return false;
     }
   }
-  const std::uint64_t tag = ++last_delivery_tag_;
-  const std::size_t size_before = session_.output().size();
-  write_delivery(*at->second, mail.message, tag, mail.redelivered);
-  if (!mail.no_ack) {
-    last_served_ = mail.consumer;
-    unacked_.add({tag, mail.queue, mail.seq, mail.consumer, mail.store_key, false});
-    ++consumer_unacked_;
-    if (at->second->ack_timeout_ms != 0) watch_acks();
-    if (global_prefetch_ != 0) update_global_pause();
-  }
-  session_.note_delivery(size_before);
+  deliver(*at->second, mail.message, mail.seq, mail.redelivered, mail.store_key);
   return true;
 }
 
-void Channel::write_delivery(const Consumer& consumer, const queue::MessageRef& message,
-                             std::uint64_t tag, bool redelivered) {
-  write_message_frames(session_.output(), session_.frame_max(), id_, message,
-                       DeliverStart{consumer.tag, tag, redelivered});
-}
-
 void Channel::on_consumer_cancelled(ConsumerKey key) {
+  session_.loop().assert_home();
   const auto at = consumers_.find(key);
   if (at == consumers_.end()) return;
   if (session_.client_capability("consumer_cancel_notify")) {
@@ -161,12 +171,14 @@ void Channel::on_consumer_cancelled(ConsumerKey key) {
 }
 
 void Channel::add_got(const UnackedDeliveries::Entry& entry, const queue::Message& message) {
+  session_.loop().assert_home();
   unacked_.add(entry);
   got_bytes_ = queue::memory_of(message);
 }
 
 bool Channel::may_get() {
-  if (!session_.loop().holds_deliveries()) return true;
+  session_.loop().assert_home();
+  if (!paging_of(session_.loop()).holds_deliveries()) return true;
   const std::size_t got = unacked_.size() - std::min(unacked_.size(), consumer_unacked_);
   if (got * got_bytes_ < kUnackedAlways) return true;
   if (!std::exchange(get_refusal_logged_, true)) {
@@ -179,6 +191,7 @@ bool Channel::may_get() {
 }
 
 bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {
+  session_.loop().assert_home();
   std::vector<UnackedDeliveries::Entry>& entries = settle_scratch_;
   entries.clear();
   const bool known = multiple ? unacked_.take_up_to(tag, &entries) : unacked_.take(tag, &entries);
@@ -186,7 +199,7 @@ bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {
     fail(config::precondition_error("unknown delivery tag " + std::to_string(tag)));
     return false;
   }
-  if (mode_ == Mode::kTransaction) {
+  if (publisher_.mode() == Publisher::Mode::kTransaction) {
     tx_settles_.push_back({kind, entries});
     return true;
   }
@@ -209,7 +222,8 @@ bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {
   if (!queue_first) update_global_pause();
   apply_settle(kind, entries);
   if (queue_first) update_global_pause();
-  if (kind != SettleMail::Kind::kAck && loop.dead_letters().any_moving() && !loop.store_is_full()) {
+  if (kind != SettleMail::Kind::kAck && queues_of(loop).dead_letters().any_moving() &&
+      !store_is_full(loop)) {
     loops.insert(loop.index());
   }
   if (!loops.empty()) session_.fence(loops, [] {});
@@ -228,12 +242,12 @@ void Channel::apply_settle(SettleMail::Kind kind, std::vector<UnackedDeliveries:
   // loop has heard of it.
   if (kind == SettleMail::Kind::kAck) {
     for (const auto& entry : entries) {
-      if (entry.store_key != 0) loop.store().settle_elsewhere(entry.store_key, entry.seq);
+      if (entry.store_key != 0) store_of(loop).settle_elsewhere(entry.store_key, entry.seq);
     }
   }
   if (entries.size() == 1 && entries.front().queue.loop == loop.index()) {
     const std::array seqs{entries.front().seq};
-    if (QueueHost* host = loop.find_queue(entries.front().queue)) host->settle(kind, seqs);
+    if (QueueHost* host = queues_of(loop).find(entries.front().queue)) host->settle(kind, seqs);
     return;
   }
   // One queue at a time, in the order given within each.
@@ -248,13 +262,14 @@ void Channel::apply_settle(SettleMail::Kind kind, std::vector<UnackedDeliveries:
     for (; at != entries.end() && at->queue == queue; ++at) seqs.push_back(at->seq);
     if (queue.loop != loop.index()) {
       loop.send(queue.loop, SettleMail{kind, queue, seqs});
-    } else if (QueueHost* host = loop.find_queue(queue)) {
+    } else if (QueueHost* host = queues_of(loop).find(queue)) {
       host->settle(kind, seqs);
     }
   }
 }
 
 void Channel::recover() {
+  session_.loop().assert_home();
   std::vector<UnackedDeliveries::Entry> entries;
   unacked_.take_all(&entries);
   note_settled(entries);
@@ -263,81 +278,36 @@ void Channel::recover() {
 }
 
 void Channel::on_published(const PublishedMail& mail) {
-  if (mode_ == Mode::kTransaction) {
+  session_.loop().assert_home();
+  if (publisher_.mode() == Publisher::Mode::kTransaction) {
     commit_refused_ |= !mail.accepted;
     if (commit_outcomes_ > 0 && --commit_outcomes_ == 0) finish_commit();
     return;
   }
-  confirms_.settle(mail.publish_seq, mail.accepted);
-  mark_confirms();
-}
-
-void Channel::mark_confirms() {
-  if (confirms_.has_replies() && !std::exchange(confirms_marked_, true)) {
-    session_.mark_confirms(*this);
-  }
-}
-
-bool Channel::last_publish_is_noted() {
-  const auto now = std::chrono::steady_clock::now();
-  if (std::exchange(last_publish_seen_, confirms_.last()) != confirms_.last()) {
-    last_publish_seen_at_ = now;
-  } else if (now - last_publish_seen_at_ >= kPublishNoted) {
-    return true;
-  }
-  Loop& here = session_.loop();
-  here.call_at(here.now() + 1, [to = address()](Loop& loop) {
-    Session* session = loop.find_session(to.connection);
-    Channel* channel = session == nullptr ? nullptr : session->find_channel(to.channel);
-    if (channel != nullptr && channel->generation_ == to.generation) channel->mark_confirms();
-  });
-  return false;
-}
-
-void Channel::write_confirms(bool all) {
-  confirms_marked_ = false;
-  if (!confirms_.has_replies()) return;
-  if (!all) all = last_publish_is_noted();
-  std::vector<Confirms::Reply> replies;
-  confirms_.take_replies(&replies, all);
-  for (const Confirms::Reply& reply : replies) {
-    if (reply.nack) {
-      session_.write(id_,
-                     protocol::BasicNack{
-                         .delivery_tag = reply.tag, .multiple = reply.multiple, .requeue = true});
-    } else {
-      session_.write(id_,
-                     protocol::BasicAck{.delivery_tag = reply.tag, .multiple = reply.multiple});
-    }
-  }
+  publisher_.settle_publish(mail.publish_seq, mail.accepted);
 }
 
 void Channel::cancel_consumers(std::set<std::uint16_t>* loops) {
+  session_.loop().assert_home();
   Loop& loop = session_.loop();
   clear_reply_consumer();
   consumers_by_tag_.clear();
   auto consumers = std::exchange(consumers_, {});
   for (auto& [key, consumer] : consumers) {
-    if (consumer->queue.loop != loop.index()) {
-      loops->insert(consumer->queue.loop);
-      loop.send(consumer->queue.loop,
-                Task([queue = consumer->queue, id = consumer->id](Loop& home) {
-                  if (QueueHost* host = home.find_queue(queue)) host->cancel(id);
-                }));
-    } else if (QueueHost* host = loop.find_queue(consumer->queue)) {
-      host->cancel(consumer->id);
-    }
+    if (consumer->queue.loop != loop.index()) loops->insert(consumer->queue.loop);
+    tell_queue(loop, consumer->queue, [id = consumer->id](QueueHost& host) { host.cancel(id); });
   }
 }
 
 void Channel::return_messages(std::set<std::uint16_t>* loops) {
+  session_.loop().assert_home();
   // Settlements of a transaction that never committed go back, too.
   std::vector<UnackedDeliveries::Entry> entries;
   for (PendingSettle& pending : tx_settles_) {
     entries.insert(entries.end(), pending.entries.begin(), pending.entries.end());
   }
   tx_settles_.clear();
-  tx_publishes_.clear();
+  publisher_.discard();
   unacked_.take_all(&entries);
   consumer_unacked_ = 0;
   const std::uint16_t here = session_.loop().index();
@@ -345,7 +315,34 @@ void Channel::return_messages(std::set<std::uint16_t>* loops) {
     if (entry.queue.loop != here) loops->insert(entry.queue.loop);
   }
   apply_settle(SettleMail::Kind::kRequeue, entries);
-  incoming_.message.reset();
+}
+
+bool Channel::on_direct_reply(const queue::MessageRef& message) {
+  session_.loop().assert_home();
+  if (reply_name_ != message->routing_key()) return false;
+  const queue::MessageRef fitted = queue::fitted(message, session_.frame_max());
+  if (fitted == nullptr) {
+    spdlog::error("connection {}: a direct reply is not delivered: {}", session_.name(),
+                  header_too_large_error(*message, session_.frame_max()).text);
+    return false;
+  }
+  const std::size_t size_before = session_.output().size();
+  write_message_frames(session_.output(), session_.frame_max(), id_, fitted,
+                       DeliverStart{reply_tag_, next_delivery_tag(), false});
+  session_.note_delivery(size_before);
+  return true;
+}
+
+void Channel::set_reply_consumer(std::string tag) {
+  session_.loop().assert_home();
+  reply_tag_ = std::move(tag);
+  reply_name_ = direct_reply_name(address());
+}
+
+void Channel::clear_reply_consumer() {
+  session_.loop().assert_home();
+  reply_tag_.clear();
+  reply_name_.clear();
 }
 
 }  // namespace leveret::server

@@ -29,8 +29,10 @@ std::string overdue_text(ChannelId channel, const AckTimeouts::Overdue& overdue)
 
 }  // namespace
 
-void Channel::set_ack_timeout(Consumer& consumer, const std::string& queue, std::int64_t ms) {
-  if (consumer.no_ack || consumer.ack_timeout_ms == ms) return;
+void Channel::set_ack_timeout(ChannelConsumer& consumer, const std::string& queue,
+                              std::int64_t ms) {
+  session_.loop().assert_home();
+  if (consumer.terms.no_ack || consumer.ack_timeout_ms == ms) return;
   consumer.ack_timeout_ms = ms;
   if (!ack_timeouts_) ack_timeouts_ = std::make_unique<AckTimeouts>();
   ack_timeouts_->watch_consumer(consumer.key, {ms, consumer.tag, queue});
@@ -39,12 +41,14 @@ void Channel::set_ack_timeout(Consumer& consumer, const std::string& queue, std:
 
 void Channel::queue_ack_timeout_changed(ConsumerKey key, const std::string& queue,
                                         std::int64_t ms) {
+  session_.loop().assert_home();
   const auto at = consumers_.find(key);
   if (at == consumers_.end() || at->second->own_ack_timeout_ms) return;
   set_ack_timeout(*at->second, queue, ms);
 }
 
 void Channel::set_get_ack_timeout(const QueueId& id, const std::string& queue, std::int64_t ms) {
+  session_.loop().assert_home();
   if (!ack_timeouts_) {
     if (ms == 0) return;
     ack_timeouts_ = std::make_unique<AckTimeouts>();
@@ -60,6 +64,7 @@ void Channel::start_watching_acks() {
 }
 
 std::optional<MonotonicMs> Channel::check_ack_timeouts() {
+  session_.loop().assert_home();
   if (!watching_acks_) return std::nullopt;
   if (unacked_.empty()) {
     // A rollback would bring deliveries back.
@@ -74,14 +79,13 @@ std::optional<MonotonicMs> Channel::check_ack_timeouts() {
   ack_timeouts_->mark(now, last_delivery_tag_);
   const auto* oldest = unacked_.find_oldest([](const auto&) { return true; });
   ack_timeouts_->forget_before(oldest->tag);
-  const auto begin = std::chrono::steady_clock::now();
+  const auto begin = session_.loop().clock().now_us();
   if (const auto overdue = ack_timeouts_->find_overdue(now, unacked_)) {
     session_fail(config::precondition_error(overdue_text(id_, *overdue)));
     return std::nullopt;
   }
-  const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(
-      std::chrono::steady_clock::now() - begin);
-  next_ack_look_ = now + kPauseFactor * took.count();
+  const auto took = (session_.loop().clock().now_us() - begin) / 1000;
+  next_ack_look_ = now + kPauseFactor * took;
   return std::max(ack_timeouts_->interval_ms(), next_ack_look_ - now);
 }
 

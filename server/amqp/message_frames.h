@@ -24,7 +24,7 @@ struct DeliverStart {
 void write_message_frames(OutputQueue& output, std::uint32_t frame_max, ChannelId channel,
                           const queue::MessageRef& message, const DeliverStart& start);
 
-// The same out of the frames of a publish, without a message in between. For bodies that are not
+// A delivery out of the frames of a publish, without a message in between. For bodies that are not
 // worth borrowing and fit the receiver's frames: see may_relay_frames().
 void write_relayed_frames(OutputQueue& output, ChannelId channel,
                           const protocol::WholePublish& publish, const DeliverStart& start);

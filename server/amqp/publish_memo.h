@@ -14,8 +14,6 @@ namespace leveret::server {
 // The last publish of a channel and where it went. The next one that has the same method arguments
 // and properties, byte for byte, goes there, too, without being looked at again. Holds only for the
 // route snapshot and the permissions it was found under.
-//
-// Home loop: its channel's.
 class PublishMemo {
  public:
   bool matches(std::string_view args, std::string_view properties,

@@ -1,3 +1,5 @@
+#include "server/amqp/publisher.h"
+
 #include <algorithm>
 #include <spdlog/spdlog.h>
 #include <utility>
@@ -9,14 +11,15 @@
 #include "protocol/properties.h"
 #include "queue/expiration.h"
 #include "queue/message_headers.h"
-#include "queue/store/open_record.h"
 #include "server/amqp/channel.h"
 #include "server/amqp/direct_reply.h"
 #include "server/amqp/message_frames.h"
 #include "server/amqp/session.h"
-#include "server/broker.h"
-#include "server/queues/joint_publish.h"
-#include "server/routers/control_request.h"
+#include "server/amqp/sessions.h"
+#include "server/durability/turn_journal.h"
+#include "server/loop/ask.h"
+#include "server/queues/home_queues.h"
+#include "server/queues/loop_routes.h"
 
 // basic.publish from its content header to its queues.
 namespace leveret::server {
@@ -25,16 +28,42 @@ using protocol::AmqpError;
 using protocol::BasicProperties;
 using protocol::FieldTable;
 
-void Channel::begin_publish(std::string_view exchange, std::string_view routing_key,
-                            bool mandatory) {
+void Publisher::begin_publish(std::string_view exchange, std::string_view routing_key,
+                              bool mandatory) {
+  session_.loop().assert_home();
   incoming_.exchange.assign(exchange);
   incoming_.routing_key.assign(routing_key);
   incoming_.mandatory = mandatory;
 }
 
-void Channel::on_content_header(const protocol::ContentHeader& header, bool complete) {
-  class_id_ = protocol::BasicPublish::class_id;
-  method_id_ = protocol::BasicPublish::method_id;
+// The short way, for a publish that came in one piece and is like the one before it.
+bool Publisher::on_whole_publish(const protocol::WholePublish& publish) {
+  session_.loop().assert_home();
+  if (mode_ == Mode::kTransaction ||
+      !memo_.matches(publish.args, publish.properties, route_versions()) ||
+      publish.body.size() > session_.settings().limits.max_message_size) {
+    return false;
+  }
+  session_.note_publish(publish.body.size());
+  const Loop& loop = session_.loop();
+  const QueueId& first = memo_.queues().front();
+  QueueHost* only = memo_.queues().size() == 1 && first.loop == loop.index()
+                        ? queues_of(loop).find(first)
+                        : nullptr;
+  if (only != nullptr && only->relay(publish)) {
+    if (mode_ == Mode::kConfirm) settle_publish(confirms_.add(1), true);
+    return true;
+  }
+  queue::Message::Parts parts = memo_.parts();
+  parts.body_size = publish.body.size();
+  hand_out(
+      queue::Message::from_frames({publish.names(), publish.content, publish.header_size}, parts),
+      memo_.queues());
+  return true;
+}
+
+void Publisher::on_content_header(const protocol::ContentHeader& header, bool complete) {
+  session_.loop().assert_home();
   const std::uint64_t size_max = session_.settings().limits.max_message_size;
   if (header.body_size > size_max) {
     return refuse_publish(config::precondition_error(
@@ -57,7 +86,7 @@ void Channel::on_content_header(const protocol::ContentHeader& header, bool comp
       return refuse_publish(std::move(*error), complete);
     }
   }
-  if (parts.persistent && !session_.loop().has_room(header.body_size)) {
+  if (parts.persistent && !journal_of(session_.loop()).commit_point().has_room(header.body_size)) {
     // At once: a full disk may keep the rest from being read.
     return fail(protocol::make_error(protocol::ReplyCode::kContentTooLarge,
                                      "message size " + std::to_string(header.body_size) +
@@ -67,26 +96,31 @@ void Channel::on_content_header(const protocol::ContentHeader& header, bool comp
   if (complete) finish_publish();
 }
 
-void Channel::on_content_body(std::string_view body, bool complete) {
+void Publisher::on_content_body(std::string_view body, bool complete) {
+  session_.loop().assert_home();
   if (incoming_.message) queue::Message::append_body(incoming_.message, body);
   if (!complete) return;
-  class_id_ = protocol::BasicPublish::class_id;
-  method_id_ = protocol::BasicPublish::method_id;
   if (incoming_.refusal) return fail(*std::exchange(incoming_.refusal, std::nullopt));
   if (incoming_.message) finish_publish();
 }
 
-// A client that hears of it earlier may answer in the middle of the content.
-void Channel::refuse_publish(AmqpError error, bool complete) {
+void Publisher::fail(AmqpError error) {
+  error.class_id = protocol::BasicPublish::class_id;
+  error.method_id = protocol::BasicPublish::method_id;
+  channel_.fail(std::move(error));
+}
+
+// A client that hears of a refusal earlier may answer in the middle of the content.
+void Publisher::refuse_publish(AmqpError error, bool complete) {
   if (complete) return fail(std::move(error));
   incoming_.refusal = std::move(error);
 }
 
-RouteVersions Channel::route_versions() const {
+RouteVersions Publisher::route_versions() const {
   return {session_.vhost()->routes->version(), session_.access()->version()};
 }
 
-std::optional<AmqpError> Channel::authorize_publish() {
+std::optional<AmqpError> Publisher::authorize_publish() {
   const exchange::RouteSnapshot& routes = *session_.vhost()->routes;
   const config::VhostAccess* access = session_.access();
   if (route_cache_.find(incoming_.exchange, incoming_.routing_key, route_versions())) {
@@ -107,7 +141,7 @@ std::optional<AmqpError> Channel::authorize_publish() {
   return std::nullopt;
 }
 
-std::optional<AmqpError> Channel::authorize_topic(std::string_view routing_key) {
+std::optional<AmqpError> Publisher::authorize_topic(std::string_view routing_key) {
   const config::VhostAccess* access = session_.access();
   if (!access->has_topic_permissions() ||
       access->allows_topic(config::Access::kWrite, incoming_.exchange, routing_key)) {
@@ -117,8 +151,8 @@ std::optional<AmqpError> Channel::authorize_topic(std::string_view routing_key) 
                                      session_.user());
 }
 
-std::optional<AmqpError> Channel::read_properties(std::string_view raw,
-                                                  queue::Message::Parts* parts) {
+std::optional<AmqpError> Publisher::read_properties(std::string_view raw,
+                                                    queue::Message::Parts* parts) {
   BasicProperties properties;
   switch (protocol::parse_properties(raw, &properties)) {
     case protocol::WireError::kNone:
@@ -130,7 +164,7 @@ std::optional<AmqpError> Channel::read_properties(std::string_view raw,
       return protocol::make_error(protocol::ReplyCode::kFrameError,
                                   "cannot decode the content properties");
   }
-  // The rules for it may change with the user.
+  // The rules for a user_id may change with the user.
   if (properties.user_id) incoming_.repeatable = false;
   if (properties.user_id && *properties.user_id != session_.user() &&
       !session_.user_may_impersonate()) {
@@ -160,9 +194,9 @@ std::optional<AmqpError> Channel::read_properties(std::string_view raw,
     incoming_.headers.assign(properties.headers->bytes());
   }
   if (properties.reply_to && *properties.reply_to == kReplyTo) {
-    if (reply_name_.empty())
+    if (channel_.reply_name().empty())
       return config::precondition_error("fast reply consumer does not exist");
-    properties.reply_to = reply_name_;
+    properties.reply_to = channel_.reply_name();
     rewrite = true;
   }
   if (rewrite || !incoming_.extra_keys.empty() || incoming_.require_all) {
@@ -175,8 +209,8 @@ std::optional<AmqpError> Channel::read_properties(std::string_view raw,
   return std::nullopt;
 }
 
-std::optional<AmqpError> Channel::read_header_keys(FieldTable headers, std::string* without_bcc,
-                                                   bool* rewrite) {
+std::optional<AmqpError> Publisher::read_header_keys(FieldTable headers, std::string* without_bcc,
+                                                     bool* rewrite) {
   if (auto error = exchange::read_extra_keys(headers, exchange::kCc, &incoming_.extra_keys))
     return error;
   if (auto error = exchange::read_extra_keys(headers, exchange::kBcc, &incoming_.extra_keys))
@@ -185,7 +219,7 @@ std::optional<AmqpError> Channel::read_header_keys(FieldTable headers, std::stri
   const auto info = session_.vhost()->routes->find_exchange(incoming_.exchange);
   const bool delayed = info && info->type == exchange::ExchangeType::kDelayedMessage &&
                        exchange::delay_of(headers) > 0;
-  // A message that is held back needs it once more; it goes when the delay is over.
+  // A message that is held back needs its BCC once more; the header goes when the delay is over.
   if (headers.find(exchange::kBcc) && !delayed) {
     *without_bcc = exchange::without(headers, exchange::kBcc);
     *rewrite = true;
@@ -198,8 +232,8 @@ std::optional<AmqpError> Channel::read_header_keys(FieldTable headers, std::stri
   return std::nullopt;
 }
 
-const std::vector<QueueId>& Channel::find_route(const queue::Message& message) {
-  VhostView& vhost = *session_.vhost();
+const std::vector<QueueId>& Publisher::find_route(const queue::Message& message) {
+  const VhostView& vhost = *session_.vhost();
   const exchange::RouteSnapshot& routes = *vhost.routes;
   const bool plain = incoming_.extra_keys.empty() && !incoming_.require_all;
   if (plain) {
@@ -208,7 +242,7 @@ const std::vector<QueueId>& Channel::find_route(const queue::Message& message) {
     if (known != nullptr) return *known;
   }
   Loop& loop = session_.loop();
-  std::vector<QueueId>& queues = loop.route_scratch();
+  std::vector<QueueId>& queues = routes_of(loop).scratch();
   const std::vector<std::string_view> extra(incoming_.extra_keys.begin(),
                                             incoming_.extra_keys.end());
   exchange::RouteRequest request{
@@ -216,14 +250,15 @@ const std::vector<QueueId>& Channel::find_route(const queue::Message& message) {
       message.properties(), message.body()};
   request.require_all = incoming_.require_all;
   request.mandatory = incoming_.mandatory;
-  const exchange::RouteOutcome outcome = loop.router().route(routes, request, &queues);
+  const exchange::RouteOutcome outcome = routes_of(loop).router().route(routes, request, &queues);
   incoming_.to_control_queue = outcome.to_control_queue;
-  if (!loop.router().histories().empty()) incoming_.histories = loop.router().histories();
+  if (!routes_of(loop).router().histories().empty())
+    incoming_.histories = routes_of(loop).router().histories();
   // What would be lost when its delay is over goes back at once.
   if (outcome.delayed && incoming_.mandatory) {
     request.ignore_delay = request.probe = true;
     std::vector<QueueId> later;
-    loop.router().route(routes, request, &later);
+    routes_of(loop).router().route(routes, request, &later);
     if (later.empty()) queues.clear();
   }
   if (plain && outcome.cacheable && outcome.status == exchange::RouteStatus::kOk) {
@@ -232,7 +267,7 @@ const std::vector<QueueId>& Channel::find_route(const queue::Message& message) {
   return queues;
 }
 
-void Channel::finish_publish() {
+void Publisher::finish_publish() {
   queue::MessageRef message = std::move(incoming_.message);
   session_.note_publish(message->body_size());
   if (incoming_.exchange.empty() && incoming_.routing_key.starts_with(kReplyTo)) {
@@ -241,7 +276,7 @@ void Channel::finish_publish() {
   route_publish(std::move(message), /*replied=*/false);
 }
 
-void Channel::route_publish(queue::MessageRef message, bool replied) {
+void Publisher::route_publish(queue::MessageRef message, bool replied) {
   const std::vector<QueueId>& queues = find_route(*message);
   if (incoming_.to_control_queue) message = with_publisher(*message, session_.user());
   const bool unroutable = queues.empty() && !replied;
@@ -264,7 +299,8 @@ void Channel::route_publish(queue::MessageRef message, bool replied) {
   hand_out(message, queues);
 }
 
-void Channel::remember_publish(const queue::Message& message, const std::vector<QueueId>& queues) {
+void Publisher::remember_publish(const queue::Message& message,
+                                 const std::vector<QueueId>& queues) {
   if (queues.empty() || queues.size() > PublishMemo::kQueuesMax) return;
   const RouteVersions versions = route_versions();
   // Only what the exchange and the key alone decide is in the cache.
@@ -272,7 +308,7 @@ void Channel::remember_publish(const queue::Message& message, const std::vector<
   memo_.put(message, incoming_.mandatory, versions, queues);
 }
 
-void Channel::hand_out(const queue::MessageRef& message, const std::vector<QueueId>& queues) {
+void Publisher::hand_out(const queue::MessageRef& message, const std::vector<QueueId>& queues) {
   follow_route(queues);
   if (queues.size() > 1) session_.note_fan_out(queues.size());
   if (mode_ == Mode::kPlain) {
@@ -289,13 +325,8 @@ void Channel::hand_out(const queue::MessageRef& message, const std::vector<Queue
   settle_publish(tag, !refused);
 }
 
-void Channel::settle_publish(std::uint64_t tag, bool accepted) {
-  confirms_.settle(tag, accepted);
-  mark_confirms();
-}
-
 // A publisher whose messages all go to one other loop had better live there.
-void Channel::follow_route(const std::vector<QueueId>& queues) {
+void Publisher::follow_route(const std::vector<QueueId>& queues) {
   const std::uint16_t here = session_.loop().index();
   if (queues.empty() || queues.front().loop == here || mode_ == Mode::kTransaction) return;
   for (const QueueId& id : queues) {
@@ -304,102 +335,51 @@ void Channel::follow_route(const std::vector<QueueId>& queues) {
   session_.move_towards(queues.front().loop, false);
 }
 
-std::uint32_t Channel::publish_to(const queue::MessageRef& message, std::uint64_t publish_seq,
-                                  const std::vector<QueueId>& queues, bool* refused) {
-  if (queues.empty()) return 0;
-  Loop& loop = session_.loop();
-  const bool remote = std::any_of(queues.begin(), queues.end(),
-                                  [&](const QueueId& id) { return id.loop != loop.index(); });
-  if (remote && queues.size() > 1 && message->persistent()) {
-    publish_jointly(loop, session_, {address(), publish_seq, message}, queues);
-    return publish_seq == 0 ? 0 : 1;
-  }
-  std::uint32_t pending = 0;
-  queue::store::QueueStore& store = loop.store();
-  queue::store::OpenRecord record(store, message);
-  for (const QueueId& id : queues) {
-    if (id.loop == loop.index()) {
-      // A queue that is gone counts as done, as in RabbitMQ.
-      QueueHost* host = loop.find_queue(id);
-      if (host == nullptr) continue;
-      if (!host->publish(message)) *refused = true;
-      if (host->lags()) session_.note_lag(host->delivers(loop.now()));
-      continue;
-    }
-    loop.send(id.loop, PublishMail{address(), publish_seq, message, id});
-    session_.add_in_flight(message->footprint());
-    ++pending;
-  }
-  if (record.close() && publish_seq != 0) {
-    if (store.failed()) {
-      *refused = true;
-    } else {
-      loop.send_when_durable({address(), publish_seq, true, 0});
-      ++pending;
-    }
-  }
-  return publish_seq == 0 ? 0 : pending;
+std::uint32_t Publisher::publish_to(const queue::MessageRef& message, std::uint64_t publish_seq,
+                                    const std::vector<QueueId>& queues, bool* refused) {
+  const Published published =
+      publish_to_queues(session_.loop(), channel_.address(), publish_seq, message, queues);
+  session_.note_published(published);
+  *refused |= published.refused;
+  return published.outcomes;
 }
 
-void Channel::return_unroutable(const queue::MessageRef& message) {
+void Publisher::return_unroutable(const queue::MessageRef& message) {
   const std::size_t size_before = session_.output().size();
   // Confirms of earlier publishes keep their place before it.
   write_confirms();
-  session_.write(id_, protocol::BasicReturn{
-                          .reply_code = static_cast<std::uint16_t>(protocol::ReplyCode::kNoRoute),
-                          .reply_text = "NO_ROUTE",
-                          .exchange = message->exchange(),
-                          .routing_key = message->routing_key()});
+  session_.write(
+      channel_.id(),
+      protocol::BasicReturn{.reply_code = static_cast<std::uint16_t>(protocol::ReplyCode::kNoRoute),
+                            .reply_text = "NO_ROUTE",
+                            .exchange = message->exchange(),
+                            .routing_key = message->routing_key()});
   // The address for a direct reply is longer than the name that the client has sent for it.
   const queue::MessageRef fitted = queue::fitted(message, session_.frame_max());
-  write_content_frames(session_.output(), session_.frame_max(), id_,
+  write_content_frames(session_.output(), session_.frame_max(), channel_.id(),
                        fitted ? fitted : with_headers(*message, {}));
   session_.note_delivery(size_before);
 }
 
-void Channel::direct_reply(queue::MessageRef message) {
+void Publisher::direct_reply(queue::MessageRef message) {
   const auto address = parse_direct_reply_name(message->routing_key());
   Loop& loop = session_.loop();
-  if (!address || address->loop >= loop.broker().loop_count()) {
+  if (!address || address->loop >= loop.loops().count()) {
     return route_publish(std::move(message), false);
   }
-  const auto hand_over = [message, to = *address](Loop& home) {
-    Session* session = home.find_session(to.connection);
-    Channel* channel = session == nullptr ? nullptr : session->find_channel(to.channel);
+  const auto deliver = [message, to = *address](Loop& home) {
+    Channel* channel = sessions_of(home).find_channel(to);
     return channel != nullptr && channel->on_direct_reply(message);
   };
-  if (address->loop == loop.index() || incoming_.mandatory) {
-    // Whoever wants to know whether the requester is still there waits for the answer.
-    return session_.ask_loop(address->loop, hand_over,
-                             [this, message](bool replied) { route_publish(message, replied); });
+  if (address->loop == loop.index()) return route_publish(message, deliver(loop));
+  if (incoming_.mandatory) {
+    // A replier that wants to know whether the requester is still there waits for the answer.
+    return session_.ask<bool>(
+        address->loop, [deliver](Loop& home, const auto& reply) { reply(home, deliver(home)); },
+        [this, message](bool replied) { route_publish(message, replied); });
   }
-  loop.send(address->loop, Task([hand_over](Loop& home) { hand_over(home); }));
+  loop.send(address->loop, Task(deliver));
   route_publish(std::move(message), true);
-}
-
-bool Channel::on_direct_reply(const queue::MessageRef& message) {
-  if (reply_name_ != message->routing_key()) return false;
-  const queue::MessageRef fitted = queue::fitted(message, session_.frame_max());
-  if (fitted == nullptr) {
-    spdlog::error("connection {}: a direct reply is not delivered: {}", session_.name(),
-                  header_too_large_error(*message, session_.frame_max()).text);
-    return false;
-  }
-  const std::size_t size_before = session_.output().size();
-  write_message_frames(session_.output(), session_.frame_max(), id_, fitted,
-                       DeliverStart{reply_tag_, next_delivery_tag(), false});
-  session_.note_delivery(size_before);
-  return true;
-}
-
-void Channel::set_reply_consumer(std::string tag) {
-  reply_tag_ = std::move(tag);
-  reply_name_ = direct_reply_name(address());
-}
-
-void Channel::clear_reply_consumer() {
-  reply_tag_.clear();
-  reply_name_.clear();
 }
 
 }  // namespace leveret::server

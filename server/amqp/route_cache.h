@@ -14,8 +14,6 @@ namespace leveret::server {
 
 // The last routes of one channel. An entry holds only for the route snapshot and the permissions it
 // was found under, so a change of either drops it by itself.
-//
-// Home loop: its channel's.
 class RouteCache {
  public:
   struct Entry {

@@ -11,7 +11,6 @@ struct RuntimeSettings {
   config::Limits limits;
   config::Compatibility compatibility;
   MemoryPlan memory;
-  std::vector<std::string> loopback_users;
   protocol::ServerOffer offer;
 };
 

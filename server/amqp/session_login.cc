@@ -3,11 +3,10 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
-#include "config/password.h"
-#include "protocol/sasl.h"
+#include "server/amqp/questions.h"
 #include "server/amqp/session.h"
-#include "server/broker.h"
-#include "server/vhosts/control.h"
+#include "server/amqp/sessions.h"
+#include "server/queues/loop_routes.h"
 
 // The part of a session that logs in and opens a vhost.
 namespace leveret::server {
@@ -40,58 +39,33 @@ bool drops_early_confirms(protocol::FieldTable client) {
 
 void Session::authenticate(const protocol::ConnectionStep& step) {
   const std::string mechanism(step.mechanism);
-  std::optional<protocol::Credentials> credentials;
-  if (mechanism == "PLAIN") {
-    credentials = protocol::parse_plain(step.response);
-  } else if (mechanism == "AMQPLAIN") {
-    credentials = protocol::parse_amqplain(step.response);
+  const Login login =
+      log_in(loop_->part<Users>(), mechanism, step.response, transport_->peer_is_loopback());
+  if (login.outcome == Login::Outcome::kAccepted) {
+    client_.user = login.user;
+    fsm_.login_accepted(output_.buffer());
+    return touch_output();
   }
-  const auto refuse = [this](ReplyCode code, const std::string& text) {
-    AmqpError error = make_error(code, text);
+  if (login.outcome != Login::Outcome::kRefused) {
+    const bool malformed = login.outcome == Login::Outcome::kMalformed;
+    AmqpError error =
+        make_error(malformed ? ReplyCode::kSyntaxError : ReplyCode::kCommandInvalid, login.reason);
     error.class_id = protocol::ConnectionStartOk::class_id;
     error.method_id = protocol::ConnectionStartOk::method_id;
-    fail(ChannelId{0}, std::move(error));
-  };
-  if (mechanism != "PLAIN" && mechanism != "AMQPLAIN") {
-    return refuse(ReplyCode::kCommandInvalid,
-                  "unknown authentication mechanism '" + mechanism + "'");
+    return fail(ChannelId{0}, std::move(error));
   }
-  if (!credentials) {
-    return refuse(ReplyCode::kSyntaxError, "invalid " + mechanism + " response");
-  }
-  std::string reason;
-  {
-    const config::UserDefinition* user = loop_->access()->find_user(credentials->user);
-    if (user == nullptr) {
-      config::verify_nothing(credentials->password);
-      reason = "unknown user '" + credentials->user + "'";
-    } else if (!config::verify_password(*user, credentials->password)) {
-      reason = "wrong password of user '" + credentials->user + "'";
-    } else if (!transport_.peer_is_loopback() &&
-               listed(settings_->loopback_users, credentials->user)) {
-      reason = "user '" + credentials->user + "' can only connect via localhost";
-    } else {
-      user_ = credentials->user;
-      may_impersonate_ = listed(user->tags, "impersonator");
-      fsm_.login_accepted(output_.buffer());
-      touch_output();
-      return;
-    }
-  }
-  spdlog::error("connection {}: login refused with mechanism {}: {}", name(), mechanism, reason);
+  spdlog::error("connection {}: login refused with mechanism {}: {}", name(), mechanism,
+                login.reason);
   const AmqpError error = make_error(
       ReplyCode::kAccessRefused, "Login was refused using authentication mechanism " + mechanism +
                                      ". For details see the broker logfile.");
   AmqpError close = error;
   close.scope = protocol::ErrorScope::kConnection;
-  if (fsm_.fail_connection(close, output_.buffer())) {
-    start_linger();
-    return;
-  }
+  linger(Life::kRefused);
+  if (fsm_.fail_connection(close, output_.buffer())) return;
   // Without the capability the client only understands a closed socket. It gets that late, as from
   // RabbitMQ, so that passwords are guessed slowly.
   hold_input();
-  start_linger();
 }
 
 void Session::open_vhost(const protocol::ConnectionStep& step) {
@@ -102,26 +76,26 @@ void Session::open_vhost(const protocol::ConnectionStep& step) {
     error.method_id = protocol::ConnectionOpen::method_id;
     fail(ChannelId{0}, std::move(error));
   };
-  VhostView* view = loop_->find_vhost(vhost);
+  const auto view = routes_of(*loop_).find(vhost);
   if (view == nullptr) return refuse("vhost " + vhost + " not found");
-  auto access = loop_->access()->find(user_, vhost);
+  auto access = loop_->part<Users>().table->find(client_.user, vhost);
   if (!access) {
-    return refuse("access to vhost '" + vhost + "' refused for user '" + user_ + "'");
+    return refuse("access to vhost '" + vhost + "' refused for user '" + client_.user + "'");
   }
   vhost_ = view;
-  access_ = std::move(access);
-  registered_ = true;
+  client_.access = std::move(access);
   ConnectionInfo info;
   info.id = id_;
   info.loop = loop_->index();
   info.name = name();
-  info.user = user_;
+  info.user = client_.user;
   info.vhost = vhost;
   info.client_name = client_text(fsm_.client_properties(), "connection_name");
-  using Result = Control::ConnectionAnswer;
+  using Result = Connections::Answer;
   ask_control<Result>(
+      *this,
       [info](Control& control, const Reply<Result>& reply) {
-        reply(control.loop(), control.connection_opened(info));
+        reply(control.loop, control.connections.open(info));
       },
       [this, client = info.client_name](const Result& result) {
         if (result.error) {
@@ -130,42 +104,46 @@ void Session::open_vhost(const protocol::ConnectionStep& step) {
           close.method_id = protocol::ConnectionOpen::method_id;
           return fail(ChannelId{0}, std::move(close));
         }
-        opened_ = true;
-        loses_early_confirms_ = drops_early_confirms(fsm_.client_properties());
-        user_channels_ = result.user_channels;
-        refresh_access();
-        refresh_publish_accounts();
+        become(Life::kOpen);
+        client_.loses_early_confirms = drops_early_confirms(fsm_.client_properties());
+        client_.channels = result.user_channels;
+        refresh_rights();
+        on_alarm_changed();
         fsm_.vhost_accepted(output_.buffer());
-        spdlog::info("connection {}: user '{}' opened vhost '{}'{}", name(), user_, vhost_->name,
-                     client.empty() ? "" : ", client '" + client + "'");
+        spdlog::info("connection {}: user '{}' opened vhost '{}'{}", name(), client_.user,
+                     vhost_->name, client.empty() ? "" : ", client '" + client + "'");
       });
 }
 
-void Session::update_secret(const protocol::ConnectionStep&) {
+void Session::update_secret() {
   // RabbitMQ's own user database keeps the login that the connection was opened with and answers
   // update-secret-ok whatever the new secret is.
-  spdlog::info("connection {} ({}): secret updated", name(), user_);
+  spdlog::info("connection {} ({}): secret updated", name(), client_.user);
   fsm_.secret_updated(output_.buffer());
   touch_output();
 }
 
-void Session::refresh_access() {
-  if (vhost_ == nullptr || ended_) return;
-  auto access = loop_->access()->find(user_, vhost_->name);
-  const config::UserDefinition* user = loop_->access()->find_user(user_);
-  may_impersonate_ = user != nullptr && listed(user->tags, "impersonator");
-  user_channels_max_ = user == nullptr ? -1 : user->limits.max_channels;
-  update_gate();
+void Session::refresh_rights() {
+  loop_->assert_home();
+  if (vhost_ == nullptr || has_ended()) return;
+  auto access = loop_->part<Users>().table->find(client_.user, vhost_->name);
+  const config::UserDefinition* user = loop_->part<Users>().table->find_user(client_.user);
+  client_.may_impersonate = user != nullptr && listed(user->tags, "impersonator");
+  client_.channels_max = user == nullptr ? -1 : user->limits.max_channels;
+  const PublishAccounts& accounts = sessions_of(*loop_).accounts();
+  if (gate_.set_accounts(accounts.find_user(client_.user), accounts.find_vhost(vhost_->name))) {
+    go_on_later();
+  }
   if (access) {
-    access_ = std::move(access);
+    client_.access = std::move(access);
     return;
   }
   // The user or its permissions are gone: nothing is allowed any more.
   config::PermissionDefinition nothing;
-  nothing.user = user_;
+  nothing.user = client_.user;
   nothing.vhost = vhost_->name;
-  access_ = std::make_shared<config::VhostAccess>(nothing,
-                                                  std::vector<config::TopicPermissionDefinition>{});
+  client_.access = std::make_shared<config::VhostAccess>(
+      nothing, std::vector<config::TopicPermissionDefinition>{});
 }
 
 }  // namespace leveret::server

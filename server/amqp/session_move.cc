@@ -3,7 +3,8 @@
 
 #include "server/amqp/channel.h"
 #include "server/amqp/session.h"
-#include "server/broker.h"
+#include "server/amqp/sessions.h"
+#include "server/queues/loop_routes.h"
 
 // Moving a quiet session to the loop of the queues it uses, so that its messages need no mail.
 namespace leveret::server {
@@ -18,59 +19,55 @@ bool Session::is_quiet() const {
   for (const auto& [number, channel] : channels_) {
     if (!channel->is_quiet()) return false;
   }
-  return opened_ && !ended_ && !cleaned_up_ && !blocked_sent_ && !fsm_.closing();
+  return is_open() && !gate_.is_blocked();
 }
 
 bool Session::move_towards(std::uint16_t loop, bool repeat_method) {
-  if (loop == loop_->index() || moves_ >= kMovesMax || moving_ || !is_quiet()) return false;
-  moving_ = true;
+  loop_->assert_home();
+  if (loop == loop_->index() || moves_ >= kMovesMax || is_moving() || !is_quiet()) return false;
+  pause_ = repeat_method ? Pause::kMoveAndRepeat : Pause::kMove;
   move_to_ = loop;
-  repeat_method_ = repeat_method;
   // What is handled now may have been held while the socket was waited for.
-  reading_ = false;
-  hold_input();
+  input_.withdraw();
   touch_output();
   return true;
 }
 
 void Session::try_move() {
   // What is still under way here has to arrive first; on_published() and the socket call again.
-  if (in_flight_bytes_ > 0 || !output_.empty() || writing_ || reading_ || dirty_ || ended_) return;
-  if (!is_quiet()) {
-    moving_ = false;
-    release_input();
+  if (in_flight_bytes_ > 0 || !output_.empty() || waits_to_write() || input_.is_wanted() ||
+      dirty_ || has_ended())
     return;
-  }
+  if (!is_quiet()) return release_input();
   ++moves_;
   // Nothing is unacknowledged; the timer belongs to this loop.
   ack_timer_at_ = 0;
   for (const auto& [number, channel] : channels_) channel->check_ack_timeouts();
-  const std::shared_ptr<Session> self = loop_->take_session(id_);
+  const std::shared_ptr<Session> self = sessions_of(*loop_).take(id_);
   Loop& from = *loop_;
   const std::uint16_t to = move_to_;
-  from.events().forget(transport_.descriptor());
+  sessions_of(from).events().forget(transport_->descriptor());
   from.send(to, Task([self](Loop& loop) { self->arrive(loop); }));
 }
 
 void Session::arrive(Loop& loop) {
   loop_ = &loop;
-  vhost_ = loop.find_vhost(vhost_->name);
-  moving_ = false;
-  dirty_ = false;
-  asked_again_ = false;
-  loop.add_session(shared_from_this());
-  if (!loop.events().watch(transport_.descriptor(), id_))
+  input_.change_loop();
+  sessions_of(loop).add(shared_from_this());
+  if (!sessions_of(loop).events().watch(transport_->descriptor(), id_))
     return end("its socket cannot be watched");
   spdlog::debug("connection {}: moved to loop {}", name(), loop.index());
-  refresh_access();
-  refresh_publish_accounts();
-  // The other loop would have written them a moment later.
-  for (const auto& [number, channel] : channels_) channel->mark_confirms();
+  auto vhost = routes_of(loop).find(vhost_->name);
+  if (vhost == nullptr) return close_by_server(vhost_removed_error(vhost_->name));
+  vhost_ = std::move(vhost);
+  refresh_rights();
+  // The other loop would have written these confirms a moment later.
+  for (const auto& [number, channel] : channels_) channel->publisher().mark_confirms();
   // What was announced to all sessions while this one was between two loops.
-  if (!loop.alarm().empty()) on_alarm_changed();
-  if (loop.broker().stopping()) return close_by_server(loop.broker().shutdown_error());
-  awaiting_ = false;
-  answered();
+  on_alarm_changed();
+  if (loop.loops().stopping()) return close_by_server(shutdown_error());
+  pause_ = Pause::kNone;
+  go_on();
 }
 
 }  // namespace leveret::server

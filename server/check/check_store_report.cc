@@ -31,7 +31,7 @@ struct KindOfFile {
   std::uint64_t bytes = 0;
 };
 
-// Those defined without messages, too; those that the definitions do not know of last.
+// Includes queues without messages; lists those that the definitions do not know of last.
 std::vector<NamedQueue> queues_of(const StoreReport& report) {
   std::map<std::uint64_t, VerifiedQueue> by_id;
   for (const VerifiedQueue& queue : report.store.queues) by_id[queue.id] = queue;

@@ -32,7 +32,7 @@ struct StoreReport {
 // A line for each queue, damage and kind of file, then totals: a word, then name=value. Values that
 // may have spaces are in quotes, with backslashes as in C.
 std::string text_report(const StoreReport& report);
-// The same as one JSON object and a line feed.
+// The report as one JSON object and a line feed.
 std::string json_report(const StoreReport& report);
 
 }  // namespace leveret::server

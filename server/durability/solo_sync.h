@@ -9,8 +9,6 @@ namespace leveret::server {
 // by it: two changes of thread, which take longer than a sync of a fast disk. Only worth it while
 // all that the loop serves are publishers that wait for that sync, for it does nothing else
 // meanwhile: with other work to do, a sync is better left to a thread that runs beside it.
-//
-// Home loop: the one that asks.
 class SoloSync {
  public:
   using Clock = std::chrono::steady_clock;

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <string>
 #include <variant>
 #include <vector>
 
@@ -27,7 +28,7 @@ using ConsumerKey = std::uint32_t;
 
 using Task = std::function<void(Loop&)>;
 
-// To a queue's home loop: publish `message` to these queues of that loop.
+// To a queue's home loop: publish `message` to this queue.
 struct PublishMail {
   ChannelAddress from;
   // Number of the publish on its channel; 0 if nobody waits for the outcome.
@@ -73,6 +74,21 @@ struct CreditMail {
   std::uint64_t bytes = 0;
 };
 
-using Mail = std::variant<Task, PublishMail, PublishedMail, DeliverMail, SettleMail, CreditMail>;
+// To a consumer's loop: its queue has dropped it.
+struct CancelMail {
+  ChannelAddress to;
+  ConsumerKey consumer = 0;
+};
+
+// To a consumer's loop: a policy has changed how long its queue waits for an acknowledgement.
+struct AckTimeoutMail {
+  ChannelAddress to;
+  ConsumerKey consumer = 0;
+  std::string queue;
+  std::int64_t timeout_ms = 0;  // 0: none
+};
+
+using Mail = std::variant<Task, PublishMail, PublishedMail, DeliverMail, SettleMail, CreditMail,
+                          CancelMail, AckTimeoutMail>;
 
 }  // namespace leveret::server

@@ -8,8 +8,7 @@
 
 namespace leveret::server {
 
-// What a loop has to say to the others, collected during its turn: one batch for each. Home loop
-// only.
+// What a loop has to say to the others, collected during its turn: one batch for each.
 //
 // Mail for one loop arrives in order, and what the control loop gets keeps its place among all
 // other mail. It passes on to queues what clients ask of them, which must not come before what the

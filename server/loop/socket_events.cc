@@ -79,7 +79,7 @@ void SocketEvents::wake() {
   woken_.store(true, std::memory_order_seq_cst);
   if (!asleep_.exchange(false, std::memory_order_seq_cst)) return;
   const std::uint64_t one = 1;
-  // It cannot fail: the counter would have to be full.
+  // The write cannot fail: the counter would have to be full.
   [[maybe_unused]] const auto written = ::write(wake_, &one, sizeof one);
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "protocol/base/ids.h"
+#include "server/loop/sleep.h"
 
 namespace leveret::server {
 
@@ -15,14 +16,14 @@ namespace leveret::server {
 //
 // The kernel is told of a socket once and then tells each change once (edge-triggered epoll): a
 // message costs no call beside those that read and write it. So whoever is told that a socket is
-// readable reads until it brings less than was asked for, or says again().
+// readable reads until its stream says that it is drained, or says again().
 //
-// Home loop: its loop's, unless said otherwise.
-class SocketEvents {
+// Used by its loop alone, but for wake().
+class SocketEvents final : public Sleep {
  public:
   // Throws std::system_error: no descriptor is left.
   SocketEvents();
-  ~SocketEvents();
+  ~SocketEvents() override;
   SocketEvents(const SocketEvents&) = delete;
   SocketEvents& operator=(const SocketEvents&) = delete;
 
@@ -44,16 +45,16 @@ class SocketEvents {
 
   // Sleeps until something happens, wake() or so many milliseconds; -1: for ever, 0: only looks.
   // Not at all while next() has some left.
-  void wait(int timeout_ms);
+  void wait(int timeout_ms) override;
   // REQUIRES: next() has none left. True: the kernel had news, and it has some now.
   bool look();
   // The next wait() would return at once, by a socket.
-  bool more() { return at_ < ready_.size() || !again_.empty() || look(); }
+  bool more() override { return at_ < ready_.size() || !again_.empty() || look(); }
   // Null: none is left. Valid until the next call of wait() or look().
   const Event* next() { return at_ < ready_.size() ? &ready_[at_++] : nullptr; }
 
   // Any thread. The wait() under way, or else the next one, returns at once.
-  void wake();
+  void wake() override;
 
  private:
   static constexpr std::size_t kMost = 128;

@@ -13,8 +13,7 @@
 
 #include <boost/asio/ip/v6_only.hpp>
 
-#include "server/amqp/session.h"
-#include "server/broker.h"
+#include "server/loop/asio_events.h"
 #include "server/loop/loop.h"
 #include "server/net/listen_address.h"
 
@@ -106,8 +105,12 @@ bool can_do_without(Need need, const boost::system::error_code& error) {
 
 }  // namespace
 
-Listener::Listener(Broker& broker, Loop& loop, const tcp::endpoint& endpoint, Families families)
-    : broker_(broker), loop_(loop), acceptor_(loop.io()), retry_(loop.io()) {
+Listener::Listener(Loop& loop, const OnAccept& on_accept, const tcp::endpoint& endpoint,
+                   Families families)
+    : on_accept_(on_accept),
+      loop_(loop),
+      acceptor_(loop.part<AsioEvents>().io()),
+      retry_(loop.part<AsioEvents>().io()) {
   try {
     acceptor_.open(endpoint.protocol());
     acceptor_.set_option(tcp::acceptor::reuse_address(true));
@@ -125,10 +128,12 @@ Listener::Listener(Broker& broker, Loop& loop, const tcp::endpoint& endpoint, Fa
 }
 
 void Listener::start() {
+  loop_.assert_home();
   wait();
 }
 
 void Listener::stop() {
+  loop_.assert_home();
   boost::system::error_code ignored;
   acceptor_.close(ignored);
   retry_.cancel();
@@ -149,7 +154,7 @@ void Listener::accept() {
       return retry_later("too many connections for the limit of open files");
     }
     if (descriptor >= 0) {
-      hand_over(descriptor);
+      on_accept_(descriptor);
       continue;
     }
     if (errno == EINTR || concerns_one_connection(errno)) continue;
@@ -167,19 +172,7 @@ void Listener::retry_later(const std::string& why) {
   });
 }
 
-void Listener::hand_over(int descriptor) {
-  const std::uint16_t target = next_loop_;
-  next_loop_ = static_cast<std::uint16_t>((next_loop_ + 1) % broker_.loop_count());
-  // Tasks are copied, sockets are not.
-  auto transport = std::make_shared<Transport>(descriptor);
-  loop_.send(target, Task([transport, id = broker_.next_connection_id()](Loop& loop) {
-               auto session = std::make_shared<Session>(loop, id, std::move(*transport));
-               loop.add_session(session);
-               session->start();
-             }));
-}
-
-std::vector<std::unique_ptr<Listener>> open_listeners(Broker& broker, Loop& loop,
+std::vector<std::unique_ptr<Listener>> open_listeners(Loop& loop, const OnAccept& on_accept,
                                                       std::vector<config::Listener> wanted) {
   if (wanted.empty()) wanted.emplace_back();
   const std::vector<WantedAddress> all = addresses_of(wanted);
@@ -189,7 +182,7 @@ std::vector<std::unique_ptr<Listener>> open_listeners(Broker& broker, Loop& loop
       return other.address.is_v4() && other.port == one.port;
     });
     open.push_back(std::make_unique<Listener>(
-        broker, loop, tcp::endpoint(one.address, port),
+        loop, on_accept, tcp::endpoint(one.address, port),
         beside_ipv4 ? Listener::Families::kOwn : Listener::Families::kBoth));
   };
   for (const WantedAddress& one : all) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <stdexcept>
 #include <string>
@@ -13,8 +14,10 @@
 
 namespace leveret::server {
 
-class Broker;
 class Loop;
+
+// Takes the descriptor of a new connection, which does not block.
+using OnAccept = std::function<void(int descriptor)>;
 
 class ListenError : public std::runtime_error {
  public:
@@ -23,7 +26,7 @@ class ListenError : public std::runtime_error {
   const boost::system::error_code code;
 };
 
-// Accepts connections on one address and spreads them over the loops.
+// Accepts connections on one address.
 //
 // Home loop: control.
 class Listener {
@@ -32,7 +35,7 @@ class Listener {
   enum class Families : std::uint8_t { kOwn, kBoth };
 
   // Binds and listens; throws ListenError, which names the address.
-  Listener(Broker& broker, Loop& loop, const boost::asio::ip::tcp::endpoint& endpoint,
+  Listener(Loop& loop, const OnAccept& on_accept, const boost::asio::ip::tcp::endpoint& endpoint,
            Families families);
 
   void start();
@@ -46,14 +49,12 @@ class Listener {
   // Takes connections until there are none, or a good number.
   void accept();
   void retry_later(const std::string& why);
-  void hand_over(int descriptor);
 
-  Broker& broker_;
+  const OnAccept on_accept_;
   Loop& loop_;
   boost::asio::ip::tcp::acceptor acceptor_;
   boost::asio::steady_timer retry_;
   std::string address_;
-  std::uint16_t next_loop_ = 0;
 };
 
 // Opens all that are wanted, each on all addresses that it stands for (see listen_addresses()), on
@@ -61,7 +62,7 @@ class Listener {
 // An address of IPv6 that this host does not have is left out with a warning where another one of
 // its listener is open; so is whatever keeps the default one from ::1. Else throws
 // std::runtime_error that names the address.
-std::vector<std::unique_ptr<Listener>> open_listeners(Broker& broker, Loop& loop,
+std::vector<std::unique_ptr<Listener>> open_listeners(Loop& loop, const OnAccept& on_accept,
                                                       std::vector<config::Listener> wanted);
 
 }  // namespace leveret::server

@@ -14,8 +14,6 @@ namespace leveret::server {
 
 // Bytes that wait for one connection's socket: small frames copied into one buffer, large bodies
 // borrowed from their messages. Gathered into one writev a turn.
-//
-// Home loop: the session's.
 class OutputQueue {
  public:
   // Bodies from this size on are borrowed, not copied: below it a copy costs less than another

@@ -1,47 +1,45 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
-
-#include <boost/system/error_code.hpp>
 
 #include "server/net/output_queue.h"
 
 namespace leveret::server {
 
 // The byte stream under a session. Reads and writes never block; the loop's SocketEvents tell when
-// to try again. A session knows nothing else of sockets, so that another stream can take this
-// place.
+// to try again.
 class Transport {
  public:
-  // Takes a connected TCP socket that does not block, and closes it in the end.
-  explicit Transport(int descriptor);
-  Transport(Transport&& from) noexcept;
-  Transport(const Transport&) = delete;
-  Transport& operator=(const Transport&) = delete;
-  ~Transport() { close(); }
+  enum class Status : std::uint8_t {
+    // Another call may move more bytes, however few this one did: no event will say so. A stream
+    // that hands out one record at a time says this until the socket under it is empty.
+    kMore,
+    kWait,    // nothing more can be read, or written, before the socket's next event
+    kClosed,  // by the peer, in good order
+    kLost,
+  };
+  struct Result {
+    std::size_t bytes = 0;
+    Status status = Status::kMore;
+  };
 
-  // Bytes read; 0 with *error set (would_block: nothing there now).
-  std::size_t read(char* into, std::size_t room, boost::system::error_code* error);
-  std::size_t write(OutputQueue& output, boost::system::error_code* error);
+  virtual ~Transport() = default;
 
+  // kClosed and kLost come without bytes.
+  virtual Result read(char* into, std::size_t room) = 0;
+  // Takes what is written out of `output`; with kMore that is all of it.
+  virtual Result write(OutputQueue& output) = 0;
   // Tells the peer at once that its bytes are here, instead of with the next answer.
-  void acknowledge();
-  void close();
+  virtual void acknowledge() = 0;
+  virtual void close() = 0;
 
   // -1 once it is closed.
-  int descriptor() const { return descriptor_; }
-
+  virtual int descriptor() const = 0;
   // "127.0.0.1:40000 -> 127.0.0.1:5672", as RabbitMQ names connections.
-  const std::string& name() const { return name_; }
-  const std::string& peer_host() const { return peer_host_; }
-  bool peer_is_loopback() const { return peer_is_loopback_; }
-
- private:
-  int descriptor_;
-  std::string name_;
-  std::string peer_host_;
-  bool peer_is_loopback_ = false;
+  virtual const std::string& name() const = 0;
+  virtual bool peer_is_loopback() const = 0;
 };
 
 }  // namespace leveret::server

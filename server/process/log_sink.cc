@@ -169,7 +169,7 @@ std::uint64_t LogSink::write(std::string_view text) {
 
 bool LogSink::wait_to_retry(int error) {
   if (error == EINTR) return true;
-  // Whoever has read is gone.
+  // The reader of the pipe is gone.
   if (error == EPIPE) return false;
   const bool full_pipe = error == EAGAIN || error == EWOULDBLOCK;
   if (full_pipe) {

@@ -41,7 +41,7 @@ class LogSink final : public spdlog::sinks::sink {
 
   // False: something that was logged before is not written after all that time.
   bool wait_written(std::chrono::milliseconds patience);
-  // The same without waiting. For signal handlers, too.
+  // As wait_written(), without waiting. For signal handlers, too.
   bool all_written() const { return settled_.load() >= logged_.load(); }
 
   void log(const spdlog::details::log_msg& message) override;

@@ -8,15 +8,19 @@
 #include "protocol/properties.h"
 #include "queue/message_headers.h"
 #include "queue/store/open_record.h"
+#include "server/durability/turn_journal.h"
 #include "server/loop/loop.h"
 #include "server/queues/death_history.h"
 #include "server/queues/delayed_message.h"
+#include "server/queues/home_queues.h"
 #include "server/queues/joint_publish.h"
+#include "server/queues/loop_routes.h"
 #include "server/queues/queue_host.h"
 
 namespace leveret::server {
 
 void DeadLetters::add(const QueueHost& source, const queue::Effect& effect) {
+  loop_.assert_home();
   const config::QueueSettings& settings = source.settings();
   Letter letter;
   letter.effect = effect;
@@ -31,14 +35,13 @@ void DeadLetters::add(const QueueHost& source, const queue::Effect& effect) {
   letters_.push_back(std::move(letter));
 }
 
-void DeadLetters::run() {
-  if (running_ || letters_.empty()) return;
+void DeadLetters::publish_all() {
   running_ = true;
   while (!letters_.empty()) {
     const Letter letter = std::move(letters_.front());
     letters_.pop_front();
     if (letter.effect.kept) {
-      move(letter);
+      publish_kept(letter);
     } else if (!publish(letter)) {
       settle(letter);
     }
@@ -47,17 +50,18 @@ void DeadLetters::run() {
 }
 
 void DeadLetters::settle(const Letter& letter) {
-  if (letter.effect.appended) loop_.store().settle(letter.source, letter.effect);
+  if (letter.effect.appended) store_of(loop_).settle(letter.source, letter.effect);
 }
 
 void DeadLetters::when_gone(queue::store::QueueStore::Key source, std::function<void()> then) {
+  loop_.assert_home();
   const auto at = leaving_.find(source);
   if (at == leaving_.end()) return then();
   at->second.when_ended(std::move(then));
 }
 
-void DeadLetters::leave(const Letter& letter, JointLetter joint,
-                        const std::vector<QueueId>& targets) {
+void DeadLetters::publish_across_loops(const Letter& letter, JointLetter joint,
+                                       const std::vector<QueueId>& targets) {
   joint.source = letter.source;
   joint.dead = letter.effect;
   joint.durable = [this, source = letter.source, number = leaving_[letter.source].begin()] {
@@ -68,12 +72,12 @@ void DeadLetters::leave(const Letter& letter, JointLetter joint,
   dead_letter_jointly(loop_, joint, targets);
 }
 
-bool DeadLetters::Way::leads_to(const QueueHost& host) const {
+bool DeadLetters::Route::leads_to(const QueueHost& host) const {
   return !history.is_cycle(host.identity().name);
 }
 
-std::optional<DeadLetters::Way> DeadLetters::find_way(const Letter& letter, bool probe) {
-  VhostView* vhost = loop_.find_vhost(letter.vhost);
+std::optional<DeadLetters::Route> DeadLetters::find_route(const Letter& letter, bool probe) {
+  const auto vhost = routes_of(loop_).find(letter.vhost);
   if (vhost == nullptr || !vhost->routes->find_exchange(letter.exchange)) return std::nullopt;
   const queue::Message& dead = *letter.effect.message;
   protocol::BasicProperties properties;
@@ -88,18 +92,18 @@ std::optional<DeadLetters::Way> DeadLetters::find_way(const Letter& letter, bool
   properties.expiration.reset();
   const std::vector<std::string_view> extra = history.cc_keys();
   std::string encoded = protocol::encode_properties(properties);
-  loop_.router().route(*vhost->routes,
-                       {letter.exchange, letter.key(), extra, *properties.headers, encoded,
-                        dead.body(), false, probe},
-                       &targets_);
-  return Way{std::move(history), std::move(encoded), targets_, loop_.router().histories(),
-             vhost->routes->version()};
+  routes_of(loop_).router().route(*vhost->routes,
+                                  {letter.exchange, letter.key(), extra, *properties.headers,
+                                   encoded, dead.body(), false, probe},
+                                  &targets_);
+  return Route{std::move(history), std::move(encoded), targets_,
+               routes_of(loop_).router().histories(), vhost->routes->version()};
 }
 
-queue::MessageRef DeadLetters::copy(const Letter& letter, const Way& way) {
+queue::MessageRef DeadLetters::copy(const Letter& letter, const Route& route) {
   return rebuilt(*letter.effect.message, {.exchange = letter.exchange,
                                           .routing_key = letter.key(),
-                                          .properties = way.properties,
+                                          .properties = route.properties,
                                           .expiration_ms = -1});
 }
 
@@ -110,16 +114,17 @@ bool DeadLetters::has_remote(const std::vector<QueueId>& targets) const {
 
 bool DeadLetters::publish(const Letter& letter) {
   if (letter.delayed) return publish_delayed(letter);
-  const std::optional<Way> way = find_way(letter, false);
-  if (!way) return false;
-  const queue::MessageRef message = copy(letter, *way);
-  remember(way->histories, message, way->routes);
-  hand_over(letter, message, [way = *way](const QueueHost& host) { return way.leads_to(host); });
+  const std::optional<Route> route = find_route(letter, false);
+  if (!route) return false;
+  const queue::MessageRef message = copy(letter, *route);
+  remember(route->histories, message, route->routes);
+  publish_once(letter, message,
+               [route = *route](const QueueHost& host) { return route.leads_to(host); });
   return true;
 }
 
 bool DeadLetters::publish_delayed(const Letter& letter) {
-  VhostView* vhost = loop_.find_vhost(letter.vhost);
+  const auto vhost = routes_of(loop_).find(letter.vhost);
   if (vhost == nullptr || !vhost->routes->find_exchange(letter.exchange)) return false;
   const Resumed resumed = resume(*letter.effect.message);
   const std::vector<std::string_view> extra(resumed.extra_keys.begin(), resumed.extra_keys.end());
@@ -131,14 +136,14 @@ bool DeadLetters::publish_delayed(const Letter& letter) {
                                  resumed.message->body()};
   request.ignore_delay = true;
   request.require_all = exchange::requires_all(request.headers);
-  loop_.router().route(*vhost->routes, request, &targets_);
-  remember(loop_.router().histories(), resumed.message, vhost->routes->version());
-  hand_over(letter, resumed.message, nullptr);
+  routes_of(loop_).router().route(*vhost->routes, request, &targets_);
+  remember(routes_of(loop_).router().histories(), resumed.message, vhost->routes->version());
+  publish_once(letter, resumed.message, nullptr);
   return true;
 }
 
-void DeadLetters::hand_over(const Letter& letter, const queue::MessageRef& message,
-                            const std::function<bool(const QueueHost&)>& takes) {
+void DeadLetters::publish_once(const Letter& letter, const queue::MessageRef& message,
+                               const std::function<bool(const QueueHost&)>& takes) {
   const std::vector<QueueId> targets = targets_;
   const bool stored = letter.effect.appended && !targets.empty();
   if (stored || has_remote(targets)) {
@@ -146,13 +151,13 @@ void DeadLetters::hand_over(const Letter& letter, const queue::MessageRef& messa
     joint.message = message;
     joint.takes = takes;
     joint.moved = [this, number = moving_.begin()] { moving_.end(number); };
-    return leave(letter, std::move(joint), targets);
+    return publish_across_loops(letter, std::move(joint), targets);
   }
-  // It goes nowhere, or is not stored where it was.
-  queue::store::QueueStore& store = loop_.store();
+  // The letter goes nowhere, or is not stored where it was.
+  queue::store::QueueStore& store = store_of(loop_);
   const queue::store::OpenRecord record(store, message);
   for (const QueueId& id : targets) {
-    QueueHost* host = loop_.find_queue(id);
+    QueueHost* host = queues_of(loop_).find(id);
     if (host != nullptr && (!takes || takes(*host))) host->publish(message);
   }
   if (letter.effect.appended) store.settle_with_record(letter.source, letter.effect);

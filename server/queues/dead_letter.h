@@ -42,7 +42,9 @@ class DeadLetters {
   // `effect`: a kDeadLetter of that queue.
   void add(const QueueHost& source, const queue::Effect& effect);
   // Publishes what was added. No effect inside itself.
-  void run();
+  void run() {
+    if (!running_ && !letters_.empty()) publish_all();
+  }
   // Some are on their way to queues of other loops: the records that move them are to come.
   bool any_moving() const { return moving_.any(); }
   // Runs when those that are on their way now have their records in what this loop writes next.
@@ -69,7 +71,7 @@ class DeadLetters {
   };
 
   // Where a letter goes, and with which properties.
-  struct Way {
+  struct Route {
     DeathHistory history;
     std::string properties;
     std::vector<QueueId> targets;
@@ -84,30 +86,32 @@ class DeadLetters {
     bool full = false;  // there is one that has no room for it
   };
 
+  void publish_all();
   // Empty: there is no such exchange.
-  std::optional<Way> find_way(const Letter& letter, bool probe);
+  std::optional<Route> find_route(const Letter& letter, bool probe);
   // The message as the queues get it.
-  static queue::MessageRef copy(const Letter& letter, const Way& way);
+  static queue::MessageRef copy(const Letter& letter, const Route& route);
   bool has_remote(const std::vector<QueueId>& targets) const;
   // False: nowhere to go.
   bool publish(const Letter& letter);
   bool publish_delayed(const Letter& letter);
   // Brings the message to its targets_ and takes it out of its queue. `takes`: whether a queue is
   // to have it; empty: all are.
-  void hand_over(const Letter& letter, const queue::MessageRef& message,
-                 const std::function<bool(const QueueHost&)>& takes);
+  void publish_once(const Letter& letter, const queue::MessageRef& message,
+                    const std::function<bool(const QueueHost&)>& takes);
   void settle(const Letter& letter);
 
   // Letters that their queues keep.
-  void move(const Letter& letter);
-  static Answer ask(Loop& home, const Letter& letter, const Way& way);
-  void move_here(const Letter& letter, const Way& way);
-  void move_jointly(const Letter& letter, const Way& way);
-  void publish_kept_jointly(const Letter& letter, const Way& way, std::uint64_t number);
+  void publish_kept(const Letter& letter);
+  static Answer look_for_room(Loop& home, const Letter& letter, const Route& route);
+  void publish_kept_here(const Letter& letter, const Route& route);
+  void ask_for_room(const Letter& letter, const Route& route);
+  void publish_kept_jointly(const Letter& letter, const Route& route, std::uint64_t number);
   // Does not find the queue if it has been deleted.
   void fail(const Letter& letter);
-  // Hands it over to loops and the store.
-  void leave(const Letter& letter, JointLetter joint, const std::vector<QueueId>& targets);
+  // Has one record move the letter, on whichever loops its targets live.
+  void publish_across_loops(const Letter& letter, JointLetter joint,
+                            const std::vector<QueueId>& targets);
 
   Loop& loop_;
   std::deque<Letter> letters_;

@@ -1,10 +1,13 @@
-#include <map>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "queue/store/open_record.h"
+#include "server/durability/turn_journal.h"
+#include "server/loop/ask.h"
 #include "server/loop/loop.h"
 #include "server/queues/dead_letter.h"
+#include "server/queues/home_queues.h"
 #include "server/queues/joint_publish.h"
 #include "server/queues/queue_host.h"
 
@@ -12,92 +15,95 @@
 namespace leveret::server {
 
 void DeadLetters::fail(const Letter& letter) {
-  QueueHost* source = loop_.find_queue(letter.queue_id);
+  QueueHost* source = queues_of(loop_).find(letter.queue_id);
   if (source != nullptr) source->dead_letter_failed(letter.effect.seq);
 }
 
-DeadLetters::Answer DeadLetters::ask(Loop& home, const Letter& letter, const Way& way) {
+DeadLetters::Answer DeadLetters::look_for_room(Loop& home, const Letter& letter,
+                                               const Route& route) {
   Answer answer;
-  for (const QueueId& id : way.targets) {
-    const QueueHost* host = id.loop == home.index() ? home.find_queue(id) : nullptr;
-    if (host == nullptr || !way.leads_to(*host)) continue;
+  for (const QueueId& id : route.targets) {
+    const QueueHost* host = id.loop == home.index() ? queues_of(home).find(id) : nullptr;
+    if (host == nullptr || !route.leads_to(*host)) continue;
     answer.any = true;
     answer.full |= host->would_refuse(*letter.effect.message);
   }
   return answer;
 }
 
-void DeadLetters::move(const Letter& letter) {
-  const QueueHost* source = loop_.find_queue(letter.queue_id);
-  // It may have been deleted since.
+void DeadLetters::publish_kept(const Letter& letter) {
+  const QueueHost* source = queues_of(loop_).find(letter.queue_id);
+  // The queue may have been deleted since.
   if (source == nullptr) return;
-  // Without one it would go to the default exchange, and perhaps back to where it was rejected.
+  // Without an exchange the letter would go to the default exchange, and perhaps back to where it
+  // was rejected.
   if (!source->settings().dead_letter_exchange) return fail(letter);
-  // A probe: it is tried again, and must not be its own duplicate then.
-  const std::optional<Way> way = find_way(letter, true);
-  if (!way) return fail(letter);
+  // The route is a probe: the letter may be tried again, and must not be its own duplicate then.
+  const std::optional<Route> route = find_route(letter, true);
+  if (!route) return fail(letter);
   const bool stored = source->identity().store_id != 0 && letter.effect.message->persistent();
-  if (stored || has_remote(way->targets)) return move_jointly(letter, *way);
-  const Answer answer = ask(loop_, letter, *way);
+  if (stored || has_remote(route->targets)) return ask_for_room(letter, *route);
+  const Answer answer = look_for_room(loop_, letter, *route);
   if (!answer.any || answer.full) return fail(letter);
-  move_here(letter, *way);
+  publish_kept_here(letter, *route);
 }
 
-// Nothing of it is stored where it was.
-void DeadLetters::move_here(const Letter& letter, const Way& way) {
-  const queue::MessageRef message = copy(letter, way);
-  remember(way.histories, message, way.routes);
-  queue::store::QueueStore& store = loop_.store();
+// For a letter that its queue has not stored.
+void DeadLetters::publish_kept_here(const Letter& letter, const Route& route) {
+  const queue::MessageRef message = copy(letter, route);
+  remember(route.histories, message, route.routes);
+  queue::store::QueueStore& store = store_of(loop_);
   const queue::store::OpenRecord record(store, message);
-  for (const QueueId& id : way.targets) {
-    QueueHost* host = loop_.find_queue(id);
-    if (host != nullptr && way.leads_to(*host)) host->publish(message);
+  for (const QueueId& id : route.targets) {
+    QueueHost* host = queues_of(loop_).find(id);
+    if (host != nullptr && route.leads_to(*host)) host->publish(message);
   }
-  loop_.find_queue(letter.queue_id)->dead_letter_moved(letter.effect.seq);
+  queues_of(loop_).find(letter.queue_id)->dead_letter_moved(letter.effect.seq);
 }
 
-void DeadLetters::move_jointly(const Letter& letter, const Way& way) {
+void DeadLetters::ask_for_room(const Letter& letter, const Route& route) {
   struct Asked {
     Letter letter;
-    Way way;
+    Route route;
     std::size_t loops_left = 0;
     Answer answer;
   };
   std::set<std::uint16_t> loops;
-  for (const QueueId& id : way.targets) loops.insert(id.loop);
+  for (const QueueId& id : route.targets) loops.insert(id.loop);
   if (loops.empty()) return fail(letter);
-  const auto asked = std::make_shared<Asked>(Asked{letter, way, loops.size(), {}});
+  const auto asked = std::make_shared<Asked>(Asked{letter, route, loops.size(), {}});
   const auto take = [this, asked, number = moving_.begin()](const Answer& answer) {
     asked->answer.any |= answer.any;
     asked->answer.full |= answer.full;
     if (--asked->loops_left > 0) return;
     if (asked->answer.any && !asked->answer.full) {
-      return publish_kept_jointly(asked->letter, asked->way, number);
+      return publish_kept_jointly(asked->letter, asked->route, number);
     }
-    // That it is dead has its record, too.
+    // The queue records the letter as dead before anybody who waits for it is told.
     fail(asked->letter);
     moving_.end(number);
   };
   for (const std::uint16_t index : loops) {
     if (index == loop_.index()) {
-      take(ask(loop_, letter, way));
+      take(look_for_room(loop_, letter, route));
       continue;
     }
-    loop_.send(index, Task([asked, take, from = loop_.index()](Loop& home) {
-                 const Answer answer = ask(home, asked->letter, asked->way);
-                 home.send(from, Task([take, answer](Loop&) { take(answer); }));
-               }));
+    const auto question = [asked](Loop& home, const Reply<Answer>& reply) {
+      reply(home, look_for_room(home, asked->letter, asked->route));
+    };
+    ask<Answer>(loop_, index, question, [take](Loop&, const Answer& answer) { take(answer); });
   }
 }
 
-void DeadLetters::publish_kept_jointly(const Letter& letter, const Way& way, std::uint64_t number) {
+void DeadLetters::publish_kept_jointly(const Letter& letter, const Route& route,
+                                       std::uint64_t number) {
   JointLetter joint;
-  joint.message = copy(letter, way);
-  remember(way.histories, joint.message, way.routes);
-  joint.takes = [way](const QueueHost& host) { return way.leads_to(host); };
+  joint.message = copy(letter, route);
+  remember(route.histories, joint.message, route.routes);
+  joint.takes = [route](const QueueHost& host) { return route.leads_to(host); };
   joint.moved = [this, number] { moving_.end(number); };
   joint.settle_kept = [this, letter](bool taken) -> std::optional<queue::Effect> {
-    QueueHost* source = loop_.find_queue(letter.queue_id);
+    QueueHost* source = queues_of(loop_).find(letter.queue_id);
     if (source == nullptr) return std::nullopt;
     if (!taken) {
       source->dead_letter_failed(letter.effect.seq);
@@ -105,7 +111,7 @@ void DeadLetters::publish_kept_jointly(const Letter& letter, const Way& way, std
     }
     return source->dead_letter_moved(letter.effect.seq);
   };
-  leave(letter, std::move(joint), way.targets);
+  publish_across_loops(letter, std::move(joint), route.targets);
 }
 
 }  // namespace leveret::server

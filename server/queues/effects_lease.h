@@ -5,6 +5,7 @@
 
 #include "queue/effects.h"
 #include "server/loop/loop.h"
+#include "server/queues/home_queues.h"
 
 namespace leveret::server {
 
@@ -12,27 +13,26 @@ namespace leveret::server {
 // queues, so one list a loop is not enough; lists go back to the loop with their memory.
 class EffectsLease {
  public:
-  explicit EffectsLease(Loop& loop) : loop_(loop) {
-    auto& idle = loop_.idle_effects();
-    if (idle.empty()) {
+  explicit EffectsLease(Loop& loop) : idle_(queues_of(loop).idle_effects()) {
+    if (idle_.empty()) {
       effects_ = std::make_unique<queue::Effects>();
     } else {
-      effects_ = std::move(idle.back());
-      idle.pop_back();
+      effects_ = std::move(idle_.back());
+      idle_.pop_back();
     }
   }
   EffectsLease(const EffectsLease&) = delete;
   EffectsLease& operator=(const EffectsLease&) = delete;
   ~EffectsLease() {
     effects_->clear();
-    loop_.idle_effects().push_back(std::move(effects_));
+    idle_.push_back(std::move(effects_));
   }
 
   queue::Effects* get() { return effects_.get(); }
   queue::Effects& operator*() { return *effects_; }
 
  private:
-  Loop& loop_;
+  std::vector<std::unique_ptr<queue::Effects>>& idle_;
   std::unique_ptr<queue::Effects> effects_;
 };
 

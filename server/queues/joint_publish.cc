@@ -6,8 +6,10 @@
 #include <utility>
 
 #include "queue/store/open_record.h"
-#include "server/amqp/session.h"
+#include "server/durability/turn_journal.h"
+#include "server/loop/ask.h"
 #include "server/loop/loop.h"
+#include "server/queues/home_queues.h"
 #include "server/queues/queue_host.h"
 
 namespace leveret::server {
@@ -50,9 +52,9 @@ struct Part {
 
 Part publish_here(Loop& loop, const Joint& joint, const std::vector<QueueId>& queues) {
   Part part;
-  queue::store::OpenRecord record(loop.store(), joint.message);
+  queue::store::OpenRecord record(store_of(loop), joint.message);
   for (const QueueId& id : queues) {
-    QueueHost* host = loop.find_queue(id);
+    QueueHost* host = queues_of(loop).find(id);
     if (host == nullptr || (joint.takes && !joint.takes(*host))) continue;
     (host->publish_unwritten(joint.message, joint.past_limits) ? part.taken : part.refused) = true;
     part.stored_apart |= host->settings().delays || host->settings().deduplicates;
@@ -66,10 +68,10 @@ Part publish_here(Loop& loop, const Joint& joint, const std::vector<QueueId>& qu
 void release(Loop& loop, const Joint& joint) {
   for (const auto& [index, targets] : joint.held) {
     if (index == loop.index()) {
-      loop.store().release(targets);
+      store_of(loop).release(targets);
     } else {
-      // Leaves this loop behind the record.
-      loop.send(index, Task([targets = targets](Loop& home) { home.store().release(targets); }));
+      // This mail leaves the loop behind the record.
+      loop.send(index, Task([targets = targets](Loop& home) { store_of(home).release(targets); }));
     }
   }
 }
@@ -83,36 +85,32 @@ void take(Loop& loop, const std::shared_ptr<Joint>& joint, std::uint16_t index, 
   const auto complete = [&loop, joint] {
     joint->finish(loop, *joint);
     if (!joint->source) return release(loop, *joint);
-    // Before that a power cut would put it back where it died, and whoever had got it here would
-    // get it again without the redelivered flag.
-    loop.store().when_durable([&loop, joint](bool durable) {
+    // Until the record is durable a power cut would put the letter back where it died, and whoever
+    // had got it here would get it again without the redelivered flag.
+    store_of(loop).when_durable([&loop, joint](bool durable) {
       if (!durable) return;
       release(loop, *joint);
       joint->durable();
     });
   };
-  if (joint->source && loop.store().when_released(*joint->source, complete)) return;
+  if (joint->source && store_of(loop).when_released(*joint->source, complete)) return;
   complete();
 }
 
-// Gives these queues of `home` the message, and tells loop `from`.
-void hand_out(Loop& home, const std::shared_ptr<Joint>& joint, const std::vector<QueueId>& queues,
-              std::uint16_t from) {
+// Gives the message to these queues of `home`, and answers with the places that it has got.
+void place(Loop& home, const std::shared_ptr<Joint>& joint, const std::vector<QueueId>& queues,
+           const Reply<Part>& reply) {
   if (joint->source) {
-    // Its record takes a dead letter out of the queue where it died, so it must not go down with
-    // the one that it comes to. Clients' messages are not confirmed before that is decided.
+    // The record takes a dead letter out of the queue where it died, so the letter must not go down
+    // with the one that it comes to. Clients' messages are not confirmed before that is decided.
     for (const QueueId& id : queues) {
-      QueueHost* host = home.find_queue(id);
+      QueueHost* host = queues_of(home).find(id);
       if (host == nullptr || !host->is_leaving()) continue;
       return host->when_decided(
-          [&home, joint, queues, from] { hand_out(home, joint, queues, from); });
+          [&home, joint, queues, reply] { place(home, joint, queues, reply); });
     }
   }
-  const auto part = std::make_shared<Part>(publish_here(home, *joint, queues));
-  if (from == home.index()) return take(home, joint, from, std::move(*part));
-  home.send(from, Task([joint, part, index = home.index()](Loop& back) {
-              take(back, joint, index, std::move(*part));
-            }));
+  reply(home, publish_here(home, *joint, queues));
 }
 
 void start(Loop& loop, const std::shared_ptr<Joint>& joint, const std::vector<QueueId>& queues) {
@@ -120,24 +118,28 @@ void start(Loop& loop, const std::shared_ptr<Joint>& joint, const std::vector<Qu
   for (const QueueId& id : queues) by_loop[id.loop].push_back(id);
   joint->loops_left = by_loop.size();
   for (auto& [index, ids] : by_loop) {
+    const auto placed = [joint, home = index](Loop& back, Part part) {
+      take(back, joint, home, std::move(part));
+    };
     if (index == loop.index()) {
-      hand_out(loop, joint, ids, index);
+      place(loop, joint, ids, placed);
       continue;
     }
-    loop.send(index, Task([joint, ids = std::move(ids), from = loop.index()](Loop& home) {
-                hand_out(home, joint, ids, from);
-              }));
+    const auto question = [joint, ids = std::move(ids)](Loop& home, const Reply<Part>& reply) {
+      place(home, joint, ids, reply);
+    };
+    ask<Part>(loop, index, question, placed);
   }
 }
 
-// Into its new queues, and out of the one it died in.
+// Writes a dead letter into its new queues, and out of the one it died in.
 void write_letter(Loop& loop, const Joint& joint, queue::store::QueueStore::Key source,
                   const queue::Effect& dead) {
-  queue::store::QueueStore& store = loop.store();
+  queue::store::QueueStore& store = store_of(loop);
   if (!joint.stored_apart) return store.write_held(joint.message, joint.all(), source, dead);
   store.write_held(joint.message, joint.all());
-  // Its other record may still get lost, and this one be kept. Who waits for the settlement, too,
-  // is told after this.
+  // The letter's other record may still get lost, and this one be kept. Who waits for the
+  // settlement, too, is told after this.
   store.when_durable([&store, source, dead](bool durable) {
     if (durable && dead.appended) store.settle(source, dead);
   });
@@ -145,21 +147,19 @@ void write_letter(Loop& loop, const Joint& joint, queue::store::QueueStore::Key 
 
 }  // namespace
 
-void publish_jointly(Loop& loop, Session& session, const JointPublish& publish,
-                     const std::vector<QueueId>& queues) {
+void publish_jointly(Loop& loop, const JointPublish& publish, const std::vector<QueueId>& queues) {
   auto joint = std::make_shared<Joint>();
   joint->message = publish.message;
   const std::uint64_t bytes = publish.message->footprint();
-  session.add_in_flight(bytes);
   joint->finish = [from = publish.from, seq = publish.publish_seq, bytes](Loop& home,
                                                                           const Joint& done) {
     const Targets all = done.all();
-    home.store().write_held(done.message, all);
+    store_of(home).write_held(done.message, all);
     PublishedMail answer{from, seq, done.accepted, bytes};
     if ((!all.empty() || done.stored_apart) && seq != 0) {
-      home.send_when_durable(std::move(answer));
+      journal_of(home).send_when_durable(std::move(answer));
     } else {
-      home.answer_published(answer);
+      home.tell(from.loop, answer);
     }
   };
   start(loop, joint, queues);
@@ -179,12 +179,13 @@ void dead_letter_jointly(Loop& loop, const JointLetter& letter,
     if (settle) {
       write_letter(home, done, letter.source, *settle);
     } else {
-      home.store().write_held(done.message, done.all());
+      store_of(home).write_held(done.message, done.all());
     }
     letter.moved();
   };
-  // Until then a saved state must have it. One that is kept is in its queue.
-  if (!letter.settle_kept) loop.store().settle_later(letter.source, letter.dead);
+  // Until its record is written a saved state must have the letter. One that is kept is in its
+  // queue.
+  if (!letter.settle_kept) store_of(loop).settle_later(letter.source, letter.dead);
   start(loop, joint, queues);
 }
 

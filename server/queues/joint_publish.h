@@ -15,7 +15,6 @@ namespace leveret::server {
 
 class Loop;
 class QueueHost;
-class Session;
 
 struct JointPublish {
   ChannelAddress from;
@@ -25,9 +24,8 @@ struct JointPublish {
 
 // Publishes a persistent message to queues of several loops so that a crash leaves it in all of
 // them or in none: every loop tells the places it gave the message, then the publisher's writes the
-// one record. The outcome comes as one PublishedMail.
-void publish_jointly(Loop& loop, Session& session, const JointPublish& publish,
-                     const std::vector<QueueId>& queues);
+// one record. The outcome comes as one PublishedMail, with the message's footprint.
+void publish_jointly(Loop& loop, const JointPublish& publish, const std::vector<QueueId>& queues);
 
 struct JointLetter {
   queue::MessageRef message;
@@ -44,8 +42,8 @@ struct JointLetter {
   std::function<std::optional<queue::Effect>(bool taken)> settle_kept;
 };
 
-// The same for a dead letter: the record that brings it into its queues takes it out of the one it
-// died in. A crash leaves it in that one, or in all the others.
+// Publishes a dead letter in that way: the record that brings it into its queues takes it out of
+// the one it died in. A crash leaves it in that one, or in all the others.
 void dead_letter_jointly(Loop& loop, const JointLetter& letter, const std::vector<QueueId>& queues);
 
 }  // namespace leveret::server

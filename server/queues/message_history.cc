@@ -5,6 +5,7 @@
 #include "exchange/extra_keys.h"
 #include "protocol/properties.h"
 #include "server/loop/loop.h"
+#include "server/queues/loop_routes.h"
 
 namespace leveret::server {
 namespace {
@@ -20,13 +21,13 @@ std::vector<QueueId> targets_of(Loop& loop, const VhostView& vhost,
   protocol::parse_properties(message.properties(), &properties);
   const protocol::FieldTable headers = properties.headers.value_or(protocol::FieldTable());
   std::vector<std::string> keys;
-  // It was an array when the message came.
+  // The header was an array when the message came.
   static_cast<void>(exchange::read_extra_keys(headers, exchange::kCc, &keys));
   const std::vector<std::string_view> extra(keys.begin(), keys.end());
-  loop.router().route(*vhost.routes,
-                      {binding.destination, message.routing_key(), extra, headers,
-                       message.properties(), message.body()},
-                      &targets);
+  routes_of(loop).router().route(*vhost.routes,
+                                 {binding.destination, message.routing_key(), extra, headers,
+                                  message.properties(), message.body()},
+                                 &targets);
   return targets;
 }
 
@@ -48,7 +49,7 @@ std::vector<queue::MessageRef> MessageHistory::before(std::uint64_t routes) cons
 }
 
 void remember(const Histories& histories, const queue::MessageRef& message, std::uint64_t routes) {
-  // Control makes no others.
+  // MessageHistory is the only kind of History that exchanges are given.
   for (const auto& history : histories) {
     static_cast<MessageHistory&>(*history).add(message, routes);
   }
@@ -56,7 +57,7 @@ void remember(const Histories& histories, const queue::MessageRef& message, std:
 
 void replay(Loop& loop, const std::string& vhost_name, const exchange::Binding& binding,
             const exchange::History& history, std::uint64_t routes) {
-  const VhostView* vhost = loop.find_vhost(vhost_name);
+  const auto vhost = routes_of(loop).find(vhost_name);
   if (vhost == nullptr) return;
   for (const queue::MessageRef& message :
        static_cast<const MessageHistory&>(history).before(routes)) {

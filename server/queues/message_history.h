@@ -25,7 +25,7 @@ class MessageHistory final : public exchange::History {
 
   // `routes`: the version of the routes that the message was routed by.
   void add(const queue::MessageRef& message, std::uint64_t routes);
-  // Those that were routed before that version, oldest first.
+  // The messages that were routed before that version, oldest first.
   std::vector<queue::MessageRef> before(std::uint64_t routes) const;
 
  private:

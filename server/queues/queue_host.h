@@ -18,10 +18,10 @@
 #include "queue/message_queue.h"
 #include "queue/store/queue_store.h"
 #include "server/loop/mail.h"
+#include "server/queues/receiver.h"
 
 namespace leveret::server {
 
-struct Consumer;
 class Loop;
 
 // Why a consumer gets nothing at the moment; a set of bits.
@@ -32,45 +32,13 @@ enum PauseReason : std::uint8_t {
   kPausedByMemory = 8,    // memory is short, and it has much unacknowledged
 };
 
-// The broker itself as a consumer. It acknowledges with QueueHost::settle().
-class InnerConsumer {
- public:
-  virtual ~InnerConsumer() = default;
-  // Must not call the queue.
-  virtual void take(const queue::Effect& delivery) = 0;
-  virtual std::vector<MessageSeq> unacknowledged() const = 0;
-};
-
-// A consumer as its queue's home loop knows it.
-struct ConsumerLink {
-  ConsumerId id;
+// A consumer: who it is, on which terms it gets messages, and the way to it. Its channel fills this
+// in once and gives it to the queue.
+struct Consumer {
   ChannelAddress to;
   ConsumerKey key = 0;
-  Consumer* local = nullptr;             // null: its channel lives on another loop
-  std::shared_ptr<InnerConsumer> inner;  // then there is no channel
   std::string tag;
-  bool no_ack = false;
-  bool exclusive = false;
-  std::uint16_t prefetch = 0;
-  std::int32_t priority = 0;
-  std::uint8_t paused = 0;            // PauseReason bits
-  std::uint64_t bytes_under_way = 0;  // to another loop, not yet in its socket's buffer
-  bool wants_cancel_notice = false;
-  bool starved_logged = false;
-};
-
-struct ConsumeRequest {
-  ChannelAddress from;
-  ConsumerKey key = 0;
-  Consumer* local = nullptr;
-  std::string tag;
-  bool no_ack = false;
-  bool exclusive = false;
-  std::uint16_t prefetch = 0;
-  std::uint16_t global_prefetch = 0;
-  std::uint32_t frame_max = UINT32_MAX;
-  std::int32_t priority = 0;
-  bool wants_cancel_notice = false;
+  queue::ConsumerSpec terms;
 };
 
 struct QueueIdentity {
@@ -86,9 +54,16 @@ struct QueueIdentity {
   std::uint64_t store_id = 0;
 };
 
+// A queue at one moment, for another thread.
+struct QueueState {
+  QueueIdentity identity;
+  queue::QueueCounts counts;
+  std::vector<Consumer> consumers;  // of clients
+};
+
 // A queue on its home loop: the core, its consumers' addresses, and the carrying out of effects.
 //
-// Home loop: the one in id().loop. Lifetime: owned by that loop's slot table.
+// Home loop: the one in id().loop. Lifetime: owned by that loop's HomeQueues.
 class QueueHost final : public queue::store::StoredQueue {
  public:
   QueueHost(Loop& loop, QueueIdentity identity, const config::QueueSettings& settings);
@@ -98,26 +73,23 @@ class QueueHost final : public queue::store::StoredQueue {
   const QueueIdentity& identity() const { return identity_; }
   queue::QueueCounts counts() const { return core_.counts(); }
   const config::QueueSettings& settings() const { return core_.settings(); }
+  QueueState state() const;
   // How long a delivery may stay unacknowledged; 0: as long as it likes.
   std::int64_t ack_timeout_ms() const { return settings().consumer_timeout_ms.value_or(0); }
 
   // False: the queue refused it (overflow).
   bool publish(const queue::MessageRef& message);
   bool would_refuse(const queue::Message& message) const { return core_.would_refuse(message); }
-  // The same for a message whose record is written later; see QueueStore::hold_record().
+  // As publish(), for a message whose record is written later; see OpenRecord::hold().
   bool publish_unwritten(const queue::MessageRef& message, bool past_limits = false);
 
-  // It has consumers, and messages wait for them.
+  // The queue has consumers, and messages wait for them.
   bool lags() const { return core_.has_ready() && !links_.empty(); }
-  // One of them got a message just now, so they are worth waiting for.
+  // A consumer got a message just now, so they are worth waiting for.
   bool delivers(MonotonicMs now) const { return now - delivered_at_ <= 1; }
-  // Whom publish() would give a message to so that nothing stays of it here, on this loop; null:
-  // nobody. See MessageQueue::relay_target().
-  ConsumerLink* relay_target() const {
-    auto* link = static_cast<ConsumerLink*>(core_.relay_target());
-    return link == nullptr || link->local == nullptr ? nullptr : link;
-  }
-  void relayed() { core_.relayed(); }
+  // Gives a publish to a consumer of this loop that waits and does not acknowledge, so that no
+  // message need be made. False: publish() has to take it.
+  bool relay(const protocol::WholePublish& publish);
 
   // 405 for a connection that is not the exclusive owner; empty if it may use the queue.
   std::optional<protocol::AmqpError> check_owner(ConnectionId connection) const;
@@ -127,12 +99,13 @@ class QueueHost final : public queue::store::StoredQueue {
     ConsumerId id;
     std::int64_t ack_timeout_ms = 0;  // the queue's; 0: none
   };
-  // Deliveries begin with the next pump, so that consume-ok comes first.
-  ConsumeResult consume(const ConsumeRequest& request);
+  // Deliveries begin with the next pump, so that consume-ok comes first. `local`: null for a
+  // consumer of another loop, which gets mail; else it must live until it is cancelled.
+  ConsumeResult consume(const Consumer& consumer, Receiver* local, std::uint16_t global_prefetch);
   void cancel(ConsumerId id);
-  // Makes it the exclusive consumer; clients that consume here are cancelled.
+  // Makes the broker the exclusive consumer; clients that consume here are cancelled.
   void consume_inner(std::shared_ptr<InnerConsumer> consumer);
-  // What it has not acknowledged is ready again.
+  // What the broker has not acknowledged is ready again.
   void cancel_inner();
   // Answers at once if the next message is at hand, else when it is.
   using GetAnswer = std::function<void(std::optional<queue::MessageQueue::Got>)>;
@@ -155,8 +128,8 @@ class QueueHost final : public queue::store::StoredQueue {
   // Resumes consumers that were paused for want of memory: all if that is over, else those that
   // have acknowledged enough.
   void feed_starved();
-  // Its channel's; 0: none. A consumer that could have more than all of its channel would be sent
-  // what it has to give back.
+  // The global prefetch of the consumer's channel; 0: none. A consumer that could have more than
+  // all of its channel would be sent what it has to give back.
   void set_global_prefetch(ConsumerId id, std::uint16_t count);
   // Bytes that were under way to another loop have arrived.
   void return_window(ConsumerId id, std::uint64_t bytes);
@@ -176,7 +149,7 @@ class QueueHost final : public queue::store::StoredQueue {
   // the queue stay for its sake. So messages that come to a queue that goes only if it is empty are
   // not confirmed, and nobody consumes, before that is decided. See queue_host_deletion.cc.
   void begin_deletion(bool if_empty);
-  // It stays, or is about to be taken off the loop.
+  // The queue stays, or is about to be taken off the loop.
   void end_deletion(bool stays);
   bool is_leaving() const { return deletion_ != nullptr; }
   // REQUIRES: is_leaving().
@@ -206,6 +179,13 @@ class QueueHost final : public queue::store::StoredQueue {
  private:
   using Effects = queue::Effects;
 
+  struct Link : Consumer {
+    ConsumerId id = {};
+    Receiver* local = nullptr;
+    std::uint8_t paused = 0;            // PauseReason bits
+    std::uint64_t bytes_under_way = 0;  // to another loop, not yet in its socket's buffer
+    bool starved_logged = false;
+  };
   // A deletion that has begun, or several, one after the other.
   struct Deletion {
     int begun = 0;
@@ -215,15 +195,19 @@ class QueueHost final : public queue::store::StoredQueue {
     std::vector<std::function<void()>> waiting;
   };
 
+  // `command`: the core's publish or publish_unwritten.
+  template <typename Command>
+  bool enqueue(const queue::Message& message, Command command);
+  ConsumerId add_link(const Consumer& consumer, Receiver* local, std::uint16_t global_prefetch);
   void hold_confirms();
   bool publish_delayed(const queue::Message& message);
   void execute(Effects& effects);
   void deliver(queue::Effect& effect);
   // Pauses a consumer that has much unacknowledged while memory is short.
-  void starve(ConsumerLink& link);
+  void starve(Link& link);
   // As RabbitMQ 3.10 does: basic.get is always told the count, a consumer from 1 on.
   bool counts_deliveries() const { return settings().type == config::QueueType::kQuorum; }
-  void cancel_notice(ConsumerLink& link);
+  void cancel_notice(Link& link);
   // The channels of its consumers watch what they have not acknowledged.
   void tell_ack_timeout();
   void reschedule();
@@ -234,15 +218,15 @@ class QueueHost final : public queue::store::StoredQueue {
   // to it is back.
   void wait_for_returns(std::uint16_t loop);
   void returns_came(std::uint64_t wait);
-  ConsumerLink* find_link(ConsumerId id);
+  Link* find_link(ConsumerId id);
   protocol::AmqpError in_use_error(const char* what) const;
 
   Loop& loop_;
   const QueueIdentity identity_;
   queue::MessageQueue core_;
-  boost::unordered_flat_map<ConsumerId, std::unique_ptr<ConsumerLink>, std::hash<ConsumerId>>
-      links_;
-  std::deque<Getter> getters_;  // wait for the store
+  boost::unordered_flat_map<ConsumerId, std::unique_ptr<Link>, std::hash<ConsumerId>> links_;
+  std::shared_ptr<InnerConsumer> inner_;  // then it has the only link
+  std::deque<Getter> getters_;            // wait for the store
   std::unique_ptr<Deletion> deletion_;
   queue::store::QueueStore::Key store_key_ = 0;
   MonotonicMs timer_at_ = 0;  // 0: not scheduled

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/amqp/session.h"
 #include "server/loop/loop.h"
 
 namespace leveret::server {
@@ -28,23 +27,26 @@ bool RateLease::ready(MonotonicMs now, std::size_t waiting) {
     reserve(bucket_->batch() * shares, now);
   }
   if (now < ready_at_) return false;
-  // More than the debt: that was reserved when it was made.
+  // The reservation covers the debt, which was added to it when it was made.
   balance_ += std::exchange(reserved_, 0);
   return balance_ > 0;
 }
 
-PublishAccount::PublishAccount(Loop& loop, std::string owner, const PublishBuckets& buckets)
-    : loop_(loop), owner_(std::move(owner)) {
+PublishAccount::PublishAccount(Loop& loop, std::string owner, const PublishBuckets& buckets,
+                               OnTokens on_tokens)
+    : loop_(loop), owner_(std::move(owner)), on_tokens_(std::move(on_tokens)) {
   if (buckets.messages) messages_.emplace(buckets.messages);
   if (buckets.bytes) bytes_.emplace(buckets.bytes);
 }
 
 bool PublishAccount::has(const PublishBuckets& buckets) const {
+  loop_.assert_home();
   return (messages_ ? messages_->bucket() : nullptr) == buckets.messages &&
          (bytes_ ? bytes_->bucket() : nullptr) == buckets.bytes;
 }
 
 void PublishAccount::charge(std::uint64_t body_bytes) {
+  loop_.assert_home();
   if (messages_) messages_->charge(1, loop_.now());
   if (bytes_) bytes_->charge(static_cast<std::int64_t>(body_bytes), loop_.now());
 }
@@ -55,6 +57,7 @@ bool PublishAccount::ready(std::size_t waiting) {
 }
 
 bool PublishAccount::admit(ConnectionId connection) {
+  loop_.assert_home();
   // Nobody overtakes those that wait.
   if ((waiting_.empty() || serving_) && ready(waiting_.size() + 1)) return true;
   waiting_.push_back(connection);
@@ -66,12 +69,8 @@ void PublishAccount::serve() {
   for (std::size_t left = waiting_.size(); left > 0 && ready(waiting_.size()); --left) {
     const ConnectionId next = waiting_.front();
     waiting_.pop_front();
-    Session* session = loop_.find_session(next);
-    if (session == nullptr) continue;
-    // It may end meanwhile.
-    const auto kept = session->shared_from_this();
     serving_ = true;
-    kept->tokens_back();
+    on_tokens_(next);
     serving_ = false;
   }
   arm();
@@ -103,12 +102,13 @@ void PublishAccounts::renew(const PublishRates::ByName& rates, const char* kind,
       continue;
     }
     const std::string owner = std::string(kind) + " '" + name + "'";
-    account = std::make_shared<PublishAccount>(loop_, owner, buckets);
+    account = std::make_shared<PublishAccount>(loop_, owner, buckets, on_tokens_);
   }
   accounts->swap(fresh);
 }
 
 void PublishAccounts::install(const PublishRates& rates) {
+  loop_.assert_home();
   renew(rates.users(), "user", &users_);
   renew(rates.vhosts(), "vhost", &vhosts_);
 }

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,13 +17,14 @@ namespace leveret::server {
 
 class Loop;
 
+// A connection that was not admitted may ask again.
+using OnTokens = std::function<void(ConnectionId)>;
+
 // What one loop holds of a bucket: tokens it has leased, and a batch that it has reserved.
 //
 // The balance may become negative: what a message costs is known when it is whole, and then it is
 // taken. Such a debt is put to the bucket at once, so that it counts on all loops, and paid before
 // anything else passes here.
-//
-// Home loop: its account's.
 class RateLease {
  public:
   explicit RateLease(std::shared_ptr<TokenBucket> bucket) : bucket_(std::move(bucket)) {}
@@ -54,9 +56,9 @@ class RateLease {
 // Home loop: the one given. Lifetime: owned by the loop's PublishAccounts.
 class PublishAccount : public std::enable_shared_from_this<PublishAccount> {
  public:
-  PublishAccount(Loop& loop, std::string owner, const PublishBuckets& buckets);
+  PublishAccount(Loop& loop, std::string owner, const PublishBuckets& buckets, OnTokens on_tokens);
 
-  // Whether this connection may publish a message now. If not, its Session::tokens_back() is called
+  // Whether this connection may publish a message now. If not, on_tokens() is called
   // when it may ask again.
   bool admit(ConnectionId connection);
   // A message with that much body passed.
@@ -76,6 +78,7 @@ class PublishAccount : public std::enable_shared_from_this<PublishAccount> {
 
   Loop& loop_;
   const std::string owner_;
+  const OnTokens on_tokens_;
   std::optional<RateLease> messages_;
   std::optional<RateLease> bytes_;
   std::deque<ConnectionId> waiting_;
@@ -84,9 +87,11 @@ class PublishAccount : public std::enable_shared_from_this<PublishAccount> {
 };
 
 // All accounts of one loop.
+//
+// Home loop: the one given.
 class PublishAccounts {
  public:
-  explicit PublishAccounts(Loop& loop) : loop_(loop) {}
+  PublishAccounts(Loop& loop, OnTokens on_tokens) : loop_(loop), on_tokens_(std::move(on_tokens)) {}
 
   // Accounts whose limits have changed are made anew, and nobody waits for one any more: every
   // session is to look for its accounts again before anything else.
@@ -106,6 +111,7 @@ class PublishAccounts {
   void renew(const PublishRates::ByName& rates, const char* kind, ByName* accounts);
 
   Loop& loop_;
+  const OnTokens on_tokens_;
   ByName users_;
   ByName vhosts_;
 };

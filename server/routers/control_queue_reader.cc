@@ -2,6 +2,9 @@
 
 #include <utility>
 
+#include "server/auth/login.h"
+#include "server/durability/turn_journal.h"
+#include "server/loop/ask.h"
 #include "server/routers/router_messages.h"
 #include "server/routers/routers.h"
 #include "server/vhosts/control.h"
@@ -22,15 +25,18 @@ auto ControlQueueReader::later(void (ControlQueueReader::*member)()) {
   };
 }
 
-void ControlQueueReader::take(const queue::Effect& delivery) {
+Receiver::Taken ControlQueueReader::deliver(const queue::Effect& delivery) {
+  loop_.assert_home();
   deliveries_.push_back({delivery.seq, delivery.message, delivery.appended});
   // The queue is in the middle of its deliveries, and more may follow.
   if (!std::exchange(busy_, true)) {
     loop_.send(loop_.index(), Task(later(&ControlQueueReader::begin_step)));
   }
+  return Taken::kYes;
 }
 
 std::vector<MessageSeq> ControlQueueReader::unacknowledged() const {
+  loop_.assert_home();
   std::vector<MessageSeq> seqs;
   for (const Delivery& delivery : deliveries_) seqs.push_back(delivery.seq);
   return seqs;
@@ -38,24 +44,25 @@ std::vector<MessageSeq> ControlQueueReader::unacknowledged() const {
 
 void ControlQueueReader::begin_step() {
   busy_ = !deliveries_.empty();
-  if (!busy_ || loop_.store().failed()) return;
+  if (!busy_ || store_of(loop_).failed()) return;
   ControlRequests requests;
   for (const Delivery& delivery : deliveries_) {
-    ControlRequest request = read_control_request(*delivery.message, router_, *loop_.access());
+    ControlRequest request =
+        read_control_request(*delivery.message, router_, *loop_.part<Users>().table);
     const bool goes_alone = request.message.op != exchange::ControlMessage::Op::kSubscribe;
     if (!goes_alone || requests.empty()) requests.push_back(std::move(request));
     if (goes_alone) break;
   }
   in_step_ = requests.size();
-  const ControlAnswer reply = [weak = weak_from_this(), home = loop_.index()](
-                                  Loop& loop, const std::optional<ControlRequests>& answer) {
-    loop.send(home, Task([weak, answer](Loop&) {
-                if (const auto self = weak.lock()) self->on_answer(answer);
-              }));
-  };
-  send_to_control(loop_, [router = router_, id = queue_.id(), requests, reply](Control& control) {
-    control.routers().follow(router, id, requests, reply);
-  });
+  using Answer = std::optional<ControlRequests>;
+  ask<Answer>(
+      loop_, loop_.loops().control_index(),
+      [router = router_, id = queue_.id(), requests](Loop& control, const Reply<Answer>& reply) {
+        control.part<Routers>().follow(router, id, requests, reply);
+      },
+      [weak = weak_from_this()](Loop&, const Answer& answer) {
+        if (const auto self = weak.lock()) self->on_answer(answer);
+      });
 }
 
 void ControlQueueReader::on_answer(const std::optional<ControlRequests>& answer) {
@@ -85,7 +92,7 @@ void ControlQueueReader::end_step() {
   }
   queue_.settle(SettleMail::Kind::kAck, seqs);
   if (!stored) return begin_step();
-  loop_.store().when_durable(later(&ControlQueueReader::begin_step));
+  store_of(loop_).when_durable(later(&ControlQueueReader::begin_step));
 }
 
 }  // namespace leveret::server

@@ -19,7 +19,7 @@ class ControlQueueReader final : public InnerConsumer,
  public:
   ControlQueueReader(Loop& loop, QueueHost& queue, RouterName router);
 
-  void take(const queue::Effect& delivery) override;
+  Taken deliver(const queue::Effect& delivery) override;
   std::vector<MessageSeq> unacknowledged() const override;
 
  private:

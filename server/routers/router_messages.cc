@@ -11,6 +11,7 @@
 #include "queue/message_headers.h"
 #include "server/loop/loop.h"
 #include "server/queues/joint_publish.h"
+#include "server/queues/loop_routes.h"
 #include "server/queues/message_history.h"
 
 namespace leveret::server {
@@ -21,20 +22,20 @@ bool publish(Loop& loop, const exchange::RouteSnapshot& routes, std::string_view
              const queue::MessageRef& message, protocol::FieldTable headers,
              const std::function<void()>& then) {
   std::vector<QueueId> queues;
-  loop.router().route(routes,
-                      {exchange,
-                       message->routing_key(),
-                       {},
-                       headers,
-                       message->properties(),
-                       message->body(),
-                       /*ignore_delay=*/true},
-                      &queues);
-  remember(loop.router().histories(), message, routes.version());
-  // There it would be refused, and come back here.
+  routes_of(loop).router().route(routes,
+                                 {exchange,
+                                  message->routing_key(),
+                                  {},
+                                  headers,
+                                  message->properties(),
+                                  message->body(),
+                                  /*ignore_delay=*/true},
+                                 &queues);
+  remember(routes_of(loop).router().histories(), message, routes.version());
+  // In a control queue the message would be refused, and come back here.
   std::erase_if(queues, [&](const QueueId& id) { return routes.tables().is_control_queue(id); });
   if (queues.empty()) return false;
-  // It goes as a dead letter does, but leaves no queue.
+  // The message goes as a dead letter does, but leaves no queue.
   JointLetter letter;
   letter.message = message;
   letter.moved = [] {};
@@ -61,7 +62,7 @@ std::string headers_with_reason(const queue::Message& message, const RouterName&
 
 void announce(Loop& loop, const RouterName& router, const config::RouterSettings& settings,
               std::string_view event) {
-  const VhostView* vhost = loop.find_vhost(router.vhost);
+  const auto vhost = routes_of(loop).find(router.vhost);
   if (vhost == nullptr) return;
   const std::string& exchange = *settings.announce_exchange;
   if (!vhost->routes->find_exchange(exchange)) {
@@ -86,7 +87,7 @@ void announce(Loop& loop, const RouterName& router, const config::RouterSettings
 
 void pass_on_refused(Loop& loop, const RouterName& router, const queue::Message& message,
                      const Refusal& refusal, const std::function<void()>& then) {
-  const VhostView* vhost = loop.find_vhost(router.vhost);
+  const auto vhost = routes_of(loop).find(router.vhost);
   const exchange::Exchange* own =
       vhost == nullptr ? nullptr : vhost->routes->tables().find_exchange(router.exchange);
   if (own != nullptr && !own->alternate.empty()) {

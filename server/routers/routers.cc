@@ -7,8 +7,10 @@
 
 #include "config/refusals.h"
 #include "exchange/delayed.h"
+#include "server/queues/home_queues.h"
 #include "server/routers/control_queue_reader.h"
 #include "server/routers/router_messages.h"
+#include "server/vhosts/queues.h"
 
 namespace leveret::server {
 namespace {
@@ -20,27 +22,34 @@ constexpr MonotonicMs kCountsIntervalMs = 10000;
 
 }  // namespace
 
-Control::Routers::Routers(Control& control) : control_(control), timer_(control.loop_.io()) {}
+Routers::Routers(Control& control) : loop_(control.loop), control_(control) {
+  control.watcher = this;
+}
 
-const Control::ExchangeRecord* Control::Routers::find(const RouterName& name) {
-  const Vhost* vhost = control_.find_vhost(name.vhost);
+ErrorResult Routers::prepare(Vhost& vhost, const ExchangeDeclaration& wanted) {
+  loop_.assert_home();
+  return provide_control_queue(vhost, wanted.name, wanted.router);
+}
+
+const ExchangeRecord* Routers::find(const RouterName& name) {
+  const Vhost* vhost = control_.vhosts.find(name.vhost);
   if (vhost == nullptr) return nullptr;
   const auto at = vhost->exchanges.find(name.exchange);
   return at == vhost->exchanges.end() || !is_router(at->second.spec) ? nullptr : &at->second;
 }
 
-Control::ErrorResult Control::Routers::create_durable_queue(Vhost& vhost, const std::string& name) {
+ErrorResult Routers::create_durable_queue(Vhost& vhost, const std::string& name) {
   QueueDeclaration wanted;
   wanted.vhost = vhost.name;
   wanted.name = name;
-  wanted.loop = control_.take_home();
+  wanted.loop = control_.homes.take_home();
   wanted.durable = true;
   wanted.arguments = arguments_of(vhost, wanted, nullptr);
-  return control_.create_queue(vhost, wanted);
+  return create_queue(control_, vhost, wanted);
 }
 
-Control::ErrorResult Control::Routers::provide_control_queue(
-    Vhost& vhost, const std::string& exchange, const config::RouterSettings& settings) {
+ErrorResult Routers::provide_control_queue(Vhost& vhost, const std::string& exchange,
+                                           const config::RouterSettings& settings) {
   const std::string& name = settings.control_queue;
   if (name.empty()) return std::nullopt;
   const auto queue = vhost.queues.find(name);
@@ -53,23 +62,26 @@ Control::ErrorResult Control::Routers::provide_control_queue(
                                     reader->second.exchange + "'");
 }
 
-void Control::Routers::note_changed(const Vhost& vhost, const exchange::ExchangeSpec& spec) {
+void Routers::note_changed(const Vhost& vhost, const exchange::ExchangeSpec& spec) {
+  loop_.assert_home();
   if (is_router(spec)) changed_.insert({vhost.name, spec.name});
 }
 
-void Control::Routers::note_queue_gone(const QueueId& id) {
+void Routers::note_queue_gone(const QueueId& id) {
+  loop_.assert_home();
   if (const auto at = readers_.find(id); at != readers_.end()) changed_.insert(at->second);
 }
 
-void Control::Routers::finish_turn() {
+void Routers::finish_turn() {
+  loop_.assert_home();
   // What ended while the broker was down gets no message.
-  if (!control_.started_) {
-    for (auto& [name, vhost] : control_.vhosts_) expire_subscriptions(*vhost);
+  if (!control_.turn.started()) {
+    for (auto& [name, vhost] : control_.vhosts.all()) expire_subscriptions(*vhost);
   }
   for (const RouterName& name : std::exchange(changed_, {})) review(name);
 }
 
-void Control::Routers::review(const RouterName& name) {
+void Routers::review(const RouterName& name) {
   const ExchangeRecord* router = find(name);
   Known& known = known_[name];
   if (router == nullptr) {
@@ -81,18 +93,19 @@ void Control::Routers::review(const RouterName& name) {
   const bool is_new = std::exchange(known.counters, router->spec.counters) != router->spec.counters;
   const config::RouterSettings before = std::exchange(known.settings, settings);
   move_reader(name, &known, find_control_queue(name, &known));
-  if (is_new) tick_by(control_.find_vhost(name.vhost)->routes.next_expiry_ms());
+  if (is_new) tick_by(control_.vhosts.find(name.vhost)->routes.next_expiry_ms());
   const bool is_news = is_new || before.control_queue != settings.control_queue ||
                        before.announce_exchange != settings.announce_exchange;
   if (!is_news || !settings.announce_exchange) return;
-  control_.wait([name, settings, event = control_.started_ ? "declared" : "started"](
-                    Loop& loop) { announce(loop, name, settings, event); },
-                [](const protocol::AmqpError&) {});
+  control_.turn.wait([name, settings, event = control_.turn.started() ? "declared" : "started"](
+                         Loop& loop) { announce(loop, name, settings, event); },
+                     [](const protocol::AmqpError&) {});
 }
 
-std::optional<QueueId> Control::Routers::find_control_queue(const RouterName& name, Known* known) {
+std::optional<QueueId> Routers::find_control_queue(const RouterName& name, Known* known) {
   if (known->settings.control_queue.empty()) return std::nullopt;
-  Vhost& vhost = *control_.find_vhost(name.vhost);
+  Vhost& vhost = *control_.vhosts.find(name.vhost);
+  if (vhost.leaving) return std::nullopt;
   const ErrorResult error = provide_control_queue(vhost, name.exchange, known->settings);
   const std::string before = std::exchange(known->trouble, error ? error->text : "");
   if (!error) return vhost.queues.at(known->settings.control_queue).id;
@@ -103,49 +116,45 @@ std::optional<QueueId> Control::Routers::find_control_queue(const RouterName& na
   return std::nullopt;
 }
 
-void Control::Routers::move_reader(const RouterName& name, Known* known,
-                                   std::optional<QueueId> to) {
+void Routers::move_reader(const RouterName& name, Known* known, std::optional<QueueId> to) {
   const std::optional<QueueId> from = std::exchange(known->control_queue, to);
   if (from == to) return;
   if (from) {
     readers_.erase(*from);
-    control_.loop_.send(from->loop, Task([id = *from](Loop& home) {
-                          if (QueueHost* host = home.find_queue(id)) host->cancel_inner();
-                        }));
+    tell_queue(loop_, *from, [](QueueHost& host) { host.cancel_inner(); });
   }
   if (to) {
     readers_[*to] = name;
-    control_.loop_.send(
-        to->loop, Task([id = *to, name](Loop& home) {
-          QueueHost* host = home.find_queue(id);
-          if (host == nullptr) return;
-          host->consume_inner(std::make_shared<ControlQueueReader>(home, *host, name));
-        }));
+    loop_.send(to->loop, Task([id = *to, name](Loop& home) {
+                 QueueHost* host = queues_of(home).find(id);
+                 if (host == nullptr) return;
+                 host->consume_inner(std::make_shared<ControlQueueReader>(home, *host, name));
+               }));
   }
   std::vector<QueueId> all;
   for (const auto& [id, router] : readers_) {
     if (router.vhost == name.vhost) all.push_back(id);
   }
-  Vhost& vhost = *control_.find_vhost(name.vhost);
-  vhost.routes.set_control_queues(std::move(all));
-  control_.changed(vhost);
+  Vhost* vhost = control_.vhosts.find(name.vhost);
+  if (vhost == nullptr) return;
+  vhost->routes.set_control_queues(std::move(all));
+  control_.turn.changed(*vhost);
 }
 
-void Control::Routers::tick_by(std::int64_t wall_ms) {
-  const std::chrono::milliseconds wait(
-      std::clamp(wall_ms - control_.loop_.wall_ms(), kTickLeastMs, kTickMostMs));
-  const auto due = std::chrono::steady_clock::now() + wait;
-  if (std::exchange(ticking_, true) && timer_.expiry() <= due) return;
-  timer_.expires_at(due);
-  timer_.async_wait([this](const boost::system::error_code& error) {
-    if (!error) tick();
+void Routers::tick_by(std::int64_t wall_ms) {
+  const MonotonicMs due =
+      loop_.now() + std::clamp(wall_ms - loop_.wall_ms(), kTickLeastMs, kTickMostMs);
+  if (tick_at_ && *tick_at_ <= due) return;
+  tick_at_ = due;
+  loop_.call_at(due, [this, due](Loop&) {
+    if (tick_at_ == due) tick();
   });
 }
 
-void Control::Routers::tick() {
-  ticking_ = false;
-  if (known_.empty() || control_.broker_.stopping()) return;
-  for (auto& [name, vhost] : control_.vhosts_) {
+void Routers::tick() {
+  tick_at_.reset();
+  if (known_.empty() || loop_.loops().stopping()) return;
+  for (auto& [name, vhost] : control_.vhosts.all()) {
     expire_subscriptions(*vhost);
     tick_by(vhost->routes.next_expiry_ms());
   }
@@ -156,13 +165,13 @@ void Control::Routers::tick() {
   }
 }
 
-void Control::Routers::log_counts(const RouterName& name, Known* known) {
+void Routers::log_counts(const RouterName& name, Known* known) {
   const exchange::RouterCounters& counters = *known->counters;
   const std::array counts{counters.without_recipient.load(), counters.malformed.load(),
                           counters.bodies_too_large.load()};
-  if (counts == known->logged_counts || control_.loop_.now() < known->log_again_at) return;
+  if (counts == known->logged_counts || loop_.now() < known->log_again_at) return;
   known->logged_counts = counts;
-  known->log_again_at = control_.loop_.now() + kCountsIntervalMs;
+  known->log_again_at = loop_.now() + kCountsIntervalMs;
   spdlog::warn(
       "router '{}' in vhost '{}' so far: {} messages without a recipient, {} malformed control "
       "messages, {} bodies too large to examine",

@@ -7,8 +7,6 @@
 #include <optional>
 #include <set>
 
-#include <boost/asio/steady_timer.hpp>
-
 #include "server/routers/control_request.h"
 #include "server/vhosts/control.h"
 
@@ -18,19 +16,14 @@ namespace leveret::server {
 // announcements, subscriptions and their end, and a word in the log about what they count.
 //
 // Home loop: control.
-class Control::Routers {
+class Routers final : public ExchangeWatcher {
  public:
   explicit Routers(Control& control);
 
-  // For a router that is about to be declared: declares its control queue if that is missing, or
-  // says why it cannot have that queue.
-  ErrorResult provide_control_queue(Vhost& vhost, const std::string& exchange,
-                                    const config::RouterSettings& settings);
-  // An exchange of any type has come, gone or changed.
-  void note_changed(const Vhost& vhost, const exchange::ExchangeSpec& spec);
-  void note_queue_gone(const QueueId& id);
-  // Before the changes of a turn are stored: acts on what was noted.
-  void finish_turn();
+  ErrorResult prepare(Vhost& vhost, const ExchangeDeclaration& wanted) override;
+  void note_changed(const Vhost& vhost, const exchange::ExchangeSpec& spec) override;
+  void note_queue_gone(const QueueId& id) override;
+  void finish_turn() override;
 
   // Does what the messages from that queue ask for, in one transaction (subscriptions.cc).
   void follow(const RouterName& name, const QueueId& control_queue, ControlRequests requests,
@@ -39,7 +32,7 @@ class Control::Routers {
  private:
   // A router as it was last seen.
   struct Known {
-    // They also tell it from an earlier router of that name.
+    // The counters also tell the router from an earlier one of that name.
     std::shared_ptr<exchange::RouterCounters> counters;
     config::RouterSettings settings;
     std::optional<QueueId> control_queue;  // that has its reader
@@ -48,7 +41,10 @@ class Control::Routers {
     MonotonicMs log_again_at = 0;
   };
 
-  // Null: it is gone.
+  // Declares the control queue if it is missing, or says why the router cannot have it.
+  ErrorResult provide_control_queue(Vhost& vhost, const std::string& exchange,
+                                    const config::RouterSettings& settings);
+  // Null: the router is gone.
   const ExchangeRecord* find(const RouterName& name);
   void review(const RouterName& name);
   std::optional<QueueId> find_control_queue(const RouterName& name, Known* known);
@@ -66,12 +62,12 @@ class Control::Routers {
                                            const ControlRequest& request);
   void expire_subscriptions(Vhost& vhost);
 
+  Loop& loop_;
   Control& control_;
   std::map<RouterName, Known> known_;
   std::set<RouterName> changed_;
   std::map<QueueId, RouterName> readers_;
-  boost::asio::steady_timer timer_;
-  bool ticking_ = false;
+  std::optional<MonotonicMs> tick_at_;
 };
 
 }  // namespace leveret::server

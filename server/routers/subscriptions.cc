@@ -4,18 +4,20 @@
 #include "config/refusals.h"
 #include "exchange/content/subscription.h"
 #include "server/routers/routers.h"
+#include "server/vhosts/bindings.h"
 
 // Control messages become bindings, and bindings whose time is up go.
 namespace leveret::server {
 
-void Control::Routers::follow(const RouterName& name, const QueueId& control_queue,
-                              ControlRequests requests, const ControlAnswer& answer) {
-  const auto not_now = [this, answer] { answer(control_.loop_, std::nullopt); };
+void Routers::follow(const RouterName& name, const QueueId& control_queue, ControlRequests requests,
+                     const ControlAnswer& answer) {
+  loop_.assert_home();
+  const auto not_now = [this, answer] { answer(loop_, std::nullopt); };
   const ExchangeRecord* router = find(name);
   const auto reader = readers_.find(control_queue);
   if (router == nullptr || reader == readers_.end() || reader->second != name) return not_now();
-  Vhost& vhost = *control_.find_vhost(name.vhost);
-  // The store has forgotten such a queue and its bindings, but it may still stay.
+  Vhost& vhost = *control_.vhosts.find(name.vhost);
+  // The database has forgotten such a queue and its bindings, but it may still stay.
   const auto is_leaving = [&vhost](const std::string& queue) {
     const auto at = vhost.queues.find(queue);
     return at != vhost.queues.end() && at->second.deleting;
@@ -33,7 +35,7 @@ void Control::Routers::follow(const RouterName& name, const QueueId& control_que
     if (request.refusal) ++refused;
   }
   tick_by(vhost.routes.next_expiry_ms());
-  control_.wait(
+  control_.turn.wait(
       [answer, requests, refused, counters = spec.counters](Loop& loop) {
         counters->malformed += refused;
         answer(loop, requests);
@@ -41,23 +43,22 @@ void Control::Routers::follow(const RouterName& name, const QueueId& control_que
       [not_now](const protocol::AmqpError&) { not_now(); });
 }
 
-std::optional<Refusal> Control::Routers::follow_one(Vhost& vhost,
-                                                    const exchange::ExchangeSpec& router,
-                                                    const ControlRequest& request) {
+std::optional<Refusal> Routers::follow_one(Vhost& vhost, const exchange::ExchangeSpec& router,
+                                           const ControlRequest& request) {
   const exchange::SubscriptionChange change =
-      plan_subscription(vhost.routes, router, request.message, control_.loop_.wall_ms());
+      plan_subscription(vhost.routes, router, request.message, loop_.wall_ms());
   if (change.conflict) return Refusal{"conflict", change.conflict->text};
   if (auto refusal = provide_recipient(vhost, router, request)) return refusal;
-  control_.remove_bindings(vhost, change.unbind, /*may_auto_delete=*/change.bind.empty());
+  remove_bindings(control_, vhost, change.unbind, /*may_auto_delete=*/change.bind.empty());
   for (const exchange::Binding& binding : change.bind) {
-    control_.add_binding(vhost, binding, config::Origin::kClient);
+    add_binding(control_, vhost, binding, config::Origin::kClient);
   }
   return std::nullopt;
 }
 
-std::optional<Refusal> Control::Routers::provide_recipient(Vhost& vhost,
-                                                           const exchange::ExchangeSpec& router,
-                                                           const ControlRequest& request) {
+std::optional<Refusal> Routers::provide_recipient(Vhost& vhost,
+                                                  const exchange::ExchangeSpec& router,
+                                                  const ControlRequest& request) {
   const std::string& name = request.message.queue;
   const Refusal forbidden{"access-refused",
                           config::refused_error("queue", name, vhost.name, request.user).text};
@@ -65,8 +66,8 @@ std::optional<Refusal> Control::Routers::provide_recipient(Vhost& vhost,
     const QueueRecord& queue = at->second;
     if (queue.from_arguments.delays || readers_.contains(queue.id)) return forbidden;
     if (!queue.exclusive) return std::nullopt;
-    const auto owner = control_.connections_.find(queue.owner);
-    if (owner != control_.connections_.end() && owner->second.info.user == request.user) {
+    const auto* owner = control_.connections.find(queue.owner);
+    if (owner != nullptr && owner->info.user == request.user) {
       return std::nullopt;
     }
     return Refusal{"access-refused", config::locked_error(name, vhost.name).text};
@@ -82,14 +83,14 @@ std::optional<Refusal> Control::Routers::provide_recipient(Vhost& vhost,
   return std::nullopt;
 }
 
-void Control::Routers::expire_subscriptions(Vhost& vhost) {
-  const std::vector<exchange::Binding> expired = vhost.routes.expired(control_.loop_.wall_ms());
+void Routers::expire_subscriptions(Vhost& vhost) {
+  const std::vector<exchange::Binding> expired = vhost.routes.expired(loop_.wall_ms());
   for (const exchange::Binding& binding : expired) {
     spdlog::info(
         "a subscription of queue '{}' to router '{}' in vhost '{}' was not renewed, and ends",
         binding.destination, binding.source, vhost.name);
   }
-  control_.remove_bindings(vhost, expired, /*may_auto_delete=*/true);
+  remove_bindings(control_, vhost, expired, /*may_auto_delete=*/true);
 }
 
 }  // namespace leveret::server

@@ -1,45 +1,39 @@
+#include "server/vhosts/load.h"
+
+#include <cstddef>
+#include <optional>
 #include <spdlog/spdlog.h>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "config/exchange_rules.h"
 #include "exchange/delayed.h"
-#include "server/vhosts/control.h"
+#include "server/vhosts/delay_queues.h"
+#include "server/vhosts/exchanges.h"
+#include "server/vhosts/file_origins.h"
+#include "server/vhosts/queues.h"
+#include "server/vhosts/rows.h"
+#include "server/vhosts/vhosts.h"
 
-// Bringing back what is stored, at start.
 namespace leveret::server {
+namespace {
 
-void Control::load(const config::StoredDefinitions& stored, config::MetadataDatabase& store) {
-  store_ = &store;
-  recording_ = false;
-  std::size_t failures = 0;
-  for (const auto& vhost : stored.vhosts) put_vhost(vhost.definition, vhost.origin);
-  load_exchanges(stored, &failures);
-  load_queues(stored);
-  complete_delay_queues();
-  load_bindings(stored, failures == 0);
-  load_origins(stored);
-  recording_ = true;
-  if (stored.queues.empty() && stored.exchanges.empty() && stored.bindings.empty()) return;
-  spdlog::info("definitions loaded: {} exchanges, {} queues, {} bindings in {} vhosts",
-               stored.exchanges.size(), stored.queues.size(), stored.bindings.size(),
-               vhosts_.size());
-}
-
-Control::Vhost& Control::require_vhost(const std::string& name) {
-  if (Vhost* vhost = find_vhost(name)) return *vhost;
+Vhost& require_vhost(Control& control, const std::string& name) {
+  if (Vhost* vhost = control.vhosts.find(name)) return *vhost;
   spdlog::error("vhost '{}' is not stored, but what it holds is; it is created anew", name);
   config::VhostDefinition definition;
   definition.name = name;
-  // Now it is to be stored, too.
-  const bool was_recording = std::exchange(recording_, true);
-  put_vhost(definition, config::Origin::kClient);
-  recording_ = was_recording;
-  return *find_vhost(name);
+  // The vhost gets the row that it lacks.
+  const Turn::Recording recording(control.turn, true);
+  put_vhost(control, definition, config::Origin::kClient);
+  return *control.vhosts.find(name);
 }
 
-void Control::load_exchanges(const config::StoredDefinitions& stored, std::size_t* failures) {
+void load_exchanges(Control& control, const config::StoredDefinitions& stored,
+                    std::size_t* failures) {
   for (const auto& [definition, origin] : stored.exchanges) {
-    Vhost& vhost = require_vhost(definition.vhost);
+    Vhost& vhost = require_vhost(control, definition.vhost);
     ExchangeDeclaration wanted;
     wanted.vhost = definition.vhost;
     wanted.name = definition.name;
@@ -63,7 +57,7 @@ void Control::load_exchanges(const config::StoredDefinitions& stored, std::size_
                                            protocol::FieldTable(wanted.arguments));
     }
     if (type && !error) {
-      put_exchange(vhost, wanted, *type, alternate);
+      put_exchange(control, vhost, wanted, *type, alternate);
       continue;
     }
     ++*failures;
@@ -72,13 +66,14 @@ void Control::load_exchanges(const config::StoredDefinitions& stored, std::size_
   }
 }
 
-void Control::load_queues(const config::StoredDefinitions& stored) {
+void load_queues(Control& control, const config::StoredDefinitions& stored) {
   for (const config::StoredQueue& queue : stored.queues) {
-    if (load_delay_queue(queue)) continue;
+    Vhost& vhost = require_vhost(control, queue.definition.vhost);
+    if (load_delay_queue(control, vhost, queue)) continue;
     QueueDeclaration wanted;
     wanted.vhost = queue.definition.vhost;
     wanted.name = queue.definition.name;
-    wanted.loop = take_home();
+    wanted.loop = control.homes.take_home();
     wanted.durable = true;
     wanted.auto_delete = queue.definition.auto_delete;
     wanted.arguments = queue.definition.arguments;
@@ -91,25 +86,13 @@ void Control::load_queues(const config::StoredDefinitions& stored) {
     for (const std::string& refusal : left_out) {
       spdlog::error("an argument of a stored queue has no effect any more: {}", refusal);
     }
-    put_queue(require_vhost(wanted.vhost), wanted, std::move(record));
+    put_queue(control, vhost, wanted, std::move(record));
   }
 }
 
-exchange::Binding Control::to_binding(const config::BindingDefinition& definition) {
-  exchange::Binding binding;
-  binding.source = definition.source;
-  binding.destination = definition.destination;
-  binding.to_exchange = definition.destination_kind == config::DestinationKind::kExchange;
-  binding.routing_key = definition.routing_key;
-  binding.arguments = exchange::sort_arguments(definition.arguments);
-  binding.ordinal = definition.ordinal;
-  binding.expires_at_ms = definition.expires_at_ms;
-  return binding;
-}
-
-void Control::load_bindings(const config::StoredDefinitions& stored, bool drop_dangling) {
+void load_bindings(Control& control, const config::StoredDefinitions& stored, bool drop_dangling) {
   for (const auto& [definition, origin] : stored.bindings) {
-    Vhost& vhost = require_vhost(definition.vhost);
+    Vhost& vhost = require_vhost(control, definition.vhost);
     const exchange::Binding binding = to_binding(definition);
     const auto source = vhost.exchanges.find(binding.source);
     const bool complete = source != vhost.exchanges.end() &&
@@ -125,17 +108,34 @@ void Control::load_bindings(const config::StoredDefinitions& stored, bool drop_d
         is_router(source->second.spec)) {
       vhost.earlier_file_bindings.insert(binding);
       vhost.routes.reserve_ordinal(binding.ordinal);
-      turn_.changes.push_back(config::removal(config::put_binding(definition, origin)));
+      control.turn.record_always(config::removal(config::put_binding(definition, origin)));
       continue;
     }
     spdlog::error("stored binding from '{}' to '{}' in vhost '{}' not restored: {}", binding.source,
                   binding.destination, vhost.name,
                   complete ? "its arguments are not valid" : "one of the two is missing");
-    // Else it would come to life when something of that name is declared.
+    // A row that stayed would come to life when something of that name is declared.
     if (drop_dangling && !complete) {
-      turn_.changes.push_back(config::removal(config::put_binding(definition, origin)));
+      control.turn.record_always(config::removal(config::put_binding(definition, origin)));
     }
   }
+}
+
+}  // namespace
+
+void load_definitions(Control& control, const config::StoredDefinitions& stored) {
+  const Turn::Recording recording(control.turn, false);
+  std::size_t failures = 0;
+  for (const auto& vhost : stored.vhosts) put_vhost(control, vhost.definition, vhost.origin);
+  load_exchanges(control, stored, &failures);
+  load_queues(control, stored);
+  complete_delay_queues(control);
+  load_bindings(control, stored, failures == 0);
+  load_origins(control, stored);
+  if (stored.queues.empty() && stored.exchanges.empty() && stored.bindings.empty()) return;
+  spdlog::info("definitions loaded: {} exchanges, {} queues, {} bindings in {} vhosts",
+               stored.exchanges.size(), stored.queues.size(), stored.bindings.size(),
+               control.vhosts.all().size());
 }
 
 }  // namespace leveret::server

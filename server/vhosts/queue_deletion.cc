@@ -1,302 +1,334 @@
+#include "server/vhosts/queue_deletion.h"
+
 #include <algorithm>
+#include <cstddef>
 #include <map>
+#include <memory>
+#include <set>
 #include <spdlog/spdlog.h>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "config/refusals.h"
-#include "server/queues/dead_letter.h"
-#include "server/queues/queue_host.h"
-#include "server/routers/routers.h"
-#include "server/vhosts/control.h"
+#include "server/durability/turn_journal.h"
+#include "server/loop/ask.h"
+#include "server/queues/home_queues.h"
+#include "server/vhosts/exchanges.h"
+#include "server/vhosts/queues.h"
+#include "server/vhosts/rows.h"
 
-// Deletion of queues. One that is stored goes in three steps: its home loop says whether the
-// conditions hold, the store forgets it, and only then its home loop empties it. Whoever wants to
-// consume in between waits. A queue that was to go only if it is empty stays if a message has come
-// in between, and is stored again before that is confirmed.
 namespace leveret::server {
-
-using protocol::AmqpError;
-
 namespace {
 
-// How long after the store has refused something it is tried again.
-constexpr MonotonicMs kRetry = 1000;
-
-}  // namespace
-
-void Control::delete_queue(const QueueDeletion& wanted, const Reply<QueueDeleted>& reply) {
-  Vhost* vhost = find_vhost(wanted.vhost);
-  const auto at =
-      vhost == nullptr ? decltype(vhost->queues.end()){} : vhost->queues.find(wanted.name);
-  if (vhost == nullptr || at == vhost->queues.end()) {
-    // It may be gone only since a moment ago.
-    return wait([reply](Loop& loop) { reply(loop, {}); },
-                [this, wanted, reply](const AmqpError&) { delete_queue(wanted, reply); });
-  }
-  QueueRecord& record = at->second;
-  if (record.deleting) {
-    record.after_delete.push_back([this, wanted, reply] { delete_queue(wanted, reply); });
-    return;
-  }
-  if (record.from_arguments.delays) {
-    return reply(loop_, {config::delay_queue_error(wanted.name, wanted.vhost), 0});
-  }
-  if (record.exclusive && record.owner != wanted.connection) {
-    return reply(loop_, {config::locked_error(wanted.name, wanted.vhost), 0});
-  }
-  start_delete(*vhost, wanted.name, wanted.if_unused, wanted.if_empty, reply);
+// Runs call() a while after the database has refused something.
+void try_later(Control& control, const std::function<void()>& call) {
+  constexpr MonotonicMs kRetryMs = 1000;
+  control.loop.call_at(control.loop.now() + kRetryMs, [call](Loop&) { call(); });
 }
 
-void Control::delete_idle_queue(const std::string& vhost_name, const std::string& name,
-                                const QueueId& id, bool expired) {
-  // Consumers that leave because the broker does are no reason to delete anything.
-  if (broker_.stopping()) return;
-  Vhost* vhost = find_vhost(vhost_name);
-  if (vhost == nullptr) return;
-  const auto at = vhost->queues.find(name);
-  if (at == vhost->queues.end() || at->second.id != id) return;
-  if (at->second.deleting) {
-    // That may be refused, for its own conditions, and nobody says again that the queue is idle.
-    at->second.after_delete.push_back([this, vhost_name, name, id, expired] {
-      delete_idle_queue(vhost_name, name, id, expired);
-    });
-    return;
+QueueRecord* find_queue(Control& control, const std::string& vhost_name, const std::string& name) {
+  Vhost* vhost = control.vhosts.find(vhost_name);
+  return vhost == nullptr ? nullptr : vhost->find_queue(name);
+}
+
+// One deletion, from its first look at the queue to its answer. It lives as long as a step of it is
+// under way. Steps run on the control loop, but for the two that are given the queue's home.
+class QueueDeletion : public std::enable_shared_from_this<QueueDeletion> {
+ public:
+  QueueDeletion(Control& control, DeleteQueue wanted, const QueueId& id, Reply<QueueDeleted> reply)
+      : control_(control), wanted_(std::move(wanted)), id_(id), reply_(std::move(reply)) {}
+
+  // Waits for a deletion that has begun before.
+  void start();
+
+ private:
+  using AtHome = void (QueueDeletion::*)(Loop&, const Reply<QueueDeleted>&);
+  using Back = void (QueueDeletion::*)(const QueueDeleted&);
+  void ask_home(AtHome question, Back then);
+
+  // The steps in their order; a queue that is not stored has only the last two.
+  void check(Loop& home, const Reply<QueueDeleted>& reply);
+  void forget(const QueueDeleted& checked);
+  void carry_out(Loop& home, const Reply<QueueDeleted>& reply);
+  void finish(const QueueDeleted& result);
+
+  void undo_forget();
+  void erase(Vhost& vhost);
+  // The database has forgotten a queue that stays. Tries until it has it again; then() runs after
+  // the first try.
+  void store_again(const Task& then);
+  void tell_home_it_stays(Loop& from) const;
+  // Null: the queue is gone, and its name may be another's.
+  QueueRecord* find() const;
+  // REQUIRES: find().
+  Vhost& own_vhost() const { return *control_.vhosts.find(wanted_.vhost); }
+  // Finds the queue's bindings, auto-delete exchanges that have no others, and so on.
+  void find_what_goes(const Vhost& vhost);
+  // Has what is left of these stored, or else forgotten.
+  void record_what_goes(const Vhost& vhost, bool stored);
+  // The exchanges may get other bindings again, if they are still there.
+  void let_bind(Vhost& vhost);
+
+  Control& control_;
+  const DeleteQueue wanted_;
+  const QueueId id_;
+  const Reply<QueueDeleted> reply_;
+  bool forgotten_ = false;  // by the database, with these:
+  std::vector<std::string> exchanges_;
+  std::vector<exchange::Binding> bindings_;
+};
+
+QueueRecord* QueueDeletion::find() const {
+  QueueRecord* queue = find_queue(control_, wanted_.vhost, wanted_.name);
+  return queue != nullptr && queue->id == id_ ? queue : nullptr;
+}
+
+void QueueDeletion::ask_home(AtHome question, Back then) {
+  const auto self = shared_from_this();
+  ask<QueueDeleted>(
+      control_.loop, id_.loop, std::bind_front(question, self),
+      [self, then](Loop&, const QueueDeleted& result) { std::invoke(then, self, result); });
+}
+
+void QueueDeletion::start() {
+  QueueRecord* queue = find();
+  if (queue == nullptr) return reply_(control_.loop, {});
+  if (std::exchange(queue->deleting, true)) {
+    return queue->after_delete.push_back([self = shared_from_this()] { self->start(); });
   }
-  if (expired) spdlog::info("queue '{}' in vhost '{}' expired", name, vhost_name);
-  const auto again = [this, vhost_name, name, id] {
-    delete_idle_queue(vhost_name, name, id, /*expired=*/false);
-  };
-  // A consumer may have come in the meantime: then the queue stays.
-  start_delete(*vhost, name, true, false, [again](Loop& loop, const QueueDeleted& result) {
-    // Nobody else would notice that the store could not do it.
-    if (!result.error || result.error->code != protocol::ReplyCode::kInternalError) return;
-    send_to_control(loop, [again](Control& control) { control.try_later(again); });
-  });
+  if (queue->store_id == 0) return ask_home(&QueueDeletion::carry_out, &QueueDeletion::finish);
+  ask_home(&QueueDeletion::check, &QueueDeletion::forget);
 }
 
-void Control::try_later(const std::function<void()>& call) {
-  loop_.send(0, Task([call](Loop& loop) {
-               loop.call_at(loop.now() + kRetry, [call](Loop& then) {
-                 send_to_control(then, [call](Control&) { call(); });
-               });
-             }));
-}
-
-void Control::start_delete(Vhost& vhost, const std::string& name, bool if_unused, bool if_empty,
-                           const Reply<QueueDeleted>& reply) {
-  const auto at = vhost.queues.find(name);
-  if (at == vhost.queues.end()) return reply(loop_, {});
-  QueueRecord& record = at->second;
-  if (record.deleting) {
-    record.after_delete.push_back([this, &vhost, name, id = record.id, if_unused, if_empty, reply] {
-      // The name may be that of somebody else's queue by then.
-      const auto now = vhost.queues.find(name);
-      if (now == vhost.queues.end() || now->second.id != id) return reply(loop_, {});
-      start_delete(vhost, name, if_unused, if_empty, reply);
-    });
-    return;
-  }
-  record.deleting = true;
-  const QueueRemoval removal{vhost.name, name, record.id, if_unused, if_empty, reply};
-  if (record.store_id == 0) {
-    loop_.send(record.id.loop, Task([removal](Loop& home) { carry_out_delete(home, removal); }));
-    return;
-  }
-  loop_.send(record.id.loop, Task([removal](Loop& home) {
-               const QueueHost* host = home.find_queue(removal.id);
-               // What has died in it is still its own until it is durable elsewhere. A full disk
-               // may take hours.
-               if (host == nullptr || home.store_is_full()) return check_delete(home, removal);
-               home.dead_letters().when_gone(host->store_key(),
-                                             [&home, removal] { check_delete(home, removal); });
-             }));
-}
-
-void Control::check_delete(Loop& home, const QueueRemoval& removal) {
-  QueueDeleted checked;
-  if (QueueHost* host = home.find_queue(removal.id)) {
-    checked.error = host->refuse_delete(removal.if_unused, removal.if_empty);
-    if (!checked.error) host->begin_deletion(removal.if_empty);
-  }
-  send_to_control(home,
-                  [removal, checked](Control& control) { control.store_delete(removal, checked); });
-}
-
-void Control::end_delete(Loop& from, const QueueId& id) {
-  from.send(id.loop, Task([id](Loop& home) {
-              if (QueueHost* host = home.find_queue(id)) host->end_deletion(/*stays=*/true);
-            }));
-}
-
-Control::QueueRecord* Control::find_deleting(const QueueRemoval& removal) {
-  Vhost* vhost = find_vhost(removal.vhost);
-  if (vhost == nullptr) return nullptr;
-  const auto at = vhost->queues.find(removal.name);
-  const bool found = at != vhost->queues.end() && at->second.id == removal.id;
-  return found && at->second.deleting ? &at->second : nullptr;
-}
-
-void Control::store_delete(QueueRemoval removal, const QueueDeleted& checked) {
-  QueueRecord* queue = find_deleting(removal);
-  // Its creation has been taken back.
-  if (queue == nullptr) return removal.reply(loop_, {});
-  if (checked.error) return finish_delete(removal, checked);
-  Vhost& vhost = *find_vhost(removal.vhost);
-  removal.forgotten = true;
-  find_what_goes(vhost, &removal);
-  for (const std::string& name : removal.exchanges) {
-    vhost.exchanges.at(name).leaving_with = removal.name;
-  }
-  record_what_goes(vhost, removal, /*stored=*/false);
-  record_undo([this, removal] {
-    QueueRecord* kept = find_deleting(removal);
-    if (kept == nullptr) return;
-    kept->deleting = false;
-    let_bind(*find_vhost(removal.vhost), removal);
-    // That of an exchange that is gone keeps its messages until there is one of that name again.
-    kept->leaving = false;
-    for (auto& again : std::exchange(kept->after_delete, {})) {
-      after_roll_back_.push_back(std::move(again));
+void QueueDeletion::check(Loop& home, const Reply<QueueDeleted>& reply) {
+  const auto look = [&home, id = id_, wanted = wanted_, reply] {
+    QueueDeleted checked;
+    if (QueueHost* host = queues_of(home).find(id)) {
+      checked.error = host->refuse_delete(wanted.if_unused, wanted.if_empty);
+      if (!checked.error) host->begin_deletion(wanted.if_empty);
     }
-  });
-  wait(
-      [removal](Loop& loop) {
-        loop.send(removal.id.loop,
-                  Task([removal](Loop& home) { carry_out_delete(home, removal); }));
-      },
-      [this, removal](const AmqpError& error) {
-        end_delete(loop_, removal.id);
-        removal.reply(loop_, {error, 0});
+    reply(home, checked);
+  };
+  // What has died in the queue is still its own until it is durable elsewhere. On a full disk that
+  // may take hours, and the deletion may be what frees the disk.
+  const QueueHost* host = queues_of(home).find(id_);
+  if (host == nullptr || store_is_full(home)) return look();
+  queues_of(home).dead_letters().when_gone(host->store_key(), look);
+}
+
+void QueueDeletion::forget(const QueueDeleted& checked) {
+  const QueueRecord* queue = find();
+  // The queue's creation has been taken back.
+  if (queue == nullptr || !queue->deleting) return reply_(control_.loop, {});
+  if (checked.error) return finish(checked);
+  Vhost& vhost = own_vhost();
+  forgotten_ = true;
+  find_what_goes(vhost);
+  for (const std::string& name : exchanges_) vhost.exchanges.at(name).leaving_with = wanted_.name;
+  record_what_goes(vhost, /*stored=*/false);
+  const auto self = shared_from_this();
+  control_.turn.record_undo([self] { self->undo_forget(); });
+  control_.turn.wait_here(
+      [self] { self->ask_home(&QueueDeletion::carry_out, &QueueDeletion::finish); },
+      [this, self](const protocol::AmqpError& error) {
+        tell_home_it_stays(control_.loop);
+        reply_(control_.loop, {error, 0});
       });
 }
 
-void Control::carry_out_delete(Loop& home, const QueueRemoval& removal) {
-  QueueDeleted result;
-  if (QueueHost* host = home.find_queue(removal.id)) {
-    const auto prepared = host->prepare_delete(removal.if_unused, removal.if_empty);
-    result = {prepared.error, prepared.ready};
-    if (!result.error) home.remove_queue(removal.id);
+void QueueDeletion::undo_forget() {
+  QueueRecord* queue = find();
+  if (queue == nullptr || !std::exchange(queue->deleting, false)) return;
+  let_bind(own_vhost());
+  // The delay queue of an exchange that is gone keeps its messages for the next one of that name.
+  queue->leaving = false;
+  for (auto& again : std::exchange(queue->after_delete, {})) {
+    control_.turn.after_roll_back(std::move(again));
   }
-  send_to_control(home,
-                  [removal, result](Control& control) { control.finish_delete(removal, result); });
 }
 
-void Control::find_what_goes(const Vhost& vhost, QueueRemoval* removal) {
-  std::vector<exchange::Binding>& bindings = removal->bindings;
-  bindings = vhost.routes.bindings_to(removal->name, /*to_exchange=*/false);
+void QueueDeletion::carry_out(Loop& home, const Reply<QueueDeleted>& reply) {
+  QueueHost* host = queues_of(home).find(id_);
+  if (host == nullptr) return reply(home, {});
+  const auto prepared = host->prepare_delete(wanted_.if_unused, wanted_.if_empty);
+  if (!prepared.error) queues_of(home).remove(id_);
+  reply(home, {prepared.error, prepared.ready});
+}
+
+void QueueDeletion::finish(const QueueDeleted& result) {
+  QueueRecord* queue = find();
+  if (queue == nullptr || !std::exchange(queue->deleting, false)) {
+    return reply_(control_.loop, result);
+  }
+  const auto waiting = std::exchange(queue->after_delete, {});
+  let_bind(own_vhost());
+  if (!result.error) erase(own_vhost());
+  const auto answer = [reply = reply_, result](Loop& loop) { reply(loop, result); };
+  if (result.error && forgotten_) {
+    store_again(answer);
+  } else {
+    // The routes are right by the time of the answer.
+    control_.turn.wait(answer, [&here = control_.loop, answer](const auto&) { answer(here); });
+  }
+  for (const auto& again : waiting) again();
+}
+
+void QueueDeletion::erase(Vhost& vhost) {
+  // The database has forgotten these bindings before, or never had them.
+  Removal with_it{{}, erase_queue(control_, vhost, wanted_.name)};
+  control_.watcher->note_queue_gone(id_);
+  take_unbound(control_, vhost, &with_it);
+  // An exchange may have got another binding since the database forgot it.
+  if (forgotten_) record_what_goes(vhost, /*stored=*/true);
+  // What the database has forgotten stays away.
+  std::erase_if(with_it.exchanges, [this](const ExchangeRecord& exchange) {
+    return std::find(exchanges_.begin(), exchanges_.end(), exchange.spec.name) != exchanges_.end();
+  });
+  control_.turn.record_undo(vhost, [this, self = shared_from_this(), with_it](Vhost& same) {
+    restore(control_, same, with_it);
+    if (!forgotten_) return;
+    control_.turn.after_roll_back([this, self] {
+      if (const Vhost* still = control_.vhosts.find(wanted_.vhost)) {
+        record_what_goes(*still, /*stored=*/true);
+      }
+    });
+  });
+}
+
+void QueueDeletion::store_again(const Task& then) {
+  QueueRecord* queue = find();
+  if (queue == nullptr) return;
+  const auto self = shared_from_this();
+  const auto again = [self] { self->store_again([](Loop&) {}); };
+  if (queue->deleting) return queue->after_delete.push_back(again);
+  record_what_goes(own_vhost(), /*stored=*/true);
+  control_.turn.wait(
+      [self, then](Loop& loop) {
+        self->tell_home_it_stays(loop);
+        then(loop);
+      },
+      [this, self, then, again](const protocol::AmqpError&) {
+        spdlog::error(
+            "queue '{}' in vhost '{}', which is not deleted after all, could not be stored again; "
+            "confirms wait until it is",
+            wanted_.name, wanted_.vhost);
+        then(control_.loop);
+        try_later(control_, again);
+      });
+}
+
+void QueueDeletion::tell_home_it_stays(Loop& from) const {
+  tell_queue(from, id_, [](QueueHost& host) { host.end_deletion(/*stays=*/true); });
+}
+
+void QueueDeletion::find_what_goes(const Vhost& vhost) {
+  bindings_ = vhost.routes.bindings_to(wanted_.name, /*to_exchange=*/false);
   std::map<std::string, std::size_t> lost;
-  // Grows as it goes.
-  for (std::size_t i = 0; i < bindings.size(); ++i) {
-    const std::string source = bindings[i].source;
+  // The list grows while it is walked.
+  for (std::size_t i = 0; i < bindings_.size(); ++i) {
+    const std::string source = bindings_[i].source;
     const auto at = vhost.exchanges.find(source);
     if (at == vhost.exchanges.end() || !at->second.auto_delete ||
         ++lost[source] < vhost.routes.source_count(source)) {
       continue;
     }
-    removal->exchanges.push_back(source);
+    exchanges_.push_back(source);
     for (exchange::Binding& to_it : vhost.routes.bindings_to(source, /*to_exchange=*/true)) {
-      bindings.push_back(std::move(to_it));
+      bindings_.push_back(std::move(to_it));
     }
   }
 }
 
-void Control::record_what_goes(const Vhost& vhost, const QueueRemoval& removal, bool stored) {
+void QueueDeletion::record_what_goes(const Vhost& vhost, bool stored) {
   const auto note = [this, stored](config::Change put) {
-    record(stored ? std::move(put) : config::removal(std::move(put)));
+    control_.turn.record(stored ? std::move(put) : config::removal(std::move(put)));
   };
-  const auto queue = vhost.queues.find(removal.name);
-  const bool there = queue != vhost.queues.end() && queue->second.id == removal.id;
-  if (there) note(put_change(vhost, removal.name, queue->second));
-  for (const std::string& name : removal.exchanges) {
+  const auto queue = vhost.queues.find(wanted_.name);
+  const bool there = queue != vhost.queues.end() && queue->second.id == id_;
+  if (there) note(put_change(vhost, wanted_.name, queue->second));
+  for (const std::string& name : exchanges_) {
     const auto at = vhost.exchanges.find(name);
     if (at != vhost.exchanges.end() && is_stored(at->second)) note(put_change(vhost, at->second));
   }
-  for (const exchange::Binding& binding : removal.bindings) {
+  for (const exchange::Binding& binding : bindings_) {
     if (vhost.routes.contains(binding) && is_stored(vhost, binding)) {
       note(put_change(vhost, binding));
     }
   }
 }
 
-void Control::let_bind(Vhost& vhost, const QueueRemoval& removal) {
-  for (const std::string& name : removal.exchanges) {
+void QueueDeletion::let_bind(Vhost& vhost) {
+  for (const std::string& name : exchanges_) {
     const auto at = vhost.exchanges.find(name);
     if (at != vhost.exchanges.end()) at->second.leaving_with.clear();
   }
 }
 
-void Control::store_again(const QueueRemoval& removal, const std::function<void(Loop&)>& then) {
-  Vhost* vhost = find_vhost(removal.vhost);
-  const auto queue =
-      vhost == nullptr ? decltype(vhost->queues.end()){} : vhost->queues.find(removal.name);
-  if (vhost == nullptr || queue == vhost->queues.end() || queue->second.id != removal.id) return;
-  const auto again = [this, removal] { store_again(removal, [](Loop&) {}); };
-  if (queue->second.deleting) {
-    queue->second.after_delete.push_back(again);
-    return;
+}  // namespace
+
+void delete_queue(Control& control, const DeleteQueue& wanted, const Reply<QueueDeleted>& reply) {
+  const auto again = [&control, wanted, reply] { delete_queue(control, wanted, reply); };
+  QueueRecord* queue = find_queue(control, wanted.vhost, wanted.name);
+  if (queue == nullptr) {
+    // The queue may be gone only since a moment ago.
+    return control.turn.wait([reply](Loop& loop) { reply(loop, {}); },
+                             [again](const protocol::AmqpError&) { again(); });
   }
-  record_what_goes(*vhost, removal, /*stored=*/true);
-  wait(
-      [removal, then](Loop& loop) {
-        end_delete(loop, removal.id);
-        then(loop);
-      },
-      [this, removal, then, again](const AmqpError&) {
-        spdlog::error(
-            "queue '{}' in vhost '{}', which is not deleted after all, could not be stored again; "
-            "confirms wait until it is",
-            removal.name, removal.vhost);
-        then(loop_);
-        try_later(again);
-      });
+  if (queue->deleting) return queue->after_delete.push_back(again);
+  if (queue->from_arguments.delays) {
+    return reply(control.loop, {config::delay_queue_error(wanted.name, wanted.vhost), 0});
+  }
+  if (queue->exclusive && queue->owner != wanted.connection) {
+    return reply(control.loop, {config::locked_error(wanted.name, wanted.vhost), 0});
+  }
+  std::make_shared<QueueDeletion>(control, wanted, queue->id, reply)->start();
 }
 
-void Control::finish_delete(const QueueRemoval& removal, const QueueDeleted& result) {
-  QueueRecord* queue = find_deleting(removal);
-  if (queue == nullptr) return removal.reply(loop_, result);
-  Vhost& vhost = *find_vhost(removal.vhost);
-  const auto waiting = std::exchange(queue->after_delete, {});
-  let_bind(vhost, removal);
-  const auto reply = [reply = removal.reply, result](Loop& loop) { reply(loop, result); };
-  if (result.error) {
-    queue->deleting = false;
-    if (removal.forgotten) {
-      store_again(removal, reply);
-    } else {
-      wait(reply, [this, reply](const AmqpError&) { reply(loop_); });
-    }
-  } else {
-    if (queue->exclusive) {
-      const auto owner = connections_.find(queue->owner);
-      if (owner != connections_.end()) owner->second.exclusive_queues.erase(removal.name);
-    }
-    slots_[removal.id.loop].free.push_back(removal.id.index);
-    // The store has forgotten them before, or never had them.
-    Removal with_it;
-    with_it.bindings = vhost.routes.remove_queue(removal.name);
-    vhost.queues.erase(removal.name);
-    routers_->note_queue_gone(removal.id);
-    take_unbound(vhost, &with_it);
-    // An exchange may have got another binding since the store forgot it.
-    if (removal.forgotten) record_what_goes(vhost, removal, /*stored=*/true);
-    // What the store has forgotten stays away.
-    std::erase_if(with_it.exchanges, [&removal](const ExchangeRecord& exchange) {
-      const auto& gone = removal.exchanges;
-      return std::find(gone.begin(), gone.end(), exchange.spec.name) != gone.end();
-    });
-    record_undo([this, &vhost, removal, with_it] {
-      restore(vhost, with_it);
-      if (!removal.forgotten) return;
-      after_roll_back_.emplace_back(
-          [this, &vhost, removal] { record_what_goes(vhost, removal, /*stored=*/true); });
-    });
-    changed(vhost);
-    // The routes are right by the time of the answer.
-    wait(reply, [this, reply](const AmqpError&) { reply(loop_); });
+void delete_idle_queue(Control& control, const std::string& vhost_name, const std::string& name,
+                       const QueueId& id, bool expired) {
+  // Consumers that leave because the broker does are no reason to delete anything.
+  if (control.loop.loops().stopping()) return;
+  QueueRecord* queue = find_queue(control, vhost_name, name);
+  if (queue == nullptr || queue->id != id) return;
+  const auto again = [&control, vhost_name, name, id](bool log) {
+    delete_idle_queue(control, vhost_name, name, id, log);
+  };
+  // The other deletion may be refused, and nobody would say again that the queue is idle.
+  if (queue->deleting) return queue->after_delete.push_back([again, expired] { again(expired); });
+  if (expired) spdlog::info("queue '{}' in vhost '{}' expired", name, vhost_name);
+  // No client waits for this, so nobody else would notice that the database could not do it.
+  const auto retry = [&control, again](Loop&, const QueueDeleted& result) {
+    if (!result.error || result.error->code != protocol::ReplyCode::kInternalError) return;
+    try_later(control, [again] { again(false); });
+  };
+  // A consumer may have come in the meantime: then the queue stays.
+  const DeleteQueue wanted{vhost_name, name, {}, /*if_unused=*/true, /*if_empty=*/false};
+  const auto reply = reply_to<QueueDeleted>(control.loop.index(), retry);
+  std::make_shared<QueueDeletion>(control, wanted, id, reply)->start();
+}
+
+void delete_queues(Control& control, Vhost& vhost, const std::vector<std::string>& names,
+                   const std::function<void(const ErrorResult&)>& then) {
+  if (names.empty()) return then(std::nullopt);
+  const auto left = std::make_shared<std::size_t>(names.size());
+  const auto error = std::make_shared<ErrorResult>();
+  const auto reply = reply_to<QueueDeleted>(control.loop.index(),
+                                            [left, error, then](Loop&, const QueueDeleted& result) {
+                                              if (result.error) *error = result.error;
+                                              if (--*left == 0) then(*error);
+                                            });
+  for (const std::string& name : names) {
+    const DeleteQueue wanted{vhost.name, name, {}};
+    std::make_shared<QueueDeletion>(control, wanted, vhost.queues.at(name).id, reply)->start();
   }
-  for (const auto& again : waiting) again();
+}
+
+void close_connection(Control& control, ConnectionId id, const Reply<Done>& reply) {
+  const auto connection = control.connections.take(id);
+  Vhost* vhost = connection ? control.vhosts.find(connection->info.vhost) : nullptr;
+  if (vhost == nullptr) return reply(control.loop, {});
+  const std::set<std::string>& names = connection->exclusive_queues;
+  delete_queues(control, *vhost, {names.begin(), names.end()},
+                [&control, reply](const ErrorResult&) { reply(control.loop, {}); });
 }
 
 }  // namespace leveret::server

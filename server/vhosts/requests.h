@@ -13,6 +13,8 @@
 // entries.
 namespace leveret::server {
 
+using ErrorResult = std::optional<protocol::AmqpError>;
+
 struct ExchangeDeclaration {
   std::string vhost;
   std::string name;
@@ -42,7 +44,7 @@ struct QueueDeclaration {
   bool server_named = false;
   std::string arguments;
   config::Origin origin = config::Origin::kClient;
-  // As that of an exchange.
+  // The answer if there is no such queue yet: its user may not make one with these arguments.
   std::optional<protocol::AmqpError> refusal_if_new;
 };
 
@@ -51,7 +53,7 @@ struct QueueDeclared {
   QueueId id;
 };
 
-struct QueueDeletion {
+struct DeleteQueue {
   std::string vhost;
   std::string name;
   ConnectionId connection;
@@ -76,8 +78,8 @@ struct BindingChange {
 
 struct ConnectionInfo {
   ConnectionId id;
-  std::uint16_t loop = 0;
-  std::string name;  // "peer -> own" addresses
+  std::uint16_t loop = 0;  // where it was opened; it may have moved since
+  std::string name;        // "peer -> own" addresses
   std::string user;
   std::string vhost;
   std::string client_name;  // connection_name of the client properties

@@ -7,6 +7,7 @@
 #include "server/amqp/methods/dispatch.h"
 #include "server/amqp/methods/reply.h"
 #include "server/amqp/names.h"
+#include "server/amqp/questions.h"
 
 namespace leveret::server {
 namespace {
@@ -21,7 +22,7 @@ void on_publish(Channel& channel, std::string_view args) {
   if (publish.immediate) {
     return channel.fail(make_error(ReplyCode::kNotImplemented, "immediate=true"));
   }
-  channel.begin_publish(publish.exchange, publish.routing_key, publish.mandatory);
+  channel.publisher().begin_publish(publish.exchange, publish.routing_key, publish.mandatory);
 }
 
 void on_qos(Channel& channel, std::string_view args) {
@@ -78,8 +79,8 @@ void on_get(Channel& channel, std::string_view args) {
   // An answer that waited for memory would keep the acknowledgements behind it from being read.
   if (!get.no_ack && !channel.may_get()) return channel.reply(protocol::BasicGetEmpty{});
   if (session.move_towards(id->loop, true)) return;
-  session.await_queue<GetResult>(
-      *id,
+  ask_queue<GetResult>(
+      session, *id,
       [no_queue, no_ack = get.no_ack, connection = session.id(), frame_max = session.frame_max()](
           QueueHost* host, const auto& reply) {
         if (host == nullptr) return reply({no_queue, std::nullopt, 0, 0});

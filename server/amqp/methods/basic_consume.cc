@@ -9,6 +9,8 @@
 #include "server/amqp/direct_reply.h"
 #include "server/amqp/methods/dispatch.h"
 #include "server/amqp/methods/reply.h"
+#include "server/amqp/questions.h"
+#include "server/queues/home_queues.h"
 
 namespace leveret::server {
 namespace {
@@ -49,43 +51,34 @@ bool check_consume(Channel& channel, const protocol::BasicConsume& consume) {
   return true;
 }
 
-struct Consuming {
-  Channel* channel;
-  QueueId queue;
-  std::string name;
-  bool nowait;
-  ConsumeRequest request;
-};
-
-void start_consuming(const Consuming& wanted) {
+void start_consuming(ChannelConsumer& consumer, const std::string& name, bool nowait) {
   // Empty: the queue was about to go, and may still be there.
   using Result = std::optional<QueueHost::ConsumeResult>;
-  Session& session = wanted.channel->session();
-  session.await_queue<Result>(
-      wanted.queue,
-      [request = wanted.request,
-       no_queue = config::no_queue_error(wanted.name, session.vhost_name())](QueueHost* host,
-                                                                             const auto& reply) {
+  Channel& channel = *consumer.channel;
+  Session& session = channel.session();
+  Receiver* local = consumer.queue.loop == session.loop().index() ? &consumer : nullptr;
+  ask_queue<Result>(
+      session, consumer.queue,
+      [copy = Consumer(consumer), local, global_prefetch = channel.global_prefetch(),
+       no_queue = config::no_queue_error(name, session.vhost_name())](QueueHost* host,
+                                                                      const auto& reply) {
         if (host == nullptr) return reply(QueueHost::ConsumeResult{no_queue, {}, 0});
         if (host->is_leaving()) return host->when_decided([reply] { reply(std::nullopt); });
-        reply(host->consume(request));
+        reply(host->consume(copy, local, global_prefetch));
       },
-      [wanted](const Result& result) {
-        if (!result) return start_consuming(wanted);
-        Channel& channel = *wanted.channel;
-        const ConsumeRequest& request = wanted.request;
+      // The consumer is still there: its queue can cancel it only behind this answer.
+      [&channel, &consumer, name, nowait](const Result& result) {
+        if (!result) return start_consuming(consumer, name, nowait);
         if (result->error) {
-          channel.remove_consumer(request.key);
+          channel.remove_consumer(consumer.key);
           return channel.fail(*result->error);
         }
-        if (!wanted.nowait) channel.reply(protocol::BasicConsumeOk{.consumer_tag = request.tag});
-        channel.consumer_started(request.key, result->id, wanted.name, result->ack_timeout_ms);
+        if (!nowait) channel.reply(protocol::BasicConsumeOk{.consumer_tag = consumer.tag});
+        channel.consumer_started(consumer.key, result->id, name, result->ack_timeout_ms);
       },
-      [queue = wanted.queue](Loop& loop, const Result& result) {
+      [queue = consumer.queue](Loop& loop, const Result& result) {
         if (!result || result->error) return;
-        loop.send(queue.loop, Task([queue, id = result->id](Loop& home) {
-                    if (QueueHost* host = home.find_queue(queue)) host->cancel(id);
-                  }));
+        tell_queue(loop, queue, [id = result->id](QueueHost& host) { host.cancel(id); });
       });
 }
 
@@ -109,20 +102,14 @@ void on_basic_consume(Channel& channel, std::string_view args) {
   if (session.move_towards(id->loop, true)) return;
   std::string tag =
       consume.consumer_tag.empty() ? channel.new_consumer_tag() : std::string(consume.consumer_tag);
-  Consumer& consumer = channel.add_consumer(tag, *id, consume.no_ack);
-  ConsumeRequest request;
-  request.from = channel.address();
-  request.key = consumer.key;
-  request.local = id->loop == session.loop().index() ? &consumer : nullptr;
-  request.tag = std::move(tag);
-  request.no_ack = consume.no_ack;
-  request.exclusive = consume.exclusive;
-  request.prefetch = channel.prefetch();
-  request.global_prefetch = channel.global_prefetch();
-  request.frame_max = session.frame_max();
-  request.priority = arguments.priority;
+  const queue::ConsumerSpec terms{.no_ack = consume.no_ack,
+                                  .exclusive = consume.exclusive,
+                                  .prefetch = channel.prefetch(),
+                                  .priority = arguments.priority,
+                                  .frame_max = session.frame_max()};
+  ChannelConsumer& consumer = channel.add_consumer(std::move(tag), *id, terms);
   consumer.own_ack_timeout_ms = arguments.timeout_ms;
-  start_consuming({&channel, *id, *name, consume.nowait, std::move(request)});
+  start_consuming(consumer, *name, consume.nowait);
 }
 
 void on_basic_cancel(Channel& channel, std::string_view args) {
@@ -137,16 +124,16 @@ void on_basic_cancel(Channel& channel, std::string_view args) {
     channel.clear_reply_consumer();
     return reply();
   }
-  Consumer* consumer = channel.find_consumer(tag);
+  ChannelConsumer* consumer = channel.find_consumer(tag);
   if (consumer == nullptr) return reply();
   const ConsumerKey key = consumer->key;
-  channel.session().ask_queue(
-      consumer->queue,
-      [id = consumer->id](QueueHost* host) {
+  ask_queue<Done>(
+      channel.session(), consumer->queue,
+      [id = consumer->id](QueueHost* host, const auto& cancelled) {
         if (host != nullptr) host->cancel(id);
-        return true;
+        cancelled({});
       },
-      [&channel, key, reply](bool) {
+      [&channel, key, reply](Done) {
         // Deliveries that were under way have arrived by now.
         channel.remove_consumer(key);
         reply();

@@ -8,10 +8,10 @@ void on_confirm_method(Channel& channel, std::uint16_t method_id, std::string_vi
   if (method_id != protocol::ConfirmSelect::method_id) return refuse_unknown_method(channel);
   protocol::ConfirmSelect select;
   if (!channel.decode(args, &select)) return;
-  if (channel.mode() == Channel::Mode::kTransaction) {
+  if (channel.publisher().mode() == Publisher::Mode::kTransaction) {
     return channel.fail(config::precondition_error("cannot switch from tx to confirm mode"));
   }
-  channel.set_mode(Channel::Mode::kConfirm);
+  channel.publisher().set_mode(Publisher::Mode::kConfirm);
   if (!select.nowait) channel.reply(protocol::ConfirmSelectOk{});
 }
 

@@ -8,30 +8,31 @@
 #include "server/amqp/methods/dispatch.h"
 #include "server/amqp/methods/reply.h"
 #include "server/amqp/names.h"
-#include "server/vhosts/control.h"
+#include "server/amqp/questions.h"
+#include "server/vhosts/bindings.h"
+#include "server/vhosts/exchanges.h"
 
 namespace leveret::server {
 namespace {
 
 using config::Access;
 using protocol::AmqpError;
-using ErrorResult = std::optional<AmqpError>;
 
 // Runs `change` on the control loop, then sends `ok` or the error.
 template <typename Change, typename Ok>
 void change_definitions(Channel& channel, bool nowait, Change change, Ok ok) {
-  channel.session().ask_control<ErrorResult>(std::move(change),
-                                             [&channel, nowait, ok](const ErrorResult& error) {
-                                               if (error) return channel.fail(*error);
-                                               if (!nowait) channel.reply(ok);
-                                             });
+  ask_control<ErrorResult>(channel.session(), std::move(change),
+                           [&channel, nowait, ok](const ErrorResult& error) {
+                             if (error) return channel.fail(*error);
+                             if (!nowait) channel.reply(ok);
+                           });
 }
 
 // An exchange with an alternate needs read on itself and write on the alternate, if it is new.
 ErrorResult refuse_alternate(Channel& channel, const std::string& name,
                              protocol::FieldTable arguments) {
   std::optional<std::string> alternate;
-  // Whoever creates it finds what is wrong with its arguments.
+  // The control loop reports what is wrong with the arguments.
   if (config::parse_exchange_arguments({channel.session().vhost_name(), name}, arguments,
                                        &alternate) ||
       !alternate) {
@@ -81,8 +82,8 @@ void on_exchange_declare(Channel& channel, std::string_view args) {
   }
   change_definitions(
       channel, declare.nowait,
-      [wanted](Control& control, const Session::Reply<ErrorResult>& reply) {
-        control.declare_exchange(wanted, reply);
+      [wanted](Control& control, const Reply<ErrorResult>& reply) {
+        declare_exchange(control, wanted, reply);
       },
       protocol::ExchangeDeclareOk{});
 }
@@ -96,8 +97,8 @@ void on_exchange_delete(Channel& channel, std::string_view args) {
   change_definitions(
       channel, request.nowait,
       [vhost = channel.session().vhost_name(), name, if_unused = request.if_unused](
-          Control& control, const Session::Reply<ErrorResult>& reply) {
-        control.delete_exchange(vhost, name, if_unused, reply);
+          Control& control, const Reply<ErrorResult>& reply) {
+        delete_exchange(control, vhost, name, if_unused, reply);
       },
       protocol::ExchangeDeleteOk{});
 }
@@ -118,8 +119,8 @@ void on_binding(Channel& channel, std::string_view args, bool add, Ok ok) {
   if (!check_binding_access(channel, &change)) return;
   change_definitions(
       channel, request.nowait,
-      [change](Control& control, const Session::Reply<ErrorResult>& reply) {
-        control.change_binding(change, reply);
+      [change](Control& control, const Reply<ErrorResult>& reply) {
+        change_binding(control, change, reply);
       },
       ok);
 }

@@ -8,26 +8,29 @@
 #include "server/amqp/methods/dispatch.h"
 #include "server/amqp/methods/reply.h"
 #include "server/amqp/names.h"
-#include "server/broker.h"
-#include "server/vhosts/control.h"
+#include "server/amqp/questions.h"
+#include "server/amqp/sessions.h"
+#include "server/loop/ask.h"
+#include "server/vhosts/bindings.h"
+#include "server/vhosts/queue_deletion.h"
+#include "server/vhosts/queues.h"
 
 namespace leveret::server {
 namespace {
 
 using config::Access;
 using protocol::AmqpError;
-using ErrorResult = std::optional<AmqpError>;
 
 // declare-ok with the queue's counts, which its home loop knows.
 void reply_declared(Channel& channel, const std::string& name, const QueueId& id, bool nowait) {
   channel.set_last_queue(name);
   if (nowait) return;
-  channel.session().ask_queue(
-      id,
-      [](QueueHost* host) {
-        if (host == nullptr) return queue::QueueCounts{};
+  ask_queue<queue::QueueCounts>(
+      channel.session(), id,
+      [](QueueHost* host, const auto& reply) {
+        if (host == nullptr) return reply({});
         host->touch();
-        return host->counts();
+        reply(host->counts());
       },
       [&channel, name](const queue::QueueCounts& counts) {
         channel.reply(protocol::QueueDeclareOk{
@@ -50,13 +53,12 @@ void declare_reply_name(Channel& channel, const std::string& name, bool nowait) 
   };
   const auto address = parse_direct_reply_name(name);
   Session& session = channel.session();
-  if (!address || address->loop >= session.loop().broker().loop_count()) return no_queue();
-  session.ask_loop(
+  if (!address || address->loop >= session.loop().loops().count()) return no_queue();
+  session.ask<bool>(
       address->loop,
-      [name, to = *address](Loop& home) {
-        Session* owner = home.find_session(to.connection);
-        Channel* there = owner == nullptr ? nullptr : owner->find_channel(to.channel);
-        return there != nullptr && there->reply_name() == name;
+      [name, to = *address](Loop& home, const auto& reply) {
+        Channel* there = sessions_of(home).find_channel(to);
+        reply(home, there != nullptr && there->reply_name() == name);
       },
       [exists, no_queue](bool alive) { alive ? exists() : no_queue(); });
 }
@@ -99,9 +101,10 @@ void on_queue_declare(Channel& channel, std::string_view args) {
     if (!require_access(channel, Access::kConfigure, "queue", wanted.name)) return;
     wanted.refusal_if_new = refuse_dead_letter(channel, wanted.name, declare.arguments);
   }
-  session.ask_control<QueueDeclared>(
-      [wanted](Control& control, const Session::Reply<QueueDeclared>& reply) {
-        control.declare_queue(wanted, reply);
+  ask_control<QueueDeclared>(
+      session,
+      [wanted](Control& control, const Reply<QueueDeclared>& reply) {
+        declare_queue(control, wanted, reply);
       },
       [&channel, name = wanted.name, nowait = declare.nowait](const QueueDeclared& result) {
         if (result.error) return channel.fail(*result.error);
@@ -136,9 +139,10 @@ void on_bind(Channel& channel, std::string_view args, bool add) {
       bind.queue.empty() && bind.routing_key.empty() ? *name : std::string(bind.routing_key);
   change.binding.arguments = exchange::sort_arguments(bind.arguments.bytes());
   if (!check_binding_access(channel, &change)) return;
-  channel.session().ask_control<ErrorResult>(
-      [change](Control& control, const Session::Reply<ErrorResult>& reply) {
-        control.change_binding(change, reply);
+  ask_control<ErrorResult>(
+      channel.session(),
+      [change](Control& control, const Reply<ErrorResult>& reply) {
+        change_binding(control, change, reply);
       },
       [&channel, add, nowait](const ErrorResult& error) {
         if (error) return channel.fail(*error);
@@ -161,8 +165,8 @@ void on_purge(Channel& channel, std::string_view args) {
   const AmqpError no_queue = config::no_queue_error(*name, session.vhost_name());
   const auto id = session.vhost()->routes->find_queue(*name);
   if (!id) return channel.fail(no_queue);
-  session.await_queue<Purged>(
-      *id,
+  ask_queue<Purged>(
+      session, *id,
       [no_queue, connection = session.id()](QueueHost* host, const auto& reply) {
         if (host == nullptr) return reply({no_queue, 0});
         if (auto error = host->check_owner(connection)) return reply({std::move(error), 0});
@@ -173,8 +177,7 @@ void on_purge(Channel& channel, std::string_view args) {
         if (nowait) return;
         channel.reply(
             protocol::QueuePurgeOk{.message_count = static_cast<std::uint32_t>(result.count)});
-      },
-      [](Loop&, const Purged&) {});
+      });
 }
 
 void on_queue_delete(Channel& channel, std::string_view args) {
@@ -182,17 +185,18 @@ void on_queue_delete(Channel& channel, std::string_view args) {
   if (!channel.decode(args, &request)) return;
   const auto name = channel.resolve_queue_name(request.queue);
   if (!name || !require_access(channel, Access::kConfigure, "queue", *name)) return;
-  QueueDeletion wanted;
+  DeleteQueue wanted;
   wanted.vhost = channel.session().vhost_name();
   wanted.name = *name;
   wanted.connection = channel.session().id();
   wanted.if_unused = request.if_unused;
   wanted.if_empty = request.if_empty;
-  // Its consumers hear of it after the answer.
+  // The queue's consumers on this connection hear of their end after the answer.
   channel.session().hold_cancel_notices(true);
-  channel.session().ask_control<QueueDeleted>(
-      [wanted](Control& control, const Session::Reply<QueueDeleted>& reply) {
-        control.delete_queue(wanted, reply);
+  ask_control<QueueDeleted>(
+      channel.session(),
+      [wanted](Control& control, const Reply<QueueDeleted>& reply) {
+        delete_queue(control, wanted, reply);
       },
       [&channel, nowait = request.nowait](const QueueDeleted& result) {
         Session& session = channel.session();

@@ -12,11 +12,13 @@ namespace leveret::server {
 
 template <typename Method>
 void Channel::reply(const Method& method) {
+  session_.loop().assert_home();
   session_.write(id_, method);
 }
 
 template <typename Method>
 bool Channel::decode(std::string_view args, Method* method) {
+  session_.loop().assert_home();
   const protocol::WireError error = protocol::decode(args, method);
   if (error == protocol::WireError::kNone) [[likely]] {
     return true;

@@ -17,10 +17,10 @@ void on_tx_method(Channel& channel, std::uint16_t method_id, std::string_view ar
   switch (method_id) {
     case protocol::TxSelect::method_id:
       if (!expect_no_arguments<protocol::TxSelect>(channel, args)) return;
-      if (channel.mode() == Channel::Mode::kConfirm) {
+      if (channel.publisher().mode() == Publisher::Mode::kConfirm) {
         return channel.fail(config::precondition_error("cannot switch from confirm to tx mode"));
       }
-      channel.set_mode(Channel::Mode::kTransaction);
+      channel.publisher().set_mode(Publisher::Mode::kTransaction);
       return channel.reply(protocol::TxSelectOk{});
     case protocol::TxCommit::method_id:
     case protocol::TxRollback::method_id:
@@ -29,7 +29,7 @@ void on_tx_method(Channel& channel, std::uint16_t method_id, std::string_view ar
               : !expect_no_arguments<protocol::TxRollback>(channel, args)) {
         return;
       }
-      if (channel.mode() != Channel::Mode::kTransaction) {
+      if (channel.publisher().mode() != Publisher::Mode::kTransaction) {
         return channel.fail(config::precondition_error("channel is not transactional"));
       }
       if (method_id == protocol::TxCommit::method_id) return channel.commit();

@@ -19,7 +19,7 @@
 namespace leveret::bench {
 namespace {
 
-constexpr std::uint64_t kConfirmQueues = 16;
+constexpr std::uint64_t kChannelQueues = 16;
 // What RabbitMQ allows a connection unless it is told otherwise.
 constexpr std::uint64_t kChannelsMost = 2047;
 
@@ -90,7 +90,7 @@ class Publishers final : public Endpoint {
     constexpr std::uint8_t kPersistent = 2;
     protocol::BasicProperties properties;
     if (options.persistent) properties.delivery_mode = kPersistent;
-    const std::string queue = options.queue + "-" + std::to_string(number % kConfirmQueues);
+    const std::string queue = options.queue + "-" + std::to_string(number % kChannelQueues);
     protocol::BasicPublish method;
     method.routing_key = queue;
     Buffer out;
@@ -121,7 +121,7 @@ void run_channel_confirms(const Options& options, Report* report) {
   }
   Client control(options);
   const auto queue_name = [&](std::uint64_t i) { return options.queue + "-" + std::to_string(i); };
-  for (std::uint64_t i = 0; i < kConfirmQueues; ++i) {
+  for (std::uint64_t i = 0; i < kChannelQueues; ++i) {
     delete_queue(control, queue_name(i));
     declare_queue(control, queue_name(i), {.durable = options.persistent});
   }
@@ -159,7 +159,7 @@ void run_channel_confirms(const Options& options, Report* report) {
     refused |= each->refused();
   }
   all.clear();
-  for (std::uint64_t i = 0; i < kConfirmQueues; ++i) delete_queue(control, queue_name(i));
+  for (std::uint64_t i = 0; i < kChannelQueues; ++i) delete_queue(control, queue_name(i));
   report->add("publishers", publishers);
   report->add("connections", connections);
   report->add("size_bytes", options.size);

@@ -10,7 +10,7 @@ add_executable(queue_bench queue_bench.cc)
 target_link_libraries(queue_bench PRIVATE leveret_queue benchmark::benchmark_main)
 
 add_executable(message_bench message_bench.cc)
-target_link_libraries(message_bench PRIVATE leveret_server benchmark::benchmark_main)
+target_link_libraries(message_bench PRIVATE leveret_amqp benchmark::benchmark_main)
 
 add_executable(rule_bench rule_bench.cc)
 target_link_libraries(rule_bench PRIVATE leveret_exchange benchmark::benchmark_main)

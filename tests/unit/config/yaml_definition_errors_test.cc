@@ -9,7 +9,7 @@ namespace {
 using test::expect_errors;
 using test::repeat;
 
-TEST(YamlDefinitionErrors, VhostsAreChecked) {
+TEST(YamlDefinitionErrors, MistakesInVhostsAreRefusedWithTheirPlace) {
   expect_errors({
       {"vhosts: [{name: a, default_queue_type: stream}]",
        "f:1:40: vhosts[0].default_queue_type: got 'stream'; expected classic or quorum"},
@@ -30,7 +30,7 @@ TEST(YamlDefinitionErrors, VhostsAreChecked) {
   });
 }
 
-TEST(YamlDefinitionErrors, UsersAreChecked) {
+TEST(YamlDefinitionErrors, MistakesInUsersAreRefusedWithTheirPlace) {
   expect_errors({
       {"users: [{password: p}]", "f:1:9: users[0]: has no 'name'; expected that key"},
       {"users: [{name: u}]",
@@ -71,7 +71,7 @@ TEST(YamlDefinitionErrors, UsersAreChecked) {
   });
 }
 
-TEST(YamlDefinitionErrors, PermissionsAreChecked) {
+TEST(YamlDefinitionErrors, MistakesInPermissionsAreRefusedWithTheirPlace) {
   expect_errors({
       {"permissions: [{user: nobody, configure: '', write: '', read: ''}]",
        "f:1:22: permissions[0].user: user 'nobody' does not exist; expected one of users"},
@@ -105,7 +105,7 @@ TEST(YamlDefinitionErrors, PermissionsAreChecked) {
   });
 }
 
-TEST(YamlDefinitionErrors, PoliciesAreChecked) {
+TEST(YamlDefinitionErrors, MistakesInPoliciesAreRefusedWithTheirPlace) {
   expect_errors({
       {"policies: [{name: p, pattern: '('}]",
        "f:1:31: policies[0].pattern: not a regular expression: missing closing parenthesis at "
@@ -145,7 +145,7 @@ TEST(YamlDefinitionErrors, PoliciesAreChecked) {
   });
 }
 
-TEST(YamlDefinitionErrors, ExchangesAreChecked) {
+TEST(YamlDefinitionErrors, MistakesInExchangesAreRefusedWithTheirPlace) {
   expect_errors({
       {"exchanges: [{type: topic}]", "f:1:13: exchanges[0]: has no 'name'; expected that key"},
       {"exchanges: [{name: amq.mine}]",
@@ -207,7 +207,7 @@ TEST(YamlDefinitionErrors, ExchangesAreChecked) {
   });
 }
 
-TEST(YamlDefinitionErrors, QueuesAreChecked) {
+TEST(YamlDefinitionErrors, MistakesInQueuesAreRefusedWithTheirPlace) {
   expect_errors({
       {"queues: [{durable: true}]", "f:1:10: queues[0]: has no 'name'; expected that key"},
       {"queues: [{name: amq.mine}]",
@@ -239,7 +239,7 @@ TEST(YamlDefinitionErrors, QueuesAreChecked) {
   });
 }
 
-TEST(YamlDefinitionErrors, BindingsAreChecked) {
+TEST(YamlDefinitionErrors, MistakesInBindingsAreRefusedWithTheirPlace) {
   expect_errors({
       {"bindings: [{destination: q}]", "f:1:12: bindings[0]: has no 'source'; expected that key"},
       {"bindings: [{source: amq.topic}]",

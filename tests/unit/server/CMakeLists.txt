@@ -1,1 +1,1 @@
-leveret_tests(server leveret_server)
+leveret_tests(server leveret_server SQLite::SQLite3)

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <algorithm>
+#include <csignal>
 #include <cstdint>
 #include <cstdlib>
 #include <filesystem>
@@ -13,12 +14,12 @@
 #include <utility>
 #include <vector>
 
-#include <boost/asio/post.hpp>
-
 #include "server/broker.h"
 #include "server/loop/loop.h"
 #include "server/loop/system_clock.h"
+#include "server/queues/home_queues.h"
 #include "server/queues/queue_host.h"
+#include "server/vhosts/control.h"
 
 namespace leveret::server {
 
@@ -30,41 +31,43 @@ class RunningBroker {
   // `prepare` gets the data directory before the broker opens it.
   explicit RunningBroker(std::uint16_t loops, const Prepare& prepare = nullptr) {
     if (prepare) prepare(directory_);
-    config::Configuration configuration = config::load_yaml("", "test");
-    configuration.settings.loops = loops;
-    configuration.settings.data_dir = directory_;
-    configuration.settings.listeners = {{"127.0.0.1", 0}};
-    broker_ = std::make_unique<Broker>(std::move(configuration), ConfigurationSource{}, clock_);
-    broker_->start();
-    thread_ = std::thread([this] { broker_->run(); });
+    start(loops);
   }
   ~RunningBroker() {
-    boost::asio::post(broker_->loop(broker_->loop_count()).io(),
-                      [this] { broker_->request_stop(); });
-    thread_.join();
-    broker_.reset();
+    stop();
     std::filesystem::remove_all(directory_);
   }
 
-  std::uint16_t loops() const { return broker_->loop_count(); }
+  std::uint16_t loops() const { return broker_->loops().count(); }
   // Runs it on that loop, the control loop if it is loops(), and waits.
   void run_on(std::uint16_t index, const std::function<void(Loop&)>& task) {
     std::promise<void> done;
-    std::vector<Mail> mail;
-    mail.emplace_back(Task([&](Loop& loop) {
+    broker_->loops().at(index).post([&](Loop& loop) {
       task(loop);
       done.set_value();
-    }));
-    broker_->loop(index).deliver(std::move(mail));
+    });
     done.get_future().wait();
+  }
+  // Runs question(Control&, Reply<Result>) on the control loop, and waits for the answer.
+  template <typename Result, typename Question>
+  Result ask_control(Question question) {
+    const auto answer = std::make_shared<std::promise<Result>>();
+    auto future = answer->get_future();
+    const Reply<Result> reply = [answer](Loop&, const Result& result) {
+      answer->set_value(result);
+    };
+    run_on(loops(), [&](Loop& loop) { question(loop.part<Control>(), reply); });
+    return future.get();
+  }
+  // Stops in good order, and starts on the same data.
+  void restart() {
+    const std::uint16_t count = loops();
+    stop();
+    start(count);
   }
   std::size_t queues_on(std::uint16_t index) {
     std::size_t count = 0;
-    run_on(index, [&count](Loop& home) {
-      count =
-          static_cast<std::size_t>(std::count_if(home.queues().begin(), home.queues().end(),
-                                                 [](const auto& host) { return host != nullptr; }));
-    });
+    run_on(index, [&count](Loop& home) { count = queues_of(home).states().size(); });
     return count;
   }
   std::uint16_t port() const {
@@ -73,6 +76,20 @@ class RunningBroker {
   }
 
  private:
+  void start(std::uint16_t loops) {
+    config::Configuration configuration = config::load_yaml("", "test");
+    configuration.settings.loops = loops;
+    configuration.settings.data_dir = directory_;
+    configuration.settings.listeners = {{"127.0.0.1", 0}};
+    broker_ = std::make_unique<Broker>(std::move(configuration), ConfigurationSource{}, clock_);
+    broker_->start();
+    thread_ = std::thread([this] { broker_->run(); });
+  }
+  void stop() {
+    broker_->take_signal(SIGTERM);
+    thread_.join();
+    broker_.reset();
+  }
   static std::string make_directory() {
     std::string name = std::filesystem::temp_directory_path() / "leveret-broker-XXXXXX";
     if (mkdtemp(name.data()) == nullptr) std::abort();

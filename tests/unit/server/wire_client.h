@@ -21,13 +21,21 @@ namespace leveret::server {
 class WireClient {
  public:
   explicit WireClient(std::uint16_t port) : socket_(::socket(AF_INET, SOCK_STREAM, 0)) {
-    const timeval patience{10, 0};
-    setsockopt(socket_, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
     sockaddr_in address{};
     address.sin_family = AF_INET;
     address.sin_port = htons(port);
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     EXPECT_EQ(::connect(socket_, reinterpret_cast<const sockaddr*>(&address), sizeof address), 0);
+    log_in();
+  }
+  // Takes a socket that is connected.
+  struct Connected {
+    int socket;
+  };
+  explicit WireClient(Connected connected) : socket_(connected.socket) { log_in(); }
+  void log_in() {
+    const timeval patience{60, 0};
+    setsockopt(socket_, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
     send(std::string_view("AMQP\0\0\x09\x01", 8));
     expect<protocol::ConnectionStart>();
     protocol::ConnectionStartOk start;

@@ -2,7 +2,8 @@
 #include <gtest/gtest.h>
 #include <string>
 
-#include "server/durability/running_store.h"
+#include "server/durability/turn_journal.h"
+#include "server/queues/home_queues.h"
 #include "tests/unit/server/running_broker.h"
 #include "tests/unit/server/wire_client.h"
 
@@ -24,9 +25,9 @@ class QueueDeletion : public testing::TestWithParam<std::uint16_t> {
   void on_queue(const std::function<void(Loop&, QueueHost&)>& task) {
     for (std::uint16_t i = 0; i < broker_.loops(); ++i) {
       broker_.run_on(i, [&task](Loop& home) {
-        for (const auto& host : home.queues()) {
-          if (host != nullptr && host->identity().name == "q") return task(home, *host);
-        }
+        queues_of(home).for_each([&](QueueHost& host) {
+          if (host.identity().name == "q") task(home, host);
+        });
       });
     }
   }
@@ -40,7 +41,8 @@ class QueueDeletion : public testing::TestWithParam<std::uint16_t> {
   void settle_down() {
     for (int turn = 0; turn < 3; ++turn) {
       for (std::uint16_t i = 0; i < broker_.loops(); ++i) {
-        broker_.run_on(i, [](Loop& loop) { loop.durable().store().journal().sync(); });
+        broker_.run_on(
+            i, [](Loop& loop) { journal_of(loop).commit_point().store().journal().sync(); });
       }
     }
   }
@@ -110,7 +112,7 @@ TEST_P(QueueDeletion, ConsumerThatWaitedForAQueueThatWentIsToldSo) {
   begin(/*if_empty=*/false);
   consume();
   settle_down();
-  on_queue([](Loop& home, QueueHost& host) { home.remove_queue(host.id()); });
+  on_queue([](Loop& home, QueueHost& host) { queues_of(home).remove(host.id()); });
   EXPECT_EQ(client_.expect<protocol::ChannelClose>().reply_code, 404);
 }
 

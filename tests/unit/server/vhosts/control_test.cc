@@ -6,6 +6,10 @@
 #include <memory>
 #include <string>
 
+#include "server/queues/home_queues.h"
+#include "server/queues/loop_routes.h"
+#include "server/vhosts/queue_deletion.h"
+#include "server/vhosts/queues.h"
 #include "tests/unit/server/running_broker.h"
 
 namespace leveret::server {
@@ -18,7 +22,7 @@ class ControlTest : public testing::Test {
   template <typename Result>
   struct Answer {
     std::shared_ptr<std::promise<Result>> promise = std::make_shared<std::promise<Result>>();
-    Control::Reply<Result> reply() const {
+    Reply<Result> reply() const {
       return [to = promise](Loop&, const Result& result) { to->set_value(result); };
     }
     Result wait() const { return promise->get_future().get(); }
@@ -27,22 +31,23 @@ class ControlTest : public testing::Test {
   ControlTest() {
     on_control([](Control& control) {
       for (const ConnectionId id : {kFirst, kSecond}) {
-        control.connection_opened({id, 0, "test", "guest", "/", ""});
+        control.connections.open({id, 0, "test", "guest", "/", ""});
       }
     });
   }
   ~ControlTest() override {
     on_control([](Control& control) {
-      for (const ConnectionId id : {kFirst, kSecond}) control.connection_closed(id, nullptr);
+      for (const ConnectionId id : {kFirst, kSecond})
+        close_connection(control, id, [](Loop&, Done) {});
     });
   }
 
   void on_control(const std::function<void(Control&)>& task) {
-    broker_.run_on(broker_.loops(), [&task](Loop& loop) { task(loop.broker().control()); });
+    broker_.run_on(broker_.loops(), [&task](Loop& loop) { task(loop.part<Control>()); });
   }
   QueueDeclared declare(const QueueDeclaration& wanted) {
     const Answer<QueueDeclared> answer;
-    on_control([&](Control& control) { control.declare_queue(wanted, answer.reply()); });
+    on_control([&](Control& control) { declare_queue(control, wanted, answer.reply()); });
     return answer.wait();
   }
   bool exists(QueueDeclaration queue) {
@@ -66,9 +71,9 @@ TEST_F(ControlTest, AnExclusiveQueueOutlivesTheConnectionThatHadItsNameBefore) {
   const Answer<QueueDeclared> declared;
   std::promise<void> closed;
   on_control([&](Control& control) {
-    control.delete_idle_queue("/", "lock", id, false);
-    control.declare_queue(lock, declared.reply());
-    control.connection_closed(kFirst, [&closed](Loop&) { closed.set_value(); });
+    delete_idle_queue(control, "/", "lock", id, false);
+    declare_queue(control, lock, declared.reply());
+    close_connection(control, kFirst, [&closed](Loop&, Done) { closed.set_value(); });
   });
   EXPECT_FALSE(declared.wait().error);
   closed.get_future().wait();
@@ -82,12 +87,12 @@ TEST_F(ControlTest, AnAutoDeleteQueueGoesThoughItsLastConsumerLeftDuringARefused
   jobs.auto_delete = true;
   const QueueId id = declare(jobs).id;
   broker_.run_on(id.loop, [&id](Loop& home) {
-    home.find_queue(id)->publish(queue::Message::create({"", "jobs", {}, 4}, "task"));
+    queues_of(home).find(id)->publish(queue::Message::create({"", "jobs", {}, 4}, "task"));
   });
   const Answer<QueueDeleted> deleted;
   on_control([&](Control& control) {
-    control.delete_queue({"/", "jobs", kFirst, false, true}, deleted.reply());
-    control.delete_idle_queue("/", "jobs", id, false);
+    delete_queue(control, {"/", "jobs", kFirst, false, true}, deleted.reply());
+    delete_idle_queue(control, "/", "jobs", id, false);
   });
   EXPECT_TRUE(deleted.wait().error) << "it is not empty";
   EXPECT_FALSE(exists(jobs));
@@ -103,27 +108,27 @@ TEST_F(ControlTest, MessagesFindAQueueWhoseDeletionIsRefusedAllTheTime) {
     const QueueId id = declare(jobs).id;
     const Answer<QueueDeleted> deleted;
     on_control([&](Control& control) {
-      control.delete_queue({"/", "jobs", kFirst, false, true}, deleted.reply());
+      delete_queue(control, {"/", "jobs", kFirst, false, true}, deleted.reply());
     });
     // The first look at the queue is on its way, or over.
     on_control([](Control&) {});
     const auto message = queue::Message::create({"", "jobs", {}, 4}, "task");
     broker_.run_on(id.loop, [&](Loop& home) {
-      if (QueueHost* host = home.find_queue(id)) host->publish(message);
+      if (QueueHost* host = queues_of(home).find(id)) host->publish(message);
     });
     auto answer = deleted.promise->get_future();
     while (answer.wait_for(std::chrono::seconds(0)) != std::future_status::ready) {
       broker_.run_on(id.loop, [&](Loop& home) {
-        const bool there = home.find_queue(id) != nullptr;
-        const bool found = home.find_vhost("/")->routes->find_queue("jobs").has_value();
+        const bool there = queues_of(home).find(id) != nullptr;
+        const bool found = routes_of(home).find("/")->routes->find_queue("jobs").has_value();
         EXPECT_TRUE(found || !there);
       });
     }
     if (answer.get().error) {
       ++refused;
       on_control([&](Control& control) {
-        control.delete_queue({"/", "jobs", kFirst, false, false},
-                             [](Loop&, const QueueDeleted&) {});
+        delete_queue(control, {"/", "jobs", kFirst, false, false},
+                     [](Loop&, const QueueDeleted&) {});
       });
     }
   }

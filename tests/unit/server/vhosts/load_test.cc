@@ -4,6 +4,8 @@
 
 #include "config/metadata_database.h"
 #include "server/vhosts/control.h"
+#include "server/vhosts/queue_deletion.h"
+#include "server/vhosts/queues.h"
 #include "tests/unit/server/running_broker.h"
 
 namespace leveret::server {
@@ -24,8 +26,9 @@ TEST(ControlLoad, AQueueWithArgumentsThatAreNoLongerValidIsStillThereForItsMessa
   jobs.passive = true;
   std::promise<bool> found;
   broker.run_on(broker.loops(), [&](Loop& loop) {
-    loop.broker().control().declare_queue(
-        jobs, [&found](Loop&, const QueueDeclared& declared) { found.set_value(!declared.error); });
+    declare_queue(loop.part<Control>(), jobs, [&found](Loop&, const QueueDeclared& declared) {
+      found.set_value(!declared.error);
+    });
   });
   EXPECT_TRUE(found.get_future().get());
 }

@@ -1,4 +1,4 @@
-#include "server/net/transport.h"
+#include "server/net/tcp_transport.h"
 
 #include <array>
 #include <cerrno>
@@ -37,39 +37,33 @@ std::string endpoint_text(const tcp::endpoint& endpoint) {
   return plain(endpoint.address()).to_string() + ":" + std::to_string(endpoint.port());
 }
 
-boost::system::error_code last_error() {
-  return {errno, boost::system::system_category()};
+Transport::Status status_of(int error) {
+  return error == EAGAIN ? Transport::Status::kWait : Transport::Status::kLost;
 }
 
 }  // namespace
 
-Transport::Transport(int descriptor) : descriptor_(descriptor) {
+TcpTransport::TcpTransport(int descriptor) : descriptor_(descriptor) {
   // Replies are gathered per turn, so waiting for more would only add delay.
   const int on = 1;
   ::setsockopt(descriptor_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   const tcp::endpoint peer = endpoint_of(descriptor_, ::getpeername);
-  peer_host_ = plain(peer.address()).to_string();
   peer_is_loopback_ = plain(peer.address()).is_loopback();
   name_ = endpoint_text(peer) + " -> " + endpoint_text(endpoint_of(descriptor_, ::getsockname));
 }
 
-Transport::Transport(Transport&& from) noexcept
-    : descriptor_(std::exchange(from.descriptor_, -1)),
-      name_(std::move(from.name_)),
-      peer_host_(std::move(from.peer_host_)),
-      peer_is_loopback_(from.peer_is_loopback_) {}
-
-std::size_t Transport::read(char* into, std::size_t room, boost::system::error_code* error) {
+Transport::Result TcpTransport::read(char* into, std::size_t room) {
   for (;;) {
     const ssize_t n = ::recv(descriptor_, into, room, 0);
-    if (n > 0) return static_cast<std::size_t>(n);
+    const auto bytes = static_cast<std::size_t>(n);
+    // TCP gives all that it has, so a short read saves the call that would find nothing.
+    if (n > 0) return {bytes, bytes < room ? Status::kWait : Status::kMore};
     if (n < 0 && errno == EINTR) continue;
-    *error = n == 0 ? boost::asio::error::make_error_code(boost::asio::error::eof) : last_error();
-    return 0;
+    return {0, n == 0 ? Status::kClosed : status_of(errno)};
   }
 }
 
-std::size_t Transport::write(OutputQueue& output, boost::system::error_code* error) {
+Transport::Result TcpTransport::write(OutputQueue& output) {
   std::array<iovec, OutputQueue::kGatherMax> vectors;
   std::size_t total = 0;
   while (!output.empty()) {
@@ -79,21 +73,20 @@ std::size_t Transport::write(OutputQueue& output, boost::system::error_code* err
     const ssize_t n = ::sendmsg(descriptor_, &message, MSG_NOSIGNAL);
     if (n < 0) {
       if (errno == EINTR) continue;
-      *error = last_error();
-      return total;
+      return {total, status_of(errno)};
     }
     output.consume(static_cast<std::size_t>(n));
     total += static_cast<std::size_t>(n);
   }
-  return total;
+  return {total, Status::kMore};
 }
 
-void Transport::acknowledge() {
+void TcpTransport::acknowledge() {
   const int on = 1;
   ::setsockopt(descriptor_, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof on);
 }
 
-void Transport::close() {
+void TcpTransport::close() {
   if (descriptor_ >= 0) ::close(std::exchange(descriptor_, -1));
 }
 

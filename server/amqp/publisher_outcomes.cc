@@ -1,0 +1,144 @@
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "config/refusals.h"
+#include "server/amqp/publisher.h"
+#include "server/amqp/session.h"
+#include "server/amqp/sessions.h"
+#include "server/queues/home_queues.h"
+
+// What a publisher learns of its messages: confirms, and the commit of a transaction.
+namespace leveret::server {
+namespace {
+
+// After this long a client has noted what it has published.
+constexpr std::int64_t kPublishNotedUs = 250;
+
+// Whether all of these queues are gone. One of another loop is taken to be there.
+bool none_left(Loop& loop, const std::vector<QueueId>& queues) {
+  return !queues.empty() && std::none_of(queues.begin(), queues.end(), [&](const QueueId& id) {
+    return id.loop != loop.index() || queues_of(loop).find(id) != nullptr;
+  });
+}
+
+}  // namespace
+
+void Publisher::settle_publish(std::uint64_t tag, bool accepted) {
+  session_.loop().assert_home();
+  confirms_.settle(tag, accepted);
+  mark_confirms();
+}
+
+void Publisher::mark_confirms() {
+  session_.loop().assert_home();
+  if (confirms_.has_replies() && !std::exchange(confirms_marked_, true)) {
+    session_.mark_confirms(channel_);
+  }
+}
+
+bool Publisher::last_publish_is_noted() {
+  const auto now = session_.loop().clock().now_us();
+  if (std::exchange(last_publish_seen_, confirms_.last()) != confirms_.last()) {
+    last_publish_seen_us_ = now;
+  } else if (now - last_publish_seen_us_ >= kPublishNotedUs) {
+    return true;
+  }
+  Loop& here = session_.loop();
+  here.call_at(here.now() + 1, [to = channel_.address()](Loop& loop) {
+    Channel* channel = sessions_of(loop).find_channel(to);
+    if (channel != nullptr) channel->publisher().mark_confirms();
+  });
+  return false;
+}
+
+void Publisher::write_confirms(bool all) {
+  session_.loop().assert_home();
+  confirms_marked_ = false;
+  if (!confirms_.has_replies()) return;
+  if (!all) all = last_publish_is_noted();
+  std::vector<Confirms::Reply> replies;
+  confirms_.take_replies(&replies, all);
+  for (const Confirms::Reply& reply : replies) {
+    if (reply.nack) {
+      session_.write(channel_.id(),
+                     protocol::BasicNack{
+                         .delivery_tag = reply.tag, .multiple = reply.multiple, .requeue = true});
+    } else {
+      session_.write(channel_.id(),
+                     protocol::BasicAck{.delivery_tag = reply.tag, .multiple = reply.multiple});
+    }
+  }
+}
+
+// A transaction's messages cannot go to the disk. At the watermark the publisher would be blocked
+// before its commit, and everybody else with it, for good.
+bool Publisher::charge_transaction(const queue::Message& message, std::size_t queues) {
+  if (tx_publishes_.empty()) tx_bytes_ = 0;
+  tx_bytes_ += queue::memory_of(message) + queues * sizeof(queue::Entry);
+  const std::uint64_t most = session_.settings().memory.delivery_budget;
+  if (tx_bytes_ <= most || tx_publishes_.empty()) return true;
+  fail(config::precondition_error("transaction takes more than " + std::to_string(most >> 20) +
+                                  " MiB of memory; commit more often, or raise memory_watermark"));
+  return false;
+}
+
+void Publisher::note_missing(std::vector<std::string>* names) const {
+  const exchange::RouteSnapshot& routes = *session_.vhost()->routes;
+  const auto note = [&](const std::string& key) {
+    if (!routes.find_queue(key)) names->push_back(key);
+  };
+  note(incoming_.routing_key);
+  for (const std::string& key : incoming_.extra_keys) note(key);
+  std::sort(names->begin(), names->end());
+  names->erase(std::unique(names->begin(), names->end()), names->end());
+}
+
+// A message is routed when it is published, to names of queues. Which queues have them counts when
+// it is committed, as in RabbitMQ.
+void Publisher::find_queues_again(std::vector<PendingPublish>* publishes) const {
+  const exchange::RouteSnapshot& now = *session_.vhost()->routes;
+  std::map<std::uint64_t, exchange::RouteSnapshot::Replaced> replaced;  // by version
+  for (PendingPublish& pending : *publishes) {
+    const std::uint64_t version = pending.routes->version();
+    if (version == now.version()) continue;
+    const auto [since, fresh] = replaced.try_emplace(version);
+    if (fresh) since->second = now.replaced_since(*pending.routes);
+    std::erase_if(pending.queues, [&replaced = since->second](QueueId& queue) {
+      const auto at = replaced.find(queue);
+      if (at == replaced.end()) return false;
+      if (at->second) queue = *at->second;
+      return !at->second;
+    });
+    for (const std::string& name : pending.missing) {
+      if (const auto queue = now.find_queue(name)) pending.queues.push_back(*queue);
+    }
+  }
+}
+
+std::uint32_t Publisher::commit(bool* refused) {
+  session_.loop().assert_home();
+  std::uint32_t outcomes = 0;
+  std::vector<PendingPublish> publishes = std::exchange(tx_publishes_, {});
+  find_queues_again(&publishes);
+  for (PendingPublish& pending : publishes) {
+    const bool unroutable =
+        pending.queues.empty() ? !pending.replied : none_left(session_.loop(), pending.queues);
+    if (pending.mandatory && unroutable) return_unroutable(pending.message);
+    remember(pending.histories, pending.message, pending.routes->version());
+    outcomes += publish_to(pending.message, 1, pending.queues, refused);
+  }
+  return outcomes;
+}
+
+void Publisher::discard() {
+  session_.loop().assert_home();
+  tx_publishes_.clear();
+  incoming_.message.reset();
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,206 @@
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <spdlog/spdlog.h>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "protocol/whole_publish.h"
+#include "server/amqp/session.h"
+#include "server/amqp/sessions.h"
+#include "server/queues/paging.h"
+
+// When a session reads, and how what it has read reaches the state machine.
+namespace leveret::server {
+namespace {
+
+// Under way to queues of other loops for one publisher.
+constexpr std::uint64_t kInFlightBytes = std::uint64_t{1024} * 1024;
+
+}  // namespace
+
+bool Session::may_read() const {
+  return life_ == Life::kClosed || (!has_ended() && !input_waits() && !output_.replies_wait());
+}
+
+bool Session::input_waits() const {
+  return pause_ != Pause::kNone || (gate_.holds() && !lingers()) ||
+         (gate_.has_published() && paging_of(*loop_).holds_publishers()) ||
+         in_flight_bytes_ > kInFlightBytes;
+}
+
+void Session::resume_reading() {
+  loop_->assert_home();
+  if (!input_.is_wanted() && may_read() && input_.want()) sessions_of(*loop_).events().again(id_);
+}
+
+void Session::on_event(const SocketEvents::Event& event) {
+  loop_->assert_home();
+  if (event.writable && output_.note_writable()) write_output();
+  if (has_ended()) return;
+  // What has come shows that the client lives, even if it has to wait.
+  if (event.readable) last_read_ = loop_->now();
+  if (input_.take_event(event) && may_read()) {
+    // A session reads once a turn. Output is written between turns, so with more reads a consumer
+    // of the same messages would get them late.
+    read_once();
+    resume_reading();
+  }
+  if (is_moving()) touch_output();
+  // A blocked publisher is not read, so the end of its stream would not be met before the alarm's.
+  // What it has sent behind the publish that waits is for nobody: its confirms cannot reach it.
+  if (input_.hung_up() && gate_.holds() && !sessions_of(*loop_).alarm().empty()) {
+    end("closed by the client while it was blocked");
+  }
+}
+
+void Session::read_once() {
+  Sessions& sessions = sessions_of(*loop_);
+  // What is read and then held takes memory.
+  std::size_t most = gate_.watches() ? SocketInput::kLagReadMax : SocketInput::kReadMost;
+  if (!sessions.alarm().empty()) most = SocketInput::kLagReadMin;
+  const SocketInput::Read read = input_.read(*transport_, sessions.read_buffer(), most);
+  if (read.status == Transport::Status::kClosed) return end("closed by the client");
+  if (read.status == Transport::Status::kLost) return end("connection lost");
+  if (read.bytes == 0) return;
+  loop_->traffic().bytes += read.bytes;
+  handle_input(read.input);
+  // connection.tune-ok has no answer. A client whose socket has Nagle's algorithm on would keep
+  // connection.open back for the 40 ms that the kernel may wait for one.
+  if (life_ == Life::kHandshake && output_.empty()) transport_->acknowledge();
+}
+
+void Session::handle_input(std::string_view input) {
+  // The client may have sent more behind its connection.close.
+  if (life_ == Life::kClosed) return input_.keep({});
+  gate_.reopen();
+  while (pause_ == Pause::kNone && !has_ended() && !output_.holds_request()) {
+    if ((gate_.watches() || client_.channels_max >= 0) && !passes_gate(input)) break;
+    if (take_whole_publish(&input)) continue;
+    const std::string_view before = input;
+    fsm_.resume(&input, output_.buffer(), &step_);
+    if (!handle_step(step_)) break;
+    // The state machine keeps nothing of a method without content, so that can be read again.
+    if (pause_ == Pause::kMoveAndRepeat) input = before;
+  }
+  if (has_ended()) return;
+  input_.keep(input);
+  touch_output();
+}
+
+bool Session::take_whole_publish(std::string_view* input) {
+  protocol::WholePublish publish;
+  if (!protocol::cut_whole_publish(*input, fsm_.frame_max(), &publish)) return false;
+  auto* channel = static_cast<Channel*>(fsm_.ready_context(publish.channel));
+  if (channel == nullptr || !channel->publisher().on_whole_publish(publish)) return false;
+  input->remove_prefix(publish.bytes);
+  return true;
+}
+
+void Session::go_on() {
+  if (has_ended()) return;
+  if (!input_.kept().empty()) handle_input(input_.kept());
+  resume_reading();
+  touch_output();
+}
+
+void Session::go_on_later() {
+  loop_->send(loop_->index(), Task([id = id_](Loop& loop) {
+                if (Session* session = sessions_of(loop).find(id)) session->go_on();
+              }));
+}
+
+void Session::release_input() {
+  loop_->assert_home();
+  if (std::exchange(pause_, Pause::kNone) != Pause::kNone) go_on_later();
+}
+
+bool Session::passes_gate(std::string_view input) {
+  if (input.size() < kMethodStartBytes) return true;
+  const ChannelId channel{protocol::load_u16(input.data() + 1)};
+  if (begins_with<protocol::ChannelOpen>(input)) check_channel_limit(channel);
+  using State = PublishGate::ChannelState;
+  State state = fsm_.channel_open(channel) ? State::kInContent : State::kClosed;
+  if (fsm_.ready_context(channel) != nullptr) state = State::kReady;
+  const PublishGate::Verdict verdict = gate_.look(input, state);
+  if (verdict == PublishGate::Verdict::kPass) return true;
+  tell_of_alarm();
+  if (verdict != PublishGate::Verdict::kSlowed) return false;
+  if (gate_.times_slowed() == 1) {
+    spdlog::info("connection {} ({}): publishes faster than the limit of {}, slowed down", name(),
+                 user(), gate_.slowed_by()->owner());
+  }
+  // The less is read at a time, the less waits here instead of with the client.
+  input_.note_lag(Lag::kSlow);
+  return false;
+}
+
+void Session::tokens_back() {
+  loop_->assert_home();
+  gate_.tokens_back();
+  go_on();
+}
+
+void Session::on_alarm_changed() {
+  loop_->assert_home();
+  const bool alarm = !sessions_of(*loop_).alarm().empty();
+  gate_.set_alarm(alarm);
+  tell_of_alarm();
+  if (!alarm && is_open() && gate_.has_published()) go_on_later();
+}
+
+void Session::tell_of_alarm() {
+  const auto notice = is_open() ? gate_.take_notice() : PublishGate::Notice::kNone;
+  if (notice == PublishGate::Notice::kNone) return;
+  const std::string& reason = sessions_of(*loop_).alarm();
+  const bool blocked = notice == PublishGate::Notice::kBlocked;
+  if (blocked) spdlog::warn("connection {} ({}): publisher blocked, {}", name(), user(), reason);
+  if (!client_capability("connection.blocked")) return;
+  if (blocked) return write(ChannelId{0}, protocol::ConnectionBlocked{reason});
+  write(ChannelId{0}, protocol::ConnectionUnblocked{});
+}
+
+void Session::check_channel_limit(ChannelId channel) {
+  if (client_.channels_max < 0 || !client_.channels || !fsm_.running() ||
+      fsm_.channel_open(channel) ||
+      client_.channels->load(std::memory_order_relaxed) < client_.channels_max) {
+    return;
+  }
+  fail(ChannelId{0}, protocol::make_error(protocol::ReplyCode::kNotAllowed,
+                                          "number of channels opened for user '" + client_.user +
+                                              "' has reached the maximum allowed user limit of (" +
+                                              std::to_string(client_.channels_max) + ")"));
+}
+
+void Session::note_fan_out(std::size_t queues) {
+  loop_->assert_home();
+  constexpr std::size_t kEntriesAtOnce = 65536;
+  fanned_out_ += queues;
+  if (fanned_out_ < kEntriesAtOnce || pause_ != Pause::kNone) return;
+  fanned_out_ = 0;
+  hold_input();
+  loop_->send(loop_->index(), Task([id = id_](Loop& loop) { resume_fan_out(loop, id); }));
+}
+
+void Session::resume_fan_out(Loop& loop, ConnectionId id) {
+  Session* session = sessions_of(loop).find(id);
+  if (session == nullptr || !session->is_open()) return;
+  session->pause_ = Pause::kNone;
+  if (!session->input_waits()) return session->go_on();
+  session->hold_input();
+  loop.call_at(loop.now() + 1, [id](Loop& later) { resume_fan_out(later, id); });
+}
+
+void Session::on_published(const PublishedMail& mail) {
+  loop_->assert_home();
+  const bool was_full = in_flight_bytes_ > kInFlightBytes;
+  in_flight_bytes_ -= std::min(mail.bytes, in_flight_bytes_);
+  if (mail.publish_seq != 0) {
+    if (Channel* channel = find_channel(mail.to)) channel->on_published(mail);
+  }
+  if (was_full && in_flight_bytes_ <= kInFlightBytes) resume_reading();
+  if (is_moving()) touch_output();
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,71 @@
+#include "server/queues/home_queues.h"
+
+#include <cstddef>
+#include <utility>
+
+#include "server/durability/turn_journal.h"
+#include "server/queues/publishing.h"
+
+namespace leveret::server {
+namespace {
+
+// Deliveries that one queue makes before others get their turn: more than the messages of 16 bytes
+// that a turn reads, so that a backlog shrinks while its consumers keep up.
+constexpr std::size_t kPumpBudget = 32768;
+
+}  // namespace
+
+HomeQueues::HomeQueues(Loop& loop, OnIdle on_idle, QueueWatcher* watcher)
+    : loop_(loop), on_idle_(std::move(on_idle)), watcher_(watcher), dead_letters_(loop) {
+  loop.on_mail<PublishMail>([&loop](const PublishMail& mail) { publish_from_mail(loop, mail); });
+  loop.on_mail<SettleMail>([this](const SettleMail& mail) {
+    if (QueueHost* host = find(mail.queue)) host->settle(mail.kind, mail.seqs);
+  });
+  loop.on_mail<CreditMail>([this](const CreditMail& mail) {
+    if (QueueHost* host = find(mail.queue)) host->return_window(mail.consumer, mail.bytes);
+  });
+  loop.at(Step::kDeliver, [this] { deliver(); });
+  loop.at(Step::kCloseQueues, [this] { for_each([](QueueHost& host) { host.unmark_rest(); }); });
+  loop.busy_while([this] { return may_deliver(); });
+}
+
+void HomeQueues::add(const QueueIdentity& identity, const config::QueueSettings& settings) {
+  loop_.assert_home();
+  const std::size_t index = identity.id.index;
+  if (index >= queues_.size()) queues_.resize(index + 1);
+  queues_[index] = std::make_unique<QueueHost>(loop_, identity, settings);
+}
+
+void HomeQueues::remove(const QueueId& id) {
+  loop_.assert_home();
+  QueueHost* host = find(id);
+  if (host == nullptr) return;
+  host->end_deletion(/*stays=*/false);
+  queues_[id.index].reset();
+}
+
+std::vector<QueueState> HomeQueues::states() const {
+  loop_.assert_home();
+  std::vector<QueueState> all;
+  for_each([&all](const QueueHost& host) { all.push_back(host.state()); });
+  return all;
+}
+
+// A delivery is not given out before its record can be written.
+bool HomeQueues::may_deliver() const {
+  return !dirty_.empty() && !journal_of(loop_).is_stuck();
+}
+
+void HomeQueues::deliver() {
+  if (!may_deliver()) return;
+  delivering_.swap(dirty_);
+  for (const QueueId& id : delivering_) {
+    QueueHost* host = find(id);
+    if (host == nullptr) continue;
+    host->clear_dirty();
+    if (host->pump(kPumpBudget)) mark_dirty(*host);
+  }
+  delivering_.clear();
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,35 @@
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "server/loop/loop.h"
+
+namespace leveret::server {
+
+// How the consumers of a queue keep up with what is published to it.
+enum class Lag : std::uint8_t {
+  kNone,
+  kSlow,   // messages wait for them
+  kQuick,  // messages wait, but they could keep up if the loop gave them the time
+};
+
+// What is known at once of a publish.
+struct Published {
+  // Gone to other loops; PublishedMails give these bytes back.
+  std::uint64_t bytes_under_way = 0;
+  // PublishedMails with its number that are still to come.
+  std::uint32_t outcomes = 0;
+  bool refused = false;
+  Lag lag = Lag::kNone;
+};
+
+// Gives a routed message to its queues, on whichever loops they live. A crash leaves a persistent
+// one in all of them or in none. `seq`: its number on its channel; 0: nobody waits for the outcome.
+Published publish_to_queues(Loop& loop, const ChannelAddress& from, std::uint64_t seq,
+                            const queue::MessageRef& message, const std::vector<QueueId>& queues);
+
+// The other end, on the queue's loop.
+void publish_from_mail(Loop& home, const PublishMail& mail);
+
+}  // namespace leveret::server

@@ -1,0 +1,11 @@
+#pragma once
+
+#include "server/vhosts/control.h"
+
+namespace leveret::server {
+
+// Brings a configuration into force, at start and on every reload. Objects that exist with other
+// properties are kept and reported.
+void apply_configuration(Control& control, const config::Configuration& configuration);
+
+}  // namespace leveret::server

@@ -1,0 +1,37 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "config/policy.h"
+#include "config/yaml_loader.h"
+#include "server/vhosts/vhost.h"
+
+namespace leveret::server {
+
+// The policies of now, and what they make of a queue or an exchange. Immutable.
+class Policies {
+ public:
+  Policies() = default;
+  explicit Policies(const config::Configuration& configuration);
+
+  config::EffectiveQueue in_force(const Vhost& vhost, const std::string& name,
+                                  const config::QueueSettings& from_arguments) const;
+  // True: the exchange's spec has changed.
+  bool apply_to(const Vhost& vhost, ExchangeRecord* exchange) const;
+  const std::vector<config::PolicyDefinition>& list() const { return list_; }
+  const std::vector<config::PolicyDefinition>& operator_list() const { return operator_list_; }
+
+ private:
+  std::vector<config::PolicyDefinition> list_;
+  std::vector<config::PolicyDefinition> operator_list_;
+  config::PolicySet policies_;
+  config::Compatibility compatibility_;
+};
+
+// `fresh`: of an object that is new, about which nothing is said unless a policy applies.
+void log_policy(std::string_view kind, const Vhost& vhost, const std::string& name,
+                const config::EffectivePolicy& policy, bool fresh);
+
+}  // namespace leveret::server

@@ -1,0 +1,43 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <unordered_map>
+#include <vector>
+
+#include "protocol/base/ids.h"
+
+namespace leveret::server {
+
+// Decides on which loop a new queue lives, and gives it a place there.
+class QueueHomes {
+ public:
+  // What is remembered of a client that declares queues.
+  struct Declarer {
+    std::uint64_t queues_created = 0;
+    std::uint16_t home_of_queues = 0;  // of the last of them
+  };
+
+  explicit QueueHomes(std::uint16_t loops) : slots_(loops) {}
+
+  // Loops in turn, for queues that no client declares.
+  std::uint16_t take_home();
+  // For a queue that is not exclusive. `loop`: the client's.
+  std::uint16_t choose_home(Declarer& client, std::uint16_t loop) const;
+  // No id is given twice, although places are.
+  QueueId take_queue_id(std::uint16_t loop);
+  void release(const QueueId& id) { slots_[id.loop].free.push_back(id.index); }
+
+ private:
+  struct Slots {
+    std::uint32_t next = 0;
+    std::vector<std::uint32_t> free;
+    std::size_t used() const { return next - free.size(); }
+    std::unordered_map<std::uint32_t, std::uint32_t> generations;
+  };
+
+  std::vector<Slots> slots_;  // by loop
+  std::uint16_t next_home_ = 0;
+};
+
+}  // namespace leveret::server

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <utility>
+
+#include "server/net/transport.h"
+
+namespace leveret::server {
+
+// A stream in memory that hands out its input a record at a time, as TLS does.
+struct FakeTransport final : Transport {
+  Result read(char* into, std::size_t room) override {
+    const std::size_t bytes = input.copy(into, std::min(room, record));
+    input.erase(0, bytes);
+    return {bytes, input.empty() ? Status::kWait : Status::kMore};
+  }
+  Result write(OutputQueue& output) override {
+    const std::size_t bytes = std::min(output.size(), std::exchange(takes, 0));
+    output.consume(bytes);
+    return {bytes, output.empty() ? Status::kMore : Status::kWait};
+  }
+  void acknowledge() override {}
+  void close() override {}
+  int descriptor() const override { return -1; }
+  const std::string& name() const override { return label; }
+  bool peer_is_loopback() const override { return true; }
+
+  std::string input;
+  std::size_t record = SIZE_MAX;
+  std::size_t takes = 0;  // bytes, with the next write
+  std::string label = "fake";
+};
+
+}  // namespace leveret::server
