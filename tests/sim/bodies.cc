@@ -1,6 +1,10 @@
 #include "tests/sim/bodies.h"
 
 #include <cstring>
+#include <stdexcept>
+#include <vector>
+
+#include "protocol/properties.h"
 
 namespace leveret::sim {
 namespace {
@@ -31,6 +35,25 @@ std::optional<Id> read_body(std::string_view body) {
     if (body[i] != pattern(id, i)) return std::nullopt;
   }
   return id;
+}
+
+Lineage lineage_of(const queue::Message& message) {
+  const std::optional<Id> id = read_body(message.body());
+  if (!id) throw std::runtime_error("a body is corrupt");
+  Lineage lineage{*id};
+  protocol::BasicProperties properties;
+  protocol::parse_properties(message.properties(), &properties);
+  if (!properties.headers) return lineage;
+  std::vector<protocol::FieldTable> oldest_first;
+  const auto deaths = properties.headers->find("x-death")->array();
+  for (const auto& death : *deaths) oldest_first.insert(oldest_first.begin(), *death.table());
+  for (const protocol::FieldTable& death : oldest_first) {
+    lineage.parent = lineage.id;
+    lineage.died_in = std::stoull(std::string(*death.find("queue")->string()));
+    // The entry has the time, so a message that dies again after a crash makes another letter.
+    lineage.id = lineage.id * 0x9E3779B97F4A7C15u + std::hash<std::string_view>{}(death.bytes());
+  }
+  return lineage;
 }
 
 }  // namespace leveret::sim

@@ -11,9 +11,7 @@ using namespace queue::store;
 
 Found found(const RestoredQueue& queue, MessageSeq seq, const Message& message,
             std::uint32_t count) {
-  const auto id = read_body(message.body());
-  if (!id) throw Violation("seq " + std::to_string(seq.value) + " is restored with a corrupt body");
-  return {*id, seq.value, count, seq.value <= queue.delivered_up_to};
+  return {lineage_of(message).id, seq.value, count, seq.value <= queue.delivered_up_to};
 }
 
 }  // namespace

@@ -58,6 +58,13 @@ Copy& Ledger::at_seq(QueueName queue, std::uint64_t seq) {
   return q.copies.at(at->second);
 }
 
+void Ledger::confirmed(Id id) {
+  for (auto& [queue_name, queue] : queues_) {
+    Copy* copy = find(queue_name, id);
+    if (copy != nullptr && copy->persistent) copy->publish.stage = Stage::kSafe;
+  }
+}
+
 void Ledger::asked(const Note& note) {
   Copy* copy = find(note.queue, note.id);
   if (copy == nullptr) return;
@@ -84,7 +91,7 @@ void Ledger::written(const std::vector<Note>& notes, queue::store::JournalPositi
     if (copy == nullptr) continue;
     switch (note.kind) {
       case Note::Kind::kPublish:
-        copy->publish = {Stage::kWritten, at};
+        if (copy->publish.stage == Stage::kAsked) copy->publish = {Stage::kWritten, at};
         break;
       case Note::Kind::kSettle:
         if (copy->settle.stage == Stage::kAsked) copy->settle = {Stage::kWritten, at};
@@ -100,16 +107,10 @@ void Ledger::written(const std::vector<Note>& notes, queue::store::JournalPositi
   }
 }
 
-void Ledger::check_delivery(QueueName queue, std::uint64_t seq, std::string_view body,
-                            bool redelivered) {
-  const auto id = read_body(body);
-  if (!id) {
-    throw Violation("queue " + std::to_string(queue) + " delivered a corrupt body, seq " +
-                    std::to_string(seq));
-  }
-  Copy* copy = find(queue, *id);
+void Ledger::check_delivery(QueueName queue, std::uint64_t seq, Id id, bool redelivered) {
+  Copy* copy = find(queue, id);
   if (copy == nullptr) {
-    throw Violation("queue " + std::to_string(queue) + " delivered message " + std::to_string(*id) +
+    throw Violation("queue " + std::to_string(queue) + " delivered message " + std::to_string(id) +
                     " that it was not given");
   }
   if (copy->seq != seq) throw Violation(name(queue, *copy) + " has another seq");
@@ -270,6 +271,7 @@ void Ledger::take_recovered(const FoundQueues& found) {
     for (auto& [id, copy] : queue.copies) {
       const auto at = here.find(id);
       copy.moved_to.clear();
+      copy.moved_by_one_record = true;
       if (at == here.end()) {
         copy.live = Copy::Live::kGone;
         if (possible(copy.publish) && !possible(copy.settle) && damaged_) copy.damaged = true;
@@ -277,7 +279,8 @@ void Ledger::take_recovered(const FoundQueues& found) {
         continue;
       }
       queue.by_seq[copy.seq] = id;
-      copy.live = Copy::Live::kReady;
+      // From this count on a message is dead and kept; see LOG_FORMAT.md.
+      copy.live = at->second.count >= 0x7FFFFFFC ? Copy::Live::kGone : Copy::Live::kReady;
       copy.publish.stage = Stage::kSafe;
       copy.settle = {};
       copy.settled_elsewhere = false;

@@ -53,7 +53,7 @@ struct Copy {
   std::vector<std::pair<std::uint32_t, Progress>> counts;  // of returns, as written
   // Dead letters that took its place.
   std::vector<std::pair<QueueName, Id>> moved_to;
-  bool moved_by_one_record = false;
+  bool moved_by_one_record = true;
 };
 
 // Something the store was told in a turn.
@@ -102,10 +102,12 @@ class Ledger {
   }
   Copy& at_seq(QueueName queue, std::uint64_t seq);
 
+  // Its publisher was told that the message is safe.
+  void confirmed(Id id);
   void asked(const Note& note);
   void written(const std::vector<Note>& notes, queue::store::JournalPosition at);
   // A client sees the delivery: it must be the message that is due.
-  void check_delivery(QueueName queue, std::uint64_t seq, std::string_view body, bool redelivered);
+  void check_delivery(QueueName queue, std::uint64_t seq, Id id, bool redelivered);
   std::uint64_t ready(QueueName queue) const;
   std::uint64_t ready_bytes(QueueName queue) const;
   // Those that are not persistent may go at any time, and nobody is told.

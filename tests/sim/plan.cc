@@ -29,7 +29,7 @@ config::QueueSettings draw_settings(Random& random) {
 
 Plan draw_plan(Random& random) {
   Plan plan;
-  plan.loops = chance(random, 40) ? 2 : 1;
+  plan.loops = 1 + below(random, 3);
   plan.journal_file_bytes = std::uint64_t{4096} << below(random, 4);
   plan.journal_bytes = plan.journal_file_bytes * static_cast<std::uint64_t>(between(random, 2, 5));
   // What is written again must not fill the journal at once.
@@ -49,7 +49,11 @@ Plan draw_plan(Random& random) {
   for (std::size_t i = 0; i + 1 < queues; ++i) {
     if (!chance(random, 45)) continue;
     QueuePlan& queue = plan.queues[i];
-    queue.settings.dead_letter_exchange = "dead";
+    queue.settings.dead_letter_exchange = "dead-" + std::to_string(i);
+    if (chance(random, 30)) {
+      queue.settings.dead_letter_strategy = config::DeadLetterStrategy::kAtLeastOnce;
+      queue.settings.overflow = config::Overflow::kRejectPublish;
+    }
     for (std::size_t to = i + 1; to < queues; ++to) {
       if (chance(random, 50)) queue.dead_letters_to.push_back(to);
     }

@@ -10,6 +10,7 @@ namespace leveret::sim {
 
 using namespace queue;
 using namespace queue::store;
+using Settlement = server::SettleMail::Kind;
 
 Simulation::Simulation(std::uint64_t seed)
     : random_(seed), disk_(seed), plan_(draw_plan(random_)), rots_(chance(10)) {}
@@ -27,10 +28,10 @@ void Simulation::run() {
   drain();
 }
 
-Host* Simulation::any_host(std::size_t loop) {
-  std::vector<Host*> here;
+Clients* Simulation::any_clients(std::size_t loop) {
+  std::vector<Clients*> here;
   for (const QueuePlan& queue : plan_.queues) {
-    if (queue.loop == loop) here.push_back(life_->host(queue.name));
+    if (queue.loop == loop) here.push_back(life_->clients(queue.name));
   }
   return here.empty() ? nullptr : here[below(here.size())];
 }
@@ -50,6 +51,8 @@ void Simulation::boot() {
       ledger_.check_recovered(inspected.queues, crash_);
       found = std::move(inspected.queues);
     }
+    // Dead letters of two lives differ by their times.
+    clock_.set_forward(1000);
     clock_.boot(static_cast<MonotonicMs>(below(1'000'000)));
     if (chance(25)) disk_.crash_after(1 + below(10));
     try {
@@ -67,13 +70,14 @@ void Simulation::boot() {
   booted_before_ = true;
   crash_ = {};
   for (const QueuePlan& queue : plan_.queues) life_->add_queue(queue);
-  for (const QueuePlan& queue : plan_.queues) life_->host(queue.name)->restore();
+  life_->publish_routes();
   life_->store().drop_unclaimed();
-  for (const QueuePlan& queue : plan_.queues) life_->host(queue.name)->check_counts();
+  for (const QueuePlan& queue : plan_.queues) life_->clients(queue.name)->check_counts();
 }
 
 void Simulation::end_life(bool power_cut) {
   if (life_) crash_.durable = life_->journal().durable();
+  for (std::size_t i = 0; life_ && i < life_->loops(); ++i) life_->books(i).note_moves();
   life_.reset();
   disk_.clear_faults();
   disk_.set_capacity(std::uint64_t{1} << 40);
@@ -171,14 +175,14 @@ void Simulation::step() {
         for (std::uint64_t n = below(4); n > 0; --n) work(loop);
       });
       for (const QueuePlan& queue : plan_.queues) {
-        if (queue.loop == loop) life_->host(queue.name)->check_counts();
+        if (queue.loop == loop) life_->clients(queue.name)->check_counts();
       }
   }
 }
 
 void Simulation::work(std::size_t loop) {
-  Host* host = any_host(loop);
-  if (host == nullptr) return publish(loop);
+  Clients* clients = any_clients(loop);
+  if (clients == nullptr) return publish(loop);
   switch (below(42)) {
     default:
       return publish(loop);
@@ -189,7 +193,7 @@ void Simulation::work(std::size_t loop) {
     case 1:
     case 2:
     case 3:
-      return host->get(chance(30));
+      return clients->get(chance(30));
     case 4:
     case 5:
     case 6:
@@ -197,15 +201,18 @@ void Simulation::work(std::size_t loop) {
     case 8:
     case 9:
     case 10:
-      return settle_some(*host);
+      return settle_some(*clients);
     case 11:
-    case 12:
-      return host->consume(chance(20), static_cast<std::uint16_t>(below(6)));
+    case 12: {
+      const std::size_t where = chance(60) ? loop : below(life_->loops());
+      const bool no_ack = chance(20);
+      return clients->consume(where, no_ack, static_cast<std::uint16_t>(below(6)));
+    }
     case 13:
-      if (host->consumers() > 0) host->cancel(below(host->consumers()));
+      if (clients->consumers() > 0) clients->cancel(below(clients->consumers()));
       return;
     case 14:
-      if (chance(30)) host->purge();
+      if (chance(30)) clients->purge();
       return;
     case 15:
       if (chance(20)) replace_queue(loop);
@@ -214,13 +221,12 @@ void Simulation::work(std::size_t loop) {
     case 17:
     case 18:
     case 19:
-      return host->page_out(1 + below(20000));
-    case 20:
-      return host->on_timer();
+      clients->host().page_out(1 + below(20000), plan_.page_sizes);
+      return;
     case 21:
       return undeliver(loop);
     case 22:
-      if (chance(20)) change_settings(*host);
+      if (chance(20)) change_settings(*clients);
       return;
   }
 }
@@ -235,49 +241,51 @@ void Simulation::publish(std::size_t loop) {
   Message::Parts parts;
   parts.exchange = "x";
   parts.routing_key = "key";
+  parts.properties = std::string_view("\0\0", 2);
   parts.persistent = chance(88);
   parts.priority = static_cast<std::uint8_t>(below(6));
   if (chance(8)) parts.expiration_ms = static_cast<std::int64_t>(below(chance(20) ? 1 : 3000));
   life_->publish(loop, parts, kBodyMin + below(plan_.body_max), queues);
 }
 
-void Simulation::settle_some(Host& host) {
-  if (host.held().empty()) return;
+void Simulation::settle_some(Clients& clients) {
+  if (clients.held().empty()) return;
   // Their consumer is gone.
-  if (chance(4)) return host.requeue(std::vector(host.held()));
+  if (chance(4)) return clients.settle(Settlement::kRequeue, clients.held());
   std::vector<std::uint64_t> seqs;
   const std::uint64_t wanted = 1 + below(4);
-  for (std::uint64_t seq : host.held()) {
+  for (std::uint64_t seq : clients.held()) {
     if (chance(60)) seqs.push_back(seq);
     if (seqs.size() == wanted) break;
   }
   switch (below(8)) {
     case 0:
-      for (std::uint64_t seq : seqs) host.reject(seq);
-      return;
+      return clients.settle(Settlement::kReject, seqs);
     case 1:
     case 2:
-      return host.requeue(seqs);
+      return clients.settle(Settlement::kRequeue, seqs);
     default:
-      for (std::uint64_t seq : seqs) host.ack(seq);
+      return clients.settle(Settlement::kAck, seqs);
   }
 }
 
 // A client of this loop acknowledges messages of a queue of another.
 void Simulation::ack_elsewhere(std::size_t loop) {
   for (const QueuePlan& queue : plan_.queues) {
-    Host& host = *life_->host(queue.name);
-    if (queue.loop == loop || host.held().empty() || !chance(50)) continue;
-    return life_->ack_elsewhere(loop, host, host.held()[below(host.held().size())]);
+    Clients& clients = *life_->clients(queue.name);
+    if (queue.loop == loop || clients.held().empty() || !chance(50)) continue;
+    return clients.ack_elsewhere(loop, clients.held()[below(clients.held().size())]);
   }
 }
 
-void Simulation::undeliver(std::size_t index) {
-  Life::Loop& loop = life_->loop(index);
-  if (loop.deliveries.empty() || loop.deliveries.back().no_ack) return;
-  const Life::Delivery last = loop.deliveries.back();
-  loop.deliveries.pop_back();
-  if (Host* host = life_->host(last.queue)) host->undeliver(last.seq);
+void Simulation::undeliver(std::size_t loop) {
+  std::vector<Life::Delivery>& output = life_->output(loop);
+  if (output.empty() || output.back().no_ack) return;
+  const Life::Delivery last = output.back();
+  Clients* clients = life_->clients(last.queue);
+  if (clients == nullptr || clients->host().id().loop != loop) return;
+  output.pop_back();
+  clients->settle(Settlement::kUndeliver, {last.seq});
 }
 
 void Simulation::replace_queue(std::size_t loop) {
@@ -289,21 +297,22 @@ void Simulation::replace_queue(std::size_t loop) {
     queue.name = plan_.new_name(queue.durable);
     ledger_.add_queue(queue.name, queue.settings.delivery_limit.has_value());
     life_->add_queue(queue);
+    life_->publish_routes();
     return;
   }
 }
 
-void Simulation::change_settings(Host& host) {
-  config::QueueSettings settings = host.core().settings();
+void Simulation::change_settings(Clients& clients) {
+  config::QueueSettings settings = clients.host().settings();
   if (chance(50)) {
     settings.message_ttl_ms = chance(50) ? std::optional<std::int64_t>(below(3000)) : std::nullopt;
   } else {
     settings.max_length = chance(50) ? std::optional<std::int64_t>(below(40)) : std::nullopt;
   }
   for (QueuePlan& queue : plan_.queues) {
-    if (queue.name == host.name()) queue.settings = settings;
+    if (queue.name == clients.name()) queue.settings = settings;
   }
-  host.change_settings(settings);
+  clients.host().apply_settings(settings);
 }
 
 // The end.
@@ -312,22 +321,26 @@ void Simulation::drain() {
   trace("drain");
   life_->settle_down();
   for (int round = 0; round < 10000; ++round) {
-    bool empty = true;
     for (const QueuePlan& queue : plan_.queues) {
-      Host& host = *life_->host(queue.name);
+      Clients& clients = *life_->clients(queue.name);
       life_->turn(queue.loop, [&] {
-        if (chance(20)) host.page_out(1 + below(20000));
-        for (std::uint64_t n = 1 + below(20); n > 0; --n) host.get(false);
+        // A kept letter whose queues never take it would stay for ever.
+        config::QueueSettings settings = queue.settings;
+        settings.dead_letter_strategy = config::DeadLetterStrategy::kAtMostOnce;
+        if (round >= 2) clients.host().apply_settings(settings);
+        if (chance(20)) clients.host().page_out(1 + below(20000), plan_.page_sizes);
+        for (std::uint64_t n = 1 + below(20); n > 0; --n) clients.get(false);
       });
-      life_->turn(queue.loop, [&] {
-        for (std::uint64_t seq : std::vector(host.held())) host.ack(seq);
-      });
-      host.check_counts();
-      const QueueCounts counts = host.core().counts();
-      empty &= counts.ready == 0 && counts.unacked == 0;
+      life_->turn(queue.loop, [&] { clients.settle(Settlement::kAck, clients.held()); });
+      clients.check_counts();
     }
     life_->settle_down();
-    if (empty) return check_disk_is_released();
+    const auto is_empty = [this](const QueuePlan& queue) {
+      const QueueCounts counts = life_->clients(queue.name)->host().counts();
+      return counts.ready + counts.unacked + counts.dead == 0;
+    };
+    if (std::all_of(plan_.queues.begin(), plan_.queues.end(), is_empty))
+      return check_disk_is_released();
   }
   throw Violation("a queue cannot be drained");
 }

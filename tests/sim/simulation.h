@@ -24,11 +24,11 @@ class Simulation {
   void step();
   void work(std::size_t loop);
   void publish(std::size_t loop);
-  void settle_some(Host& host);
+  void settle_some(Clients& clients);
   void ack_elsewhere(std::size_t loop);
   void undeliver(std::size_t loop);
   void replace_queue(std::size_t loop);
-  void change_settings(Host& host);
+  void change_settings(Clients& clients);
   void inject_fault();
   void fill_disk();
   void end_life(bool power_cut);
@@ -38,7 +38,7 @@ class Simulation {
 
   bool chance(unsigned percent) { return queue::store::chance(random_, percent); }
   std::uint64_t below(std::uint64_t n) { return queue::store::below(random_, n); }
-  Host* any_host(std::size_t loop);
+  Clients* any_clients(std::size_t loop);
 
   queue::store::Random random_;
   FakeDisk disk_;
