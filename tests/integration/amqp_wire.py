@@ -12,7 +12,8 @@ from amqp_codec import (FRAME_BODY, FRAME_END, FRAME_HEADER, FRAME_HEARTBEAT, FR
                         PROTOCOL_HEADER, SPEC, WITH_CONTENT, Reader, frame, header_payload, ids, method_payload,
                         octets)
 
-TIMEOUT = 5.0
+# For what must come. Only a hang reaches it: no test passes or fails by how fast the machine is.
+TIMEOUT = 60.0
 ALL_CAPABILITIES = {
     "publisher_confirms": True, "exchange_exchange_bindings": True, "basic.nack": True,
     "consumer_cancel_notify": True, "connection.blocked": True, "authentication_failure_close": True,
@@ -367,7 +368,7 @@ class Channel:
         parts = [frame(FRAME_METHOD, self.number, payload),
                  frame(FRAME_HEADER, self.number, header_payload(len(body), properties))]
         parts += [frame(FRAME_BODY, self.number, body[at:at + step]) for at in range(0, len(body), step)]
-        self.connection.send(b"".join(parts), timeout=20)
+        self.connection.send(b"".join(parts), timeout=60)
 
     def queue(self, name="", **options):
         """Declare a queue and return its name."""

@@ -59,7 +59,7 @@ class Daemon:
     def write_config(self, text):
         self.config.write_text(text, encoding="utf-8")
 
-    def start(self, timeout=20):
+    def start(self, timeout=60):
         """Start the broker, for the first time or again on what it left behind."""
         before = len(self.output()) if self.log.exists() else 0
         with self.log.open("ab") as log:
@@ -81,7 +81,7 @@ class Daemon:
     def output(self):
         return self.log.read_text(encoding="utf-8", errors="replace")
 
-    def wait_log(self, text, timeout=5, start=0):
+    def wait_log(self, text, timeout=60, start=0):
         """Wait until the log, from offset `start` on, contains the text; returns that part."""
         limit = time.monotonic() + timeout
         while text not in (part := self.output()[start:]):
@@ -100,7 +100,7 @@ class Daemon:
     def check_alive(self):
         assert self.process.poll() is None, f"the daemon died:\n{self.output()[-5000:]}"
 
-    def wait_exit(self, timeout=10):
+    def wait_exit(self, timeout=60):
         """The daemon ends by itself with code 0, and no sanitizer complained."""
         try:
             code = self.process.wait(timeout)

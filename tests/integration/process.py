@@ -5,7 +5,7 @@ from contextlib import contextmanager
 
 from daemon import binary
 
-TIMEOUT = 20
+TIMEOUT = 60
 
 
 def addresses(log):

@@ -24,7 +24,7 @@ def kill(channel, queue, *bodies):
     channel.sync()
 
 
-def soon(channel, queue, count, timeout=5):
+def soon(channel, queue, count, timeout=60):
     """Takes so many messages as they come, and no more come."""
     bodies = [channel.get_soon(queue, timeout=timeout).body.decode() for _ in range(count)]
     time.sleep(1.2)

@@ -222,7 +222,7 @@ def test_methods_out_of_turn_in_the_handshake_never_get_through(connect, state):
         waiting.append(connection)
     for connection in waiting:
         try:
-            connection.wait(0, "connection.close", timeout=6)
+            connection.wait(0, "connection.close", timeout=60)
         except SocketClosed:
             pass
         assert not connection.inbox, "the broker went on with the handshake"

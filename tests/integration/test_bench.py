@@ -110,7 +110,7 @@ def test_hold_keeps_everything_until_it_is_told(broker, observer, name, mode, qu
         assert observer.exists("queue", queue)
         if end == "signal":
             bench.terminate()
-        output, errors = bench.communicate(timeout=20)
+        output, errors = bench.communicate(timeout=60)
     assert bench.returncode == 0, errors
     assert json.loads(output)[mode] == 10
     assert not observer.exists("queue", queue)
@@ -118,6 +118,6 @@ def test_hold_keeps_everything_until_it_is_told(broker, observer, name, mode, qu
 
 def test_a_broker_that_is_not_there_is_an_error(name):
     done = subprocess.run([str(binary().parent / "leveret-bench"), "mixed", "--port", "1", "--json"],
-                          capture_output=True, text=True, timeout=20)
+                          capture_output=True, text=True, timeout=60)
     assert done.returncode == 1
     assert "cannot connect" in json.loads(done.stdout)["failure"]

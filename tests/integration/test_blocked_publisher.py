@@ -146,7 +146,7 @@ def test_a_large_message_waits_at_its_content_header(start_daemon, connect):
     sent = offer(channel, body, 1.5)
     assert sent < len(body) / 2
     unblock(daemon, channel)
-    channel.connection.send(body[sent:], timeout=30)
+    channel.connection.send(body[sent:], timeout=60)
     channel.await_ready(queue, 1)
 
 
@@ -163,9 +163,9 @@ def test_a_large_message_that_was_begun_comes_in_slowly(start_daemon, connect):
     assert sent < len(huge) / 2
     second.connection.send(large)
     expect_blocked(second)
-    connect(daemon.address).channel().await_ready(queue, 2, timeout=30)
+    connect(daemon.address).channel().await_ready(queue, 2, timeout=60)
     unblock(daemon, first)
-    first.connection.send(huge[sent:], timeout=30)
+    first.connection.send(huge[sent:], timeout=60)
     first.await_ready(queue, 3)
 
 
@@ -218,7 +218,7 @@ def test_a_dead_client_is_noticed_while_it_is_blocked(start_daemon, connect):
     channel.queue("gone-with-it", exclusive=True)
     daemon.reload(FULL, RELOADED)
     expect_blocked(channel)
-    connect(daemon.address).own_soon("gone-with-it", timeout=20)
+    connect(daemon.address).own_soon("gone-with-it", timeout=60)
 
 
 @pytest.mark.parametrize("mebibytes", [0, 40])
@@ -228,4 +228,4 @@ def test_one_that_dies_is_noticed_without_heartbeats(blocked, connect, mebibytes
     channel.queue("mine", exclusive=True)
     offer(channel, begin_large(channel, queue, mebibytes), 0.5)
     channel.connection.drop()
-    assert connect(daemon.address).own_soon("mine", timeout=30) == "mine"
+    assert connect(daemon.address).own_soon("mine", timeout=60) == "mine"

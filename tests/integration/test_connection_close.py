@@ -30,7 +30,7 @@ def test_close_ok_comes_behind_all_that_waits_for_the_client(connect, name):
     for _ in range(20):
         reader.frame(FRAME_HEARTBEAT, 0, b"")
         time.sleep(0.01)
-    reader.wait(0, "connection.close-ok", timeout=30)
+    reader.wait(0, "connection.close-ok", timeout=60)
     assert any(method.name == "basic.deliver" for _, method in reader.inbox)
     writer.await_ready(queue, 300)
 
@@ -103,7 +103,7 @@ def test_a_lost_connection_counts_once_toward_the_delivery_limit(connect, name):
         lost.channel().consume(queue)
     for number in range(8):
         watcher.publish("", queue, str(number))
-    limit = time.monotonic() + 10
+    limit = time.monotonic() + 60
     while sum(method.name == "basic.deliver" for _, method in lost.inbox) < 8:
         assert time.monotonic() < limit
         lost.read(1)

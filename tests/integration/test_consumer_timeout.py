@@ -47,7 +47,7 @@ def test_a_delivery_that_is_not_acknowledged_in_time_closes_its_channel(start_da
     channel.consume(queue, tag="ct")
     channel.deliveries(3)
     channel.ack(1)
-    closed(channel, 2, "consumer 'ct'", queue, 1000, timeout=15)
+    closed(channel, 2, "consumer 'ct'", queue, 1000, timeout=60)
     assert time.monotonic() - begin >= 1
     # The rest of the connection lives, and everything comes back.
     assert [(m.body, m.redelivered) for m in other.empty(queue)] == [(b"b", True), (b"c", True)]

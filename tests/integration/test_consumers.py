@@ -242,7 +242,7 @@ def test_the_next_active_consumer_goes_on_in_order(connect, name):
             + frame(FRAME_BODY, publisher.number, b"%04d" % number) for number in range(5000)))
         first.delivery()
         first.connection.reset()
-        bodies = [next_one.delivery(timeout=20).body for _ in range(5000)]
+        bodies = [next_one.delivery(timeout=60).body for _ in range(5000)]
         assert [int(body) for body in bodies] == list(range(5000))
 
 

@@ -36,7 +36,7 @@ def test_user_and_password_may_stand_in_files(tmp_path, monkeypatch, form):
 def test_a_password_that_is_not_there_stops_the_start(tmp_path, variables, reason):
     (tmp_path / "empty").write_text("\n")
     result = subprocess.run([binary().resolve(), "--port", "0", "--data-dir", "data"], env=variables, cwd=tmp_path,
-                            capture_output=True, text=True, timeout=20, check=False)
+                            capture_output=True, text=True, timeout=60, check=False)
     assert result.returncode == 1
     assert reason in result.stderr
 

@@ -18,7 +18,7 @@ NOBODY = 65534
 def start_and_fail(data, *options, **settings):
     """Starts a broker that must end with code 1, and returns what it says on standard error."""
     command = [str(binary()), "--port", "0", "--data-dir", str(data), *options]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=20, stdin=subprocess.DEVNULL, **settings)
+    result = subprocess.run(command, capture_output=True, text=True, timeout=60, stdin=subprocess.DEVNULL, **settings)
     assert result.returncode == 1, result.stdout + result.stderr
     assert result.stderr.startswith(f"data directory {data}: "), result.stderr
     return result.stderr
@@ -102,7 +102,7 @@ def test_owner_and_mode_are_named_where_it_is_not_writable(reachable, program):
     data = reachable / "data"
     data.mkdir(mode=0o755)
     command = [str(program), "--port", "0", "--data-dir", str(data)]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=20, stdin=subprocess.DEVNULL, user=NOBODY,
+    result = subprocess.run(command, capture_output=True, text=True, timeout=60, stdin=subprocess.DEVNULL, user=NOBODY,
                             group=NOBODY, extra_groups=[], cwd="/")
     assert result.returncode == 1, result.stdout + result.stderr
     assert "is not writable for nobody (user 65534): it belongs to root (user 0) and has mode 0755" in result.stderr
@@ -123,7 +123,7 @@ def test_messages_that_another_user_has_written_are_not_taken_for_damaged(start_
         if not file.name.startswith("journal-"):
             os.chown(file, NOBODY, NOBODY)
     command = [str(program), "--port", "0", "--data-dir", str(daemon.data)]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=20, stdin=subprocess.DEVNULL, user=NOBODY,
+    result = subprocess.run(command, capture_output=True, text=True, timeout=60, stdin=subprocess.DEVNULL, user=NOBODY,
                             group=NOBODY, extra_groups=[], cwd="/")
     assert result.returncode == 1, result.stdout + result.stderr
     assert result.stderr.startswith(f"data directory {daemon.data}: open journal-"), result.stderr
@@ -169,7 +169,7 @@ def test_without_one_it_is_where_this_user_may_write(reachable, program, system)
     finally:
         process.terminate()
         try:
-            process.communicate(timeout=20)
+            process.communicate(timeout=60)
         finally:
             process.kill()
         assert process.wait() == 0
@@ -181,12 +181,12 @@ def test_checking_and_asking_touch_no_directory(tmp_path):
     config.write_text(CONFIG)
     for action in (["--check-config"], ["ping", "--port", "1"], ["--help"], ["--version"]):
         subprocess.run([str(binary()), *action, "--config", str(config), "--data-dir", str(tmp_path / "data")],
-                       capture_output=True, timeout=20, stdin=subprocess.DEVNULL, check=False)
+                       capture_output=True, timeout=60, stdin=subprocess.DEVNULL, check=False)
         assert not (tmp_path / "data").exists(), action
 
 
 def test_the_lock_is_not_needed_to_ask(start_daemon):
     daemon = start_daemon()
     result = subprocess.run([str(binary()), "ping", "--port", str(daemon.address[1]), "--data-dir", str(daemon.data)],
-                            capture_output=True, timeout=20, stdin=subprocess.DEVNULL, check=False)
+                            capture_output=True, timeout=60, stdin=subprocess.DEVNULL, check=False)
     assert result.returncode == 0, result.stderr

@@ -248,7 +248,7 @@ def test_what_was_confirmed_waits_over_a_restart(start_daemon, connect, number):
     channel = connect(daemon.address).channel()
     assert channel.get_soon("q").body == b"1"
     assert channel.ready("amq.delayed-x") == 2 or time.monotonic() - sent > 2.4
-    assert channel.get_soon("q", timeout=10).body == b"2500"
+    assert channel.get_soon("q", timeout=60).body == b"2500"
     assert channel.ready("amq.delayed-x") == 1
     channel.refused("queue.delete", 403, queue="amq.delayed-x")
 

@@ -161,7 +161,7 @@ def test_a_fast_publisher_does_not_use_up_what_is_left(small_disk, connect):
     for _ in range(sent):
         delivery = reader.delivery()
         reader.send("basic.ack", delivery_tag=delivery.delivery_tag)
-    channel.connection.wait(0, "connection.unblocked", timeout=10)
+    channel.connection.wait(0, "connection.unblocked", timeout=60)
     channel.sync()
 
 
@@ -177,7 +177,7 @@ def test_what_was_consumed_leaves_the_journal_when_the_disk_is_low(small_disk, c
     reader.consume(queue)
     for _ in range(sent):
         reader.send("basic.ack", delivery_tag=reader.delivery().delivery_tag)
-    channel.connection.wait(0, "connection.unblocked", timeout=20)
+    channel.connection.wait(0, "connection.unblocked", timeout=60)
     reader.await_ready(idle, 1)
 
 
@@ -188,11 +188,11 @@ def test_a_message_that_the_disk_has_no_room_for_is_refused_and_holds_up_nobody(
     fill_up(small_disk, LIMIT_MIB + 16)
     channel.publish("", queue, bytes((LIMIT_MIB + 24) * MIB), delivery_mode=2)
     channel.closed_with(311, f"CONTENT_TOO_LARGE - message size {(LIMIT_MIB + 24) * MIB} is larger than what is "
-                             "free on the disk", "basic.publish", timeout=20)
+                             "free on the disk", "basic.publish", timeout=60)
     other.call("confirm.select")
     other.publish("", queue, b"small", delivery_mode=2)
     other.wait("basic.ack")
     # What goes to no disk may be as large as ever.
     transient = queue_of(other)
     other.publish("", transient, bytes((LIMIT_MIB + 24) * MIB))
-    other.wait("basic.ack", timeout=20)
+    other.wait("basic.ack", timeout=60)

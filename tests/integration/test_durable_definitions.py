@@ -413,7 +413,7 @@ def test_definitions_of_a_later_version_are_refused(daemon):
             octets += b"".join(bytes(8) + column.to_bytes(8, "little") for column in row)
             database.execute("UPDATE meta SET version = ?, checksum = ?", (later, zlib.crc32(octets)))
     command = [str(binary()), "--config", str(daemon.config), "--port", "0", "--data-dir", str(daemon.data)]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=20, stdin=subprocess.DEVNULL)
+    result = subprocess.run(command, capture_output=True, text=True, timeout=60, stdin=subprocess.DEVNULL)
     assert result.returncode == 1
     assert f"definitions.db: has version {later} of the format, written by a later Leveret" in result.stderr
     for name in ("definitions.db", "definitions.mirror.db"):
@@ -428,7 +428,7 @@ def test_the_data_directory_is_created_for_this_user_alone(daemon):
 def test_a_data_directory_that_cannot_be_created_is_a_clear_error(daemon, tmp_path):
     (tmp_path / "file").write_text("")
     command = [str(binary()), "--port", "0", "--data-dir", str(tmp_path / "file" / "data")]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=20, stdin=subprocess.DEVNULL)
+    result = subprocess.run(command, capture_output=True, text=True, timeout=60, stdin=subprocess.DEVNULL)
     assert result.returncode == 1
     assert f"data directory {tmp_path}/file/data: {tmp_path}/file is not a directory" in result.stderr
 

@@ -40,7 +40,7 @@ def test_a_publisher_is_blocked_at_the_watermark_and_goes_on_below_it(start_daem
     time.sleep(0.5)
     assert other.ready(queue) == 1
     daemon.reload(CONFIG, "configuration reloaded")
-    publisher.connection.wait(0, "connection.unblocked", timeout=10)
+    publisher.connection.wait(0, "connection.unblocked", timeout=60)
     other.await_ready(queue, 2)
 
 
@@ -136,7 +136,7 @@ def test_memory_of_a_backlog_that_is_gone_goes_back_to_the_system(start_daemon, 
     channel.await_ready(queue, 1500)
     assert resident_mib(daemon) > before + 100
     channel.call("queue.purge", queue=queue)
-    limit = time.monotonic() + 30
+    limit = time.monotonic() + 60
     while resident_mib(daemon) > before + 20:
         assert time.monotonic() < limit, f"{resident_mib(daemon)} MiB are still in use, {before} before"
         time.sleep(0.5)

@@ -5,6 +5,7 @@ import time
 import pytest
 from amqp_codec import longstr, shortstr
 from amqp_wire import ClosedByBroker, SocketClosed
+from daemon import CONFIG
 
 SERVER_CAPABILITIES = {
     "publisher_confirms", "exchange_exchange_bindings", "basic.nack", "consumer_cancel_notify",
@@ -95,14 +96,11 @@ def test_wrong_amqplain_credentials_name_that_mechanism(connect):
 
 
 @pytest.mark.better
-def test_a_refused_login_is_answered_within_about_a_second(connect):
-    begin = time.monotonic()
-    connection = connect(password="wrong", capabilities={}, until="start-ok")
-    try:
-        connection.wait(0, "connection.close", timeout=10)
-    except SocketClosed:
-        pass
-    assert time.monotonic() - begin < 5
+def test_a_refused_login_does_not_wait_for_the_handshake_timeout(start_daemon, connect):
+    daemon = start_daemon(CONFIG.replace("handshake_timeout: 10s", "handshake_timeout: 600s"))
+    connection = connect(daemon.address, password="wrong", capabilities={}, until="start-ok")
+    with pytest.raises(SocketClosed):
+        connection.wait(0, "connection.close")
 
 
 def test_a_client_without_the_capability_loses_the_connection_when_refused(connect):
@@ -168,7 +166,7 @@ def test_a_connection_that_sends_nothing_is_closed_after_the_handshake_timeout(c
     silent, partial, started = connect.socket(), connect.socket(), connect(until="start")
     partial.send(b"AMQP\x00")
     begin = time.monotonic()
-    silent.wait_end(25)
+    silent.wait_end()
     assert 8 <= time.monotonic() - begin
     partial.wait_end()
     started.wait_end()

@@ -15,7 +15,7 @@ def test_heartbeats_are_sent_and_required_only_when_negotiated(connect):
     off, answering, busy, silent = (connect(heartbeat=value) for value in (0, 2, 2, 2))
     channel = busy.channel()
     silent_end = None
-    while (now := time.monotonic() - begin) < 6.5 or silent_end is None and now < 15:
+    while (now := time.monotonic() - begin) < 6.5 or silent_end is None and now < 60:
         answering.frame(FRAME_HEARTBEAT, 0, b"")
         channel.send("channel.flow", active=True)
         for connection in (off, answering, busy, silent):
@@ -42,7 +42,7 @@ def test_the_broker_sends_at_half_the_interval_while_idle(connect):
         connection.read(0.3)
         connection.frame(FRAME_HEARTBEAT, 0, b"")
         came += [time.monotonic() - begin] * (connection.heartbeats - len(came))
-        assert time.monotonic() - begin < 15, came
+        assert time.monotonic() - begin < 60, came
     # A busy machine may be late, but not each time.
     assert came[3] > 3 and min(later - earlier for earlier, later in pairwise(came)) < 1.8, came
 
@@ -60,7 +60,7 @@ def test_a_dead_client_is_noticed_while_a_large_answer_waits_for_it(connect, nam
         client.frame(FRAME_HEARTBEAT, 0, b"")
         time.sleep(0.2)
         assert other.ready(queue) == 0, "a client that sent heartbeats was cut"
-    other.await_ready(queue, 1, timeout=20)
+    other.await_ready(queue, 1, timeout=60)
 
 
 def test_a_broker_that_was_held_up_does_not_blame_its_clients(start_daemon):

@@ -98,7 +98,7 @@ def test_a_message_above_the_maximum_size_closes_the_channel(connection):
         channel.body(part)
         sent += len(part)
     channel.closed_with(406, "PRECONDITION_FAILED - message size 134217729 is larger than configured max size "
-                        "134217728", "basic.publish", timeout=20)
+                        "134217728", "basic.publish", timeout=60)
 
 
 def test_an_unfinished_message_is_forgotten_with_its_connection(connect, name):

@@ -91,7 +91,7 @@ def test_workers_that_publish_their_results_bring_a_backlog_down(small, connect)
     worker.call("basic.qos", prefetch_count=10)
     worker.consume(jobs)
     for _ in range(2000):
-        delivery = worker.delivery(timeout=30)
+        delivery = worker.delivery(timeout=60)
         worker.publish("", results, b"ok", delivery_mode=2)
         worker.ack(delivery.delivery_tag)
     worker.await_ready(results, 2000)

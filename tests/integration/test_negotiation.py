@@ -39,7 +39,7 @@ def test_a_tune_ok_outside_the_limits_is_refused_with_a_reason(connect, field, v
 def test_a_tune_ok_outside_the_limits_never_leads_to_an_open_connection(connect):
     opened = [connect(until="tune-ok", **{field: value}) for field, value, _ in TUNE_ERRORS]
     for connection in opened:
-        connection.wait_end(6)
+        connection.wait_end()
         assert not any(method.name == "connection.open-ok" for _, method in connection.inbox)
 
 

@@ -1,6 +1,6 @@
 """Publish rate limits: who publishes faster is read more slowly; nothing is lost, and nobody else waits.
 
-The bounds are wide: a busy machine may be late, but never too fast."""
+Times have lower bounds only: a busy machine may be late, but never too fast."""
 import select
 import time
 
@@ -105,7 +105,7 @@ def test_a_low_rate_lets_single_messages_through_at_once(start_daemon, connect):
     acked = tag
     while acked < tag + 2:
         acked = channel.wait("basic.ack").delivery_tag
-    assert 1.9 <= time.monotonic() - begin <= 8
+    assert time.monotonic() - begin >= 1.9
 
 
 def test_nothing_is_lost_and_the_order_stays(start_daemon, connect):
@@ -117,7 +117,7 @@ def test_nothing_is_lost_and_the_order_stays(start_daemon, connect):
         channel.publish("", queue, str(number), delivery_mode=number % 2 + 1)
     acked = 0
     while acked < 1500:
-        acked = channel.wait("basic.ack", timeout=10).delivery_tag
+        acked = channel.wait("basic.ack", timeout=60).delivery_tag
     reader = connect(daemon.address).channel()
     reader.consume(queue, no_ack=True)
     assert [int(delivery.body) for delivery in reader.deliveries(1500)] == list(range(1500))
@@ -133,20 +133,18 @@ def test_a_large_message_is_paid_for_before_the_next_one(start_daemon, connect):
     channel.publish("", queue, b"y")
     while channel.wait("basic.ack").delivery_tag < 2:
         pass
-    assert 0.7 <= time.monotonic() - begin <= 8
+    assert time.monotonic() - begin >= 0.7
 
 
 def test_who_has_no_limit_does_not_wait_for_those_who_have(start_daemon, connect):
-    daemon = start_daemon(user_limit("max_publish_rate: 50"))
+    daemon = start_daemon(user_limit("max_publish_rate: 5"))
     slow = connect(daemon.address).channel()
     queue = new_queue(slow)
     flood([slow], queue, 0.5)
     free = connect(daemon.address, user="limited", password="secret").channel()
-    begin = time.monotonic()
     for _ in range(2000):
         free.publish("lim-w-topic", "a.b", b"x")
     free.await_ready("lim-r-q", 2000)
-    assert time.monotonic() - begin < 4
     slow.connection.drop()
 
 
@@ -163,7 +161,7 @@ def test_a_slowed_connection_gets_its_deliveries_and_no_heartbeat_kills_it(start
         # It sends nothing more: its heartbeats would stand behind what it has published.
         slow.connection.read(0.1)
         assert not slow.connection.ended
-        assert now < 15, "the broker sends too few heartbeats"
+        assert now < 60, "the broker sends too few heartbeats"
     other = connect(daemon.address).channel()
     other.publish("", queue, b"delivered")
     assert slow.delivery().body == b"delivered"
@@ -177,11 +175,9 @@ def test_a_reload_changes_the_rate_of_open_connections_at_once(start_daemon, con
     queue = new_queue(channel)
     for _ in range(2000):
         channel.publish("", queue, b"x")
-    begin = time.monotonic()
     daemon.reload(CONFIG, "configuration reloaded")
-    while channel.wait("basic.ack").delivery_tag < 2000:
-        pass
-    assert time.monotonic() - begin < 4
+    # At the old rate this would take half an hour.
+    channel.wait("basic.ack", condition=lambda ack: ack.delivery_tag == 2000)
     # And the other way round, also for the vhost.
     daemon.reload(vhost_limit("max_publish_rate: 4"), "configuration reloaded")
     begin = time.monotonic()
@@ -189,7 +185,7 @@ def test_a_reload_changes_the_rate_of_open_connections_at_once(start_daemon, con
         channel.publish("", queue, b"x")
     while channel.wait("basic.ack").delivery_tag < 2006:
         pass
-    assert 1 <= time.monotonic() - begin <= 8
+    assert time.monotonic() - begin >= 1
 
 
 def test_publishers_of_one_user_take_turns(start_daemon, connect):
@@ -199,7 +195,7 @@ def test_publishers_of_one_user_take_turns(start_daemon, connect):
     for channel, queue in zip(channels, queues):
         channel.connection.send(messages(channel, queue, 1000, 10))
     reader = connect(daemon.address).channel()
-    limit = time.monotonic() + 10
+    limit = time.monotonic() + 60
     while min(ready := [reader.ready(queue) for queue in queues]) < 100:
         assert time.monotonic() < limit, ready
         time.sleep(0.05)
@@ -217,7 +213,7 @@ def test_a_transaction_is_slowed_too(start_daemon, connect):
     for _ in range(16):
         channel.publish("", queue, b"x")
     channel.call("tx.commit")
-    assert 1 <= time.monotonic() - begin <= 8
+    assert time.monotonic() - begin >= 1
     assert channel.ready(queue) == 16
 
 

@@ -114,7 +114,7 @@ def test_a_body_beyond_the_limit_is_null_and_counted(start_daemon, connect):
     channel.bind("a", "r", "", {"x-rule": "body IS NULL"})
     assert recipients(channel, "r", "a", "x" * 1024) == []
     assert recipients(channel, "r", "a", "x" * 1025) == ["a"]
-    daemon.wait_log("1 bodies too large to examine", timeout=30)
+    daemon.wait_log("1 bodies too large to examine", timeout=60)
 
 
 def test_a_wrong_rule_in_the_file_is_told_with_its_place(start_daemon):

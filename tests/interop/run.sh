@@ -13,7 +13,7 @@ set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 all_clients=(pika py-amqp kombu aio-pika celery queue-features librabbitmq amqp-tools amqp091-go bunny
   rabbitmq-java-client php-amqplib php-amqp amqplib)
-client_timeout=${LEVERET_INTEROP_TIMEOUT:-120}
+client_timeout=${LEVERET_INTEROP_TIMEOUT:-600}
 skip=${LEVERET_INTEROP_SKIP:-}
 skip=" ${skip//,/ } "
 table=
