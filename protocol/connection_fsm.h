@@ -72,8 +72,8 @@ struct ConnectionStep {
 // follows a step that waits for an answer (kAuthenticate, kOpen, kChannelClosing on its channel,
 // kConnectionClosing) is left in the input, kNeedMore, until the answer was given.
 //
-// Home loop: the session's. Memory: the client properties, no larger than one frame, and a few
-// words per open channel.
+// Used by its owner's thread alone. Memory: the client properties, no larger than one frame, and a
+// few words per open channel.
 class ConnectionFsm {
  public:
   explicit ConnectionFsm(const ServerOffer& offer);

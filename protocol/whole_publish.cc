@@ -34,7 +34,9 @@ bool cut(std::string_view* input, FrameType type, std::uint16_t channel, std::ui
 
 }  // namespace
 
-bool cut_whole_publish(std::string_view input, std::uint32_t frame_max, WholePublish* publish) {
+// Calls to cut() and substr() would take a sixth of all instructions of a relayed message.
+[[gnu::flatten]] bool cut_whole_publish(std::string_view input, std::uint32_t frame_max,
+                                        WholePublish* publish) {
   if (input.size() < kFrameHeaderBytes + kMethodIdBytes + kArgsBytesMin ||
       load_u32(input.data() + kFrameHeaderBytes) != kPublish) {
     return false;
