@@ -8,6 +8,7 @@ pytest.register_assert_rewrite("amqp_codec", "amqp_wire", "daemon")
 
 import amqp_wire  # noqa: E402
 from daemon import CONFIG, Daemon  # noqa: E402
+from standstill import pytest_runtest_protocol  # noqa: E402, F401
 
 _counter = itertools.count(1)
 EXTERNAL = os.environ.get("LEVERET_TEST_ADDRESS")

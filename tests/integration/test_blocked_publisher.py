@@ -190,6 +190,7 @@ def test_a_publish_on_a_channel_that_was_closed_is_ignored_at_once(blocked):
 
 
 @pytest.mark.slow
+@pytest.mark.timed
 def test_a_blocked_connections_heartbeats_are_read_and_none_kills_it(start_daemon, connect):
     daemon = start_daemon()
     reading, held = (connect(daemon.address, heartbeat=2).channel() for _ in range(2))
@@ -211,6 +212,7 @@ def test_a_blocked_connections_heartbeats_are_read_and_none_kills_it(start_daemo
     held.sync()
 
 
+@pytest.mark.timed
 def test_a_dead_client_is_noticed_while_it_is_blocked(start_daemon, connect):
     daemon = start_daemon()
     channel = connect(daemon.address, heartbeat=2).channel()

@@ -152,6 +152,7 @@ def test_a_timeout_by_policy_applies_to_consumers_that_are_there(start_daemon, c
     closed(channel, 1, "consumer 'ct'", queue)
 
 
+@pytest.mark.timed
 def test_a_policy_that_goes_takes_its_timeout_with_it(start_daemon, connect):
     daemon = start_daemon(policy("consumer-timeout: 3000"))
     channel = connect(daemon.address).channel()

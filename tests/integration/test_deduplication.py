@@ -73,6 +73,7 @@ def test_the_oldest_value_is_forgotten_when_the_cache_is_full(channel, x, bound)
     assert channel.bodies(bound) == list("abcda")
 
 
+@pytest.mark.timed
 def test_values_are_forgotten_when_their_time_is_over(channel, name):
     exchange = channel.exchange(name("x"), TYPE, arguments={"x-cache-size": 10, "x-cache-ttl": 400})
     queue = channel.queue(exclusive=True)
@@ -141,6 +142,7 @@ def test_other_exchanges_lead_to_it_and_from_it(channel, name, x, bound):
     assert channel.ready(bound) == channel.ready(last) == 1
 
 
+@pytest.mark.timed
 def test_a_delayed_exchange_deduplicates_when_the_delay_is_over(channel, name):
     exchange = channel.exchange(name("x"), "x-delayed-message",
                                 arguments={"x-delayed-type": TYPE, "x-cache-size": 5})

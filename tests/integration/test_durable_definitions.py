@@ -237,6 +237,7 @@ def test_an_auto_delete_exchange_that_went_stays_away(daemon, restart, connect):
     assert not channel_of(connect, daemon).exists("exchange", "kept")
 
 
+@pytest.mark.timed
 def test_an_expired_queue_stays_away(daemon, restart, connect):
     channel = channel_of(connect, daemon)
     channel.queue("q", durable=True, arguments={"x-expires": 100})

@@ -177,6 +177,7 @@ def test_a_body_size_that_can_never_be_accepted_is_refused_at_the_header(connect
 
 @pytest.mark.better
 @pytest.mark.parametrize("class_id,method_id", [(99, 1), (60, 999), (10, 99), (0, 0), (65535, 65535), (85, 12)])
+@pytest.mark.timed
 def test_an_unknown_method_is_a_command_invalid(connection, class_id, method_id):
     connection.channel()
     connection.frame(FRAME_METHOD, 1, struct.pack(">HH", class_id, method_id))
@@ -239,12 +240,14 @@ def test_a_protocol_header_on_an_open_connection_ends_it(connection):
     connection.answer_close(0, connection.wait(0, "connection.close"))
 
 
+@pytest.mark.timed
 def test_after_close_ok_the_tcp_connection_ends_promptly(connection):
     connection.frame(7, 0, b"")
     connection.closed_with(501)
     assert connection.wait_end() < 1
 
 
+@pytest.mark.timed
 def test_a_connection_error_ends_all_channels(connection):
     first, second = connection.channel(), connection.channel()
     first.body(b"x")

@@ -55,6 +55,7 @@ def test_the_0_9_protocol_header_is_accepted(connect):
     b"AMQP\x00\x01\x00\x00", b"AMQPxxxx", b"GET / HTTP/1.1\r\n\r\n",
     b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", b"\x00" * 16, b"\xff" * 64,
 ], ids=["0-9-2", "0-10-1", "sasl-1-0", "tls-1-0", "plain-1-0", "letters", "http", "tls", "zeros", "ones"])
+@pytest.mark.timed
 def test_a_bad_protocol_header_is_answered_with_the_right_one_and_close(connect, data):
     connection = connect.socket()
     connection.send(data)
@@ -114,6 +115,7 @@ def test_a_client_without_the_capability_loses_the_connection_when_refused(conne
 
 @pytest.mark.better
 @pytest.mark.parametrize("mechanism", ["EXTERNAL", "NO-SUCH-MECHANISM", "", "plain"])
+@pytest.mark.timed
 def test_a_mechanism_that_is_not_offered_is_refused_at_once(connect, mechanism):
     connection = connect(mechanism=mechanism, until="start-ok")
     close = connection.wait(0, "connection.close", timeout=1.6)
@@ -127,6 +129,7 @@ def test_a_mechanism_that_is_not_offered_is_refused_at_once(connect, mechanism):
     ("PLAIN", b""), ("PLAIN", b"guest"), ("PLAIN", b"\0guest"), ("PLAIN", b"admin\0guest\0guest"),
     ("AMQPLAIN", b"\x05LOGINS\xff\xff\xff\xff"), ("AMQPLAIN", b"garbage"), ("AMQPLAIN", b""),
 ], ids=["empty", "no zero", "one zero", "authorization id", "string past the end", "no table", "empty table"])
+@pytest.mark.timed
 def test_a_malformed_login_response_is_refused_at_once(connect, mechanism, response):
     connection = connect(mechanism=mechanism, response=response, until="start-ok")
     close = connection.wait(0, "connection.close", timeout=1.6)
@@ -140,6 +143,7 @@ def test_a_missing_vhost_is_not_allowed(connect):
     connection.closed_with(530, "NOT_ALLOWED - vhost no-such-vhost not found", "connection.open")
 
 
+@pytest.mark.timed
 def test_connection_close_is_answered_and_the_tcp_connection_can_end(connect):
     connection = connect()
     connection.method(0, "connection.close", reply_code=200)

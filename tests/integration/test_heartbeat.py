@@ -34,6 +34,7 @@ def test_heartbeats_are_sent_and_required_only_when_negotiated(connect):
     busy.check()
 
 
+@pytest.mark.timed
 def test_the_broker_sends_at_half_the_interval_while_idle(connect):
     begin = time.monotonic()
     connection = connect(heartbeat=2)
@@ -47,6 +48,7 @@ def test_the_broker_sends_at_half_the_interval_while_idle(connect):
     assert came[3] > 3 and min(later - earlier for earlier, later in pairwise(came)) < 1.8, came
 
 
+@pytest.mark.timed
 def test_a_dead_client_is_noticed_while_a_large_answer_waits_for_it(connect, name):
     """One that reads slowly, but shows that it lives, is left alone."""
     client, other = connect(heartbeat=2), connect().channel()
@@ -63,6 +65,7 @@ def test_a_dead_client_is_noticed_while_a_large_answer_waits_for_it(connect, nam
     other.await_ready(queue, 1, timeout=60)
 
 
+@pytest.mark.timed
 def test_a_broker_that_was_held_up_does_not_blame_its_clients(start_daemon):
     """A virtual machine may stop for a while, and a disk may: the clients' heartbeats wait in the sockets, those of more
     connections than the broker reads at once."""

@@ -1,4 +1,4 @@
-"""A small container: what queues hold goes to the disk, what clients hold is bounded, and nobody is blocked for good."""
+"""A small container: what queues hold goes to the disk, what clients hold is bounded, nobody is blocked for good."""
 import pytest
 from amqp_codec import FRAME_BODY, FRAME_HEADER, FRAME_METHOD, frame, header_payload, method_payload
 from amqp_wire import NoReply

@@ -29,6 +29,7 @@ TUNE_ERRORS = [
 
 @pytest.mark.better
 @pytest.mark.parametrize("field,value,text", TUNE_ERRORS, ids=[f"{f}-{v}" for f, v, _ in TUNE_ERRORS])
+@pytest.mark.timed
 def test_a_tune_ok_outside_the_limits_is_refused_with_a_reason(connect, field, value, text):
     connection = connect(until="tune-ok", **{field: value})
     connection.closed_with(530, "NOT_ALLOWED - " + text, "connection.tune", timeout=1.5)

@@ -69,6 +69,7 @@ def test_an_exchange_gets_its_alternate_from_a_merging_policy(daemon, connect):
     assert channel.get_soon(queue).body == b"x"
 
 
+@pytest.mark.timed
 def test_the_log_says_which_policy_set_what(daemon, connect):
     channel = connect(daemon.address).channel()
     channel.queue("pol-q", arguments={"x-message-ttl": 5000})
@@ -119,6 +120,7 @@ def test_which_priority_an_overflow_drops_is_a_setting(daemon, connect):
     assert kept() == ["high", "mid"]
 
 
+@pytest.mark.timed
 def test_what_expires_while_the_broker_is_away_is_dead_lettered_under_a_policy(daemon, connect):
     daemon.reload(with_policies(['name: p, pattern: "^pol-", definition: {message-ttl: 1000}']), RELOADED)
     channel = connect(daemon.address).channel()

@@ -148,6 +148,7 @@ def test_who_has_no_limit_does_not_wait_for_those_who_have(start_daemon, connect
     slow.connection.drop()
 
 
+@pytest.mark.timed
 def test_a_slowed_connection_gets_its_deliveries_and_no_heartbeat_kills_it(start_daemon, connect):
     daemon = start_daemon(user_limit("max_publish_rate: 20"))
     slow = connect(daemon.address, heartbeat=1).channel()

@@ -118,6 +118,7 @@ def test_with_a_key_cc_is_removed_and_not_used(channel, dead):
     assert channel.ready(copies) == 0
 
 
+@pytest.mark.timed
 def test_counts_grow_when_a_message_goes_round(channel, name):
     work, delay = name("work"), name("delay")
     channel.queue(work, arguments={DLX: "", DLK: delay})
@@ -169,6 +170,7 @@ def test_a_history_of_the_wrong_shape_does_no_harm(channel, dead, history):
     assert (death["queue"], death["reason"], death["count"]) == (queue, "rejected", 1)
 
 
+@pytest.mark.timed
 def test_a_delay_queue_works_again_for_the_same_message(channel, name):
     target, headers = channel.queue(exclusive=True), None
     delay = name("delay")
@@ -179,6 +181,7 @@ def test_a_delay_queue_works_again_for_the_same_message(channel, name):
         headers = {"x-death": message.properties["headers"]["x-death"]}
 
 
+@pytest.mark.timed
 def test_a_dead_lettered_message_leaves_its_expiration_behind(channel):
     last = channel.queue(exclusive=True)
     middle = channel.queue(exclusive=True, arguments={TTL: 500, DLX: "", DLK: last})
@@ -193,6 +196,7 @@ def test_a_dead_lettered_message_leaves_its_expiration_behind(channel):
     assert "original-expiration" not in newest
 
 
+@pytest.mark.timed
 def test_a_cycle_of_expiry_drops_the_message(channel, name):
     one, two = name("one"), name("two")
     channel.queue(one, arguments={TTL: 30, DLX: "", DLK: two})

@@ -121,6 +121,7 @@ def test_messages_expire_in_order(channel, dead):
     assert channel.bodies(dead) == [str(number) for number in range(100)]
 
 
+@pytest.mark.timed
 def test_an_unused_queue_expires(channel, name):
     queue = channel.queue(name("q"), arguments={"x-expires": 300})
     assert channel.exists("queue", queue), "asking counts as use"
@@ -128,6 +129,7 @@ def test_an_unused_queue_expires(channel, name):
     assert not channel.exists("queue", queue)
 
 
+@pytest.mark.timed
 def test_a_consumer_keeps_an_expiring_queue(connection, name):
     channel = connection.channel()
     queue = channel.queue(name("q"), arguments={"x-expires": 300})
@@ -137,6 +139,7 @@ def test_a_consumer_keeps_an_expiring_queue(connection, name):
     assert channel.wait("basic.cancel").consumer_tag == tag
 
 
+@pytest.mark.timed
 def test_get_and_declare_keep_an_expiring_queue_but_publishing_does_not(connection, name):
     def one_is_kept():
         channel = connection.channel()
@@ -154,6 +157,7 @@ def test_get_and_declare_keep_an_expiring_queue_but_publishing_does_not(connecti
     assert any(one_is_kept() for _ in range(5))
 
 
+@pytest.mark.timed
 def test_a_queue_expires_after_its_last_consumer_left(channel, name):
     queue = channel.queue(name("q"), arguments={"x-expires": 200})
     channel.cancel(channel.consume(queue))

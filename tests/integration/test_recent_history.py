@@ -121,6 +121,7 @@ def test_dead_letters_are_remembered(channel, x):
     assert channel.get_soon(later).body == b"m"
 
 
+@pytest.mark.timed
 def test_delayed_messages_are_remembered_when_their_delay_is_over(channel, name):
     exchange = channel.exchange(name("x"), "x-delayed-message", arguments={"x-delayed-type": TYPE})
     first = bound(channel, exchange)

@@ -71,6 +71,7 @@ def test_reject_knows_a_rule_however_it_is_spelt(connection, channel, name):
     channel.bind(second, router, "", same)
 
 
+@pytest.mark.timed
 def test_dead_and_delayed_messages_are_routed_by_their_bodies(channel, name):
     router = channel.exchange(name(), "x-delayed-message", arguments={"x-delayed-type": "x-router"})
     queue = channel.queue(name())

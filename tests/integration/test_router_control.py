@@ -153,6 +153,7 @@ def test_a_policy_can_give_a_router_its_control_queue(start_daemon, connect):
     assert recipients(channel, "r", "abc", "X") == ["a"]
 
 
+@pytest.mark.timed
 def test_a_subscription_ends_unless_it_is_renewed_also_over_a_restart(start, connect):
     daemon, channel = start()
     begin = time.monotonic()

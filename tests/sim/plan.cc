@@ -55,7 +55,10 @@ Plan draw_plan(Random& random) {
       queue.settings.overflow = config::Overflow::kRejectPublish;
     }
     for (std::size_t to = i + 1; to < queues; ++to) {
-      if (chance(random, 50)) queue.dead_letters_to.push_back(to);
+      // Such a queue passes a kept letter on at each try, and the ledger cannot tell those apart.
+      const bool repeats = queue.settings.keeps_dead_letters() &&
+                           plan.queues[to].settings.overflow == config::Overflow::kRejectPublishDlx;
+      if (chance(random, 50) && !repeats) queue.dead_letters_to.push_back(to);
     }
   }
   return plan;
