@@ -72,7 +72,7 @@ struct ExchangeRecord : Endpoint {
 // Every binding of a vhost, by identity, by source and by destination. Owns the records; adding and
 // removing one costs O(log n) whichever way it was found.
 //
-// Home loop: control. Lifetime: exchanges and queues outlive their bindings here.
+// Used by its owner's thread alone. Lifetime: exchanges and queues outlive their bindings here.
 class BindingIndex {
  public:
   struct Identity {

@@ -16,9 +16,9 @@ namespace leveret::exchange {
 
 // The bindings of one vhost, and the snapshots made from them.
 //
-// Home loop: control. A change costs O(log n) copying in the number of bindings: everything that
-// was not touched is shared with the snapshots before it. The default exchange ("") is implicit: a
-// queue is reachable under its name as soon as it was added.
+// Used by its owner's thread alone. A change costs O(log n) copying in the number of bindings:
+// everything that was not touched is shared with the snapshots before it. The default exchange ("")
+// is implicit: a queue is reachable under its name as soon as it was added.
 class RouteBuilder {
  public:
   RouteBuilder();

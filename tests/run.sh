@@ -3,7 +3,8 @@
 #
 #   tests/run.sh           unit, property, wire, crash and stock-client tests, about ten minutes
 #   tests/run.sh --quick   unit and property tests alone
-#   tests/run.sh --full    adds a Clang build, more crashes, failing disks, sanitizers and fuzzing
+#   tests/run.sh --full    adds linters, power cuts, failing disks, sanitizers and fuzzing; 45 minutes at most
+#   tests/run.sh --long    everything at its full length, about an hour and a half
 #
 # A stage that fails does not stop the next. The exit code is 0 if everything passed.
 set -uo pipefail
@@ -17,11 +18,14 @@ case ${1:-} in
   "") ;;
   --quick) mode=quick ;;
   --full) mode=full ;;
+  --long) mode=long ;;
   *) sed -n '2,9p' "$0"; exit 2 ;;
 esac
 
 export LC_ALL=C.UTF-8 CCACHE_BASEDIR=$root CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=pch_defines,time_macros
-fuzz_seconds=${FUZZ_SECONDS:-20}
+# by_length FULL LONG: prints the one for this mode.
+by_length() { if [ $mode = long ]; then echo "$2"; else echo "$1"; fi; }
+fuzz_seconds=${FUZZ_SECONDS:-$(by_length 8 60)}
 work=$(mktemp -d "${TMPDIR:-/tmp}/leveret-tests.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 
@@ -44,7 +48,7 @@ client_packages=(
   php-cli php-amqp php-amqplib php-mbstring
 )
 full_packages=(
-  clang-14 clang-format-14 lld-14 libclang-rt-14-dev
+  clang-14 clang-format-14 clang-tidy-14 shellcheck git python3-venv lld-14 libclang-rt-14-dev
   strace e2fsprogs xfsprogs btrfs-progs mount util-linux valgrind dpkg-dev file mypy
 )
 
@@ -52,8 +56,9 @@ names=() outcomes=() counts=() seconds=()
 passed=0 failed=0 skipped=0
 
 # stage NAME LIMIT COMMAND...: runs it with a time limit and keeps its log only to count tests in it.
+# LIMIT is the seconds that the stage takes on two idle cores; only a hang makes it take ten times as long.
 stage() {
-  local name=$1 limit=$2 begin=$SECONDS log=$work/stage.log code p f s
+  local name=$1 limit=$(($2 * 10)) begin=$SECONDS log=$work/stage.log code p f s
   shift 2
   printf '\n=== %s\n' "$name"
   # In the background, which a signal need not wait for; there SIGINT would be ignored.
@@ -104,40 +109,44 @@ count_tests() {
       for (i = 1; i < NF; i++) { if ($(i + 2) ~ /^passed/) p += $i; if ($(i + 1) ~ /^failed/) f += $i
         if ($(i + 1) ~ /^skipped/) s += $i }
     }
-    /^(crash|instructions): [0-9]+ passed, [0-9]+ failed/ { p += $2; f += $4 }
+    /^(crash|instructions|lint): [0-9]+ passed, [0-9]+ failed/ { p += $2; f += $4 }
     /not possible here: |\*\*\*Skipped/ { ++s }
     END { print p + 0, f + 0, s + 0 }' "$1"
 }
 
+# build PRESET TARGET...
 build() {
-  cmake --preset "$1" "${@:2}" >"$work/configure.log" 2>&1 || { cat "$work/configure.log"; return 1; }
-  cmake --build --preset "$1"
+  cmake --preset "$1" >"$work/configure.log" 2>&1 || { cat "$work/configure.log"; return 1; }
+  cmake --build --preset "$1" --target "${@:2}"
 }
 
-# The daemon is not needed for them.
-build_fuzzers() {
-  cmake --preset fuzz >"$work/configure.log" 2>&1 || { cat "$work/configure.log"; return 1; }
-  cmake --build --preset fuzz --target tests/fuzz/all
-}
+# unit_tests PRESET [FOLDER]
+unit_tests() { ctest --test-dir "build/$1/${2:-}" --output-on-failure --no-tests=error -j 2 -L unit; }
 
-unit_tests() { ctest --test-dir "build/$1" --output-on-failure -j 2 -L unit; }
-
-# They wait more than they work, so two halves go side by side.
+# wire_tests PRESET LOOPS FILES OPTION...: FILES is a pattern of their names. The tests wait more than they work, so
+# four parts go side by side.
 wire_tests() {
-  local half code=0 pids=()
-  for half in 0 1; do
-    # shellcheck disable=SC2046
+  local part code=0 pids=() files
+  for part in 0 1 2 3; do
+    mapfile -t files < <(find tests/integration -name 'test_*.py' | sort | grep -E "$3" | awk "NR % 4 == $part")
     LEVERET_BINARY=$root/build/$1/server/leveret LEVERET_LOOPS=$2 \
-      /usr/bin/python3 -m pytest -q -p no:cacheprovider --timeout 120 --maxfail 20 "${@:3}" \
-      $(find tests/integration -name 'test_*.py' | sort | awk -v half=$half 'NR % 2 == half') \
-      >"$work/wire.$half" 2>&1 &
+      /usr/bin/python3 -m pytest -q -p no:cacheprovider --timeout 600 --maxfail 20 "${@:4}" "${files[@]}" \
+      >"$work/wire.$part" 2>&1 &
     pids+=($!)
   done
-  for half in 0 1; do
-    wait "${pids[$half]}" || code=1
-    cat "$work/wire.$half"
+  for part in 0 1 2 3; do
+    wait "${pids[$part]}" || code=1
+    cat "$work/wire.$part"
   done
   return $code
+}
+
+# Debian 12 has no ruff.
+lint() {
+  if ! command -v ruff >/dev/null; then
+    /usr/bin/python3 -m venv build/ruff && build/ruff/bin/pip install --quiet ruff==0.17.8 || return 1
+  fi
+  PATH=$PATH:$root/build/ruff/bin /usr/bin/python3 tests/lint.py "$@"
 }
 
 # crash_tests PROGRAM ARGUMENTS...
@@ -165,47 +174,57 @@ check_format() {
     xargs clang-format-14 --dry-run -Werror
 }
 
+fuzz_one() {
+  local code=0
+  cp -r "tests/fuzz/corpus/$1" "$work/corpus-$1" || return 1
+  "build/fuzz/tests/fuzz/fuzz_$1" -max_total_time="$fuzz_seconds" -max_len=8192 -timeout=60 -rss_limit_mb=2048 \
+    -verbosity=0 -print_final_stats=1 -artifact_prefix="$work/" "$work/corpus-$1" >"$work/fuzz-$1" 2>&1 || code=1
+  echo "$1, $fuzz_seconds s: $(grep executed_units "$work/fuzz-$1")"
+  [ $code = 0 ] || tail -n 80 "$work/fuzz-$1"
+  return $code
+}
+
 fuzz() {
-  local harness name
-  for harness in build/fuzz/tests/fuzz/fuzz_*; do
-    [ -x "$harness" ] && [ -f "$harness" ] || continue
-    name=${harness##*/fuzz_}
-    cp -r "tests/fuzz/corpus/$name" "$work/corpus-$name" || return 1
-    echo "--- $name, $fuzz_seconds s"
-    "$harness" -max_total_time="$fuzz_seconds" -max_len=8192 -timeout=10 -rss_limit_mb=2048 \
-      -verbosity=0 -print_final_stats=1 -artifact_prefix="$work/" "$work/corpus-$name" 2>&1 |
-      tail -n 15 || return 1
-  done
+  # shellcheck disable=SC2016
+  find tests/fuzz -name 'fuzz_*.cc' | sed 's/.*fuzz_//; s/.cc$//' | sort | xargs -P 2 -n 1 bash -c 'fuzz_one "$1"' fuzz
 }
 
 # Stages run in a shell of their own, so that a time limit can end them.
 export root work fuzz_seconds
-export -f build build_fuzzers unit_tests wire_tests crash_tests instructions crash_loop_quick client_tests check_format fuzz
+export -f build unit_tests wire_tests lint crash_tests instructions crash_loop_quick client_tests check_format fuzz fuzz_one
 
 sanitizers() {
   export ASAN_OPTIONS=detect_stack_use_after_return=1 UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1
-  # The release build has run them all.
-  export LEVERET_SIM_SEEDS=2000
-  # Clang's precompiled headers know the folder they were made in, so ccache could not serve another.
-  stage "build with Clang, ASan and UBSan" 1800 build asan -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON
-  stage "unit tests under ASan and UBSan" 600 unit_tests asan
-  stage "wire tests under ASan and UBSan" 900 wire_tests asan 1 -m "not memory"
-  stage "build with TSan" 1500 build tsan
-  stage "unit tests under TSan" 900 unit_tests tsan
-  stage "wire tests under TSan, two loops" 900 wire_tests tsan 2 -m "not memory"
+  # The release build has run more seeds, and each property a hundred times.
+  LEVERET_SIM_SEEDS=$(by_length 500 2000) RC_PARAMS=max_success=$(by_length 20 100)
+  export LEVERET_SIM_SEEDS RC_PARAMS
+  stage "build with Clang, ASan and UBSan" 500 build asan all
+  stage "unit tests under ASan and UBSan" 200 unit_tests asan
+  stage "wire tests under ASan, two loops" 200 wire_tests asan 2 . -m "not memory"
+  if [ $mode = long ]; then
+    stage "wire tests under ASan, one loop" 200 wire_tests asan 1 . -m "not memory"
+    stage "build with TSan" 600 build tsan all
+    stage "unit tests under TSan" 600 unit_tests tsan
+    stage "wire tests under TSan, two loops" 500 wire_tests tsan 2 . -m "not memory"
+  else
+    # The tests in which threads meet.
+    local files='_(acks|at_least|blocked|config_reload|confirms|consumers|dedup|delayed|direct_reply|exclusive|get|log'
+    files+='|publish_rate|qos|queue_features_dead|queue_life|recent|restart|router_control|signals|tx)'
+    stage "build with TSan" 200 build tsan leveret leveret-bench
+    stage "wire tests under TSan, two loops" 150 wire_tests tsan 2 "$files" -m "not memory"
+  fi
 }
 
 # Killed, without power, damaged, on disks that fail. Some of it needs root, and says so.
 crashes() {
-  stage "crash loop, SIGKILL" 900 crash_tests crash_loop.py --rounds 60
-  stage "crash loop, power cut" 600 crash_tests crash_loop.py --rounds 20 --mode powercut
-  stage "SIGKILL, two loops" 300 crash_tests crash_loop.py --rounds 15 --loops 2
-  stage "power cut, two loops, xfs" 300 crash_tests crash_loop.py --rounds 10 --mode powercut --fs xfs --loops 2
-  stage "power cuts after declares" 300 crash_tests crash_loop.py --rounds 100 --declares
-  stage "damage at rest" 600 crash_tests damage.py --trials 30 --verify
-  stage "disk faults" 600 crash_tests disk_faults.py
-  stage "small containers" 900 crash_tests containers.py
-  stage "deep queue" 600 crash_tests deep_queue.py --messages 1000000
+  stage "crash loop, power cut" 70 crash_tests crash_loop.py --rounds "$(by_length 6 20)" --mode powercut
+  stage "SIGKILL, two loops" 60 crash_tests crash_loop.py --rounds "$(by_length 8 15)" --loops 2
+  stage "power cut, two loops, xfs" 50 crash_tests crash_loop.py --rounds "$(by_length 4 10)" --mode powercut --fs xfs --loops 2
+  stage "power cuts after declares" 30 crash_tests crash_loop.py --rounds 100 --declares
+  stage "damage at rest" 130 crash_tests damage.py --trials "$(by_length 6 30)" --verify
+  stage "disk faults" 100 crash_tests disk_faults.py
+  stage "small containers" 100 crash_tests containers.py
+  stage "deep queue" 60 crash_tests deep_queue.py --messages 1000000
 }
 
 install_missing "${build_packages[@]}" "${test_packages[@]}" || exit 1
@@ -214,26 +233,36 @@ if [ $mode != quick ]; then
   command -v node >/dev/null || install_missing nodejs || exit 1
   command -v npm >/dev/null || install_missing npm || exit 1
 fi
-[ $mode != full ] || install_missing "${full_packages[@]}" || exit 1
+[[ $mode != full && $mode != long ]] || install_missing "${full_packages[@]}" || exit 1
 
-stage "build" 1500 build release
-stage "unit and property tests" 600 unit_tests release
+stage "build" 600 build release all
+stage "unit and property tests" 100 unit_tests release
 if [ $mode != quick ]; then
-  stage "style" 60 /usr/bin/python3 tests/tidy.py
-  stage "wire tests, one loop" 400 wire_tests release 1
-  stage "wire tests, two loops" 400 wire_tests release 2
-  stage "crash loop" 200 crash_loop_quick
-  stage "stock clients" 600 client_tests
+  stage "style" 10 /usr/bin/python3 tests/tidy.py
+  stage "wire tests, one loop" 130 wire_tests release 1 .
+  # --full has two loops under the sanitizers, but for the tests of memory.
+  if [ $mode = full ]; then
+    stage "wire tests of memory, two loops" 40 env LEVERET_BINARY="$root/build/release/server/leveret" LEVERET_LOOPS=2 \
+      /usr/bin/python3 -m pytest -q -p no:cacheprovider -m memory tests/integration
+  else
+    stage "wire tests, two loops" 130 wire_tests release 2 .
+  fi
+  stage "crash loop" 30 crash_loop_quick
+  stage "stock clients" 110 client_tests
 fi
-if [ $mode = full ]; then
-  stage "format" 120 check_format
-  stage "types of the examples" 120 /usr/bin/mypy --strict --ignore-missing-imports --cache-dir "$work/mypy" exchange/examples
-  stage "instructions a message" 300 instructions
-  stage "installed and packaged" 120 bash tests/installed.sh build/release
+if [[ $mode = full || $mode = long ]]; then
+  stage "format" 10 check_format
+  if [ $mode = long ]; then stage "linters, with the analyzer" 900 lint --analyzer; else stage "linters" 200 lint; fi
+  stage "instructions a message" 40 instructions
+  stage "installed and packaged" 15 bash tests/installed.sh build/release
   crashes
+  if [ $mode = long ]; then
+    stage "crash loop, SIGKILL" 220 crash_tests crash_loop.py --rounds 60
+    stage "build of each source by itself" 400 build debug leveret leveret-bench
+  fi
   sanitizers
-  stage "build of the fuzzers" 1500 build_fuzzers
-  stage "fuzzing" 600 fuzz
+  stage "build of the fuzzers" 200 build fuzz tests/fuzz/all
+  stage "fuzzing" $((fuzz_seconds * 8)) fuzz
 fi
 
 # Once more, where a reader of a long log looks first.
@@ -242,6 +271,7 @@ printf '\n%-36s %-8s %8s  %s\n' stage result seconds tests
 for i in "${!names[@]}"; do
   printf '%-36s %-8s %8d  %s\n' "${names[$i]}" "${outcomes[$i]}" "${seconds[$i]}" "${counts[$i]}"
 done
-[ $mode = full ] || echo "not run in this mode: see --full"
+printf '%-45s %8d\n' total "$SECONDS"
+[ $mode = long ] || echo "more is run by --long"
 printf '%d passed, %d failed, %d skipped\n' "$passed" "$failed" "$skipped"
 [ "$failed" -eq 0 ]

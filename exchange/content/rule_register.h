@@ -13,7 +13,7 @@ namespace leveret::exchange {
 
 // The bindings of a vhost's routers by their rules, and by the time at which they end.
 //
-// Home loop: control. Lifetime: a record is removed here before it goes.
+// Used by its owner's thread alone. Lifetime: a record is removed here before it goes.
 class RuleRegister {
  public:
   void add(const BindingRecord& record);

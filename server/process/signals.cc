@@ -32,6 +32,7 @@ Signals::~Signals() {
     const Lock lock(mutex_);
     ending_ = true;
   }
+  // NOLINTNEXTLINE(bugprone-bad-signal-to-kill-thread): the thread takes it with sigwait().
   pthread_kill(thread_.native_handle(), SIGTERM);
   thread_.join();
 }

@@ -77,6 +77,7 @@ void route(benchmark::State& state, const char* form) {
 void without_index(benchmark::State& state) {
   const auto count = static_cast<int>(state.range(0));
   std::vector<config::rule::Expression> rules;
+  rules.reserve(static_cast<std::size_t>(count));
   std::string error;
   for (int i = 0; i < count; ++i) {
     rules.push_back(*config::rule::parse(with_number(kEqual, i / kMatches), &error));

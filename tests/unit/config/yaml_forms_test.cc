@@ -15,14 +15,14 @@ namespace {
 using protocol::FieldTable;
 using test::expect_cures;
 
-Configuration load(const std::string& text) {
+Configuration load_form(const std::string& text) {
   return load_yaml(text, "f");
 }
 
 // Loads `text` with FORM replaced by the form.
 Configuration load_form(const std::string& text, const std::string& form) {
   std::string whole = text;
-  return load(whole.replace(whole.find("FORM"), 4, form));
+  return load_form(whole.replace(whole.find("FORM"), 4, form));
 }
 
 using Forms = std::initializer_list<const char*>;
@@ -92,7 +92,7 @@ TEST(YamlForms, SizesTakeEveryUnit) {
     if (size.bytes == 0) {
       expect_cures({{text, "expected a size such as 128MiB or 50MB, or bytes"}});
     } else {
-      EXPECT_EQ(load(text).settings.limits.max_message_size, size.bytes) << size.form;
+      EXPECT_EQ(load_form(text).settings.limits.max_message_size, size.bytes) << size.form;
     }
   }
   expect_cures({{"limits: {max_message_size: '16,5MB'}", "did you mean 16.5MB?"}});
@@ -116,7 +116,7 @@ TEST(YamlForms, DurationsTakeEveryUnit) {
     if (duration.ms == 0) {
       expect_cures({{text, "expected a duration such as 10s, 500ms or 1m"}});
     } else {
-      EXPECT_EQ(load(text).settings.limits.handshake_timeout_ms, duration.ms) << duration.form;
+      EXPECT_EQ(load_form(text).settings.limits.handshake_timeout_ms, duration.ms) << duration.form;
     }
   }
 }
@@ -140,8 +140,9 @@ TEST(YamlForms, SharesMayBePercentages) {
               0.6)
         << form;
   }
-  EXPECT_EQ(load("limits: {disk_free_limit: {relative: 150%}}").settings.limits.disk_free_relative,
-            1.5);
+  EXPECT_EQ(
+      load_form("limits: {disk_free_limit: {relative: 150%}}").settings.limits.disk_free_relative,
+      1.5);
   expect_cures({{"limits: {memory_watermark: 0,5}", "expected a point in numbers, 0.5"},
                 {"limits:\n  memory_watermark: 0,5\n", "did you mean 0.5?"},
                 {"limits: {memory_watermark: 60}", "did you mean 60%?"},
@@ -149,12 +150,12 @@ TEST(YamlForms, SharesMayBePercentages) {
 }
 
 TEST(YamlForms, WordsMayBeOfAnyCase) {
-  EXPECT_EQ(load("logging: {level: INFO}").settings.log.level, LogLevel::kInfo);
-  EXPECT_EQ(load("logging: {level: warn}").settings.log.level, LogLevel::kWarning);
-  EXPECT_EQ(load("logging: {level: Warning}").settings.log.level, LogLevel::kWarning);
-  EXPECT_EQ(load("durability: FSYNC").settings.durability.mode, Durability::Mode::kFsync);
+  EXPECT_EQ(load_form("logging: {level: INFO}").settings.log.level, LogLevel::kInfo);
+  EXPECT_EQ(load_form("logging: {level: warn}").settings.log.level, LogLevel::kWarning);
+  EXPECT_EQ(load_form("logging: {level: Warning}").settings.log.level, LogLevel::kWarning);
+  EXPECT_EQ(load_form("durability: FSYNC").settings.durability.mode, Durability::Mode::kFsync);
   const Definitions definitions =
-      load(
+      load_form(
           "exchanges: [{name: x, type: Topic}, {name: y, type: X_Random}]\n"
           "policies: [{name: p, pattern: '', apply-to: Classic-Queues, definition: {expires: 1}}]\n"
           "bindings: [{source: x, destination: y, destination_type: Exchange}]\n"
@@ -174,10 +175,11 @@ TEST(YamlForms, KeysMayJoinTheirWordsInAnyWay) {
         load_form("Queues: [{Name: q, FORM: true}]", form).definitions.queues.at(0).auto_delete)
         << form;
   }
-  EXPECT_EQ(load("policies: [{name: p, pattern: '', apply_to: queues, definition: {expires: 1}}]")
-                .definitions.policies.at(0)
-                .apply_to,
-            ApplyTo::kQueues);
+  EXPECT_EQ(
+      load_form("policies: [{name: p, pattern: '', apply_to: queues, definition: {expires: 1}}]")
+          .definitions.policies.at(0)
+          .apply_to,
+      ApplyTo::kQueues);
   expect_cures(
       {{"queues: [{name: q, auto_delete: true, auto-delete: false}]",
         "'auto-delete' is the same key as 'auto_delete' in line 1"},
@@ -217,7 +219,7 @@ TEST(YamlForms, KnownArgumentsOfQueuesAreReadAsEverythingElse) {
         Argument{"x-dead-letter-exchange", "404", "S:404"}}) {
     const std::string text =
         "queues: [{name: q, arguments: {" + std::string(c.key) + ": " + c.form + "}}]";
-    EXPECT_EQ(typed(load(text).definitions.queues.at(0).arguments, c.key), c.value) << text;
+    EXPECT_EQ(typed(load_form(text).definitions.queues.at(0).arguments, c.key), c.value) << text;
   }
   expect_cures({{"queues: [{name: q, arguments: {x-message-ttl: never}}]",
                  "expected milliseconds, or a duration such as 60s"},
@@ -228,7 +230,7 @@ TEST(YamlForms, KnownArgumentsOfQueuesAreReadAsEverythingElse) {
 
 TEST(YamlForms, KnownKeysOfPoliciesAndExchangesAreReadSoToo) {
   const Definitions definitions =
-      load(
+      load_form(
           "policies: [{name: p, pattern: '', definition: {message-ttl: 10m, max_length: '5',\n"
           "  overflow: Drop-Head, alternate-exchange: '1', queue-version: 2.0}}]\n"
           "exchanges: [{name: x, type: x-message-deduplication,\n"
@@ -248,7 +250,7 @@ TEST(YamlForms, KnownKeysOfPoliciesAndExchangesAreReadSoToo) {
 }
 
 TEST(YamlForms, BindingsToHeadersExchangesTakeTheirWordInAnyCase) {
-  const auto bindings = load(
+  const auto bindings = load_form(
                             "queues: [q]\n"
                             "bindings: [{source: amq.headers, destination: q,\n"
                             "  arguments: {x-match: ANY, kind: ANY}}]\n")
@@ -258,7 +260,7 @@ TEST(YamlForms, BindingsToHeadersExchangesTakeTheirWordInAnyCase) {
 }
 
 TEST(YamlForms, OtherArgumentsKeepTheTypeThatTheyAreWrittenWith) {
-  const std::string table = load(
+  const std::string table = load_form(
                                 "queues: [{name: q, arguments: {a: '5', b: 5, c: 60s, d: yes,\n"
                                 "  e: 'true', f: True, message-ttl: 60s}}]")
                                 .definitions.queues.at(0)
@@ -274,17 +276,17 @@ TEST(YamlForms, OtherArgumentsKeepTheTypeThatTheyAreWrittenWith) {
 
 TEST(YamlForms, MisspeltArgumentsAreToldOnce) {
   using Notices = std::vector<std::string>;
-  EXPECT_EQ(load("queues:\n- {name: a, arguments: {message-ttl: 1}}\n"
-                 "- {name: b, arguments: {message-ttl: 1, x-mesage-ttl: 2, x-own: 3}}\n")
+  EXPECT_EQ(load_form("queues:\n- {name: a, arguments: {message-ttl: 1}}\n"
+                      "- {name: b, arguments: {message-ttl: 1, x-mesage-ttl: 2, x-own: 3}}\n")
                 .notices,
             (Notices{"f:2:25: queues[0].arguments: 'message-ttl' has no effect; did you mean "
                      "x-message-ttl?",
                      "f:3:41: queues[1].arguments: 'x-mesage-ttl' has no effect; did you mean "
                      "x-message-ttl?"}));
-  EXPECT_EQ(load("queues: [{name: a, arguments: {x-ttl: 5, x-owner: b}}]").notices,
+  EXPECT_EQ(load_form("queues: [{name: a, arguments: {x-ttl: 5, x-owner: b}}]").notices,
             Notices{"f:1:32: queues[0].arguments: 'x-ttl' has no effect; did you mean "
                     "x-message-ttl?"});
-  EXPECT_EQ(load("exchanges: [{name: a, arguments: {x-alternate-exchange: b}}]").notices,
+  EXPECT_EQ(load_form("exchanges: [{name: a, arguments: {x-alternate-exchange: b}}]").notices,
             Notices{"f:1:35: exchanges[0].arguments: 'x-alternate-exchange' has no effect; did you "
                     "mean alternate-exchange?"});
 }
@@ -301,23 +303,24 @@ TEST(YamlForms, NamesMayStandWithoutAList) {
   EXPECT_EQ(tags("\"a,b\""), (Names{"a", "b"}));
   EXPECT_EQ(tags("'a, b'"), (Names{"a", "b"}));
   EXPECT_EQ(tags("[a, b]"), (Names{"a", "b"}));
-  EXPECT_EQ(load("loopback_users: guest").settings.loopback_users, Names{"guest"});
-  EXPECT_EQ(load("loopback_users: none").settings.loopback_users, Names{});
+  EXPECT_EQ(load_form("loopback_users: guest").settings.loopback_users, Names{"guest"});
+  EXPECT_EQ(load_form("loopback_users: none").settings.loopback_users, Names{});
 }
 
 TEST(YamlForms, SectionsMayBeListsOfNamesOrMappingsByName) {
   for (const char* form :
        Forms{"[jobs, lost]", "{jobs: {durable: true}, lost: {}}", "\n  jobs:\n  lost:\n",
              "\n- jobs\n- name: lost\n", "[{name: jobs}, lost]", "{jobs: , lost: {name: lost}}"}) {
-    const auto queues = load("queues: " + std::string(form)).definitions.queues;
+    const auto queues = load_form("queues: " + std::string(form)).definitions.queues;
     ASSERT_EQ(queues.size(), 2u) << form;
     EXPECT_EQ(queues[0].name, "jobs");
     EXPECT_EQ(queues[1].name, "lost");
   }
-  EXPECT_EQ(load("queues: {name: jobs, durable: false}").definitions.queues.at(0).name, "jobs");
-  EXPECT_EQ(load("queues: jobs").definitions.queues.at(0).name, "jobs");
+  EXPECT_EQ(load_form("queues: {name: jobs, durable: false}").definitions.queues.at(0).name,
+            "jobs");
+  EXPECT_EQ(load_form("queues: jobs").definitions.queues.at(0).name, "jobs");
   const Definitions definitions =
-      load(
+      load_form(
           "vhosts: [/, staging]\nexchanges: {events: {type: topic, vhost: staging}}\n"
           "users: {app: {password: secret}}\n"
           "permissions: {user: app, configure: '', write: '', read: ''}\n"
@@ -350,7 +353,7 @@ TEST(YamlForms, ListenersMayBePortsAndAddresses) {
                         Form{"[{address: '*', port: 5844}]", {"*", 5844}},
                         Form{"[{address: mq-1.example.org}]", {"mq-1.example.org", 5672}},
                         Form{"{port: 5844}", {Listener{}.address, 5844}}}) {
-    const auto listeners = load("listeners: " + std::string(c.form)).settings.listeners;
+    const auto listeners = load_form("listeners: " + std::string(c.form)).settings.listeners;
     ASSERT_EQ(listeners.size(), 1u) << c.form;
     EXPECT_EQ(listeners[0].address, c.listener.address) << c.form;
     EXPECT_EQ(listeners[0].port, c.listener.port) << c.form;
@@ -365,13 +368,13 @@ TEST(YamlForms, ListenersMayBePortsAndAddresses) {
 }
 
 TEST(YamlForms, EmptyPasswordHashIsTold) {
-  EXPECT_EQ(load("users: [{name: u, password_hash: ''}]").notices,
+  EXPECT_EQ(load_form("users: [{name: u, password_hash: ''}]").notices,
             std::vector<std::string>{"f:1:34: users[0].password_hash: is empty: this user cannot "
                                      "log in with a password"});
 }
 
 TEST(YamlForms, AnchorsAndMergesWorkAsInComposeFiles) {
-  const Definitions definitions = load(
+  const Definitions definitions = load_form(
                                       "x-defaults: &defaults\n"
                                       "  durable: false\n"
                                       "  arguments: &arguments {x-max-length: 5}\n"

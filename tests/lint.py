@@ -1,0 +1,95 @@
+#!/usr/bin/env python3
+"""clang-tidy, ruff, shellcheck and mypy on the files that are newer than the first release. A moved file is not new."""
+import argparse
+import json
+import shlex
+import subprocess
+import sys
+import tempfile
+from collections import defaultdict
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[1]
+FIRST_RELEASE = "a7facba"
+
+
+def git(*arguments):
+    return subprocess.run(["git", "-c", f"safe.directory={ROOT}", *arguments], cwd=ROOT, check=True, text=True,
+                          capture_output=True).stdout.splitlines()
+
+
+def new_files():
+    added = git("diff", "--name-only", "--diff-filter=A", "--find-renames=30%", FIRST_RELEASE)
+    return sorted({*added, *git("ls-files", "--others", "--exclude-standard")})
+
+
+def is_shell(name):
+    return (ROOT / name).read_bytes().startswith((b"#!/bin/sh", b"#!/usr/bin/env bash")) or name.endswith(".sh")
+
+
+def batch_of(name):
+    """Files with the same result are checked together, which parses their headers once."""
+    parts = Path(name).parts
+    if parts[:2] in (("tests", "fuzz"), ("tests", "bench")):
+        return name
+    return parts[:-1][:{"server": 2, "tests": 3}.get(parts[0], 1)]
+
+
+def clang_tidy_commands(names, build, folder, analyzer):
+    words = (word for entry in json.loads((build / "compile_commands.json").read_text())
+             for word in shlex.split(entry["command"]))
+    defines = sorted({word for word in words if word.startswith("-D")})
+    batches = defaultdict(list)
+    for name in names:
+        batches[batch_of(name)].append(name)
+    for number, batch in enumerate(sorted(batches.values(), key=len, reverse=True)):
+        # Only under such a name does the analyzer look into sources that are included.
+        source = folder / f"UnifiedSource{number}.cc"
+        source.write_text("".join(f'#include "{name}"\n' for name in batch))
+        yield ["clang-tidy-14", "--quiet", "--config-file=.clang-tidy", f"--header-filter={'|'.join(batch)}",
+               *([] if analyzer else ["--checks=-clang-analyzer-*"]), str(source), "--", "-std=c++20", "-I.", *defines]
+
+
+def other_commands(names, folder):
+    python = [name for name in names if name.endswith(".py")]
+    for command, files in (
+            (["ruff", "check", "--no-cache", "--select", "E,F,W,B", "--line-length", "120"], python),
+            (["shellcheck", "--external-sources"], [name for name in names if is_shell(name)]),
+            (["/usr/bin/mypy", "--strict", "--ignore-missing-imports", "--cache-dir", str(folder)],
+             [name for name in python if not name.startswith("tests/")])):
+        if files:
+            yield command + files
+
+
+def passes(command):
+    result = subprocess.run(command, cwd=ROOT, text=True, capture_output=True, check=False)
+    if result.returncode != 0:
+        print(f"ERROR: {command[0]}\n{result.stdout or result.stderr}", flush=True)
+    return result.returncode == 0
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("files", nargs="*", help="in place of all that are new")
+    parser.add_argument("--build", type=Path, default=ROOT / "build/release", help="a configured build directory")
+    parser.add_argument("--analyzer", action="store_true", help="with Clang's static analyzer, which is slow")
+    options = parser.parse_args()
+    try:
+        names = options.files or new_files()
+    except subprocess.CalledProcessError as error:
+        print(f"lint: not possible here: no history says which files are new: {error.stderr}")
+        return 0
+    if pages := [name for name in names if name.endswith((".js", ".mjs")) and not name.startswith("tests/")]:
+        sys.exit(f"ERROR: {pages[0]} is the first JavaScript of the product: add eslint and tsc to tests/lint.py")
+    with tempfile.TemporaryDirectory(prefix="leveret-lint.") as folder, ThreadPoolExecutor(2) as pool:
+        sources = [name for name in names if name.endswith((".h", ".cc"))]
+        commands = [*clang_tidy_commands(sources, options.build, Path(folder), options.analyzer),
+                    *other_commands(names, Path(folder))]
+        results = list(pool.map(passes, commands))
+    print(f"lint: {sum(results)} passed, {results.count(False)} failed")
+    return 0 if all(results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
