@@ -34,7 +34,7 @@ struct Kept {
 };
 
 // Not an object with a constructor, which every access would have to look for.
-thread_local constinit Kept* kept = nullptr;
+thread_local constinit Kept* kept_blocks = nullptr;
 thread_local constinit bool thread_ended = false;
 
 // Gives everything back when its thread ends.
@@ -42,27 +42,27 @@ struct Owner {
   Kept lists;
   ~Owner() {
     thread_ended = true;
-    kept = nullptr;
+    kept_blocks = nullptr;
     for (Free* free : lists.by_size) {
       while (free != nullptr) std::free(std::exchange(free, free->next));
     }
   }
 };
-thread_local Owner owner;
+thread_local Owner blocks_owner;
 
 // Null after the thread's end: something else of it frees blocks then.
 Kept* find_kept() {
-  if (!thread_ended) kept = &owner.lists;
-  return kept;
+  if (!thread_ended) kept_blocks = &blocks_owner.lists;
+  return kept_blocks;
 }
 
 }  // namespace
 
 void* BlockCache::allocate(std::size_t bytes) {
-  if (kept != nullptr && bytes <= kBytesMax) {
-    Free*& first = kept->by_size[bytes / kStep];
+  if (kept_blocks != nullptr && bytes <= kBytesMax) {
+    Free*& first = kept_blocks->by_size[bytes / kStep];
     if (first != nullptr) {
-      kept->bytes -= bytes;
+      kept_blocks->bytes -= bytes;
       return std::exchange(first, first->next);
     }
   }
@@ -73,7 +73,7 @@ void* BlockCache::allocate(std::size_t bytes) {
 }
 
 void BlockCache::release(void* block, std::size_t bytes) {
-  Kept* lists = kept;
+  Kept* lists = kept_blocks;
   if (kCaches && lists == nullptr) [[unlikely]]
     lists = find_kept();
   if (!kCaches || lists == nullptr || bytes > kBytesMax || lists->bytes + bytes > kKeptMax) {

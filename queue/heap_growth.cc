@@ -18,8 +18,8 @@ constexpr std::size_t kBlockMax = kStep / 2;
 // sort what is free.
 constexpr std::size_t kPauseMax = 1024 * 1024;
 
-thread_local constinit std::size_t left = 0;  // bytes until the next look
-thread_local constinit std::size_t pause = kStep;
+thread_local constinit std::size_t until_look = 0;  // bytes until the next look
+thread_local constinit std::size_t look_pause = kStep;
 
 std::uintptr_t page_size() {
   static const auto bytes = static_cast<std::uintptr_t>(sysconf(_SC_PAGESIZE));
@@ -51,11 +51,11 @@ bool grow() {
 
 void HeapGrowth::expect(std::size_t bytes) {
   if (bytes > kBlockMax) return;
-  if (left < bytes) {
-    pause = grow() ? kStep : std::min(2 * pause, kPauseMax);
-    left = pause;
+  if (until_look < bytes) {
+    look_pause = grow() ? kStep : std::min(2 * look_pause, kPauseMax);
+    until_look = look_pause;
   }
-  left -= std::min(left, bytes);
+  until_look -= std::min(until_look, bytes);
 }
 
 }  // namespace leveret::queue

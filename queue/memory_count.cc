@@ -38,13 +38,13 @@ struct Counter {
   }
 };
 
-thread_local Counter counter;
+thread_local Counter own_counter;
 
 }  // namespace
 
 void MemoryCount::add(std::int64_t bytes) {
-  counter.bytes.store(counter.bytes.load(std::memory_order_relaxed) + bytes,
-                      std::memory_order_relaxed);
+  own_counter.bytes.store(own_counter.bytes.load(std::memory_order_relaxed) + bytes,
+                          std::memory_order_relaxed);
 }
 
 std::int64_t MemoryCount::total() {

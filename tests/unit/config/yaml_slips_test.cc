@@ -12,7 +12,7 @@ namespace {
 
 using test::expect_cures;
 
-Configuration load(const std::string& text) {
+Configuration load_slip(const std::string& text) {
   return load_yaml(text, "f");
 }
 
@@ -33,7 +33,7 @@ TEST(YamlSlips, SlipsOfTypingAreToldWithTheirCure) {
       {"loops: 1\n---\nloops: 2", "a second document begins; expected one"},
   });
   // JSON may be indented with tabs.
-  EXPECT_EQ(load("{\n\t\"loops\": 2\n}").settings.loops, 2);
+  EXPECT_EQ(load_slip("{\n\t\"loops\": 2\n}").settings.loops, 2);
 }
 
 TEST(YamlSlips, CurlyQuotesAndInvisibleSpacesAreTold) {
@@ -45,25 +45,25 @@ TEST(YamlSlips, CurlyQuotesAndInvisibleSpacesAreTold) {
       {"logging:\n\xC2\xA0\xC2\xA0level: info", "f:2:1: a key has a non-breaking"},
       {"loops\xC2\xA0: 1", "a key has a non-breaking"},
   });
-  EXPECT_EQ(load("data_dir: /a\xC2\xA0"
-                 "b")
+  EXPECT_EQ(load_slip("data_dir: /a\xC2\xA0"
+                      "b")
                 .notices,
             std::vector<std::string>{
                 "f:1:11: the value has a non-breaking or invisible space in it, which is kept"});
-  EXPECT_TRUE(load("data_dir: /caf\xC3\xA9").notices.empty());
+  EXPECT_TRUE(load_slip("data_dir: /caf\xC3\xA9").notices.empty());
 }
 
 TEST(YamlSlips, FilesOfEveryEditorAreRead) {
   const std::string text = "# caf\xC3\xA9\r\nloops: 3\r\n";
-  EXPECT_EQ(load(text).settings.loops, 3);
-  EXPECT_EQ(load("\xEF\xBB\xBF" + text).settings.loops, 3);
-  EXPECT_EQ(load("# a comment\rloops: 3\rlogging:\r  level: debug\r").settings.loops, 3);
+  EXPECT_EQ(load_slip(text).settings.loops, 3);
+  EXPECT_EQ(load_slip("\xEF\xBB\xBF" + text).settings.loops, 3);
+  EXPECT_EQ(load_slip("# a comment\rloops: 3\rlogging:\r  level: debug\r").settings.loops, 3);
   for (const bool little : {true, false}) {
     std::string wide = little ? "\xFF\xFE" : "\xFE\xFF";
     for (const char c : std::string("loops: 3\r\ndata_dir: /\xE9\r\n")) {
       wide += little ? std::string{c, '\0'} : std::string{'\0', c};
     }
-    const Settings settings = load(wide).settings;
+    const Settings settings = load_slip(wide).settings;
     EXPECT_EQ(settings.loops, 3);
     EXPECT_EQ(settings.data_dir, "/\xC3\xA9");
   }
