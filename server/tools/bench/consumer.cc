@@ -9,7 +9,10 @@
 namespace leveret::bench {
 
 Consumer::Consumer(const Options& options, AckMode ack, OnMessage on_message)
-    : client_(options), ack_(ack), on_message_(std::move(on_message)) {
+    : client_(options),
+      ack_(ack),
+      write_each_(options.write_each),
+      on_message_(std::move(on_message)) {
   if (options.prefetch == 0 || ack == AckMode::kNone) return;
   protocol::BasicQos qos;
   qos.prefetch_count = options.prefetch;
@@ -94,6 +97,7 @@ void Consumer::acknowledge(std::uint64_t tag, bool multiple) {
   ack.delivery_tag = tag;
   ack.multiple = multiple;
   protocol::write_method(client_.output(), Client::kChannel, ack);
+  if (write_each_) client_.write_output();
 }
 
 }  // namespace leveret::bench

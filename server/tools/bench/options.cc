@@ -147,6 +147,8 @@ Options parse_options(int argc, const char* const* argv) {
       options.help = true;
     } else if (name == "--json") {
       options.json = true;
+    } else if (name == "--write-each") {
+      options.write_each = true;
     } else if (name == "--persistent") {
       options.persistent = true;
     } else if (name == "--hold") {
@@ -206,6 +208,7 @@ Load:
   --queues N        queues, taken by publishers and consumers in turn (as many as the larger of the
                     two; confirms: one for each publisher up to 16; fanout: 100; queues: 10000)
   --size BYTES      of a body (16; at least 8 in latency and fanout, 16 in fill)
+  --write-each      one write for each publish and acknowledgement, as stock clients do
   --persistent      durable queues and persistent messages (always so in fill)
   --confirms N      messages unconfirmed at most for each publisher; 0: no confirms (0; confirms: 1,
                     fill: 10000; fanout: messages under way at most, 16)

@@ -47,6 +47,7 @@ struct Options {
   std::optional<std::uint64_t> queues;
   std::size_t size = 16;
   bool persistent = false;
+  bool write_each = false;
   std::optional<std::uint64_t> confirms;  // in flight for each publisher; 0: no confirms
   std::uint16_t prefetch = 0;
   std::optional<AckMode> ack;

@@ -32,11 +32,11 @@ Publisher::Publisher(const Options& options, const Settings& settings)
     // Twice the window: brokers may confirm out of order.
     times_.resize(std::bit_ceil(2 * settings_.window));
   }
-  build_batch();
+  build_batch(options.write_each ? 0 : kWriteBytes);
   client_.set_nonblocking();
 }
 
-void Publisher::build_batch() {
+void Publisher::build_batch(std::size_t write_bytes) {
   using namespace protocol;
   constexpr std::uint8_t kPersistent = 2;
   BasicProperties properties;
@@ -52,7 +52,7 @@ void Publisher::build_batch() {
   body_at_ = one.size() + kFrameHeaderBytes;
   write_body(one, Client::kChannel, body, Client::kFrameMax);
   message_bytes_ = one.size();
-  batch_count_ = std::max<std::uint64_t>(kWriteBytes / message_bytes_, 1);
+  batch_count_ = std::max<std::uint64_t>(write_bytes / message_bytes_, 1);
   if (settings_.window > 0) batch_count_ = std::min(batch_count_, settings_.window);
   batch_.reserve(batch_count_ * message_bytes_);
   for (std::uint64_t i = 0; i < batch_count_; ++i) batch_ += one.view();

@@ -56,7 +56,7 @@ class Publisher final : public Endpoint {
   std::uint64_t confirmed_up_to() const { return oldest_.load(std::memory_order_relaxed) - 1; }
 
  private:
-  void build_batch();
+  void build_batch(std::size_t write_bytes);
   std::uint64_t allowed() const;
   void stamp(std::uint64_t count, std::uint64_t time);
   void put_u64(std::size_t message, std::size_t body_offset, std::uint64_t value);
