@@ -43,6 +43,7 @@ struct Limits {
   std::uint16_t channel_max = 2047;            // channels a connection
   std::uint16_t heartbeat_s = 60;              // 0: off
   std::int64_t handshake_timeout_ms = 10000;   // TCP accept to connection.open-ok
+  std::int64_t read_interval_ms = 1;           // of a connection that streams; 0: at once
   std::uint64_t max_message_size = 134217728;  // bytes of body
   std::uint32_t connection_max = 0;            // 0: no limit
   std::uint32_t consumers_per_channel = 0;     // 0: no limit

@@ -88,7 +88,7 @@ Limits read_limits(const YamlValue& value) {
   const YamlFields fields(
       value, {"frame_max", "channel_max", "heartbeat", "handshake_timeout", "max_message_size",
               "connection_max", "consumers_per_channel", "memory_watermark", "disk_free_limit",
-              "paging_budget", "output_buffer"});
+              "paging_budget", "output_buffer", "read_interval"});
   Limits result;
   if (const auto size = fields.find("frame_max")) {
     result.frame_max = static_cast<std::uint32_t>(
@@ -106,6 +106,9 @@ Limits read_limits(const YamlValue& value) {
   if (const auto timeout = fields.find("handshake_timeout")) {
     result.handshake_timeout_ms = timeout->duration_ms(3600000, /*bare_unit_ms=*/1);
     if (result.handshake_timeout_ms == 0) timeout->fail_expected("a duration above 0");
+  }
+  if (const auto interval = fields.find("read_interval")) {
+    result.read_interval_ms = interval->duration_ms(10, /*bare_unit_ms=*/1);
   }
   if (const auto size = fields.find("max_message_size")) {
     result.max_message_size = size->size(1, protocol::kBodySizeMax);

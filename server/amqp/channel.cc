@@ -195,6 +195,7 @@ bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {
   std::vector<UnackedDeliveries::Entry>& entries = settle_scratch_;
   entries.clear();
   const bool known = multiple ? unacked_.take_up_to(tag, &entries) : unacked_.take(tag, &entries);
+  session_.note_settlement(unacked_.size());
   if (!known) {
     fail(config::precondition_error("unknown delivery tag " + std::to_string(tag)));
     return false;

@@ -23,6 +23,7 @@ Session::Session(Loop& loop, ConnectionId id, std::unique_ptr<Transport> transpo
       id_(id),
       transport_(std::move(transport)),
       settings_(sessions_of(loop).settings()),
+      pace_(settings_->limits.read_interval_ms),
       gate_(id),
       fsm_(settings_->offer),
       output_(settings_->limits.output_buffer_bytes),

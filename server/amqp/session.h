@@ -20,6 +20,7 @@
 #include "server/amqp/channel.h"
 #include "server/amqp/client_output.h"
 #include "server/amqp/publish_gate.h"
+#include "server/amqp/read_pace.h"
 #include "server/amqp/sessions.h"
 #include "server/amqp/socket_input.h"
 #include "server/loop/ask.h"
@@ -119,12 +120,16 @@ class Session : public std::enable_shared_from_this<Session> {
 
   // A whole message has come.
   void note_publish(std::uint64_t body_bytes) {
+    pace_.count();
     if (gate_.count(body_bytes)) tell_of_alarm();
   }
+  // An ack, nack or reject has come on a channel with so many deliveries unsettled.
+  void note_settlement(std::size_t unacked) { pace_.count_settlement(unacked); }
   // A message was given to its queues, which decides how fast more is read.
   void note_published(const Published& published) {
     in_flight_bytes_ += published.bytes_under_way;
-    if (published.lag != Lag::kNone) input_.note_lag(published.lag);
+    // The reads of a gathered connection leave the loop time for consumers as they are.
+    if (published.lag != Lag::kNone && !pace_.gathers()) input_.note_lag(published.lag);
   }
   // A publish goes to so many queues. One read may bring thousands of such messages, whose entries
   // would fill the memory before the loop looks at it: after many, input waits for that look.
@@ -207,7 +212,12 @@ class Session : public std::enable_shared_from_this<Session> {
   bool may_read() const;
   // Input cannot be handled now, and not because of the client.
   bool input_waits() const;
-  void read_once();
+  // `may_wait`: a few bytes are only kept, for read_gathered(). False: none came.
+  bool read_once(bool may_wait);
+  // Handles what has come, once an interval, for as long as pace_ gathers.
+  void read_gathered();
+  void read_gathered_later();
+  void hear_input(bool hear);
   // Handles the complete frames, and has input_ keep the rest.
   void handle_input(std::string_view input);
   // False: nothing was taken.
@@ -248,6 +258,7 @@ class Session : public std::enable_shared_from_this<Session> {
   std::shared_ptr<const VhostView> vhost_;
 
   // The way of a frame.
+  ReadPace pace_;
   SocketInput input_;
   PublishGate gate_;
   protocol::ConnectionFsm fsm_;

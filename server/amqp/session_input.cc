@@ -44,7 +44,7 @@ void Session::on_event(const SocketEvents::Event& event) {
   if (input_.take_event(event) && may_read()) {
     // A session reads once a turn. Output is written between turns, so with more reads a consumer
     // of the same messages would get them late.
-    read_once();
+    read_once(/*may_wait=*/pace_.gathers());
     resume_reading();
   }
   if (is_moving()) touch_output();
@@ -55,20 +55,61 @@ void Session::on_event(const SocketEvents::Event& event) {
   }
 }
 
-void Session::read_once() {
+bool Session::read_once(bool may_wait) {
   Sessions& sessions = sessions_of(*loop_);
   // What is read and then held takes memory.
   std::size_t most = gate_.watches() ? SocketInput::kLagReadMax : SocketInput::kReadMost;
   if (!sessions.alarm().empty()) most = SocketInput::kLagReadMin;
   const SocketInput::Read read = input_.read(*transport_, sessions.read_buffer(), most);
-  if (read.status == Transport::Status::kClosed) return end("closed by the client");
-  if (read.status == Transport::Status::kLost) return end("connection lost");
-  if (read.bytes == 0) return;
+  if (read.bytes == 0) {
+    // What was kept for the interval's end is handled before the end of the stream, which is read
+    // again then.
+    if (read.status == Transport::Status::kClosed && !may_wait) end("closed by the client");
+    if (read.status == Transport::Status::kLost && !may_wait) end("connection lost");
+    return false;
+  }
+  last_read_ = loop_->now();
   loop_->traffic().bytes += read.bytes;
+  if (may_wait && read.input.size() < ReadPace::kSmallReadBytes) {
+    input_.keep(read.input);
+    if (!pace_.note_early_read()) hear_input(false);
+    return true;
+  }
   handle_input(read.input);
+  if (is_open() && pace_.note_read(loop_->now(), read.bytes)) {
+    hear_input(false);
+    read_gathered_later();
+  }
   // connection.tune-ok has no answer. A client whose socket has Nagle's algorithm on would keep
   // connection.open back for the 40 ms that the kernel may wait for one.
   if (life_ == Life::kHandshake && output_.empty()) transport_->acknowledge();
+  return true;
+}
+
+void Session::read_gathered_later() {
+  // The connections of a loop that are gathered share their turn.
+  const MonotonicMs due = (loop_->now() / pace_.interval() + 1) * pace_.interval();
+  loop_->call_at(due, [id = id_](Loop& loop) {
+    Session* session = sessions_of(loop).find(id);
+    if (session != nullptr && session->pace_.gathers()) session->read_gathered();
+  });
+}
+
+void Session::read_gathered() {
+  go_on();
+  // In a turn that has read much already, the bytes come by their event in a later one.
+  const bool turn_is_full = loop_->traffic().bytes >= 4 * SocketInput::kReadMost;
+  // The first read acknowledges packets, and so brings what the sender's kernel has held back.
+  for (int i = 0; i < 2 && !turn_is_full && may_read(); ++i) {
+    if (!read_once(/*may_wait=*/false)) break;
+  }
+  if (has_ended()) return;
+  if (pace_.goes_on(loop_->now())) read_gathered_later();
+  if (!pace_.gathers() || pace_.takes_early_reads() || turn_is_full) hear_input(true);
+}
+
+void Session::hear_input(bool hear) {
+  sessions_of(*loop_).events().tell_of_input(transport_->descriptor(), id_, hear);
 }
 
 void Session::handle_input(std::string_view input) {

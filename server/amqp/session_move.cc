@@ -40,6 +40,7 @@ void Session::try_move() {
     return;
   if (!is_quiet()) return release_input();
   ++moves_;
+  pace_.stop(loop_->now());
   // Nothing is unacknowledged; the timer belongs to this loop.
   ack_timer_at_ = 0;
   for (const auto& [number, channel] : channels_) channel->check_ack_timeouts();

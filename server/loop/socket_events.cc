@@ -40,6 +40,14 @@ bool SocketEvents::watch(int descriptor, ConnectionId id) {
   return ::epoll_ctl(epoll_, EPOLL_CTL_ADD, descriptor, &event) == 0;
 }
 
+void SocketEvents::tell_of_input(int descriptor, ConnectionId id, bool tell) {
+  epoll_event event{};
+  event.events = EPOLLOUT | EPOLLRDHUP | EPOLLET | (tell ? EPOLLIN : 0U);
+  event.data.u64 = id.value;
+  // A change to a socket that is watched needs no memory, and so cannot fail.
+  ::epoll_ctl(epoll_, EPOLL_CTL_MOD, descriptor, &event);
+}
+
 void SocketEvents::forget(int descriptor) {
   ::epoll_ctl(epoll_, EPOLL_CTL_DEL, descriptor, nullptr);
 }

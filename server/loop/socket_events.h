@@ -38,6 +38,8 @@ class SocketEvents final : public Sleep {
   // Also tells what there is already. Ends when the descriptor is closed. False, with errno: the
   // kernel has no room for it.
   bool watch(int descriptor, ConnectionId id);
+  // False: bytes that come are no event, and wake nobody; the end of the stream still is one.
+  void tell_of_input(int descriptor, ConnectionId id, bool tell);
   // For one that stays open.
   void forget(int descriptor);
   // The socket is readable still: told once more by the next wait().

@@ -18,7 +18,8 @@ const std::string kTopKeys =
     "queues, bindings";
 const std::string kLimitKeys =
     "frame_max, channel_max, heartbeat, handshake_timeout, max_message_size, connection_max, "
-    "consumers_per_channel, memory_watermark, disk_free_limit, paging_budget, output_buffer";
+    "consumers_per_channel, memory_watermark, disk_free_limit, paging_budget, output_buffer, "
+    "read_interval";
 
 TEST(YamlErrors, SyntaxErrorsNameTheirPlace) {
   expect_errors({

@@ -1,0 +1,89 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "protocol/base/clock.h"
+
+namespace leveret::server {
+
+// The one rule for when a connection's bytes wait for company.
+//
+// Stock clients write each message by itself. A broker that wakes for each spends nine tenths of
+// its time in the kernel, and makes the client pay for the waking. So a connection that streams is
+// read once an interval, and its messages share a turn, a write to
+// each consumer, a write to the journal and a sync. The loop stays awake for everybody else.
+//
+// A connection streams if, over kWatchMs, it has published or settled kStreamRate messages a
+// millisecond in many small reads, at least one of them with kInARow messages. A slow client, and
+// one that waits for each answer, never does. A client with a small window can look like a stream,
+// but slows down when it is gathered: so gathering ends when the connection falls behind the rate
+// that it had before, and is tried ever more rarely.
+//
+// The price: bytes of a stream wait for up to the interval, and by the rounding of
+// timers up to a millisecond more. A client that is slowed loses kFirstSlackMs in kWatchMostMs.
+class ReadPace {
+ public:
+  static constexpr std::size_t kSmallReadBytes = std::size_t{32} * 1024;
+  static constexpr MonotonicMs kWatchMs = 40;
+  static constexpr std::int64_t kStreamRate = 20;
+  static constexpr std::int64_t kInARow = 3;
+  // A connection that does next to nothing but settle, and has so many deliveries still to work on,
+  // waits for nothing: it streams from this lower rate on.
+  static constexpr std::size_t kWorkAtHand = 64;
+  static constexpr std::int64_t kUnhurriedRate = 3;
+  static constexpr int kEarlyReads = 12;
+  // How far a gathered connection may fall behind: at first, and after it was ahead.
+  static constexpr MonotonicMs kFirstSlackMs = 12;
+  static constexpr MonotonicMs kSlackMostMs = 60;
+  // After so long the connection's own rate is measured anew.
+  static constexpr MonotonicMs kGatherMostMs = 2000;
+  static constexpr MonotonicMs kWatchMostMs = 2560;
+
+  // `interval`: 0 never gathers.
+  explicit ReadPace(MonotonicMs interval) : interval_(interval) {}
+
+  bool gathers() const { return gathers_; }
+  MonotonicMs interval() const { return interval_; }
+  // The connection has published a message.
+  void count() { ++messages_; }
+  // As count(), for a settlement after which its channel has so many more to settle.
+  void count_settlement(std::size_t unacked) {
+    ++messages_;
+    if (unacked >= kWorkAtHand) ++watch_.unhurried;
+  }
+  // After the messages of a read were counted. True: gathering begins.
+  bool note_read(MonotonicMs now, std::size_t bytes);
+  // In each interval the first packets are still taken as they come, and kept. A sender whose
+  // packets are all acknowledged late widens its congestion window (BBR does), and then pays for a
+  // packet with each message: Java's client lost a third of its rate. False: that was the last such
+  // read.
+  bool note_early_read() { return ++early_reads_ < kEarlyReads; }
+  // False: all of its reads would be early ones.
+  bool takes_early_reads() const { return rate_ >= kStreamRate; }
+  // Once an interval while it gathers. False: gathering ends.
+  bool goes_on(MonotonicMs now);
+  void stop(MonotonicMs now);
+
+ private:
+  struct Watch {
+    std::int64_t reads = 0;
+    std::int64_t messages = 0;
+    std::size_t bytes = 0;
+    std::int64_t unhurried = 0;  // settlements of a consumer with work at hand
+    bool several_in_a_row = false;
+  };
+  bool is_stream(MonotonicMs watched) const;
+
+  const MonotonicMs interval_;
+  bool gathers_ = false;
+  std::int64_t messages_ = 0;  // since the last look at them
+  MonotonicMs since_ = 0;      // the watch began, or the gathering did
+  Watch watch_;
+  int early_reads_ = 0;    // in this interval
+  double rate_ = 0;        // messages a millisecond that it has to keep up
+  double paid_until_ = 0;  // the time up to which it has
+  MonotonicMs watch_ms_ = kWatchMs;
+};
+
+}  // namespace leveret::server
