@@ -5,10 +5,10 @@
 
 namespace leveret::server {
 
-bool ReadPace::note_read(MonotonicMs now, std::size_t bytes) {
+bool ReadPace::note_read(MonotonicMs now, std::size_t bytes, bool drained) {
   if (gathers_) return false;
   const std::int64_t messages = std::exchange(messages_, 0);
-  ++watch_.reads;
+  if (drained) ++watch_.reads;
   watch_.messages += messages;
   watch_.bytes += bytes;
   watch_.several_in_a_row |= messages >= kInARow;
@@ -26,7 +26,9 @@ bool ReadPace::note_read(MonotonicMs now, std::size_t bytes) {
 
 bool ReadPace::is_stream(MonotonicMs watched) const {
   const bool many_reads = watch_.reads * interval_ > watched;
-  const bool small_reads = watch_.bytes < static_cast<std::size_t>(watch_.reads) * kSmallReadBytes;
+  const bool small_reads =
+      watch_.bytes < static_cast<std::size_t>(watch_.reads) * kSmallReadBytes &&
+      watch_.messages < watch_.reads * kSmallReadMessages;
   const bool fast = watch_.messages >= kStreamRate * watched && watch_.several_in_a_row;
   const bool unhurried =
       watch_.unhurried >= std::max(kUnhurriedRate * watched, watch_.messages * 9 / 10);

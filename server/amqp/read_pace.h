@@ -11,8 +11,8 @@ namespace leveret::server {
 //
 // Stock clients write each message by itself. A broker that wakes for each spends nine tenths of
 // its time in the kernel, and makes the client pay for the waking. So a connection that streams is
-// read once an interval, and its messages share a turn, a write to
-// each consumer, a write to the journal and a sync. The loop stays awake for everybody else.
+// handled once an interval, and its messages share a turn, a write to each consumer, a write to the
+// journal and a sync. The loop stays awake for everybody else.
 //
 // A connection streams if, over kWatchMs, it has published or settled kStreamRate messages a
 // millisecond in many small reads, at least one of them with kInARow messages. A slow client, and
@@ -20,11 +20,13 @@ namespace leveret::server {
 // but slows down when it is gathered: so gathering ends when the connection falls behind the rate
 // that it had before, and is tried ever more rarely.
 //
-// The price: bytes of a stream wait for up to the interval, and by the rounding of
-// timers up to a millisecond more. A client that is slowed loses kFirstSlackMs in kWatchMostMs.
+// The price: bytes of a stream wait for up to the interval, and by the rounding of timers up to a
+// millisecond more. A client may lose a tenth of its rate unnoticed; beyond that each try costs it
+// kFirstSlackMs, and tries come down to one in kWatchMostMs.
 class ReadPace {
  public:
   static constexpr std::size_t kSmallReadBytes = std::size_t{32} * 1024;
+  static constexpr std::int64_t kSmallReadMessages = 64;
   static constexpr MonotonicMs kWatchMs = 40;
   static constexpr std::int64_t kStreamRate = 20;
   static constexpr std::int64_t kInARow = 3;
@@ -52,8 +54,9 @@ class ReadPace {
     ++messages_;
     if (unacked >= kWorkAtHand) ++watch_.unhurried;
   }
-  // After the messages of a read were counted. True: gathering begins.
-  bool note_read(MonotonicMs now, std::size_t bytes);
+  // After the messages of a read were counted. Reads count as one until the socket is `drained`,
+  // since the broker may have cut them short itself. True: gathering begins.
+  bool note_read(MonotonicMs now, std::size_t bytes, bool drained);
   // In each interval the first packets are still taken as they come, and kept. A sender whose
   // packets are all acknowledged late widens its congestion window (BBR does), and then pays for a
   // packet with each message: Java's client lost a third of its rate. False: that was the last such

@@ -76,7 +76,8 @@ bool Session::read_once(bool may_wait) {
     return true;
   }
   handle_input(read.input);
-  if (is_open() && pace_.note_read(loop_->now(), read.bytes)) {
+  const bool drained = read.status == Transport::Status::kWait;
+  if (is_open() && pace_.note_read(loop_->now(), read.bytes, drained)) {
     hear_input(false);
     read_gathered_later();
   }

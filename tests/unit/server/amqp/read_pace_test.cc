@@ -15,6 +15,7 @@ struct PacedClient {
   int window = 1'000'000;  // messages that it sends before it needs an answer
   std::size_t message_bytes = 100;
   std::size_t unacked = 0;  // 0: it publishes; else it acknowledges
+  bool drained = true;
 };
 
 struct ReadPaceTest : testing::Test {
@@ -35,7 +36,7 @@ struct ReadPaceTest : testing::Test {
       }
       for (int i = 0; i < client.reads; ++i) {
         send(client.messages_a_read);
-        if (by.note_read(now, client.messages_a_read * client.message_bytes)) break;
+        if (by.note_read(now, client.messages_a_read * client.message_bytes, client.drained)) break;
       }
     }
     return gathered;
@@ -65,6 +66,10 @@ TEST_F(ReadPaceTest, AClientThatFillsItsWritesItselfNeverWaits) {
 TEST_F(ReadPaceTest, SlowAcknowledgementsWaitOnlyIfTheConsumerHasWorkAtHand) {
   EXPECT_EQ(gathered_of(1000, {.reads = 8, .messages_a_read = 1, .unacked = 9}, pace), 0);
   EXPECT_GT(gathered_of(1000, {.reads = 8, .messages_a_read = 1, .unacked = 499}, pace), 900);
+}
+
+TEST_F(ReadPaceTest, APublisherThatTheBrokerReadsInSmallPiecesIsNoStream) {
+  EXPECT_EQ(gathered_of(1000, {.reads = 100, .messages_a_read = 7, .drained = false}, pace), 0);
 }
 
 TEST_F(ReadPaceTest, WithoutAnIntervalNobodyWaits) {
