@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <cctype>
+#include <map>
 #include <utility>
 
 #include "protocol/base/assert.h"
@@ -44,9 +45,12 @@ std::string expand(std::string pattern, const PermissionDefinition& permission) 
 
 }  // namespace
 
+Rights::Rights() : version_(last_version.fetch_add(1, std::memory_order_relaxed) + 1) {}
+
 VhostAccess::VhostAccess(const PermissionDefinition& permission,
                          const std::vector<TopicPermissionDefinition>& topic_permissions)
-    : version_(last_version.fetch_add(1, std::memory_order_relaxed) + 1),
+    : permission_(permission),
+      topic_permissions_(topic_permissions),
       configure_(compile_or_nothing(permission.configure)),
       write_(compile_or_nothing(permission.write)),
       read_(compile_or_nothing(permission.read)) {
@@ -84,7 +88,12 @@ bool VhostAccess::has_topic_permissions() const {
   return !topics_.empty();
 }
 
-AccessTable::AccessTable(const Definitions& definitions) {
+AccessTable::AccessTable(const Definitions& definitions, const AccessTable* before) {
+  std::map<std::pair<std::string_view, std::string_view>, std::vector<TopicPermissionDefinition>>
+      topics;
+  for (const TopicPermissionDefinition& topic : definitions.topic_permissions) {
+    topics[{topic.user, topic.vhost}].push_back(topic);
+  }
   for (const UserDefinition& user : definitions.users) {
     users_.try_emplace(user.name, Entry{user, {}});
   }
@@ -93,8 +102,12 @@ AccessTable::AccessTable(const Definitions& definitions) {
     if (user == users_.end()) continue;
     auto& by_vhost = user->second.by_vhost;
     if (by_vhost.contains(permission.vhost)) continue;
-    by_vhost.emplace(permission.vhost, std::make_shared<const VhostAccess>(
-                                           permission, definitions.topic_permissions));
+    const auto& own_topics = topics[{permission.user, permission.vhost}];
+    auto access = before == nullptr ? nullptr : before->find(permission.user, permission.vhost);
+    if (!access || !access->is_made_of(permission, own_topics)) {
+      access = std::make_shared<const VhostAccess>(permission, own_topics);
+    }
+    by_vhost.emplace(permission.vhost, std::move(access));
   }
 }
 

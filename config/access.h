@@ -26,25 +26,50 @@ struct NameHash {
 template <typename T>
 using NameMap = std::unordered_map<std::string, T, NameHash, std::equal_to<>>;
 
-// What one user may do in one vhost. Immutable: shared by the sessions of that user on every loop.
-class VhostAccess {
+// What one user may do in one vhost, whoever says so.
+class Rights {
+ public:
+  Rights();
+  virtual ~Rights() = default;
+
+  // `kind`: "queue" or "exchange". The default exchange is checked under the name amq.default.
+  virtual bool allows_resource(Access access, std::string_view kind,
+                               std::string_view name) const = 0;
+  // For a topic exchange. REQUIRES: access is kWrite or kRead.
+  virtual bool allows_topic(Access access, std::string_view exchange,
+                            std::string_view routing_key) const = 0;
+  // False: allows_topic() is always true.
+  virtual bool has_topic_permissions() const { return true; }
+  // Of this object alone, and never 0: what was found out with it can be told from what another one
+  // says, even if that lies where this one was.
+  std::uint64_t version() const { return version_; }
+
+ private:
+  const std::uint64_t version_;
+};
+
+// The rights of one of the broker's own users. Immutable: shared by its sessions on every loop.
+class VhostAccess final : public Rights {
  public:
   // Only the topic permissions of that user and vhost are taken. A pattern that does not compile
   // allows nothing (yaml_loader refuses it earlier).
   VhostAccess(const PermissionDefinition& permission,
               const std::vector<TopicPermissionDefinition>& topic_permissions);
 
-  // The default exchange is checked under the name amq.default.
   bool allows(Access access, std::string_view name) const;
-  // Topic permissions: true where no entry exists for the exchange. {username} and {vhost} in the
-  // patterns are replaced when this object is built, by the literal name: a dot in a user name
-  // stands for a dot.
-  // REQUIRES: access is kWrite or kRead.
-  bool allows_topic(Access access, std::string_view exchange, std::string_view routing_key) const;
-  bool has_topic_permissions() const;
-  // Of this object alone, and never 0: what was found out with it can be told from what another one
-  // says, even if that lies where this one was.
-  std::uint64_t version() const { return version_; }
+  bool allows_resource(Access access, std::string_view /*kind*/,
+                       std::string_view name) const override {
+    return allows(access, name);
+  }
+  // True where no entry exists for the exchange. {username} and {vhost} in the patterns stand for
+  // the literal name: a dot in a user name is a dot.
+  bool allows_topic(Access access, std::string_view exchange,
+                    std::string_view routing_key) const override;
+  bool has_topic_permissions() const override;
+  bool is_made_of(const PermissionDefinition& permission,
+                  const std::vector<TopicPermissionDefinition>& topics) const {
+    return permission == permission_ && topics == topic_permissions_;
+  }
 
  private:
   struct TopicPatterns {
@@ -52,7 +77,8 @@ class VhostAccess {
     Pattern read;
   };
 
-  const std::uint64_t version_;
+  const PermissionDefinition permission_;
+  const std::vector<TopicPermissionDefinition> topic_permissions_;
   Pattern configure_;
   Pattern write_;
   Pattern read_;
@@ -63,7 +89,8 @@ class VhostAccess {
 class AccessTable {
  public:
   // Of two entries for one user and vhost the first counts (yaml_loader refuses a second).
-  explicit AccessTable(const Definitions& definitions);
+  // What has not changed is shared with `before`, which saves compiling its patterns.
+  explicit AccessTable(const Definitions& definitions, const AccessTable* before = nullptr);
 
   // Null: no such user. Valid as long as this table.
   const UserDefinition* find_user(std::string_view name) const;

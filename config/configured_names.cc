@@ -97,4 +97,11 @@ ConfiguredNames::Difference ConfiguredNames::follow(const Definitions& file) {
   return result;
 }
 
+void ConfiguredNames::note(const Change& change) {
+  const Name name{change.kind, key_of(change)};
+  of_file_.erase(name);
+  of_clients_.erase(name);
+  if (!change.remove) of_clients_.insert(name);
+}
+
 }  // namespace leveret::config

@@ -25,6 +25,8 @@ class ConfiguredNames {
   };
   // Takes the names of the file in place of those it had before.
   Difference follow(const Definitions& file);
+  // A client has made or removed this row.
+  void note(const Change& change);
 
  private:
   using Name = std::pair<Kind, Row>;  // a row's key

@@ -21,10 +21,15 @@ struct PublishLimits {
   friend bool operator==(const PublishLimits&, const PublishLimits&) = default;
 };
 
+// A limit that somebody has set to none: it is listed, which -1 is not.
+inline constexpr std::int64_t kSetUnlimited = -2;
+
 struct VhostLimits {
   std::int64_t max_connections = -1;  // -1: none
   std::int64_t max_queues = -1;
   PublishLimits publish = {};
+
+  bool operator==(const VhostLimits&) const = default;
 };
 
 struct VhostDefinition {
@@ -34,12 +39,19 @@ struct VhostDefinition {
   VhostLimits limits;
   // classic or quorum: of queues that are declared without x-queue-type. Empty: classic.
   std::string default_queue_type = {};
+  bool protected_from_deletion = false;
+  // The broker has it without being told, so it may be changed or deleted at run time.
+  bool built_in = false;
+
+  bool operator==(const VhostDefinition&) const = default;
 };
 
 struct UserLimits {
   std::int64_t max_connections = -1;
   std::int64_t max_channels = -1;
   PublishLimits publish = {};
+
+  bool operator==(const UserLimits&) const = default;
 };
 
 struct UserDefinition {
@@ -47,17 +59,25 @@ struct UserDefinition {
   // As RabbitMQ's password_hash: base64 of salt and digest. Empty: the user cannot log in with a
   // password.
   std::string password_hash;
-  std::string hashing_algorithm;  // rabbit_password_hashing_sha256, _sha512 or _md5
+  std::string hashing_algorithm;  // see password.h
   std::vector<std::string> tags;
   UserLimits limits;
+  bool built_in = false;
+
+  bool operator==(const UserDefinition&) const = default;
 };
 
 struct PermissionDefinition {
   std::string user, vhost, configure, write, read;  // regular expressions
+  bool built_in = false;
+
+  bool operator==(const PermissionDefinition&) const = default;
 };
 
 struct TopicPermissionDefinition {
   std::string user, vhost, exchange, write, read;
+
+  bool operator==(const TopicPermissionDefinition&) const = default;
 };
 
 struct ExchangeDefinition {
@@ -101,12 +121,20 @@ struct PolicyDefinition {
   std::string definition;
   // Applies beside others, key by key; see PolicySet::match.
   bool merge = false;
+
+  bool operator==(const PolicyDefinition&) const = default;
 };
 
 // A named value of some component, such as an extension's settings in a vhost.
 struct ParameterDefinition {
+  static constexpr const char* kShovel = "shovel";
+  static constexpr const char* kGlobal = "global";  // of no vhost
+
   std::string vhost, component, name;
+  // Of a shovel or a global parameter: a field table with the one entry "value".
   std::string value;
+
+  bool operator==(const ParameterDefinition&) const = default;
 };
 
 struct Definitions {
@@ -119,6 +147,7 @@ struct Definitions {
   std::vector<ExchangeDefinition> exchanges;
   std::vector<QueueDefinition> queues;
   std::vector<BindingDefinition> bindings;
+  std::vector<ParameterDefinition> parameters;
 };
 
 }  // namespace leveret::config

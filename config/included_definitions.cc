@@ -68,8 +68,10 @@ std::vector<std::string> files_at(const std::filesystem::path& path) {
 void include_definitions(YamlNode* root, const std::string& name, std::deque<std::string>* files,
                          std::vector<std::string>* notices) {
   const auto key =
-      std::find_if(root->entries.begin(), root->entries.end(),
-                   [](const YamlEntry& entry) { return same_spelling(entry.key, "definitions"); });
+      std::find_if(root->entries.begin(), root->entries.end(), [](const YamlEntry& entry) {
+        return same_spelling(entry.key, "definitions") ||
+               same_spelling(entry.key, "load_definitions");
+      });
   if (key == root->entries.end()) return;
   const YamlNode value = std::move(key->value);
   root->entries.erase(key);

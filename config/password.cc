@@ -6,6 +6,7 @@
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 
+#include "config/base64.h"
 #include "protocol/base/assert.h"
 
 namespace leveret::config {
@@ -18,16 +19,36 @@ namespace {
 //   | salt | digest of salt, password |
 //   +------+--------------------------+
 //   0      4
-constexpr std::size_t kSaltBytes = 4;
+//
+// kPbkdf2 has a salt of 16 bytes, and the derived key in place of the digest.
+std::size_t salt_bytes(std::string_view algorithm) {
+  return algorithm == kPbkdf2 ? 16 : 4;
+}
+
+// OWASP's figure for SHA-512. Stored hashes rely on it: another figure needs another name.
+constexpr int kPbkdf2Rounds = 210'000;
 
 const EVP_MD* digest_named(std::string_view algorithm) {
-  if (algorithm.empty() || algorithm == "rabbit_password_hashing_sha256") return EVP_sha256();
-  if (algorithm == "rabbit_password_hashing_sha512") return EVP_sha512();
+  if (algorithm.empty() || algorithm == kSaltedSha256) return EVP_sha256();
+  if (algorithm == kSaltedSha512 || algorithm == kPbkdf2) return EVP_sha512();
   if (algorithm == "rabbit_password_hashing_md5") return EVP_md5();
   return nullptr;
 }
 
-std::string salted_hash(const EVP_MD* digest, std::string_view salt, std::string_view password) {
+std::string derived_key(std::string_view salt, std::string_view password) {
+  std::string key(static_cast<std::size_t>(EVP_MD_get_size(EVP_sha512())), '\0');
+  const int ok =
+      PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()),
+                        reinterpret_cast<const unsigned char*>(salt.data()),
+                        static_cast<int>(salt.size()), kPbkdf2Rounds, EVP_sha512(),
+                        static_cast<int>(key.size()), reinterpret_cast<unsigned char*>(key.data()));
+  return ok == 1 ? key : "";
+}
+
+std::string salted_hash(std::string_view algorithm, std::string_view salt,
+                        std::string_view password) {
+  if (algorithm == kPbkdf2) return derived_key(salt, password);
+  const EVP_MD* digest = digest_named(algorithm);
   std::string input(salt);
   input += password;
   std::array<unsigned char, EVP_MAX_MD_SIZE> hash{};
@@ -40,58 +61,41 @@ std::string salted_hash(const EVP_MD* digest, std::string_view salt, std::string
   return std::string(reinterpret_cast<const char*>(hash.data()), size);
 }
 
-std::string encode_base64(std::string_view bytes) {
-  std::string text((bytes.size() + 2) / 3 * 4 + 1, '\0');
-  const int size = EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()),
-                                   reinterpret_cast<const unsigned char*>(bytes.data()),
-                                   static_cast<int>(bytes.size()));
-  text.resize(static_cast<std::size_t>(size));
-  return text;
-}
+}  // namespace
 
-// OpenSSL's decoder counts the padding as zero bytes and trims white space; neither is wanted.
-std::optional<std::string> decode_base64(std::string_view text) {
-  constexpr std::string_view kAlphabet =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  // The longest hash, SHA-512, has 92 characters.
-  if (text.empty() || text.size() % 4 != 0 || text.size() > 1024) return std::nullopt;
-  std::size_t padding = 0;
-  while (padding < 2 && text[text.size() - 1 - padding] == '=') ++padding;
-  if (text.substr(0, text.size() - padding).find_first_not_of(kAlphabet) != text.npos) {
-    return std::nullopt;
-  }
-  std::string bytes(text.size() / 4 * 3, '\0');
-  if (EVP_DecodeBlock(reinterpret_cast<unsigned char*>(bytes.data()),
-                      reinterpret_cast<const unsigned char*>(text.data()),
-                      static_cast<int>(text.size())) < 0) {
-    return std::nullopt;
-  }
-  bytes.resize(bytes.size() - padding);
+std::string random_bytes(std::size_t count) {
+  std::string bytes(count, '\0');
+  // Without randomness there is no safe way on.
+  LEVERET_ASSERT(
+      RAND_bytes(reinterpret_cast<unsigned char*>(bytes.data()), static_cast<int>(count)) == 1);
   return bytes;
 }
 
-}  // namespace
+std::string sha256(std::string_view bytes) {
+  return salted_hash(kSaltedSha256, "", bytes);
+}
 
-std::string hash_password(std::string_view password) {
-  std::array<unsigned char, kSaltBytes> salt{};
-  // Without randomness there is no safe way on.
-  LEVERET_ASSERT(RAND_bytes(salt.data(), static_cast<int>(salt.size())) == 1);
-  const std::string salt_text(reinterpret_cast<const char*>(salt.data()), salt.size());
-  return encode_base64(salt_text + salted_hash(EVP_sha256(), salt_text, password));
+bool same_secret(std::string_view a, std::string_view b) {
+  return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
+}
+
+std::string hash_password(std::string_view password, std::string_view algorithm) {
+  const std::string salt = random_bytes(salt_bytes(algorithm));
+  return encode_base64(salt + salted_hash(algorithm, salt, password));
 }
 
 bool verify_password(const UserDefinition& user, std::string_view password) {
   const EVP_MD* digest = digest_named(user.hashing_algorithm);
+  const std::size_t salted = salt_bytes(user.hashing_algorithm);
   const std::optional<std::string> stored = decode_base64(user.password_hash);
-  if (digest == nullptr || !stored || stored->size() <= kSaltBytes || password.empty()) {
+  if (digest == nullptr || !stored || stored->size() <= salted || password.empty()) {
     verify_nothing(password);
     return false;
   }
-  const std::string_view salt = std::string_view(*stored).substr(0, kSaltBytes);
-  const std::string_view expected = std::string_view(*stored).substr(kSaltBytes);
-  const std::string actual = salted_hash(digest, salt, password);
-  return actual.size() == expected.size() &&
-         CRYPTO_memcmp(actual.data(), expected.data(), expected.size()) == 0;
+  const std::string_view salt = std::string_view(*stored).substr(0, salted);
+  const std::string_view expected = std::string_view(*stored).substr(salted);
+  const std::string actual = salted_hash(user.hashing_algorithm, salt, password);
+  return same_secret(actual, expected);
 }
 
 void verify_nothing(std::string_view password) {
@@ -118,7 +122,8 @@ std::optional<std::string> check_password_hash(const std::string& hash,
            "'; expected rabbit_password_hashing_sha256, _sha512 or _md5";
   }
   const std::optional<std::string> bytes = decode_base64(hash);
-  const std::size_t wanted = kSaltBytes + static_cast<std::size_t>(EVP_MD_get_size(digest));
+  const std::size_t wanted =
+      salt_bytes(algorithm) + static_cast<std::size_t>(EVP_MD_get_size(digest));
   if (bytes && bytes->size() == wanted) return std::nullopt;
   return "not a salted password hash; expected base64 of " + std::to_string(wanted) +
          " bytes, got " + (bytes ? std::to_string(bytes->size()) : "text that is not base64");

@@ -8,8 +8,19 @@
 
 namespace leveret::config {
 
-// base64(salt (4 bytes) || SHA-256(salt || password)): RabbitMQ's password_hash.
-std::string hash_password(std::string_view password);
+inline constexpr std::string_view kSaltedSha256 = "rabbit_password_hashing_sha256";
+inline constexpr std::string_view kSaltedSha512 = "rabbit_password_hashing_sha512";
+// Takes a tenth of a second or more, so no loop may compute it. RabbitMQ does not know it.
+inline constexpr std::string_view kPbkdf2 = "leveret_pbkdf2_sha512";
+
+// Fit for keys.
+std::string random_bytes(std::size_t count);
+std::string sha256(std::string_view bytes);
+// Takes the same time wherever the two differ.
+bool same_secret(std::string_view a, std::string_view b);
+
+// A password_hash with a new salt. REQUIRES: is_hashing_algorithm().
+std::string hash_password(std::string_view password, std::string_view algorithm = kSaltedSha256);
 
 // Constant in time for equal lengths; false for a user without a password, and for the empty
 // password whatever the user's hash is, as in RabbitMQ.

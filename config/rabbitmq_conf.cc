@@ -131,6 +131,9 @@ class Conversion {
     } else if (key == "load_definitions" || key == "management.load_definitions" ||
                key == "definitions.local.path") {
       child(&root_, "definitions", setting.key_place) = value(setting);
+    } else if (key == "management.tcp.port" || key == "prometheus.tcp.port") {
+      const char* section = key.starts_with("management") ? "management" : "metrics";
+      child(&child(&root_, section, setting.key_place), "port", setting.key_place) = value(setting);
     } else if (std::find(kSilent.begin(), kSilent.end(), key) == kSilent.end()) {
       note(setting.key_place, "'" + std::string(key) + "' has no meaning here");
     }
@@ -138,9 +141,9 @@ class Conversion {
 
   YamlNode finish() {
     if (listeners_closed_ && listeners_.items.empty()) {
-      throw ConfigError(place_text(name_, closed_at_) +
-                        "no listener is left, because there is no TLS here; expected one in "
-                        "listeners.tcp");
+      throw ConfigError(
+          place_text(name_, closed_at_) +
+          "no listener is left, because TLS is set up in YAML only; expected one in listeners.tcp");
     }
     listeners_.kind = YamlNode::Kind::kSequence;
     if (!listeners_.items.empty()) child(&root_, "listeners", {}) = std::move(listeners_);

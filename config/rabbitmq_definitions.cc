@@ -26,7 +26,7 @@ constexpr auto kAboutTheFile = std::to_array<std::string_view>(
      "rabbitmq_definition_format", "original_vhost_name"});
 constexpr auto kExportSections = std::to_array<std::string_view>(
     {"vhosts", "users", "permissions", "topic_permissions", "policies", "operator_policies",
-     "exchanges", "queues", "bindings"});
+     "exchanges", "queues", "bindings", "shovels"});
 // RabbitMQ has them without being told, and so have we, but for the last two.
 constexpr auto kPredeclared = std::to_array<std::string_view>(
     {"", "amq.direct", "amq.fanout", "amq.topic", "amq.headers", "amq.match", "amq.rabbitmq.trace",
@@ -229,20 +229,29 @@ class Adoption {
     const std::string vhost = text_of(parameter, "vhost", "/");
     YamlNode value = take(parameter, "value");
     if (component == "vhost-limits") return put_limits(vhost, std::move(value), root);
-    if (component != "operator_policy") {
+    if (component != "operator_policy" && component != "shovel") {
       note(parameter->place, "parameter '" + name + "' of " + component + " in vhost '" + vhost +
                                  "' has no meaning here and is left out");
       return;
     }
+    const char* section = component == "shovel" ? "shovels" : "operator_policies";
+    if (component == "shovel") {
+      YamlNode shovel;
+      shovel.kind = YamlNode::Kind::kMap;
+      shovel.place = parameter->place;
+      shovel.foreign = true;
+      put(&shovel, "value", std::move(value));
+      value = std::move(shovel);
+    }
     put_text(&value, "name", name);
     put_text(&value, "vhost", vhost);
-    if (find(root, "operator_policies") == nullptr) {
+    if (find(root, section) == nullptr) {
       YamlNode list;
       list.kind = YamlNode::Kind::kSequence;
       list.place = parameter->place;
-      put(root, "operator_policies", std::move(list));
+      put(root, section, std::move(list));
     }
-    find(root, "operator_policies")->items.push_back(std::move(value));
+    find(root, section)->items.push_back(std::move(value));
   }
 
   void put_limits(const std::string& name, YamlNode limits, YamlNode* root) {

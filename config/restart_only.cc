@@ -1,5 +1,7 @@
 #include "config/restart_only.h"
 
+#include <tuple>
+
 namespace leveret::config {
 
 std::vector<std::string> changed_for_restart(const Settings& running, const Settings& fresh) {
@@ -9,6 +11,14 @@ std::vector<std::string> changed_for_restart(const Settings& running, const Sett
   if (running.loops != fresh.loops) names.emplace_back("loops");
   if (running.log.file != fresh.log.file) names.emplace_back("log.file");
   if (running.durability != fresh.durability) names.emplace_back("durability");
+  if (running.log.json != fresh.log.json) names.emplace_back("log.format");
+  if (running.log.audit_file != fresh.log.audit_file) names.emplace_back("log.audit_file");
+  const auto fixed = [](const HttpSettings& http) {
+    return std::tie(http.enabled, http.listeners, http.port, http.max_body, http.timeout_ms,
+                    http.allowed_origins);
+  };
+  if (fixed(running.management) != fixed(fresh.management)) names.emplace_back("management");
+  if (fixed(running.metrics) != fixed(fresh.metrics)) names.emplace_back("metrics");
   return names;
 }
 

@@ -1,10 +1,14 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "config/access_settings.h"
 #include "config/arguments.h"
 
 namespace leveret::config {
@@ -15,13 +19,47 @@ struct Listener {
   // See server::listen_addresses(). Empty: this host only, 127.0.0.1 and, if it can be had, ::1.
   std::string address;
   std::uint16_t port = 5672;  // 0: the kernel's choice, printed at start
+  bool tls = false;
+  bool proxy_protocol = false;  // every connection begins with a PROXY header
 
   bool operator==(const Listener&) const = default;
 };
 
+inline constexpr std::uint16_t kManagementPort = 15672;
+inline constexpr std::uint16_t kMetricsPort = 15692;
+
+// The management API, or the metrics.
+struct HttpSettings {
+  bool enabled = true;
+  std::vector<Listener> listeners;     // empty: `port` on the addresses of the AMQP listeners
+  std::optional<std::uint16_t> port;   // empty: the usual one, unless it is taken
+  std::optional<TlsSettings> tls;      // empty: those of AMQP
+  std::uint64_t max_body = 20U << 20;  // bytes
+  std::int64_t timeout_ms = 30'000;    // for a request to come, and for its answer to be taken
+  std::vector<std::string> allowed_origins;  // of foreign pages that may use it
+};
+
+enum class LogArea : std::uint8_t {
+  kConnection,
+  kQueue,
+  kStore,
+  kDefinitions,
+  kAuth,
+  kHttp,
+  kShovel,
+  kAudit
+};
+inline constexpr auto kLogAreas = std::to_array<std::string_view>(
+    {"connection", "queue", "store", "definitions", "auth", "http", "shovel", "audit"});
+
 struct LogSettings {
   LogLevel level = LogLevel::kInfo;
-  std::string file;  // empty: standard output
+  std::string file;        // empty: standard output
+  std::string audit_file;  // empty: with the rest
+  bool json = false;
+  std::map<LogArea, LogLevel> areas;  // in place of `level`
+  // Warnings and errors in ten seconds that differ in nothing but numbers; 0: any number.
+  std::uint32_t repeats = 100;
 };
 
 // When a confirm is sent for a persistent message in a durable queue.
@@ -78,6 +116,10 @@ struct Settings {
   Durability durability;
   Limits limits;
   Compatibility compatibility;
+  std::optional<TlsSettings> tls;
+  AuthSettings auth;
+  HttpSettings management;
+  HttpSettings metrics;
   // Users that may only connect from loopback addresses.
   std::vector<std::string> loopback_users = {"guest"};
 };

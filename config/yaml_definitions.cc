@@ -13,6 +13,7 @@
 #include "config/exchange_rules.h"
 #include "config/policy.h"
 #include "config/router_binding.h"
+#include "config/shovel_settings.h"
 #include "config/yaml_loader.h"
 #include "config/yaml_users.h"
 
@@ -92,6 +93,7 @@ class DefinitionsReader {
     read_exchanges();
     read_queues();
     read_bindings();
+    read_shovels();
     return std::move(out_);
   }
 
@@ -158,6 +160,7 @@ class DefinitionsReader {
   void read_exchanges();
   void read_queues();
   void read_bindings();
+  void read_shovels();
   void check_binding(const YamlFields& fields, const BindingDefinition& binding) const;
   void check_binding_key(const YamlFields& fields, const BindingDefinition& binding) const;
 
@@ -198,6 +201,7 @@ void DefinitionsReader::read_vhosts() {
   VhostDefinition vhost;
   vhost.name = kDefaultVhost;
   vhost.description = "Default virtual host";
+  vhost.built_in = true;
   vhosts_.insert(vhost.name);
   out_.vhosts.push_back(std::move(vhost));
 }
@@ -233,7 +237,7 @@ void DefinitionsReader::read_permissions() {
   // The default user may do everything, unless the file says otherwise for a vhost.
   for (const VhostDefinition& vhost : out_.vhosts) {
     if (seen.contains({kDefaultUserName, vhost.name})) continue;
-    out_.permissions.push_back({kDefaultUserName, vhost.name, ".*", ".*", ".*"});
+    out_.permissions.push_back({kDefaultUserName, vhost.name, ".*", ".*", ".*", true});
   }
 }
 
@@ -358,6 +362,24 @@ void DefinitionsReader::read_queues() {
       fail_duplicate(item, "queue '" + queue.name + "' in vhost '" + queue.vhost + "'");
     }
     out_.queues.push_back(std::move(queue));
+  });
+}
+
+void DefinitionsReader::read_shovels() {
+  std::set<ObjectKey> seen;
+  each_item("shovels", [&](const YamlValue& item) {
+    const YamlFields fields(item, {"name", "vhost", "value"});
+    const YamlValue value = fields.require("value");
+    ParameterDefinition shovel{vhost_of(fields), ParameterDefinition::kShovel,
+                               fields.require("name").name(), value.table_entry("value")};
+    try {
+      read_shovel(shovel);
+    } catch (const std::invalid_argument& error) {
+      value.fail(error.what());
+    }
+    if (!seen.emplace(shovel.vhost, shovel.name).second)
+      fail_duplicate(item, "shovel '" + shovel.name + "'");
+    out_.parameters.push_back(std::move(shovel));
   });
 }
 

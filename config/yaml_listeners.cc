@@ -13,7 +13,7 @@ namespace leveret::config {
 
 namespace {
 
-constexpr const char* kExpected =
+constexpr const char* kExpectedAddress =
     "an address such as 127.0.0.1 or '::', localhost, a host name, or '*' for all addresses";
 constexpr std::int64_t kPortMax = 65535;
 
@@ -47,7 +47,8 @@ bool is_host_name(std::string_view text) {
 // Without the brackets that IPv6 addresses have in URLs.
 std::string read_address(const YamlValue& value, std::string text) {
   if (text.starts_with('[') && text.ends_with(']')) text = text.substr(1, text.size() - 2);
-  if (text != "*" && !is_address(text) && !is_host_name(text)) value.fail_expected(kExpected);
+  if (text != "*" && !is_address(text) && !is_host_name(text))
+    value.fail_expected(kExpectedAddress);
   return text;
 }
 
@@ -58,15 +59,15 @@ std::uint16_t read_port(const YamlValue& value, std::string_view text) {
 }
 
 // 5672, localhost, 127.0.0.1:5672, [::1]:5672 or ::1.
-Listener read_short(const YamlValue& value) {
-  Listener result;
+Listener read_short(const YamlValue& value, std::uint16_t port) {
+  Listener result{"", port};
   const std::string text = value.text();
   if (!text.empty() && text.find_first_not_of("0123456789_") == text.npos) {
     result.port = read_port(value, text);
     return result;
   }
   // A URL, or a network.
-  if (text.find('/') != text.npos) value.fail_expected(kExpected);
+  if (text.find('/') != text.npos) value.fail_expected(kExpectedAddress);
   const std::size_t colon = text.rfind(':');
   const bool several = text.find(':') != colon && !text.starts_with('[');
   if (colon == text.npos || several || text.ends_with(']')) {
@@ -78,10 +79,13 @@ Listener read_short(const YamlValue& value) {
   return result;
 }
 
-Listener read_listener(const YamlValue& value) {
-  if (value.node().kind == YamlNode::Kind::kScalar) return read_short(value);
-  const YamlFields fields(value, {"address", "port"});
-  Listener result;
+Listener read_listener(const YamlValue& value, std::uint16_t port) {
+  if (value.node().kind == YamlNode::Kind::kScalar) return read_short(value, port);
+  const YamlFields fields(value, {"address", "port", "tls", "proxy_protocol"});
+  Listener result{"", port, fields.boolean_or("tls", false),
+                  fields.boolean_or("proxy_protocol", false)};
+  // 5671, 15671 and 15691 are the usual ports with TLS.
+  if (result.tls) --result.port;
   if (const auto address = fields.find("address")) {
     result.address = read_address(*address, address->text());
   }
@@ -91,13 +95,13 @@ Listener read_listener(const YamlValue& value) {
 
 }  // namespace
 
-std::vector<Listener> read_listeners(const YamlValue& value) {
+std::vector<Listener> read_listeners(const YamlValue& value, std::uint16_t port) {
   const YamlNode::Kind kind = value.node().kind;
   const bool single = kind == YamlNode::Kind::kScalar || kind == YamlNode::Kind::kMap;
   std::vector<Listener> result;
   std::set<std::pair<std::string, std::uint16_t>> seen;
   for (const YamlValue& item : single ? std::vector{value} : value.items()) {
-    Listener listener = read_listener(item);
+    Listener listener = read_listener(item, port);
     if (listener.port != 0 && !seen.emplace(listener.address, listener.port).second) {
       item.fail("is there twice; expected each address and port once");
     }

@@ -20,11 +20,29 @@ namespace leveret::config {
 
 namespace {
 
-const std::initializer_list<std::string_view> kTopKeys = {
-    "listeners", "data_dir",      "durability",        "loops",       "logging",
-    "limits",    "compatibility", "loopback_users",    "definitions", "vhosts",
-    "users",     "permissions",   "topic_permissions", "policies",    "operator_policies",
-    "exchanges", "queues",        "bindings"};
+const std::initializer_list<std::string_view> kTopKeys = {"listeners",
+                                                          "data_dir",
+                                                          "durability",
+                                                          "loops",
+                                                          "logging",
+                                                          "limits",
+                                                          "compatibility",
+                                                          "loopback_users",
+                                                          "definitions",
+                                                          "vhosts",
+                                                          "users",
+                                                          "permissions",
+                                                          "topic_permissions",
+                                                          "policies",
+                                                          "operator_policies",
+                                                          "exchanges",
+                                                          "queues",
+                                                          "bindings",
+                                                          "shovels",
+                                                          "tls",
+                                                          "auth",
+                                                          "management",
+                                                          "metrics"};
 
 // Templates for anchors, as compose files have them.
 void drop_templates(YamlNode* root) {

@@ -28,6 +28,7 @@ constexpr auto kSections = std::to_array<Section>({{"vhosts", true},
                                                    {"operator_policies", true},
                                                    {"exchanges", true},
                                                    {"queues", true},
+                                                   {"shovels", true},
                                                    {"bindings", false}});
 
 const YamlEntry* find_name(const YamlNode& node) {

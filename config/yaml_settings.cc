@@ -3,6 +3,7 @@
 #include <array>
 #include <string>
 #include <string_view>
+#include <tuple>
 
 #include "config/yaml_scalar.h"
 #include "config/yaml_spelling.h"
@@ -14,18 +15,69 @@ namespace {
 
 constexpr std::int64_t kUint32Max = 4294967295;
 
-LogSettings read_logging(const YamlValue& value) {
+LogLevel read_level(const YamlValue& value) {
   constexpr auto kNames =
       std::to_array<std::string_view>({"trace", "debug", "info", "warning", "error"});
-  constexpr std::array kLevels = {LogLevel::kTrace, LogLevel::kDebug, LogLevel::kInfo,
-                                  LogLevel::kWarning, LogLevel::kError};
-  const YamlFields fields(value, {"level", "file"});
+  if (same_spelling(value.node().text, "warn")) return LogLevel::kWarning;
+  return static_cast<LogLevel>(value.choice(kNames));
+}
+
+LogSettings read_logging(const YamlValue& value) {
+  const YamlFields fields(value, {"level", "file", "format", "areas", "repeats", "audit_file"});
   LogSettings result;
-  if (const auto level = fields.find("level")) {
-    const bool short_name = same_spelling(level->node().text, "warn");
-    result.level = short_name ? LogLevel::kWarning : kLevels[level->choice(kNames)];
-  }
+  if (const auto level = fields.find("level")) result.level = read_level(*level);
   if (const auto file = fields.find("file")) result.file = file->path();
+  if (const auto file = fields.find("audit_file")) result.audit_file = file->path();
+  if (const auto format = fields.find("format")) {
+    result.json = format->choice(std::to_array<std::string_view>({"text", "json"})) == 1;
+  }
+  result.repeats =
+      static_cast<std::uint32_t>(fields.limit_or("repeats", result.repeats, 0, kUint32Max));
+  if (const auto given = fields.find("areas")) {
+    const auto areas =
+        std::apply([&](auto... names) { return YamlFields(*given, {names...}); }, kLogAreas);
+    for (std::size_t i = 0; i < kLogAreas.size(); ++i) {
+      if (const auto level = areas.find(kLogAreas[i]))
+        result.areas[static_cast<LogArea>(i)] = read_level(*level);
+    }
+  }
+  return result;
+}
+
+std::vector<Listener> read_listeners_with(bool has_tls, const YamlValue& value,
+                                          std::uint16_t port) {
+  std::vector<Listener> listeners = read_listeners(value, port);
+  for (const Listener& listener : listeners) {
+    if (listener.tls && !has_tls)
+      value.fail("asks for TLS; expected a section `tls` with certificate and key");
+  }
+  return listeners;
+}
+
+HttpSettings read_http(const YamlValue& value, std::uint16_t usual_port, bool has_tls) {
+  HttpSettings result;
+  if (value.node().kind == YamlNode::Kind::kScalar) {
+    result.enabled = !value.is_off() && value.boolean();
+    return result;
+  }
+  const YamlFields fields(value,
+                          {"port", "listeners", "tls", "max_body", "timeout", "allowed_origins"});
+  if (const auto tls = fields.find("tls")) result.tls = read_tls(*tls);
+  if (const auto port = fields.find("port")) result.port = port->integer(0, UINT16_MAX);
+  if (const auto listeners = fields.find("listeners")) {
+    if (result.port) listeners->fail("stands beside port; expected one of the two");
+    result.listeners = read_listeners_with(has_tls || result.tls, *listeners, usual_port);
+    result.enabled = !result.listeners.empty();
+  } else if (result.tls) {
+    value.fail("has tls and no listener for it; expected listeners with `tls: true`");
+  }
+  if (const auto size = fields.find("max_body")) result.max_body = size->size(1024, 1U << 30);
+  if (const auto timeout = fields.find("timeout")) {
+    result.timeout_ms = timeout->duration_ms(3600000, /*bare_unit_ms=*/0);
+    if (result.timeout_ms == 0) timeout->fail_expected("a duration above 0");
+  }
+  if (const auto origins = fields.find("allowed_origins"))
+    result.allowed_origins = origins->names();
   return result;
 }
 
@@ -155,7 +207,18 @@ Compatibility read_compatibility(const YamlValue& value) {
 
 Settings read_settings(const YamlFields& top) {
   Settings result;
-  if (const auto listeners = top.find("listeners")) result.listeners = read_listeners(*listeners);
+  if (const auto tls = top.find("tls")) result.tls = read_tls(*tls);
+  if (const auto auth = top.find("auth")) result.auth = read_auth(*auth);
+  const bool has_tls = result.tls.has_value();
+  if (const auto listeners = top.find("listeners")) {
+    result.listeners = read_listeners_with(has_tls, *listeners, Listener{}.port);
+  }
+  if (const auto http = top.find("management")) {
+    result.management = read_http(*http, kManagementPort, has_tls);
+  }
+  if (const auto http = top.find("metrics")) {
+    result.metrics = read_http(*http, kMetricsPort, has_tls);
+  }
   if (const auto directory = top.find("data_dir")) {
     result.data_dir = directory->path();
     if (result.data_dir.empty()) directory->fail("is empty; expected a directory");

@@ -11,6 +11,11 @@ Settings read_settings(const YamlFields& top);
 
 // A list of {address, port}, "ADDRESS:PORT", ports or addresses, or one of them. Throws
 // ConfigError.
-std::vector<Listener> read_listeners(const YamlValue& value);
+// `port`: of those that name none.
+std::vector<Listener> read_listeners(const YamlValue& value, std::uint16_t port);
+
+// yaml_access.cc
+TlsSettings read_tls(const YamlValue& value);
+AuthSettings read_auth(const YamlValue& value);
 
 }  // namespace leveret::config

@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::int64_t kUserLimitMax = 2147483647;
 constexpr std::uint64_t kBytesRateMax = 1000000000000;
-constexpr std::string_view kSha256 = "rabbit_password_hashing_sha256";
+
 constexpr std::string_view kPassword = "password";
 constexpr std::string_view kPasswordHash = "password_hash";
 constexpr std::string_view kPasswordEnv = "password_env";
@@ -50,7 +50,7 @@ void read_password_hash(const YamlValue& hash, const std::optional<YamlValue>& a
                         UserDefinition* user) {
   if (algorithm) {
     constexpr auto kNames = std::to_array<std::string_view>(
-        {kSha256, "rabbit_password_hashing_sha512", "rabbit_password_hashing_md5"});
+        {kSaltedSha256, kSaltedSha512, "rabbit_password_hashing_md5", kPbkdf2});
     user->hashing_algorithm = kNames[algorithm->choice(kNames)];
   }
   user->password_hash = hash.text();
@@ -77,7 +77,7 @@ void read_password(const YamlFields& fields, UserDefinition* user) {
                         "password, password_hash, password_env, password_file");
   }
   const auto algorithm = fields.find("hashing_algorithm");
-  user->hashing_algorithm = kSha256;
+  user->hashing_algorithm = kSaltedSha256;
   if (given_key == kPasswordHash) {
     read_password_hash(*given, algorithm, user);
     return;
@@ -127,8 +127,9 @@ UserDefinition default_user() {
   UserDefinition user;
   user.name = kDefaultUserName;
   user.password_hash = hash_password("guest");
-  user.hashing_algorithm = kSha256;
+  user.hashing_algorithm = kSaltedSha256;
   user.tags = {"administrator"};
+  user.built_in = true;
   return user;
 }
 

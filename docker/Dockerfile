@@ -33,7 +33,7 @@ RUN chmod 0755 /usr/local/bin/leveret-entrypoint && leveret --version
 USER leveret
 WORKDIR /var/lib/leveret
 VOLUME /var/lib/leveret
-EXPOSE 5672
+EXPOSE 5672 15672 15692
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=6s --start-period=30s --retries=3 \
   CMD ["leveret-entrypoint", "ping"]

@@ -25,6 +25,7 @@ RouteOutcome ask_exchanges(const RouteTables& tables, const RouteRequest& reques
   RouteOutcome outcome;
   while (const std::optional<ExchangeSlot> slot = context.found.next_exchange()) {
     const Exchange& exchange = **tables.exchanges.find(*slot);
+    if (request.visited != nullptr) request.visited->push_back(*slot);
     if (exchange.delay_queue) {
       outcome.cacheable = false;
       if (!request.ignore_delay && delay_of(request.headers) > 0) {
@@ -56,6 +57,7 @@ bool all_keys_have_queues(const RouteTables& tables, const ExchangeSlot* start,
                           std::vector<QueueId>* queues) {
   RouteRequest alone = request;
   alone.extra_keys = {};
+  alone.visited = nullptr;
   alone.ignore_delay = alone.probe = true;
   const auto has_queue = [&](std::string_view key, bool keys_only) {
     if (start == nullptr) return tables.queues.find(key) != nullptr;

@@ -32,6 +32,8 @@ struct RouteRequest {
   // message goes to the alternate exchange alone, and if it is mandatory not even there.
   bool require_all = false;
   bool mandatory = false;
+  // Gets the exchanges that were asked, unless it is null.
+  std::vector<ExchangeSlot>* visited = nullptr;
 };
 
 enum class RouteStatus : std::uint8_t { kOk, kNoExchange };

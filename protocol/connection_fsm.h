@@ -91,6 +91,8 @@ class ConnectionFsm {
     return step;
   }
 
+  // Before the first input.
+  void offer_mechanism(std::string_view name) { offer_.mechanisms.append(" ").append(name); }
   // Writes connection.tune.
   void login_accepted(Buffer& out);
   // Writes connection.open-ok.

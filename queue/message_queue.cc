@@ -183,7 +183,11 @@ void MessageQueue::hold(Entry entry, ConsumerId consumer) {
 void MessageQueue::discard(const Entry& entry, std::optional<DeadLetterReason> reason,
                            Effects* effects) {
   if (deduplication_) deduplication_->remove(entry.seq);
-  if (reason && settings_.keeps_dead_letters()) return dead_.keep(entry, *reason, effects);
+  if (reason) {
+    const bool kept = settings_.keeps_dead_letters();
+    ++deaths_[kept ? 2 : settings_.dead_letter_exchange ? 1 : 0][static_cast<std::size_t>(*reason)];
+    if (kept) return dead_.keep(entry, *reason, effects);
+  }
   if (!unwritten_.empty()) unwritten_.erase(entry.seq.value);
   const bool dead_letter = reason && settings_.dead_letter_exchange;
   if (dead_letter || entry.appended) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -39,6 +40,10 @@ struct QueueCounts {
   std::uint64_t paged = 0;  // of those ready, in pages only
   std::uint64_t dead = 0;   // kept until they can be dead-lettered; not ready, not unacked
 };
+
+// Messages that have died, by what became of them (dropped, passed on, kept until they are passed
+// on) and by DeadLetterReason.
+using Deaths = std::array<std::array<std::uint64_t, 4>, 3>;
 
 // One queue: ready and unacked messages, consumers and their credit, expiry and limits.
 //
@@ -147,6 +152,30 @@ class MessageQueue {
   // kDeadLetter for it, unless the settings do not want that any more.
   void dead_letter_failed(MessageSeq seq, MonotonicMs now, Effects* effects);
 
+  // Shows ready messages in the order of delivery, and changes nothing: message_queue_look.cc.
+  struct Cursor {
+    std::size_t levels_done = 0;
+    MessageSeq after;
+    std::optional<MessageSeq> last;  // of the first look; only a page may show later ones
+  };
+  // Without entries and page it is the end.
+  struct Look {
+    std::vector<Entry> entries;
+    // The next messages are those of this stored page behind `after`: read it, and ask
+    // still_ready().
+    const Page* page = nullptr;
+    MessageSeq after;
+  };
+  // Up to `most` entries, or one page. Moves *cursor behind them.
+  Look look(Cursor* cursor, std::size_t most) const;
+  std::vector<Entry> still_ready(PageNumber number, MessageSeq after,
+                                 std::vector<LoadedMessage> messages) const;
+  // Drops a message that a look has shown, wherever it is now. False: it is not ready any more.
+  bool remove(const Entry& shown, Effects* effects);
+  // The next to be delivered, if it is in memory.
+  const Entry* front() { return ready_.front(); }
+  const ConsumerSet& consumers() const { return consumers_; }
+
   // Drops ready messages (never dead-letters); returns how many.
   std::uint64_t purge(Effects* effects);
   // kCancelConsumer for each consumer and kSettle for what was appended; returns the ready count.
@@ -212,6 +241,8 @@ class MessageQueue {
   std::uint64_t delivery_mark() const { return mark_.requested(); }
 
   QueueCounts counts() const;
+  // Since the last call.
+  Deaths take_deaths() { return std::exchange(deaths_, {}); }
   bool has_ready() const { return !ready_.empty(); }
   bool has_exclusive_consumer() const;
   const config::QueueSettings& settings() const;
@@ -278,6 +309,7 @@ class MessageQueue {
   MonotonicMs expires_next_at_ = 0;  // nothing is looked at before that for its sake
   std::uint64_t last_seq_ = 0;
   MonotonicMs last_used_ = 0;
+  Deaths deaths_{};
 };
 
 }  // namespace leveret::queue

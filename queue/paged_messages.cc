@@ -338,4 +338,38 @@ void PagedMessages::purge(Deduplication* deduplication, Effects* effects) {
   forget_soon();
 }
 
+const Page* PagedMessages::page_behind(std::size_t level, MessageSeq after) const {
+  for (const PageNumber number : ready_.pages(level)) {
+    const Page* page = find_page(number);
+    if (page->alive.last() <= after.value) continue;
+    if (page->alive.contains(after.value + 1) || page->alive.trimmed().last() > after.value)
+      return page;
+  }
+  return nullptr;
+}
+
+std::optional<Entry> PagedMessages::take(const Entry& shown) {
+  const auto holds = [&shown](const Page* page) {
+    return page != nullptr && !page->resident && page->alive.contains(shown.seq.value);
+  };
+  const Page* page = page_of(shown);
+  if (!holds(page))
+    page = page_behind(ready_.level_of(*shown.message), MessageSeq(shown.seq.value - 1));
+  if (!holds(page)) return std::nullopt;
+  Entry entry = shown;
+  entry.journal_file = 0;
+  // A page that is not stored knows which journal file the message still needs.
+  if (page->run) {
+    entry = *std::partition_point(page->run->begin(), page->run->end(),
+                                  [&shown](const Entry& other) { return other.seq < shown.seq; });
+  }
+  entry.page = page->number;
+  entry.appended = page->appended.contains(shown.seq.value);
+  take_soon(shown.seq.value);
+  ready_.forget_in_page(page->level, 1, entry.message->body_size());
+  --paged_;
+  paged_bytes_ -= entry.message->body_size();
+  return entry;
+}
+
 }  // namespace leveret::queue

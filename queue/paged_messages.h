@@ -103,6 +103,10 @@ class PagedMessages {
                      Deduplication* deduplication, Effects* effects);
   // The message is not its page's any more.
   void settle_in_page(const Entry& entry, Effects* effects);
+  // Takes a message that is in a page only off the ready list. Empty: it is in none.
+  std::optional<Entry> take(const Entry& shown);
+  // The first page in the ready list of that level with a message behind `after`; null: none.
+  const Page* page_behind(std::size_t level, MessageSeq after) const;
   // Settles all that is in pages only.
   void purge(Deduplication* deduplication, Effects* effects);
   std::vector<PageLocation> take_gone_pages() { return std::exchange(gone_pages_, {}); }

@@ -146,16 +146,7 @@ std::optional<Entry> ReadyList::take(MessageSeq seq, std::uint8_t priority) {
   }
   const bool in_tail = !level.tail.empty() && level.tail.front().seq <= seq;
   Ring<Entry>& ring = in_tail ? level.tail : level.head;
-  std::size_t low = 0;
-  std::size_t high = ring.size();
-  while (low < high) {
-    const std::size_t middle = low + (high - low) / 2;
-    if (ring[middle].seq < seq) {
-      low = middle + 1;
-    } else {
-      high = middle;
-    }
-  }
+  const std::size_t low = place_of(ring, seq);
   if (low == ring.size() || ring[low].seq != seq || !ring[low].message) return std::nullopt;
   Entry entry = ring[low];
   ring[low].message.reset();
@@ -323,6 +314,36 @@ void ReadyList::pages_gone(Level& level) {
     drop_gaps(level.tail);
   }
   level.tail.clear();
+}
+
+std::size_t ReadyList::place_of(const Ring<Entry>& ring, MessageSeq seq) {
+  std::size_t low = 0;
+  std::size_t high = ring.size();
+  while (low < high) {
+    const std::size_t middle = low + (high - low) / 2;
+    if (ring[middle].seq < seq) {
+      low = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  return low;
+}
+
+void ReadyList::copy_between(std::size_t level, MessageSeq after, MessageSeq before,
+                             std::size_t most, std::vector<Entry>* out) const {
+  const Level& from = levels_[level];
+  const auto copy = [&](const Entry& entry) {
+    if (entry.seq >= before || out->size() >= most) return false;
+    if (entry.message) out->push_back(entry);
+    return true;
+  };
+  auto back = from.returned.upper_bound(after.value);
+  while (back != from.returned.end() && copy(back->second)) ++back;
+  for (const Ring<Entry>* ring : {&from.head, &from.tail}) {
+    std::size_t at = place_of(*ring, MessageSeq(after.value + 1));
+    while (at < ring->size() && copy((*ring)[at])) ++at;
+  }
 }
 
 }  // namespace leveret::queue

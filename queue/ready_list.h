@@ -74,6 +74,11 @@ class ReadyList {
     }
   }
 
+  // Appends to *out the first entries of a level behind `after` and before `before` that are in
+  // memory, in order, until it has `most`.
+  void copy_between(std::size_t level, MessageSeq after, MessageSeq before, std::size_t most,
+                    std::vector<Entry>* out) const;
+  const std::deque<PageNumber>& pages(std::size_t level) const { return levels_[level].pages; }
   std::size_t levels() const { return levels_.size(); }
   std::size_t level_of(const Message& message) const;
 
@@ -124,6 +129,8 @@ class ReadyList {
     return !level.returned.empty() || !level.head.empty();
   }
   void pages_gone(Level& level);
+  // The place of the first entry that is not before `seq`.
+  static std::size_t place_of(const Ring<Entry>& ring, MessageSeq seq);
   static void drop_gaps(Ring<Entry>& ring);
   static void close_gaps(Level& level);
   void note_added(const Entry& entry);

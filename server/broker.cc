@@ -6,26 +6,23 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
-#include "config/merge.h"
 #include "config/restart_only.h"
 #include "server/alarms/alarms.h"
 #include "server/amqp/server_properties.h"
 #include "server/amqp/sessions.h"
 #include "server/durability/running_store.h"
 #include "server/loop/asio_events.h"
-#include "server/net/listener.h"
-#include "server/net/tcp_transport.h"
+#include "server/ports.h"
 #include "server/process/logging.h"
 #include "server/process/memory.h"
 #include "server/process/memory_plan.h"
 #include "server/process/processors.h"
+#include "server/process/service_notice.h"
 #include "server/queues/home_queues.h"
 #include "server/queues/loop_routes.h"
 #include "server/queues/paging.h"
 #include "server/routers/routers.h"
-#include "server/vhosts/apply.h"
 #include "server/vhosts/control.h"
-#include "server/vhosts/file_origins.h"
 #include "server/vhosts/load.h"
 #include "server/vhosts/queue_deletion.h"
 
@@ -62,7 +59,9 @@ void add_parts(Loop& loop) {
 Broker::Broker(config::Configuration configuration, ConfigurationSource source, const Clock& clock)
     : configuration_(std::move(configuration)),
       source_(std::move(source)),
-      loops_(choose_loop_count(configuration_.settings.loops), clock) {
+      credentials_(configuration_.settings, clock),
+      loops_(choose_loop_count(configuration_.settings.loops), clock),
+      login_desk_(clock) {
   const config::Settings& settings = configuration_.settings;
   const MemoryPlan memory = plan_memory(settings.limits, available_memory());
   fit_allocator(memory.watermark);
@@ -87,24 +86,22 @@ void Broker::load_database() {
     const bool harmless = notice.starts_with(config::kMigrationNotice);
     spdlog::log(harmless ? spdlog::level::info : spdlog::level::err, "{}", notice);
   }
-  stored_ = database_->take_stored();
+  const config::StoredDefinitions stored = database_->take_stored();
   database_->avoid_store_ids(store_->store().last_id());
   control_loop().add_part<Routers>(control_loop().add_part<Control>(control_loop(), *database_));
-  load_definitions(control(), stored_);
-}
-
-config::Configuration Broker::configuration_in_force() const {
-  config::Configuration all = configuration_;
-  config::add_stored(stored_, &all.definitions);
-  return all;
+  load_definitions(control(), stored);
+  registry_ = std::make_unique<Registry>(control(), stored, source_.file,
+                                         std::bind_front(&Broker::publish_users, this));
 }
 
 void Broker::start() {
   load_database();
-  const config::Configuration in_force = configuration_in_force();
-  publish_settings(in_force);
-  if (!source_.file.empty()) follow_file(control(), configuration_.definitions);
-  apply_configuration(control(), in_force);
+  node_.reset(new Node{loops_, *registry_, *alarms_, *store_, node_name(), source_.file,
+                       control_loop().now()});
+  history_ = std::make_unique<History>(*node_);
+  shovels_ = std::make_unique<Shovels>(loops_, *registry_);
+  publish_settings();
+  registry_->follow(configuration_);
   control().watcher->finish_turn();
   control().turn.commit_start();
   database_->start([this](const std::string& error) {
@@ -122,11 +119,12 @@ void Broker::start() {
     }
     // Files that nothing needs any more go, so that the next start need not read them.
     store_->store().save_state(true);
+    control_loop().post([this](Loop&) { shovels_->set_running(!loops_.stopping()); });
   });
   control_loop().take(Step::kWrite);
   control_loop().flush_outboxes();
-  listeners_ = open_listeners(control_loop(), std::bind_front(&Broker::on_accept, this),
-                              configuration_.settings.listeners);
+  const Management management{*node_, *history_, *shovels_, [this] { take_signal(SIGTERM); }};
+  ports_ = std::make_unique<Ports>(management, configuration_.settings, credentials_);
   alarms_->start();
   // An alarm reaches the loops before their first connection.
   control_loop().flush_outboxes();
@@ -134,29 +132,29 @@ void Broker::start() {
   for (std::uint16_t i = 0; i < loops_.count(); ++i) {
     loops_.at(i).start("loop-" + std::to_string(i));
   }
-  for (const auto& listener : listeners_) {
-    listener->start();
-    spdlog::info("listening on {}", listener->address());
-  }
+  history_->start();
+  ports_->start();
+  if (watchdog_interval_ms() > 0) feed_watchdog();
+}
+
+// A loop that hangs keeps the notice from being sent.
+void Broker::feed_watchdog() {
+  const auto nothing = [](Loop&) { return std::vector<Done>(); };
+  gather<Done>(control_loop(), nothing, [this](Loop& loop, const auto&) {
+    notify_systemd("WATCHDOG=1");
+    loop.call_at(loop.now() + watchdog_interval_ms(), [this](Loop&) { feed_watchdog(); });
+  });
 }
 
 int Broker::run() {
   control_loop().run();
   for (std::uint16_t i = 0; i < loops_.count(); ++i) loops_.at(i).stop();
   for (std::uint16_t i = 0; i < loops_.count(); ++i) loops_.at(i).join();
+  loops_.note_ended();
+  history_->stop();
   database_->stop();
   store_->stop();
   return exit_code_.load(std::memory_order_acquire);
-}
-
-void Broker::on_accept(int descriptor) {
-  const auto to = static_cast<std::uint16_t>(last_connection_ % loops_.count());
-  // Tasks are copied, sockets are not.
-  const auto transport =
-      std::make_shared<std::unique_ptr<Transport>>(std::make_unique<TcpTransport>(descriptor));
-  control_loop().send(to, Task([transport, id = ConnectionId(++last_connection_)](Loop& loop) {
-                        sessions_of(loop).accept(id, std::move(*transport));
-                      }));
 }
 
 // The loops have heard of the failure before, so their publishers get nacks ahead of the close.
@@ -181,23 +179,39 @@ void Broker::publish_alarm(const std::string& reason, bool memory_low) {
   });
 }
 
-void Broker::publish_settings(const config::Configuration& configuration) {
+void Broker::publish_settings() {
   auto settings = std::make_shared<RuntimeSettings>();
-  settings->limits = configuration.settings.limits;
-  settings->compatibility = configuration.settings.compatibility;
+  settings->limits = configuration_.settings.limits;
+  settings->compatibility = configuration_.settings.compatibility;
   settings->memory = plan_memory(settings->limits, available_memory());
   settings->limits.max_message_size = settings->memory.message;
   settings->offer.server_properties = server_properties();
   settings->offer.channel_max = settings->limits.channel_max;
   settings->offer.frame_max = settings->limits.frame_max;
   settings->offer.heartbeat_s = settings->limits.heartbeat_s;
-  const Users users{std::make_shared<const config::AccessTable>(configuration.definitions),
-                    configuration.settings.loopback_users};
-  publish_rates_ = std::make_shared<const PublishRates>(configuration.definitions, *publish_rates_);
-  loops_.send_to_all(control_loop(), [settings, users, rates = publish_rates_](Loop& loop) {
+  node_->settings.set(configuration_.settings);
+  node_->certificate_expiries.set(credentials_.expiries());
+  loops_.send_to_all(control_loop(), [settings](Loop& loop) {
     paging_of(loop).set_plan(settings->memory);
-    sessions_of(loop).install(settings, users, *rates);
+    sessions_of(loop).set_settings(settings);
   });
+}
+
+void Broker::publish_users(const config::Definitions& in_force) {
+  const auto is_slow = [](const auto& user) { return user.hashing_algorithm == config::kPbkdf2; };
+  const Users users{
+      std::make_shared<const config::AccessTable>(in_force, node_->users.get()->table.get()),
+      configuration_.settings.loopback_users,
+      &login_desk_,
+      std::any_of(in_force.users.begin(), in_force.users.end(), is_slow),
+      credentials_.issuer,
+      credentials_.service};
+  node_->users.set(users);
+  publish_rates_ = std::make_shared<const PublishRates>(in_force, *publish_rates_);
+  loops_.send_to_all(control_loop(), [users, rates = publish_rates_](Loop& loop) {
+    sessions_of(loop).install(users, *rates);
+  });
+  shovels_->follow();
 }
 
 void Broker::take_signal(int signal) {
@@ -217,6 +231,12 @@ void Broker::reload() {
   try {
     fresh = config::load_yaml_file(source_.file);
     source_.overrides(&fresh);
+    Credentials read(fresh.settings, control_loop().clock());
+    // A listener with TLS stays until the next start, and must not turn plain.
+    for (const auto kind : {&Credentials::amqp, &Credentials::management, &Credentials::metrics}) {
+      if (!(read.*kind)) read.*kind = credentials_.*kind;
+    }
+    credentials_ = std::move(read);
   } catch (const std::exception& error) {
     spdlog::error("configuration not reloaded, the old one stays: {}", error.what());
     return;
@@ -227,14 +247,13 @@ void Broker::reload() {
     spdlog::warn("{} has changed in {}, which takes effect with the next start", name,
                  source_.file);
   }
-  set_log_level(fresh.settings.log.level);
+  set_log_levels(fresh.settings.log);
+  fresh.settings.data_dir = configuration_.settings.data_dir;
   configuration_ = std::move(fresh);
-  const config::Configuration in_force = configuration_in_force();
-  publish_settings(in_force);
-  alarms_->set_limits(in_force.settings.limits);
+  publish_settings();
+  alarms_->set_limits(configuration_.settings.limits);
   alarms_->check_now();
-  follow_file(control(), configuration_.definitions);
-  apply_configuration(control(), in_force);
+  registry_->follow(configuration_);
   // The log says so once every loop has the new configuration.
   control().turn.when_installed(
       [file = source_.file](Loop&) { spdlog::info("configuration reloaded from {}", file); });
@@ -245,8 +264,20 @@ void Broker::request_stop() {
     control_loop().stop();
     return;
   }
-  for (const auto& listener : listeners_) listener->stop();
-  loops_.send_to_all(control_loop(), [](Loop& loop) { sessions_of(loop).close_for_shutdown(); });
+  notify_systemd("STOPPING=1");
+  ports_->stop();
+  shovels_->set_running(false);
+  wait_for_shovels(kStopPolls);
+}
+
+void Broker::wait_for_shovels(int polls_left) {
+  if (shovels_->any_ending() && polls_left > 0) {
+    return control_loop().call_at(control_loop().now() + kStopPollMs,
+                                  [this, polls_left](Loop&) { wait_for_shovels(polls_left - 1); });
+  }
+  loops_.send_to_all(control_loop(), [](Loop& loop) {
+    sessions_of(loop).close_if([](const Session&) { return true; }, shutdown_error());
+  });
   wait_for_connections(kStopPolls);
 }
 
@@ -261,9 +292,7 @@ void Broker::wait_for_connections(int polls_left) {
 }
 
 std::vector<std::string> Broker::addresses() const {
-  std::vector<std::string> all;
-  for (const auto& listener : listeners_) all.push_back(listener->address());
-  return all;
+  return ports_->addresses();
 }
 
 }  // namespace leveret::server

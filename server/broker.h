@@ -10,15 +10,21 @@
 #include "config/metadata_database.h"
 #include "config/yaml_loader.h"
 #include "protocol/base/clock.h"
+#include "server/auth/login.h"
+#include "server/credentials.h"
 #include "server/loop/loop.h"
 #include "server/rates/publish_rates.h"
 
 namespace leveret::server {
 
 class Alarms;
-class Listener;
+class History;
+class Ports;
+class Registry;
 class RunningStore;
+class Shovels;
 struct Control;
+struct Node;
 
 // Where the configuration comes from, so that it can be read again.
 struct ConfigurationSource {
@@ -55,14 +61,14 @@ class Broker {
   Loop& control_loop() { return loops_.control(); }
   Control& control() { return control_loop().part<Control>(); }
   void load_database();
-  // The configuration with what clients made of users, permissions and policies.
-  config::Configuration configuration_in_force() const;
-  void publish_settings(const config::Configuration& configuration);
+  void publish_settings();
+  void publish_users(const config::Definitions& in_force);
   void publish_alarm(const std::string& reason, bool memory_low);
-  void on_accept(int descriptor);
+  void feed_watchdog();
   void on_store_space_changed();
   void reload();
   void request_stop();
+  void wait_for_shovels(int polls_left);
   void wait_for_connections(int polls_left);
   // Any thread.
   void on_store_failed();
@@ -70,15 +76,19 @@ class Broker {
   config::Configuration configuration_;
   const ConfigurationSource source_;
   std::shared_ptr<const PublishRates> publish_rates_ = std::make_shared<PublishRates>();
-  config::StoredDefinitions stored_;  // as of the start
-  std::uint64_t last_connection_ = 0;
+  Credentials credentials_;
   std::atomic<int> exit_code_{0};
   // The loops are destroyed last, because the threads of the others post to them.
   Loops loops_;
   std::unique_ptr<RunningStore> store_;
   std::unique_ptr<config::MetadataDatabase> database_;
-  std::vector<std::unique_ptr<Listener>> listeners_;
   std::unique_ptr<Alarms> alarms_;
+  LoginDesk login_desk_;
+  std::unique_ptr<Registry> registry_;
+  std::unique_ptr<Node> node_;
+  std::unique_ptr<History> history_;
+  std::unique_ptr<Shovels> shovels_;
+  std::unique_ptr<Ports> ports_;
 };
 
 }  // namespace leveret::server

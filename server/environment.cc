@@ -17,8 +17,9 @@ namespace {
 constexpr std::array<const char*, 2> kPrefixes = {"LEVERET_DEFAULT_", "RABBITMQ_DEFAULT_"};
 constexpr std::array<const char*, 3> kDefaults = {"USER", "PASS", "VHOST"};
 
-constexpr const char* kNoTls = "there is no TLS here, so have a proxy do it in front of the broker";
-constexpr const char* kNoManagement = "there is no management interface here";
+constexpr const char* kTls = "set `tls` and a listener with `tls: true` in the configuration";
+constexpr const char* kManagementTls =
+    "set `management.tls` and `management.listeners` in the configuration";
 constexpr const char* kListeners = "set `listeners` in the configuration";
 constexpr const char* kOwnFile = "give the configuration with --config or LEVERET_CONFIG_FILE";
 constexpr const char* kLogging = "set `logging` in the configuration";
@@ -27,18 +28,18 @@ constexpr const char* kLogging = "set `logging` in the configuration";
 // here. Those of clusters are not among them: a single broker loses nothing without them.
 constexpr std::pair<const char*, const char*> kWithoutEffect[] = {
     {"RABBITMQ_VM_MEMORY_HIGH_WATERMARK", "set `limits.memory_watermark` in the configuration"},
-    {"RABBITMQ_SSL_CACERTFILE", kNoTls},
-    {"RABBITMQ_SSL_CERTFILE", kNoTls},
-    {"RABBITMQ_SSL_DEPTH", kNoTls},
-    {"RABBITMQ_SSL_FAIL_IF_NO_PEER_CERT", kNoTls},
-    {"RABBITMQ_SSL_KEYFILE", kNoTls},
-    {"RABBITMQ_SSL_VERIFY", kNoTls},
-    {"RABBITMQ_MANAGEMENT_SSL_CACERTFILE", kNoManagement},
-    {"RABBITMQ_MANAGEMENT_SSL_CERTFILE", kNoManagement},
-    {"RABBITMQ_MANAGEMENT_SSL_DEPTH", kNoManagement},
-    {"RABBITMQ_MANAGEMENT_SSL_FAIL_IF_NO_PEER_CERT", kNoManagement},
-    {"RABBITMQ_MANAGEMENT_SSL_KEYFILE", kNoManagement},
-    {"RABBITMQ_MANAGEMENT_SSL_VERIFY", kNoManagement},
+    {"RABBITMQ_SSL_CACERTFILE", kTls},
+    {"RABBITMQ_SSL_CERTFILE", kTls},
+    {"RABBITMQ_SSL_DEPTH", kTls},
+    {"RABBITMQ_SSL_FAIL_IF_NO_PEER_CERT", kTls},
+    {"RABBITMQ_SSL_KEYFILE", kTls},
+    {"RABBITMQ_SSL_VERIFY", kTls},
+    {"RABBITMQ_MANAGEMENT_SSL_CACERTFILE", kManagementTls},
+    {"RABBITMQ_MANAGEMENT_SSL_CERTFILE", kManagementTls},
+    {"RABBITMQ_MANAGEMENT_SSL_DEPTH", kManagementTls},
+    {"RABBITMQ_MANAGEMENT_SSL_FAIL_IF_NO_PEER_CERT", kManagementTls},
+    {"RABBITMQ_MANAGEMENT_SSL_KEYFILE", kManagementTls},
+    {"RABBITMQ_MANAGEMENT_SSL_VERIFY", kManagementTls},
     {"RABBITMQ_NODE_IP_ADDRESS", kListeners},
     {"RABBITMQ_NODE_PORT", kListeners},
     {"RABBITMQ_CONFIG_FILE", kOwnFile},
@@ -116,8 +117,9 @@ void set_vhost(const std::string& name, config::Definitions* definitions) {
                   [&](const auto& known) { return known.name == name; })) {
     return;
   }
-  definitions->vhosts.push_back({.name = name, .description = "", .tags = {}, .limits = {}});
-  definitions->permissions.push_back({"guest", name, ".*", ".*", ".*"});
+  definitions->vhosts.push_back(
+      {.name = name, .description = "", .tags = {}, .limits = {}, .built_in = true});
+  definitions->permissions.push_back({"guest", name, ".*", ".*", ".*", true});
 }
 
 void set_user(const std::string& name, config::Definitions* definitions) {

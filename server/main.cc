@@ -16,6 +16,7 @@
 #include "server/process/logging.h"
 #include "server/process/memory.h"
 #include "server/process/memory_plan.h"
+#include "server/process/service_notice.h"
 #include "server/process/signals.h"
 #include "server/process/standard_files.h"
 
@@ -76,12 +77,26 @@ int serve(const Options& options) {
   const leveret::server::Signals::Receiver receiver(
       signals, [&broker](int signal) { broker.take_signal(signal); });
   spdlog::info("Server startup complete");
+  leveret::server::notify_systemd("READY=1");
   return broker.run();
+}
+
+int check_config(const Options& options) {
+  const auto configuration = load(options);
+  for (const std::string& notice : configuration.notices) {
+    std::fprintf(stderr, "%s\n", notice.c_str());
+  }
+  const leveret::server::SystemClock clock;
+  const leveret::server::Credentials readable(configuration.settings, clock);
+  std::puts("configuration is valid");
+  return 0;
 }
 
 int ping(const Options& options) {
   const auto configuration = load(options);
-  const auto& listeners = configuration.settings.listeners;
+  auto listeners = configuration.settings.listeners;
+  std::stable_partition(listeners.begin(), listeners.end(),
+                        [](const auto& it) { return !it.tls && !it.proxy_protocol; });
   const std::string problem =
       leveret::server::ping(listeners.empty() ? leveret::config::Listener{} : listeners.front());
   if (problem.empty()) return 0;
@@ -112,11 +127,7 @@ int run(const Options& options) {
       std::puts("leveret " LEVERET_VERSION);
       return 0;
     case Options::Action::kCheckConfig:
-      for (const std::string& notice : load(options).notices) {
-        std::fprintf(stderr, "%s\n", notice.c_str());
-      }
-      std::puts("configuration is valid");
-      return 0;
+      return check_config(options);
     case Options::Action::kPing:
       return ping(options);
     case Options::Action::kVerify:

@@ -46,7 +46,9 @@ std::vector<std::string> parse_list(const std::string& text) {
 
 // The options that set_option() knows.
 constexpr std::string_view kValueOptions[] = {
-    "--config", "--data-dir", "--port", "--bind", "--log-level", "--loops", "--loopback-users"};
+    "--config",       "--data-dir",  "--port",           "--bind",
+    "--log-level",    "--loops",     "--loopback-users", "--management-port",
+    "--metrics-port", "--log-format"};
 
 bool takes_value(const std::string& name) {
   return std::find(std::begin(kValueOptions), std::end(kValueOptions), name) !=
@@ -60,6 +62,14 @@ void set_option(Options* options, const std::string& name, const std::string& va
     options->data_dir = value;
   } else if (name == "--port") {
     options->port = parse_number(name, value, UINT16_MAX);
+  } else if (name == "--management-port") {
+    options->management_port = parse_number(name, value, UINT16_MAX);
+  } else if (name == "--metrics-port") {
+    options->metrics_port = parse_number(name, value, UINT16_MAX);
+  } else if (name == "--log-format") {
+    if (value != "text" && value != "json")
+      throw OptionError(name + ": '" + value + "' is neither text nor json");
+    options->log_json = value == "json";
   } else if (name == "--bind") {
     options->bind = value;
   } else if (name == "--log-level") {
@@ -90,6 +100,30 @@ std::string find_container_file() {
   struct stat ignored {};
   if (lstat(path, &ignored) != 0 && (errno == ENOENT || errno == ENOTDIR)) return {};
   return path;
+}
+
+// One listener takes the place of the plain ones, or if all have TLS, of those.
+void override_listeners(std::vector<config::Listener>& listeners, std::optional<std::uint16_t> port,
+                        const std::optional<std::string>& address) {
+  const auto secure = std::stable_partition(listeners.begin(), listeners.end(),
+                                            [](const auto& it) { return !it.tls; });
+  listeners.erase(listeners.begin() + 1, secure == listeners.begin() ? listeners.end() : secure);
+  if (port) listeners.front().port = *port;
+  for (config::Listener& listener : listeners)
+    listener.address = address.value_or(listener.address);
+}
+
+// The option wins over the file, and that over the variable.
+void override_http(config::HttpSettings& http, std::optional<std::uint16_t> port,
+                   const char* variable) {
+  // Kubernetes sets such a variable to tcp://... for a service of that name.
+  const char* text = std::getenv(variable);
+  if (!http.port && text != nullptr && std::isdigit(*text) != 0)
+    http.port = parse_number(variable, text, UINT16_MAX);
+  if (!port) return;
+  http.enabled = true;
+  http.port = port;
+  if (!http.listeners.empty()) override_listeners(http.listeners, port, std::nullopt);
 }
 
 // The clients of a container are outside of it.
@@ -168,6 +202,9 @@ const char* help_text() {
   --json               with --verify and --repair: print JSON
   --port N             listen on port N in place of the configured ones; 0: any free port, printed
   --bind ADDR          listen on ADDR in place of the configured addresses
+  --management-port N  the management API's port in place of 15672; 0: any free port, printed
+  --metrics-port N     the same for the metrics, in place of 15692
+  --log-format FORMAT  text or json
   --log-level LEVEL    trace, debug, info, warning or error
   --loops N            event loops; 0: one up to two cores, beyond that one a core
   --loopback-users L   comma-separated users that may only connect from this host; none: no such
@@ -190,10 +227,11 @@ void apply_overrides(const Options& options, config::Configuration* configuratio
   if (options.container) apply_container_defaults(options, configuration);
   if (options.port || options.bind) {
     if (settings.listeners.empty()) settings.listeners.emplace_back();
-    settings.listeners.resize(1);
-    if (options.port) settings.listeners.front().port = *options.port;
-    if (options.bind) settings.listeners.front().address = *options.bind;
+    override_listeners(settings.listeners, options.port, options.bind);
   }
+  override_http(settings.management, options.management_port, "LEVERET_MANAGEMENT_PORT");
+  override_http(settings.metrics, options.metrics_port, "LEVERET_METRICS_PORT");
+  if (options.log_json) settings.log.json = *options.log_json;
   if (options.data_dir) settings.data_dir = *options.data_dir;
   if (options.log_level) settings.log.level = *options.log_level;
   if (options.loops) settings.loops = *options.loops;

@@ -30,6 +30,9 @@ struct Options {
   std::string config_file;
   std::optional<std::string> data_dir;
   std::optional<std::uint16_t> port;
+  std::optional<std::uint16_t> management_port;
+  std::optional<std::uint16_t> metrics_port;
+  std::optional<bool> log_json;
   std::optional<std::string> bind;
   std::optional<config::LogLevel> log_level;
   std::optional<std::uint16_t> loops;

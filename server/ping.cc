@@ -39,16 +39,16 @@ std::vector<boost::asio::ip::address> reachable(const boost::asio::ip::address& 
   return {address_v6::loopback(), address_v4::loopback()};
 }
 
-// Empty if it answers as it should.
-std::string ask(const tcp::endpoint& endpoint) {
+// Empty if it answers as it should. Without `speaks` that is by taking the connection.
+std::string ask(const tcp::endpoint& endpoint, bool speaks) {
   boost::asio::io_context io;
   tcp::socket socket(io);
   std::array<char, kAnswerBytes> answer{};
   std::string result = "no answer in time";
   static constexpr char kHeader[] = {'A', 'M', 'Q', 'P', 0, 0, 9, 1};
   socket.async_connect(endpoint, [&](const boost::system::error_code& failed) {
-    if (failed) {
-      result = failed.message();
+    if (failed || !speaks) {
+      result = failed ? failed.message() : "";
       return;
     }
     boost::asio::async_write(socket, boost::asio::buffer(kHeader),
@@ -76,7 +76,7 @@ std::string ask(const tcp::endpoint& endpoint) {
 std::string ping(const config::Listener& listener) {
   std::string problem;
   for (const auto& address : reachable(listen_addresses(listener.address).front())) {
-    problem = ask({address, listener.port});
+    problem = ask({address, listener.port}, !listener.tls && !listener.proxy_protocol);
     if (problem.empty()) return "";
   }
   const std::string host = listener.address.empty() ? "127.0.0.1" : listener.address;

@@ -23,6 +23,7 @@ case ${1:-} in
 esac
 
 export LC_ALL=C.UTF-8 CCACHE_BASEDIR=$root CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=pch_defines,time_macros
+export LEVERET_MANAGEMENT_PORT=0 LEVERET_METRICS_PORT=0
 # by_length FULL LONG: prints the one for this mode.
 by_length() { if [ $mode = long ]; then echo "$2"; else echo "$1"; fi; }
 fuzz_seconds=${FUZZ_SECONDS:-$(by_length 8 60)}
@@ -45,6 +46,7 @@ client_packages=(
   python3 python3-pytest python3-pytest-timeout python3-pika python3-amqp python3-kombu python3-aio-pika python3-celery
   gcc librabbitmq-dev amqp-tools golang-go golang-github-rabbitmq-amqp091-go-dev
   ruby-bunny default-jdk-headless librabbitmq-client-java
+  python3-jwt python3-cryptography openssl
   php-cli php-amqp php-amqplib php-mbstring
 )
 full_packages=(

@@ -31,7 +31,7 @@ JournalThread::~JournalThread() {
     const Lock lock(mutex_);
     stop_ = true;
   }
-  wake_.notify_one();
+  wake_.ring();
   wake_preparer_.notify_one();
   thread_.join();
   preparer_.join();
@@ -40,9 +40,7 @@ JournalThread::~JournalThread() {
 void JournalThread::want_sync() {
   if (options_.mode != Mode::kWhenWanted) return note_written();
   if (wanted_.exchange(true, std::memory_order_acq_rel)) return;
-  // The thread looks at the flag with the lock held, before it sleeps.
-  { const Lock lock(mutex_); }
-  wake_.notify_one();
+  wake_.ring();
 }
 
 void JournalThread::note_written() {
@@ -50,8 +48,7 @@ void JournalThread::note_written() {
   steady_clock::rep nothing = 0;
   const steady_clock::rep now = steady_clock::now().time_since_epoch().count();
   if (!noted_at_.compare_exchange_strong(nothing, now, std::memory_order_acq_rel)) return;
-  { const Lock lock(mutex_); }
-  wake_.notify_one();
+  wake_.ring();
 }
 
 void JournalThread::sync() {
@@ -76,8 +73,8 @@ void JournalThread::tell(bool synced, steady_clock::time_point begin) {
   if (sync_refused_.exchange(!synced) == synced) options_.on_space(synced);
   if (!synced) return try_again_later();
   options_.on_durable();
-  const auto took = std::chrono::duration_cast<milliseconds>(steady_clock::now() - begin);
-  if (took > kSlowSync) options_.on_slow(took);
+  options_.on_synced(
+      std::chrono::duration_cast<std::chrono::microseconds>(steady_clock::now() - begin));
 }
 
 void JournalThread::try_again_later() {
@@ -131,13 +128,13 @@ void JournalThread::run() {
     if (at == 0) return std::nullopt;
     return Time(steady_clock::duration(at));
   };
-  Lock lock(mutex_);
   while (true) {
+    wake_.clear();
+    const bool stopping = stop_;
     const auto since = written_at();
     const bool due = since && steady_clock::now() >= *since + options_.interval;
-    const bool sync_now = !failed && (stop_ || wanted_.load(std::memory_order_acquire) ||
+    const bool sync_now = !failed && (stopping || wanted_.load(std::memory_order_acquire) ||
                                       (options_.mode != Mode::kNever && due));
-    lock.unlock();
     if (sync_now) {
       sync();
       note_at = steady_clock::now() + kQuiet;
@@ -155,16 +152,11 @@ void JournalThread::run() {
       // Nobody may have asked for what failed: zeros ahead, notes.
       options_.on_failed();
     }
-    lock.lock();
-    if (stop_ && (sync_now || failed)) return;
-    if (stop_) continue;
+    if (stopping) return;
     const auto left = written_at();
     Time until = std::min(note_at, steady_clock::now() + kForever);
     if (left) until = std::min(until, *left + options_.interval);
-    wake_.wait_until(lock.native(), until, [&]() LV_REQUIRES(mutex_) {
-      if (stop_ || failed) return stop_;
-      return wanted_.load(std::memory_order_acquire) || (!left && written_at());
-    });
+    wake_.wait_until(until);
   }
 }
 

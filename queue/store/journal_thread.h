@@ -5,6 +5,7 @@
 #include <functional>
 #include <thread>
 
+#include "protocol/base/doorbell.h"
 #include "protocol/base/mutex.h"
 #include "queue/store/journal.h"
 
@@ -33,8 +34,8 @@ class JournalThread {
     std::function<void(bool)> on_space;
     // Appends go to a new file.
     std::function<void()> on_rotated;
-    // A sync took this long, which is more than kSlowSync.
-    std::function<void(std::chrono::milliseconds)> on_slow;
+    // A sync took this long.
+    std::function<void(std::chrono::microseconds)> on_synced;
   };
   static constexpr std::chrono::milliseconds kSlowSync{50};
 
@@ -66,10 +67,10 @@ class JournalThread {
   std::atomic<std::chrono::steady_clock::rep> noted_at_{0};
   std::atomic<bool> wanted_{false};
   std::atomic<bool> sync_refused_{false};  // the disk was full
+  std::atomic<bool> stop_{false};
+  Doorbell wake_;
   Mutex mutex_;
-  std::condition_variable wake_;
   std::condition_variable wake_preparer_;
-  bool stop_ LV_GUARDED_BY(mutex_) = false;
   bool next_wanted_ LV_GUARDED_BY(mutex_) = false;
   bool out_of_space_ = false;  // the preparer's
   std::uint32_t known_file_ = 0;

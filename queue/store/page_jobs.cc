@@ -68,37 +68,35 @@ void PageJobs::page_in(QueueKey key, PageNumber number) {
   StoredQueue* queue = queues_.find(key);
   const Page* page = queue == nullptr ? nullptr : queue->core().find_page(number);
   if (page == nullptr || !page->stored) return;
-  read_page(key, number, page->location, std::weak_ptr<int>(alive_));
+  read_page(key, page->location,
+            [this, key, number](std::vector<LoadedMessage> loaded, const auto& damages) {
+              for (const Damage& damage : damages) parts_.on_damage(damage);
+              queues_.tell(key, [&](MessageQueue& core, Effects* effects) {
+                core.page_loaded(number, std::move(loaded), parts_.clock->now_ms(), effects);
+              });
+            });
 }
 
-void PageJobs::read_page(QueueKey key, PageNumber number, const PageLocation& where,
-                         const std::weak_ptr<int>& alive) {
-  parts_.worker->post_first([this, key, number, where, alive] {
+// The worker tries until there is a descriptor to read the page with.
+void PageJobs::read_page(QueueKey key, const PageLocation& where, const OnRead& then) {
+  parts_.worker->post_first([this, key, then, where, alive = std::weak_ptr<int>(alive_)] {
     auto damages = std::make_shared<std::vector<Damage>>();
     auto messages =
         std::make_shared<std::optional<std::vector<PageMessage>>>(parts_.segments->try_read(
             key, where, [&](const Damage& damage) { damages->push_back(damage); }));
     if (!*messages) std::this_thread::sleep_for(kDescriptorRetry);
-    parts_.post([this, key, number, where, messages, damages, alive] {
+    parts_.post([this, key, then, where, messages, damages, alive] {
       if (alive.expired()) return;
-      if (!*messages) return read_page(key, number, where, alive);
-      page_read(key, number, std::move(**messages), where, *damages);
+      if (!*messages) return read_page(key, where, then);
+      std::vector<LoadedMessage> loaded;
+      loaded.reserve((*messages)->size());
+      for (PageMessage& message : **messages) {
+        loaded.push_back({message.seq, std::move(message.message),
+                          message.published_wall_ms - where.wall_minus_monotonic,
+                          message.delivery_count, message.redelivered});
+      }
+      then(std::move(loaded), *damages);
     });
-  });
-}
-
-void PageJobs::page_read(QueueKey key, PageNumber number, std::vector<PageMessage> messages,
-                         const PageLocation& where, const std::vector<Damage>& damages) {
-  for (const Damage& damage : damages) parts_.on_damage(damage);
-  std::vector<LoadedMessage> loaded;
-  loaded.reserve(messages.size());
-  for (PageMessage& message : messages) {
-    loaded.push_back({message.seq, std::move(message.message),
-                      message.published_wall_ms - where.wall_minus_monotonic,
-                      message.delivery_count, message.redelivered});
-  }
-  queues_.tell(key, [&](MessageQueue& core, Effects* effects) {
-    core.page_loaded(number, std::move(loaded), parts_.clock->now_ms(), effects);
   });
 }
 

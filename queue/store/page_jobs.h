@@ -23,6 +23,9 @@ class PageJobs {
   void page_out(QueueKey key, PageNumber number);
   void page_in(QueueKey key, PageNumber number);
   void page_gone(QueueKey key);
+  // Reads a stored page without telling its queue; then() runs on the loop.
+  using OnRead = std::function<void(std::vector<LoadedMessage>, const std::vector<Damage>&)>;
+  void read_page(QueueKey key, const PageLocation& where, const OnRead& then);
 
   // write_pages() has something to do.
   bool has_pending() const { return !page_writes_.empty(); }
@@ -39,11 +42,6 @@ class PageJobs {
                      const std::function<void()>& then);
   void pages_written(const std::vector<PageWrite>& pages,
                      const DiskResult<std::vector<PageLocation>>& written);
-  // Tries on the worker until there is a descriptor to read the page with.
-  void read_page(QueueKey key, PageNumber number, const PageLocation& where,
-                 const std::weak_ptr<int>& alive);
-  void page_read(QueueKey key, PageNumber number, std::vector<PageMessage> messages,
-                 const PageLocation& where, const std::vector<Damage>& damages);
 
   const StoreParts& parts_;
   AttachedQueues& queues_;

@@ -55,6 +55,9 @@ class QueueStore {
   void mark(Key key, const Effect& effect);
   void page_out(Key key, PageNumber page) { pages_.page_out(key, page); }
   void page_in(Key key, PageNumber page) { pages_.page_in(key, page); }
+  void read_page(Key key, const PageLocation& where, const PageJobs::OnRead& then) {
+    pages_.read_page(key, where, then);
+  }
   void page_gone(Key key) { pages_.page_gone(key); }
 
   // Records; see OpenRecord.

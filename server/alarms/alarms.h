@@ -33,6 +33,16 @@ class Alarms {
   // New limits hold from now on, not from the next look.
   void check_now();
 
+  struct State {
+    std::uint64_t memory_limit = 0;  // bytes
+    std::uint64_t disk_limit = 0;
+    bool memory_low = false;
+    bool disk_low = false;
+  };
+  State state() const {
+    return {memory_limit_, disk_space_.limit(), memory_low_, disk_space_.low() || store_full_};
+  }
+
  private:
   void watch_memory();
   void watch_disk();

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <set>
-#include <spdlog/spdlog.h>
 #include <utility>
 
 #include "config/refusals.h"
@@ -18,6 +17,7 @@
 #include "server/amqp/names.h"
 #include "server/amqp/session.h"
 #include "server/durability/turn_journal.h"
+#include "server/process/log_area.h"
 #include "server/queues/dead_letter.h"
 #include "server/queues/home_queues.h"
 #include "server/queues/paging.h"
@@ -26,13 +26,33 @@ namespace leveret::server {
 using protocol::AmqpError;
 
 Channel::Channel(Session& session, ChannelId id, std::uint32_t generation)
-    : session_(session), id_(id), generation_(generation) {}
+    : session_(session), id_(id), generation_(generation), created_at_(session.loop().now()) {}
 
 Channel::~Channel() = default;
 
 ChannelAddress Channel::address() const {
   session_.loop().assert_home();
   return {session_.id(), session_.loop().index(), id_, generation_};
+}
+
+ChannelState Channel::report() {
+  session_.loop().assert_home();
+  ChannelState state;
+  publisher_.report(&state);
+  state.number = id_.value;
+  state.generation = generation_;
+  state.created_at = created_at_;
+  state.counts = counts_;
+  state.counts[Count::kUnacked] = unacked_.size();
+  state.prefetch = prefetch_;
+  state.global_prefetch = global_prefetch_;
+  for (const PendingSettle& pending : tx_settles_) state.acks_uncommitted += pending.entries.size();
+  if (const auto* oldest = unacked_.find_oldest([](const auto&) { return true; })) {
+    state.oldest_unacked_ms =
+        static_cast<std::uint32_t>(session_.loop().now()) - oldest->delivered_at;
+  }
+  for (const auto& [key, consumer] : consumers_) state.consumers.push_back(*consumer);
+  return state;
 }
 
 void Channel::on_method(std::uint16_t class_id, std::uint16_t method_id, std::string_view args) {
@@ -125,6 +145,7 @@ Receiver::Taken ChannelConsumer::relay(const protocol::WholePublish& publish) {
   write_relayed_frames(session.output(), channel->id(), publish,
                        DeliverStart{tag, channel->next_delivery_tag(), false});
   session.note_delivery(size_before);
+  ++channel->counts()[Count::kDeliverNoAck];
   return session.after_delivery(queue, id);
 }
 
@@ -135,9 +156,11 @@ void Channel::deliver(const ChannelConsumer& consumer, const queue::MessageRef& 
   const std::size_t size_before = session_.output().size();
   write_message_frames(session_.output(), session_.frame_max(), id_, message,
                        DeliverStart{consumer.tag, tag, redelivered});
+  counts_.add_delivery(consumer.terms.no_ack ? Count::kDeliverNoAck : Count::kDeliver, redelivered);
   if (!consumer.terms.no_ack) {
     last_served_ = consumer.key;
-    unacked_.add({tag, consumer.queue, seq, consumer.key, store_key, false});
+    unacked_.add({tag, consumer.queue, seq, consumer.key, store_key, false,
+                  static_cast<std::uint32_t>(session_.loop().now())});
     ++consumer_unacked_;
     if (consumer.ack_timeout_ms != 0) watch_acks();
     if (global_prefetch_ != 0) update_global_pause();
@@ -170,8 +193,9 @@ void Channel::on_consumer_cancelled(ConsumerKey key) {
   remove_consumer(key);
 }
 
-void Channel::add_got(const UnackedDeliveries::Entry& entry, const queue::Message& message) {
+void Channel::add_got(UnackedDeliveries::Entry entry, const queue::Message& message) {
   session_.loop().assert_home();
+  entry.delivered_at = static_cast<std::uint32_t>(session_.loop().now());
   unacked_.add(entry);
   got_bytes_ = queue::memory_of(message);
 }
@@ -182,10 +206,11 @@ bool Channel::may_get() {
   const std::size_t got = unacked_.size() - std::min(unacked_.size(), consumer_unacked_);
   if (got * got_bytes_ < kUnackedAlways) return true;
   if (!std::exchange(get_refusal_logged_, true)) {
-    spdlog::warn(
-        "connection {}, channel {}: memory is short, and {} messages of basic.get are "
-        "unacknowledged: it gets no more until it acknowledges",
-        session_.name(), id_.value, got);
+    log_of(LogArea::kConnection)
+        .warn(
+            "connection {}, channel {}: memory is short, and {} messages of basic.get are "
+            "unacknowledged: it gets no more until it acknowledges",
+            session_.name(), id_.value, got);
   }
   return false;
 }
@@ -242,6 +267,7 @@ void Channel::apply_settle(SettleMail::Kind kind, std::vector<UnackedDeliveries:
   // An acknowledgement holds once it was answered for, even if this process dies before the queue's
   // loop has heard of it.
   if (kind == SettleMail::Kind::kAck) {
+    counts_[Count::kAck] += entries.size();
     for (const auto& entry : entries) {
       if (entry.store_key != 0) store_of(loop).settle_elsewhere(entry.store_key, entry.seq);
     }
@@ -323,8 +349,9 @@ bool Channel::on_direct_reply(const queue::MessageRef& message) {
   if (reply_name_ != message->routing_key()) return false;
   const queue::MessageRef fitted = queue::fitted(message, session_.frame_max());
   if (fitted == nullptr) {
-    spdlog::error("connection {}: a direct reply is not delivered: {}", session_.name(),
-                  header_too_large_error(*message, session_.frame_max()).text);
+    log_of(LogArea::kConnection)
+        .error("connection {}: a direct reply is not delivered: {}", session_.name(),
+               header_too_large_error(*message, session_.frame_max()).text);
     return false;
   }
   const std::size_t size_before = session_.output().size();

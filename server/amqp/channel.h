@@ -29,17 +29,13 @@ class Channel;
 class Session;
 
 // A consumer with what its channel keeps of it.
-struct ChannelConsumer final : Consumer, Receiver {
+struct ChannelConsumer final : ConsumerState, Receiver {
   Taken deliver(const queue::Effect& delivery) override;
   Taken relay(const protocol::WholePublish& publish) override;
 
   Channel* channel = nullptr;
-  QueueId queue;
-  ConsumerId id;
   // What the consumer asked for itself; empty: the queue's timeout counts.
   std::optional<std::int64_t> own_ack_timeout_ms;
-  // In force. 0: none, and deliveries are not watched.
-  std::int64_t ack_timeout_ms = 0;
   // The consumer's queue is on another loop, and had a message for it when there was last room
   // under the global prefetch.
   bool brings_messages = false;
@@ -62,6 +58,8 @@ class Channel {
   Publisher& publisher() { return publisher_; }
   std::uint32_t generation() const { return generation_; }
   ChannelAddress address() const;
+  Counts& counts() { return counts_; }
+  ChannelState report();
 
   void on_method(std::uint16_t class_id, std::uint16_t method_id, std::string_view args);
 
@@ -101,7 +99,6 @@ class Channel {
   void consumer_started(ConsumerKey key, ConsumerId id, const std::string& queue,
                         std::int64_t queue_ack_timeout_ms);
   std::size_t consumer_count() const { return consumers_.size(); }
-  std::size_t unacked_count() const { return unacked_.size(); }
   std::string new_consumer_tag();
 
   // Settlements by the client; false: 406 was sent.
@@ -114,7 +111,7 @@ class Channel {
   void recover();
   // A basic.get answer was written with the tag this returns.
   std::uint64_t next_delivery_tag() { return ++last_delivery_tag_; }
-  void add_got(const UnackedDeliveries::Entry& entry, const queue::Message& message);
+  void add_got(UnackedDeliveries::Entry entry, const queue::Message& message);
   // False: memory is short, and much of what basic.get gave this channel is not acknowledged.
   bool may_get();
 
@@ -136,6 +133,9 @@ class Channel {
   // The queue a method names; "" is the last one declared here. Empty after 404 was sent.
   std::optional<std::string> resolve_queue_name(std::string_view name);
   void set_last_queue(std::string_view name) { last_queue_ = name; }
+  // The name for the next server-named queue; it must stay while the auth service is asked about
+  // it.
+  std::string& drawn_queue_name() { return drawn_queue_name_; }
 
   void commit();
   void rollback();
@@ -183,6 +183,8 @@ class Channel {
 
   Publisher publisher_{session_, *this};
 
+  Counts counts_;
+  const MonotonicMs created_at_;
   std::uint64_t last_delivery_tag_ = 0;
   UnackedDeliveries unacked_;
   std::size_t consumer_unacked_ = 0;  // without those of basic.get
@@ -202,6 +204,7 @@ class Channel {
   boost::unordered_flat_map<std::string_view, ChannelConsumer*> consumers_by_tag_;
 
   std::string last_queue_;
+  std::string drawn_queue_name_;
   std::string reply_tag_;
   std::string reply_name_;
 

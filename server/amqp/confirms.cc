@@ -30,7 +30,7 @@ void Confirms::take_replies(std::vector<Reply>* replies, bool all) {
   std::uint64_t run = 0;
   const auto end_run = [&] {
     if (run > 0) replies->push_back({ack_up_to, run > 1, false});
-    run = 0;
+    acked_ += std::exchange(run, 0);
   };
   while (first_ < end && entries_.front().pending == 0) {
     const Entry entry = entries_.front();
@@ -57,6 +57,7 @@ void Confirms::take_replies(std::vector<Reply>* replies, bool all) {
     Entry& entry = entries_[i];
     if (entry.pending != 0 || entry.told) continue;
     entry.told = true;
+    if (!entry.refused) ++acked_;
     ++told_;
     --settled_;
     replies->push_back({first_ + i, false, entry.refused});

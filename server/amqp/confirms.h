@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <utility>
 #include <vector>
 
 namespace leveret::server {
@@ -31,6 +32,8 @@ class Confirms {
   std::uint64_t last() const { return first_ + entries_.size() - 1; }
   // Appends what can be told now and forgets it. `all`: false leaves out last().
   void take_replies(std::vector<Reply>* replies, bool all = true);
+  // How many publishes were told to be accepted since the last call.
+  std::uint64_t take_acked() { return std::exchange(acked_, 0); }
   std::uint64_t unsettled() const { return entries_.size() - settled_ - told_; }
 
  private:
@@ -41,6 +44,7 @@ class Confirms {
   };
   std::deque<Entry> entries_;  // entries_[i] is tag first_ + i
   std::uint64_t first_ = 1;
+  std::uint64_t acked_ = 0;
   std::uint64_t settled_ = 0;  // settled but not told
   std::uint64_t told_ = 0;     // told, but behind an unsettled one
 };

@@ -27,6 +27,7 @@ class PublishMemo {
   void put(const queue::Message& message, bool mandatory, const RouteVersions& versions,
            const std::vector<QueueId>& queues);
 
+  void forget() { versions_ = {}; }
   // For the next message; body_size is to be set. Views into this.
   queue::Message::Parts parts() const;
   const std::vector<QueueId>& queues() const { return queues_; }

@@ -45,6 +45,8 @@ bool Publisher::on_whole_publish(const protocol::WholePublish& publish) {
     return false;
   }
   session_.note_publish(publish.body.size());
+  ++counts_[Count::kPublish];
+  counts_[Count::kRouted] += memo_.queues().size();
   const Loop& loop = session_.loop();
   const QueueId& first = memo_.queues().front();
   QueueHost* only = memo_.queues().size() == 1 && first.loop == loop.index()
@@ -122,12 +124,12 @@ RouteVersions Publisher::route_versions() const {
 
 std::optional<AmqpError> Publisher::authorize_publish() {
   const exchange::RouteSnapshot& routes = *session_.vhost()->routes;
-  const config::VhostAccess* access = session_.access();
+  const config::Rights* access = session_.access();
   if (route_cache_.find(incoming_.exchange, incoming_.routing_key, route_versions())) {
     return std::nullopt;
   }
   const std::string_view name = incoming_.exchange;
-  if (!access->allows(config::Access::kWrite, name)) {
+  if (!access->allows_resource(config::Access::kWrite, "exchange", name)) {
     return config::refused_error("exchange", name, session_.vhost_name(), session_.user());
   }
   const auto info = routes.find_exchange(name);
@@ -142,7 +144,7 @@ std::optional<AmqpError> Publisher::authorize_publish() {
 }
 
 std::optional<AmqpError> Publisher::authorize_topic(std::string_view routing_key) {
-  const config::VhostAccess* access = session_.access();
+  const config::Rights* access = session_.access();
   if (!access->has_topic_permissions() ||
       access->allows_topic(config::Access::kWrite, incoming_.exchange, routing_key)) {
     return std::nullopt;
@@ -278,8 +280,19 @@ void Publisher::finish_publish() {
 
 void Publisher::route_publish(queue::MessageRef message, bool replied) {
   const std::vector<QueueId>& queues = find_route(*message);
-  if (incoming_.to_control_queue) message = with_publisher(*message, session_.user());
+  // A router knows the broker's own users alone, and would take a namesake for one.
+  if (incoming_.to_control_queue) {
+    message = with_publisher(*message, session_.is_own_user() ? session_.user() : "");
+  }
   const bool unroutable = queues.empty() && !replied;
+  if (incoming_.exchange != counted_exchange_) {
+    pass_on_counts();
+    counted_exchange_ = incoming_.exchange;
+    memo_.forget();
+  }
+  ++counts_[Count::kPublish];
+  counts_[Count::kRouted] += queues.size();
+  if (unroutable) ++counts_[incoming_.mandatory ? Count::kReturned : Count::kDropped];
   const exchange::RouteSnapshotRef& routes = session_.vhost()->routes;
   if (mode_ == Mode::kTransaction) {
     if (!charge_transaction(*message, queues.size())) return;

@@ -14,6 +14,7 @@
 #include "server/amqp/confirms.h"
 #include "server/amqp/publish_memo.h"
 #include "server/amqp/route_cache.h"
+#include "server/amqp/session_state.h"
 #include "server/queues/message_history.h"
 #include "server/queues/publishing.h"
 
@@ -32,7 +33,12 @@ class Publisher {
 
   enum class Mode : std::uint8_t { kPlain, kConfirm, kTransaction };
   Mode mode() const { return mode_; }
-  void set_mode(Mode mode) { mode_ = mode; }
+  void set_mode(Mode mode) {
+    pass_on_counts();
+    mode_ = mode;
+  }
+  // Fills in its part, and passes its counts on.
+  void report(ChannelState* state);
   // Nothing is on its way or collected.
   bool is_quiet() const {
     return confirms_.unsettled() == 0 && !incoming_.message && mode_ != Mode::kTransaction;
@@ -114,6 +120,8 @@ class Publisher {
   std::uint32_t publish_to(const queue::MessageRef& message, std::uint64_t publish_seq,
                            const std::vector<QueueId>& queues, bool* refused);
 
+  // Adds counts_ to those of the channel, the exchange and the loop.
+  void pass_on_counts();
   // False: it is looked at again in a moment.
   bool last_publish_is_noted();
   // False: the transaction would take too much memory with this message, and 406 was sent.
@@ -126,6 +134,9 @@ class Publisher {
   Incoming incoming_;
   RouteCache route_cache_;
   PublishMemo memo_;
+  // Since the exchange last changed or somebody asked, so that a message costs no look-up.
+  Counts counts_;
+  std::string counted_exchange_;
   Mode mode_ = Mode::kPlain;
   Confirms confirms_;
   bool confirms_marked_ = false;

@@ -139,6 +139,32 @@ void Publisher::discard() {
   session_.loop().assert_home();
   tx_publishes_.clear();
   incoming_.message.reset();
+  pass_on_counts();
+}
+
+void Publisher::pass_on_counts() {
+  counts_[Count::kConfirm] = confirms_.take_acked();
+  if (counts_[Count::kPublish] + counts_[Count::kConfirm] == 0) return;
+  channel_.counts() += counts_;
+  sessions_of(session_.loop())
+      .tally()
+      .add_published(session_.vhost_name(), counted_exchange_, counts_, mode_ == Mode::kConfirm);
+  counts_ = {};
+}
+
+void Publisher::report(ChannelState* state) {
+  session_.loop().assert_home();
+  pass_on_counts();
+  state->confirms = mode_ == Mode::kConfirm;
+  state->transactional = mode_ == Mode::kTransaction;
+  state->unconfirmed = confirms_.unsettled();
+  state->uncommitted = tx_publishes_.size();
+  if (channel_.counts()[Count::kPublish] > 0) state->exchanges.insert(counted_exchange_);
+  for (const RouteCache::Entry& route : route_cache_.entries()) {
+    if (route.used) state->exchanges.insert(route.exchange);
+    if (route.queues.size() <= PublishMemo::kQueuesMax)
+      state->queues.insert(route.queues.begin(), route.queues.end());
+  }
 }
 
 }  // namespace leveret::server

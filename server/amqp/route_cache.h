@@ -49,6 +49,8 @@ class RouteCache {
     entry.queues.assign(queues.begin(), queues.end());
   }
 
+  const std::vector<Entry>& entries() const { return entries_; }
+
  private:
   static constexpr std::size_t kEntries = 16;
   static constexpr std::size_t kQueuesMax = 1024;

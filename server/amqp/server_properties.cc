@@ -23,7 +23,7 @@ std::string server_properties() {
       .string("information", "Leveret " LEVERET_VERSION ", an AMQP 0-9-1 broker")
       .string("platform", "Leveret " LEVERET_VERSION)
       .string("product", "RabbitMQ")
-      .string("version", "3.10.8")
+      .string("version", kRabbitmqVersion)
       .string("broker", "Leveret")
       .string("broker_version", LEVERET_VERSION);
   return properties.take();

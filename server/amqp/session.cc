@@ -1,11 +1,11 @@
 #include "server/amqp/session.h"
 
 #include <algorithm>
-#include <spdlog/spdlog.h>
 
 #include "server/amqp/questions.h"
 #include "server/amqp/sessions.h"
 #include "server/durability/turn_journal.h"
+#include "server/process/log_area.h"
 #include "server/queues/home_queues.h"
 #include "server/vhosts/queue_deletion.h"
 
@@ -33,28 +33,55 @@ Session::Session(Loop& loop, ConnectionId id, std::unique_ptr<Transport> transpo
 
 void Session::start() {
   loop_->assert_home();
-  spdlog::info("connection {}: accepted", name());
+  log_event("accepted");
   if (!sessions_of(*loop_).events().watch(transport_->descriptor(), id_))
     return end("its socket cannot be watched");
   resume_reading();
 }
 
-SessionState Session::state() const {
+void Session::log_event(std::string_view text) const {
+  const auto level =
+      client_.kind == SessionKind::kRequest ? spdlog::level::debug : spdlog::level::info;
+  log_of(LogArea::kConnection).log(level, "connection {}: {}", name(), text);
+}
+
+void Session::count(NodeCount which, std::size_t times) const {
+  if (client_.kind != SessionKind::kRequest)
+    sessions_of(*loop_).tally().totals.churn[which] += times;
+}
+
+std::optional<SessionState> Session::report() {
   loop_->assert_home();
-  SessionState state{id_, loop_->index(), life_, name(), user(), vhost_ ? vhost_->name : ""};
-  state.blocked = gate_.is_blocked();
+  if (!is_open() || client_.kind == SessionKind::kRequest) return std::nullopt;
+  SessionState state;
+  state.id = id_;
+  state.peer = transport_->peer();
+  state.user = user();
+  state.vhost = vhost_->name;
+  state.mechanism = client_.mechanism;
+  state.client_properties = fsm_.client_properties().bytes();
+  state.kind = client_.kind;
+  if (gate_.holds()) state.flow = "flow";
+  if (!sessions_of(*loop_).alarm().empty())
+    state.flow = gate_.is_blocked() ? "blocked" : "blocking";
+  state.created_at = created_at_;
+  state.frame_max = fsm_.frame_max();
+  state.channel_max = fsm_.channel_max();
+  state.heartbeat_s = fsm_.heartbeat_s();
+  state.counts[Count::kReceivedBytes] = received_.bytes;
+  state.counts[Count::kSentBytes] = sent_.bytes;
+  state.reads = received_.times;
+  state.writes = sent_.times;
   state.output_bytes = output_.size();
-  state.channels = channels_.size();
-  for (const auto& [number, channel] : channels_) {
-    state.consumers += channel->consumer_count();
-    state.unacked += channel->unacked_count();
-  }
+  for (const auto& [number, channel] : channels_) state.channels.push_back(channel->report());
   return state;
 }
 
 std::set<std::uint16_t> Session::become(Life life) {
   std::set<std::uint16_t> loops;
   if (std::exchange(life_, std::max(life_, life)) != Life::kOpen) return loops;
+  count(NodeCount::kConnectionClosed);
+  count(NodeCount::kChannelClosed, channels_.size());
   if (client_.channels) {
     client_.channels->fetch_sub(static_cast<std::int64_t>(channels_.size()),
                                 std::memory_order_relaxed);
@@ -67,7 +94,7 @@ std::set<std::uint16_t> Session::become(Life life) {
   return loops;
 }
 
-bool Session::handle_step(protocol::ConnectionStep& step) {
+bool Session::handle_step(protocol::ConnectionStep& step) try {
   using Kind = protocol::ConnectionStep::Kind;
   switch (step.kind) {
     case Kind::kNeedMore:
@@ -94,7 +121,7 @@ bool Session::handle_step(protocol::ConnectionStep& step) {
       open_vhost(step);
       return true;
     case Kind::kUpdateSecret:
-      update_secret();
+      update_secret(step.response);
       return true;
     case Kind::kChannelOpened:
       channel_opened(step.channel);
@@ -111,7 +138,7 @@ bool Session::handle_step(protocol::ConnectionStep& step) {
       connection_failed(step.error);
       return true;
     case Kind::kBadHeader:
-      spdlog::warn("connection {}: not an AMQP 0-9-1 client, refused", name());
+      log_of(LogArea::kConnection).warn("connection {}: not an AMQP 0-9-1 client, refused", name());
       flush();
       end("bad protocol header");
       return false;
@@ -121,6 +148,9 @@ bool Session::handle_step(protocol::ConnectionStep& step) {
       return false;
   }
   return false;
+} catch (const RightUnknown& unknown) {
+  learn_right(unknown, step);
+  return true;
 }
 
 void Session::channel_opened(ChannelId id) {
@@ -128,6 +158,7 @@ void Session::channel_opened(ChannelId id) {
   slot = std::make_unique<Channel>(*this, id, ++next_generation_);
   if (client_.channels) client_.channels->fetch_add(1, std::memory_order_relaxed);
   fsm_.set_context(id, slot.get());
+  count(NodeCount::kChannelCreated);
 }
 
 void Session::channel_closing(ChannelId id) {
@@ -153,6 +184,7 @@ void Session::remove_channel(ChannelId id) {
   const auto at = channels_.find(id.value);
   if (at == channels_.end()) return;
   if (client_.channels) client_.channels->fetch_sub(1, std::memory_order_relaxed);
+  if (is_open()) count(NodeCount::kChannelClosed);
   // The channel goes in the next turn, since its methods may still be running.
   loop_->send(loop_->index(),
               Task([dead = std::shared_ptr<Channel>(std::move(at->second))](Loop&) {}));
@@ -219,8 +251,9 @@ void Session::answer_close() {
 }
 
 void Session::connection_failed(const protocol::AmqpError& error) {
-  spdlog::error("connection {} ({}): {}", name(),
-                client_.user.empty() ? "not logged in" : client_.user, error.text);
+  log_of(LogArea::kConnection)
+      .error("connection {} ({}): {}", name(), user().empty() ? "not logged in" : user(),
+             error.text);
   linger(life_ == Life::kHandshake ? Life::kRefused : Life::kFailed);
 }
 
@@ -233,8 +266,8 @@ void Session::fail(ChannelId channel, protocol::AmqpError error) {
     return;
   }
   if (!fsm_.channel_open(channel)) return;
-  spdlog::warn("connection {} ({}), channel {}: {}", name(), client_.user, channel.value,
-               error.text);
+  log_of(LogArea::kConnection)
+      .warn("connection {} ({}), channel {}: {}", name(), user(), channel.value, error.text);
   Channel* gone = find_channel(channel);
   if (gone != nullptr) {
     gone->publisher().write_confirms();
@@ -275,7 +308,11 @@ void Session::end(const char* reason) {
       close_connection(control, id, [](Loop&, Done) {});
     });
   }
-  spdlog::info("connection {}: {}", name(), reason);
+  if (const std::string problem = transport_->problem(); problem.empty()) {
+    log_event(reason);
+  } else {
+    log_of(LogArea::kConnection).warn("connection {}: {}", name(), problem);
+  }
   transport_->close();
   output_.queue().release();
   sessions_of(*loop_).remove(id_);

@@ -39,21 +39,29 @@ class Session : public std::enable_shared_from_this<Session> {
   Session(Loop& loop, ConnectionId id, std::unique_ptr<Transport> transport);
 
   ConnectionId id() const { return id_; }
-  const std::string& name() const { return transport_->name(); }
+  std::string name() const { return transport_->peer().name(); }
   Loop& loop() const { return *loop_; }
   const RuntimeSettings& settings() const { return *settings_; }
   std::uint32_t frame_max() const { return fsm_.frame_max(); }
   bool client_capability(std::string_view name) const { return fsm_.client_capability(name); }
-  const std::string& user() const { return client_.user; }
+  const std::string& user() const { return client_.identity.name; }
+  bool is_own_user() const { return client_.identity.source == Identity::Source::kOwn; }
   bool user_may_impersonate() const { return client_.may_impersonate; }
   // Null before connection.open.
   const VhostView* vhost() const { return vhost_.get(); }
   const std::string& vhost_name() const { return vhost_->name; }
-  const config::VhostAccess* access() const { return client_.access.get(); }
-  SessionState state() const;
+  // Its checks may throw RightUnknown while a frame is handled, which then is handled again.
+  const config::Rights* access() const { return client_.access.get(); }
+  // Empty: it is not open, or not listed. Passes on the counts of its channels.
+  std::optional<SessionState> report();
 
   // For Sessions.
 
+  // Before start(): the other end is in this process, and is this user whatever its login says.
+  void vouch_for(const Identity& user, SessionKind kind) {
+    client_.identity = user;
+    client_.kind = kind;
+  }
   // Begins to read; the handshake's time runs from here.
   void start();
   void on_event(const SocketEvents::Event& event);
@@ -121,6 +129,7 @@ class Session : public std::enable_shared_from_this<Session> {
   // A whole message has come.
   void note_publish(std::uint64_t body_bytes) {
     pace_.count();
+    sessions_of(*loop_).tally().totals.sizes.add(body_bytes);
     if (gate_.count(body_bytes)) tell_of_alarm();
   }
   // An ack, nack or reject has come on a channel with so many deliveries unsettled.
@@ -166,8 +175,11 @@ class Session : public std::enable_shared_from_this<Session> {
   };
   // Who is connected, and with which rights.
   struct Client {
-    std::string user;
-    std::shared_ptr<const config::VhostAccess> access;
+    Identity identity;
+    SessionKind kind = SessionKind::kClient;
+    std::string mechanism;
+    std::shared_ptr<const config::Rights> access;
+    MonotonicMs access_since = 0;
     // Open channels of this user on all connections; null unless the session is open.
     std::shared_ptr<std::atomic<std::int64_t>> channels;
     std::int64_t channels_max = -1;  // -1: no limit
@@ -188,6 +200,8 @@ class Session : public std::enable_shared_from_this<Session> {
   std::set<std::uint16_t> become(Life life);
   // False: no more input is to be handled.
   bool handle_step(protocol::ConnectionStep& step);
+  void count(NodeCount which, std::size_t times = 1) const;
+  void log_event(std::string_view text) const;
   Channel* find_channel(ChannelId id);
   void channel_opened(ChannelId id);
   void channel_closing(ChannelId id);
@@ -206,7 +220,15 @@ class Session : public std::enable_shared_from_this<Session> {
   // session_login.cc
   void authenticate(const protocol::ConnectionStep& step);
   void open_vhost(const protocol::ConnectionStep& step);
-  void update_secret();
+  void update_secret(std::string_view secret);
+  // Runs job() on a worker, and then() here; input is held meanwhile.
+  template <typename Result>
+  void ask_worker(std::function<Result()> job, std::function<void(const Result&)> then);
+  void check_claim(const Claim& claim);
+  void answer_login(const Login& login);
+  // Asks the auth service, and handles the step again.
+  void learn_right(const RightUnknown& unknown, const protocol::ConnectionStep& step);
+  void check_expiry();
 
   // session_input.cc
   bool may_read() const;
@@ -268,6 +290,10 @@ class Session : public std::enable_shared_from_this<Session> {
   std::vector<ChannelAddress> confirming_;
   std::optional<std::vector<CancelMail>> held_notices_;
   ClientOutput output_;
+  struct Moved {
+    std::uint64_t bytes = 0;
+    std::uint64_t times = 0;
+  } received_, sent_;
 
   // Queues and other loops.
   std::size_t fanned_out_ = 0;           // entries of queues since input last waited for them
@@ -277,6 +303,7 @@ class Session : public std::enable_shared_from_this<Session> {
   std::uint16_t move_to_ = 0;
 
   // Times.
+  const MonotonicMs created_at_ = loop_->now();
   MonotonicMs deadline_;  // of the handshake, or of lingering
   MonotonicMs last_read_;
   MonotonicMs last_write_;

@@ -1,7 +1,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <spdlog/spdlog.h>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -9,6 +8,7 @@
 #include "protocol/whole_publish.h"
 #include "server/amqp/session.h"
 #include "server/amqp/sessions.h"
+#include "server/process/log_area.h"
 #include "server/queues/paging.h"
 
 // When a session reads, and how what it has read reaches the state machine.
@@ -70,6 +70,11 @@ bool Session::read_once(bool may_wait) {
   }
   last_read_ = loop_->now();
   loop_->traffic().bytes += read.bytes;
+  if (received_.times == 0 && transport_->peer().tls &&
+      !transport_->peer().tls->login_name.empty()) {
+    fsm_.offer_mechanism("EXTERNAL");
+  }
+  received_ = {received_.bytes + read.bytes, received_.times + 1};
   if (may_wait && read.input.size() < ReadPace::kSmallReadBytes) {
     input_.keep(read.input);
     if (!pace_.note_early_read()) hear_input(false);
@@ -107,6 +112,8 @@ void Session::read_gathered() {
   if (has_ended()) return;
   if (pace_.goes_on(loop_->now())) read_gathered_later();
   if (!pace_.gathers() || pace_.takes_early_reads() || turn_is_full) hear_input(true);
+  // TLS may hold bytes of which the kernel knows nothing any more.
+  if (!pace_.gathers() && transport_->peer().tls) sessions_of(*loop_).events().again(id_);
 }
 
 void Session::hear_input(bool hear) {
@@ -170,8 +177,9 @@ bool Session::passes_gate(std::string_view input) {
   tell_of_alarm();
   if (verdict != PublishGate::Verdict::kSlowed) return false;
   if (gate_.times_slowed() == 1) {
-    spdlog::info("connection {} ({}): publishes faster than the limit of {}, slowed down", name(),
-                 user(), gate_.slowed_by()->owner());
+    log_of(LogArea::kConnection)
+        .info("connection {} ({}): publishes faster than the limit of {}, slowed down", name(),
+              user(), gate_.slowed_by()->owner());
   }
   // The less is read at a time, the less waits here instead of with the client.
   input_.note_lag(Lag::kSlow);
@@ -197,7 +205,9 @@ void Session::tell_of_alarm() {
   if (notice == PublishGate::Notice::kNone) return;
   const std::string& reason = sessions_of(*loop_).alarm();
   const bool blocked = notice == PublishGate::Notice::kBlocked;
-  if (blocked) spdlog::warn("connection {} ({}): publisher blocked, {}", name(), user(), reason);
+  if (blocked)
+    log_of(LogArea::kConnection)
+        .warn("connection {} ({}): publisher blocked, {}", name(), user(), reason);
   if (!client_capability("connection.blocked")) return;
   if (blocked) return write(ChannelId{0}, protocol::ConnectionBlocked{reason});
   write(ChannelId{0}, protocol::ConnectionUnblocked{});
@@ -210,7 +220,7 @@ void Session::check_channel_limit(ChannelId channel) {
     return;
   }
   fail(ChannelId{0}, protocol::make_error(protocol::ReplyCode::kNotAllowed,
-                                          "number of channels opened for user '" + client_.user +
+                                          "number of channels opened for user '" + user() +
                                               "' has reached the maximum allowed user limit of (" +
                                               std::to_string(client_.channels_max) + ")"));
 }

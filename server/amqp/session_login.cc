@@ -1,11 +1,13 @@
 #include <algorithm>
 #include <optional>
-#include <spdlog/spdlog.h>
 #include <utility>
 
+#include "protocol/sasl.h"
 #include "server/amqp/questions.h"
 #include "server/amqp/session.h"
 #include "server/amqp/sessions.h"
+#include "server/auth/scopes.h"
+#include "server/process/log_area.h"
 #include "server/queues/loop_routes.h"
 
 // The part of a session that logs in and opens a vhost.
@@ -15,10 +17,6 @@ namespace {
 using protocol::AmqpError;
 using protocol::make_error;
 using protocol::ReplyCode;
-
-bool listed(const std::vector<std::string>& list, std::string_view value) {
-  return std::find(list.begin(), list.end(), value) != list.end();
-}
 
 std::string client_text(protocol::FieldTable properties, std::string_view key) {
   const auto value = properties.find(key);
@@ -37,25 +35,67 @@ bool drops_early_confirms(protocol::FieldTable client) {
 
 }  // namespace
 
+template <typename Result>
+void Session::ask_worker(std::function<Result()> job, std::function<void(const Result&)> then) {
+  const auto question = [job, self = weak_from_this()](Loop& here, const Reply<Result>& reply) {
+    here.part<Users>().desk->workers.post([job, self, &here, reply] {
+      // Work for clients that have given up would keep the others waiting.
+      if (self.expired()) return;
+      here.post([reply, result = job()](Loop& back) { reply(back, result); });
+    });
+  };
+  ask<Result>(loop_->index(), question, then);
+}
+
 void Session::authenticate(const protocol::ConnectionStep& step) {
-  const std::string mechanism(step.mechanism);
-  const Login login =
-      log_in(loop_->part<Users>(), mechanism, step.response, transport_->peer_is_loopback());
-  if (login.outcome == Login::Outcome::kAccepted) {
-    client_.user = login.user;
+  const std::string& mechanism = client_.mechanism = step.mechanism;
+  if (client_.kind != SessionKind::kClient) return answer_login({client_.identity});
+  const auto refuse = [this](ReplyCode code, const std::string& text) {
+    fail(ChannelId{0}, make_error(code, text, protocol::ConnectionStartOk::class_id,
+                                  protocol::ConnectionStartOk::method_id));
+  };
+  const TlsFacts* tls = transport_->peer().tls.get();
+  if (mechanism == "EXTERNAL" && tls != nullptr) {
+    if (tls->login_name.empty())
+      return answer_login({.reason = "no certificate, or none with a name"});
+    return check_claim({tls->login_name, std::nullopt});
+  }
+  if (mechanism != "PLAIN" && mechanism != "AMQPLAIN") {
+    return refuse(ReplyCode::kCommandInvalid,
+                  "unknown authentication mechanism '" + mechanism + "'");
+  }
+  const auto credentials = mechanism == "PLAIN" ? protocol::parse_plain(step.response)
+                                                : protocol::parse_amqplain(step.response);
+  if (!credentials) return refuse(ReplyCode::kSyntaxError, "invalid " + mechanism + " response");
+  check_claim({credentials->user, credentials->password});
+}
+
+void Session::check_claim(const Claim& claim) {
+  const Users& users = loop_->part<Users>();
+  const Peer& peer = transport_->peer();
+  const auto checked = [this, desk = users.desk, claimed = claim.user](const Login& login) {
+    const MonotonicMs delay =
+        desk->attempts.note(LoginAttempts::Protocol::kAmqp, transport_->peer().host, claimed,
+                            login.identity.has_value());
+    if (delay == 0) return answer_login(login);
+    hold_input();
+    loop_->call_at(loop_->now() + delay, [this, id = id_, login](Loop& loop) {
+      take_answer(loop, id, [&] { answer_login(login); });
+    });
+  };
+  if (!login_blocks(users, claim)) return checked(log_in(users, claim, peer));
+  ask_worker<Login>([users, claim, peer] { return log_in(users, claim, peer); }, checked);
+}
+
+void Session::answer_login(const Login& login) {
+  if (login.identity) {
+    client_.identity = *login.identity;
     fsm_.login_accepted(output_.buffer());
     return touch_output();
   }
-  if (login.outcome != Login::Outcome::kRefused) {
-    const bool malformed = login.outcome == Login::Outcome::kMalformed;
-    AmqpError error =
-        make_error(malformed ? ReplyCode::kSyntaxError : ReplyCode::kCommandInvalid, login.reason);
-    error.class_id = protocol::ConnectionStartOk::class_id;
-    error.method_id = protocol::ConnectionStartOk::method_id;
-    return fail(ChannelId{0}, std::move(error));
-  }
-  spdlog::error("connection {}: login refused with mechanism {}: {}", name(), mechanism,
-                login.reason);
+  const std::string& mechanism = client_.mechanism;
+  log_of(LogArea::kAuth)
+      .error("connection {}: login refused with mechanism {}: {}", name(), mechanism, login.reason);
   const AmqpError error = make_error(
       ReplyCode::kAccessRefused, "Login was refused using authentication mechanism " + mechanism +
                                      ". For details see the broker logfile.");
@@ -78,18 +118,18 @@ void Session::open_vhost(const protocol::ConnectionStep& step) {
   };
   const auto view = routes_of(*loop_).find(vhost);
   if (view == nullptr) return refuse("vhost " + vhost + " not found");
-  auto access = loop_->part<Users>().table->find(client_.user, vhost);
-  if (!access) {
-    return refuse("access to vhost '" + vhost + "' refused for user '" + client_.user + "'");
+  if (!client_.access) client_.access = rights_of(loop_->part<Users>(), client_.identity, vhost);
+  if (!may_enter(client_.access.get(), transport_->peer())) {
+    return refuse("access to vhost '" + vhost + "' refused for user '" + user() + "'");
   }
   vhost_ = view;
-  client_.access = std::move(access);
   ConnectionInfo info;
   info.id = id_;
   info.loop = loop_->index();
   info.name = name();
-  info.user = client_.user;
+  info.user = user();
   info.vhost = vhost;
+  info.inner = client_.kind != SessionKind::kClient;
   info.client_name = client_text(fsm_.client_properties(), "connection_name");
   using Result = Connections::Answer;
   ask_control<Result>(
@@ -105,45 +145,87 @@ void Session::open_vhost(const protocol::ConnectionStep& step) {
           return fail(ChannelId{0}, std::move(close));
         }
         become(Life::kOpen);
+        count(NodeCount::kConnectionCreated);
         client_.loses_early_confirms = drops_early_confirms(fsm_.client_properties());
         client_.channels = result.user_channels;
         refresh_rights();
         on_alarm_changed();
         fsm_.vhost_accepted(output_.buffer());
-        spdlog::info("connection {}: user '{}' opened vhost '{}'{}", name(), client_.user,
-                     vhost_->name, client.empty() ? "" : ", client '" + client + "'");
+        log_event(fmt::format("user '{}' opened vhost '{}'{}", user(), vhost_->name,
+                              client.empty() ? "" : ", client '" + client + "'"));
       });
 }
 
-void Session::update_secret() {
-  // RabbitMQ's own user database keeps the login that the connection was opened with and answers
-  // update-secret-ok whatever the new secret is.
-  spdlog::info("connection {} ({}): secret updated", name(), client_.user);
-  fsm_.secret_updated(output_.buffer());
-  touch_output();
+void Session::update_secret(std::string_view secret) {
+  const auto checked = [this](const Login& login) {
+    if (!login.identity || login.identity->name != user() ||
+        login.identity->source != client_.identity.source) {
+      log_of(LogArea::kAuth)
+          .error("connection {}: new secret refused: {}", name(),
+                 login.identity ? "it is another user's" : login.reason);
+      return fail(ChannelId{0}, make_error(ReplyCode::kNotAllowed,
+                                           "New secret was refused by one of the backends"));
+    }
+    client_.identity = *login.identity;
+    refresh_rights();
+    log_of(LogArea::kConnection).info("connection {} ({}): secret updated", name(), user());
+    fsm_.secret_updated(output_.buffer());
+    touch_output();
+  };
+  // RabbitMQ keeps a login by password, and answers update-secret-ok whatever the new secret is.
+  if (client_.identity.source != Identity::Source::kToken) return checked({client_.identity});
+  ask_worker<Login>([users = loop_->part<Users>(), claim = Claim{"", std::string(secret)},
+                     peer = transport_->peer()] { return log_in(users, claim, peer); },
+                    checked);
+}
+
+void Session::learn_right(const RightUnknown& unknown, const protocol::ConnectionStep& step) {
+  // The step has one view that counts, into input which is gone by then.
+  const auto view_of = [](auto& of) -> auto& {
+    using Kind = protocol::ConnectionStep::Kind;
+    return of.kind == Kind::kOpen            ? of.vhost
+           : of.kind == Kind::kContentHeader ? of.header.properties
+                                             : of.args;
+  };
+  ask_worker<bool>(unknown.ask, [this, view_of, learn = unknown.learn, step,
+                                 bytes = std::string(view_of(step))](bool allowed) {
+    learn(allowed);
+    protocol::ConnectionStep again = step;
+    view_of(again) = bytes;
+    if (!is_open() || find_channel(step.channel) != nullptr) handle_step(again);
+  });
+}
+
+void Session::check_expiry() {
+  constexpr MonotonicMs kVerdictsHoldMs = 60'000;
+  const Identity& identity = client_.identity;
+  if (identity.source == Identity::Source::kService &&
+      loop_->now() - client_.access_since >= kVerdictsHoldMs) {
+    refresh_rights();
+  }
+  if (identity.expires_at_s != 0 && loop_->wall_ms() / 1000 >= identity.expires_at_s) {
+    close_by_server(make_error(ReplyCode::kConnectionForced, "credential expired"));
+  }
 }
 
 void Session::refresh_rights() {
   loop_->assert_home();
   if (vhost_ == nullptr || has_ended()) return;
-  auto access = loop_->part<Users>().table->find(client_.user, vhost_->name);
-  const config::UserDefinition* user = loop_->part<Users>().table->find_user(client_.user);
-  client_.may_impersonate = user != nullptr && listed(user->tags, "impersonator");
-  client_.channels_max = user == nullptr ? -1 : user->limits.max_channels;
+  const Users& users = loop_->part<Users>();
+  const config::UserDefinition* own = is_own_user() ? users.table->find_user(user()) : nullptr;
+  if (is_own_user())
+    client_.identity.tags = own == nullptr ? std::vector<std::string>() : own->tags;
+  client_.may_impersonate = client_.identity.has_tag("impersonator");
+  client_.channels_max = own == nullptr ? -1 : own->limits.max_channels;
   const PublishAccounts& accounts = sessions_of(*loop_).accounts();
-  if (gate_.set_accounts(accounts.find_user(client_.user), accounts.find_vhost(vhost_->name))) {
+  if (gate_.set_accounts(accounts.find_user(user()), accounts.find_vhost(vhost_->name))) {
     go_on_later();
   }
-  if (access) {
-    client_.access = std::move(access);
-    return;
-  }
+  client_.access = rights_of(users, client_.identity, vhost_->name);
+  client_.access_since = loop_->now();
   // The user or its permissions are gone: nothing is allowed any more.
-  config::PermissionDefinition nothing;
-  nothing.user = client_.user;
-  nothing.vhost = vhost_->name;
-  client_.access = std::make_shared<config::VhostAccess>(
-      nothing, std::vector<config::TopicPermissionDefinition>{});
+  if (!client_.access)
+    client_.access = std::make_shared<ScopeRights>(std::vector<std::string>(), "");
 }
 
 }  // namespace leveret::server

@@ -1,9 +1,9 @@
-#include <spdlog/spdlog.h>
 #include <utility>
 
 #include "server/amqp/channel.h"
 #include "server/amqp/session.h"
 #include "server/amqp/sessions.h"
+#include "server/process/log_area.h"
 #include "server/queues/loop_routes.h"
 
 // Moving a quiet session to the loop of the queues it uses, so that its messages need no mail.
@@ -25,6 +25,8 @@ bool Session::is_quiet() const {
 bool Session::move_towards(std::uint16_t loop, bool repeat_method) {
   loop_->assert_home();
   if (loop == loop_->index() || moves_ >= kMovesMax || is_moving() || !is_quiet()) return false;
+  // A method that has waited for the auth service is no longer in the input, to be repeated.
+  if (repeat_method && client_.identity.source == Identity::Source::kService) return false;
   pause_ = repeat_method ? Pause::kMoveAndRepeat : Pause::kMove;
   move_to_ = loop;
   // What is handled now may have been held while the socket was waited for.
@@ -57,7 +59,8 @@ void Session::arrive(Loop& loop) {
   sessions_of(loop).add(shared_from_this());
   if (!sessions_of(loop).events().watch(transport_->descriptor(), id_))
     return end("its socket cannot be watched");
-  spdlog::debug("connection {}: moved to loop {}", name(), loop.index());
+  log_of(LogArea::kConnection).debug("connection {}: moved to loop {}", name(), loop.index());
+  if (transport_->peer().tls) sessions_of(loop).events().again(id_);
   auto vhost = routes_of(loop).find(vhost_->name);
   if (vhost == nullptr) return close_by_server(vhost_removed_error(vhost_->name));
   vhost_ = std::move(vhost);

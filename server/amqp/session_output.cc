@@ -44,7 +44,10 @@ bool Session::try_write() {
     return true;
   }
   const Transport::Result written = output_.write(*transport_);
-  if (written.bytes > 0) last_write_ = loop_->now();
+  if (written.bytes > 0) {
+    last_write_ = loop_->now();
+    sent_ = {sent_.bytes + written.bytes, sent_.times + 1};
+  }
   return written.status != Transport::Status::kLost;
 }
 

@@ -2,9 +2,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "protocol/base/ids.h"
+#include "server/counts/counts.h"
+#include "server/net/peer.h"
+#include "server/queues/queue_host.h"
 
 namespace leveret::server {
 
@@ -23,19 +28,66 @@ enum class SessionLife : std::uint8_t {
   kEnded,  // the socket is closed, and the session goes with this turn
 };
 
-// A session at one moment, for another thread.
+// Who is at the other end of a session.
+enum class SessionKind : std::uint8_t {
+  kClient,
+  kShovel,
+  kRequest,  // of the management API; it is neither listed nor counted
+};
+
+// The following are copies at one moment, for another thread.
+struct ConsumerState : Consumer {
+  QueueId queue;
+  ConsumerId id;
+  std::string queue_name;
+  std::string arguments;
+  std::int64_t ack_timeout_ms = 0;  // in force; 0: none, and deliveries are not watched
+};
+
+struct ChannelState {
+  std::uint16_t number = 0;
+  std::uint32_t generation = 0;
+  MonotonicMs created_at = 0;
+  Counts counts;
+  bool confirms = false;
+  bool transactional = false;
+  std::uint16_t prefetch = 0;
+  std::uint16_t global_prefetch = 0;
+  std::uint64_t unconfirmed = 0;
+  std::uint64_t uncommitted = 0;
+  std::uint64_t acks_uncommitted = 0;
+  MonotonicMs oldest_unacked_ms = 0;  // since its delivery
+  // Where its last publishes went, as far as it remembers.
+  std::set<std::string> exchanges;
+  std::set<QueueId> queues;
+  std::vector<ConsumerState> consumers;
+};
+
 struct SessionState {
+  // What the client calls the connection; empty: nothing.
+  std::string_view client_name() const {
+    return protocol::FieldTable(client_properties)
+        .find("connection_name")
+        .value_or(protocol::FieldValue())
+        .string()
+        .value_or("");
+  }
+
   ConnectionId id;
-  std::uint16_t loop = 0;
-  SessionLife life = SessionLife::kHandshake;
-  std::string name;
-  std::string user;              // empty before the login
-  std::string vhost;             // empty before connection.open
-  bool blocked = false;          // by an alarm
+  Peer peer;
+  std::string name, user, vhost, mechanism;
+  std::string client_properties;  // a field table
+  SessionKind kind = SessionKind::kClient;
+  const char* flow = "running";  // or RabbitMQ's "blocking", "blocked", "flow"
+  MonotonicMs created_at = 0;
+  std::uint32_t frame_max = 0;
+  std::uint16_t channel_max = 0;
+  std::uint16_t heartbeat_s = 0;
+  Counts counts;
+  std::uint64_t reads = 0;
+  std::uint64_t writes = 0;
   std::size_t output_bytes = 0;  // that wait for the client
-  std::size_t channels = 0;
-  std::size_t consumers = 0;
-  std::size_t unacked = 0;
+  std::vector<ChannelState> channels;
 };
 
 }  // namespace leveret::server

@@ -1,10 +1,10 @@
 #include <algorithm>
-#include <spdlog/spdlog.h>
 #include <vector>
 
 #include "protocol/frame_encoder.h"
 #include "server/amqp/session.h"
 #include "server/amqp/sessions.h"
+#include "server/process/log_area.h"
 
 // What a session does as time passes: heartbeats, and time-outs of handshakes, closes and
 // acknowledgements.
@@ -19,11 +19,12 @@ void Session::on_tick() {
   }
   if (life_ == Life::kHandshake) {
     if (now >= deadline_) {
-      spdlog::warn("connection {}: handshake took too long", name());
+      log_of(LogArea::kConnection).warn("connection {}: handshake took too long", name());
       end("handshake timeout");
     }
     return;
   }
+  check_expiry();
   if (gate_.tick()) go_on_later();
   const MonotonicMs interval = MonotonicMs{fsm_.heartbeat_s()} * 1000;
   // The end of a blocked publisher's stream may wait behind what it could not send. If it has died,
@@ -41,8 +42,9 @@ void Session::on_tick() {
   // for the peer itself, it shows that it lives by taking some of it.
   if (!input_.is_wanted()) last_read_ = input_waits() ? now : std::max(last_read_, last_write_);
   if (now - last_read_ >= interval * 5 / 2) {
-    spdlog::warn("connection {} ({}): missed heartbeats from client, timeout: {}s", name(),
-                 client_.user, fsm_.heartbeat_s());
+    log_of(LogArea::kConnection)
+        .warn("connection {} ({}): missed heartbeats from client, timeout: {}s", name(), user(),
+              fsm_.heartbeat_s());
     end("missed heartbeats");
   }
 }

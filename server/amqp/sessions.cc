@@ -152,6 +152,7 @@ void Sessions::tick() {
     if (away >= kTick) session->excuse(away);
     session->on_tick();
   }
+  tally_.tell_exchanges(loop_);
   tick_due_ = loop_.now() + kTick;
   loop_.call_at(tick_due_, [this](Loop&) { tick(); });
 }
@@ -169,18 +170,16 @@ void Sessions::flush_later(std::shared_ptr<Session> session) {
   dirty_.push_back(std::move(session));
 }
 
-std::vector<SessionState> Sessions::states() const {
+std::vector<ConnectionId> Sessions::ids() const {
   loop_.assert_home();
-  std::vector<SessionState> states;
-  states.reserve(sessions_.size());
-  for (const auto& [id, session] : sessions_) states.push_back(session->state());
-  return states;
+  std::vector<ConnectionId> ids;
+  ids.reserve(sessions_.size());
+  for (const auto& [id, session] : sessions_) ids.push_back(id);
+  return ids;
 }
 
-void Sessions::install(std::shared_ptr<const RuntimeSettings> settings, const Users& users,
-                       const PublishRates& rates) {
+void Sessions::install(const Users& users, const PublishRates& rates) {
   loop_.assert_home();
-  settings_ = std::move(settings);
   loop_.part<Users>() = users;
   accounts_.install(rates);
   for (const auto& [id, session] : sessions_) session->refresh_rights();
@@ -192,14 +191,12 @@ void Sessions::set_alarm(const std::string& reason) {
   for (const auto& session : all()) session->on_alarm_changed();
 }
 
-void Sessions::close_for_shutdown() {
+void Sessions::close_if(const std::function<bool(const Session&)>& which,
+                        const protocol::AmqpError& error) {
   loop_.assert_home();
-  for (const auto& session : all()) session->close_by_server(shutdown_error());
-}
-
-void list_session_states(Loop& from, const Reply<std::vector<SessionState>>& reply) {
-  const auto list = [](Loop& home) { return sessions_of(home).states(); };
-  gather<SessionState>(from, list, reply);
+  for (const auto& session : all()) {
+    if (which(*session)) session->close_by_server(error);
+  }
 }
 
 protocol::AmqpError shutdown_error() {

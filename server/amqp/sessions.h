@@ -10,6 +10,7 @@
 #include "protocol/amqp_error.h"
 #include "server/amqp/runtime_settings.h"
 #include "server/amqp/session_state.h"
+#include "server/amqp/session_tally.h"
 #include "server/amqp/socket_input.h"
 #include "server/auth/login.h"
 #include "server/loop/ask.h"
@@ -35,16 +36,20 @@ class Sessions {
   Session* find(ConnectionId id) const;
   // Null: it is gone, even if there is a later channel with its number.
   Channel* find_channel(const ChannelAddress& address) const;
-  std::vector<SessionState> states() const;
+  std::vector<ConnectionId> ids() const;
+  // Closes those for which which(session) is true.
+  void close_if(const std::function<bool(const Session&)>& which, const protocol::AmqpError& error);
+  SessionTally& tally() { return tally_; }
 
   // From the control loop.
 
   // Sessions that are open keep their settings, but follow the users and the rates.
-  void install(std::shared_ptr<const RuntimeSettings> settings, const Users& users,
-               const PublishRates& rates);
+  void set_settings(std::shared_ptr<const RuntimeSettings> settings) {
+    settings_ = std::move(settings);
+  }
+  void install(const Users& users, const PublishRates& rates);
   // Why publishers are blocked; empty: they are not.
   void set_alarm(const std::string& reason);
-  void close_for_shutdown();
 
   // For the sessions.
 
@@ -78,6 +83,7 @@ class Sessions {
   const std::unique_ptr<ReadBuffer> read_buffer_;
   std::shared_ptr<const RuntimeSettings> settings_;
   PublishAccounts accounts_;
+  SessionTally tally_;
   std::string alarm_;
   MonotonicMs tick_due_ = 0;  // 0: there was no tick yet
   boost::unordered_flat_map<ConnectionId, std::shared_ptr<Session>, std::hash<ConnectionId>>
@@ -90,10 +96,6 @@ class Sessions {
 inline Sessions& sessions_of(const Loop& loop) {
   return loop.part<Sessions>();
 }
-
-// Asks all loops, and replies on `from`. A session that is between two loops may be missed, or be
-// listed by both.
-void list_session_states(Loop& from, const Reply<std::vector<SessionState>>& reply);
 
 // Why the broker closes connections: 320.
 protocol::AmqpError shutdown_error();

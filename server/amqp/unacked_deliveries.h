@@ -24,6 +24,7 @@ class UnackedDeliveries {
     // Of a stored message whose queue lives on another loop: its queue in the store; else 0.
     std::uint64_t store_key = 0;
     bool settled = false;
+    std::uint32_t delivered_at = 0;  // the low bits of MonotonicMs, which wrap in 49 days
   };
 
   void add(const Entry& entry) {

@@ -1,35 +1,95 @@
 #include "server/auth/login.h"
 
-#include <algorithm>
+#include <fmt/format.h>
+#include <stdexcept>
+#include <utility>
 
+#include "config/base64.h"
 #include "config/password.h"
-#include "protocol/sasl.h"
+#include "server/auth/scopes.h"
+#include "server/auth/token_issuer.h"
 
 namespace leveret::server {
+namespace {
 
-Login log_in(const Users& users, const std::string& mechanism, std::string_view response,
-             bool from_loopback) {
-  using Outcome = Login::Outcome;
-  if (mechanism != "PLAIN" && mechanism != "AMQPLAIN") {
-    return {Outcome::kUnknownMechanism, "", "unknown authentication mechanism '" + mechanism + "'"};
-  }
-  const auto credentials =
-      mechanism == "PLAIN" ? protocol::parse_plain(response) : protocol::parse_amqplain(response);
-  if (!credentials) return {Outcome::kMalformed, "", "invalid " + mechanism + " response"};
-  const std::string& name = credentials->user;
-  const config::UserDefinition* user = users.table->find_user(name);
+bool has_slow_hash(const config::UserDefinition* user) {
+  return user != nullptr && user->hashing_algorithm == config::kPbkdf2 &&
+         !user->password_hash.empty();
+}
+
+Login as_own_user(const Users& users, const Claim& claim) {
+  const config::UserDefinition* user = users.table->find_user(claim.user);
   if (user == nullptr) {
-    config::verify_nothing(credentials->password);
-    return {.reason = "unknown user '" + name + "'"};
+    config::verify_nothing(claim.password.value_or(""));
+    return {.reason = "unknown user '" + claim.user + "'"};
   }
-  if (!config::verify_password(*user, credentials->password)) {
-    return {.reason = "wrong password of user '" + name + "'"};
+  const bool proven =
+      !claim.password || (has_slow_hash(user) ? users.desk->passwords.verify(*user, *claim.password)
+                                              : config::verify_password(*user, *claim.password));
+  if (!proven) return {.reason = "wrong password of user '" + claim.user + "'"};
+  return {Identity{user->name, Identity::Source::kOwn, user->tags}};
+}
+
+Login by_any_source(const Users& users, const Claim& claim) {
+  Login login = as_own_user(users, claim);
+  if (login.identity) return login;
+  if (users.issuer && Token::resembles(claim.password.value_or(""))) {
+    try {
+      return {users.issuer->holder_of(*claim.password)};
+    } catch (const std::invalid_argument& error) {
+      login.reason = fmt::format("the token is refused: {}", error.what());
+    }
   }
-  const std::vector<std::string>& local = users.loopback_only;
-  if (!from_loopback && std::find(local.begin(), local.end(), name) != local.end()) {
-    return {.reason = "user '" + name + "' can only connect via localhost"};
+  if (users.service && claim.password != "" && !claim.user.empty()) {
+    config::Query question{{"username", claim.user}};
+    if (claim.password) question.emplace("password", *claim.password);
+    if (auto tags = users.service->ask(users.service->settings().user_url, question)) {
+      return {Identity{claim.user, Identity::Source::kService, std::move(*tags)}};
+    }
+    login.reason += ", and the auth service does not allow it";
   }
-  return {Outcome::kAccepted, name};
+  if (users.has_slow_hashes && claim.password &&
+      !has_slow_hash(users.table->find_user(claim.user))) {
+    const std::string no_hash = config::encode_base64(std::string(80, '\0'));
+    users.desk->passwords.verify({claim.user, no_hash, std::string(config::kPbkdf2), {}, {}},
+                                 *claim.password);
+  }
+  return login;
+}
+
+}  // namespace
+
+Login log_in(const Users& users, const Claim& claim, const Peer& peer) {
+  if (claim.user.size() > UINT8_MAX) return {.reason = "the user's name is longer than 255 bytes"};
+  Login login = by_any_source(users, claim);
+  if (login.identity && !peer.is_loopback &&
+      config::has_word(users.loopback_only, login.identity->name)) {
+    return {.reason = "user '" + login.identity->name + "' can only connect via localhost"};
+  }
+  return login;
+}
+
+bool login_blocks(const Users& users, const Claim& claim) {
+  if (!users.has_slow_hashes && !users.issuer && !users.service) return false;
+  const config::UserDefinition* user = users.table->find_user(claim.user);
+  if (claim.password && has_slow_hash(user))
+    return users.desk->passwords.remembered(*user, *claim.password) != true;
+  return !as_own_user(users, claim).identity;
+}
+
+std::shared_ptr<const config::Rights> rights_of(const Users& users, const Identity& user,
+                                                const std::string& vhost) {
+  if (user.source == Identity::Source::kOwn) return users.table->find(user.name, vhost);
+  if (user.source == Identity::Source::kService) {
+    return users.service ? std::make_shared<ServiceRights>(users.service, user, vhost) : nullptr;
+  }
+  const auto rights = std::make_shared<ScopeRights>(user.scopes, vhost);
+  return rights->empty() ? nullptr : rights;
+}
+
+bool may_enter(const config::Rights* rights, const Peer& peer) {
+  const auto* of_service = dynamic_cast<const ServiceRights*>(rights);
+  return of_service != nullptr ? of_service->allows_vhost(peer.host) : rights != nullptr;
 }
 
 }  // namespace leveret::server

@@ -1,32 +1,60 @@
 #pragma once
 
-#include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
-#include "config/access.h"
+#include "server/auth/attempts.h"
+#include "server/auth/auth_service.h"
+#include "server/auth/password_checks.h"
+#include "server/loop/workers.h"
+#include "server/net/peer.h"
 
 namespace leveret::server {
 
-// Who may log in, and from where. Each loop has a copy as one of its parts, replaced on a reload.
+class TokenIssuer;
+
+// What logins share for the life of the process.
+struct LoginDesk {
+  explicit LoginDesk(const Clock& clock) : passwords(clock), attempts(clock) {}
+
+  PasswordChecks passwords;
+  LoginAttempts attempts;
+  Workers workers{"login", 16};
+};
+
+// Who may log in, and from where. Each loop has a copy as one of its parts, replaced on a change.
 struct Users {
   std::shared_ptr<const config::AccessTable> table;
   std::vector<std::string> loopback_only;
+  LoginDesk* desk = nullptr;
+  bool has_slow_hashes = false;
+  std::shared_ptr<TokenIssuer> issuer = {};         // null: none
+  std::shared_ptr<const AuthService> service = {};  // null: none
+};
+
+// What a client says about itself.
+struct Claim {
+  std::string user;
+  std::optional<std::string> password;  // or a token. Empty: its certificate proves the user.
 };
 
 struct Login {
-  enum class Outcome : std::uint8_t { kAccepted, kRefused, kUnknownMechanism, kMalformed };
-
-  Outcome outcome = Outcome::kRefused;
-  std::string user = {};  // if accepted
-  // Why not. That of kRefused is for the log alone, since it tells which users exist.
-  std::string reason = {};
+  std::optional<Identity> identity = {};  // empty: refused
+  std::string reason = {};  // why; for the log alone, since it tells which users exist
 };
 
-// Checks a SASL response. An unknown user takes as long as a wrong password.
-Login log_in(const Users& users, const std::string& mechanism, std::string_view response,
-             bool from_loopback);
+// Tries the broker's own users, the password as a token, and the service, in this order. An unknown
+// user takes as long as a wrong password. May block.
+Login log_in(const Users& users, const Claim& claim, const Peer& peer);
+// False: log_in() returns at once, so a loop may call it.
+bool login_blocks(const Users& users, const Claim& claim);
+
+// What the user may do in a vhost; null: nothing. Those of a service's user throw RightUnknown.
+std::shared_ptr<const config::Rights> rights_of(const Users& users, const Identity& user,
+                                                const std::string& vhost);
+// `rights`: of rights_of(). Throws RightUnknown.
+bool may_enter(const config::Rights* rights, const Peer& peer);
 
 }  // namespace leveret::server

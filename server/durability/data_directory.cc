@@ -8,13 +8,13 @@
 #include <filesystem>
 #include <pwd.h>
 #include <spdlog/fmt/fmt.h>
-#include <spdlog/spdlog.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "queue/store/format_file.h"
 #include "queue/store/posix_disk.h"
+#include "server/process/log_area.h"
 
 namespace leveret::server {
 namespace {
@@ -90,8 +90,9 @@ DataDirectory::DataDirectory(std::string path, Purpose purpose)
                      user_name(::geteuid()), user_name(now.st_uid), now.st_mode & 07777));
   }
   if (serve && (now.st_mode & (S_IWGRP | S_IWOTH)) != 0) {
-    spdlog::warn("data directory {}: others may write to it, its mode is {:04o}", path_,
-                 now.st_mode & 07777);
+    log_of(LogArea::kStore)
+        .warn("data directory {}: others may write to it, its mode is {:04o}", path_,
+              now.st_mode & 07777);
   }
   if (purpose == Purpose::kRepair && now.st_uid != ::geteuid()) {
     fail(
@@ -111,7 +112,7 @@ DataDirectory::DataDirectory(std::string path, Purpose purpose)
     ::close(lock_);
     throw;
   }
-  spdlog::info("data directory {}", path_);
+  log_of(LogArea::kStore).info("data directory {}", path_);
 }
 
 DataDirectory::~DataDirectory() {
@@ -141,7 +142,8 @@ void DataDirectory::lock(Purpose purpose) {
   // For people; the lock holds without it, on a full disk for one.
   const std::string pid = std::to_string(::getpid()) + "\n";
   if (::ftruncate(fd, 0) != 0 || ::pwrite(fd, pid.data(), pid.size(), 0) < 0) {
-    spdlog::warn("data directory {}: cannot write {}: {}", path_, kLockName, std::strerror(errno));
+    log_of(LogArea::kStore)
+        .warn("data directory {}: cannot write {}: {}", path_, kLockName, std::strerror(errno));
   }
 }
 
@@ -149,7 +151,8 @@ void DataDirectory::check_format() {
   const auto disk = queue::store::open_posix_disk(path_);
   if (!disk) fail(disk.error().what);
   const queue::store::FormatCheck check = queue::store::check_format_file(**disk);
-  if (!check.notice.empty()) spdlog::warn("data directory {}: {}", path_, check.notice);
+  if (!check.notice.empty())
+    log_of(LogArea::kStore).warn("data directory {}: {}", path_, check.notice);
   if (!check.refusal.empty()) fail(check.refusal);
 }
 

@@ -4,13 +4,13 @@
 #include <bit>
 #include <chrono>
 #include <random>
-#include <spdlog/spdlog.h>
 #include <stdexcept>
 #include <utility>
 
 #include "queue/store/posix_disk.h"
 #include "queue/store/store_progress.h"
 #include "server/loop/loop.h"
+#include "server/process/log_area.h"
 #include "server/process/processors.h"
 
 namespace leveret::server {
@@ -41,10 +41,10 @@ std::uint64_t draw() {
 }
 
 void report(const Damage& damage) {
-  spdlog::error(
-      "damage in {} at offset {}, {} bytes: {}; what stood there is lost, the rest is kept",
-      damage.file.empty() ? "the data directory" : damage.file, damage.offset, damage.bytes,
-      damage.what);
+  log_of(LogArea::kStore)
+      .error("damage in {} at offset {}, {} bytes: {}; what stood there is lost, the rest is kept",
+             damage.file.empty() ? "the data directory" : damage.file, damage.offset, damage.bytes,
+             damage.what);
 }
 
 }  // namespace
@@ -72,9 +72,10 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
   options.on_damage = report;
   options.recovery.threads = available_processors();
   options.recovery.progress = queue::store::StoreProgress(
-      "reading the journal", clock_, [](const auto& line) { spdlog::info("{}", line); });
+      "reading the journal", clock_,
+      [](const auto& line) { log_of(LogArea::kStore).info("{}", line); });
   options.on_disk_trouble = [](const std::string& what) {
-    spdlog::warn("{}; trying again later", what);
+    log_of(LogArea::kStore).warn("{}; trying again later", what);
   };
   const auto begin = clock_.now_ms();
   try {
@@ -87,18 +88,20 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
   const queue::store::Recovered& found = store_->recovered();
   for (const Damage& damage : found.damages) report(damage);
   for (const Damage& cut : found.cuts) {
-    spdlog::warn(
-        "{}: {} bytes at offset {} were not written completely when the broker or the machine went "
-        "down; cut off, nothing confirmed was in them",
-        cut.file, cut.bytes, cut.offset);
+    log_of(LogArea::kStore)
+        .warn(
+            "{}: {} bytes at offset {} were not written completely when the broker or the machine "
+            "went "
+            "down; cut off, nothing confirmed was in them",
+            cut.file, cut.bytes, cut.offset);
   }
   std::uint64_t paged = 0;
   for (const auto& [id, queue] : found.queues) {
     for (const queue::Page& page : queue.pages) paged += page.count;
   }
-  spdlog::info("store in {}: {} messages in the journal ({} MiB read), {} in pages; took {} ms",
-               directory, found.messages, found.journal_bytes >> 20, paged,
-               clock_.now_ms() - begin);
+  log_of(LogArea::kStore)
+      .info("store in {}: {} messages in the journal ({} MiB read), {} in pages; took {} ms",
+            directory, found.messages, found.journal_bytes >> 20, paged, clock_.now_ms() - begin);
 }
 
 RunningStore::~RunningStore() {
@@ -115,7 +118,8 @@ CommitPoint::Calls RunningStore::calls(const Events& events) {
       .space_changed = events.space_changed,
       .failed =
           [failed = events.failed](const std::string& what) {
-            spdlog::critical("{}: nothing can be made durable any more, the broker ends", what);
+            log_of(LogArea::kStore)
+                .critical("{}: nothing can be made durable any more, the broker ends", what);
             failed();
           },
   };
@@ -143,7 +147,14 @@ void RunningStore::start() {
   };
   options.on_space = [this](bool there_is_some) { commit_point_->note_full(!there_is_some); };
   options.on_rotated = [this] { store_->save_state(false); };
-  options.on_slow = [this](std::chrono::milliseconds took) { on_slow_sync(took); };
+  options.on_synced = [this](std::chrono::microseconds took) {
+    {
+      const Lock lock(slow_mutex_);
+      sync_times_.add(static_cast<std::uint64_t>(took.count()));
+    }
+    const auto whole = std::chrono::duration_cast<std::chrono::milliseconds>(took);
+    if (whole > JournalThread::kSlowSync) on_slow_sync(whole);
+  };
   journal_thread_ = std::make_unique<JournalThread>(store_->journal(), std::move(options));
   journal_thread_->note_written();
   if (store_->recovered().state_incomplete) store_->save_state(true);
@@ -162,10 +173,12 @@ void RunningStore::on_slow_sync(std::chrono::milliseconds took) {
   slowest_sync_ = std::max(slowest_sync_, took);
   const auto now = clock_.now_ms();
   if (now < tell_slow_at_) return;
-  spdlog::warn(
-      "the disk is slow: {} syncs of the journal took more than {} ms, the slowest {} ms; confirms "
-      "wait for them, and a power cut may undo acknowledgements of as long",
-      slow_syncs_, JournalThread::kSlowSync.count(), slowest_sync_.count());
+  log_of(LogArea::kStore)
+      .warn(
+          "the disk is slow: {} syncs of the journal took more than {} ms, the slowest {} ms; "
+          "confirms "
+          "wait for them, and a power cut may undo acknowledgements of as long",
+          slow_syncs_, JournalThread::kSlowSync.count(), slowest_sync_.count());
   tell_slow_at_ = now + kSlowSyncsEvery;
   slow_syncs_ = 0;
   slowest_sync_ = {};

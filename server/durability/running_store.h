@@ -12,6 +12,7 @@
 #include "queue/store/journal_thread.h"
 #include "queue/store/store.h"
 #include "queue/store/worker.h"
+#include "server/counts/histogram.h"
 #include "server/durability/commit_point.h"
 
 namespace leveret::server {
@@ -36,6 +37,12 @@ class RunningStore {
   queue::store::Disk& disk() { return *disk_; }
   CommitPoint& commit_point() { return *commit_point_; }
 
+  // Any thread.
+  TimeHistogram sync_times() {
+    const Lock lock(slow_mutex_);
+    return sync_times_;
+  }
+
   // Before the loops run.
   void start();
   // No loop uses the store any more: what was written becomes durable.
@@ -53,8 +60,9 @@ class RunningStore {
   std::unique_ptr<queue::store::Store> store_;
   std::unique_ptr<CommitPoint> commit_point_;
   std::unique_ptr<queue::store::JournalThread> journal_thread_;
-  // Slow syncs since the log was last told of some.
   Mutex slow_mutex_;
+  TimeHistogram sync_times_ LV_GUARDED_BY(slow_mutex_);
+  // Slow syncs since the log was last told of some.
   int slow_syncs_ LV_GUARDED_BY(slow_mutex_) = 0;
   std::chrono::milliseconds slowest_sync_ LV_GUARDED_BY(slow_mutex_){0};
   MonotonicMs tell_slow_at_ LV_GUARDED_BY(slow_mutex_) = 0;

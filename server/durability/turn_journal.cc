@@ -70,6 +70,9 @@ bool TurnJournal::write() {
     return false;
   }
   for (PublishedMail& mail : confirms_of_turn_) confirms_.emplace_back(*position, mail);
+  if (!confirms_of_turn_.empty()) {
+    written_turns_.push_back({*position, first_confirm_us_, confirms_of_turn_.size()});
+  }
   confirms_of_turn_.clear();
   if (waited_for && commit_point_.syncs_for_confirms()) {
     sync_wanted_ = true;
@@ -113,6 +116,7 @@ void TurnJournal::send_when_durable(PublishedMail mail) {
     mail.accepted = false;
     return loop_.tell(mail.to.loop, mail);
   }
+  if (confirms_of_turn_.empty()) first_confirm_us_ = loop_.clock().now_us();
   confirms_of_turn_.push_back(mail);
 }
 
@@ -123,6 +127,12 @@ void TurnJournal::run_durable() {
     const PublishedMail mail = confirms_.front().second;
     confirms_.pop_front();
     loop_.tell(mail.to.loop, mail);
+  }
+  for (; !written_turns_.empty() && written_turns_.front().position <= durable;
+       written_turns_.pop_front()) {
+    const WrittenTurn& turn = written_turns_.front();
+    confirm_times_.add(static_cast<std::uint64_t>(loop_.clock().now_us() - turn.began_us),
+                       turn.confirms);
   }
   store_->run_durable(durable);
 }

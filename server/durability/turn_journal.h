@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "queue/store/queue_store.h"
+#include "server/counts/histogram.h"
 #include "server/durability/commit_point.h"
 #include "server/durability/solo_sync.h"
 #include "server/loop/loop.h"
@@ -38,12 +39,20 @@ class TurnJournal {
   void send_when_durable(PublishedMail mail);
   // How many such mails this turn has brought.
   std::size_t confirms_of_turn() const { return confirms_of_turn_.size(); }
+  // From the first of a turn's calls of send_when_durable() to the sending, for each of them.
+  const TimeHistogram& confirm_times() const { return confirm_times_; }
   // The store has failed: nothing is confirmed any more.
   void fail();
   // Any thread. Wakes the loop if it waits for the journal.
   void wake_if_waiting();
 
  private:
+  struct WrittenTurn {
+    CommitPoint::Position position;
+    std::int64_t began_us;
+    std::size_t confirms;
+  };
+
   bool waits() const { return !confirms_.empty() || store_->waits(); }
   // The steps of a turn.
   void confirm();
@@ -64,7 +73,10 @@ class TurnJournal {
   CommitPoint& commit_point_;
   const std::unique_ptr<queue::store::QueueStore> store_;
   std::vector<PublishedMail> confirms_of_turn_;
+  std::int64_t first_confirm_us_ = 0;  // of this turn
   std::deque<std::pair<CommitPoint::Position, PublishedMail>> confirms_;
+  std::deque<WrittenTurn> written_turns_;
+  TimeHistogram confirm_times_;
   CommitPoint::Position durable_seen_ = 0;  // by run_durable()
   std::vector<Task> after_write_;
   std::atomic<bool> waits_for_journal_{false};

@@ -182,8 +182,13 @@ class Loops {
   bool begin_stopping() { return !stopping_.exchange(true, std::memory_order_acq_rel); }
   bool stopping() const { return stopping_.load(std::memory_order_acquire); }
 
+  // No loop runs any more, so nobody need wait for one.
+  void note_ended() { ended_ = true; }
+  const std::atomic<bool>& ended() const { return ended_; }
+
  private:
   const std::uint16_t count_;
+  std::atomic<bool> ended_{false};
   std::atomic<bool> stopping_{false};
   std::vector<std::unique_ptr<Loop>> loops_;
 };

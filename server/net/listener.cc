@@ -76,6 +76,7 @@ struct WantedAddress {
   std::uint16_t port;
   Need need;         // whether the start fails without it
   bool shares_port;  // 0: the one that the kernel chose for the address before, if it is free
+  config::Listener wanted;
 };
 
 std::vector<WantedAddress> addresses_of(const std::vector<config::Listener>& listeners) {
@@ -89,8 +90,12 @@ std::vector<WantedAddress> addresses_of(const std::vector<config::Listener>& lis
         return one.address == address && one.port == listener.port && one.port != 0;
       });
       if (same == all.end()) {
-        all.push_back({address, listener.port, need, listener.port == 0 && !first});
+        all.push_back({address, listener.port, need, listener.port == 0 && !first, listener});
       } else {
+        if (same->wanted.tls != listener.tls ||
+            same->wanted.proxy_protocol != listener.proxy_protocol) {
+          throw std::runtime_error("two listeners want " + address_text({address, listener.port}));
+        }
         same->need = std::max(same->need, need);
       }
       first = false;
@@ -105,8 +110,8 @@ bool can_do_without(Need need, const boost::system::error_code& error) {
 
 }  // namespace
 
-Listener::Listener(Loop& loop, const OnAccept& on_accept, const tcp::endpoint& endpoint,
-                   Families families)
+Listener::Listener(Loop& loop, const OnAccept& on_accept, const config::Listener& wanted,
+                   const tcp::endpoint& endpoint, Families families)
     : on_accept_(on_accept),
       loop_(loop),
       acceptor_(loop.part<AsioEvents>().io()),
@@ -121,11 +126,21 @@ Listener::Listener(Loop& loop, const OnAccept& on_accept, const tcp::endpoint& e
     acceptor_.listen(kBacklog);
     acceptor_.non_blocking(true);
     address_ = address_text(acceptor_.local_endpoint());
+    where_ = {endpoint.address().to_string(), acceptor_.local_endpoint().port(), wanted.tls,
+              wanted.proxy_protocol};
   } catch (const boost::system::system_error& error) {
     throw ListenError("cannot listen on " + address_text(endpoint) + ": " + error.code().message(),
                       error.code());
   }
 }
+
+// Asio only waits for the socket, so it need not know the family.
+Listener::Listener(Loop& loop, const OnAccept& on_accept, int descriptor)
+    : on_accept_(on_accept),
+      loop_(loop),
+      acceptor_(loop.part<AsioEvents>().io(), tcp::v4(), descriptor),
+      retry_(loop.part<AsioEvents>().io()),
+      address_("the local socket") {}
 
 void Listener::start() {
   loop_.assert_home();
@@ -154,7 +169,7 @@ void Listener::accept() {
       return retry_later("too many connections for the limit of open files");
     }
     if (descriptor >= 0) {
-      on_accept_(descriptor);
+      on_accept_(descriptor, where_);
       continue;
     }
     if (errno == EINTR || concerns_one_connection(errno)) continue;
@@ -182,7 +197,7 @@ std::vector<std::unique_ptr<Listener>> open_listeners(Loop& loop, const OnAccept
       return other.address.is_v4() && other.port == one.port;
     });
     open.push_back(std::make_unique<Listener>(
-        loop, on_accept, tcp::endpoint(one.address, port),
+        loop, on_accept, one.wanted, tcp::endpoint(one.address, port),
         beside_ipv4 ? Listener::Families::kOwn : Listener::Families::kBoth));
   };
   for (const WantedAddress& one : all) {

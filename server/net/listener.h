@@ -17,7 +17,7 @@ namespace leveret::server {
 class Loop;
 
 // Takes the descriptor of a new connection, which does not block.
-using OnAccept = std::function<void(int descriptor)>;
+using OnAccept = std::function<void(int descriptor, const config::Listener& where)>;
 
 class ListenError : public std::runtime_error {
  public:
@@ -35,14 +35,17 @@ class Listener {
   enum class Families : std::uint8_t { kOwn, kBoth };
 
   // Binds and listens; throws ListenError, which names the address.
-  Listener(Loop& loop, const OnAccept& on_accept, const boost::asio::ip::tcp::endpoint& endpoint,
-           Families families);
+  Listener(Loop& loop, const OnAccept& on_accept, const config::Listener& wanted,
+           const boost::asio::ip::tcp::endpoint& endpoint, Families families);
+  // Takes a socket that listens already, of any family.
+  Listener(Loop& loop, const OnAccept& on_accept, int descriptor);
 
   void start();
   void stop();
   // With the port the kernel chose, if it did.
   const std::string& address() const { return address_; }
-  std::uint16_t port() const { return acceptor_.local_endpoint().port(); }
+  std::uint16_t port() const { return where_.port; }
+  const config::Listener& where() const { return where_; }
 
  private:
   void wait();
@@ -55,6 +58,7 @@ class Listener {
   boost::asio::ip::tcp::acceptor acceptor_;
   boost::asio::steady_timer retry_;
   std::string address_;
+  config::Listener where_;
 };
 
 // Opens all that are wanted, each on all addresses that it stands for (see listen_addresses()), on

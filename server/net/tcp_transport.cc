@@ -12,6 +12,8 @@
 #include <boost/asio/error.hpp>
 #include <boost/asio/ip/tcp.hpp>
 
+#include "server/net/proxy_header.h"
+
 namespace leveret::server {
 namespace {
 
@@ -28,13 +30,10 @@ template <typename Ask>
 tcp::endpoint endpoint_of(int descriptor, Ask ask) {
   tcp::endpoint endpoint(tcp::v6(), 0);
   auto size = static_cast<socklen_t>(endpoint.capacity());
-  if (ask(descriptor, endpoint.data(), &size) != 0) return {};
+  if (ask(descriptor, endpoint.data(), &size) != 0 || endpoint.data()->sa_family == AF_UNIX)
+    return {};
   endpoint.resize(size);
   return endpoint;
-}
-
-std::string endpoint_text(const tcp::endpoint& endpoint) {
-  return plain(endpoint.address()).to_string() + ":" + std::to_string(endpoint.port());
 }
 
 Transport::Status status_of(int error) {
@@ -48,13 +47,41 @@ TcpTransport::TcpTransport(int descriptor) : descriptor_(descriptor) {
   const int on = 1;
   ::setsockopt(descriptor_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   const tcp::endpoint peer = endpoint_of(descriptor_, ::getpeername);
-  peer_is_loopback_ = plain(peer.address()).is_loopback();
-  name_ = endpoint_text(peer) + " -> " + endpoint_text(endpoint_of(descriptor_, ::getsockname));
+  const tcp::endpoint own = endpoint_of(descriptor_, ::getsockname);
+  peer_ = {plain(peer.address()).to_string(),   peer.port(),
+           plain(own.address()).to_string(),    own.port(),
+           plain(peer.address()).is_loopback(), nullptr};
+}
+
+Transport::Status TcpTransport::take_proxy_header() {
+  while (proxy_header_) {
+    std::array<char, ProxyHeader::kBytesMax> bytes;
+    const Result seen = receive(bytes.data(), bytes.size(), MSG_PEEK);
+    if (seen.bytes == 0) return seen.status;
+    const std::size_t before = proxy_header_->size();
+    const ProxyHeader header = parse_proxy_header(proxy_header_->append(bytes.data(), seen.bytes));
+    bad_proxy_header_ = header.status == ProxyHeader::Status::kMalformed;
+    if (bad_proxy_header_) return Status::kLost;
+    const bool whole = header.status == ProxyHeader::Status::kWhole;
+    receive(bytes.data(), whole ? header.bytes - before : seen.bytes, 0);
+    if (!whole) continue;
+    // The loopback of a balancer on another host is not ours.
+    const bool loopback = peer_.is_loopback && header.client && header.client->is_loopback;
+    peer_ = header.client.value_or(peer_);
+    peer_.is_loopback = loopback;
+    proxy_header_.reset();
+  }
+  return Status::kMore;
 }
 
 Transport::Result TcpTransport::read(char* into, std::size_t room) {
+  const Status status = proxy_header_ ? take_proxy_header() : Status::kMore;
+  return status == Status::kMore ? receive(into, room, 0) : Result{0, status};
+}
+
+Transport::Result TcpTransport::receive(char* into, std::size_t room, int flags) const {
   for (;;) {
-    const ssize_t n = ::recv(descriptor_, into, room, 0);
+    const ssize_t n = ::recv(descriptor_, into, room, flags);
     const auto bytes = static_cast<std::size_t>(n);
     // TCP gives all that it has, so a short read saves the call that would find nothing.
     if (n > 0) return {bytes, bytes < room ? Status::kWait : Status::kMore};

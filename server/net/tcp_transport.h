@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 
 #include "server/net/transport.h"
@@ -20,13 +21,23 @@ class TcpTransport final : public Transport {
   void acknowledge() override;
   void close() override;
   int descriptor() const override { return descriptor_; }
-  const std::string& name() const override { return name_; }
-  bool peer_is_loopback() const override { return peer_is_loopback_; }
+  const Peer& peer() const override { return peer_; }
+  std::string problem() const override { return bad_proxy_header_ ? "no valid PROXY header" : ""; }
+
+  // The stream begins with a PROXY header, which says who the peer is.
+  void expect_proxy_header() { proxy_header_.emplace(); }
+  // Reads it, and no byte more. kMore: none is expected any more.
+  Status take_proxy_header();
+  void set_peer(Peer peer) { peer_ = std::move(peer); }
+  void set_tls(TlsFacts facts) { peer_.tls = std::make_shared<TlsFacts>(std::move(facts)); }
 
  private:
+  Result receive(char* into, std::size_t room, int flags) const;
+
   int descriptor_;
-  std::string name_;
-  bool peer_is_loopback_ = false;
+  bool bad_proxy_header_ = false;
+  Peer peer_;
+  std::optional<std::string> proxy_header_;  // as far as it has come
 };
 
 }  // namespace leveret::server

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "server/net/output_queue.h"
+#include "server/net/peer.h"
 
 namespace leveret::server {
 
@@ -37,9 +38,9 @@ class Transport {
 
   // -1 once it is closed.
   virtual int descriptor() const = 0;
-  // "127.0.0.1:40000 -> 127.0.0.1:5672", as RabbitMQ names connections.
-  virtual const std::string& name() const = 0;
-  virtual bool peer_is_loopback() const = 0;
+  virtual const Peer& peer() const = 0;
+  // Why it is kLost, if that is the fault of what the peer has sent; else empty.
+  virtual std::string problem() const { return ""; }
 };
 
 }  // namespace leveret::server

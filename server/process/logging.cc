@@ -1,5 +1,6 @@
 #include "server/process/logging.h"
 
+#include <array>
 #include <chrono>
 #include <csignal>
 #include <ctime>
@@ -7,8 +8,11 @@
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/spdlog.h>
 
+#include "server/json/writer.h"
+#include "server/process/log_area.h"
 #include "server/process/log_sink.h"
 #include "server/process/printable_text.h"
+#include "server/process/repeat_limit.h"
 
 namespace leveret::server {
 namespace {
@@ -16,8 +20,16 @@ namespace {
 // A broker ends this long after it could have, at most, because nobody reads its log.
 constexpr std::chrono::milliseconds kLastLines{1000};
 
-// Never destroyed: its thread may be stuck, and others log until the process ends.
-std::shared_ptr<LogSink>* sink = nullptr;
+struct Logs {
+  std::shared_ptr<LogSink> sink = std::make_shared<LogSink>();
+  std::shared_ptr<RepeatLimit> limit = std::make_shared<RepeatLimit>(sink);
+  std::array<std::unique_ptr<spdlog::logger>, config::kLogAreas.size()> areas;
+  // The thread of signals reads this one while the log is set up.
+  std::atomic<LogSink*> own_audit_sink{nullptr};
+};
+
+// Never destroyed: a sink's thread may be stuck, and others log until the process ends.
+Logs* logs = nullptr;
 
 spdlog::level::level_enum level_of(config::LogLevel level) {
   switch (level) {
@@ -47,10 +59,32 @@ class PrintableMessage final : public spdlog::custom_flag_formatter {
   }
 };
 
+// The same as a string of JSON.
+class JsonMessage final : public spdlog::custom_flag_formatter {
+ public:
+  void format(const spdlog::details::log_msg& message, const std::tm& /*time*/,
+              spdlog::memory_buf_t& out) override {
+    JsonWriter json;
+    json.value(std::string_view(message.payload.data(), message.payload.size()));
+    out.append(json.take());
+  }
+  std::unique_ptr<custom_flag_formatter> clone() const override {
+    return std::make_unique<JsonMessage>();
+  }
+};
+
+std::unique_ptr<spdlog::formatter> line_format(bool json) {
+  auto format = std::make_unique<spdlog::pattern_formatter>();
+  format->add_flag<PrintableMessage>('*').add_flag<JsonMessage>('j').set_pattern(
+      json ? R"({"time":"%Y-%m-%dT%H:%M:%S.%e%z","level":"%l","area":"%n","msg":%j})"
+           : "%Y-%m-%d %H:%M:%S.%e [%l] %*");
+  return format;
+}
+
 // Why the process aborts may be in the last lines. Then the signal does what it always does.
 void write_last_lines(int /*signal*/) {
   constexpr timespec kPause{0, 1'000'000};
-  for (auto waited = kLastLines; waited.count() > 0 && !(*sink)->all_written(); --waited) {
+  for (auto waited = kLastLines; waited.count() > 0 && !logs->sink->all_written(); --waited) {
     ::nanosleep(&kPause, nullptr);
   }
 }
@@ -58,12 +92,13 @@ void write_last_lines(int /*signal*/) {
 }  // namespace
 
 void start_logging() {
-  sink = new std::shared_ptr<LogSink>(std::make_shared<LogSink>());
-  auto logger = std::make_shared<spdlog::logger>("leveret", *sink);
-  auto formatter = std::make_unique<spdlog::pattern_formatter>();
-  formatter->add_flag<PrintableMessage>('*').set_pattern("%Y-%m-%d %H:%M:%S.%e [%l] %*");
-  logger->set_formatter(std::move(formatter));
-  spdlog::set_default_logger(std::move(logger));
+  logs = new Logs;
+  logs->sink->set_formatter(line_format(/*json=*/false));
+  spdlog::set_default_logger(std::make_shared<spdlog::logger>("broker", logs->limit));
+  for (std::size_t i = 0; i < logs->areas.size(); ++i) {
+    logs->areas[i] =
+        std::make_unique<spdlog::logger>(std::string(config::kLogAreas[i]), logs->limit);
+  }
   struct sigaction action {};
   action.sa_handler = write_last_lines;
   action.sa_flags = static_cast<int>(SA_RESETHAND);
@@ -71,20 +106,43 @@ void start_logging() {
 }
 
 void set_up_logging(const config::LogSettings& settings) {
-  if (!settings.file.empty()) (*sink)->open(settings.file);
-  set_log_level(settings.level);
+  if (!settings.file.empty()) logs->sink->open(settings.file);
+  logs->sink->set_formatter(line_format(settings.json));
+  if (!settings.audit_file.empty()) {
+    const auto audit = std::make_shared<LogSink>();
+    audit->open(settings.audit_file);
+    audit->set_formatter(line_format(settings.json));
+    log_of(LogArea::kAudit).sinks() = {audit};
+    logs->own_audit_sink = audit.get();
+  }
+  set_log_levels(settings);
 }
 
-void set_log_level(config::LogLevel level) {
-  spdlog::set_level(level_of(level));
+void set_log_levels(const config::LogSettings& settings) {
+  spdlog::set_level(level_of(settings.level));
+  if (logs == nullptr) return;
+  logs->limit->set_most(settings.repeats);
+  for (const auto& area : logs->areas) area->set_level(level_of(settings.level));
+  // Whoever quiets the log does not mean to lose who has changed what.
+  log_of(LogArea::kAudit).set_level(spdlog::level::info);
+  for (const auto& [area, level] : settings.areas) log_of(area).set_level(level_of(level));
+}
+
+spdlog::logger& log_of(LogArea area) {
+  return logs == nullptr ? *spdlog::default_logger_raw()
+                         : *logs->areas[static_cast<std::size_t>(area)];
 }
 
 void reopen_log() {
-  (*sink)->reopen();
+  logs->sink->reopen();
+  if (LogSink* audit = logs->own_audit_sink) audit->reopen();
 }
 
 void flush_log() {
-  if (sink != nullptr) (*sink)->wait_written(kLastLines);
+  if (logs == nullptr) return;
+  logs->limit->flush();
+  logs->sink->wait_written(kLastLines);
+  if (LogSink* audit = logs->own_audit_sink) audit->wait_written(kLastLines);
 }
 
 }  // namespace leveret::server

@@ -12,7 +12,7 @@ void set_up_logging(const config::LogSettings& settings);
 
 // Any thread, later.
 
-void set_log_level(config::LogLevel level);
+void set_log_levels(const config::LogSettings& settings);
 // The log's file may have been renamed: what is logged from now on goes to the one of its name.
 void reopen_log();
 // Waits until all that was logged is written, but not for ever.

@@ -41,14 +41,8 @@ void HomeQueues::remove(const QueueId& id) {
   QueueHost* host = find(id);
   if (host == nullptr) return;
   host->end_deletion(/*stays=*/false);
+  host->report();
   queues_[id.index].reset();
-}
-
-std::vector<QueueState> HomeQueues::states() const {
-  loop_.assert_home();
-  std::vector<QueueState> all;
-  for_each([&all](const QueueHost& host) { all.push_back(host.state()); });
-  return all;
 }
 
 // A delivery is not given out before its record can be written.

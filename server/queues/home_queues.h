@@ -47,7 +47,8 @@ class HomeQueues {
       if (host) visit(*host);
     }
   }
-  std::vector<QueueState> states() const;
+  // Of all queues that have ever lived here, as far as they have reported.
+  TotalsByType& totals() { return totals_; }
   DeadLetters& dead_letters() { return dead_letters_; }
 
   // For the hosts.
@@ -69,6 +70,7 @@ class HomeQueues {
   const OnIdle on_idle_;
   QueueWatcher* const watcher_;
   DeadLetters dead_letters_;
+  TotalsByType totals_;
   std::vector<std::unique_ptr<queue::Effects>> idle_effects_;
   std::vector<QueueId> dirty_;
   std::vector<QueueId> delivering_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "config/refusals.h"
+#include "protocol/properties.h"
 #include "queue/store/open_record.h"
 #include "server/durability/turn_journal.h"
 #include "server/loop/loop.h"
@@ -21,7 +22,8 @@ QueueHost::QueueHost(Loop& loop, QueueIdentity identity, const config::QueueSett
       core_(
           {identity_.store_id != 0, identity_.auto_delete, settings, store_of(loop).journal_file(),
            paging_of(loop).page_sizes(), paging_of(loop).thrifty()},
-          loop.now()) {
+          loop.now()),
+      created_at_(loop.now()) {
   store_key_ = store_of(loop_).attach(identity_.store_id, *this);
   if (identity_.store_id != 0) {
     auto restored = journal_of(loop_).commit_point().store().take_restored(identity_.store_id);
@@ -29,6 +31,7 @@ QueueHost::QueueHost(Loop& loop, QueueIdentity identity, const config::QueueSett
     EffectsLease effects(loop_);
     core_.restore(std::move(restored), effects.get());
     execute(*effects);
+    persistent_ = static_cast<std::int64_t>(counts().ready + counts().dead);
   }
   reschedule();
 }
@@ -38,17 +41,55 @@ QueueHost::~QueueHost() {
   store_of(loop_).detach(store_key_);
 }
 
-QueueState QueueHost::state() const {
+QueueState QueueHost::report() {
   loop_.assert_home();
-  QueueState state{identity_, core_.counts(), {}};
-  if (inner_) return state;
-  for (const auto& [id, link] : links_) state.consumers.push_back(*link);
+  QueueTotals& totals = queues_of(loop_).totals()[counts_deliveries() ? 1 : 0];
+  totals += {unreported_, core_.take_deaths()};
+  reported_ += std::exchange(unreported_, {});
+
+  QueueState state;
+  state.depth = core_.counts();
+  state.counts = reported_;
+  state.counts[Count::kReady] = state.depth.ready;
+  state.counts[Count::kUnacked] = state.depth.unacked;
+  state.persistent =
+      static_cast<std::uint64_t>(std::clamp<std::int64_t>(persistent_, 0, kDepth.of(state.counts)));
+  state.memory = sizeof *this + core_.bytes_in_memory() + state.depth.unacked_bytes;
+  state.created_at = created_at_;
+  state.delivered_at = delivered_at_;
+  state.could_deliver = core_.consumers().any_ready();
+  if (const queue::Entry* first = core_.front()) {
+    protocol::BasicProperties properties;
+    protocol::parse_properties(first->message->properties(), &properties);
+    state.head_is_dead_letter = properties.headers && properties.headers->find("x-death");
+    state.head_timestamp = properties.timestamp;
+    state.head_age_ms = loop_.now() - first->published_at;
+  }
+  if (!links_.empty()) {
+    const Link& oldest = *find_link(core_.consumers().all().front()->id);
+    if (oldest.terms.exclusive) state.exclusive_tag = oldest.tag;
+    if (settings().single_active_consumer) state.active_tag = oldest.tag;
+    for (const auto& one : core_.consumers().all()) {
+      state.unacked_by_consumer.emplace_back(one->id, one->unacked);
+    }
+  }
   return state;
+}
+
+std::uint64_t QueueHost::remove(std::span<const queue::Entry> shown) {
+  loop_.assert_home();
+  EffectsLease effects(loop_);
+  std::uint64_t removed = 0;
+  for (const queue::Entry& entry : shown) removed += core_.remove(entry, effects.get()) ? 1 : 0;
+  execute(*effects);
+  queues_of(loop_).mark_dirty(*this);
+  return removed;
 }
 
 template <typename Command>
 bool QueueHost::enqueue(const queue::Message& message, Command command) {
   using Result = queue::MessageQueue::PublishResult;
+  ++unreported_[Count::kPublish];
   if (settings().delays) return publish_delayed(message);
   if (deletion_) [[unlikely]]
     hold_confirms();
@@ -118,6 +159,9 @@ bool QueueHost::try_get(const Getter& getter) {
     got = core_.get(getter.no_ack, loop_.now(), effects.get(), header_room(getter.frame_max));
   }
   if (got) delivered_at_ = loop_.now();
+  if (got)
+    unreported_.add_delivery(getter.no_ack ? Count::kGetNoAck : Count::kGet, got->redelivered);
+  if (ready && !got) ++unreported_[Count::kGetEmpty];
   if (got && counts_deliveries()) {
     got->message = with_delivery_count(*got->message, got->delivery_count);
   }
@@ -155,6 +199,7 @@ void QueueHost::settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) 
   EffectsLease effects(loop_);
   switch (kind) {
     case SettleMail::Kind::kAck:
+      unreported_[Count::kAck] += seqs.size();
       for (MessageSeq seq : seqs) core_.ack(seq, effects.get());
       break;
     case SettleMail::Kind::kReject:
@@ -210,6 +255,7 @@ std::optional<queue::Effect> QueueHost::dead_letter_moved(MessageSeq seq) {
   EffectsLease effects(loop_);
   auto settle = core_.dead_letter_moved(seq, loop_.now(), effects.get());
   execute(*effects);
+  if (settle && settle->appended) --persistent_;
   QueueWatcher* watcher = queues_of(loop_).watcher();
   if (settle && settle->appended && watcher != nullptr) watcher->carries_out(*this, *settle);
   return settle;
@@ -261,9 +307,11 @@ void QueueHost::execute(Effects& effects) {
         deliver(effect);
         break;
       case queue::Effect::Kind::kAppend:
+        if (!effect.rewritten) ++persistent_;
         store_of(loop_).append(store_key_, effect);
         break;
       case queue::Effect::Kind::kSettle:
+        persistent_ -= effect.count;
         store_of(loop_).settle(store_key_, effect);
         break;
       case queue::Effect::Kind::kMark:
@@ -279,6 +327,7 @@ void QueueHost::execute(Effects& effects) {
         store_of(loop_).page_gone(store_key_);
         break;
       case queue::Effect::Kind::kDeadLetter:
+        if (effect.appended && !effect.kept) --persistent_;
         queues_of(loop_).dead_letters().add(*this, effect);
         break;
       case queue::Effect::Kind::kCancelConsumer:

@@ -18,6 +18,7 @@
 #include "queue/message_queue.h"
 #include "queue/store/queue_store.h"
 #include "server/loop/mail.h"
+#include "server/queues/queue_state.h"
 #include "server/queues/receiver.h"
 
 namespace leveret::server {
@@ -54,13 +55,6 @@ struct QueueIdentity {
   std::uint64_t store_id = 0;
 };
 
-// A queue at one moment, for another thread.
-struct QueueState {
-  QueueIdentity identity;
-  queue::QueueCounts counts;
-  std::vector<Consumer> consumers;  // of clients
-};
-
 // A queue on its home loop: the core, its consumers' addresses, and the carrying out of effects.
 //
 // Home loop: the one in id().loop. Lifetime: owned by that loop's HomeQueues.
@@ -73,7 +67,8 @@ class QueueHost final : public queue::store::StoredQueue {
   const QueueIdentity& identity() const { return identity_; }
   queue::QueueCounts counts() const { return core_.counts(); }
   const config::QueueSettings& settings() const { return core_.settings(); }
-  QueueState state() const;
+  // Also adds what has happened since the last call to the totals of its loop.
+  QueueState report();
   // How long a delivery may stay unacknowledged; 0: as long as it likes.
   std::int64_t ack_timeout_ms() const { return settings().consumer_timeout_ms.value_or(0); }
 
@@ -116,6 +111,8 @@ class QueueHost final : public queue::store::StoredQueue {
   };
   void get(Getter getter);
   void settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs);
+  // See MessageQueue::remove(). Returns how many were still ready.
+  std::uint64_t remove(std::span<const queue::Entry> shown);
   // The broker ends in good order, and nobody gets anything any more.
   void unmark_rest();
   // Answers with how many there were, once they are gone for good.
@@ -234,6 +231,11 @@ class QueueHost final : public queue::store::StoredQueue {
   std::size_t starved_ = 0;              // consumers paused for want of memory
   std::uint64_t waits_for_returns_ = 0;  // the number of the last one
   bool dirty_ = false;
+
+  Counts unreported_;
+  Counts reported_;
+  std::int64_t persistent_ = 0;  // messages that the store has
+  const MonotonicMs created_at_;
 };
 
 }  // namespace leveret::server

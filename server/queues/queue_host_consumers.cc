@@ -1,12 +1,12 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
-#include <spdlog/spdlog.h>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "server/loop/ask.h"
+#include "server/process/log_area.h"
 #include "server/queues/delivery_count.h"
 #include "server/queues/effects_lease.h"
 #include "server/queues/home_queues.h"
@@ -28,11 +28,14 @@ std::uint16_t stricter(std::uint16_t a, std::uint16_t b) {
 }
 
 void log_withheld(const QueueIdentity& queue, const Consumer& link, const queue::Message& message) {
-  spdlog::error(
-      "consumer '{}' of queue '{}' in vhost '{}' does not get a message with routing key '{}': its "
-      "properties take {} bytes, too many for the frame_max of that connection; it stays in the "
-      "queue",
-      link.tag, queue.name, queue.vhost, message.routing_key(), message.properties().size());
+  log_of(LogArea::kQueue)
+      .error(
+          "consumer '{}' of queue '{}' in vhost '{}' does not get a message with routing key '{}': "
+          "its "
+          "properties take {} bytes, too many for the frame_max of that connection; it stays in "
+          "the "
+          "queue",
+          link.tag, queue.name, queue.vhost, message.routing_key(), message.properties().size());
 }
 
 }  // namespace
@@ -173,6 +176,9 @@ bool QueueHost::relay(const protocol::WholePublish& publish) {
   const Receiver::Taken taken = link->local->relay(publish);
   if (taken == Receiver::Taken::kNo) return false;
   core_.relayed();
+  delivered_at_ = loop_.now();
+  ++unreported_[Count::kPublish];
+  ++unreported_[Count::kDeliverNoAck];
   if (taken == Receiver::Taken::kLast) pause(link->id, kPausedByOutput);
   return true;
 }
@@ -182,6 +188,8 @@ void QueueHost::deliver(queue::Effect& effect) {
   auto& link = *static_cast<Link*>(effect.cookie);
   if (effect.withheld) [[unlikely]]
     return log_withheld(identity_, link, *effect.message);
+  unreported_.add_delivery(effect.no_ack ? Count::kDeliverNoAck : Count::kDeliver,
+                           effect.redelivered);
   if (effect.delivery_count > 0 && counts_deliveries()) {
     effect.message = with_delivery_count(*effect.message, effect.delivery_count);
   }
@@ -215,10 +223,12 @@ void QueueHost::starve(Link& link) {
   pause(link.id, kPausedByMemory);
   ++starved_;
   if (std::exchange(link.starved_logged, true)) return;
-  spdlog::warn(
-      "memory is short, and consumer '{}' of queue '{}' in vhost '{}' has {} MiB unacknowledged: "
-      "it gets no more until it acknowledges; a prefetch count avoids this",
-      link.tag, identity_.name, identity_.vhost, unacked >> 20);
+  log_of(LogArea::kQueue)
+      .warn(
+          "memory is short, and consumer '{}' of queue '{}' in vhost '{}' has {} MiB "
+          "unacknowledged: "
+          "it gets no more until it acknowledges; a prefetch count avoids this",
+          link.tag, identity_.name, identity_.vhost, unacked >> 20);
 }
 
 void QueueHost::feed_starved() {

@@ -1,6 +1,5 @@
 #include "server/routers/router_messages.h"
 
-#include <spdlog/spdlog.h>
 #include <string>
 #include <vector>
 
@@ -10,6 +9,7 @@
 #include "protocol/properties.h"
 #include "queue/message_headers.h"
 #include "server/loop/loop.h"
+#include "server/process/log_area.h"
 #include "server/queues/joint_publish.h"
 #include "server/queues/loop_routes.h"
 #include "server/queues/message_history.h"
@@ -66,8 +66,9 @@ void announce(Loop& loop, const RouterName& router, const config::RouterSettings
   if (vhost == nullptr) return;
   const std::string& exchange = *settings.announce_exchange;
   if (!vhost->routes->find_exchange(exchange)) {
-    spdlog::warn("router '{}' in vhost '{}' is not announced: there is no exchange '{}'",
-                 router.exchange, router.vhost, exchange);
+    log_of(LogArea::kDefinitions)
+        .warn("router '{}' in vhost '{}' is not announced: there is no exchange '{}'",
+              router.exchange, router.vhost, exchange);
     return;
   }
   boost::json::object json{{"event", event},
@@ -98,8 +99,9 @@ void pass_on_refused(Loop& loop, const RouterName& router, const queue::Message&
       return;
     }
   }
-  spdlog::warn("router '{}' in vhost '{}' drops a malformed control message: {}", router.exchange,
-               router.vhost, refusal.text);
+  log_of(LogArea::kDefinitions)
+      .warn("router '{}' in vhost '{}' drops a malformed control message: {}", router.exchange,
+            router.vhost, refusal.text);
   then();
 }
 

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
-#include <spdlog/spdlog.h>
 #include <utility>
 
 #include "config/refusals.h"
 #include "exchange/delayed.h"
+#include "server/process/log_area.h"
 #include "server/queues/home_queues.h"
 #include "server/routers/control_queue_reader.h"
 #include "server/routers/router_messages.h"
@@ -110,8 +110,9 @@ std::optional<QueueId> Routers::find_control_queue(const RouterName& name, Known
   const std::string before = std::exchange(known->trouble, error ? error->text : "");
   if (!error) return vhost.queues.at(known->settings.control_queue).id;
   if (before != error->text) {
-    spdlog::error("router '{}' in vhost '{}' has no control queue: {}", name.exchange, name.vhost,
-                  error->text);
+    log_of(LogArea::kDefinitions)
+        .error("router '{}' in vhost '{}' has no control queue: {}", name.exchange, name.vhost,
+               error->text);
   }
   return std::nullopt;
 }
@@ -172,10 +173,11 @@ void Routers::log_counts(const RouterName& name, Known* known) {
   if (counts == known->logged_counts || loop_.now() < known->log_again_at) return;
   known->logged_counts = counts;
   known->log_again_at = loop_.now() + kCountsIntervalMs;
-  spdlog::warn(
-      "router '{}' in vhost '{}' so far: {} messages without a recipient, {} malformed control "
-      "messages, {} bodies too large to examine",
-      name.exchange, name.vhost, counts[0], counts[1], counts[2]);
+  log_of(LogArea::kDefinitions)
+      .warn(
+          "router '{}' in vhost '{}' so far: {} messages without a recipient, {} malformed control "
+          "messages, {} bodies too large to examine",
+          name.exchange, name.vhost, counts[0], counts[1], counts[2]);
 }
 
 }  // namespace leveret::server

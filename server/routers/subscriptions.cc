@@ -1,8 +1,8 @@
 #include <algorithm>
-#include <spdlog/spdlog.h>
 
 #include "config/refusals.h"
 #include "exchange/content/subscription.h"
+#include "server/process/log_area.h"
 #include "server/routers/routers.h"
 #include "server/vhosts/bindings.h"
 
@@ -86,9 +86,9 @@ std::optional<Refusal> Routers::provide_recipient(Vhost& vhost,
 void Routers::expire_subscriptions(Vhost& vhost) {
   const std::vector<exchange::Binding> expired = vhost.routes.expired(loop_.wall_ms());
   for (const exchange::Binding& binding : expired) {
-    spdlog::info(
-        "a subscription of queue '{}' to router '{}' in vhost '{}' was not renewed, and ends",
-        binding.destination, binding.source, vhost.name);
+    log_of(LogArea::kDefinitions)
+        .info("a subscription of queue '{}' to router '{}' in vhost '{}' was not renewed, and ends",
+              binding.destination, binding.source, vhost.name);
   }
   remove_bindings(control_, vhost, expired, /*may_auto_delete=*/true);
 }

@@ -1,11 +1,11 @@
 #include "server/vhosts/apply.h"
 
 #include <set>
-#include <spdlog/spdlog.h>
 #include <string>
 #include <utility>
 
 #include "config/exchange_types.h"
+#include "server/process/log_area.h"
 #include "server/vhosts/bindings.h"
 #include "server/vhosts/exchanges.h"
 #include "server/vhosts/queues.h"
@@ -27,11 +27,13 @@ void review_vhosts(Control& control, const config::Definitions& definitions) {
     const bool holds_something = vhost.exchanges.size() > config::kPredeclaredExchanges.size() ||
                                  !vhost.queues.empty() || vhost.routes.binding_count() > 0;
     if (holds_something) {
-      spdlog::warn("vhost '{}' is no longer in the configuration; it stays, with what it holds",
-                   vhost.name);
+      log_of(LogArea::kDefinitions)
+          .warn("vhost '{}' is no longer in the configuration; it stays, with what it holds",
+                vhost.name);
     } else if (control.turn.started()) {
-      spdlog::warn("vhost '{}' is no longer in the configuration; it stays until a restart",
-                   vhost.name);
+      log_of(LogArea::kDefinitions)
+          .warn("vhost '{}' is no longer in the configuration; it stays until a restart",
+                vhost.name);
     } else {
       control.turn.record(config::removal(config::put_vhost(vhost.definition, vhost.origin)));
       control.vhosts.take(name);
@@ -52,8 +54,9 @@ void apply_exchanges(Control& control, const config::Definitions& definitions) {
     wanted.origin = config::Origin::kConfiguration;
     declare_exchange(control, wanted, [wanted](Loop&, const ErrorResult& error) {
       if (error) {
-        spdlog::error("configured exchange '{}' in vhost '{}' not applied: {}", wanted.name,
-                      wanted.vhost, error->text);
+        log_of(LogArea::kDefinitions)
+            .error("configured exchange '{}' in vhost '{}' not applied: {}", wanted.name,
+                   wanted.vhost, error->text);
       }
     });
   }
@@ -71,8 +74,9 @@ void apply_queues(Control& control, const config::Definitions& definitions) {
     wanted.origin = config::Origin::kConfiguration;
     declare_queue(control, wanted, [wanted](Loop&, const QueueDeclared& result) {
       if (result.error) {
-        spdlog::error("configured queue '{}' in vhost '{}' not applied: {}", wanted.name,
-                      wanted.vhost, result.error->text);
+        log_of(LogArea::kDefinitions)
+            .error("configured queue '{}' in vhost '{}' not applied: {}", wanted.name, wanted.vhost,
+                   result.error->text);
       }
     });
   }
@@ -90,12 +94,15 @@ void apply_bindings(Control& control, const config::Definitions& definitions) {
     change.origin = config::Origin::kConfiguration;
     change_binding(control, change, [change](Loop&, const ErrorResult& error) {
       if (error) {
-        spdlog::error("configured binding from '{}' to '{}' in vhost '{}' not applied: {}",
-                      change.binding.source, change.binding.destination, change.vhost, error->text);
+        log_of(LogArea::kDefinitions)
+            .error("configured binding from '{}' to '{}' in vhost '{}' not applied: {}",
+                   change.binding.source, change.binding.destination, change.vhost, error->text);
       }
     });
   }
 }
+
+}  // namespace
 
 void apply_policies(Control& control) {
   for (const auto& [vhost_name, vhost] : control.vhosts.all()) {
@@ -120,11 +127,9 @@ void apply_policies(Control& control) {
   }
 }
 
-}  // namespace
-
 void apply_configuration(Control& control, const config::Configuration& configuration) {
   const config::Definitions& definitions = configuration.definitions;
-  control.connections.set_limits(configuration.settings.limits.connection_max, definitions.users);
+
   control.policies = Policies(configuration);
   for (const config::VhostDefinition& vhost : definitions.vhosts) {
     put_vhost(control, vhost, config::Origin::kConfiguration);

@@ -8,4 +8,7 @@ namespace leveret::server {
 // properties are kept and reported.
 void apply_configuration(Control& control, const config::Configuration& configuration);
 
+// Gives every exchange and queue what control.policies make of it.
+void apply_policies(Control& control);
+
 }  // namespace leveret::server

@@ -19,7 +19,12 @@ Connections::Answer Connections::open(const ConnectionInfo& info) {
     return Answer{make_error(protocol::ReplyCode::kNotAllowed, text), nullptr};
   };
   if (vhost == nullptr || vhost->leaving) return refuse("vhost " + info.vhost + " not found");
-  if (connection_max_ != 0 && connections_.size() >= connection_max_) {
+  if (info.inner) {
+    ++inner_;
+    connections_[info.id].info = info;
+    return {};
+  }
+  if (connection_max_ != 0 && connections_.size() - inner_ >= connection_max_) {
     return refuse("connection refused: node connection limit (" + std::to_string(connection_max_) +
                   ") is reached");
   }
@@ -28,7 +33,8 @@ Connections::Answer Connections::open(const ConnectionInfo& info) {
     return refuse("access to vhost '" + info.vhost + "' refused for user '" + info.user +
                   "': connection limit (" + std::to_string(vhost_max) + ") is reached");
   }
-  const std::int64_t user_max = user_limits_[info.user].max_connections;
+  const auto limits = user_limits_.find(info.user);
+  const std::int64_t user_max = limits == user_limits_.end() ? -1 : limits->second.max_connections;
   UserCounts& of_user = user_counts_[info.user];
   if (user_max >= 0 && of_user.connections >= static_cast<std::uint64_t>(user_max)) {
     return refuse("connection refused for user '" + info.user + "': user connection limit (" +
@@ -45,8 +51,12 @@ std::optional<Connections::Connection> Connections::take(ConnectionId id) {
   const auto taken = connections_.extract(id);
   if (!taken) return std::nullopt;
   const ConnectionInfo& info = taken.mapped().info;
-  --user_counts_[info.user].connections;
-  if (--vhost_counts_[info.vhost] == 0) vhost_counts_.erase(info.vhost);
+  if (info.inner) {
+    --inner_;
+  } else {
+    if (--user_counts_[info.user].connections == 0) user_counts_.erase(info.user);
+    if (--vhost_counts_[info.vhost] == 0) vhost_counts_.erase(info.vhost);
+  }
   return std::move(taken.mapped());
 }
 
@@ -54,14 +64,6 @@ Connections::Connection* Connections::find(ConnectionId id) {
   loop_.assert_home();
   const auto at = connections_.find(id);
   return at == connections_.end() ? nullptr : &at->second;
-}
-
-std::vector<ConnectionInfo> Connections::list() const {
-  loop_.assert_home();
-  std::vector<ConnectionInfo> all;
-  all.reserve(connections_.size());
-  for (const auto& [id, connection] : connections_) all.push_back(connection.info);
-  return all;
 }
 
 }  // namespace leveret::server

@@ -42,7 +42,6 @@ class Connections {
   std::optional<Connection> take(ConnectionId id);
   Connection* find(ConnectionId id);
   std::size_t count() const { return connections_.size(); }
-  std::vector<ConnectionInfo> list() const;
 
  private:
   struct UserCounts {
@@ -57,6 +56,7 @@ class Connections {
   std::unordered_map<std::string, UserCounts> user_counts_;
   std::unordered_map<std::string, config::UserLimits> user_limits_;
   std::uint32_t connection_max_ = 0;
+  std::size_t inner_ = 0;
   std::unordered_map<std::string, std::size_t> vhost_counts_;
 };
 

@@ -49,6 +49,7 @@ struct Control {
   Turn turn;
   Policies policies;
   FileOrigins origins;
+  Counts churn;                        // NodeCounts of queues
   ExchangeWatcher* watcher = nullptr;  // set before the first operation
 };
 

@@ -1,9 +1,9 @@
 #include "server/vhosts/delay_queues.h"
 
 #include <cstdint>
-#include <spdlog/spdlog.h>
 #include <utility>
 
+#include "server/process/log_area.h"
 #include "server/queues/delayed_message.h"
 #include "server/vhosts/queue_deletion.h"
 #include "server/vhosts/queues.h"
@@ -56,10 +56,11 @@ bool load_delay_queue(Control& control, Vhost& vhost, const config::StoredQueue&
   put_queue(control, vhost, wanted, std::move(record));
   const auto owner = vhost.exchanges.find(exchange);
   if (owner == vhost.exchanges.end()) {
-    spdlog::error(
-        "the exchange '{}' in vhost '{}', whose delayed messages are stored, is not; "
-        "they are kept until it is declared again",
-        exchange, vhost.name);
+    log_of(LogArea::kDefinitions)
+        .error(
+            "the exchange '{}' in vhost '{}', whose delayed messages are stored, is not; "
+            "they are kept until it is declared again",
+            exchange, vhost.name);
     return true;
   }
   owner->second.spec.delay_queue = vhost.queues[name].id;

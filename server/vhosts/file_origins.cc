@@ -2,12 +2,12 @@
 
 #include <map>
 #include <optional>
-#include <spdlog/spdlog.h>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "server/process/log_area.h"
 #include "server/vhosts/exchanges.h"
 #include "server/vhosts/rows.h"
 
@@ -36,10 +36,12 @@ void drop_file_binding(Control& control, Vhost& vhost, const exchange::Binding& 
   if (!bound) return;
   const std::string text = to_text(vhost.name, binding);
   if (!control.origins.noted) {
-    spdlog::warn(
-        "{} was once made from the configuration, which does not have it now; it stays, because a "
-        "client may have made it, too",
-        text);
+    log_of(LogArea::kDefinitions)
+        .warn(
+            "{} was once made from the configuration, which does not have it now; it stays, "
+            "because a "
+            "client may have made it, too",
+            text);
     if (is_stored(vhost, binding)) control.turn.record(put_change(vhost, binding));
     return;
   }
@@ -52,14 +54,17 @@ void drop_file_binding(Control& control, Vhost& vhost, const exchange::Binding& 
     restore(control, same, {{}, {binding}});
   });
   const auto done = [text](Loop&) {
-    spdlog::warn("{} is no longer in the configuration and has been removed", text);
+    log_of(LogArea::kDefinitions)
+        .warn("{} is no longer in the configuration and has been removed", text);
   };
   if (!control.turn.started()) return done(control.loop);
   control.turn.wait(done, [text](const protocol::AmqpError&) {
-    spdlog::error(
-        "{} is no longer in the configuration, but stays until the next reload: its removal could "
-        "not be stored",
-        text);
+    log_of(LogArea::kDefinitions)
+        .error(
+            "{} is no longer in the configuration, but stays until the next reload: its removal "
+            "could "
+            "not be stored",
+            text);
   });
 }
 
@@ -78,7 +83,8 @@ void follow_file(Control& control, const config::Definitions& file) {
   config::ConfiguredNames before = control.origins.names;
   config::ConfiguredNames::Difference names = control.origins.names.follow(file);
   for (const std::string& name : names.gone) {
-    spdlog::warn("{} is no longer in the configuration and has been removed", name);
+    log_of(LogArea::kDefinitions)
+        .warn("{} is no longer in the configuration and has been removed", name);
   }
   if (!names.changes.empty()) {
     for (config::Change& change : names.changes) control.turn.record(std::move(change));

@@ -1,38 +1,50 @@
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include "server/queues/queue_host.h"
 #include "server/vhosts/control.h"
 
-// What there is, as copies that any thread may keep. Connections and Policies list themselves.
+// What there is, as copies that any thread may keep, by vhost; exchanges also by name.
+
 namespace leveret::server {
+
+// What is not given stands for all.
+struct Selection {
+  std::optional<std::string> vhost = {};
+  std::optional<std::string> name = {};
+};
 
 struct ListedExchange {
   config::ExchangeDefinition definition;
-  config::EffectivePolicy policy;
+  config::EffectivePolicy policy = {};
+  exchange::ExchangeSpec spec = {};
+  Counts counts = {};
+  std::size_t bindings = 0;  // from it
 };
+
 struct ListedQueue {
   config::QueueDefinition definition;
   QueueId id;
   ConnectionId exclusive_owner;  // 0: none
   config::EffectivePolicy policy;
+  config::QueueSettings settings;
+
+  bool is_quorum() const { return settings.type == config::QueueType::kQuorum; }
 };
-struct ListedConsumer {
+
+struct ListedBinding : exchange::Binding {
   std::string vhost;
-  std::string queue;
-  Consumer consumer;
 };
+enum class BindingEnd : std::uint8_t { kSource, kQueue, kExchange };
 
-// Sorted by name; bindings by source. Exchanges and bindings are without the default exchange's.
-std::vector<config::VhostDefinition> list_vhosts(const Control& control);
-std::vector<ListedExchange> list_exchanges(const Vhost& vhost);
-std::vector<ListedQueue> list_queues(const Vhost& vhost);
-std::vector<exchange::Binding> list_bindings(const Vhost& vhost);
-
-// These ask all loops, and reply on `from`, in no particular order.
-void list_queue_states(Loop& from, const Reply<std::vector<QueueState>>& reply);
-void list_consumers(Loop& from, const Reply<std::vector<ListedConsumer>>& reply);
+// The default exchange and its bindings are among them.
+std::vector<ListedExchange> list_exchanges(const Control& control, const Selection& which);
+std::vector<ListedQueue> list_queues(const Control& control, const Selection& which);
+// `end`: the one that has the selection's name.
+std::vector<ListedBinding> list_bindings(const Control& control, const Selection& which,
+                                         BindingEnd end = BindingEnd::kSource);
 
 }  // namespace leveret::server

@@ -2,13 +2,13 @@
 
 #include <cstddef>
 #include <optional>
-#include <spdlog/spdlog.h>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "config/exchange_rules.h"
 #include "exchange/delayed.h"
+#include "server/process/log_area.h"
 #include "server/vhosts/delay_queues.h"
 #include "server/vhosts/exchanges.h"
 #include "server/vhosts/file_origins.h"
@@ -21,7 +21,8 @@ namespace {
 
 Vhost& require_vhost(Control& control, const std::string& name) {
   if (Vhost* vhost = control.vhosts.find(name)) return *vhost;
-  spdlog::error("vhost '{}' is not stored, but what it holds is; it is created anew", name);
+  log_of(LogArea::kDefinitions)
+      .error("vhost '{}' is not stored, but what it holds is; it is created anew", name);
   config::VhostDefinition definition;
   definition.name = name;
   // The vhost gets the row that it lacks.
@@ -61,8 +62,9 @@ void load_exchanges(Control& control, const config::StoredDefinitions& stored,
       continue;
     }
     ++*failures;
-    spdlog::error("stored exchange '{}' in vhost '{}' not restored: {}", definition.name,
-                  definition.vhost, error ? error->text : "unknown type " + definition.type);
+    log_of(LogArea::kDefinitions)
+        .error("stored exchange '{}' in vhost '{}' not restored: {}", definition.name,
+               definition.vhost, error ? error->text : "unknown type " + definition.type);
   }
 }
 
@@ -84,7 +86,8 @@ void load_queues(Control& control, const config::StoredDefinitions& stored) {
         {wanted.vhost, wanted.name}, protocol::FieldTable(wanted.arguments),
         &record.from_arguments);
     for (const std::string& refusal : left_out) {
-      spdlog::error("an argument of a stored queue has no effect any more: {}", refusal);
+      log_of(LogArea::kDefinitions)
+          .error("an argument of a stored queue has no effect any more: {}", refusal);
     }
     put_queue(control, vhost, wanted, std::move(record));
   }
@@ -111,9 +114,10 @@ void load_bindings(Control& control, const config::StoredDefinitions& stored, bo
       control.turn.record_always(config::removal(config::put_binding(definition, origin)));
       continue;
     }
-    spdlog::error("stored binding from '{}' to '{}' in vhost '{}' not restored: {}", binding.source,
-                  binding.destination, vhost.name,
-                  complete ? "its arguments are not valid" : "one of the two is missing");
+    log_of(LogArea::kDefinitions)
+        .error("stored binding from '{}' to '{}' in vhost '{}' not restored: {}", binding.source,
+               binding.destination, vhost.name,
+               complete ? "its arguments are not valid" : "one of the two is missing");
     // A row that stayed would come to life when something of that name is declared.
     if (drop_dangling && !complete) {
       control.turn.record_always(config::removal(config::put_binding(definition, origin)));
@@ -133,9 +137,10 @@ void load_definitions(Control& control, const config::StoredDefinitions& stored)
   load_bindings(control, stored, failures == 0);
   load_origins(control, stored);
   if (stored.queues.empty() && stored.exchanges.empty() && stored.bindings.empty()) return;
-  spdlog::info("definitions loaded: {} exchanges, {} queues, {} bindings in {} vhosts",
-               stored.exchanges.size(), stored.queues.size(), stored.bindings.size(),
-               control.vhosts.all().size());
+  log_of(LogArea::kDefinitions)
+      .info("definitions loaded: {} exchanges, {} queues, {} bindings in {} vhosts",
+            stored.exchanges.size(), stored.queues.size(), stored.bindings.size(),
+            control.vhosts.all().size());
 }
 
 }  // namespace leveret::server

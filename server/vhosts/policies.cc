@@ -1,9 +1,9 @@
 #include "server/vhosts/policies.h"
 
-#include <spdlog/spdlog.h>
 #include <utility>
 
 #include "exchange/delayed.h"
+#include "server/process/log_area.h"
 
 namespace leveret::server {
 
@@ -44,9 +44,10 @@ bool Policies::apply_to(const Vhost& vhost, ExchangeRecord* exchange) const {
 
 void log_policy(std::string_view kind, const Vhost& vhost, const std::string& name,
                 const config::EffectivePolicy& policy, bool fresh) {
-  if (!spdlog::should_log(spdlog::level::debug)) return;
+  if (!log_of(LogArea::kDefinitions).should_log(spdlog::level::debug)) return;
   if (fresh && policy.policies.empty() && policy.operator_policies.empty()) return;
-  spdlog::debug("in force on {} '{}' in vhost '{}': {}", kind, name, vhost.name, policy.to_text());
+  log_of(LogArea::kDefinitions)
+      .debug("in force on {} '{}' in vhost '{}': {}", kind, name, vhost.name, policy.to_text());
 }
 
 }  // namespace leveret::server

@@ -5,12 +5,12 @@
 #include <map>
 #include <memory>
 #include <set>
-#include <spdlog/spdlog.h>
 #include <utility>
 
 #include "config/refusals.h"
 #include "server/durability/turn_journal.h"
 #include "server/loop/ask.h"
+#include "server/process/log_area.h"
 #include "server/queues/home_queues.h"
 #include "server/vhosts/exchanges.h"
 #include "server/vhosts/queues.h"
@@ -207,10 +207,12 @@ void QueueDeletion::store_again(const Task& then) {
         then(loop);
       },
       [this, self, then, again](const protocol::AmqpError&) {
-        spdlog::error(
-            "queue '{}' in vhost '{}', which is not deleted after all, could not be stored again; "
-            "confirms wait until it is",
-            wanted_.name, wanted_.vhost);
+        log_of(LogArea::kDefinitions)
+            .error(
+                "queue '{}' in vhost '{}', which is not deleted after all, could not be stored "
+                "again; "
+                "confirms wait until it is",
+                wanted_.name, wanted_.vhost);
         then(control_.loop);
         try_later(control_, again);
       });
@@ -294,7 +296,8 @@ void delete_idle_queue(Control& control, const std::string& vhost_name, const st
   };
   // The other deletion may be refused, and nobody would say again that the queue is idle.
   if (queue->deleting) return queue->after_delete.push_back([again, expired] { again(expired); });
-  if (expired) spdlog::info("queue '{}' in vhost '{}' expired", name, vhost_name);
+  if (expired)
+    log_of(LogArea::kDefinitions).info("queue '{}' in vhost '{}' expired", name, vhost_name);
   // No client waits for this, so nobody else would notice that the database could not do it.
   const auto retry = [&control, again](Loop&, const QueueDeleted& result) {
     if (!result.error || result.error->code != protocol::ReplyCode::kInternalError) return;

@@ -77,6 +77,7 @@ void declare_queue(Control& control, const QueueDeclaration& wanted,
   if (vhost == nullptr) {
     return reply(control.loop, {config::no_queue_error(wanted.name, wanted.vhost), {}});
   }
+  if (!wanted.passive) ++control.churn[NodeCount::kQueueDeclared];
   const auto at = vhost->queues.find(wanted.name);
   if (at != vhost->queues.end()) {
     QueueRecord& record = at->second;
@@ -138,6 +139,7 @@ ErrorResult create_queue(Control& control, Vhost& vhost, const QueueDeclaration&
                                       std::to_string(queue_max) + ") is reached");
   }
   put_queue(control, vhost, wanted, std::move(record));
+  ++control.churn[NodeCount::kQueueCreated];
   return std::nullopt;
 }
 
@@ -178,6 +180,7 @@ std::vector<exchange::Binding> erase_queue(Control& control, Vhost& vhost,
   const QueueRecord& record = vhost.queues.at(name);
   if (auto* owner = control.connections.find(record.owner)) owner->exclusive_queues.erase(name);
   control.homes.release(record.id);
+  ++control.churn[NodeCount::kQueueDeleted];
   vhost.queues.erase(name);
   control.turn.changed(vhost);
   return vhost.routes.remove_queue(name);

@@ -83,6 +83,7 @@ struct ConnectionInfo {
   std::string user;
   std::string vhost;
   std::string client_name;  // connection_name of the client properties
+  bool inner = false;       // the broker's own, which no limit concerns
 };
 
 }  // namespace leveret::server

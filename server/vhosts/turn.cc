@@ -2,8 +2,8 @@
 
 #include <atomic>
 #include <memory>
-#include <spdlog/spdlog.h>
 
+#include "server/process/log_area.h"
 #include "server/queues/home_queues.h"
 #include "server/queues/loop_routes.h"
 
@@ -140,7 +140,8 @@ void Turn::on_stored(std::uint64_t epoch, const std::optional<std::string>& erro
 }
 
 void Turn::roll_back(const std::string& why) {
-  spdlog::error("definitions not stored: {}; what clients wanted to change is refused", why);
+  log_of(LogArea::kDefinitions)
+      .error("definitions not stored: {}; what clients wanted to change is refused", why);
   ++epoch_;
   // The database has refused the later ones, too.
   std::deque<Batch> refused = std::exchange(storing_, {});

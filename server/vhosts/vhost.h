@@ -15,6 +15,7 @@
 #include "config/effective_policy.h"
 #include "config/metadata_encode.h"
 #include "exchange/route_builder.h"
+#include "server/counts/counts.h"
 #include "server/loop/loop.h"
 
 namespace leveret::server {
@@ -29,6 +30,7 @@ struct ExchangeRecord {
   config::Origin origin = config::Origin::kClient;
   // A queue that is being deleted, and has its last binding: the database has forgotten both.
   std::string leaving_with;
+  Counts counts;  // as far as the loops have told
 };
 
 struct QueueRecord {
@@ -68,6 +70,7 @@ struct Vhost {
   BindingSet earlier_file_bindings;
   std::map<std::string, ExchangeRecord, std::less<>> exchanges;
   std::unordered_map<std::string, QueueRecord> queues;
+  Counts default_exchange_counts;
   bool changed = false;  // since the loops were last sent its routes
   bool leaving = false;  // it is being removed, and takes nothing new
 

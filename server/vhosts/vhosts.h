@@ -11,7 +11,7 @@ void put_vhost(Control& control, const config::VhostDefinition& definition, conf
 
 // Deletes the vhost's queues, then the rest of it in one transaction, and closes its connections
 // with 320. After an error, or a crash, the vhost is there without the queues that have gone.
-// Permissions and policies that name it belong to the configuration, and stay.
+// Permissions and policies that name it are the business of the Registry.
 void remove_vhost(Control& control, const std::string& name, const Reply<ErrorResult>& reply);
 
 }  // namespace leveret::server

@@ -10,6 +10,7 @@ import amqp_wire  # noqa: E402
 from daemon import CONFIG, Daemon  # noqa: E402
 from standstill import pytest_runtest_protocol  # noqa: E402, F401
 
+os.environ.update(LEVERET_MANAGEMENT_PORT="0", LEVERET_METRICS_PORT="0")
 _counter = itertools.count(1)
 EXTERNAL = os.environ.get("LEVERET_TEST_ADDRESS")
 NEEDS_DAEMON = "needs a daemon with a configuration file of its own, but LEVERET_TEST_ADDRESS is set"

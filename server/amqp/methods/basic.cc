@@ -52,6 +52,7 @@ struct GetResult {
 void reply_got(Channel& channel, const QueueId& queue, bool no_ack, std::uint64_t store_key,
                const queue::MessageQueue::Got& got) {
   const std::uint64_t tag = channel.next_delivery_tag();
+  channel.counts().add_delivery(no_ack ? Count::kGetNoAck : Count::kGet, got.redelivered);
   const bool elsewhere = got.appended && queue.loop != channel.session().loop().index();
   if (!no_ack) {
     channel.add_got({tag, queue, got.seq, 0, elsewhere ? store_key : 0, false}, *got.message);
@@ -96,7 +97,10 @@ void on_get(Channel& channel, std::string_view args) {
       },
       [&channel, queue = *id, name = *name, no_ack = get.no_ack](const GetResult& result) {
         if (result.error) return channel.fail(*result.error);
-        if (!result.got) return channel.reply(protocol::BasicGetEmpty{});
+        if (!result.got) {
+          ++channel.counts()[Count::kGetEmpty];
+          return channel.reply(protocol::BasicGetEmpty{});
+        }
         if (result.got->withheld) {
           return channel.fail(
               header_too_large_error(*result.got->message, channel.session().frame_max()));

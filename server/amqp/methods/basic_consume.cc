@@ -108,6 +108,8 @@ void on_basic_consume(Channel& channel, std::string_view args) {
                                   .priority = arguments.priority,
                                   .frame_max = session.frame_max()};
   ChannelConsumer& consumer = channel.add_consumer(std::move(tag), *id, terms);
+  consumer.queue_name = *name;
+  consumer.arguments = consume.arguments.bytes();
   consumer.own_ack_timeout_ms = arguments.timeout_ms;
   start_consuming(consumer, *name, consume.nowait);
 }

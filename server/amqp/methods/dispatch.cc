@@ -34,7 +34,7 @@ std::optional<protocol::AmqpError> refuse_access(Channel& channel, config::Acces
                                                  std::string_view kind, std::string_view name) {
   Session& session = channel.session();
   const std::string_view checked = kind == "exchange" && name.empty() ? "amq.default" : name;
-  if (session.access()->allows(access, checked)) return std::nullopt;
+  if (session.access()->allows_resource(access, kind, checked)) return std::nullopt;
   return config::refused_error(kind, name, session.vhost_name(), session.user());
 }
 

@@ -93,13 +93,15 @@ void on_queue_declare(Channel& channel, std::string_view args) {
   }
   if (!declare.passive) {
     if (wanted.name.empty()) {
-      wanted.name = random_name("amq.gen-");
+      if (channel.drawn_queue_name().empty()) channel.drawn_queue_name() = random_name("amq.gen-");
+      wanted.name = channel.drawn_queue_name();
       wanted.server_named = true;
     } else if (wanted.name.starts_with("amq.")) {
       return channel.fail(config::reserved_name_error("queue", wanted.name));
     }
     if (!require_access(channel, Access::kConfigure, "queue", wanted.name)) return;
     wanted.refusal_if_new = refuse_dead_letter(channel, wanted.name, declare.arguments);
+    channel.drawn_queue_name().clear();
   }
   ask_control<QueueDeclared>(
       session,

@@ -67,7 +67,8 @@ class RunningBroker {
   }
   std::size_t queues_on(std::uint16_t index) {
     std::size_t count = 0;
-    run_on(index, [&count](Loop& home) { count = queues_of(home).states().size(); });
+    run_on(index,
+           [&count](Loop& home) { queues_of(home).for_each([&count](QueueHost&) { ++count; }); });
     return count;
   }
   std::uint16_t port() const {
@@ -81,6 +82,7 @@ class RunningBroker {
     configuration.settings.loops = loops;
     configuration.settings.data_dir = directory_;
     configuration.settings.listeners = {{"127.0.0.1", 0}};
+    configuration.settings.management.enabled = configuration.settings.metrics.enabled = false;
     broker_ = std::make_unique<Broker>(std::move(configuration), ConfigurationSource{}, clock_);
     broker_->start();
     thread_ = std::thread([this] { broker_->run(); });

@@ -24,13 +24,12 @@ struct FakeTransport final : Transport {
   void acknowledge() override {}
   void close() override {}
   int descriptor() const override { return -1; }
-  const std::string& name() const override { return label; }
-  bool peer_is_loopback() const override { return true; }
+  const Peer& peer() const override { return nobody; }
 
   std::string input;
   std::size_t record = SIZE_MAX;
   std::size_t takes = 0;  // bytes, with the next write
-  std::string label = "fake";
+  Peer nobody;
 };
 
 }  // namespace leveret::server

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "server/amqp/session.h"
 #include "server/net/tcp_transport.h"
 #include "tests/unit/server/running_broker.h"
 #include "tests/unit/server/wire_client.h"
@@ -19,7 +20,9 @@ namespace {
 // A socket that gives a hundred bytes a read, however many it has.
 class RecordTransport final : public Transport {
  public:
-  explicit RecordTransport(int descriptor) : socket_(descriptor) {}
+  explicit RecordTransport(int descriptor) : socket_(descriptor) {
+    socket_.set_peer({"", 0, "", 0, /*is_loopback=*/true, nullptr});
+  }
   Result read(char* into, std::size_t room) override {
     return socket_.read(into, std::min<std::size_t>(room, 100));
   }
@@ -27,8 +30,7 @@ class RecordTransport final : public Transport {
   void acknowledge() override {}
   void close() override { socket_.close(); }
   int descriptor() const override { return socket_.descriptor(); }
-  const std::string& name() const override { return socket_.name(); }
-  bool peer_is_loopback() const override { return true; }
+  const Peer& peer() const override { return socket_.peer(); }
 
  private:
   TcpTransport socket_;
@@ -56,15 +58,19 @@ TEST(Sessions, EveryLoopTellsTheStateOfItsOwn) {
   const WireClient idle(broker.port());
   consumer.declare("jobs");
   consumer.consume("jobs");
-  const auto states = broker.ask_control<std::vector<SessionState>>(
-      [](Control& control, const auto& reply) { list_session_states(control.loop, reply); });
+  std::vector<SessionState> states;
+  for (std::uint16_t i = 0; i < broker.loops(); ++i) {
+    broker.run_on(i, [&states](Loop& loop) {
+      for (const ConnectionId id : sessions_of(loop).ids())
+        states.push_back(sessions_of(loop).find(id)->report().value());
+    });
+  }
   ASSERT_EQ(states.size(), 2U);
-  EXPECT_NE(states[0].loop, states[1].loop);
-  EXPECT_EQ(states[0].consumers + states[1].consumers, 1U);
+  EXPECT_EQ(states[0].channels.at(0).consumers.size() + states[1].channels.at(0).consumers.size(),
+            1U);
   for (const SessionState& state : states) {
-    EXPECT_EQ(state.life, SessionLife::kOpen);
     EXPECT_EQ(state.user + state.vhost, "guest/");
-    EXPECT_EQ(state.channels, 1U);
+    EXPECT_EQ(state.channels.size(), 1U);
   }
 }
 

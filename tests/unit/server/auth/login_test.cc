@@ -5,6 +5,7 @@
 #include <string>
 
 #include "config/yaml_loader.h"
+#include "server/loop/system_clock.h"
 
 namespace leveret::server {
 namespace {
@@ -12,22 +13,28 @@ namespace {
 Login plain_login(const std::string& user, const std::string& password, bool from_loopback) {
   const Users users{
       std::make_shared<config::AccessTable>(config::load_yaml("", "test").definitions), {"guest"}};
-  return log_in(users, "PLAIN", '\0' + user + '\0' + password, from_loopback);
+  Peer peer;
+  peer.is_loopback = from_loopback;
+  return log_in(users, {user, password}, peer);
 }
 
 TEST(Login, NeedsTheUserItsPasswordAndForGuestThisHost) {
-  EXPECT_EQ(plain_login("guest", "guest", true).outcome, Login::Outcome::kAccepted);
-  for (const Login& login :
-       {plain_login("guest", "guess", true), plain_login("ghost", "guest", true),
-        plain_login("guest", "guest", false)}) {
-    EXPECT_EQ(login.outcome, Login::Outcome::kRefused) << login.reason;
-    EXPECT_EQ(login.user, "");
-  }
+  EXPECT_TRUE(plain_login("guest", "guest", true).identity);
+  EXPECT_FALSE(plain_login("guest", "guess", true).identity);
+  EXPECT_FALSE(plain_login("ghost", "guest", true).identity);
+  EXPECT_FALSE(plain_login("guest", "guest", false).identity);
 }
 
-TEST(Login, TellsAMistakeOfTheClientFromARefusal) {
-  EXPECT_EQ(log_in({}, "CRAM-MD5", "", true).outcome, Login::Outcome::kUnknownMechanism);
-  EXPECT_EQ(log_in({}, "PLAIN", "guest", true).outcome, Login::Outcome::kMalformed);
+TEST(Login, RepeatedFailuresWaitLongerAndLongerAndNobodyElseDoes) {
+  const SystemClock clock;
+  LoginAttempts attempts(clock);
+  constexpr auto kAmqp = LoginAttempts::Protocol::kAmqp;
+  for (const int delay : {0, 0, 0, 0, 0, 100, 200, 400, 800, 1600, 3000, 3000}) {
+    EXPECT_EQ(attempts.note(kAmqp, "here", "app", false), delay);
+  }
+  EXPECT_EQ(attempts.note(kAmqp, "there", "app", true), 0);
+  EXPECT_EQ(attempts.note(kAmqp, "here", "app", true), 3000);
+  EXPECT_EQ(attempts.note(kAmqp, "here", "app", true), 0);
 }
 
 }  // namespace

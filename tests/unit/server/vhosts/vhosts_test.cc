@@ -81,23 +81,37 @@ class VhostsTest : public testing::TestWithParam<std::uint16_t> {
   std::string listed() {
     return broker_.ask_control<std::string>([](Control& control, const auto& reply) {
       std::string text;
-      for (const config::VhostDefinition& definition : list_vhosts(control)) {
-        const Vhost& vhost = *control.vhosts.find(definition.name);
-        text += "[" + vhost.name + "]";
-        for (const auto& [exchange, policy] : list_exchanges(vhost)) {
-          if (!exchange.name.starts_with("amq.")) text += " " + exchange.name;
+      for (const auto& [name, vhost] : control.vhosts.all()) {
+        text += "[" + name + "]";
+        for (const ListedExchange& exchange : list_exchanges(control, {name})) {
+          if (!exchange.spec.name.empty() && !exchange.spec.name.starts_with("amq."))
+            text += " " + exchange.spec.name;
         }
-        for (const ListedQueue& queue : list_queues(vhost)) text += " " + queue.definition.name;
-        for (const auto& bound : list_bindings(vhost)) {
-          text += " " + bound.source + ">" + bound.destination;
+        std::set<std::string> queues;
+        for (const ListedQueue& queue : list_queues(control, {name}))
+          queues.insert(queue.definition.name);
+        for (const std::string& queue : queues) text += " " + queue;
+        for (const auto& bound : list_bindings(control, {name})) {
+          if (!bound.source.empty()) text += " " + bound.source + ">" + bound.destination;
         }
       }
       reply(control.loop, text);
     });
   }
-  std::vector<QueueState> queue_states() {
-    return broker_.ask_control<std::vector<QueueState>>(
-        [](Control& control, const auto& reply) { list_queue_states(control.loop, reply); });
+  struct Hosted {
+    QueueIdentity identity;
+    queue::QueueCounts counts;
+  };
+  std::vector<Hosted> queue_states() {
+    std::vector<Hosted> all;
+    for (std::uint16_t i = 0; i < broker_.loops(); ++i) {
+      broker_.run_on(i, [&all](Loop& loop) {
+        queues_of(loop).for_each([&all](QueueHost& host) {
+          all.push_back({host.identity(), host.counts()});
+        });
+      });
+    }
+    return all;
   }
 
   RunningBroker broker_{GetParam()};
@@ -108,16 +122,6 @@ TEST_P(VhostsTest, TheControlLoopListsWhatItOwns) {
   EXPECT_EQ(listed(),
             "[/] x-delayed-message x-router amq.delayed-x-delayed-message control jobs "
             "amq.topic>amq.fanout x-router>jobs");
-  WireClient client(broker_.port());
-  client.consume("jobs");
-  const auto consumers = broker_.ask_control<std::vector<ListedConsumer>>(
-      [](Control& control, const auto& reply) { list_consumers(control.loop, reply); });
-  const auto connections = broker_.ask_control<std::vector<ConnectionInfo>>(
-      [](Control& control, const auto& reply) { reply(control.loop, control.connections.list()); });
-  ASSERT_EQ(consumers.size(), 1U);
-  ASSERT_EQ(connections.size(), 1U);
-  EXPECT_EQ(consumers[0].queue, "jobs");
-  EXPECT_EQ(consumers[0].consumer.to.connection, connections[0].id);
 }
 
 TEST_P(VhostsTest, ARemovedVhostLeavesNothingOnALoopOrOnTheDisk) {

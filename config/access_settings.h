@@ -1,0 +1,65 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "config/password.h"
+
+// How clients prove who they are: the sections `tls` and `auth`. Files are PEM unless said.
+
+namespace leveret::config {
+
+struct TlsSettings {
+  struct Certificate {
+    std::string file;  // with its chain
+    std::string key_file;
+    std::string key_password;
+  };
+  enum class Clients : std::uint8_t { kNone, kOptional, kRequired };
+  // The part of a client's certificate that is its user name with SASL EXTERNAL.
+  enum class LoginFrom : std::uint8_t { kSubject, kCommonName, kDns, kEmail, kUri };
+
+  // A client gets the first one that is valid for the name it asks for (SNI), else the first.
+  std::vector<Certificate> certificates;
+  std::string ca_file;
+  Clients client_certificates = Clients::kNone;
+  LoginFrom login_from = LoginFrom::kSubject;
+  bool only_1_3 = false;
+  std::string ciphers = "ECDHE+AESGCM:ECDHE+CHACHA20";  // TLS 1.2
+  std::string cipher_suites;                            // TLS 1.3; empty: OpenSSL's
+  bool kernel = false;                                  // the kernel encrypts, if it can
+};
+
+// A service that speaks the protocol of RabbitMQ's HTTP auth backend.
+struct HttpAuthSettings {
+  std::string user_url, vhost_url, resource_url;
+  std::string topic_url;  // empty: every topic is allowed
+  bool post = true;
+  std::string ca_file;  // empty: the system's
+  std::int64_t timeout_ms = 5000;
+};
+
+struct OAuthSettings {
+  std::string resource_server_id;
+  std::string issuer;  // empty: any
+  std::string jwks_url;
+  std::vector<std::string> key_files;  // public keys, certificates, or a JWK set
+  std::string ca_file;                 // for jwks_url; empty: the system's
+  std::string scope_prefix;
+  std::string additional_scopes_key;
+  std::vector<std::string> preferred_username_claims;
+  std::map<std::string, std::vector<std::string>> scope_aliases;
+  bool verify_aud = true;
+};
+
+struct AuthSettings {
+  std::string_view password_hashing = kPbkdf2;  // of passwords that are set at run time
+  std::optional<HttpAuthSettings> http;
+  std::optional<OAuthSettings> oauth2;
+};
+
+}  // namespace leveret::config

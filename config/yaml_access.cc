@@ -1,0 +1,134 @@
+#include <array>
+#include <cstddef>
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "config/url.h"
+#include "config/yaml_settings.h"
+
+// The sections `tls` and `auth`.
+
+namespace leveret::config {
+namespace {
+
+// A relative path counts from the configuration file. Empty: the key is not there.
+std::string file_beside(const std::optional<YamlValue>& value) {
+  return value ? std::filesystem::path(value->file()).parent_path() / value->path() : "";
+}
+
+std::string text_or(const std::optional<YamlValue>& value, const std::string& otherwise = "") {
+  return value ? value->text() : otherwise;
+}
+
+std::size_t choose(const YamlValue& value, std::initializer_list<std::string_view> names) {
+  return value.choice({names.begin(), names.size()});
+}
+
+TlsSettings::Certificate read_certificate(const YamlFields& fields) {
+  return {file_beside(fields.require("certificate")), file_beside(fields.require("key")),
+          text_or(fields.find("key_password"))};
+}
+
+std::string read_http_url(const YamlValue& value) {
+  const std::optional<Url> url = parse_url(value.text());
+  if (!url || (url->scheme != "http" && url->scheme != "https") || url->host.empty()) {
+    value.fail("is no address; expected http://HOST/PATH or https://HOST/PATH");
+  }
+  return value.text();
+}
+
+HttpAuthSettings read_http_auth(const YamlValue& value) {
+  const YamlFields fields(
+      value, {"user_path", "vhost_path", "resource_path", "topic_path", "method", "ca", "timeout"});
+  HttpAuthSettings result;
+  result.user_url = read_http_url(fields.require("user_path"));
+  result.vhost_url = read_http_url(fields.require("vhost_path"));
+  result.resource_url = read_http_url(fields.require("resource_path"));
+  if (const auto topic = fields.find("topic_path")) result.topic_url = read_http_url(*topic);
+  if (const auto method = fields.find("method"))
+    result.post = choose(*method, {"get", "post"}) == 1;
+  result.ca_file = file_beside(fields.find("ca"));
+  if (const auto timeout = fields.find("timeout"))
+    result.timeout_ms = timeout->duration_ms(60'000, /*bare_unit_ms=*/1);
+  return result;
+}
+
+OAuthSettings read_oauth(const YamlValue& value) {
+  const YamlFields fields(
+      value, {"resource_server_id", "issuer", "jwks_url", "key_files", "ca", "scope_prefix",
+              "additional_scopes_key", "preferred_username_claims", "scope_aliases", "verify_aud"});
+  OAuthSettings result;
+  result.resource_server_id = fields.require("resource_server_id").name();
+  result.issuer = text_or(fields.find("issuer"));
+  if (const auto url = fields.find("jwks_url")) {
+    result.jwks_url = read_http_url(*url);
+    if (!result.jwks_url.starts_with("https:"))
+      url->fail("could be answered by anybody; expected https");
+  }
+  if (const auto files = fields.find("key_files")) {
+    for (const YamlValue& file : files->items()) result.key_files.push_back(file_beside(file));
+  }
+  if (result.jwks_url.empty() && result.key_files.empty())
+    value.fail("has no keys; expected jwks_url or key_files");
+  result.ca_file = file_beside(fields.find("ca"));
+  result.scope_prefix = text_or(fields.find("scope_prefix"), result.resource_server_id + ".");
+  result.additional_scopes_key = text_or(fields.find("additional_scopes_key"));
+  if (const auto claims = fields.find("preferred_username_claims"))
+    result.preferred_username_claims = claims->names();
+  if (const auto aliases = fields.find("scope_aliases")) {
+    for (const auto& [alias, scopes] : aliases->entries())
+      result.scope_aliases[alias] = scopes.names();
+  }
+  result.verify_aud = fields.boolean_or("verify_aud", true);
+  return result;
+}
+
+}  // namespace
+
+TlsSettings read_tls(const YamlValue& value) {
+  const YamlFields fields(value, {"certificate", "key", "key_password", "more_certificates", "ca",
+                                  "client_certificates", "login_from", "min_version", "ciphers",
+                                  "cipher_suites", "kernel"});
+  TlsSettings result;
+  result.certificates.push_back(read_certificate(fields));
+  if (const auto more = fields.find("more_certificates")) {
+    for (const YamlValue& item : more->items()) {
+      result.certificates.push_back(
+          read_certificate(YamlFields(item, {"certificate", "key", "key_password"})));
+    }
+  }
+  result.ca_file = file_beside(fields.find("ca"));
+  if (const auto clients = fields.find("client_certificates")) {
+    result.client_certificates =
+        static_cast<TlsSettings::Clients>(choose(*clients, {"none", "optional", "required"}));
+    if (result.client_certificates != TlsSettings::Clients::kNone && result.ca_file.empty()) {
+      clients->fail("cannot be checked; expected `ca` with the authorities that sign them");
+    }
+  }
+  if (const auto from = fields.find("login_from")) {
+    result.login_from = static_cast<TlsSettings::LoginFrom>(
+        choose(*from, {"subject", "common_name", "dns", "email", "uri"}));
+  }
+  if (const auto version = fields.find("min_version"))
+    result.only_1_3 = choose(*version, {"1.2", "1.3"}) == 1;
+  result.ciphers = text_or(fields.find("ciphers"), result.ciphers);
+  result.cipher_suites = text_or(fields.find("cipher_suites"));
+  result.kernel = fields.boolean_or("kernel", false);
+  return result;
+}
+
+AuthSettings read_auth(const YamlValue& value) {
+  const YamlFields fields(value, {"password_hashing", "http", "oauth2"});
+  AuthSettings result;
+  if (const auto hashing = fields.find("password_hashing")) {
+    constexpr std::array kAlgorithms = {kPbkdf2, kSaltedSha256, kSaltedSha512};
+    result.password_hashing = kAlgorithms[choose(*hashing, {"pbkdf2", "sha256", "sha512"})];
+  }
+  if (const auto http = fields.find("http")) result.http = read_http_auth(*http);
+  if (const auto oauth = fields.find("oauth2")) result.oauth2 = read_oauth(*oauth);
+  return result;
+}
+
+}  // namespace leveret::config

@@ -1,0 +1,105 @@
+#include "exchange/explanation.h"
+
+#include <algorithm>
+#include <memory>
+#include <numeric>
+#include <string>
+#include <utility>
+
+#include "config/words.h"
+#include "exchange/delayed.h"
+#include "exchange/route_builder.h"
+
+namespace leveret::exchange {
+namespace {
+
+// Asks the exchange's own matcher, with a queue for each binding, so nothing of it is written
+// twice.
+std::vector<bool> matching_bindings(const ExchangeSpec& spec, const std::vector<Binding>& bindings,
+                                    const RouteRequest& request) {
+  RouteBuilder trial;
+  trial.put_exchange(spec);
+  for (std::uint32_t i = 0; i < bindings.size(); ++i) {
+    Binding binding = bindings[i];
+    binding.destination = std::to_string(i);
+    binding.to_exchange = false;
+    trial.put_queue(binding.destination, {i, 1, 0});
+    trial.bind(binding);
+  }
+  std::vector<QueueId> queues;
+  Router().route(*trial.snapshot(), request, &queues);
+  std::vector<bool> matches(bindings.size());
+  for (const QueueId& queue : queues) matches[queue.index] = true;
+  return matches;
+}
+
+std::size_t miss_distance(ExchangeType type, const Binding& binding, const RouteRequest& request) {
+  if (type == ExchangeType::kHeaders) {
+    std::size_t differing = 0;
+    for (const auto& [name, value] : protocol::FieldTable(binding.arguments)) {
+      const auto given = request.headers.find(name);
+      if (!name.starts_with("x-") && (!given || !protocol::equivalent(*given, value))) ++differing;
+    }
+    return differing;
+  }
+  if (!has_topics(type)) return edit_distance(binding.routing_key, request.routing_key);
+  std::vector<std::string> pattern = config::split_words(binding.routing_key, "./");
+  std::vector<std::string> key = config::split_words(request.routing_key, "./");
+  pattern.resize(std::max(pattern.size(), key.size()));
+  key.resize(pattern.size());
+  std::size_t letters = 0;
+  for (std::size_t i = 0; i < pattern.size() && pattern[i] != "#"; ++i) {
+    if (pattern[i] != "*" && pattern[i] != "+") letters += edit_distance(pattern[i], key[i]);
+  }
+  return letters;
+}
+
+}  // namespace
+
+std::size_t edit_distance(std::string_view a, std::string_view b) {
+  std::vector<std::size_t> row(b.size() + 1);
+  std::iota(row.begin(), row.end(), 0);
+  for (const char letter : a) {
+    std::size_t diagonal = row[0]++;
+    for (std::size_t j = 0; j < b.size(); ++j) {
+      diagonal = std::exchange(
+          row[j + 1], std::min({row[j] + 1, row[j + 1] + 1, diagonal + (letter == b[j] ? 0 : 1)}));
+    }
+  }
+  return row.back();
+}
+
+std::vector<ExplainedBinding> explain_bindings(const ExchangeSpec& exchange,
+                                               const std::vector<Binding>& bindings,
+                                               RouteRequest request,
+                                               const std::function<bool(const Binding&)>& reached) {
+  using Verdict = ExplainedBinding::Verdict;
+  ExchangeSpec spec{.name = exchange.name,
+                    .type = routing_type(exchange),
+                    .router = exchange.router,
+                    .counters = std::make_shared<RouterCounters>()};
+  request.exchange = exchange.name;
+  request.require_all = false;
+  request.visited = nullptr;
+  const bool compares = has_topics(spec.type) || spec.type == ExchangeType::kDirect ||
+                        spec.type == ExchangeType::kHeaders || is_router(spec);
+  const std::vector<bool> wins =
+      compares ? matching_bindings(spec, bindings, request) : std::vector(bindings.size(), true);
+  spec.router.conflict = config::RouterSettings().conflict;
+  const std::vector<bool> holds =
+      spec.router == exchange.router ? wins : matching_bindings(spec, bindings, request);
+  std::vector<ExplainedBinding> all;
+  for (std::size_t i = 0; i < bindings.size(); ++i) {
+    const Verdict verdict = wins[i] && reached(bindings[i]) ? Verdict::kTaken
+                            : holds[i] && !wins[i]          ? Verdict::kOutranked
+                                                            : Verdict::kMissed;
+    all.push_back(
+        {&bindings[i], verdict, holds[i] ? 0 : miss_distance(spec.type, bindings[i], request)});
+  }
+  std::stable_sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
+    return std::pair(a.verdict, a.distance) < std::pair(b.verdict, b.distance);
+  });
+  return all;
+}
+
+}  // namespace leveret::exchange

@@ -1,0 +1,69 @@
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "queue/message_queue.h"
+
+// Looking at ready messages, and taking single ones out of the middle.
+
+namespace leveret::queue {
+
+MessageQueue::Look MessageQueue::look(Cursor* cursor, std::size_t most) const {
+  if (!cursor->last) cursor->last = MessageSeq(last_seq_);
+  const std::uint64_t end = cursor->last->value + 1;
+  Look seen;
+  for (; cursor->levels_done < ready_.levels(); ++cursor->levels_done, cursor->after = {}) {
+    const std::size_t level = ready_.levels() - 1 - cursor->levels_done;
+    seen.after = cursor->after;
+    const Page* page = paged_.page_behind(level, seen.after);
+    const SeqSet paged = page == nullptr ? SeqSet(end, end) : page->alive.trimmed();
+    ready_.copy_between(level, seen.after, MessageSeq(std::min(paged.first(), end)), most,
+                        &seen.entries);
+    if (!seen.entries.empty()) {
+      cursor->after = seen.entries.back().seq;
+      break;
+    }
+    if (page == nullptr || paged.first() >= end) continue;
+    cursor->after = MessageSeq(paged.last());
+    if (page->run == nullptr) {
+      seen.page = page;
+    } else {
+      seen.entries = paged_.alive_in_run(*page);
+      std::erase_if(seen.entries, [&seen](const Entry& entry) { return entry.seq <= seen.after; });
+    }
+    break;
+  }
+  return seen;
+}
+
+std::vector<Entry> MessageQueue::still_ready(PageNumber number, MessageSeq after,
+                                             std::vector<LoadedMessage> messages) const {
+  const Page* page = paged_.find_page(number);
+  std::vector<Entry> entries;
+  for (LoadedMessage& loaded : messages) {
+    const std::uint64_t seq = loaded.seq.value;
+    if (page == nullptr || loaded.seq <= after || !page->alive.contains(seq) ||
+        unacked_.contains(seq))
+      continue;
+    entries.push_back(
+        {.seq = loaded.seq,
+         .message = std::move(loaded.message),
+         .published_at = loaded.published_at,
+         .delivery_count = loaded.delivery_count,
+         .page = number,
+         .redelivered = loaded.redelivered || mark_.maybe_delivered_before_start(seq)});
+  }
+  return entries;
+}
+
+bool MessageQueue::remove(const Entry& shown, Effects* effects) {
+  std::optional<Entry> entry = ready_.take(shown.seq, shown.message->priority());
+  if (!entry) entry = paged_.take(shown);
+  if (entry) discard(*entry, std::nullopt, effects);
+  return entry.has_value();
+}
+
+}  // namespace leveret::queue

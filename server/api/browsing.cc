@@ -1,0 +1,286 @@
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <fmt/format.h>
+#include <map>
+#include <optional>
+#include <set>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "config/refusals.h"
+#include "protocol/base/mutex.h"
+#include "queue/message_headers.h"
+#include "server/api/endpoints.h"
+#include "server/api/message_filter.h"
+#include "server/api/messages.h"
+#include "server/loop/call.h"
+#include "server/queues/browser.h"
+#include "server/queues/loop_routes.h"
+
+// Looking at waiting messages, and moving, copying, returning or deleting some of them.
+
+namespace leveret::server {
+namespace {
+
+// A mistyped dry_run or filter must not be taken for a request to move everything.
+void refuse_other_keys(const JsonFields& json, std::initializer_list<std::string_view> known) {
+  for (const auto& [key, value] : json.all()) {
+    if (!config::has_word(known, key))
+      throw std::invalid_argument(
+          fmt::format("'{}' is not understood; expected {}", key, fmt::join(known, ", ")));
+  }
+}
+
+QueueRows readable_queue(Call& call) {
+  if (!call.may(call["vhost"], config::Access::kRead, "queue", call["name"]))
+    throw ApiError::not_authorised();
+  QueueRows rows(call.node, {call["vhost"], call["name"]});
+  require_found(!rows.empty());
+  if (rows.front().listed.exclusive_owner != ConnectionId())
+    throw std::invalid_argument(config::locked_error(call["name"], call["vhost"]).text);
+  return rows;
+}
+
+// The messages that a look shows, each with its position from 0, and whether more would match.
+struct Sighting {
+  std::deque<std::pair<std::uint64_t, queue::Entry>> shown;
+  bool more = false;
+};
+
+// Forwards from a position, or the last ones before it.
+Sighting look_through(QueueBrowser browser, const MessageFilter& filter, std::uint64_t count,
+                      std::uint64_t from, bool backwards) {
+  Sighting seen;
+  std::uint64_t position = 0;
+  std::uint64_t bytes = 0;
+  for (auto batch = browser.next(); !batch.empty(); batch = browser.next()) {
+    for (const queue::Entry& entry : batch) {
+      const bool before = position++ < from;
+      if (backwards && !before) return seen;
+      if (backwards != before || !filter.takes(entry)) continue;
+      while (!seen.shown.empty() && (seen.shown.size() >= count || bytes >= kMessagesBytesMax)) {
+        seen.more = true;
+        if (!backwards) return seen;
+        bytes -= seen.shown.front().second.message->footprint();
+        seen.shown.pop_front();
+      }
+      bytes += entry.message->footprint();
+      seen.shown.emplace_back(position - 1, entry);
+      if (seen.shown.size() == filter.most()) return seen;
+    }
+  }
+  return seen;
+}
+
+HttpResponse peek_messages(Call& call) {
+  const JsonFields& json = call.body();
+  refuse_other_keys(json, {"count", "position", "backwards", "filter", "encoding", "truncate"});
+  const PayloadFormat format(json);
+  const bool backwards = json.flag("backwards");
+  Sighting seen =
+      look_through({call.node.loops, readable_queue(call).front().listed.id},
+                   MessageFilter(json.object("filter")), json.count_or("count", 10, 1000),
+                   json.count_or("position", backwards ? UINT64_MAX : 0), backwards);
+  if (backwards) std::reverse(seen.shown.begin(), seen.shown.end());
+  return call.object([&](JsonWriter& out) {
+    out.field("more", seen.more).objects("messages", seen.shown, [&](const auto& one) {
+      const auto& [position, entry] = one;
+      out.field("id", entry.seq.value)
+          .field("position", position)
+          .field("age_ms", call.node.clock().now_ms() - entry.published_at);
+      out.field("exchange", entry.message->exchange())
+          .field("routing_key", entry.message->routing_key());
+      out.field("redelivered", entry.redelivered).field("delivery_count", entry.delivery_count);
+      format.write(out, entry.message->properties(), entry.message->body());
+    });
+  });
+}
+
+// Two moves out of one queue at once would each deliver the same messages.
+class SoleMover {
+ public:
+  explicit SoleMover(const QueueId& queue) : queue_(queue) {
+    const Lock lock(mutex_);
+    if (!busy_.insert(queue).second)
+      throw ApiError(409, "conflict", "messages are being moved out of this queue already");
+  }
+  SoleMover(const SoleMover&) = delete;
+  SoleMover& operator=(const SoleMover&) = delete;
+  ~SoleMover() {
+    const Lock lock(mutex_);
+    busy_.erase(queue_);
+  }
+
+ private:
+  static inline Mutex mutex_;
+  static inline std::set<QueueId> busy_ LV_GUARDED_BY(mutex_);
+  const QueueId queue_;
+};
+
+// One request to move, copy, redrive or remove. A message leaves its queue only when its copy is as
+// safe as a confirm would say, so a crash in between leaves one batch in both.
+class Relocation {
+ public:
+  explicit Relocation(Call& call)
+      : call_(call),
+        source_(readable_queue(call).front().listed.id),
+        browser_(call.node.loops, source_) {
+    refuse_other_keys(json_, {"destination", "count", "filter", "dry_run", "first_death"});
+    if (verb_ != "remove" && !call.may(call["vhost"], config::Access::kWrite, "exchange", ""))
+      throw ApiError::not_authorised();
+    if (verb_ == "move" || verb_ == "copy") {
+      named_ = json_.name("destination");
+      const Target& to = target(named_);
+      if (to.problem != nullptr)
+        throw std::invalid_argument("queue '" + named_ + "' " + to.problem);
+    }
+    if (verb_ != "remove" && !dry_run_) require_no_alarm(call.node);
+  }
+
+  HttpResponse run() {
+    std::optional<SoleMover> alone;
+    if (!dry_run_) alone.emplace(source_);
+    const MessageFilter filter(json_.object("filter"));
+    const std::uint64_t most = std::min(json_.count_or("count", UINT64_MAX), filter.most());
+    while (matched_ < most) {
+      const std::vector<queue::Entry> batch = browser_.next();
+      if (batch.empty()) break;
+      std::map<std::string, std::vector<queue::Entry>> by_target;
+      for (const queue::Entry& entry : batch) {
+        if (matched_ == most || !filter.takes(entry)) continue;
+        ++matched_;
+        by_target[verb_ == "redrive" ? std::string(death_of(entry).queue) : named_].push_back(
+            entry);
+      }
+      for (auto& [name, entries] : by_target) carry_out(name, entries);
+    }
+    return call_.object([this](JsonWriter& out) { write_result(out); });
+  }
+
+ private:
+  struct Target {
+    QueueId id;
+    std::uint64_t consumers = 0;
+    std::uint64_t matched = 0;
+    std::uint64_t done = 0;
+    const char* problem = nullptr;  // then its messages stay
+  };
+
+  RecordedDeath death_of(const queue::Entry& entry) const {
+    return find_death(*entry.message, json_.flag("first_death")).value_or(RecordedDeath());
+  }
+
+  Target& target(const std::string& name) {
+    const auto [at, is_new] = targets_.try_emplace(name);
+    Target& to = at->second;
+    if (!is_new) return to;
+    const QueueRows rows(call_.node, {call_["vhost"], name});
+    if (rows.empty() || rows.front().listed.settings.delays) {
+      to.problem = "does not exist";
+      return to;
+    }
+    to = {rows.front().listed.id, rows.front().state.depth.consumers};
+    if (to.id == source_) to.problem = "is where the messages are";
+    // A router would obey these messages in the name of whoever has published them.
+    call_on(call_.node.loops.at(to.id.loop), [&](Loop& home) {
+      const auto view = routes_of(home).find(call_["vhost"]);
+      if (view && view->routes->tables().is_control_queue(to.id))
+        to.problem = "is a router's control queue";
+    });
+    return to;
+  }
+
+  void carry_out(const std::string& name, std::vector<queue::Entry>& entries) {
+    if (verb_ == "remove") {
+      done_ += dry_run_ ? entries.size() : browser_.remove(entries);
+      return;
+    }
+    Target& to = target(name);
+    to.matched += entries.size();
+    if (to.problem == nullptr && !dry_run_) {
+      const Alarms::State alarms = alarm_state(call_.node);
+      if (alarms.memory_low || alarms.disk_low) to.problem = "takes nothing during an alarm";
+    }
+    if (to.problem != nullptr) return;
+    if (!dry_run_) send(to, entries);
+    to.done += entries.size();
+    done_ += entries.size();
+  }
+
+  // Leaves in `entries` those that have arrived.
+  void send(Target& to, std::vector<queue::Entry>& entries) {
+    constexpr std::size_t kBytesAtOnce = 4U << 20;
+    for (std::size_t at = 0; at < entries.size();) {
+      std::vector<queue::MessageRef> messages;
+      for (std::size_t bytes = 0; at + messages.size() < entries.size() && bytes < kBytesAtOnce;
+           bytes += messages.back()->footprint()) {
+        const queue::Entry& entry = entries[at + messages.size()];
+        const RecordedDeath death = death_of(entry);
+        messages.push_back(verb_ == "redrive"
+                               ? queue::rebuilt(*entry.message, {death.exchange, death.routing_key})
+                               : entry.message);
+      }
+      const std::size_t taken = put_into_queue(call_.node.loops, to.id, messages);
+      at += taken;
+      if (taken == messages.size()) continue;
+      to.problem = "is full";
+      entries.resize(at);
+    }
+    if (verb_ != "copy") also_consumed_ += entries.size() - browser_.remove(entries);
+  }
+
+  void write_result(JsonWriter& out) const {
+    out.field("dry_run", dry_run_)
+        .field("matched", matched_)
+        .field("done", done_)
+        .field("also_consumed", also_consumed_);
+    const QueueRows rows(call_.node, {call_["vhost"], call_["name"]});
+    out.field("messages_ready", rows.empty() ? 0 : rows.front().state.depth.ready);
+    out.objects("destinations", targets_, [&](const auto& one) {
+      const auto& [name, to] = one;
+      out.field("queue", name)
+          .field("matched", to.matched)
+          .field("done", to.done)
+          .field("consumers", to.consumers);
+      if (to.problem != nullptr)
+        out.field("problem", name.empty() ? "these are no dead letters"
+                                          : "queue '" + name + "' " + to.problem);
+    });
+  }
+
+  Call& call_;
+  const JsonFields& json_ = call_.body();
+  const std::string verb_ = call_.request.path.back();
+  const bool dry_run_ = json_.flag("dry_run") || call_.asks("dry_run");
+  const QueueId source_;
+  QueueBrowser browser_;
+  std::string named_;
+  std::map<std::string, Target> targets_;
+  std::uint64_t matched_ = 0;
+  std::uint64_t done_ = 0;
+  std::uint64_t also_consumed_ = 0;
+};
+
+HttpResponse relocate_messages(Call& call) {
+  return Relocation(call).run();
+}
+
+}  // namespace
+
+Endpoints browsing_endpoints() {
+  using enum Role;
+  return {
+      {"ASK", "queues/:vhost/:name/peek", kManagement, peek_messages},
+      {"POST", "queues/:vhost/:name/move", kManagement, relocate_messages},
+      {"POST", "queues/:vhost/:name/copy", kManagement, relocate_messages},
+      {"POST", "queues/:vhost/:name/redrive", kManagement, relocate_messages},
+      {"POST", "queues/:vhost/:name/remove", kManagement, relocate_messages},
+  };
+}
+
+}  // namespace leveret::server

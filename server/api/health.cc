@@ -1,0 +1,123 @@
+#include <cstdint>
+#include <map>
+#include <set>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+#include "server/api/endpoints.h"
+#include "server/loop/call.h"
+
+namespace leveret::server {
+namespace {
+
+// `failure`: null if all is well.
+HttpResponse health_verdict(
+    const char* failure, const Call::Write& more = [](JsonWriter&) {}) {
+  return HttpResponse(failure == nullptr ? 200 : 503, json_object([&](JsonWriter& out) {
+                        out.field("status", failure == nullptr ? "ok" : "failed");
+                        if (failure != nullptr) out.field("reason", failure);
+                        more(out);
+                      }));
+}
+
+// What RabbitMQ asks of the parts of a cluster holds for one broker when all of its loops turn.
+HttpResponse check_loops(Call& call) {
+  Loops& loops = call.node.loops;
+  for (std::uint16_t i = 0; i <= loops.count(); ++i) call_on(loops.at(i), [](Loop&) {});
+  return health_verdict(loops.stopping() ? "The broker is shutting down" : nullptr);
+}
+
+HttpResponse check_alarms(Call& call) {
+  const Alarms::State alarms = alarm_state(call.node);
+  std::vector<const char*> low;
+  if (alarms.memory_low) low.push_back("memory");
+  if (alarms.disk_low) low.push_back("disk");
+  if (low.empty()) return check_loops(call);
+  return health_verdict("There are alarms in effect on the node", [&](JsonWriter& out) {
+    out.objects("alarms", low, [&](const char* resource) {
+      out.field("node", call.node.name).field("resource", resource);
+    });
+  });
+}
+
+HttpResponse check_port(Call& call) {
+  const auto wanted = config::whole_number<std::uint16_t>(call["port"]);
+  if (!wanted) throw std::invalid_argument("Invalid port");
+  std::set<std::uint16_t> ports;
+  for (const Node::Port& port : call.node.ports) ports.insert(port.where.port);
+  if (ports.contains(*wanted))
+    return health_verdict(nullptr, [&](JsonWriter& out) { out.field("port", wanted); });
+  return health_verdict("No active listener", [&](JsonWriter& out) {
+    out.field("missing", wanted).field("ports", std::vector(ports.begin(), ports.end()));
+  });
+}
+
+HttpResponse check_protocols(Call& call) {
+  const config::Query aliases{{"amqp091", "amqp"},    {"amqp0-9-1", "amqp"},
+                              {"amqp0.9.1", "amqp"},  {"amqps", "amqp/ssl"},
+                              {"management", "http"}, {"prometheus", "http/prometheus"}};
+  std::set<std::string> protocols;
+  for (const Node::Port& port : call.node.ports) protocols.insert(port.protocol);
+  for (const std::string& wanted : config::split_words(call["protocols"], ",")) {
+    if (protocols.contains(config::value_or(aliases, wanted, wanted))) continue;
+    return health_verdict("No active listener", [&](JsonWriter& out) {
+      out.field("missing", wanted)
+          .field("protocols", std::vector(protocols.begin(), protocols.end()));
+    });
+  }
+  return health_verdict(nullptr,
+                        [&](JsonWriter& out) { out.field("protocol", call["protocols"]); });
+}
+
+HttpResponse check_certificates(Call& call) {
+  const std::map<std::string, std::int64_t> days{
+      {"days", 1}, {"weeks", 7}, {"months", 30}, {"years", 365}};
+  const auto count = config::whole_number<std::uint16_t>(call["count"]);
+  if (!count || !days.contains(call["unit"]))
+    throw std::invalid_argument("expected a number, and days, weeks, months or years");
+  const std::int64_t then =
+      call.node.clock().wall_ms() / 1000 + *count * days.at(call["unit"]) * 86400;
+  std::map<std::string, std::int64_t> ending = *call.node.certificate_expiries.get();
+  std::erase_if(ending, [then](const auto& entry) { return entry.second > then; });
+  if (ending.empty()) return health_verdict(nullptr);
+  return health_verdict("Certificates expiring", [&](JsonWriter& out) {
+    out.objects("expired", ending, [&](const auto& it) {
+      out.field("node", call.node.name).field("certfile", it.first).field("expires_at", it.second);
+    });
+  });
+}
+
+HttpResponse check_connection_limit(Call& call) {
+  const std::uint32_t most = call.node.settings.get()->limits.connection_max;
+  return most != 0 && session_states(call.node).size() >= most
+             ? health_verdict("The connection limit is reached")
+             : check_loops(call);
+}
+
+}  // namespace
+
+Endpoints health_endpoints() {
+  using enum Role;
+  return {
+      {"GET", "aliveness-test/:vhost", kManagement, check_alarms},
+      {"GET", "healthchecks/node/:node?", kManagement, check_alarms},
+      {"GET", "health/checks/alarms", kManagement, check_alarms},
+      {"GET", "health/checks/local-alarms", kManagement, check_alarms},
+      {"GET", "health/checks/port-listener/:port", kManagement, check_port},
+      {"GET", "health/checks/protocol-listener/:protocols", kManagement, check_protocols},
+      {"GET", "health/checks/certificate-expiration/:count/:unit", kManagement, check_certificates},
+      {"GET", "health/checks/below-node-connection-limit", kManagement, check_connection_limit},
+      {"GET", "health/checks/ready-to-serve-clients", kManagement, check_connection_limit},
+      {"GET", "health/checks/virtual-hosts", kManagement, check_loops},
+      {"GET", "health/checks/is-in-service", kManagement, check_loops},
+      {"GET", "health/checks/node-is-quorum-critical", kManagement, check_loops},
+      {"GET", "health/checks/node-is-mirror-sync-critical", kManagement, check_loops},
+      {"GET", "health/checks/metadata-store/initialized/:with?", kManagement, check_loops},
+      {"GET", "health/checks/reached-target-cluster-size", kManagement, check_loops},
+      {"GET", "health/checks/quorum-queues-without-elected-leaders/all-vhosts", kManagement,
+       check_loops},
+  };
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,172 @@
+#include <algorithm>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "server/api/connections.h"
+#include "server/api/endpoints.h"
+#include "server/api/lists.h"
+#include "server/api/policies.h"
+#include "server/api/rates.h"
+#include "server/api/shapes.h"
+
+namespace leveret::server {
+namespace {
+
+// The queues that a request names, and what is needed to write them.
+class QueueAnswer {
+ public:
+  explicit QueueAnswer(Call& call)
+      : call_(call), queues_(call.node, {call.part("vhost"), call.part("name")}) {
+    const auto has_client = [this](const QueueRow& row) {
+      return row.listed.exclusive_owner != ConnectionId() ||
+             (one_ && row.state.depth.consumers > 0);
+    };
+    if (with_stats_ && std::any_of(queues_.begin(), queues_.end(), has_client))
+      sessions_ = session_states(call.node);
+    for (const SessionState& session : sessions_) owners_.emplace(session.id, &session);
+  }
+
+  HttpResponse answer() {
+    Listing list(call_, Listing::Pages::kOnRequest);
+    for (const QueueRow& row : queues_) {
+      if (call_.sees(row.vhost()))
+        list.add([this, &row](JsonWriter& out) { write(out, row); }, row.name());
+    }
+    return list.answer(one_);
+  }
+
+ private:
+  void write(JsonWriter& out, const QueueRow& row) const {
+    const ListedQueue& queue = row.listed;
+    write_fields(out.field("vhost", row.vhost()), queue.definition);
+    out.field("type", queue.is_quorum() ? "quorum" : "classic")
+        .field("exclusive", queue.exclusive_owner != ConnectionId());
+    out.field("node", call_.node.name).field("state", "running");
+    write_policies(out, queue.policy);
+    if (queue.is_quorum()) {
+      const std::vector members{call_.node.name};
+      out.field("leader", call_.node.name).field("members", members).field("online", members);
+      if (queue.settings.delivery_limit) out.field("delivery_limit", queue.settings.delivery_limit);
+    }
+    if (with_stats_) {
+      write_state(out, row);
+    } else if (with_totals_) {
+      out.field("messages", row.state.messages())
+          .field("messages_ready", row.state.depth.ready)
+          .field("messages_unacknowledged", row.state.depth.unacked);
+    }
+    if (one_) write_details(out, row);
+  }
+
+  void write_state(JsonWriter& out, const QueueRow& row) const {
+    const QueueState& state = row.state;
+    const queue::QueueCounts& depth = state.depth;
+    const Trend trend = call_.history.of(row);
+    rates_.depths(out, trend);
+    rates_.message_stats(out, trend);
+    write_idle(out, trend);
+    out.field("messages_persistent", state.persistent).field("messages_paged_out", depth.paged);
+    out.field("messages_ram", state.messages() - depth.paged)
+        .field("messages_ready_ram", depth.ready - depth.paged);
+    out.field("messages_unacknowledged_ram", depth.unacked).field("message_bytes", state.bytes());
+    out.field("message_bytes_ready", depth.ready_bytes)
+        .field("message_bytes_unacknowledged", depth.unacked_bytes);
+    out.field("message_bytes_persistent", state.bytes_of(state.persistent));
+    out.field("message_bytes_ram", state.bytes() - state.bytes_of(depth.paged))
+        .field("message_bytes_paged_out", state.bytes_of(depth.paged));
+    if (depth.dead > 0) out.field("messages_dlx", depth.dead);
+    const double capacity = state.could_deliver ? 1 : 0;
+    out.field("consumers", depth.consumers)
+        .field("consumer_capacity", capacity)
+        .field("consumer_utilisation", capacity);
+    out.field("exclusive_consumer_tag", state.exclusive_tag)
+        .field("single_active_consumer_tag", state.active_tag);
+    out.field("head_message_timestamp", state.head_timestamp).field("memory", state.memory);
+    if (state.head_age_ms) out.field("head_message_age_ms", state.head_age_ms);
+    if (const auto owner = owners_.find(row.listed.exclusive_owner); owner != owners_.end()) {
+      out.object("owner_pid_details", [&] { write_address(out, *owner->second); });
+    }
+    if (!one_ && call_.request.path.back() != "detailed") return;
+    // Readers with strict types want what Erlang has to say.
+    out.field("reductions", 0).object("garbage_collection", [&] {
+      for (const char* key :
+           {"minor_gcs", "fullsweep_after", "min_heap_size", "min_bin_vheap_size", "max_heap_size"})
+        out.field(key, 0);
+    });
+  }
+
+  void write_details(JsonWriter& out, const QueueRow& row) const {
+    out.objects("consumer_details", consumer_rows(sessions_, queues_),
+                [&](const auto& one) { write_consumer(out, call_, one); });
+    out.field("incoming", kEmptyArray).field("deliveries", kEmptyArray);
+    write_settings(out, row.listed.policy, protocol::FieldTable(row.listed.definition.arguments));
+  }
+
+  Call& call_;
+  const bool one_ = call_.parts.contains("name");
+  const bool with_stats_ = !call_.asks("disable_stats");
+  const bool with_totals_ = call_.asks("enable_queue_totals");
+  const Rates rates_{call_};
+  const QueueRows queues_;
+  std::vector<SessionState> sessions_;
+  std::unordered_map<ConnectionId, const SessionState*> owners_;
+};
+
+HttpResponse get_queues(Call& call) {
+  return QueueAnswer(call).answer();
+}
+
+bool queue_exists(Call& call) {
+  return !QueueRows(call.node, {call["vhost"], call["name"]}).empty();
+}
+
+HttpResponse make_queue(Call& call) {
+  const std::string arguments = call.body().table("arguments");
+  protocol::QueueDeclare declare;
+  declare.queue = call["name"];
+  declare.durable = call.body().flag("durable");
+  declare.auto_delete = call.body().flag("auto_delete");
+  declare.arguments = protocol::FieldTable(arguments);
+  const bool is_new = !queue_exists(call);
+  call.with_channel([&](AmqpClient& channel) { channel.call(declare); });
+  return created_if(is_new);
+}
+
+// The header x-message-count says how many ready messages have gone.
+template <typename Ok>
+HttpResponse empty_queue(Call& call, const auto& method) {
+  require_found(queue_exists(call));
+  HttpResponse response;
+  call.with_channel([&](AmqpClient& channel) {
+    response.headers["x-message-count"] =
+        std::to_string(channel.call(method).template as<Ok>().value().message_count);
+  });
+  return response;
+}
+
+HttpResponse drop_queue(Call& call) {
+  return empty_queue<protocol::QueueDeleteOk>(
+      call, protocol::QueueDelete{0, call["name"], call.asks("if-unused"), call.asks("if-empty")});
+}
+
+HttpResponse purge_queue(Call& call) {
+  return empty_queue<protocol::QueuePurgeOk>(call, protocol::QueuePurge{0, call["name"]});
+}
+
+}  // namespace
+
+Endpoints queue_endpoints() {
+  using enum Role;
+  return {
+      {"GET", "queues/:vhost?/:name?", kManagement, get_queues},
+      {"GET", "queues/detailed", kManagement, get_queues},
+      {"PUT", "queues/:vhost/:name", kManagement, make_queue},
+      {"DELETE", "queues/:vhost/:name", kManagement, drop_queue},
+      {"DELETE", "queues/:vhost/:name/contents", kManagement, purge_queue},
+      // One node is in balance.
+      {"POST", "rebalance/queues", kAdministrator, [](Call&) { return HttpResponse(); }},
+  };
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,166 @@
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/amqp/session.h"
+#include "server/api/catalog_calls.h"
+#include "server/api/connections.h"
+#include "server/api/endpoints.h"
+
+// Users, their limits and their permissions.
+
+namespace leveret::server {
+namespace {
+
+using config::Catalog;
+
+HttpResponse list_users(Call& call, bool without_permissions) {
+  std::map<std::string, std::vector<std::string>> vhosts;
+  for (const auto& [key, permission] : call.catalog->permissions)
+    vhosts[permission.user].push_back(permission.vhost);
+  Listing list(call, Listing::Pages::kOnRequest);
+  for (const auto& entry : call.catalog->users) {
+    const config::UserDefinition& user = entry.second;
+    if (!selects(call, "user", user.name) || (without_permissions && vhosts.contains(user.name)))
+      continue;
+    const auto write = [&](JsonWriter& out) {
+      write_fields(out, user);
+      write_origin(out, call, &Catalog::users, user);
+      if (call.asks("explain"))
+        out.field("vhosts", vhosts[user.name]).field("has_password", !user.password_hash.empty());
+    };
+    list.add(write, user.name);
+  }
+  return list.answer(call.parts.contains("user"));
+}
+
+HttpResponse put_user(Call& call) {
+  const std::string_view hashing = call.node.settings.get()->auth.password_hashing;
+  return put_in_catalog(call, [&](Catalog& catalog) {
+    return catalog.users.put(read_user(catalog, call["user"], call.body(), hashing));
+  });
+}
+
+HttpResponse delete_users(Call& call) {
+  if (!call.part("user")) call.body().require("users");
+  const std::vector<std::string> names =
+      call.part("user") ? std::vector{call["user"]} : call.body().words("users");
+  std::set<std::string> gone;
+  change_in_catalog(call, [&](Catalog& catalog) {
+    for (const std::string& name : names) {
+      if (catalog.users.remove({name})) gone.insert(name);
+    }
+    return !gone.empty() || !call.part("user");
+  });
+  const auto is_theirs = [&gone](const Session& session) {
+    return session.is_own_user() && gone.contains(session.user());
+  };
+  close_sessions(
+      call.node, is_theirs,
+      gone.size() == 1 ? "user '" + *gone.begin() + "' is deleted" : "its user is deleted");
+  return HttpResponse();
+}
+
+HttpResponse authenticate_user(Call& call) {
+  Peer here;
+  here.is_loopback = true;
+  const Login login =
+      log_in(*call.node.users.get(), {call["user"], call.body().text("password")}, here);
+  return call.object(
+      [&](JsonWriter& out) { out.field("authenticated", login.identity.has_value()); });
+}
+
+HttpResponse who_am_i(Call& call) {
+  return call.object([&](JsonWriter& out) {
+    out.field("name", call.user.name).field("tags", call.user.tags);
+    out.field("is_internal_user", call.user.source == Identity::Source::kOwn);
+  });
+}
+
+template <auto kind>
+HttpResponse list_permissions(Call& call) {
+  if (call.part("user")) found(call.catalog->users.get({call["user"]}));
+  Listing list(call);
+  for (const auto& entry : (*call.catalog).*kind) {
+    const config::CatalogKey& key = entry.first;
+    if (!selects(call, "vhost", key[0]) || !selects(call, "user", key[1]) ||
+        !selects(call, "exchange", key[2]))
+      continue;
+    const auto write = [&](JsonWriter& out) {
+      write_fields(out.field("vhost", key[0]), entry.second);
+      write_origin(out, call, kind, entry.second);
+    };
+    list.add(write, key[0] + " " + key[1]);
+  }
+  const bool names_both = call.parts.size() >= 2;
+  require_found(!names_both || !list.empty());
+  return list.answer(names_both && call.request.path[1] == "permissions");
+}
+
+HttpResponse put_permission(Call& call) {
+  return put_in_catalog(call, [&](Catalog& catalog) {
+    return catalog.permissions.put(read_permission(catalog, call["in"], call["user"], call.body()));
+  });
+}
+
+HttpResponse put_topic_permission(Call& call) {
+  return put_in_catalog(call, [&](Catalog& catalog) {
+    auto& all = catalog.topic_permissions;
+    const auto first = all.lower_bound({call["in"], call["user"]});
+    const bool has_some = first != all.end() && first->second.vhost == call["in"] &&
+                          first->second.user == call["user"];
+    return all.put(read_topic_permission(catalog, call["in"], call["user"], call.body())) &&
+           !has_some;
+  });
+}
+
+template <auto kind>
+HttpResponse delete_permissions(Call& call) {
+  const auto is_named = [&](const auto& entry) {
+    return entry.first[0] == call["vhost"] && entry.first[1] == call["user"] &&
+           selects(call, "exchange", entry.first[2]);
+  };
+  return change_in_catalog(
+      call, [&](Catalog& catalog) { return std::erase_if(catalog.*kind, is_named) > 0; });
+}
+
+HttpResponse change_user_limit(Call& call) {
+  return change_limit(call, &Catalog::users, call["user"]);
+}
+
+}  // namespace
+
+Endpoints user_endpoints() {
+  constexpr Role kAdmin = Role::kAdministrator;
+  const auto permissions = list_permissions<&Catalog::permissions>;
+  const auto topic_permissions = list_permissions<&Catalog::topic_permissions>;
+  return {
+      {"GET", "whoami", Role::kManagement, who_am_i},
+      {"GET", "users/:user?", kAdmin, [](Call& call) { return list_users(call, false); }},
+      {"GET", "users/without-permissions", kAdmin,
+       [](Call& call) { return list_users(call, true); }},
+      {"PUT", "users/:user", kAdmin, put_user},
+      {"DELETE", "users/:user", kAdmin, delete_users},
+      {"POST", "users/bulk-delete", kAdmin, delete_users},
+      {"ASK", "users/:user/authenticate", kAdmin, authenticate_user},
+      {"GET", "user-limits/:user?", kAdmin,
+       [](Call& call) { return list_limits(call, call.catalog->users, "user"); }},
+      {"PUT", "user-limits/:user/:limit", kAdmin, change_user_limit},
+      {"DELETE", "user-limits/:user/:limit", kAdmin, change_user_limit},
+      {"GET", "permissions/:vhost?/:user", kAdmin, permissions},
+      {"GET", "users/:user/permissions", kAdmin, permissions},
+      {"GET", "vhosts/:vhost/permissions", kAdmin, permissions},
+      {"PUT", "permissions/:in/:user", kAdmin, put_permission},
+      {"DELETE", "permissions/:vhost/:user", kAdmin, delete_permissions<&Catalog::permissions>},
+      {"GET", "topic-permissions/:vhost?/:user/:exchange?", kAdmin, topic_permissions},
+      {"GET", "users/:user/topic-permissions", kAdmin, topic_permissions},
+      {"GET", "vhosts/:vhost/topic-permissions", kAdmin, topic_permissions},
+      {"PUT", "topic-permissions/:in/:user", kAdmin, put_topic_permission},
+      {"DELETE", "topic-permissions/:vhost/:user/:exchange?", kAdmin,
+       delete_permissions<&Catalog::topic_permissions>},
+  };
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,27 @@
+#pragma once
+
+#include <memory>
+#include <openssl/types.h>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace leveret::server {
+
+// A key that tokens are signed with. OpenSSL does the mathematics. Immutable.
+struct SigningKey {
+  std::string id = {};         // empty: it is tried for every token
+  std::string algorithm = {};  // empty: any that fits its type
+  std::shared_ptr<EVP_PKEY> key = {};
+  std::string secret = {};  // in place of `key`, for HS256, HS384 and HS512
+
+  // `used`: the token's "alg". RS, PS, ES and HS with 256, 384 or 512, and EdDSA are known.
+  bool has_signed(std::string_view used, std::string_view text, std::string signature) const;
+};
+
+// Reads a JWK set, or a public key or certificate in PEM. Keys of a set that are of another type or
+// use are passed over. Throws std::invalid_argument if none is left.
+std::vector<SigningKey> read_signing_keys(std::string_view text);
+
+}  // namespace leveret::server

@@ -1,0 +1,23 @@
+#include "server/credentials.h"
+
+#include "server/auth/token_issuer.h"
+
+namespace leveret::server {
+
+Credentials::Credentials(const config::Settings& settings, const Clock& clock) {
+  if (settings.tls) amqp = management = metrics = std::make_shared<TlsContext>(*settings.tls);
+  if (settings.management.tls) management = std::make_shared<TlsContext>(*settings.management.tls);
+  if (settings.metrics.tls) metrics = std::make_shared<TlsContext>(*settings.metrics.tls);
+  if (settings.auth.oauth2) issuer = std::make_shared<TokenIssuer>(*settings.auth.oauth2, clock);
+  if (settings.auth.http) service = std::make_shared<AuthService>(*settings.auth.http);
+}
+
+std::map<std::string, std::int64_t> Credentials::expiries() const {
+  std::map<std::string, std::int64_t> all;
+  for (const auto& context : {amqp, management, metrics}) {
+    if (context) all.insert(context->expiries().begin(), context->expiries().end());
+  }
+  return all;
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,32 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <stdexcept>
+#include <string>
+
+#include "config/settings.h"
+#include "protocol/base/clock.h"
+#include "server/auth/auth_service.h"
+#include "server/net/tls_context.h"
+
+namespace leveret::server {
+
+class TokenIssuer;
+
+// What is made of the certificates and keys that the settings name. It is read at start and on
+// every reload, all or nothing; connections keep what they began with. Null: it is not configured.
+struct Credentials {
+  // Throws std::runtime_error, which names the file.
+  Credentials(const config::Settings& settings, const Clock& clock);
+
+  // See TlsContext::expiries().
+  std::map<std::string, std::int64_t> expiries() const;
+
+  std::shared_ptr<const TlsContext> amqp, management, metrics;
+  std::shared_ptr<TokenIssuer> issuer;
+  std::shared_ptr<const AuthService> service;
+};
+
+}  // namespace leveret::server

@@ -1,0 +1,44 @@
+#include "server/http/client.h"
+
+#include <utility>
+
+#include "config/base64.h"
+#include "protocol/base/assert.h"
+#include "server/http/codec.h"
+
+namespace leveret::server {
+
+HttpResponse fetch(ClientStream& stream, HttpRequest request, std::uint64_t body_max) {
+  using State = HttpReader<HttpResponse>::State;
+  request.headers.emplace("host", "localhost");
+  request.headers["connection"] = "close";
+  write_head(request, stream.output());
+  stream.output().append(request.body);
+  HttpReader<HttpResponse> reader(body_max);
+  for (const ClientStream::Deadline until = stream.deadline();;) {
+    stream.receive(until);
+    const State state = reader.read(stream.input(), stream.ended());
+    if (state == State::kWhole) return std::move(reader.message());
+    if (state == State::kMalformed)
+      throw std::runtime_error("the answer is cut off, or is not HTTP");
+    if (state > State::kMalformed) throw std::runtime_error("the answer is too large");
+  }
+}
+
+HttpResponse fetch(const config::Url& url, const std::shared_ptr<const TlsContext>& tls,
+                   Patience patience, HttpRequest request, std::uint64_t body_max) {
+  const bool secure = url.scheme == "https";
+  LEVERET_ASSERT(tls || !secure);
+  const std::uint16_t usual = secure ? 443 : 80;
+  ClientStream stream(url.host, url.port == 0 ? usual : url.port, secure ? tls : nullptr, patience);
+  request.target.insert(0, url.path);
+  if (request.target.empty()) request.target += '/';
+  if (!url.query.empty()) request.target.append("?").append(config::encode_query(url.query));
+  request.headers["host"] = url.authority();
+  if (url.user)
+    request.headers["authorization"] =
+        "Basic " + config::encode_base64(*url.user + ":" + url.password);
+  return fetch(stream, std::move(request), body_max);
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "protocol/base/buffer.h"
+#include "server/http/message.h"
+
+// HTTP/1.1 on the wire. Boost.Beast reads it, and is known to this file alone.
+
+namespace leveret::server {
+
+inline constexpr std::uint32_t kHttpHeadMax = 32 * 1024;
+
+// Reads one HttpRequest or HttpResponse.
+template <typename Message>
+class HttpReader {
+ public:
+  explicit HttpReader(std::uint64_t body_max);
+  ~HttpReader();
+
+  enum class State : std::uint8_t {
+    kHead,
+    kBody,
+    kWhole,
+    kMalformed,
+    kHeadTooLarge,
+    kBodyTooLarge
+  };
+  // Consumes what belongs to the message. `ended`: no more bytes will come.
+  // REQUIRES: the last result was kHead or kBody.
+  State read(Buffer& input, bool ended = false);
+  Message& message() { return message_; }
+  // REQUIRES: kWhole.
+  bool keeps_alive() const;
+
+ private:
+  class Parser;
+
+  Message message_;
+  const std::unique_ptr<Parser> parser_;
+};
+
+// All but the body. A control character in a header's value becomes a space.
+void write_head(const HttpRequest& request, Buffer& out);
+void write_head(const HttpResponse& response, Buffer& out);
+
+}  // namespace leveret::server

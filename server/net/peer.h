@@ -1,0 +1,32 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+namespace leveret::server {
+
+struct TlsFacts {
+  std::string protocol;  // "tlsv1.3"
+  std::string cipher;
+  // Of the client's certificate, which has been verified; empty without one.
+  std::string subject, issuer, validity;
+  std::string login_name;
+};
+
+// The other end of a connection. It is complete once the first bytes were read.
+struct Peer {
+  std::string host;
+  std::uint16_t port = 0;
+  std::string own_host;
+  std::uint16_t own_port = 0;
+  bool is_loopback = false;
+  std::shared_ptr<const TlsFacts> tls;  // null: plain
+
+  // "127.0.0.1:40000 -> 127.0.0.1:5672", as RabbitMQ names connections.
+  std::string name() const {
+    return host + ":" + std::to_string(port) + " -> " + own_host + ":" + std::to_string(own_port);
+  }
+};
+
+}  // namespace leveret::server

@@ -1,0 +1,170 @@
+#include "server/net/tls_context.h"
+
+#include <algorithm>
+#include <ctime>
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+#include <system_error>
+
+namespace leveret::server {
+namespace {
+
+using LoginFrom = config::TlsSettings::LoginFrom;
+
+void require_tls(long result, const std::string& what) {
+  if (result != 1) throw std::runtime_error("TLS: cannot use " + what + ": " + take_tls_error());
+}
+
+std::time_t seconds_of(const ASN1_TIME* time) {
+  std::tm parts{};
+  ASN1_TIME_to_tm(time, &parts);
+  return timegm(&parts);
+}
+
+std::string name_text(const X509_NAME* name) {
+  const std::unique_ptr<BIO, decltype(&BIO_free)> out(BIO_new(BIO_s_mem()), BIO_free);
+  X509_NAME_print_ex(out.get(), name, 0, XN_FLAG_RFC2253 & ~ASN1_STRFLGS_ESC_MSB);
+  char* text = nullptr;
+  const long size = BIO_get_mem_data(out.get(), &text);
+  return {text, text + size};
+}
+
+std::string utf8_of(const ASN1_STRING* string) {
+  unsigned char* bytes = nullptr;
+  const int size = std::max(ASN1_STRING_to_UTF8(&bytes, string), 0);
+  std::string text(bytes, bytes + size);
+  OPENSSL_free(bytes);
+  return text;
+}
+
+std::string login_name_of(const X509* certificate, LoginFrom from) {
+  const X509_NAME* subject = X509_get_subject_name(certificate);
+  if (from == LoginFrom::kSubject) return name_text(subject);
+  if (from == LoginFrom::kCommonName) {
+    const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+    // Of several common names the authority may have checked only one.
+    if (at < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0) return "";
+    return utf8_of(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+  }
+  const std::unique_ptr<GENERAL_NAMES, decltype(&GENERAL_NAMES_free)> names(
+      static_cast<GENERAL_NAMES*>(
+          X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)),
+      GENERAL_NAMES_free);
+  const int type = from == LoginFrom::kDns     ? GEN_DNS
+                   : from == LoginFrom::kEmail ? GEN_EMAIL
+                                               : GEN_URI;
+  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
+    const GENERAL_NAME* name = sk_GENERAL_NAME_value(names.get(), i);
+    if (name->type == type) return utf8_of(name->d.ia5);
+  }
+  return "";
+}
+
+void ask_for_certificates(SSL_CTX* context, const config::TlsSettings& settings) {
+  using Clients = config::TlsSettings::Clients;
+  if (settings.client_certificates == Clients::kNone) return;
+  require_tls(SSL_CTX_load_verify_file(context, settings.ca_file.c_str()),
+              "the authorities in " + settings.ca_file);
+  SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(settings.ca_file.c_str()));
+  const bool required = settings.client_certificates == Clients::kRequired;
+  SSL_CTX_set_verify(context, SSL_VERIFY_PEER | (required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
+                     nullptr);
+}
+
+}  // namespace
+
+std::string take_tls_error() {
+  const unsigned long error = ERR_get_error();
+  ERR_clear_error();
+  if (ERR_SYSTEM_ERROR(error)) return std::generic_category().message(ERR_GET_REASON(error));
+  const char* reason = ERR_reason_error_string(error);
+  return reason == nullptr ? "" : reason;
+}
+
+SSL_CTX* TlsContext::add_context(const config::TlsSettings::Certificate& certificate) {
+  SSL_CTX* context = contexts_.emplace_back(SSL_CTX_new(TLS_method()), SSL_CTX_free).get();
+  require_tls(context != nullptr, "OpenSSL");
+  SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
+  // AMQP and HTTP know where their messages end. Without resumption, every connection has its
+  // certificate checked.
+  SSL_CTX_set_options(context,
+                      SSL_OP_IGNORE_UNEXPECTED_EOF | SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
+  SSL_CTX_set_num_tickets(context, 0);
+  SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+  if (certificate.file.empty()) return context;
+  // With a password, even an empty one, OpenSSL does not ask the terminal.
+  std::string password = certificate.key_password;
+  SSL_CTX_set_default_passwd_cb_userdata(context, password.data());
+  require_tls(SSL_CTX_use_certificate_chain_file(context, certificate.file.c_str()),
+              "the certificate in " + certificate.file);
+  require_tls(
+      SSL_CTX_use_PrivateKey_file(context, certificate.key_file.c_str(), SSL_FILETYPE_PEM) == 1 &&
+          SSL_CTX_check_private_key(context) == 1,
+      "the key in " + certificate.key_file);
+  SSL_CTX_set_default_passwd_cb_userdata(context, nullptr);
+  return context;
+}
+
+TlsContext::TlsContext(const config::TlsSettings& settings) : login_from_(settings.login_from) {
+  for (const auto& certificate : settings.certificates) {
+    SSL_CTX* context = add_context(certificate);
+    require_tls(!certificate.file.empty(), "a certificate without a file");
+    expiries_[certificate.file] = seconds_of(X509_get0_notAfter(SSL_CTX_get0_certificate(context)));
+    if (settings.only_1_3) SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
+    if (settings.kernel) SSL_CTX_set_options(context, SSL_OP_ENABLE_KTLS);
+    SSL_CTX_set_dh_auto(context, 1);
+    require_tls(SSL_CTX_set_cipher_list(context, settings.ciphers.c_str()),
+                "the ciphers " + settings.ciphers);
+    if (!settings.cipher_suites.empty()) {
+      require_tls(SSL_CTX_set_ciphersuites(context, settings.cipher_suites.c_str()),
+                  "the cipher suites " + settings.cipher_suites);
+    }
+    ask_for_certificates(context, settings);
+  }
+  SSL_CTX_set_tlsext_servername_callback(native(), choose_by_name);
+  SSL_CTX_set_tlsext_servername_arg(native(), this);
+}
+
+TlsContext::TlsContext(const TlsClientSettings& settings) {
+  SSL_CTX* context = add_context(settings.certificate);
+  if (!settings.verify) return;
+  SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
+  if (settings.ca_file.empty()) {
+    SSL_CTX_set_default_verify_paths(context);
+  } else {
+    require_tls(SSL_CTX_load_verify_file(context, settings.ca_file.c_str()),
+                "the authorities in " + settings.ca_file);
+  }
+}
+
+int TlsContext::choose_by_name(SSL* connection, int* /*alert*/, void* self) {
+  const char* name = SSL_get_servername(connection, TLSEXT_NAMETYPE_host_name);
+  if (name == nullptr) return SSL_TLSEXT_ERR_NOACK;
+  for (const auto& context : static_cast<const TlsContext*>(self)->contexts_) {
+    if (X509_check_host(SSL_CTX_get0_certificate(context.get()), name, 0, 0, nullptr) != 1)
+      continue;
+    SSL_set_SSL_CTX(connection, context.get());
+    return SSL_TLSEXT_ERR_OK;
+  }
+  return SSL_TLSEXT_ERR_NOACK;
+}
+
+TlsFacts TlsContext::facts_of(const SSL* connection) const {
+  TlsFacts facts;
+  facts.protocol = SSL_version(connection) == TLS1_3_VERSION ? "tlsv1.3" : "tlsv1.2";
+  facts.cipher = SSL_get_cipher_name(connection);
+  const X509* certificate = SSL_get0_peer_certificate(connection);
+  if (certificate == nullptr || SSL_get_verify_result(connection) != X509_V_OK) return facts;
+  facts.subject = name_text(X509_get_subject_name(certificate));
+  facts.issuer = name_text(X509_get_issuer_name(certificate));
+  facts.validity = fmt::format("{:%FT%TZ} - {:%FT%TZ}",
+                               fmt::gmtime(seconds_of(X509_get0_notBefore(certificate))),
+                               fmt::gmtime(seconds_of(X509_get0_notAfter(certificate))));
+  facts.login_name = login_name_of(certificate, login_from_);
+  return facts;
+}
+
+}  // namespace leveret::server

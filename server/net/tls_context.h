@@ -1,0 +1,50 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <openssl/types.h>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+#include "config/access_settings.h"
+#include "server/net/peer.h"
+
+namespace leveret::server {
+
+// What the broker trusts and shows when it is the client.
+struct TlsClientSettings {
+  std::string ca_file = {};                           // empty: the system's
+  config::TlsSettings::Certificate certificate = {};  // without a file: none
+  bool verify = true;
+};
+
+// Certificates, keys and rules, as they were when it was made. Immutable; any thread. The
+// constructors throw std::runtime_error, which names the file.
+class TlsContext {
+ public:
+  explicit TlsContext(const config::TlsSettings& settings);
+  explicit TlsContext(const TlsClientSettings& settings);
+  TlsContext(const TlsContext&) = delete;
+  TlsContext& operator=(const TlsContext&) = delete;
+
+  SSL_CTX* native() const { return contexts_.front().get(); }
+  // REQUIRES: the handshake is over.
+  TlsFacts facts_of(const SSL* connection) const;
+  // The files of a server's certificates, and when each ends, in seconds since 1970.
+  const std::map<std::string, std::int64_t>& expiries() const { return expiries_; }
+
+ private:
+  SSL_CTX* add_context(const config::TlsSettings::Certificate& certificate);
+  static int choose_by_name(SSL* connection, int* alert, void* self);
+
+  std::vector<std::shared_ptr<SSL_CTX>> contexts_;  // one a certificate
+  std::map<std::string, std::int64_t> expiries_;
+  config::TlsSettings::LoginFrom login_from_ = {};
+};
+
+// Takes this thread's errors from OpenSSL, and returns the first in words.
+std::string take_tls_error();
+
+}  // namespace leveret::server

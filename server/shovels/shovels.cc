@@ -1,0 +1,84 @@
+#include "server/shovels/shovels.h"
+
+#include <algorithm>
+
+#include "server/process/log_area.h"
+
+namespace leveret::server {
+
+void Shovels::set_running(bool running) {
+  {
+    const Lock lock(mutex_);
+    running_ = running;
+  }
+  follow();
+}
+
+void Shovels::follow() {
+  const Lock lock(mutex_);
+  const auto catalog = registry_.in_force();
+  for (auto at = shovels_.begin(); at != shovels_.end();) {
+    const config::ParameterDefinition* wanted = catalog->parameters.get(at->first);
+    const bool stays = running_ && wanted != nullptr && *wanted == at->second->definition();
+    if (!stays) retire(at->second);
+    at = stays ? std::next(at) : shovels_.erase(at);
+  }
+  if (running_) start_missing(*catalog);
+}
+
+void Shovels::start_missing(const config::Catalog& catalog) {
+  for (const auto& [key, parameter] : catalog.parameters) {
+    if (parameter.component != config::ParameterDefinition::kShovel || shovels_.contains(key))
+      continue;
+    try {
+      shovels_.emplace(
+          key, std::make_shared<Shovel>(loops_, parameter,
+                                        std::bind_front(&Shovels::forget, this, parameter)));
+    } catch (const std::exception& error) {
+      log_of(LogArea::kShovel).error("shovel '{}' cannot start: {}", parameter.name, error.what());
+    }
+  }
+}
+
+void Shovels::retire(const std::shared_ptr<Shovel>& shovel) {
+  std::erase_if(ending_, std::mem_fn(&Shovel::has_ended));
+  shovel->stop();
+  ending_.push_back(shovel);
+}
+
+void Shovels::forget(const config::ParameterDefinition& done) {
+  try {
+    registry_.change([&done](config::Catalog& catalog) {
+      std::erase_if(catalog.parameters,
+                    [&done](const auto& entry) { return entry.second == done; });
+    });
+  } catch (const std::exception& error) {
+    log_of(LogArea::kShovel)
+        .warn("shovel '{}' is done, and will run again with the next start: {}", done.name,
+              error.what());
+  }
+}
+
+bool Shovels::restart(const std::string& vhost, const std::string& name) {
+  const Lock lock(mutex_);
+  const auto taken = shovels_.extract({vhost, config::ParameterDefinition::kShovel, name});
+  if (!taken) return false;
+  retire(taken.mapped());
+  start_missing(*registry_.in_force());
+  return true;
+}
+
+bool Shovels::any_ending() {
+  const Lock lock(mutex_);
+  return !std::all_of(ending_.begin(), ending_.end(), std::mem_fn(&Shovel::has_ended));
+}
+
+std::vector<std::shared_ptr<const Shovel>> Shovels::list() {
+  const Lock lock(mutex_);
+  std::vector<std::shared_ptr<const Shovel>> all;
+  all.reserve(shovels_.size());
+  for (const auto& [key, shovel] : shovels_) all.push_back(shovel);
+  return all;
+}
+
+}  // namespace leveret::server

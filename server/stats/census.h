@@ -1,0 +1,98 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "server/amqp/session_state.h"
+#include "server/amqp/session_tally.h"
+#include "server/stats/node.h"
+#include "server/vhosts/listing.h"
+
+// The state of the broker right now, for a thread that may block. The loops are asked for a few
+// hundred objects at a time, and serve their clients in between.
+
+namespace leveret::server {
+
+struct QueueRow {
+  const ListedQueue& listed;
+  QueueState state = {};
+
+  const std::string& name() const { return listed.definition.name; }
+  const std::string& vhost() const { return listed.definition.vhost; }
+};
+
+// Sorted by vhost and name.
+class QueueRows : public std::vector<QueueRow> {
+ public:
+  QueueRows(Node& node, const Selection& which);
+  QueueRows(QueueRows&&) = default;
+
+  std::unordered_map<QueueId, const QueueRow*> by_id() const;
+
+ private:
+  std::vector<ListedQueue> listed_;
+};
+
+// The open ones, by name. One that is moving between loops all the while may be missing.
+std::vector<SessionState> session_states(Node& node);
+// By vhost and name. Their counts are as of the last session_states().
+std::vector<ListedExchange> exchange_rows(Node& node, const Selection& which);
+// By vhost, source and destination.
+std::vector<ListedBinding> binding_rows(Node& node, const Selection& which,
+                                        BindingEnd end = BindingEnd::kSource);
+Alarms::State alarm_state(Node& node);
+
+struct ConsumerRow {
+  const SessionState* session;
+  const ChannelState* channel;
+  const ConsumerState* consumer;
+  const QueueRow* queue;
+
+  bool is_active() const {
+    return !queue->state.active_tag ||
+           queue->state.unacked_by_consumer.front().first == consumer->id;
+  }
+  std::uint32_t unacked() const;
+};
+// Those of these sessions on these queues.
+std::vector<ConsumerRow> consumer_rows(const std::vector<SessionState>& sessions,
+                                       const QueueRows& queues);
+
+// The sums of the process, as of the last QueueRows and session_states().
+struct NodeState {
+  explicit NodeState(Node& node);
+  std::uint64_t connections() const {
+    return counts[NodeCount::kConnectionCreated] -
+           std::min(counts[NodeCount::kConnectionCreated], counts[NodeCount::kConnectionClosed]);
+  }
+
+  Counts counts;  // NodeCounts
+  Alarms::State alarms;
+  std::uint64_t descriptors_max = 0;
+  std::uint64_t message_memory = 0;  // bytes
+  SessionTotals sessions;
+  TotalsByType queues;
+  TimeHistogram confirm_times;
+  TimeHistogram sync_times;
+};
+
+// Everything.
+struct Census {
+  explicit Census(Node& of)
+      : sessions(session_states(of)), queues(of, {}), exchanges(exchange_rows(of, {})), node(of) {}
+
+  // Since the start.
+  Counts total() const;
+  // Of the exchanges, queues and connections that each has now.
+  std::map<std::string, Counts> by_vhost() const;
+
+  std::vector<SessionState> sessions;
+  QueueRows queues;
+  std::vector<ListedExchange> exchanges;
+  NodeState node;
+};
+
+}  // namespace leveret::server
