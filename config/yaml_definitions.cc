@@ -375,7 +375,7 @@ void DefinitionsReader::read_shovels() {
     try {
       read_shovel(shovel);
     } catch (const std::invalid_argument& error) {
-      value.fail(error.what());
+      value.fail("shovel '" + shovel.name + "': " + error.what());
     }
     if (!seen.emplace(shovel.vhost, shovel.name).second)
       fail_duplicate(item, "shovel '" + shovel.name + "'");

@@ -7,7 +7,7 @@
 namespace leveret::config::rule {
 namespace {
 
-using Kind = Token::Kind;
+using TokenKind = Token::Kind;
 
 bool is_digit(char c) {
   return c >= '0' && c <= '9';
@@ -30,7 +30,7 @@ Token word(std::string_view rest) {
   while (size < rest.size() && (is_digit(rest[size]) || begins_with_letter(rest.substr(size)))) {
     ++size;
   }
-  return {Kind::kWord, rest.substr(0, size)};
+  return {TokenKind::kWord, rest.substr(0, size)};
 }
 
 // With any letters that cling to it, so that the parser refuses 10k as a whole.
@@ -43,7 +43,7 @@ Token number(std::string_view rest) {
       break;
     }
   }
-  return {Kind::kNumber, rest.substr(0, size)};
+  return {TokenKind::kNumber, rest.substr(0, size)};
 }
 
 Token quoted(std::string_view rest) {
@@ -51,22 +51,22 @@ Token quoted(std::string_view rest) {
   for (std::size_t at = rest.find(quote, 1); at != std::string_view::npos;
        at = rest.find(quote, at + 2)) {
     if (rest.substr(at + 1).starts_with(quote)) continue;
-    return {quote == '"' ? Kind::kQuotedName : Kind::kText, rest.substr(0, at + 1)};
+    return {quote == '"' ? TokenKind::kQuotedName : TokenKind::kText, rest.substr(0, at + 1)};
   }
-  return {Kind::kUnclosed, rest};
+  return {TokenKind::kUnclosed, rest};
 }
 
 Token first_token(std::string_view rest) {
-  if (rest.empty()) return {Kind::kEnd, rest};
+  if (rest.empty()) return {TokenKind::kEnd, rest};
   if (begins_with_letter(rest)) return word(rest);
   if (is_digit(rest[0]) || (rest[0] == '.' && rest.size() > 1 && is_digit(rest[1]))) {
     return number(rest);
   }
   if (rest[0] == '\'' || rest[0] == '"') return quoted(rest);
   for (const std::string_view pair : {"<>", "<=", ">=", "!="}) {
-    if (rest.starts_with(pair)) return {Kind::kSymbol, rest.substr(0, 2)};
+    if (rest.starts_with(pair)) return {TokenKind::kSymbol, rest.substr(0, 2)};
   }
-  return {Kind::kSymbol, rest.substr(0, character_size(rest))};
+  return {TokenKind::kSymbol, rest.substr(0, character_size(rest))};
 }
 
 }  // namespace

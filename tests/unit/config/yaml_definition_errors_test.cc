@@ -52,7 +52,7 @@ TEST(YamlDefinitionErrors, MistakesInUsersAreRefusedWithTheirPlace) {
        "got 3"},
       {"users: [{name: u, password_hash: '', hashing_algorithm: sha1}]",
        "f:1:57: users[0].hashing_algorithm: got 'sha1'; expected rabbit_password_hashing_sha256, "
-       "rabbit_password_hashing_sha512 or rabbit_password_hashing_md5"},
+       "rabbit_password_hashing_sha512, rabbit_password_hashing_md5 or leveret_pbkdf2_sha512"},
       {"users: [{name: u, password: p, hashing_algorithm: rabbit_password_hashing_md5}]",
        "f:1:51: users[0].hashing_algorithm: stands without password_hash; expected both or none"},
       {"users: [{name: u, password: p}, {name: u, password: q}]",
