@@ -13,8 +13,8 @@ COPY exchange exchange
 COPY queue queue
 COPY server server
 RUN cmake --preset release -DLEVERET_TESTS=OFF && \
-    cmake --build build/release --target leveret --parallel "$(nproc)" && \
-    strip --strip-unneeded build/release/server/leveret
+    cmake --build build/release --target leveret leveretctl --parallel "$(nproc)" && \
+    strip --strip-unneeded build/release/server/leveret{,ctl}
 
 FROM debian:bookworm-slim
 RUN apt-get update -qq && \
@@ -27,7 +27,7 @@ RUN apt-get update -qq && \
     install -d /etc/leveret && \
     install -d -o leveret -g leveret -m 0750 /var/lib/leveret
 COPY docker/entrypoint.sh /usr/local/bin/leveret-entrypoint
-COPY --from=build /src/build/release/server/leveret /usr/local/bin/leveret
+COPY --from=build /src/build/release/server/leveret /src/build/release/server/leveretctl /usr/local/bin/
 # A library that is missing from the list above shows here, and not when the container starts.
 RUN chmod 0755 /usr/local/bin/leveret-entrypoint && leveret --version
 USER leveret

@@ -11,6 +11,6 @@ install_missing "${build_packages[@]}"
 build=build/server
 {
   cmake --preset release -B "$build" -DLEVERET_TESTS=OFF
-  cmake --build "$build" --target leveret -j "$(nproc)"
+  cmake --build "$build" --target leveret leveretctl -j "$(nproc)"
 } >&2
 exec "$build/server/leveret" "$@"

@@ -52,6 +52,7 @@ HttpResponse get_bindings(Call& call) {
       write_fields(out.field("vhost", binding.vhost), binding);
       out.field("properties_key", properties_key(binding));
       if (!call.asks("explain")) return;
+      out.field("source_type", "exchange");
       out.field("may_unbind",
                 !binding.source.empty() &&
                     call.may(binding.vhost, config::Access::kRead, "exchange", binding.source) &&

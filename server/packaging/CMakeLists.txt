@@ -1,6 +1,6 @@
 # What `cmake --install` puts where, and the Debian package with the same files.
 
-install(TARGETS leveret RUNTIME DESTINATION bin)
+install(TARGETS leveret leveretctl RUNTIME DESTINATION bin)
 # The name that Debian wants.
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/leveret RENAME copyright)
 install(FILES ${PROJECT_SOURCE_DIR}/config/leveret.example.yaml

@@ -1,0 +1,65 @@
+#pragma once
+
+#include <chrono>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <sysexits.h>
+#include <vector>
+
+#include "server/http/client.h"
+#include "server/json/fields.h"
+#include "server/json/writer.h"
+
+namespace leveret::ctl {
+
+using server::JsonFields;
+using server::JsonWriter;
+using Rows = std::vector<JsonFields>;
+
+// Ends the program with one of rabbitmqctl's exit codes.
+struct Failure : std::runtime_error {
+  Failure(int exit_code, const std::string& text) : std::runtime_error(text), code(exit_code) {}
+
+  int code;
+};
+
+// One command line, and the way to its broker. All of it throws Failure.
+class Invocation {
+ public:
+  // Options may stand anywhere before "--".
+  explicit Invocation(const std::vector<std::string>& arguments);
+
+  bool has(const char* name) const { return options_.contains(name); }
+  std::string option(const char* name, std::string_view otherwise = "") const {
+    return config::value_or(options_, name, otherwise);
+  }
+  std::chrono::seconds timeout() const;
+  // Replaces {v} by the vhost and {1}, {2}... by the words; in a path they are percent-encoded.
+  std::string fill(std::string_view pattern, bool is_path = false) const;
+  // Prints a line that --quiet and the formats for programs leave out.
+  void announce(std::string_view pattern) const;
+
+  // `path`: a pattern for fill(), below /api.
+  server::HttpResponse send(const char* method, std::string_view path,
+                            const std::string& body = "") const;
+  // As send(), and any error is a Failure; 404 one with the code `missing`.
+  server::HttpResponse ask(const char* method, std::string_view path, const std::string& body = "",
+                           int missing = EX_UNAVAILABLE) const;
+  JsonFields get(std::string_view path, int missing = EX_UNAVAILABLE) const {
+    return JsonFields::parse(ask("GET", path, "", missing).body);
+  }
+  Rows list(std::string_view path, int missing = EX_UNAVAILABLE) const {
+    return JsonFields::parse("{\"rows\":" + ask("GET", path, "", missing).body + "}")
+        .objects("rows");
+  }
+
+  std::vector<std::string> words;  // the command, and its arguments
+
+ private:
+  std::string data_directory() const;
+
+  config::Query options_;
+};
+
+}  // namespace leveret::ctl
