@@ -18,7 +18,7 @@ namespace leveret::server {
 namespace {
 
 std::string control_file(const std::string& data_dir) {
-  return data_dir + "/control";
+  return data_dir + "/control.lock";
 }
 
 std::string random_word() {

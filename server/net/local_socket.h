@@ -4,7 +4,7 @@
 #include <string>
 
 // How leveretctl reaches a broker of this host without a password. The broker listens on an
-// abstract Unix socket, and writes its name and a key to the file `control` in the data directory:
+// abstract Unix socket, and writes its name and a key to `control.lock` in the data directory:
 // whoever may read the data may manage the broker. Unlike a socket in that directory, this has no
 // limit on the length of the path and does not trouble programs that copy the data.
 
