@@ -7,6 +7,7 @@
 #include <sys/resource.h>
 #include <sys/socket.h>
 
+#include "protocol/base/thread.h"
 #include "server/json/writer.h"
 #include "server/process/log_area.h"
 
@@ -47,11 +48,11 @@ HttpServer::HttpServer(const Clock& clock, std::size_t budget) : loops_(0, clock
 
 HttpServer::~HttpServer() {
   loop_.stop();
-  loop_.join();
+  if (thread_.joinable()) thread_.join();
 }
 
 void HttpServer::accept(std::unique_ptr<Transport> transport, HttpService& service) {
-  if (!std::exchange(started_, true)) loop_.start("http");
+  if (!thread_.joinable()) thread_ = start_thread("http", [this] { loop_.run(); });
   loop_.post([this, shared = std::shared_ptr(std::move(transport)), &service](Loop&) {
     add(shared, service);
   });

@@ -6,6 +6,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <thread>
 #include <unordered_map>
 #include <utility>
 
@@ -75,7 +76,7 @@ class HttpServer {
   Loop& loop_ = loops_.control();
   SocketEvents events_;
   const std::size_t budget_;
-  bool started_ = false;  // of the thread that accepts
+  std::thread thread_;  // runs loop_
   std::uint64_t last_id_ = 0;
   std::size_t held_ = 0;
   std::unordered_map<ConnectionId, Connection> connections_;
