@@ -1,16 +1,15 @@
 #include <cstdint>
 #include <fmt/format.h>
-#include <fstream>
 #include <functional>
 #include <iostream>
-#include <sstream>
 #include <string>
 #include <string_view>
-#include <sys/stat.h>
 #include <vector>
 
+#include "config/password.h"
 #include "config/words.h"
 #include "server/ctl/commands.h"
+#include "server/ctl/files.h"
 
 namespace leveret::ctl {
 namespace {
@@ -40,12 +39,14 @@ void add_user(Call call) {
     throw Failure(EX_SOFTWARE, call.fill(R"(User "{1}" already exists)"));
   put_json(call, "users/{1}",
            [&](JsonWriter& out) { out.field("password", password_of(call)).field("tags", ""); });
+  call.announce("Done. The user can enter no vhost until set_permissions allows it.");
 }
 
 void change_password(Call call) {
   const JsonFields user = call.get("users/{1}", EX_NOUSER);
   put_json(call, "users/{1}", [&](JsonWriter& out) {
-    out.field("password", password_of(call)).field("tags", user.words("tags"));
+    out.field("password", call.words[0] == "clear_password" ? "" : password_of(call))
+        .field("tags", user.words("tags"));
   });
 }
 
@@ -101,9 +102,30 @@ void set_policy(Call call) {
 std::function<void(Call)> parameter_setter(const char* path) {
   return [=](Call call) {
     put_json(call, path, [&](JsonWriter& out) {
-      out.field("value", JsonFields::parse(call.words.back()).all());
+      out.field("value",
+                JsonFields::parse("{\"value\":" + call.words.back() + "}").require("value"));
     });
   };
+}
+
+void set_user_limits(Call call) {
+  const JsonFields limits = JsonFields::parse(call.words[2]);
+  call.get("users/{1}", EX_NOUSER);
+  for (const auto& limit : limits.all()) {
+    put_json(call, "user-limits/{1}/" + config::percent_encode(limit.name),
+             [&](JsonWriter& out) { out.field("value", limit.value); });
+  }
+}
+
+void set_cluster_name(Call call) {
+  put_json(call, "cluster-name", [&](JsonWriter& out) { out.field("name", call.words[1]); });
+}
+
+void close_all_connections(Call call) {
+  if (!call.has("global")) return deleter("vhosts/{v}/connections?reason={1}")(call);
+  for (const JsonFields& vhost : call.list("vhosts?disable_stats=true"))
+    call.ask("DELETE",
+             "vhosts/" + config::percent_encode(vhost.text("name")) + "/connections?reason={1}");
 }
 
 void delete_queue(Call call) {
@@ -117,18 +139,13 @@ void export_definitions(Call call) {
   const std::string text = call.ask("GET", "definitions").body;
   if (call.words[1] == "-") return fmt::print("{}\n", text);
   call.announce(R"(Exporting definitions in JSON to a file at "{1}")");
-  // The file has the hashes of passwords.
-  ::umask(S_IRWXG | S_IRWXO);
-  if (!(std::ofstream(call.words[1]) << text).flush())
-    throw Failure(EX_DATAERR, "cannot write " + call.words[1]);
+  write_private_file(call.words[1], text);
 }
 
 void import_definitions(Call call) {
-  const std::string path = call.words.size() > 1 ? call.words[1] : "/dev/stdin";
-  std::ostringstream text;
-  if (!(text << std::ifstream(path).rdbuf())) throw Failure(EX_DATAERR, "cannot read " + path);
+  const std::string text = read_file(call.words.size() > 1 ? call.words[1] : "-");
   const JsonFields report =
-      JsonFields::parse(call.ask("POST", "definitions?report=true", text.str()).body);
+      JsonFields::parse(call.ask("POST", "definitions?report=true", text).body);
   for (const JsonFields& item : report.objects("objects")) {
     if (!item.text("remark").empty())
       fmt::print(stderr, "{}: {}\n", cell_text(item, "object"), cell_text(item, "remark"));
@@ -148,7 +165,7 @@ Commands change_commands() {
       {"add_user USER [PASSWORD]", R"(Adding user "{1}")", add_user},
       {"change_password USER [PASSWORD]", R"(Changing password for user "{1}")", change_password},
       {"authenticate_user USER [PASSWORD]", R"(Authenticating user "{1}")", authenticate_user},
-      {"set_user_tags USER [TAG...]", R"(Setting tags for user "{1}")", set_user_tags},
+      {"set_user_tags USER [TAG...]", R"(Setting tags for user "{1}" to [{*}])", set_user_tags},
       {"delete_user USER", R"(Deleting user "{1}")", deleter("users/{1}", EX_NOUSER)},
       {"set_permissions USER CONFIGURE WRITE READ",
        R"(Setting permissions for user "{1}" in vhost "{v}")", set_permissions},
@@ -156,12 +173,24 @@ Commands change_commands() {
        R"(Setting topic permissions for user "{1}" in vhost "{v}")", set_permissions},
       {"clear_permissions USER", R"(Clearing permissions for user "{1}" in vhost "{v}")",
        deleter("permissions/{v}/{1}")},
+      {"clear_topic_permissions USER",
+       R"(Clearing topic permissions for user "{1}" in vhost "{v}")",
+       deleter("topic-permissions/{v}/{1}")},
+      {"clear_password USER", R"(Clearing password for user "{1}")", change_password},
+      {"hash_password PASSWORD", "",
+       [](Call call) { fmt::print("{}\n", config::hash_password(call.words[1])); }},
+      {"set_user_limits USER JSON", R"(Setting limits for user "{1}")", set_user_limits},
+      {"clear_user_limits USER LIMIT", R"(Clearing {2} for user "{1}")",
+       deleter("user-limits/{1}/{2}", EX_NOUSER)},
+      {"clear_vhost_limits", R"(Clearing limits for vhost "{v}")",
+       deleter("parameters/vhost-limits/{v}/limits")},
       {"add_vhost VHOST", R"(Adding vhost "{1}")", add_vhost},
       {"delete_vhost VHOST", R"(Deleting vhost "{1}")", deleter("vhosts/{1}", EX_DATAERR)},
       {"set_vhost_limits JSON", R"(Setting limits for vhost "{v}")",
        parameter_setter("parameters/vhost-limits/{v}/limits")},
       {"set_policy NAME PATTERN JSON",
-       R"(Setting policy "{1}" for pattern "{2}" to "{3}" for vhost "{v}")", set_policy},
+       R"(Setting policy "{1}" for pattern "{2}" to "{3}" with priority "{p}" for vhost "{v}")",
+       set_policy},
       {"set_operator_policy NAME PATTERN JSON", R"(Setting operator policy "{1}" for vhost "{v}")",
        set_policy},
       {"clear_policy NAME", R"(Clearing policy "{1}" on vhost "{v}")", deleter("policies/{v}/{1}")},
@@ -171,6 +200,18 @@ Commands change_commands() {
        parameter_setter("parameters/{1}/{v}/{2}")},
       {"clear_parameter COMPONENT NAME", R"(Clearing runtime parameter "{2}")",
        deleter("parameters/{1}/{v}/{2}")},
+      {"set_global_parameter NAME JSON", R"(Setting global runtime parameter "{1}")",
+       parameter_setter("global-parameters/{1}")},
+      {"clear_global_parameter NAME", R"(Clearing global runtime parameter "{1}")",
+       deleter("global-parameters/{1}")},
+      {"set_cluster_name NAME", "Setting cluster name to {1}", set_cluster_name},
+      {"enable_feature_flag NAME", R"(Enabling feature flag "{1}")",
+       [](Call call) { call.ask("PUT", "feature-flags/{1}/enable"); }},
+      {"restart_shovel NAME", "Restarting shovel {1}", deleter("shovels/vhost/{v}/{1}/restart")},
+      {"delete_shovel NAME", "Deleting shovel {1}", deleter("shovels/vhost/{v}/{1}")},
+      {"close_all_connections REASON", "Closing connections", close_all_connections},
+      {"close_all_user_connections USER REASON", "Closing connections of user {1}",
+       deleter("connections/username/{1}?reason={2}")},
       {"purge_queue QUEUE", "Purging queue '{1}' in vhost '{v}'",
        deleter("queues/{v}/{1}/contents")},
       {"delete_queue QUEUE", "Deleting queue '{1}' on vhost '{v}'", delete_queue},

@@ -6,20 +6,27 @@
 #include <map>
 
 #include "config/words.h"
+#include "server/ctl/rabbitmqadmin.h"
 
 namespace leveret::ctl {
 namespace {
 
-void run_command(const Invocation& call) {
+std::map<std::string_view, Command> by_name(std::initializer_list<Commands (*)()> tables) {
   std::map<std::string_view, Command> all;
-  for (const auto table : {change_commands, list_commands, node_commands}) {
+  for (const auto table : tables) {
     for (const Command& command : table())
       all.emplace(config::split_at(command.usage, ' ').first, command);
   }
+  return all;
+}
+
+void run_command(const Invocation& call, const std::map<std::string_view, Command>& all) {
+  if (call.has("version")) return fmt::print("leveretctl " LEVERET_VERSION "\n");
   if (call.words.empty() || call.words[0] == "help" || call.has("help")) {
     fmt::print(
-        "Usage: leveretctl [-q] [-s] [-p VHOST] [-t SECONDS] [--formatter table|json|csv]\n"
-        "                  [--data-dir DIR | --url URL [--ca FILE]] COMMAND\n\n");
+        "Usage: leveretctl [-q] [-s] [-p VHOST] [-t SECONDS] [--formatter FORMAT]\n"
+        "                  [--data-dir DIR | --url URL [--ca FILE]] COMMAND\n"
+        "FORMAT is table, pretty_table, json or csv. man leveretctl has all options.\n\n");
     for (const auto& [name, command] : all) fmt::print("  {}\n", command.usage);
     return;
   }
@@ -33,9 +40,10 @@ void run_command(const Invocation& call) {
   if (call.words.size() < least || call.words.size() > most)
     throw Failure(EX_USAGE, fmt::format("Usage: {}", usage));
   // A command that is meant for another broker must not be carried out on this one.
-  if (call.has("node")) {
+  if (call.has("node") && call.words[0] != "wait" && call.words[0] != "await_startup") {
     const std::string node = call.get("process").text("node");
-    if (node != call.option("node") && !node.starts_with(call.option("node") + "@"))
+    const std::string name(config::split_at(node, '@').first);
+    if (!config::has_word(std::array{node, name, name + "@localhost"}, call.option("node")))
       throw Failure(EX_UNAVAILABLE, "this is node " + node + "; others need --url");
   }
   call.announce(known->second.announcement);
@@ -44,9 +52,17 @@ void run_command(const Invocation& call) {
 
 }  // namespace
 
-int run_command_line(const std::vector<std::string>& arguments) {
+std::map<std::string_view, Command> all_commands() {
+  return by_name({change_commands, completion_commands, list_commands, message_commands,
+                  node_commands, status_commands, top_commands});
+}
+
+int run_command_line(std::string_view program, const std::vector<std::string>& arguments) {
+  if (program.ends_with("rabbitmqadmin")) return run_rabbitmqadmin(arguments);
   try {
-    run_command(Invocation(arguments));
+    run_command(Invocation(arguments), program.ends_with("rabbitmq-plugins")
+                                           ? by_name({plugin_commands})
+                                           : all_commands());
     return std::fflush(stdout) == 0 ? 0 : EX_IOERR;
   } catch (const std::exception& error) {
     std::fflush(stdout);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,9 +21,17 @@ using Commands = std::vector<Command>;
 // Each is the table at the end of the file of that name.
 Commands change_commands();
 Commands list_commands();
+Commands message_commands();
 Commands node_commands();
+Commands status_commands();
+Commands top_commands();
+Commands completion_commands();
+// Those of all these tables, by name.
+std::map<std::string_view, Command> all_commands();
+// What the name rabbitmq-plugins has in their place.
+Commands plugin_commands();
 
-// The whole program; returns its exit code.
-int run_command_line(const std::vector<std::string>& arguments);
+// The whole program, under the name that it was called by; returns its exit code.
+int run_command_line(std::string_view program, const std::vector<std::string>& arguments);
 
 }  // namespace leveret::ctl

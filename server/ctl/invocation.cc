@@ -10,19 +10,15 @@
 #include <utility>
 
 #include "config/words.h"
-#include "server/durability/data_directory.h"
+#include "server/ctl/files.h"
 #include "server/net/local_socket.h"
 
 namespace leveret::ctl {
 
 Invocation::Invocation(const std::vector<std::string>& arguments) {
-  const config::Query letters{{"-p", "--vhost"}, {"-n", "--node"},   {"-t", "--timeout"},
-                              {"-q", "--quiet"}, {"-s", "--silent"}, {"-h", "--help"}};
-  constexpr std::array kFlags{"quiet",   "silent", "help",     "no-table-headers",
-                              "offline", "online", "if-empty", "if-unused"};
-  constexpr std::array kValued{
-      "vhost", "node", "timeout",  "formatter",   "apply-to", "priority",          "pid",
-      "url",   "ca",   "data-dir", "description", "tags",     "default-queue-type"};
+  const config::Query letters{{"-p", "--vhost"}, {"-n", "--node"},     {"-t", "--timeout"},
+                              {"-q", "--quiet"}, {"-s", "--silent"},   {"-h", "--help"},
+                              {"-P", "--pid"},   {"-l", "--longnames"}};
   bool only_words = false;
   for (std::size_t i = 0; i < arguments.size(); ++i) {
     const std::string text = config::value_or(letters, arguments[i], arguments[i]);
@@ -48,22 +44,32 @@ Invocation::Invocation(const std::vector<std::string>& arguments) {
         value != nullptr && !has("url") && !has("data-dir"))
       options_.emplace(name, value);
   }
-  if (!config::has_word(std::array{"table", "json", "csv"}, option("formatter", "table")))
-    throw Failure(EX_USAGE, "--formatter is table, json or csv");
+  if (!config::has_word(std::array{"table", "pretty_table", "json", "csv"},
+                        option("formatter", "table")))
+    throw Failure(EX_USAGE, "--formatter is table, pretty_table, json or csv");
 }
 
 std::chrono::seconds Invocation::timeout() const {
+  if (option("timeout") == "infinity") return std::chrono::years(1);
   const auto seconds = config::whole_number<std::uint32_t>(option("timeout", "60"));
   if (!seconds) throw Failure(EX_USAGE, "--timeout is a number of seconds");
   return std::chrono::seconds(*seconds);
+}
+
+std::string Invocation::placeholder(char letter) const {
+  if (letter == 'v') return option("vhost", "/");
+  if (letter == 'n') return get("process").text("node");
+  if (letter == 'p') return option("priority", "0");
+  if (letter == 't') return std::to_string(timeout().count());
+  if (letter == '*') return fmt::to_string(fmt::join(words.begin() + 2, words.end(), ", "));
+  return words.at(static_cast<std::size_t>(letter - '0'));
 }
 
 std::string Invocation::fill(std::string_view pattern, bool is_path) const {
   std::string text;
   for (std::size_t at = pattern.find('{'); at != pattern.npos; at = pattern.find('{')) {
     const char which = pattern[at + 1];
-    const std::string value =
-        which == 'v' ? option("vhost", "/") : words.at(static_cast<std::size_t>(which - '0'));
+    const std::string value = placeholder(which);
     // Without its last part a path would name all of a kind.
     if (is_path && value.empty()) throw Failure(EX_USAGE, "a name is empty");
     text.append(pattern.substr(0, at)).append(is_path ? config::percent_encode(value) : value);
@@ -73,13 +79,12 @@ std::string Invocation::fill(std::string_view pattern, bool is_path) const {
 }
 
 void Invocation::announce(std::string_view pattern) const {
-  if (pattern.empty() || has("quiet") || has("silent") || option("formatter", "table") != "table")
-    return;
-  fmt::print("{} ...\n", fill(pattern));
+  if (!pattern.empty() && is_verbose())
+    fmt::print("{}{}\n", fill(pattern), pattern.ends_with('.') ? "" : " ...");
 }
 
 std::string Invocation::data_directory() const {
-  return has("data-dir") ? option("data-dir") : server::default_data_directory();
+  return has("data-dir") ? option("data-dir") : find_data_directory();
 }
 
 server::HttpResponse Invocation::send(const char* method, std::string_view path,
@@ -99,7 +104,8 @@ server::HttpResponse Invocation::send(const char* method, std::string_view path,
       if (url->path.ends_with('/')) url->path.pop_back();
       const auto tls =
           url->scheme == "https"
-              ? std::make_shared<server::TlsContext>(server::TlsClientSettings{option("ca")})
+              ? std::make_shared<server::TlsContext>(server::TlsClientSettings{
+                    option("ca"), {option("cert"), option("key"), ""}, !has("insecure")})
               : nullptr;
       return server::fetch(*url, tls, patience, request, kAnswerMax);
     }

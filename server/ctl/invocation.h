@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <chrono>
 #include <stdexcept>
 #include <string>
@@ -27,6 +28,17 @@ struct Failure : std::runtime_error {
 // One command line, and the way to its broker. All of it throws Failure.
 class Invocation {
  public:
+  static constexpr std::array kFlags{"quiet",   "silent",   "help",      "no-table-headers",
+                                     "offline", "online",   "if-empty",  "if-unused",
+                                     "dry-run", "insecure", "longnames", "global",
+                                     "version", "minimal",  "enabled"};
+  static constexpr std::array kValued{
+      "vhost",    "node",         "timeout",     "formatter", "apply-to",
+      "priority", "pid",          "url",         "ca",        "cert",
+      "key",      "data-dir",     "description", "tags",      "default-queue-type",
+      "count",    "filter",       "headers",     "body",      "unit",
+      "within",   "erlang-cookie"};
+
   // Options may stand anywhere before "--".
   explicit Invocation(const std::vector<std::string>& arguments);
 
@@ -35,7 +47,12 @@ class Invocation {
     return config::value_or(options_, name, otherwise);
   }
   std::chrono::seconds timeout() const;
-  // Replaces {v} by the vhost and {1}, {2}... by the words; in a path they are percent-encoded.
+  bool wants_json() const { return option("formatter") == "json"; }
+  bool is_verbose() const {
+    return !has("quiet") && !has("silent") && option("formatter", "table").ends_with("table");
+  }
+  // Replaces {1}, {2}... by the words, {*} by all from the second on, and {v}, {n}, {p} and {t} by
+  // vhost, node, priority and timeout. In a path they are percent-encoded.
   std::string fill(std::string_view pattern, bool is_path = false) const;
   // Prints a line that --quiet and the formats for programs leave out.
   void announce(std::string_view pattern) const;
@@ -57,6 +74,7 @@ class Invocation {
   std::vector<std::string> words;  // the command, and its arguments
 
  private:
+  std::string placeholder(char letter) const;
   std::string data_directory() const;
 
   config::Query options_;

@@ -46,11 +46,12 @@ std::function<void(const Invocation&)> lister(const char* path, const char* usua
 Commands list_commands() {
   constexpr const char* kPolicy = "vhost name pattern apply-to definition priority";
   return {
-      {"list_queues [COLUMN...]", "Listing queues for vhost {v}",
+      {"list_queues [COLUMN...]", "Timeout: {t}.0 seconds ...\nListing queues for vhost {v}",
        lister("queues/{v}", "name messages",
               "messages_ready messages_unacknowledged messages_persistent message_bytes consumers "
               "memory durable auto_delete exclusive arguments type state policy operator_policy "
-              "leader")},
+              "leader messages_ram message_bytes_ready message_bytes_unacknowledged "
+              "head_message_timestamp consumer_utilisation effective_policy_definition")},
       {"list_exchanges [COLUMN...]", "Listing exchanges for vhost {v}",
        lister("exchanges/{v}", "name type", "durable auto_delete internal arguments policy")},
       {"list_bindings [COLUMN...]", "Listing bindings for vhost {v}",
@@ -80,6 +81,18 @@ Commands list_commands() {
       {"list_policies", R"(Listing policies for vhost "{v}")", lister("policies/{v}", kPolicy)},
       {"list_operator_policies", R"(Listing operator policies for vhost "{v}")",
        lister("operator-policies/{v}", kPolicy)},
+      {"list_topic_permissions", R"(Listing topic permissions for vhost "{v}")",
+       lister("vhosts/{v}/topic-permissions", "user exchange write read")},
+      {"list_parameters", R"(Listing runtime parameters for vhost "{v}")",
+       lister("parameters/shovel/{v}", "component name value")},
+      {"list_global_parameters", "Listing global runtime parameters",
+       lister("global-parameters", "name value")},
+      {"list_vhost_limits", R"(Listing limits for vhost "{v}")",
+       lister("vhost-limits/{v}", "vhost limits=value")},
+      {"list_user_limits", "Listing limits of users", lister("user-limits", "user limits=value")},
+      {"list_feature_flags", "Listing feature flags", lister("feature-flags", "name state")},
+      {"attention", "Listing what needs attention, worst first",
+       lister("attention", "severity vhost name text")},
       {"shovel_status", "Listing shovels",
        lister("shovels", "vhost name state src_uri dest_uri forwarded reason")},
   };

@@ -1,29 +1,31 @@
 #include <chrono>
 #include <cstddef>
+#include <filesystem>
 #include <fmt/format.h>
 #include <functional>
+#include <optional>
+#include <set>
 #include <string>
 #include <thread>
 
 #include "server/ctl/commands.h"
+#include "server/ctl/table.h"
+#include "server/net/client_stream.h"
 
 // Health checks, and starting and stopping.
 
 namespace leveret::ctl {
 namespace {
 
-// NODE in the text stands for the broker's name.
-void report_success(const Invocation& call, std::string text) {
-  if (call.option("formatter") == "json") return fmt::print("{{\"result\":\"ok\"}}\n");
-  if (const std::size_t at = text.find("NODE"); at != text.npos)
-    text.replace(at, 4, call.get("process").text("node"));
-  fmt::print("{}\n", text);
+// `text`: a pattern for Invocation::fill().
+void report_success(const Invocation& call, std::string_view text) {
+  fmt::print("{}\n", call.wants_json() ? R"({"result":"ok"})" : call.fill(text));
 }
 
 std::function<void(const Invocation&)> checker(const char* path, const char* success) {
   return [=](const Invocation& call) {
     call.get(path);
-    report_success(call, call.fill(success));
+    report_success(call, success);
   };
 }
 
@@ -34,26 +36,110 @@ void require_serving(const Invocation& call) {
 
 void check_running(const Invocation& call) {
   require_serving(call);
-  report_success(call, "RabbitMQ on node NODE is fully booted and running");
+  report_success(call, "RabbitMQ on node {n} is fully booted and running");
 }
 
-void await_broker(const Invocation& call, bool present) {
-  for (const auto until = std::chrono::steady_clock::now() + call.timeout();
-       std::chrono::steady_clock::now() < until;) {
+void ping(const Invocation& call) {
+  call.get("process");
+  fmt::print("{}\n", call.wants_json() ? R"({"message":"Ping succeeded"})" : "Ping succeeded");
+}
+
+// The answer of a health check, passed or failed.
+JsonFields verdict_of(const Invocation& call, const std::string& check) {
+  const std::string path = "health/checks/" + check;
+  const JsonFields verdict = JsonFields::parse(call.send("GET", path).body);
+  return verdict.has("status") ? verdict : call.get(path);
+}
+
+void check_alarms(const Invocation& call) {
+  const JsonFields verdict = verdict_of(call, "alarms");
+  std::vector<std::string> lines;
+  for (const JsonFields& alarm : verdict.objects("alarms"))
+    lines.push_back(fmt::format("{} alarm on node {}",
+                                alarm.text("resource") == "disk" ? "Free disk space" : "Memory",
+                                alarm.text("node")));
+  if (lines.empty())
+    return report_success(call, call.words[0] == "check_local_alarms"
+                                    ? "Node {n} reported no local alarms"
+                                    : "Node {n} reported no alarms, local or clusterwide");
+  const std::string text = fmt::to_string(fmt::join(lines, "\n"));
+  if (call.words[0] != "alarms") throw Failure(EX_UNAVAILABLE, text);
+  const auto write = [&](JsonWriter& out) { out.field("result", "ok").field("local", lines); };
+  fmt::print("{}\n", call.wants_json() ? server::json_object(write) : text);
+}
+
+// `what`: "port" or "protocol".
+std::function<void(const Invocation&)> listener_checker(const std::string& what) {
+  return [=](const Invocation& call) {
+    const JsonFields verdict = verdict_of(call, what + "-listener/{1}");
+    if (verdict.text("status") == "ok")
+      return report_success(call, "A listener for " + what + " {1} is running on node {n}.");
+    const std::string found = cell_text(verdict, what + "s");
+    throw Failure(EX_UNAVAILABLE, fmt::format("No listener for {0} {1} is active on node {2}. "
+                                              "Found listeners that use the following {0}s: {3}",
+                                              what, call.words[1], call.fill("{n}"),
+                                              found.substr(1, found.size() - 2)));
+  };
+}
+
+void check_port_connectivity(const Invocation& call) {
+  const config::Query own{{"0.0.0.0", "127.0.0.1"}, {"::", "::1"}};
+  std::set<std::uint16_t> ports;
+  for (const JsonFields& listener : call.get("overview?columns=listeners").objects("listeners")) {
+    const auto port = static_cast<std::uint16_t>(listener.integer("port"));
+    const std::string address = listener.text("ip_address");
+    if (!ports.insert(port).second) continue;
     try {
-      call.get("process");
-      if (present) return;
-    } catch (const Failure& failure) {
-      if (failure.code != EX_UNAVAILABLE) throw;
-      if (!present) return;
+      const server::ClientStream stream(call.has("url")
+                                            ? config::parse_url(call.option("url")).value().host
+                                            : config::value_or(own, address, address),
+                                        port, nullptr, {call.timeout()});
+    } catch (const std::runtime_error& error) {
+      throw Failure(EX_UNAVAILABLE, error.what());
     }
+  }
+  if (ports.empty()) throw Failure(EX_NOPERM, "only a user with the tag monitoring sees the ports");
+  report_success(call, fmt::format("Successfully connected to ports {} on node {{n}}.",
+                                   fmt::join(ports, ", ")));
+}
+
+void check_certificates(const Invocation& call) {
+  call.get("health/checks/certificate-expiration/" +
+           config::percent_encode(call.option("within", "4")) + "/" +
+           config::percent_encode(call.option("unit", "weeks")));
+  report_success(call, "No certificate of node {n} expires in that time");
+}
+
+void poll_until(const Invocation& call, const std::function<bool()>& condition) {
+  for (const auto until = std::chrono::steady_clock::now() + call.timeout(); !condition();) {
+    if (std::chrono::steady_clock::now() >= until) throw Failure(EX_TEMPFAIL, "timed out");
     std::this_thread::sleep_for(std::chrono::milliseconds(20));
   }
-  throw Failure(EX_TEMPFAIL, "timed out");
+}
+
+// Whether its application runs. Empty: no broker answers.
+std::optional<bool> probe_broker(const Invocation& call) {
+  try {
+    return call.get("process").flag("serving");
+  } catch (const Failure& failure) {
+    if (failure.code != EX_UNAVAILABLE) throw;
+    return std::nullopt;
+  }
+}
+
+void wait_for_process(const Invocation& call) {
+  if (call.has("pid") == (call.words.size() > 1))
+    throw Failure(EX_USAGE, "expected a pid file, or --pid");
+  poll_until(call, [&] {
+    return (call.has("pid") || std::filesystem::exists(call.words[1])) &&
+           probe_broker(call).value_or(false);
+  });
+  if (call.has("pid"))
+    report_success(call, "Applications 'rabbit_and_plugins' are running on node '{n}'");
 }
 
 void await_startup(const Invocation& call) {
-  await_broker(call, /*present=*/true);
+  poll_until(call, [&] { return probe_broker(call).has_value(); });
   require_serving(call);
 }
 
@@ -65,7 +151,7 @@ void shut_down(const Invocation& call) {
     // The broker may end before its answer has left.
     if (failure.code != EX_UNAVAILABLE) throw;
   }
-  await_broker(call, /*present=*/false);
+  poll_until(call, [&] { return !probe_broker(call).has_value(); });
 }
 
 }  // namespace
@@ -73,23 +159,24 @@ void shut_down(const Invocation& call) {
 Commands node_commands() {
   const auto steer = [](const Invocation& call) { call.ask("POST", "process/{0}"); };
   return {
-      {"ping", "", checker("process", "Ping succeeded")},
+      {"ping", "Will ping {n}. This asks only whether its process answers.", ping},
+      {"alarms", "", check_alarms},
+      {"check_alarms", "", check_alarms},
+      {"check_port_connectivity", "", check_port_connectivity},
+      {"check_certificate_expiration", "", check_certificates},
       {"check_running", "", check_running},
-      {"check_local_alarms", "",
-       checker("health/checks/alarms", "Node NODE reported no local alarms")},
+      {"check_local_alarms", "", check_alarms},
       {"check_virtual_hosts", "",
-       checker("health/checks/virtual-hosts", "Node NODE reported all vhosts as running")},
-      {"check_port_listener PORT", "",
-       checker("health/checks/port-listener/{1}",
-               "A listener for port {1} is running on node NODE.")},
-      {"check_protocol_listener PROTOCOL", "",
-       checker("health/checks/protocol-listener/{1}",
-               "A listener for protocol {1} is running on node NODE.")},
+       checker("health/checks/virtual-hosts", "Node {n} reported all vhosts as running")},
+      {"check_port_listener PORT", "", listener_checker("port")},
+      {"check_protocol_listener PROTOCOL", "", listener_checker("protocol")},
       {"node_health_check", "", checker("healthchecks/node", "Health check passed")},
       {"await_startup", "", await_startup},
-      {"stop_app", "Stopping the application", steer},
-      {"start_app", "Starting the application", steer},
-      {"reset", "Resetting the node", steer},
+      {"stop_app", "Stopping rabbit application on node {n}", steer},
+      {"start_app", "Starting node {n}", steer},
+      {"reset", "Resetting node {n}", steer},
+      {"wait [PIDFILE]", "", wait_for_process},
+      {"stop [PIDFILE]", "Stopping and halting node {n}", shut_down},
       {"shutdown", "Shutting down", shut_down},
   };
 }

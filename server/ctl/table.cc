@@ -1,5 +1,6 @@
 #include "server/ctl/table.h"
 
+#include <algorithm>
 #include <spdlog/spdlog.h>
 
 #include <boost/algorithm/string/replace.hpp>
@@ -42,11 +43,55 @@ std::string csv_cell(const protocol::FieldValue& value) {
                      text);
 }
 
+const char* type_name(const protocol::FieldValue& value) {
+  if (value.boolean()) return "bool";
+  if (value.number()) return value.integer() ? "long" : "double";
+  if (value.table()) return "table";
+  return value.array() ? "array" : "longstr";
+}
+
+// rabbitmqctl has arguments as a list of key, type and value, and a definition as text.
+void write_cell(JsonWriter& out, std::string_view head, const protocol::FieldValue& value) {
+  if (head == "definition") {
+    out.field(head, plain_text(value));
+  } else if (head == "arguments") {
+    out.array(head, [&] {
+      for (const auto& entry : protocol::FieldTable(value.payload)) {
+        out.array([&] {
+          out.value(entry.name);
+          out.value(type_name(entry.value));
+          out.value(entry.value);
+        });
+      }
+    });
+  } else {
+    out.field(head, value);
+  }
+}
+
+std::size_t width_of(std::string_view text) {
+  return static_cast<std::size_t>(
+      std::count_if(text.begin(), text.end(), [](char c) { return (c & 0xC0) != 0x80; }));
+}
+
+void print_boxes(Grid grid) {
+  if (grid.size() == 1) return;
+  Columns rule;
+  for (const std::size_t width : align(grid)) rule.push_back(fmt::format("{:─<{}}", "", width + 2));
+  fmt::print("┌{}┐\n", fmt::join(rule, "┬"));
+  for (const auto& line : grid) {
+    if (&line != grid.data()) fmt::print("├{}┤\n", fmt::join(rule, "┼"));
+    fmt::print("│ {} │\n", fmt::join(line, " │ "));
+  }
+  fmt::print("└{}┘\n", fmt::join(rule, "┴"));
+}
+
 void print_json_rows(const Columns& columns, const Rows& rows) {
   fmt::print("[\n");
   for (const JsonFields& row : rows) {
     const std::string line = server::json_object([&](JsonWriter& out) {
-      for (const std::string& column : columns) out.field(head_of(column), field_at(row, column));
+      for (const std::string& column : columns)
+        write_cell(out, head_of(column), field_at(row, column));
     });
     fmt::print("{}{}\n", &row == rows.data() ? "" : ",", line);
   }
@@ -55,14 +100,41 @@ void print_json_rows(const Columns& columns, const Rows& rows) {
 
 }  // namespace
 
+std::string printable(std::string_view text) {
+  spdlog::memory_buf_t safe;
+  server::append_printable(text, &safe);
+  return fmt::to_string(safe);
+}
+
 std::string cell_text(const JsonFields& row, std::string_view path) {
-  spdlog::memory_buf_t text;
-  server::append_printable(plain_text(field_at(row, path)), &text);
-  return fmt::to_string(text);
+  return printable(plain_text(field_at(row, path)));
+}
+
+Grid grid_of(const Columns& columns, const Rows& rows) {
+  Grid grid(rows.size() + 1);
+  for (const std::string& column : columns) {
+    grid[0].emplace_back(head_of(column));
+    for (std::size_t i = 0; i < rows.size(); ++i) grid[i + 1].push_back(cell_text(rows[i], column));
+  }
+  return grid;
+}
+
+std::vector<std::size_t> align(Grid& grid, bool centre_heads) {
+  std::vector<std::size_t> widths(grid.front().size());
+  for (std::size_t i = 0; i < widths.size(); ++i) {
+    for (const auto& line : grid) widths[i] = std::max(widths[i], width_of(line[i]));
+    for (auto& line : grid) {
+      const std::size_t room = widths[i] - width_of(line[i]);
+      const std::size_t left = centre_heads && &line == grid.data() ? room / 2 : 0;
+      line[i] = std::string(left, ' ').append(line[i]).append(room - left, ' ');
+    }
+  }
+  return widths;
 }
 
 void print_table(const Invocation& call, const Columns& columns, const Rows& rows) {
   if (call.option("formatter") == "json") return print_json_rows(columns, rows);
+  if (call.option("formatter") == "pretty_table") return print_boxes(grid_of(columns, rows));
   const bool csv = call.option("formatter") == "csv";
   const auto print_line = [&](const auto& cell_of) {
     Columns cells = columns;

@@ -11,7 +11,15 @@ namespace leveret::ctl {
 // A column is "head=path", or just the path of a field, such as "queue.name".
 using Columns = std::vector<std::string>;
 
-// A field as a table shows it: without anything that would steer a terminal.
+// Lines of cells; the first has the heads.
+using Grid = std::vector<std::vector<std::string>>;
+Grid grid_of(const Columns& columns, const Rows& rows);
+// Pads the cells of each column to one width, and returns the widths.
+std::vector<std::size_t> align(Grid& grid, bool centre_heads = false);
+
+// Without anything that would steer a terminal.
+std::string printable(std::string_view text);
+// A field as a table shows it, printable.
 std::string cell_text(const JsonFields& row, std::string_view path);
 
 // In the format that the command line asks for.

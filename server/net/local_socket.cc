@@ -88,4 +88,9 @@ void remove_control_file(const std::string& data_dir) {
   ::unlink(control_file(data_dir).c_str());
 }
 
+bool may_have_control_file(const std::string& data_dir) {
+  return ::access(control_file(data_dir).c_str(), F_OK) == 0 ||
+         (errno == EACCES && ::access(data_dir.c_str(), F_OK) == 0);
+}
+
 }  // namespace leveret::server

@@ -21,4 +21,7 @@ LocalSocket connect_locally(const std::string& data_dir);
 
 void remove_control_file(const std::string& data_dir);
 
+// It is there, or the directory is closed to this user.
+bool may_have_control_file(const std::string& data_dir);
+
 }  // namespace leveret::server
