@@ -2,13 +2,17 @@
 
 #include <algorithm>
 #include <array>
+#include <filesystem>
+#include <map>
 #include <optional>
 #include <string_view>
 #include <utility>
 
+#include "config/words.h"
 #include "config/yaml_loader.h"
 #include "config/yaml_scalar.h"
 #include "config/yaml_spelling.h"
+#include "config/yaml_text.h"
 
 namespace leveret::config {
 
@@ -108,11 +112,16 @@ constexpr auto kSame = std::to_array<SameSetting>({
     {"consumer_max_per_channel", "limits", "consumers_per_channel", ""},
     {"vm_memory_high_watermark.relative", "limits", "memory_watermark", ""},
     {"vm_memory_high_watermark.absolute", "limits", "memory_watermark", ""},
+    {"ssl_options.certfile", "tls", "certificate", ""},
+    {"ssl_options.keyfile", "tls", "key", ""},
+    {"ssl_options.password", "tls", "key_password", ""},
+    {"ssl_options.cacertfile", "tls", "ca", ""},
     {"disk_free_limit.absolute", "limits", "disk_free_limit", ""},
 });
 // They change nothing that anybody would miss.
 constexpr auto kSilent = std::to_array<std::string_view>(
-    {"log.console", "definitions.import_backend", "definitions.skip_if_unchanged"});
+    {"log.console", "ssl_options.depth", "ssl_options.honor_cipher_order",
+     "definitions.import_backend", "definitions.skip_if_unchanged"});
 
 class Conversion {
  public:
@@ -122,7 +131,8 @@ class Conversion {
   }
 
   void take(const Setting& setting) {
-    if (take_same(setting) || take_listener(setting) || take_log(setting) || take_user(setting)) {
+    if (take_same(setting) || take_tls(setting) || take_listener(setting) || take_log(setting) ||
+        take_user(setting)) {
       return;
     }
     const std::string_view key = setting.key;
@@ -141,10 +151,10 @@ class Conversion {
 
   YamlNode finish() {
     if (listeners_closed_ && listeners_.items.empty()) {
-      throw ConfigError(
-          place_text(name_, closed_at_) +
-          "no listener is left, because TLS is set up in YAML only; expected one in listeners.tcp");
+      throw ConfigError(place_text(name_, closed_at_) +
+                        "no listener is left; expected one in listeners.tcp or listeners.ssl");
     }
+    finish_tls();
     listeners_.kind = YamlNode::Kind::kSequence;
     if (!listeners_.items.empty()) child(&root_, "listeners", {}) = std::move(listeners_);
     finish_user();
@@ -188,23 +198,53 @@ class Conversion {
   // A port of all addresses, or ADDRESS:PORT, where :::5672 is port 5672 of ::.
   bool take_listener(const Setting& setting) {
     constexpr std::string_view kTcp = "listeners.tcp";
-    if (!setting.key.starts_with(kTcp)) return false;
+    const bool secure = setting.key.starts_with("listeners.ssl.");
+    if (!secure && !setting.key.starts_with(kTcp)) return false;
+    names_plain_ |= !secure;
     if (setting.key == kTcp) {
       listeners_closed_ = same_spelling(setting.value, "none");
       closed_at_ = setting.key_place;
       if (listeners_closed_) return true;
     }
     const std::size_t colon = setting.value.rfind(':');
-    if (colon == setting.value.npos) {
-      listeners_.items.push_back(all_addresses(value(setting)));
-      return true;
-    }
-    YamlNode one;
-    one.place = setting.value_place;
-    child(&one, "address", one.place) = scalar(setting.value.substr(0, colon), one.place);
-    child(&one, "port", one.place) = scalar(setting.value.substr(colon + 1), one.place);
+    YamlNode one = all_addresses(scalar(setting.value.substr(colon + 1), setting.value_place));
+    if (colon != setting.value.npos)
+      child(&one, "address", one.place).text = setting.value.substr(0, colon);
+    if (secure) child(&one, "tls", one.place) = scalar("true", one.place);
     listeners_.items.push_back(std::move(one));
     return true;
+  }
+
+  bool take_tls(const Setting& setting) {
+    constexpr std::array kKeys{"ssl_options.verify", "ssl_options.fail_if_no_peer_cert",
+                               "ssl_cert_login_from", "ssl_cert_login_san_type"};
+    if (setting.key.starts_with("ssl_options.versions.")) {
+      ssl_[setting.value] = value(setting);
+      return true;
+    }
+    if (!has_word(kKeys, setting.key)) return false;
+    ssl_[setting.key] = value(setting);
+    return true;
+  }
+
+  void finish_tls() {
+    // RabbitMQ's plain port stays open beside those with TLS.
+    if (!names_plain_ && !listeners_.items.empty())
+      listeners_.items.push_back(all_addresses(scalar("5672", {})));
+    const auto set = [this](const char* key, std::string_view text, const YamlNode& cause) {
+      child(&child(&root_, "tls", cause.place), key, cause.place) = scalar(text, cause.place);
+    };
+    if (ssl_.contains("tlsv1.3") && !ssl_.contains("tlsv1.2"))
+      set("min_version", "1.3", ssl_["tlsv1.3"]);
+    const YamlNode& verify = ssl_["ssl_options.verify"];
+    if (!verify.text.empty() && verify.text != "verify_none")
+      set("client_certificates",
+          ssl_["ssl_options.fail_if_no_peer_cert"].text == "false" ? "optional" : "required",
+          verify);
+    const YamlNode& from = ssl_["ssl_cert_login_from"];
+    const std::string& kind = ssl_["ssl_cert_login_san_type"].text;
+    if (from.text == "common_name") set("login_from", from.text, from);
+    if (from.text.starts_with("subject_alt")) set("login_from", kind.empty() ? "dns" : kind, from);
   }
 
   // RabbitMQ has levels between and above ours.
@@ -312,6 +352,8 @@ class Conversion {
   YamlNode root_;
   YamlNode listeners_;
   bool listeners_closed_ = false;
+  bool names_plain_ = false;
+  std::map<std::string_view, YamlNode> ssl_;  // keys that mean something only together
   YamlPlace closed_at_;
   std::optional<YamlNode> user_;
   std::optional<YamlNode> password_;
@@ -333,18 +375,44 @@ bool is_rabbitmq_conf(const std::string& text) {
   return result;
 }
 
+std::set<std::string> rabbitmq_drop_ins(const std::string& name) {
+  const std::filesystem::path path(name);
+  std::set<std::string> files;
+  if (path.filename() != "rabbitmq.conf") return files;
+  std::error_code error;
+  for (const auto& entry :
+       std::filesystem::directory_iterator(path.parent_path() / "conf.d", error)) {
+    if (entry.path().extension() == ".conf") files.insert(entry.path());
+  }
+  return files;
+}
+
 YamlNode parse_rabbitmq_conf(const std::string& text, const std::string& name,
-                             std::vector<std::string>* notices) {
+                             std::deque<std::string>* files, std::vector<std::string>* notices) {
+  std::vector<Setting> settings;
+  std::map<std::string_view, std::size_t> last;
+  const auto read = [&](const std::string& lines, const std::string* file) {
+    each_line(lines, [&](std::string_view line, int number) {
+      auto setting = split_setting(line, number);
+      if (!setting) {
+        throw ConfigError(place_text(name, {number, 1, file}) +
+                          "no setting of rabbitmq.conf; expected KEY = VALUE");
+      }
+      setting->key_place.file = setting->value_place.file = file;
+      last[setting->key] = settings.size();
+      settings.push_back(*setting);
+      return true;
+    });
+  };
+  read(text, nullptr);
+  std::deque<std::string> texts;
+  for (const std::string& file : rabbitmq_drop_ins(name))
+    read(texts.emplace_back(decode_yaml(read_text_file(file), file).text),
+         &files->emplace_back(file));
   Conversion conversion(name, notices);
-  each_line(text, [&](std::string_view line, int number) {
-    const auto setting = split_setting(line, number);
-    if (!setting) {
-      throw ConfigError(place_text(name, {number, 1, nullptr}) +
-                        "no setting of rabbitmq.conf; expected KEY = VALUE");
-    }
-    conversion.take(*setting);
-    return true;
-  });
+  for (std::size_t i = 0; i < settings.size(); ++i) {
+    if (last[settings[i].key] == i) conversion.take(settings[i]);
+  }
   return conversion.finish();
 }
 

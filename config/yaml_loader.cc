@@ -1,6 +1,7 @@
 #include "config/yaml_loader.h"
 
 #include <deque>
+#include <filesystem>
 #include <utility>
 
 #include "config/included_definitions.h"
@@ -63,9 +64,10 @@ void note_users_without_password(const YamlFields& top, std::vector<std::string>
 
 // The document in our own words, whoever it was written for.
 YamlNode read_document(const std::string& text, const std::string& name,
-                       std::vector<std::string>* notices) {
+                       std::deque<std::string>* files, std::vector<std::string>* notices) {
   const std::string decoded = decode_yaml(text, name).text;
-  if (is_rabbitmq_conf(decoded)) return parse_rabbitmq_conf(decoded, name, notices);
+  if (is_rabbitmq_conf(decoded) || !rabbitmq_drop_ins(name).empty())
+    return parse_rabbitmq_conf(decoded, name, files, notices);
   YamlNode root = parse_yaml(text, name, notices);
   if (!is_rabbitmq_export(root)) {
     drop_templates(&root);
@@ -90,9 +92,9 @@ void shorten(std::vector<std::string>* notices) {
 
 Configuration load_yaml(const std::string& text, const std::string& name) {
   Configuration result;
-  YamlNode root = read_document(text, name, &result.notices);
-  list_sections(&root, name);
   std::deque<std::string> included;
+  YamlNode root = read_document(text, name, &included, &result.notices);
+  list_sections(&root, name);
   include_definitions(&root, name, &included, &result.notices);
   read_known_arguments(&root, name, &result.notices);
   const YamlFields top(YamlValue(name, root, ""), kTopKeys);
@@ -107,7 +109,8 @@ Configuration load_yaml(const std::string& text, const std::string& name) {
 }
 
 Configuration load_yaml_file(const std::string& path) {
-  return load_yaml(read_text_file(path), path);
+  const bool only_drop_ins = !rabbitmq_drop_ins(path).empty() && !std::filesystem::exists(path);
+  return load_yaml(only_drop_ins ? "" : read_text_file(path), path);
 }
 
 }  // namespace leveret::config

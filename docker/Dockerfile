@@ -19,21 +19,27 @@ RUN cmake --preset release -DLEVERET_TESTS=OFF && \
 FROM debian:bookworm-slim
 RUN apt-get update -qq && \
     DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
-      libfmt9 libpcre2-8-0 libsimdjson14 libspdlog1.10 libsqlite3-0 libssl3 libyaml-cpp0.7 && \
+      ca-certificates libfmt9 libpcre2-8-0 libsimdjson14 libspdlog1.10 libsqlite3-0 libssl3 libyaml-cpp0.7 && \
     rm -rf /var/lib/apt/lists/* && \
     groupadd --system --gid 999 leveret && \
     useradd --system --uid 999 --gid leveret --no-create-home --home-dir /var/lib/leveret \
       --shell /usr/sbin/nologin leveret && \
-    install -d /etc/leveret && \
-    install -d -o leveret -g leveret -m 0750 /var/lib/leveret
+    groupadd --non-unique --gid 999 rabbitmq && \
+    useradd --system --non-unique --uid 999 --gid 999 --no-create-home --home-dir /var/lib/rabbitmq rabbitmq && \
+    install -d /etc/leveret /etc/rabbitmq/conf.d && \
+    install -d -o leveret -g leveret -m 1777 /var/lib/leveret /var/lib/rabbitmq /var/lib/rabbitmq/mnesia \
+      /var/log/rabbitmq
 COPY docker/entrypoint.sh /usr/local/bin/leveret-entrypoint
 COPY --from=build /src/build/release/server/leveret /src/build/release/server/leveretctl /usr/local/bin/
 # A library that is missing from the list above shows here, and not when the container starts.
-RUN chmod 0755 /usr/local/bin/leveret-entrypoint && leveret --version
-USER leveret
+RUN chmod 0755 /usr/local/bin/leveret-entrypoint && leveret --version && \
+    for name in rabbitmqctl rabbitmq-diagnostics rabbitmq-plugins rabbitmqadmin; do \
+      ln -s leveretctl /usr/local/bin/$name; done && \
+    for name in rabbitmq-server docker-entrypoint.sh; do ln -s leveret-entrypoint /usr/local/bin/$name; done
+# There is no USER: the entry point makes the data the broker's own, and then drops to user 999.
 WORKDIR /var/lib/leveret
 VOLUME /var/lib/leveret
-EXPOSE 5672 15672 15692
+EXPOSE 5671 5672 15671 15672 15691 15692
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=6s --start-period=30s --retries=3 \
   CMD ["leveret-entrypoint", "ping"]

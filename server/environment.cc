@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "config/password.h"
+#include "config/words.h"
 #include "config/yaml_environment.h"
 #include "protocol/limits.h"
 
@@ -45,6 +46,8 @@ constexpr std::pair<const char*, const char*> kWithoutEffect[] = {
     {"RABBITMQ_CONFIG_FILE", kOwnFile},
     {"RABBITMQ_CONFIG_FILES", kOwnFile},
     {"RABBITMQ_ADVANCED_CONFIG_FILE", kOwnFile},
+    {"RABBITMQ_USERNAME", "set RABBITMQ_DEFAULT_USER"},
+    {"RABBITMQ_PASSWORD", "set RABBITMQ_DEFAULT_PASS"},
     {"RABBITMQ_LOG", kLogging},
     {"RABBITMQ_LOGS", kLogging},
     {"RABBITMQ_MNESIA_BASE", "set `data_dir` in the configuration"},
@@ -94,9 +97,10 @@ Given read_default(const std::string& what) {
 }
 
 void note_without_effect(const config::Configuration& configuration,
+                         const std::vector<std::string>& followed,
                          std::vector<std::string>* notices) {
   for (const auto& [name, cure] : kWithoutEffect) {
-    if (has_text(std::getenv(name))) {
+    if (has_text(std::getenv(name)) && !config::has_word(followed, name)) {
       notices->push_back(std::string(name) + " has no effect: " + cure);
     }
   }
@@ -137,9 +141,10 @@ void set_password(const std::string& password, config::Definitions* definitions)
 
 }  // namespace
 
-void apply_environment(config::Configuration* configuration) {
+void apply_environment(config::Configuration* configuration,
+                       const std::vector<std::string>& followed) {
   std::vector<std::string>& notices = configuration->notices;
-  note_without_effect(*configuration, &notices);
+  note_without_effect(*configuration, followed, &notices);
   if (configuration->users_configured) return;
   const Given user = read_default("USER");
   const Given password = read_default("PASS");

@@ -17,6 +17,8 @@ class EnvironmentError : public std::runtime_error {
 //
 // What the environment asks for and does not get is told in the configuration's notices. Throws
 // EnvironmentError where going on would let somebody in whom nobody meant to.
-void apply_environment(config::Configuration* configuration);
+// `followed`: variables that the caller has given their effect.
+void apply_environment(config::Configuration* configuration,
+                       const std::vector<std::string>& followed);
 
 }  // namespace leveret::server

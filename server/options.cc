@@ -9,6 +9,7 @@
 #include <string_view>
 #include <sys/stat.h>
 
+#include "config/rabbitmq_conf.h"
 #include "server/environment.h"
 
 namespace leveret::server {
@@ -91,15 +92,20 @@ const char* named_config_file() {
   return path == nullptr || *path == '\0' ? nullptr : path;
 }
 
+// A file that cannot be read, or a link to nothing, is a mistake to report, not to pass over.
+bool is_there(const std::string& path) {
+  struct stat ignored {};
+  return lstat(path.c_str(), &ignored) == 0 || (errno != ENOENT && errno != ENOTDIR);
+}
+
 // Empty: there is none.
 std::string find_container_file() {
-  const char* named = named_config_file();
-  const char* path = named == nullptr ? kContainerFile : named;
-  // A file that is there but cannot be read, or a link to nothing, is a mistake to report, not to
-  // pass over.
-  struct stat ignored {};
-  if (lstat(path, &ignored) != 0 && (errno == ENOENT || errno == ENOTDIR)) return {};
-  return path;
+  if (const char* named = named_config_file()) return is_there(named) ? named : "";
+  if (is_there(kContainerFile)) return kContainerFile;
+  const char* named = std::getenv("RABBITMQ_CONFIG_FILE");
+  std::string path = named == nullptr || *named == '\0' ? "/etc/rabbitmq/rabbitmq" : named;
+  if (!path.ends_with(".conf")) path += ".conf";
+  return is_there(path) || !config::rabbitmq_drop_ins(path).empty() ? path : "";
 }
 
 // One listener takes the place of the plain ones, or if all have TLS, of those.
@@ -126,11 +132,20 @@ void override_http(config::HttpSettings& http, std::optional<std::uint16_t> port
   if (!http.listeners.empty()) override_listeners(http.listeners, port, std::nullopt);
 }
 
-// The clients of a container are outside of it.
-void apply_container_defaults(const Options& options, config::Configuration* configuration) {
+// The clients of a container are outside of it. Returns the variables of RabbitMQ that it follows.
+std::vector<std::string> apply_container_defaults(const Options& options,
+                                                  config::Configuration* configuration) {
+  std::vector<std::string> followed;
+  const char* file = std::getenv("RABBITMQ_CONFIG_FILE");
+  if (file != nullptr && options.config_file.starts_with(file))
+    followed.emplace_back("RABBITMQ_CONFIG_FILE");
   config::Settings& settings = configuration->settings;
   if (!configuration->listeners_configured && settings.listeners.empty()) {
     settings.listeners.push_back({"0.0.0.0", config::Listener{}.port});
+    const char* port = std::getenv("RABBITMQ_NODE_PORT");
+    if (port != nullptr && std::isdigit(*port) != 0)
+      settings.listeners.back().port =
+          parse_number(followed.emplace_back("RABBITMQ_NODE_PORT"), port, UINT16_MAX);
   }
   if (!configuration->loopback_users_configured) settings.loopback_users.clear();
   if (options.config_file.empty() && named_config_file() != nullptr) {
@@ -138,6 +153,7 @@ void apply_container_defaults(const Options& options, config::Configuration* con
                                      named_config_file() +
                                      ", which is not there: the built-in configuration holds");
   }
+  return followed;
 }
 
 }  // namespace
@@ -210,8 +226,9 @@ const char* help_text() {
   --loopback-users L   comma-separated users that may only connect from this host; none: no such
                        restriction (built-in default: guest)
   --container          for a broker in a container: read the file that LEVERET_CONFIG_FILE names, or
-                       /etc/leveret/leveret.yaml, if it is there; where it does not decide, listen
-                       on every address and let guest come from anywhere
+                       /etc/leveret/leveret.yaml, or /etc/rabbitmq/rabbitmq.conf, if it is there;
+                       where it does not decide, listen on every address, let guest come from
+                       anywhere, and keep data in LEVERET_DATA_DIR
   --version            print the version and exit
   --help               print this and exit
 
@@ -224,7 +241,8 @@ any of them it names a file that holds the value.
 
 void apply_overrides(const Options& options, config::Configuration* configuration) {
   config::Settings& settings = configuration->settings;
-  if (options.container) apply_container_defaults(options, configuration);
+  std::vector<std::string> followed;
+  if (options.container) followed = apply_container_defaults(options, configuration);
   if (options.port || options.bind) {
     if (settings.listeners.empty()) settings.listeners.emplace_back();
     override_listeners(settings.listeners, options.port, options.bind);
@@ -232,6 +250,9 @@ void apply_overrides(const Options& options, config::Configuration* configuratio
   override_http(settings.management, options.management_port, "LEVERET_MANAGEMENT_PORT");
   override_http(settings.metrics, options.metrics_port, "LEVERET_METRICS_PORT");
   if (options.log_json) settings.log.json = *options.log_json;
+  const char* data_dir = std::getenv("LEVERET_DATA_DIR");
+  if (options.container && data_dir != nullptr && settings.data_dir.empty())
+    settings.data_dir = data_dir;
   if (options.data_dir) settings.data_dir = *options.data_dir;
   if (options.log_level) settings.log.level = *options.log_level;
   if (options.loops) settings.loops = *options.loops;
@@ -239,7 +260,7 @@ void apply_overrides(const Options& options, config::Configuration* configuratio
   // Whoever asks a broker or looks at its data needs no user, and may not read secrets.
   if (options.action == Options::Action::kServe ||
       options.action == Options::Action::kCheckConfig) {
-    apply_environment(configuration);
+    apply_environment(configuration, followed);
   }
 }
 

@@ -26,7 +26,7 @@ struct Options {
   // Defaults for clients that are on other hosts: see apply_overrides().
   bool container = false;
   // With `container`, and unless it is given: what LEVERET_CONFIG_FILE names, or
-  // /etc/leveret/leveret.yaml, if it is there.
+  // /etc/leveret/leveret.yaml, or RabbitMQ's file, if it is there.
   std::string config_file;
   std::optional<std::string> data_dir;
   std::optional<std::uint16_t> port;

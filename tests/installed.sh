@@ -22,6 +22,8 @@ serves() {
   amqp-declare-queue --url "$url" --queue hello
   amqp-publish --url "$url" --routing-key hello --body installed
   [ "$(amqp-get --url "$url" --queue hello)" = installed ]
+  "$1/bin/leveretctl" --data-dir "$work/data" list_queues | grep hello
+  gzip --test "$1"/share/man/man1/leveret{,ctl}.1.gz
   kill "$broker"
   wait "$broker"
   broker=

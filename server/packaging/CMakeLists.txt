@@ -5,6 +5,13 @@ install(TARGETS leveret leveretctl RUNTIME DESTINATION bin)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/leveret RENAME copyright)
 install(FILES ${PROJECT_SOURCE_DIR}/config/leveret.example.yaml
         DESTINATION share/doc/leveret/examples)
+install(FILES completion.bash DESTINATION share/bash-completion/completions RENAME leveretctl)
+install(PROGRAMS ../tools/test-certificates.sh DESTINATION share/doc/leveret/examples)
+foreach(page leveret.1 leveretctl.1)
+  configure_file(${page} ${page} COPYONLY)
+  execute_process(COMMAND gzip -9nkf ${CMAKE_CURRENT_BINARY_DIR}/${page} COMMAND_ERROR_IS_FATAL ANY)
+  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${page}.gz DESTINATION share/man/man1)
+endforeach()
 # Only an installation knows its prefix: `cmake --install --prefix` and cpack have their own.
 install(CODE "set(packaging \"${CMAKE_CURRENT_SOURCE_DIR}\")")
 install(SCRIPT install_service.cmake)

@@ -1,5 +1,6 @@
 """What the environment and --container decide, and what they leave to the user's file."""
 import subprocess
+from pathlib import Path
 
 import pytest
 from amqp_wire import ClosedByBroker, connect
@@ -54,3 +55,16 @@ def test_listeners_of_the_file_hold_however_they_are_written(tmp_path, text):
     (tmp_path / "mine").write_text(text)
     with running(tmp_path, "--container", "--config", str(tmp_path / "mine")) as one:
         assert [host for host, _ in one.wait_start()] == ["127.0.0.1"]
+
+
+def test_the_files_of_rabbitmqs_image_are_read_and_the_last_word_holds(tmp_path, monkeypatch):
+    subprocess.run([Path(__file__).parents[2] / "server/tools/test-certificates.sh", tmp_path], check=True)
+    (tmp_path / "conf.d").mkdir()
+    (tmp_path / "conf.d/10.conf").write_text("default_user = app\ndefault_pass = old\nlisteners.tcp.1 = wrong")
+    (tmp_path / "conf.d/20.conf").write_text(
+        "default_pass = new\nlisteners.tcp.1 = 127.0.0.1:0\nlisteners.ssl.1 = 127.0.0.1:0\ncolour = red\n"
+        f"ssl_options.certfile = {tmp_path}/server.pem\nssl_options.keyfile = {tmp_path}/server.key\n")
+    monkeypatch.setenv("RABBITMQ_CONFIG_FILE", str(tmp_path / "rabbitmq"))
+    with running(tmp_path, "--container") as one:
+        assert "20.conf:4" in one.wait_line("has no")
+        assert may_log_in(one.wait_start()[0], "app", "new")

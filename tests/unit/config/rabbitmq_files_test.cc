@@ -119,9 +119,22 @@ TEST(RabbitMqFiles, KeysOfRabbitMqConfAreTakenOrListed) {
 }
 
 TEST(RabbitMqFiles, AClosedPortIsNotOpened) {
-  test::expect_cures(
-      {{"listeners.tcp = none\nlisteners.ssl.default = 5671", "no listener is left"}});
+  test::expect_cures({{"listeners.tcp = none", "no listener is left"}});
 }
 
 }  // namespace
+TEST(RabbitmqConfWithTls, KeepsThePlainPortAndAsksForCertificates) {
+  const Settings settings =
+      load_yaml(
+          "listeners.ssl.default = 5671\nssl_options.certfile = /c\nssl_options.keyfile = /k\n"
+          "ssl_options.cacertfile = /a\nssl_options.verify = verify_peer\n"
+          "ssl_options.versions.1 = tlsv1.3\nssl_cert_login_from = common_name\n",
+          "conf")
+          .settings;
+  EXPECT_EQ(settings.listeners, (std::vector<Listener>{{"*", 5671, true}, {"*", 5672}}));
+  EXPECT_EQ(settings.tls->client_certificates, TlsSettings::Clients::kRequired);
+  EXPECT_EQ(settings.tls->login_from, TlsSettings::LoginFrom::kCommonName);
+  EXPECT_TRUE(settings.tls->only_1_3);
+}
+
 }  // namespace leveret::config
