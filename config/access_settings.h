@@ -43,7 +43,16 @@ struct HttpAuthSettings {
   std::int64_t timeout_ms = 5000;
 };
 
+// The management page as a client of the OAuth 2 server.
+struct SignOnSettings {
+  std::string authorization_url, token_url;
+  std::string client_id;
+  std::string client_secret;  // empty: a public client
+  std::string scopes;
+};
+
 struct OAuthSettings {
+  std::optional<SignOnSettings> sign_on;
   std::string resource_server_id;
   std::string issuer;  // empty: any
   std::string jwks_url;

@@ -55,18 +55,29 @@ HttpAuthSettings read_http_auth(const YamlValue& value) {
   return result;
 }
 
+std::string read_https_url(const YamlValue& value) {
+  if (!read_http_url(value).starts_with("https:"))
+    value.fail("could be answered by anybody; expected https");
+  return value.text();
+}
+
+SignOnSettings read_sign_on(const YamlValue& value) {
+  const YamlFields fields(
+      value, {"authorization_url", "token_url", "client_id", "client_secret", "scopes"});
+  return {read_https_url(fields.require("authorization_url")),
+          read_https_url(fields.require("token_url")), fields.require("client_id").text(),
+          text_or(fields.find("client_secret")), text_or(fields.find("scopes"), "openid")};
+}
+
 OAuthSettings read_oauth(const YamlValue& value) {
   const YamlFields fields(
       value, {"resource_server_id", "issuer", "jwks_url", "key_files", "ca", "scope_prefix",
-              "additional_scopes_key", "preferred_username_claims", "scope_aliases", "verify_aud"});
+              "additional_scopes_key", "preferred_username_claims", "scope_aliases", "verify_aud",
+              "sign_on"});
   OAuthSettings result;
   result.resource_server_id = fields.require("resource_server_id").name();
   result.issuer = text_or(fields.find("issuer"));
-  if (const auto url = fields.find("jwks_url")) {
-    result.jwks_url = read_http_url(*url);
-    if (!result.jwks_url.starts_with("https:"))
-      url->fail("could be answered by anybody; expected https");
-  }
+  if (const auto url = fields.find("jwks_url")) result.jwks_url = read_https_url(*url);
   if (const auto files = fields.find("key_files")) {
     for (const YamlValue& file : files->items()) result.key_files.push_back(file_beside(file));
   }
@@ -81,6 +92,7 @@ OAuthSettings read_oauth(const YamlValue& value) {
     for (const auto& [alias, scopes] : aliases->entries())
       result.scope_aliases[alias] = scopes.names();
   }
+  if (const auto sign_on = fields.find("sign_on")) result.sign_on = read_sign_on(*sign_on);
   result.verify_aud = fields.boolean_or("verify_aud", true);
   return result;
 }

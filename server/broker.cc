@@ -97,7 +97,7 @@ void Broker::load_database() {
 void Broker::start() {
   load_database();
   node_.reset(new Node{loops_, *registry_, *alarms_, *store_, node_name(), source_.file,
-                       control_loop().now()});
+                       control_loop().now(), configuration_.settings});
   history_ = std::make_unique<History>(*node_);
   shovels_ = std::make_unique<Shovels>(loops_, *registry_);
   publish_settings();

@@ -3,7 +3,7 @@
 build_packages=(
   g++ cmake ninja-build ccache pkg-config
   libboost1.81-dev libspdlog-dev libyaml-cpp-dev libssl-dev libpcre2-dev
-  libsqlite3-dev libsimdjson-dev
+  libsqlite3-dev libsimdjson-dev zlib1g-dev libjs-dygraphs
 )
 
 # install_missing PACKAGE...: asks apt only when something is not there yet.

@@ -10,6 +10,7 @@
 #include "server/net/listener.h"
 #include "server/net/local_socket.h"
 #include "server/net/tls_transport.h"
+#include "server/page/page.h"
 #include "server/process/memory.h"
 
 namespace leveret::server {
@@ -40,7 +41,10 @@ Ports::Ports(const Management& management, const config::Settings& settings,
       loop_(node_.loops.control()),
       data_dir_(settings.data_dir),
       api_(management, settings.management.allowed_origins),
-      management_{std::bind_front(&Api::answer, &api_),
+      management_{[this](const HttpRequest& request) {
+                    auto file = answer_for_page(request);
+                    return file ? std::move(*file) : api_.answer(request);
+                  },
                   settings.management.max_body,
                   settings.management.timeout_ms,
                   {"api", 16}},

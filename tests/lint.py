@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""clang-tidy, ruff, shellcheck and mypy on the files that are newer than the first release. A moved file is not new."""
+"""clang-tidy, ruff, shellcheck, mypy, eslint and tsc on files newer than the first release. A moved one is not."""
 import argparse
 import json
 import shlex
@@ -60,6 +60,9 @@ def other_commands(names, folder):
              [name for name in python if not name.startswith("tests/")])):
         if files:
             yield command + files
+    if scripts := [name for name in names if name.endswith(".js") and "/page/" in name]:
+        yield ["tests/page/node_modules/.bin/eslint", "--config", "tests/page/eslint.config.js", *scripts]
+        yield ["tests/page/node_modules/.bin/tsc", "--project", "server/page"]
 
 
 def passes(command):
@@ -80,8 +83,6 @@ def main():
     except subprocess.CalledProcessError as error:
         print(f"lint: not possible here: no history says which files are new: {error.stderr}")
         return 0
-    if pages := [name for name in names if name.endswith((".js", ".mjs")) and not name.startswith("tests/")]:
-        sys.exit(f"ERROR: {pages[0]} is the first JavaScript of the product: add eslint and tsc to tests/lint.py")
     with tempfile.TemporaryDirectory(prefix="leveret-lint.") as folder, ThreadPoolExecutor(2) as pool:
         sources = [name for name in names if name.endswith((".h", ".cc"))]
         commands = [*clang_tidy_commands(sources, options.build, Path(folder), options.analyzer),

@@ -60,6 +60,7 @@ class Channel {
   ChannelAddress address() const;
   Counts& counts() { return counts_; }
   ChannelState report();
+  const UnackedDeliveries& unacked() const { return unacked_; }
 
   void on_method(std::uint16_t class_id, std::uint16_t method_id, std::string_view args);
 

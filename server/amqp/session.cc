@@ -55,6 +55,7 @@ std::optional<SessionState> Session::report() {
   if (!is_open() || client_.kind == SessionKind::kRequest) return std::nullopt;
   SessionState state;
   state.id = id_;
+  state.loop = loop_->index();
   state.peer = transport_->peer();
   state.user = user();
   state.vhost = vhost_->name;
@@ -81,6 +82,12 @@ std::set<std::uint16_t> Session::become(Life life) {
   std::set<std::uint16_t> loops;
   if (std::exchange(life_, std::max(life_, life)) != Life::kOpen) return loops;
   count(NodeCount::kConnectionClosed);
+  if (client_.kind == SessionKind::kClient &&
+      loop_->now() - created_at_ <= BriefVisit::kLongestMs) {
+    sessions_of(*loop_).tally().note_brief_visit(
+        {loop_->now(), vhost_->name, user(),
+         client_label(client_name_in(fsm_.client_properties()), user(), transport_->peer())});
+  }
   count(NodeCount::kChannelClosed, channels_.size());
   if (client_.channels) {
     client_.channels->fetch_sub(static_cast<std::int64_t>(channels_.size()),

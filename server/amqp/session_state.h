@@ -63,17 +63,31 @@ struct ChannelState {
   std::vector<ConsumerState> consumers;
 };
 
+// What the client calls the connection; empty: nothing.
+inline std::string_view client_name_in(protocol::FieldTable properties) {
+  return properties.find("connection_name").value_or(protocol::FieldValue()).string().value_or("");
+}
+
+// What a person knows a client by.
+inline std::string client_label(std::string_view name, const std::string& user, const Peer& peer) {
+  return name.empty() ? user + "@" + peer.host : std::string(name.substr(0, UINT8_MAX));
+}
+
+// A connection that has ended soon after it was opened.
+struct BriefVisit {
+  static constexpr MonotonicMs kLongestMs = 10'000;
+  MonotonicMs ended_at = 0;
+  std::string vhost, user, label;
+};
+
 struct SessionState {
-  // What the client calls the connection; empty: nothing.
   std::string_view client_name() const {
-    return protocol::FieldTable(client_properties)
-        .find("connection_name")
-        .value_or(protocol::FieldValue())
-        .string()
-        .value_or("");
+    return client_name_in(protocol::FieldTable(client_properties));
   }
+  std::string label() const { return client_label(client_name(), user, peer); }
 
   ConnectionId id;
+  std::uint16_t loop = 0;
   Peer peer;
   std::string name, user, vhost, mechanism;
   std::string client_properties;  // a field table

@@ -1,9 +1,11 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <string>
 
 #include "config/access.h"
+#include "server/amqp/session_state.h"
 #include "server/counts/counts.h"
 #include "server/counts/histogram.h"
 #include "server/loop/loop.h"
@@ -25,7 +27,14 @@ class SessionTally {
   // Sends what was added for each exchange to the control loop, which has the exchanges.
   void tell_exchanges(Loop& from);
 
+  void note_brief_visit(BriefVisit visit) {
+    constexpr std::size_t kKept = 100;
+    if (brief_visits.size() == kKept) brief_visits.pop_front();
+    brief_visits.push_back(std::move(visit));
+  }
+
   SessionTotals totals;
+  std::deque<BriefVisit> brief_visits;
 
  private:
   config::NameMap<config::NameMap<Counts>> by_exchange_;

@@ -4,7 +4,9 @@
 #include <map>
 #include <stdexcept>
 
+#include "config/base64.h"
 #include "config/password.h"
+#include "server/auth/token_issuer.h"
 #include "server/process/log_area.h"
 
 namespace leveret::server {
@@ -41,6 +43,16 @@ HttpResponse allowed_methods(int status, const std::map<std::string, Match>& mat
   return response;
 }
 
+// A page that is not served over TLS has no means to hash, so the verifier is made here.
+std::string sign_on_offer(const TokenIssuer& issuer) {
+  const auto secret = [] { return config::encode_base64url(config::random_bytes(32)); };
+  return json_object([&, verifier = secret()](JsonWriter& out) {
+    out.field("address", issuer.sign_on_address(verifier))
+        .field("code_verifier", verifier)
+        .field("state", secret());
+  });
+}
+
 void audit(Call& call, int status) {
   // No other field is known to be free of secrets.
   static const JsonColumns kShown = JsonColumns::parse(
@@ -75,7 +87,7 @@ HttpResponse Api::answer(const HttpRequest& request) {
          "the request comes from a page that management.allowed_origins does not name"});
   }
   const bool is_login = request.path == std::vector<std::string>{"api", "login"} &&
-                        (request.method == "POST" || request.method == "DELETE");
+                        config::has_word(std::array{"GET", "POST", "DELETE"}, request.method);
   HttpResponse response = is_login ? log_in_or_out(request) : dispatch(request, std::nullopt);
   response.headers["cache-control"] = "no-cache, no-store";
   response.headers["vary"] = "accept, accept-encoding, origin";
@@ -124,10 +136,15 @@ HttpResponse Api::log_in_or_out(const HttpRequest& request) {
     response.headers["set-cookie"] = logins_.close_session(request);
     return response;
   }
+  const std::shared_ptr<TokenIssuer> issuer = management_.node.users.get()->issuer;
+  const bool signs_on = issuer && issuer->offers_sign_on();
+  if (request.method == "GET") return HttpResponse(200, signs_on ? sign_on_offer(*issuer) : "{}");
   const config::Query form =
       config::parse_query(request.body.substr(0, kFormMax)).value_or(config::Query());
   const HttpLogins::Verdict verdict = logins_.check(
-      request, {config::value_or(form, "username"), config::value_or(form, "password")});
+      request, {config::value_or(form, "username"), signs_on && form.contains("code")
+                                                        ? issuer->token_for(form)
+                                                        : config::value_or(form, "password")});
   response = login_failed(request);
   if (verdict.user) {
     Call call(management_, request, *verdict.user);

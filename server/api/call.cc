@@ -55,6 +55,14 @@ bool Call::may(const std::string& vhost, config::Access access, std::string_view
          ask_until_known([&] { return rights->allows_resource(access, kind, name); });
 }
 
+void Call::write_rights(JsonWriter& out, std::string_view kind, std::string_view name,
+                        bool accessible) {
+  using enum config::Access;
+  for (const auto& [key, access] :
+       {std::pair("may_configure", kConfigure), {"may_write", kWrite}, {"may_read", kRead}})
+    out.field(key, accessible && may(parts.at("vhost"), access, kind, name));
+}
+
 void Call::with_channel(const std::function<void(AmqpClient&)>& use) const {
   const Patience patience{std::chrono::seconds(60), &node.loops.ended()};
   AmqpClient client(

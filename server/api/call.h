@@ -63,11 +63,16 @@ class Call {
   bool may_enter(const std::string& vhost);
   // Whether lists show what is in it.
   bool sees(const std::string& vhost) { return has(Role::kMonitoring) || may_enter(vhost); }
-  bool sees(const SessionState& session) const {
-    return has(Role::kMonitoring) || session.user == user.name;
+  bool sees(const SessionState& session) const { return sees_clients_of(session.user); }
+  bool sees_clients_of(const std::string& name) const {
+    return has(Role::kMonitoring) || name == user.name;
   }
   bool may(const std::string& vhost, config::Access access, std::string_view kind,
            std::string_view name);
+  // "may_configure", "may_write" and "may_read" of an object in the vhost of the path.
+  void write_rights(JsonWriter& out, std::string_view kind, std::string_view name,
+                    bool accessible = true);
+
   // Runs use() with a connection as this user to the vhost of the path, and closes that in order.
   void with_channel(const std::function<void(AmqpClient&)>& use) const;
 

@@ -10,6 +10,7 @@
 #include "server/api/catalog_calls.h"
 #include "server/api/endpoints.h"
 #include "server/api/rates.h"
+#include "server/diagnosis/queue_diagnosis.h"
 #include "server/loop/call.h"
 
 // Connections, channels and consumers.
@@ -77,6 +78,14 @@ void write_what_it_uses(JsonWriter& out, const SessionState& session) {
     for (const ConsumerState& consumer : channel.consumers) queues.insert(consumer.queue_name);
     exchanges.insert(channel.exchanges.begin(), channel.exchanges.end());
   }
+  constexpr std::size_t kChannelsShown = 10;
+  out.objects("first_channels",
+              std::span(session.channels).first(std::min(kChannelsShown, session.channels.size())),
+              [&](const ChannelState& it) {
+                out.field("number", it.number)
+                    .field("consumers", it.consumers.size())
+                    .field("unacked", it.counts[Count::kUnacked]);
+              });
   out.field("consumes", std::vector(queues.begin(), queues.end()))
       .field("publishes_to", std::vector(exchanges.begin(), exchanges.end()));
 }
@@ -148,6 +157,9 @@ HttpResponse list_channels(Call& call) {
         std::erase_if(consumers, [&](const ConsumerRow& row) { return row.channel != &channel; });
         out.objects("consumer_details", consumers,
                     [&](const auto& row) { write_consumer(out, call, row); });
+        if (call.asks("explain"))
+          out.field("publishes_to",
+                    std::vector(channel.exchanges.begin(), channel.exchanges.end()));
         out.field("deliveries", kEmptyArray).field("publishes", kEmptyArray);
       };
       const std::string name = channel_name(session, channel);
@@ -205,6 +217,7 @@ void write_consumer(JsonWriter& out, const Call& call, const ConsumerRow& row) {
   out.field("prefetch_count", consumer.terms.prefetch)
       .field("consumer_timeout", consumer.ack_timeout_ms);
   out.field("messages_unacknowledged", row.unacked());
+  if (call.asks("explain")) out.field("ack_time_ms", ack_time_ms(row, call.history));
   out.object("channel_details", [&] {
     out.field("name", channel_name(session, *row.channel)).field("number", row.channel->number);
     out.field("connection_name", session.name).field("user_provided_name", session.client_name());

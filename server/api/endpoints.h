@@ -23,18 +23,26 @@ struct Endpoint {
 using Endpoints = std::vector<Endpoint>;
 
 // Each is the table at the end of the file of that name.
+Endpoints attention_endpoints();
 Endpoints binding_endpoints();
 Endpoints browsing_endpoints();
+Endpoints configuration_endpoints();
 Endpoints connection_endpoints();
 Endpoints definition_endpoints();
 Endpoints exchange_endpoints();
 Endpoints health_endpoints();
+Endpoints log_endpoints();
+Endpoints map_endpoints();
 Endpoints message_endpoints();
 Endpoints node_endpoints();
 Endpoints parameter_endpoints();
 Endpoints policy_endpoints();
+Endpoints policy_preview_endpoints();
 Endpoints queue_endpoints();
 Endpoints route_endpoints();
+Endpoints search_endpoints();
+Endpoints several_endpoints();
+Endpoints unacked_endpoints();
 Endpoints user_endpoints();
 Endpoints vhost_endpoints();
 

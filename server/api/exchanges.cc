@@ -42,6 +42,7 @@ HttpResponse get_exchanges(Call& call) {
         });
       }
       if (!one) return;
+      if (call.asks("explain")) call.write_rights(out, "exchange", definition.name);
       out.field("incoming", kEmptyArray).field("outgoing", kEmptyArray);
       write_settings(out, exchange.policy, protocol::FieldTable(definition.arguments));
     };

@@ -95,9 +95,10 @@ HttpResponse Listing::answer() {
   filter();
   sort();
   const std::size_t first = (page - 1) * size;
-  if (page > 1 && first >= rows_.size())
+  // A list may shrink under a page that refreshes itself.
+  if (page > 1 && first >= rows_.size() && !call_.asks("paged"))
     throw ApiError(400, "page_out_of_range", fmt::format("page {} of {} rows", page, rows_.size()));
-  const std::size_t count = std::min(size, rows_.size() - first);
+  const std::size_t count = std::min(size, rows_.size() - std::min(first, rows_.size()));
   return HttpResponse(200, json_object([&](JsonWriter& out) {
                         out.field("filtered_count", rows_.size())
                             .field("item_count", count)

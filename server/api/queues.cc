@@ -9,6 +9,7 @@
 #include "server/api/policies.h"
 #include "server/api/rates.h"
 #include "server/api/shapes.h"
+#include "server/diagnosis/queue_diagnosis.h"
 
 namespace leveret::server {
 namespace {
@@ -20,7 +21,7 @@ class QueueAnswer {
       : call_(call), queues_(call.node, {call.part("vhost"), call.part("name")}) {
     const auto has_client = [this](const QueueRow& row) {
       return row.listed.exclusive_owner != ConnectionId() ||
-             (one_ && row.state.depth.consumers > 0);
+             (one_ && (explains_ || row.state.depth.consumers > 0));
     };
     if (with_stats_ && std::any_of(queues_.begin(), queues_.end(), has_client))
       sessions_ = session_states(call.node);
@@ -30,7 +31,8 @@ class QueueAnswer {
   HttpResponse answer() {
     Listing list(call_, Listing::Pages::kOnRequest);
     for (const QueueRow& row : queues_) {
-      if (call_.sees(row.vhost()))
+      if (call_.sees(row.vhost()) &&
+          (only_.empty() || QueueDiagnosis(row, call_.history).is(only_)))
         list.add([this, &row](JsonWriter& out) { write(out, row); }, row.name());
     }
     return list.answer(one_);
@@ -57,6 +59,35 @@ class QueueAnswer {
           .field("messages_unacknowledged", row.state.depth.unacked);
     }
     if (one_) write_details(out, row);
+    if (explains_) write_diagnosis(out, row);
+  }
+
+  void write_diagnosis(JsonWriter& out, const QueueRow& row) const {
+    const QueueDiagnosis diagnosis(row, call_.history);
+    out.field("attention", diagnosis.weight())
+        .field("trouble", diagnosis.trouble())
+        .field("severity", name_of(diagnosis.severity()))
+        .field("change_per_minute", diagnosis.change());
+    if (!one_) return;
+    out.field("reason", diagnosis.reason(consumer_rows(sessions_, queues_)));
+    const bool shared = row.listed.exclusive_owner == ConnectionId();
+    call_.write_rights(out, "queue", row.name(), shared);
+    out.field("may_send", call_.may(row.vhost(), config::Access::kWrite, "exchange", ""));
+    out.array("publishers", [&] {
+      for (const SessionState& session : sessions_) {
+        const auto sends_here = [&](const ChannelState& channel) {
+          return channel.queues.contains(row.listed.id);
+        };
+        if (!call_.sees(session) ||
+            std::none_of(session.channels.begin(), session.channels.end(), sends_here))
+          continue;
+        out.object([&] {
+          write_address(
+              out.field("user_provided_name", session.client_name()).field("user", session.user),
+              session);
+        });
+      }
+    });
   }
 
   void write_state(JsonWriter& out, const QueueRow& row) const {
@@ -107,6 +138,8 @@ class QueueAnswer {
   const bool one_ = call_.parts.contains("name");
   const bool with_stats_ = !call_.asks("disable_stats");
   const bool with_totals_ = call_.asks("enable_queue_totals");
+  const bool explains_ = call_.asks("explain");
+  const std::string only_ = call_.query("only");
   const Rates rates_{call_};
   const QueueRows queues_;
   std::vector<SessionState> sessions_;

@@ -13,7 +13,9 @@ Rates::Rates(const Call& call)
     : messages_(window(call, "msg_rates")),
       lengths_(window(call, "lengths")),
       data_(window(call, "data_rates")),
-      node_(window(call, "node_stats")) {}
+      node_(window(call, "node_stats")),
+      chart_ms_(std::int64_t{1000} *
+                config::whole_number<std::uint32_t>(call.query("chart")).value_or(0)) {}
 
 Rates::Window Rates::window(const Call& call, const std::string& name) {
   constexpr std::int64_t kStepsMax = 500;
@@ -43,7 +45,32 @@ void Rates::write_samples(JsonWriter& out, const Trend& trend, Window window, Fi
                             static_cast<double>(window.steps * window.step_ms));
 }
 
-void Rates::write(JsonWriter& out, const Trend& trend, Window window, Kind kind, Named figures) {
+void Rates::write_chart(JsonWriter& out, const Trend& trend, Kind kind, Figure figure) const {
+  // The census of the last tick may still be under way.
+  const std::int64_t until = trend.now_ms - 500;
+  const std::int64_t span =
+      std::min({chart_ms_, until - trend.born_ms, trend.tiers.back().span * kTickMs});
+  const std::int64_t step =
+      kTickMs *
+      std::find_if(trend.tiers.begin(), trend.tiers.end(), [span](const Series::Tier& tier) {
+        return tier.span * kTickMs >= span;
+      })->step;
+  // A rate needs the sample before it, which must lie within the tier, too.
+  const std::int64_t first =
+      ((until - span) / step + (span < until - trend.born_ms ? 2 : 1)) * step;
+  out.field("first", first).field("step", step).field("now", trend.now_ms).array("values", [&] {
+    for (std::int64_t time = first; time <= until; time += step) {
+      const std::int64_t level = trend.at(figure, time);
+      const auto gain =
+          static_cast<double>(std::max<std::int64_t>(level - trend.at(figure, time - step), 0));
+      kind == Kind::kLevel ? out.value(level)
+                           : out.value(std::round(gain * 1e5 / static_cast<double>(step)) / 100);
+    }
+  });
+}
+
+void Rates::write(JsonWriter& out, const Trend& trend, Window window, Kind kind,
+                  Named figures) const {
   for (const auto& named : figures) {
     const Figure figure = named.second;
     out.field(named.first.substr(0, named.first.rfind('_')), figure.of(trend.now))
@@ -52,6 +79,7 @@ void Rates::write(JsonWriter& out, const Trend& trend, Window window, Kind kind,
           const double rate = std::round(trend.rate(figure) * 10) / 10;
           out.field("rate", kind == Kind::kCounter ? std::max(rate, 0.0) : rate);
           if (window.steps > 0) write_samples(out, trend, window, figure);
+          if (chart_ms_ > 0) out.object("chart", [&] { write_chart(out, trend, kind, figure); });
         });
   }
 }

@@ -10,7 +10,8 @@
 namespace leveret::server {
 
 // Writes counts as RabbitMQ does: "x", and "x_details" with the rate, and with samples if the
-// request has an age and a step for them, such as lengths_age and lengths_incr.
+// request has an age and a step for them, such as lengths_age and lengths_incr. With chart=SECONDS
+// each has a "chart": levels, or rates, in the finest steps that are kept so far back.
 class Rates {
  public:
   explicit Rates(const Call& call);
@@ -33,10 +34,12 @@ class Rates {
   enum class Kind : std::uint8_t { kCounter, kLevel };
 
   static Window window(const Call& call, const std::string& name);
-  static void write(JsonWriter& out, const Trend& trend, Window window, Kind kind, Named figures);
+  void write(JsonWriter& out, const Trend& trend, Window window, Kind kind, Named figures) const;
+  void write_chart(JsonWriter& out, const Trend& trend, Kind kind, Figure figure) const;
   static void write_samples(JsonWriter& out, const Trend& trend, Window window, Figure figure);
 
   const Window messages_, lengths_, data_, node_;
+  const std::int64_t chart_ms_;  // 0: none
 };
 
 // "idle_since", if it is idle.

@@ -72,6 +72,32 @@ HttpResponse authenticate_user(Call& call) {
       [&](JsonWriter& out) { out.field("authenticated", login.identity.has_value()); });
 }
 
+// Whether one of the broker's own users could do something, and by which pattern.
+HttpResponse try_permission(Call& call) {
+  constexpr std::array kAccesses{"configure", "write", "read"};
+  found(call.catalog->users.get({call["user"]}));
+  const std::string vhost = call.body().name_or("vhost", "/");
+  const std::string name = call.body().name("name");
+  const auto index = static_cast<std::size_t>(
+      std::find(kAccesses.begin(), kAccesses.end(), call.body().text("access")) -
+      kAccesses.begin());
+  if (index == kAccesses.size())
+    throw std::invalid_argument("access should be configure, write or read");
+  const auto access = static_cast<config::Access>(index);
+  const auto rights = call.node.users.get()->table->find(call["user"], vhost);
+  const auto* given = call.catalog->permissions.get({vhost, call["user"]});
+  const auto* topic = call.catalog->topic_permissions.get({vhost, call["user"], name});
+  const bool by_name = rights && rights->allows(access, name);
+  const bool by_key = by_name && topic != nullptr && access == config::Access::kWrite &&
+                      !rights->allows_topic(access, name, call.body().name_or("routing_key"));
+  return call.object([&](JsonWriter& out) {
+    out.field("allowed", by_name && !by_key);
+    if (given != nullptr)
+      out.field("pattern", std::array{given->configure, given->write, given->read}[index]);
+    if (by_key) out.field("topic_pattern", topic->write);
+  });
+}
+
 HttpResponse who_am_i(Call& call) {
   return call.object([&](JsonWriter& out) {
     out.field("name", call.user.name).field("tags", call.user.tags);
@@ -144,6 +170,7 @@ Endpoints user_endpoints() {
       {"PUT", "users/:user", kAdmin, put_user},
       {"DELETE", "users/:user", kAdmin, delete_users},
       {"POST", "users/bulk-delete", kAdmin, delete_users},
+      {"ASK", "users/:user/may", kAdmin, try_permission},
       {"ASK", "users/:user/authenticate", kAdmin, authenticate_user},
       {"GET", "user-limits/:user?", kAdmin,
        [](Call& call) { return list_limits(call, call.catalog->users, "user"); }},

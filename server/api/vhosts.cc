@@ -10,6 +10,16 @@ namespace {
 
 using config::Catalog;
 
+// False if no name at all would be allowed, as far as that can be told.
+bool may_declare(Call& call, const std::string& vhost) {
+  if (!call.may_enter(vhost)) return false;
+  if (call.user.source == Identity::Source::kToken)
+    return std::any_of(call.user.scopes.begin(), call.user.scopes.end(),
+                       [](const std::string& scope) { return scope.starts_with("configure:"); });
+  const auto* own = call.catalog->permissions.get({vhost, call.user.name});
+  return own == nullptr || (!own->configure.empty() && own->configure != "^$");
+}
+
 HttpResponse list_vhosts(Call& call) {
   const bool with_stats = !call.asks("disable_stats");
   std::map<std::string, Counts> counts;
@@ -26,7 +36,9 @@ HttpResponse list_vhosts(Call& call) {
       out.field("tracing", false).object("cluster_state", [&] {
         out.field(call.node.name, "running");
       });
-      if (call.asks("explain")) out.field("may_enter", call.may_enter(vhost.name));
+      if (call.asks("explain"))
+        out.field("may_enter", call.may_enter(vhost.name))
+            .field("may_declare", may_declare(call, vhost.name));
       if (!with_stats) return;
       const Trend trend = call.history.of_vhosts({{vhost.name, counts[vhost.name]}});
       rates.depths(out, trend);

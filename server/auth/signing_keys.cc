@@ -60,7 +60,11 @@ EVP_PKEY* key_of_jwk(const JsonFields& jwk) {
   if (type == "OKP" && curve == "Ed25519")
     return EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, nullptr, octets(x), x.size());
   if (type != "EC") return nullptr;
-  std::string point = static_cast<char>(POINT_CONVERSION_UNCOMPRESSED) + x + jwk_bytes(jwk, "y");
+  // Some issuers leave out the leading zeros of a coordinate.
+  const std::size_t size = curve == "P-521" ? 66 : curve == "P-384" ? 48 : 32;
+  std::string point(1, static_cast<char>(POINT_CONVERSION_UNCOMPRESSED));
+  for (const std::string& part : {x, jwk_bytes(jwk, "y")})
+    point.append(size - std::min(size, part.size()), '\0').append(part);
   return key_from(
       "EC", OSSL_PARAM_construct_utf8_string(OSSL_PKEY_PARAM_GROUP_NAME, curve.data(), 0),
       OSSL_PARAM_construct_octet_string(OSSL_PKEY_PARAM_PUB_KEY, point.data(), point.size()));

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "config/url.h"
 #include "protocol/base/clock.h"
 #include "protocol/base/mutex.h"
 #include "server/auth/token.h"
@@ -23,6 +24,14 @@ class TokenIssuer {
 
   // Throws std::invalid_argument with the reason to refuse it.
   Identity holder_of(std::string_view text);
+
+  // The authorization code flow with PKCE, for the management page. The browser keeps verifier and
+  // state, and adds its redirect_uri to the address.
+  bool offers_sign_on() const { return settings_.sign_on.has_value(); }
+  // Both REQUIRE: offers_sign_on().
+  std::string sign_on_address(std::string_view verifier) const;
+  // `form`: code, code_verifier and redirect_uri. Empty: the server gives none, which is logged.
+  std::string token_for(const config::Query& form) const;
 
  private:
   // Fetches them unless the last try is younger than that.

@@ -22,7 +22,8 @@ constexpr std::chrono::milliseconds kLastLines{1000};
 
 struct Logs {
   std::shared_ptr<LogSink> sink = std::make_shared<LogSink>();
-  std::shared_ptr<RepeatLimit> limit = std::make_shared<RepeatLimit>(sink);
+  std::shared_ptr<RecentLines> recent = std::make_shared<RecentLines>(sink);
+  std::shared_ptr<RepeatLimit> limit = std::make_shared<RepeatLimit>(recent);
   std::array<std::unique_ptr<spdlog::logger>, config::kLogAreas.size()> areas;
   // The thread of signals reads this one while the log is set up.
   std::atomic<LogSink*> own_audit_sink{nullptr};
@@ -143,6 +144,10 @@ void flush_log() {
   logs->limit->flush();
   logs->sink->wait_written(kLastLines);
   if (LogSink* audit = logs->own_audit_sink) audit->wait_written(kLastLines);
+}
+
+std::deque<LogLine> recent_log() {
+  return logs == nullptr ? std::deque<LogLine>() : logs->recent->lines();
 }
 
 }  // namespace leveret::server

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "config/settings.h"
+#include "server/process/recent_lines.h"
 
 namespace leveret::server {
 
@@ -17,5 +18,8 @@ void set_log_levels(const config::LogSettings& settings);
 void reopen_log();
 // Waits until all that was logged is written, but not for ever.
 void flush_log();
+
+// See RecentLines. Any thread.
+std::deque<LogLine> recent_log();
 
 }  // namespace leveret::server

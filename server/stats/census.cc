@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <utility>
 
+#include "server/amqp/channel.h"
 #include "server/amqp/session.h"
 #include "server/durability/turn_journal.h"
 #include "server/loop/call.h"
@@ -128,6 +129,17 @@ Alarms::State alarm_state(Node& node) {
   return state;
 }
 
+std::vector<BriefVisit> brief_visits(const Node& node) {
+  std::vector<BriefVisit> all;
+  for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
+    call_on(node.loops.at(i), [&](Loop& loop) {
+      const auto& some = sessions_of(loop).tally().brief_visits;
+      all.insert(all.end(), some.begin(), some.end());
+    });
+  }
+  return all;
+}
+
 std::uint32_t ConsumerRow::unacked() const {
   const auto& all = queue->state.unacked_by_consumer;
   const auto at = std::lower_bound(all.begin(), all.end(), std::pair(consumer->id, 0U));
@@ -147,6 +159,39 @@ std::vector<ConsumerRow> consumer_rows(const std::vector<SessionState>& sessions
     }
   }
   return rows;
+}
+
+std::vector<HeldMessage> held_messages(Node& node, const std::vector<SessionState>& sessions,
+                                       const QueueId& queue, std::size_t most) {
+  std::vector<HeldMessage> all;
+  const auto collect = [&](Loop& home, const SessionState& session, const ChannelState& state) {
+    const Channel* channel = sessions_of(home).find_channel(
+        {session.id, home.index(), ChannelId(state.number), state.generation});
+    if (channel == nullptr) return;
+    channel->unacked().find_oldest(
+        [&, end = all.size() + most](const UnackedDeliveries::Entry& entry) {
+          if (entry.queue != queue) return false;
+          const auto consumer =
+              std::find_if(state.consumers.begin(), state.consumers.end(),
+                           [&](const ConsumerState& it) { return it.key == entry.consumer; });
+          all.push_back({&session, state.number,
+                         consumer == state.consumers.end() ? "" : consumer->tag, entry.tag,
+                         entry.seq, static_cast<std::uint32_t>(home.now()) - entry.delivered_at});
+          return all.size() == end;
+        });
+  };
+  for (const SessionState& session : sessions) {
+    for (const ChannelState& channel : session.channels) {
+      if (channel.counts[Count::kUnacked] == 0 ||
+          (all.size() == most && channel.oldest_unacked_ms < all.back().held_ms))
+        continue;
+      call_on(node.loops.at(session.loop), [&](Loop& home) { collect(home, session, channel); });
+      std::stable_sort(all.begin(), all.end(),
+                       [](const auto& a, const auto& b) { return a.held_ms > b.held_ms; });
+      all.resize(std::min(all.size(), most));
+    }
+  }
+  return all;
 }
 
 NodeState::NodeState(Node& node) : alarms(alarm_state(node)), sync_times(node.store.sync_times()) {

@@ -44,6 +44,8 @@ std::vector<ListedExchange> exchange_rows(Node& node, const Selection& which);
 std::vector<ListedBinding> binding_rows(Node& node, const Selection& which,
                                         BindingEnd end = BindingEnd::kSource);
 Alarms::State alarm_state(Node& node);
+// The last hundred of each loop.
+std::vector<BriefVisit> brief_visits(const Node& node);
 
 struct ConsumerRow {
   const SessionState* session;
@@ -60,6 +62,18 @@ struct ConsumerRow {
 // Those of these sessions on these queues.
 std::vector<ConsumerRow> consumer_rows(const std::vector<SessionState>& sessions,
                                        const QueueRows& queues);
+
+struct HeldMessage {
+  const SessionState* session;
+  std::uint16_t channel;
+  std::string consumer;  // its tag; empty: basic.get, or it was cancelled
+  std::uint64_t delivery_tag;
+  MessageSeq seq;
+  MonotonicMs held_ms;
+};
+// The unacknowledged messages of a queue that these sessions have held longest, longest first.
+std::vector<HeldMessage> held_messages(Node& node, const std::vector<SessionState>& sessions,
+                                       const QueueId& queue, std::size_t most);
 
 // The sums of the process, as of the last QueueRows and session_states().
 struct NodeState {

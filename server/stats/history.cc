@@ -46,7 +46,8 @@ Trend History::trend(const Key& key, const Counts& now, MonotonicMs born) const 
                {},
                wall_of(node_.clock().now_ms()),
                wall_of(std::max(born, started_at_)),
-               wall_of(started_at_)};
+               wall_of(started_at_),
+               tiers_of(std::get<Kind>(key), busy_queues_)};
   const auto all = series_.get();
   if (const auto at = all->find(key); at != all->end()) result.past.push_back(at->second);
   return result;
@@ -79,7 +80,7 @@ void History::sample_at(MonotonicMs time) {
 void History::sample(std::int64_t tick) {
   const Census census(node_);
   const auto before = series_.get();
-  const auto queues = static_cast<std::size_t>(std::distance(
+  busy_queues_ = static_cast<std::size_t>(std::distance(
       before->lower_bound({Kind::kQueue, 0, 0}), before->lower_bound({Kind::kExchange, 0, 0})));
   AllSeries all;
   const auto add = [&](const Key& key, const Counts& counts) {
@@ -88,7 +89,7 @@ void History::sample(std::int64_t tick) {
     auto& series = all[key] = known == before->end() ? std::make_shared<Series>() : known->second;
     if (series->last() == counts) return;
     auto longer = std::make_shared<Series>(*series);
-    longer->add(tick, counts, tiers_of(std::get<Kind>(key), queues));
+    longer->add(tick, counts, tiers_of(std::get<Kind>(key), busy_queues_));
     series = std::move(longer);
   };
   add({Kind::kNode, 0, 0}, census.node.counts);

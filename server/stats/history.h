@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -61,6 +62,7 @@ class History {
   const std::int64_t wall_minus_monotonic_;
   const MonotonicMs started_at_;
   Latest<AllSeries> series_;
+  std::atomic<std::size_t> busy_queues_{0};  // those with a series
   Workers worker_{"history", 1};
 };
 

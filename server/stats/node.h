@@ -31,6 +31,7 @@ struct Node {
   std::string name;
   std::string config_file;
   MonotonicMs started_at = 0;
+  config::Settings started_with;
   std::vector<Port> ports = {};
 
   Latest<config::Settings> settings = {};

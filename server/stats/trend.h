@@ -29,6 +29,11 @@ struct Trend {
     return change * 1000 /
            static_cast<double>(std::max(now_ms - std::max(from, born_ms), kShortestMs));
   }
+  // By how much it has changed in the last minute, to half a tick.
+  std::int64_t last_minute(Figure figure) const {
+    return figure.of(now) - at(figure, std::max(now_ms - 60'000 + kTickMs / 2, started_ms));
+  }
+
   // When it last changed, to a tick. Empty: since the last sample.
   std::optional<std::int64_t> idle_since() const {
     if (now != (past.empty() ? Counts() : past.front()->last())) return std::nullopt;
@@ -39,7 +44,8 @@ struct Trend {
   std::vector<std::shared_ptr<const Series>> past;  // they add up
   std::int64_t now_ms = 0;
   std::int64_t born_ms = 0;
-  std::int64_t started_ms = 0;  // of the first sample
+  std::int64_t started_ms = 0;               // of the first sample
+  std::span<const Series::Tier> tiers = {};  // in which the past is kept
 };
 
 }  // namespace leveret::server

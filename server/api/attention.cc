@@ -1,0 +1,47 @@
+#include "server/diagnosis/attention.h"
+
+#include <vector>
+
+#include "server/api/catalog_calls.h"
+#include "server/api/endpoints.h"
+
+namespace leveret::server {
+namespace {
+
+HttpResponse list_findings(Call& call, const std::vector<Finding>& findings) {
+  Listing list(call, Listing::Pages::kOnRequest);
+  for (const Finding& it : findings) {
+    // An alarm concerns everybody who publishes.
+    const bool shown = it.kind == "node"
+                           ? it.severity == Severity::kAlarm || call.has(Role::kMonitoring)
+                           : selects(call, "vhost", it.vhost) && call.sees(it.vhost);
+    const auto write = [&it](JsonWriter& out) {
+      out.field("severity", name_of(it.severity))
+          .field("trouble", it.trouble)
+          .field("kind", it.kind);
+      out.field("vhost", it.vhost).field("name", it.name).field("text", it.text());
+    };
+    if (shown) list.add(write, it.name);
+  }
+  return list.answer();
+}
+
+HttpResponse get_attention(Call& call) {
+  const Census census(call.node);
+  return list_findings(
+      call, all_findings(call.node, census, call.history, call.management.shovels,
+                         [&call](const std::string& user) { return call.sees_clients_of(user); }));
+}
+
+HttpResponse get_alarms(Call& call) {
+  return list_findings(call, alarm_findings(call.node, NodeState(call.node)));
+}
+
+}  // namespace
+
+Endpoints attention_endpoints() {
+  return {{"GET", "attention/:vhost?", Role::kManagement, get_attention},
+          {"GET", "alarms", Role::kManagement, get_alarms}};
+}
+
+}  // namespace leveret::server

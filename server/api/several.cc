@@ -1,0 +1,51 @@
+#include <stdexcept>
+#include <string>
+
+#include "config/words.h"
+#include "server/api/endpoints.h"
+#include "server/http/gzip.h"
+
+// Several GETs in one request, so that a page refreshes with one: ?NAME=PATH&... gives {NAME:
+// {status, body}, ...}.
+
+namespace leveret::server {
+namespace {
+
+HttpResponse answer_part(Call& call, const std::string& target) {
+  const auto [path, query] = config::split_at(target, '?');
+  HttpRequest request;
+  request.peer = call.request.peer;
+  request.query = config::parse_query(query).value_or(config::Query());
+  request.path = {"api"};
+  for (const std::string& part : config::split_words(path, "/"))
+    request.path.push_back(config::percent_decode(part).value_or(part));
+  const auto matches = find_endpoints(request.path);
+  if (!matches.contains("GET") || request.path == call.request.path)
+    return error_response(ApiError::not_found());
+  Call inner(call.management, request, call.user);
+  return run_endpoint(inner, matches.at("GET"));
+}
+
+HttpResponse get_several(Call& call) {
+  if (call.request.query.size() > 10) throw std::invalid_argument("several takes 10 paths at most");
+  HttpResponse response = call.object([&](JsonWriter& out) {
+    for (const auto& [name, target] : call.request.query) {
+      if (out.size() > 16U << 20)
+        throw std::invalid_argument("the answers are larger than 16 MiB; ask for each by itself");
+      const HttpResponse part = answer_part(call, target);
+      out.object(name, [&] {
+        out.field("status", part.status).field("body", JsonWriter::Raw{part.body});
+      });
+    }
+  });
+  compress_for(call.request, response);
+  return response;
+}
+
+}  // namespace
+
+Endpoints several_endpoints() {
+  return {{"GET", "several", Role::kManagement, get_several}};
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,40 @@
+#include <cstddef>
+#include <vector>
+
+#include "server/api/endpoints.h"
+#include "server/api/lists.h"
+
+namespace leveret::server {
+namespace {
+
+HttpResponse get_unacked(Call& call) {
+  constexpr std::size_t kShown = 200;
+  const QueueRows queues(call.node, {call["vhost"], call["name"]});
+  require_found(!queues.empty());
+  const std::vector<SessionState> sessions = session_states(call.node);
+  const std::vector<HeldMessage> all =
+      held_messages(call.node, sessions, queues.front().listed.id, kShown);
+  Listing list(call, Listing::Pages::kOnRequest);
+  for (const HeldMessage& it : all) {
+    const auto write = [&it](JsonWriter& out) {
+      out.field("id", it.seq.value)
+          .field("held_ms", it.held_ms)
+          .field("delivery_tag", it.delivery_tag)
+          .field("consumer_tag", it.consumer);
+      out.field("connection_name", it.session->name)
+          .field("user_provided_name", it.session->client_name())
+          .field("user", it.session->user)
+          .field("channel", it.channel);
+    };
+    list.add(write, it.session->label() + " " + it.consumer);
+  }
+  return list.answer();
+}
+
+}  // namespace
+
+Endpoints unacked_endpoints() {
+  return {{"GET", "queues/:vhost/:name/unacked", Role::kManagement, get_unacked}};
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,28 @@
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+namespace leveret::server {
+
+enum class Severity : std::uint8_t { kNone, kNotice, kWarning, kAlarm };
+
+inline const char* name_of(Severity severity) {
+  return std::array{"none", "notice", "warning", "alarm"}[static_cast<std::size_t>(severity)];
+}
+
+// Something that needs attention.
+struct Finding {
+  Severity severity = Severity::kNone;
+  std::string_view trouble;  // a word for programs
+  std::string_view kind;     // of the object: "node", "queue", "exchange", "client" or "shovel"
+  std::string vhost, name;
+  std::function<std::string()> text;  // of thousands, few are ever read
+  std::int64_t weight = 0;            // among those of one severity
+};
+
+}  // namespace leveret::server

@@ -1,0 +1,169 @@
+// What the page reads of the API's answers.
+type Table = Record<string, unknown>;
+type Numbers<Name extends string> = Record<Name, number>;
+type Texts<Name extends string> = Record<Name, string>;
+type Flags<Name extends string> = Record<Name, boolean>;
+type Severity = 'notice' | 'warning' | 'alarm';
+type Named = Texts<'vhost' | 'name'>;
+type Declared = { declared_in?: string };
+type Page<Row> = Numbers<'page' | 'page_count' | 'filtered_count' | 'total_count'> & { items: Row[] };
+type Details = { rate: number; chart?: Numbers<'first' | 'step' | 'now'> & { values: number[] } };
+type Figures<Name extends string> = Numbers<Name> & Record<`${Name}_details`, Details>;
+type Counted = { message_stats?: Record<`${string}_details`, Details | undefined> };
+type Depths = Figures<'messages' | 'messages_ready' | 'messages_unacknowledged'>;
+
+type Finding = Named & Texts<'kind' | 'trouble' | 'text'> & { severity: Severity };
+type Hits = { guessed: boolean; items: (Named & { kind: 'queue' | 'exchange' | 'client' | 'user'; label: string })[] };
+type Overview = Counted &
+  Texts<'cluster_name' | 'product_version'> & {
+    queue_totals: Depths;
+    object_totals: Numbers<'queues' | 'exchanges' | 'connections' | 'channels' | 'consumers'>;
+    exchange_types: { name: string }[];
+    listeners: { protocol: string; ip_address: string; port: number }[];
+  };
+type BrokerNode = Texts<'name' | 'os_pid' | 'db_dir'> &
+  Numbers<'uptime' | 'processors' | 'mem_limit' | 'disk_free_limit' | 'fd_used' | 'fd_total'> &
+  Figures<'mem_used' | 'disk_free' | 'io_write_bytes' | 'io_sync_count' | 'io_sync_microseconds'> &
+  Figures<'connection_created' | 'channel_created' | 'queue_created'> &
+  Record<'config_files' | 'log_files' | 'enabled_plugins', string[]> & { memory: Numbers<'binary' | 'other_system'> };
+
+type Setting = {
+  key: string;
+  value: unknown;
+  source: 'argument' | 'policy' | 'operator_policy';
+  policy?: string;
+  in_force: boolean;
+};
+type Resource = Named &
+  Counted &
+  Flags<'durable' | 'auto_delete' | 'may_configure' | 'may_write' | 'may_read'> & {
+    type: string;
+    policy?: string;
+    settings: Setting[];
+  };
+type Exchange = Resource & { internal: boolean; binding_count: number };
+type Queue = Resource &
+  Depths &
+  Numbers<
+    'consumers' | 'change_per_minute' | 'memory' | 'message_bytes' | 'messages_persistent' | 'messages_paged_out'
+  > & {
+    trouble: '' | 'full' | 'undeliverable' | 'stuck' | 'redelivers' | 'dead_letters' | 'no_consumer' | 'grows';
+    severity: Severity | 'none';
+    reason: string;
+    may_send: boolean;
+    head_message_age_ms?: number;
+    operator_policy?: string;
+    owner_pid_details?: { name: string };
+    consumer_details: Consumer[];
+    publishers: Client[];
+  };
+type Binding = Texts<'vhost' | 'source' | 'destination' | 'destination_type' | 'routing_key' | 'properties_key'> & {
+  arguments: Table;
+  may_unbind: boolean;
+  outranked?: boolean;
+};
+
+type Client = Named &
+  Texts<'user' | 'peer_host' | 'auth_mechanism'> &
+  Partial<Texts<'user_provided_name' | 'ssl_protocol' | 'ssl_cipher' | `peer_cert_${string}`>> &
+  Numbers<'peer_port' | 'channels' | 'channel_max' | 'frame_max' | 'timeout' | 'connected_at'> &
+  Figures<'recv_oct' | 'send_oct'> & {
+    state: 'running' | 'flow' | 'blocking' | 'blocked';
+    first_channels: Numbers<'number' | 'consumers' | 'unacked'>[];
+    consumes: string[];
+    publishes_to: string[];
+    client_properties: Table;
+  };
+type Channel = Named &
+  Counted &
+  Flags<'confirm' | 'transactional'> &
+  Numbers<'consumer_count' | 'prefetch_count' | `messages_un${'acknowledged' | 'confirmed' | 'committed'}`> & {
+    user: string;
+    connection_details: { name: string };
+    publishes_to: string[];
+    consumer_details: Consumer[];
+  };
+type Holder = Texts<'connection_name' | 'user_provided_name' | 'user'>;
+type Consumer = Flags<'active' | 'exclusive' | 'ack_required'> &
+  Numbers<'prefetch_count' | 'messages_unacknowledged'> & {
+    consumer_tag: string;
+    queue: Named;
+    arguments: Table;
+    ack_time_ms?: number;
+    channel_details: Holder;
+  };
+type Held = Holder & Numbers<'id' | 'channel' | 'held_ms'> & { consumer_tag: string };
+
+type Message = Texts<'exchange' | 'routing_key' | 'payload' | 'payload_encoding'> &
+  Partial<Numbers<'id' | 'position' | 'age_ms'>> & {
+    payload_bytes: number;
+    redelivered: boolean;
+    properties: Table & { headers?: Table };
+  };
+type Look = { messages: Message[]; more: boolean };
+type Relocation = Numbers<'matched' | 'done' | 'also_consumed' | 'messages_ready'> & {
+  destinations: { queue: string; matched: number; consumers: number; problem?: string }[];
+};
+type Route = {
+  queues: {
+    name: string;
+    consumers: number;
+    full: boolean;
+    message_ttl_ms: number | null;
+    dead_letters?: { exchange: string; routing_key: string; policy?: string; queues?: string[] };
+  }[];
+  steps: {
+    exchange: string;
+    type: string;
+    binding_count: number;
+    delay_ms?: number;
+    taken: Binding[];
+    near_misses: Binding[];
+    alternate?: { exchange: string; exists: boolean; policy?: string };
+  }[];
+};
+
+type Box = Texts<'name' | 'last' | 'detail' | 'severity'> &
+  Numbers<'members' | 'waiting'> & { kind: 'publisher' | 'exchange' | 'queue' | 'consumer'; chosen: boolean };
+type Line = Numbers<'from' | 'to' | 'count' | 'rate'> & {
+  way: 'publishes' | 'binding' | 'alternate' | 'dead_letter' | 'consumes';
+  key: string;
+  exact: boolean;
+};
+type FlowMap = { boxes: Box[]; lines: Line[] };
+
+type Policy = Named &
+  Declared & {
+    pattern: string;
+    'apply-to': 'all' | 'queues' | 'exchanges' | 'classic_queues' | 'quorum_queues' | 'streams';
+    priority: number;
+    merge?: boolean;
+    definition: Table;
+  };
+type PolicyEffect = Numbers<'queues' | 'exchanges' | 'changed' | 'lost' | 'expiring'> & {
+  lost_is_bound: boolean;
+  objects: {
+    name: string;
+    before: Table;
+    after: Table;
+    changes: boolean;
+    lost: number;
+    dead_letters: boolean;
+    outranked_by?: { name: string; priority: number };
+  }[];
+};
+type Shovel = Named &
+  Declared &
+  Partial<Texts<'reason' | `${'src' | 'dest'}_${'uri' | 'queue' | 'exchange'}`>> & {
+    state: 'starting' | 'running' | 'terminated';
+    forwarded: number;
+  };
+type User = Declared & { name: string; tags: string[]; vhosts: string[]; has_password: boolean };
+type Permission = Declared & Texts<'user' | 'vhost' | 'configure' | 'write' | 'read'> & { exchange?: string };
+type Vhost = Declared &
+  Counted &
+  Depths &
+  Texts<'name' | 'description' | 'default_queue_type'> &
+  Flags<'may_enter' | 'may_declare' | 'protected_from_deletion'> & { tags: string[] };
+type Outcome = 'new' | 'changed' | 'same' | 'conflict' | 'refused';
+type ImportReport = Numbers<Outcome> & { objects: { object: string; outcome: Outcome; remark: string }[] };

@@ -1,0 +1,128 @@
+// Connections, channels and consumers as rows, wherever they are listed.
+import { h } from '../core/dom.js';
+import { hasTag, session } from '../core/session.js';
+import { bytesPerSecond, sayCount, sayDuration, saySettings, sayTime, sayValue, t } from '../core/words.js';
+import { aside, badge, linkTo, vhostNote } from './blocks.js';
+import { numberColumn, rateColumn, textColumn } from './table.js';
+
+/** @param {{name: string, user: string, user_provided_name?: string}} client */
+export const clientName = (client) => client.user_provided_name || client.name.split(' -> ')[0];
+/**
+ * Only those who watch may open the connections of others.
+ * @param {{name: string, user: string, user_provided_name?: string}} client
+ */
+export const clientLink = (client) =>
+  hasTag('monitoring') || client.user === session.name
+    ? linkTo('client', { name: client.name }, clientName(client))
+    : clientName(client);
+
+/**
+ * @param {string} view
+ * @param {string} vhost
+ * @param {string[]} names
+ */
+export const linkList = (view, vhost, names, most = 3) =>
+  names.length > 0 && [
+    names.slice(0, most).map((name, i) => [i > 0 && ', ', linkTo(view, { vhost, name })]),
+    names.length > most && [' ', aside(t('and_more', { n: names.length - most }))],
+  ];
+
+/** @param {Client} client */
+export const stateBadge = ({ state }) => badge(t(`state.${state}`), state === 'blocked' ? 'warning' : 'none');
+
+/** @type {Column<Client>} */
+export const ADDRESS_COLUMN = { head: 'address', sort: 'peer_host', cell: (it) => `${it.peer_host}:${it.peer_port}` };
+
+/** @type {Column<Consumer>[]} */
+export const CONSUMER_COLUMNS = [
+  { head: 'client', cell: ({ channel_details: it }) => clientLink({ ...it, name: it.connection_name }) },
+  { head: 'queue', sort: 'queue.name', cell: (it) => linkTo('queue', it.queue) },
+  {
+    head: 'consumer.tag',
+    cell: (it) => [
+      it.consumer_tag,
+      ' ',
+      !it.active && badge(t('consumer.waits')),
+      it.exclusive && badge(t('feature.exclusive')),
+      !it.ack_required && badge(t('consumer.no_ack')),
+      aside(saySettings(it.arguments)),
+    ],
+  },
+  numberColumn('prefetch', 'prefetch_count', (n) => (n ? sayCount(n) : t('no_limit'))),
+  numberColumn('unacked', 'messages_unacknowledged'),
+  numberColumn('consumer.time', 'ack_time_ms', sayDuration),
+];
+
+/** @type {Column<Channel>[]} */
+export const CHANNEL_COLUMNS = [
+  { head: 'channel', sort: 'name', cell: (it) => linkTo('channel', it, it.name.replace(/ -> \S+/, '')) },
+  textColumn('user', 'user'),
+  {
+    head: 'channel.mode',
+    cell: (it) => (it.confirm ? t('channel.confirms') : it.transactional && t('channel.transactions')),
+  },
+  numberColumn('consumers', 'consumer_count'),
+  numberColumn('prefetch', 'prefetch_count', (n) => (n ? sayCount(n) : t('no_limit'))),
+  numberColumn('unacked', 'messages_unacknowledged'),
+  numberColumn('channel.unconfirmed', 'messages_unconfirmed', sayCount, true),
+  numberColumn('channel.uncommitted', 'messages_uncommitted', sayCount, true),
+  rateColumn('in', 'publish'),
+  rateColumn('out', 'deliver_get'),
+  rateColumn('acked', 'ack', true),
+  rateColumn('redelivered', 'redeliver', true),
+];
+
+/** @param {Client} client */
+function foldedChannels({ name, channels, first_channels }) {
+  const line = (/** @type {Client['first_channels'][0]} */ it) =>
+    h(
+      'li',
+      {},
+      linkTo('channel', { name: `${name} (${it.number})` }, `#${it.number}`),
+      ' ',
+      aside(t('client.channel', it)),
+    );
+  return (
+    channels &&
+    h(
+      'details',
+      {},
+      h('summary', {}, t('client.channels', { n: channels })),
+      h('ul', { class: 'rows' }, first_channels.map(line)),
+    )
+  );
+}
+
+/** @type {Column<Client>[]} */
+export const CLIENT_COLUMNS = [
+  { head: 'client', sort: 'user_provided_name', cell: (it) => [clientLink(it), ' ', vhostNote(it)] },
+  textColumn('user', 'user'),
+  ADDRESS_COLUMN,
+  { head: 'state', sort: 'state', cell: stateBadge },
+  { head: 'client.consumes', sort: 'consumes', cell: (it) => linkList('queue', it.vhost, it.consumes) },
+  { head: 'client.publishes', sort: 'publishes_to', cell: (it) => linkList('exchange', it.vhost, it.publishes_to) },
+  { head: 'channels', sort: 'channels', cell: foldedChannels },
+  {
+    head: 'in',
+    sort: 'recv_oct_details.rate',
+    number: true,
+    optional: true,
+    cell: (it) => bytesPerSecond(it.recv_oct_details.rate),
+  },
+  {
+    head: 'out',
+    sort: 'send_oct_details.rate',
+    number: true,
+    optional: true,
+    cell: (it) => bytesPerSecond(it.send_oct_details.rate),
+  },
+  textColumn('client.tls', 'ssl_protocol', true),
+  numberColumn('client.heartbeat', 'timeout', (s = 0) => (s ? sayDuration(s * 1000) : t('no')), true),
+  numberColumn('client.since', 'connected_at', (ms = 0) => sayTime(ms), true),
+  {
+    head: 'client.library',
+    sort: 'client_properties.product',
+    optional: true,
+    cell: (it) => sayValue(it.client_properties.product),
+  },
+];

@@ -1,0 +1,181 @@
+// Policies, each with a preview of what it would change.
+import { inChosenVhost } from '../core/address.js';
+import { at, request } from '../core/api.js';
+import { h } from '../core/dom.js';
+import { governedVhosts, hasTag, vhostNames } from '../core/session.js';
+import { saySettings, t } from '../core/words.js';
+import { aside, bar, button, fileNote, heading, tabs, vhostNote } from '../parts/blocks.js';
+import { checkField, selectField, textField } from '../parts/fields.js';
+import { agreed, blaming, deleteButton, fieldGrid, formDialog, previewWhileTyping } from '../parts/forms.js';
+import { settingFields } from '../parts/settings.js';
+import { numberColumn, pagedList, table } from '../parts/table.js';
+import { numberField, requireNew } from '../parts/value-fields.js';
+
+/** @type {Column<PolicyEffect['objects'][0]>[]} */
+const EFFECT_COLUMNS = [
+  { head: 'name', cell: (it) => it.name },
+  { head: 'policy.before', cell: (it) => saySettings(it.before) || t('unset') },
+  {
+    head: 'policy.after',
+    cell: (it) =>
+      it.changes
+        ? saySettings(it.after) || t('unset')
+        : t(it.outranked_by ? 'policy.wins' : 'policy.same', { name: it.outranked_by?.name ?? '' }),
+  },
+  {
+    head: 'policy.lost',
+    cell: (it) => it.lost > 0 && t(it.dead_letters ? 'policy.as_dead' : 'policy.for_good', { n: it.lost }),
+  },
+];
+
+/** @param {PolicyEffect} effect */
+const sayLoss = ({ lost, lost_is_bound, expiring }) =>
+  [
+    lost && t(lost_is_bound ? 'policy.loss_bound' : 'policy.loss', { lost }),
+    expiring && t('policy.expiring', { n: expiring }),
+  ]
+    .filter(Boolean)
+    .join(' ');
+
+/**
+ * @param {PolicyEffect} effect
+ * @param {number} priority
+ */
+function showEffect(effect, priority) {
+  const { queues, exchanges, changed, objects } = effect;
+  const winner = objects.find((it) => it.outranked_by)?.outranked_by;
+  const matches = t(exchanges ? 'policy.matches_both' : 'policy.matches', { queues, exchanges });
+  const sentence = t(changed ? 'policy.changes' : winner ? 'policy.outranked' : 'policy.no_change', {
+    matches,
+    changed,
+    ...winner,
+    own: priority,
+  });
+  return [
+    h('p', { role: 'status', class: `note ${sayLoss(effect) ? 'alarm' : 'notice'}` }, sentence, ' ', sayLoss(effect)),
+    objects.length > 0 && table(EFFECT_COLUMNS, objects),
+  ];
+}
+
+/**
+ * @param {string} list "policies" or "operator-policies"
+ * @param {Policy} [policy]
+ */
+function editPolicy(list, policy) {
+  const name = textField('name', { required: true, maxlength: 255, value: policy?.name, readonly: Boolean(policy) });
+  const vhost = selectField('vhost', policy ? [policy.vhost] : governedVhosts());
+  const pattern = textField(
+    'policy.pattern',
+    { required: policy?.pattern !== '', value: policy?.pattern },
+    t('policy.pattern_hint'),
+  );
+  const target = selectField(
+    'policy.target',
+    /** @type {const} */ (['queues', 'exchanges', 'all', 'classic_queues', 'quorum_queues', 'streams']).map((it) => [
+      it,
+      t(`target.${it}`),
+    ]),
+    policy?.['apply-to'],
+  );
+  const priority = numberField('policy.priority', policy?.priority ?? 0, -(2 ** 31));
+  const merge = checkField('policy.merge', policy?.merge);
+  const settings = settingFields('', () => vhost.value, policy?.definition, list !== 'policies');
+  const path = () => at`${list}/${vhost.value}/${name.value || '~'}`;
+  const body = () => ({
+    pattern: pattern.value,
+    'apply-to': target.value,
+    priority: priority.value,
+    merge: merge.value,
+    definition: settings.value,
+  });
+  /** @returns {Promise<PolicyEffect>} */
+  const tryOut = (given = body()) => request('POST', `${path()}/preview`, given);
+  const preview = h('div');
+  const dialog = formDialog(
+    t(policy ? 'policy.edit' : 'policy.add'),
+    h(
+      'div',
+      { class: 'halves' },
+      h('div', {}, fieldGrid(name, vhost, pattern, target, priority, merge), settings.node),
+      preview,
+    ),
+    t('save'),
+    async () => {
+      if (!policy) await requireNew(name, path());
+      const effect = await blaming(tryOut(), [/pattern/, pattern], ...settings.suspects);
+      if (
+        sayLoss(effect) &&
+        !(await agreed(
+          `${t('policy.save_question', { name: name.value })} ${sayLoss(effect)}`,
+          t('policy.save_anyway'),
+          table(EFFECT_COLUMNS, effect.objects),
+        ))
+      )
+        return undefined;
+      await request('PUT', path(), body());
+      return t('policy.saved', { name: name.value, n: effect.changed });
+    },
+  );
+  dialog.className = 'broad';
+  previewWhileTyping(dialog, preview, async () => {
+    if (!pattern.value) return aside(t('policy.preview'));
+    if (Object.keys(settings.value).length) return showEffect(await tryOut(), priority.value ?? 0);
+    // A policy needs some key; with any that all queues follow the broker can say what matches.
+    const { queues, exchanges, objects } = await tryOut({ ...body(), definition: { overflow: 'reject-publish' } });
+    return [
+      h('p', { role: 'status', class: 'note notice' }, t('policy.matches_both', { queues, exchanges })),
+      objects.map((it) => it.name).join(', '),
+    ];
+  });
+}
+
+/**
+ * @param {string} list
+ * @param {Policy} policy
+ */
+function policyActions(list, policy) {
+  const path = at`${list}/${policy.vhost}/${policy.name}`;
+  const question = async () => {
+    const effect = await request('POST', `${path}/preview`, { delete: true });
+    return `${t('policy.delete_question', { name: policy.name, n: effect.changed })} ${sayLoss(effect)}`;
+  };
+  return bar(
+    button(t('edit'), () => editPolicy(list, policy)),
+    deleteButton('delete', path, question),
+  );
+}
+
+/**
+ * @param {string} list
+ * @param {string[]} vhosts in which the user may change them
+ */
+function policyList(list, vhosts) {
+  /** @type {Column<Policy>[]} */
+  const columns = [
+    { head: 'name', sort: 'name', cell: (it) => [it.name, ' ', vhostNote(it)] },
+    { head: 'policy.pattern', cell: (it) => h('code', {}, it.pattern) },
+    { head: 'policy.target', cell: (it) => t(`target.${it['apply-to']}`) },
+    { head: 'settings', cell: (it) => saySettings(it.definition) },
+    numberColumn('policy.priority', 'priority'),
+    { head: 'actions', cell: (it) => fileNote(it) || (vhosts.includes(it.vhost) && policyActions(list, it)) },
+  ];
+  return pagedList({
+    path: () => inChosenVhost(list),
+    columns,
+    order: '-priority',
+    controls: vhosts.length > 0 && button(t('policy.add'), () => editPolicy(list)),
+    empty: 'policies.none',
+  });
+}
+
+export default () => [
+  heading(t('policies')),
+  tabs([
+    ['policy', 'policies', () => policyList('policies', governedVhosts())],
+    [
+      'operator_policy',
+      'policies.operator',
+      () => policyList('operator-policies', hasTag('administrator') ? vhostNames() : []),
+    ],
+  ]),
+];

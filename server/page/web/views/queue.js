@@ -1,0 +1,139 @@
+// One queue: first the reason for its state.
+import { addressOf, goTo, param } from '../core/address.js';
+import { at, read, request, withQuery } from '../core/api.js';
+import { h } from '../core/dom.js';
+import { live } from '../core/live.js';
+import { sayBytes, sayCount, sayDuration, t } from '../core/words.js';
+import { messageBrowser } from '../messages/browser.js';
+import { routeTester } from '../messages/route-tester.js';
+import { bindingList } from '../parts/bindings.js';
+import { button, facts, heading, section, tabs, tell, vhostNote } from '../parts/blocks.js';
+import { flowChart } from '../parts/chart.js';
+import { ADDRESS_COLUMN, CONSUMER_COLUMNS, clientLink } from '../parts/client-columns.js';
+import { agreed, deleteButton } from '../parts/forms.js';
+import { sayFeatures, settingTable } from '../parts/settings.js';
+import { numberColumn, pagedList, table, textColumn } from '../parts/table.js';
+
+/** @param {string} path */
+async function purge(path) {
+  /** @type {Queue} */
+  const { name, messages_ready: n, messages_unacknowledged: held } = await read(path);
+  if (!n) return tell(t('messages.none'));
+  const question = t('queue.purge_question', { n, name });
+  if (!(await agreed(held ? `${question} ${t('queue.purge_rest', { held })}` : question, t('remove.verb', { n }))))
+    return;
+  await request('DELETE', `${path}/contents`);
+  tell(t('queue.purged', { name }));
+  goTo();
+}
+
+/** @param {string} path */
+async function deletionQuestion(path) {
+  /** @type {Queue} */
+  const { name, messages: n, consumers } = await read(path);
+  return t('queue.delete_question', { name, n, consumers });
+}
+
+/** @param {Queue} it */
+const summary = (it) => [
+  h('p', { class: `note reason ${it.severity}` }, it.reason),
+  facts(
+    [
+      ['waiting', sayCount(it.messages_ready)],
+      ['unacked', sayCount(it.messages_unacknowledged)],
+      ['queue.oldest', sayDuration(it.head_message_age_ms)],
+      ['consumers', sayCount(it.consumers)],
+      ['size', sayBytes(it.message_bytes)],
+    ],
+    'tiles',
+  ),
+];
+
+/** @param {Queue} it */
+const clients = (it) => [
+  section(
+    'consumers',
+    table(
+      CONSUMER_COLUMNS.filter((column) => column.head !== 'queue'),
+      it.consumer_details,
+    ),
+  ),
+  section(
+    'publishers',
+    table(
+      [{ head: 'client', cell: clientLink }, textColumn('user', 'user'), ADDRESS_COLUMN],
+      it.publishers,
+      'queue.no_publishers',
+    ),
+  ),
+];
+
+/** @param {Queue} it */
+const settings = (it) => [
+  settingTable(it),
+  facts([
+    ['type', it.type],
+    ['features', sayFeatures(it)],
+    ['queue.owner', it.owner_pid_details?.name],
+    ['policy', it.policy],
+    ['policy.operator', it.operator_policy],
+    ['queue.persistent', sayCount(it.messages_persistent)],
+    ['queue.paged', sayCount(it.messages_paged_out)],
+    ['memory', sayBytes(it.memory)],
+  ]),
+];
+
+/** @type {Column<Held>[]} */
+const HELD_COLUMNS = [
+  { head: 'message', cell: (it) => `#${it.id}` },
+  { head: 'held.by', cell: (it) => clientLink({ ...it, name: it.connection_name }) },
+  textColumn('consumer.tag', 'consumer_tag'),
+  numberColumn('channel', 'channel'),
+  numberColumn('held.for', 'held_ms', sayDuration),
+];
+
+export default async function () {
+  const path = at`queues/${param('vhost')}/${param('name')}`;
+  const explained = (columns = '') => withQuery(path, { explain: true, columns });
+  /** @type {Queue} */
+  const queue = await read(explained());
+  const { vhost, name } = queue;
+  return [
+    heading(
+      name,
+      vhostNote(queue),
+      h('a', { href: addressOf('map', { vhost, kind: 'queue', first: name, last: name }) }, t('map.show')),
+      queue.may_read && button(t('queue.purge'), () => purge(path), { class: 'danger' }),
+    ),
+    live(
+      explained('reason,severity,messages_ready,messages_unacknowledged,head_message_age_ms,consumers,message_bytes'),
+      summary,
+    ),
+    flowChart(path),
+    tabs([
+      queue.may_read && ['messages', 'messages', () => messageBrowser(queue, path)],
+      [
+        'held',
+        'unacked',
+        () => [h('p', {}, t('held.about')), pagedList({ path: () => `${path}/unacked`, columns: HELD_COLUMNS })],
+      ],
+      ['clients', 'clients', () => live(explained('consumer_details,publishers'), clients)],
+      ['bindings', 'bindings', () => bindingList(`${path}/bindings`, queue.may_write && { vhost, destination: name })],
+      queue.may_send && ['publish', 'publish', () => routeTester({ vhost, exchange: '', key: name })],
+      [
+        'settings',
+        'settings',
+        () => [
+          live(path, settings),
+          queue.may_configure &&
+            deleteButton(
+              'queue.delete',
+              path,
+              () => deletionQuestion(path),
+              () => goTo(addressOf('queues')),
+            ),
+        ],
+      ],
+    ]),
+  ];
+}
