@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds Leveret and runs its tests, on a Debian 12 machine with nothing but the base system.
 #
-#   tests/run.sh           unit, property, wire, crash and stock-client tests, about ten minutes
+#   tests/run.sh           unit, property, wire, crash, client and browser tests, about twenty minutes
 #   tests/run.sh --quick   unit and property tests alone
 #   tests/run.sh --full    adds linters, power cuts, failing disks, sanitizers and fuzzing; 45 minutes at most
 #   tests/run.sh --long    everything at its full length, about an hour and a half
@@ -46,11 +46,11 @@ client_packages=(
   python3 python3-pytest python3-pytest-timeout python3-pika python3-amqp python3-kombu python3-aio-pika python3-celery
   gcc librabbitmq-dev amqp-tools golang-go golang-github-rabbitmq-amqp091-go-dev
   ruby-bunny default-jdk-headless librabbitmq-client-java
-  python3-jwt python3-cryptography openssl
+  python3-jwt python3-cryptography openssl python3-venv chromium fonts-dejavu-core
   php-cli php-amqp php-amqplib php-mbstring
 )
 full_packages=(
-  clang-14 clang-format-14 clang-tidy-14 shellcheck git python3-venv lld-14 libclang-rt-14-dev
+  clang-14 clang-format-14 clang-tidy-14 shellcheck git lld-14 libclang-rt-14-dev
   strace e2fsprogs xfsprogs btrfs-progs mount util-linux valgrind dpkg-dev file mypy
 )
 
@@ -91,7 +91,7 @@ stage() {
 # The first errors that a log names, without the tests that passed, and its end.
 what_failed() {
   grep -vE ': ok$|  Passed  |^ +Start ' "$1" >"$work/shortened"
-  grep -E -A 4 'ERROR: |WARNING: ThreadSanitizer|runtime error:|: Failure$|^E  |\*\*\*(Failed|Exception|Timeout)' \
+  grep -E -A 4 'ERROR: |WARNING: ThreadSanitizer|runtime error:|: Failure$|^E  |^ *error: |\*\*\*(Failed|Exception|Timeout)' \
     "$work/shortened" | head -n 40
   tail -n 15 "$work/shortened"
 }
@@ -112,6 +112,8 @@ count_tests() {
         if ($(i + 1) ~ /^skipped/) s += $i }
     }
     /^(crash|instructions|lint): [0-9]+ passed, [0-9]+ failed/ { p += $2; f += $4 }
+    /^# pass / { p += $3 }
+    /^# (fail|cancelled) / { f += $3 }
     /not possible here: |\*\*\*Skipped/ { ++s }
     END { print p + 0, f + 0, s + 0 }' "$1"
 }
@@ -170,6 +172,11 @@ client_tests() {
     bash tests/interop/run.sh
 }
 
+page_tests() {
+  npm ci --prefix tests/page --no-audit --no-fund --loglevel=error || return 1
+  LEVERET_BINARY=$root/build/release/server/leveret node --test --test-reporter=tap tests/page/*.test.js
+}
+
 check_format() {
   # Not git's list: this must work in an unpacked archive, and in a checkout of another user.
   find protocol config exchange queue server tests -name '*.h' -o -name '*.cc' |
@@ -193,7 +200,8 @@ fuzz() {
 
 # Stages run in a shell of their own, so that a time limit can end them.
 export root work fuzz_seconds
-export -f build unit_tests wire_tests lint crash_tests instructions crash_loop_quick client_tests check_format fuzz fuzz_one
+export -f build unit_tests wire_tests lint crash_tests instructions crash_loop_quick client_tests page_tests
+export -f check_format fuzz fuzz_one
 
 sanitizers() {
   export ASAN_OPTIONS=detect_stack_use_after_return=1 UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1
@@ -211,7 +219,7 @@ sanitizers() {
   else
     # The tests in which threads meet.
     local files='_(acks|at_least|blocked|config_reload|confirms|consumers|dedup|delayed|direct_reply|exclusive|get|log'
-    files+='|publish_rate|qos|queue_features_dead|queue_life|recent|restart|router_control|signals|tx)'
+    files+='|diagnosis|publish_rate|qos|queue_features_dead|queue_life|recent|restart|router_control|signals|tx)'
     stage "build with TSan" 200 build tsan leveret leveret-bench
     stage "wire tests under TSan, two loops" 150 wire_tests tsan 2 "$files" -m "not memory"
   fi
@@ -251,6 +259,8 @@ if [ $mode != quick ]; then
   fi
   stage "crash loop" 30 crash_loop_quick
   stage "stock clients" 110 client_tests
+  stage "operators' programs" 60 bash tests/operations/run.sh
+  stage "management page" 120 page_tests
 fi
 if [[ $mode = full || $mode = long ]]; then
   stage "format" 10 check_format

@@ -1,5 +1,6 @@
 """leveretctl over the local socket."""
 import json
+import os
 import subprocess
 from daemon import binary
 
@@ -13,7 +14,7 @@ def ctl(start_daemon):
         done = subprocess.run([binary().with_name("leveretctl"), "-q", "--data-dir", run.daemon.data, *words],
                               capture_output=True, text=True, check=False)
         assert done.returncode == code, done.stderr
-        return done.stdout
+        return done.stderr if code else done.stdout
 
     run.daemon = start_daemon(QUICK_HASHES)
     return run
@@ -45,3 +46,52 @@ def test_a_name_is_no_formula_and_checks_fail_without_a_broker(ctl):
     ctl("shutdown")
     ctl.daemon.wait_exit()
     ctl("check_running", code=69)
+
+
+def test_checks_tell_a_running_broker_from_a_stopped_one_and_from_one_with_an_alarm(ctl):
+    port = str(ctl.daemon.address[1])
+    status = json.loads(ctl("status", "--formatter=json"))
+    [node] = json.loads(ctl("cluster_status", "--formatter=json"))["running_nodes"]
+    assert (status["pid"], status["totals"]["virtual_host_count"]) == (ctl.daemon.process.pid, 1)
+    assert f"port: {port}, protocol: amqp" in ctl("status", "-n", node)
+    assert port in ctl("check_port_connectivity") and port in ctl("check_port_listener", "9", code=69)
+    assert ctl("alarms") == f"Node {node} reported no alarms, local or clusterwide\n"
+    assert node in ctl("wait", "--pid", "1")
+    ctl.daemon.reload("limits: {disk_free_limit: 900000GB}\n", "configuration reloaded")
+    assert "disk space alarm" in ctl("check_local_alarms", code=69) and "disk space alarm" in ctl("alarms")
+    ctl("stop_app")
+    for command, code in (("ping", 0), ("check_running", 69), ("status", 64), ("wait --pid 1 -t 1", 75)):
+        ctl(*command.split(), code=code)
+
+
+def test_messages_are_explained_looked_at_and_moved(ctl, connect):
+    channel = connect(ctl.daemon.address).channel()
+    channel.bind(channel.queue("b", arguments={"x-max-length": 9}), "amq.topic", "k.*")
+    for body in (b"one", b"\x1b[2Jtwo"):
+        channel.publish("", channel.queue("a"), body)
+    channel.await_ready("a", 2)
+    for command in ("why a", "attention", "top"):
+        assert "2 messages wait; nobody has consumed" in ctl(*command.split())
+    assert "two" in ctl("peek", "a") and "\x1b" not in ctl("peek", "a")
+    assert ctl("-s", "route", "amq.topic", "k.1").startswith("b\t")
+    assert ctl("-s", "move", "a", "b", "--dry-run") == "b\t2\t2\n"
+    ctl("move", "a", "b", "--filter", '{"contains": "one"}')
+    assert "│ b    │ 1        │" in ctl("list_queues", "--formatter=pretty_table")
+    assert '[["x-max-length","long",9]]' in ctl("list_queues", "arguments", "--formatter=json")
+
+
+def test_bash_completes_commands_and_names_without_running_them(ctl, tmp_path):
+    Api(ctl.daemon)("PUT", "queues/%2F/a$(id)")
+    (tmp_path / "leveret.yaml").write_text(f"data_dir: {ctl.daemon.data}\n")
+    surroundings = os.environ | {"LEVERET_CONFIG_FILE": tmp_path / "leveret.yaml",
+                                 "PATH": f"{binary().parent}:{os.environ['PATH']}"}
+    script = ctl("completion", "bash") + 'COMP_WORDS=("$0" "$@") COMP_CWORD=$#; _leveretctl; echo "${COMPREPLY[@]}"'
+    for typed, offered in (("-q pur", "purge_queue"), ("peek a", r"a\$\(id\)"), ("--form", "--formatter")):
+        assert subprocess.check_output(["bash", "-c", script, "leveretctl", *typed.split()], env=surroundings,
+                                       text=True) == offered + "\n"
+
+
+@pytest.mark.parametrize(("plugin", "code"), [("rabbitmq_management", 0), ("rabbitmq_stomp", 70)])
+def test_only_built_in_plugins_can_be_enabled_and_that_needs_no_broker(plugin, code):
+    assert subprocess.call(["rabbitmq-plugins", "enable", "--offline", plugin],
+                           executable=binary().with_name("leveretctl")) == code

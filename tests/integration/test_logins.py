@@ -12,7 +12,9 @@ from urllib.parse import parse_qsl
 import amqp_wire
 import jwt
 import pytest
-from management import Api, address_of
+from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
+from daemon import binary
+from management import Api, address_of, eventually
 
 
 def make_certificates(folder, host="localhost"):
@@ -100,6 +102,70 @@ def test_a_token_gives_its_scopes_and_a_bad_one_nothing(start_daemon, connect, t
     for bad in (token("client.key"), token(exp=1), token(aud="x"), token(scope=""), jwt.encode(claims, None, "none")):
         with pytest.raises(amqp_wire.ClosedByBroker):
             connect(daemon.address, user="", password=bad)
+
+
+class KeySet(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        body = json.dumps({"keys": self.server.keys}).encode()
+        self.send_response(200)
+        self.send_header("content-length", len(body))
+        self.end_headers()
+        self.wfile.write(body)
+
+
+def test_keys_come_from_an_address_and_a_new_one_is_fetched(start_daemon, tmp_path):
+    make_certificates(tmp_path)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(tmp_path / "server.pem", tmp_path / "server.key")
+    # This library leaves out the leading zeros of a point, which P-521 has every second time.
+    keys = dict.fromkeys(["RS256", "PS384"], rsa.generate_private_key(65537, 2048)) | {
+        "ES512": ec.derive_private_key(1, ec.SECP521R1()), "EdDSA": ed25519.Ed25519PrivateKey.generate()}
+    public = [json.loads(jwt.get_algorithm_by_name(name).to_jwk(key.public_key())) | {"kid": name}
+              for name, key in keys.items()]
+    with http.server.HTTPServer(("127.0.0.1", 0), KeySet) as issuer:
+        issuer.socket, issuer.keys = context.wrap_socket(issuer.socket, server_side=True), public[:3]
+        threading.Thread(target=issuer.serve_forever, daemon=True).start()
+        api = Api(start_daemon(json.dumps({"auth": {"oauth2": {
+            "resource_server_id": "mq", "jwks_url": f"https://127.0.0.1:{issuer.server_port}/", "ca": "../ca.pem"}}})))
+
+        def accepted(name):
+            token = jwt.encode({"aud": "mq", "scope": "mq.tag:monitoring"}, keys[name], name, {"kid": name})
+            return api.send("GET", "nodes", Authorization=f"Bearer {token}")[0] == 200
+
+        assert [accepted(name) for name in keys] == [True, True, True, False]
+        issuer.keys = public[1:]
+        eventually(lambda: accepted("EdDSA"))
+        assert not accepted("RS256")
+        issuer.shutdown()
+
+
+@pytest.mark.timed
+def test_a_connection_ends_with_its_token_unless_it_has_brought_a_new_one(start_daemon, connect, tmp_path):
+    (tmp_path / "keys").write_text('{"keys": [{"kty": "oct", "k": "czNjcmV0"}]}')
+    daemon = start_daemon("auth: {oauth2: {resource_server_id: mq, key_files: [../keys]}}\n")
+    short, long = (jwt.encode({"sub": "app", "aud": "mq", "exp": time.time() + life, "scope": f"mq.{access}:*/*"},
+                              "s3cret") for life, access in ((5, "read"), (600, "configure")))
+    renewed, expiring = (connect(daemon.address, user="", password=short) for _ in range(2))
+    renewed.method(0, "connection.update-secret", new_secret=long, reason="")
+    renewed.wait(0, "connection.update-secret-ok")
+    assert "expired" in expiring.wait(0, "connection.close", timeout=60).reply_text
+    renewed.channel().queue("q")
+
+
+def test_leveretctl_and_shovels_speak_tls_to_whom_they_trust(start_daemon, tmp_path):
+    daemon = start_daemon(with_tls(tmp_path) + "management: {listeners: [{address: 127.0.0.1, port: 0, tls: true}]}\n")
+    url = f"https://guest:guest@127.0.0.1:{address_of(daemon, 'API on https://')[1]}"
+
+    def ctl(*words, trust=f"--ca={tmp_path}/ca.pem"):
+        return subprocess.run([binary().with_name("leveretctl"), "--url", url, trust, *words], check=False, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
+
+    assert "certificate" in ctl("ping", trust="-q")
+    uri = f"amqps://guest:guest@127.0.0.1:{address_of(daemon, 'with TLS on ')[1]}"
+    for query, outcome in (("", "certificate"), (f"?cacertfile={tmp_path}/ca.pem", "running")):
+        ctl("set_parameter", "shovel", "s", json.dumps({
+            "src-uri": uri + query, "src-queue": "a", "dest-uri": "amqp://", "dest-queue": "b"}))
+        eventually(lambda wanted=outcome: wanted in ctl("shovel_status"))
 
 
 class Verdicts(http.server.BaseHTTPRequestHandler):

@@ -1,5 +1,6 @@
 """The management API and the metrics: state, changes at run time, messages, shovels."""
 import re
+import resource
 import socket
 
 import pytest
@@ -161,3 +162,22 @@ def test_a_shovel_moves_all_in_order_and_goes_on_after_a_lost_connection(api, cl
     old("DELETE", "connections/username/guest")
     connect(old.daemon.address).channel().publish("", "q", b"later")
     assert client.get_soon("q", timeout=60).body == b"later"
+
+
+@pytest.mark.memory
+def test_thousands_of_idle_http_clients_and_one_that_does_not_read_keep_nobody_out(api, client, connect):
+    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    address = address_of(api.daemon)
+    # This keeps a small descriptor for the next client, which select() needs.
+    late = connect(api.daemon.address, until="start")
+    idle = [socket.create_connection(address) for _ in range(min(10_000, most - 200))]
+    try:
+        idle[-1].sendall(b"GET /dygraph.js HTTP/1.1\r\nHost: x\r\n\r\n" * 200)
+        late.drop()
+        fill(client, client.queue("q"), ["m"] * 100)
+        assert connect(api.daemon.address).channel().ready("q") == 100
+        assert api("GET", "nodes")[0]["mem_used"] < 100 << 20
+    finally:
+        for one in idle:
+            one.close()

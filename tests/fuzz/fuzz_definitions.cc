@@ -1,0 +1,30 @@
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "config/password.h"
+#include "protocol/base/assert.h"
+#include "server/api/import.h"
+
+// A file is refused or planned, and what it brings has no orphan and can be exported as JSON.
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  using namespace leveret;
+  const std::string_view input(reinterpret_cast<const char*>(data), size);
+  config::Catalog catalog;
+  try {
+    server::Import plan(server::JsonFields::parse(input), std::nullopt);
+    plan.add_to(catalog, {}, "file", config::kSaltedSha256);
+    plan.plan(catalog, {});
+  } catch (const std::invalid_argument&) {
+    return 0;
+  }
+  config::Catalog tidied = catalog;
+  tidied.drop_orphans();
+  LEVERET_ASSERT(tidied == catalog);
+  for (const config::ParameterDefinition& it : server::all_parameters(catalog)) {
+    const std::string json =
+        server::json_object([&](server::JsonWriter& out) { server::write_fields(out, it); });
+    LEVERET_ASSERT(server::JsonFields::parse(json).has("name"));
+  }
+  return 0;
+}
