@@ -78,7 +78,9 @@ Transport::Status TlsTransport::shake_hands() {
   kernel_encrypts_ = BIO_get_ktls_send(SSL_get_wbio(ssl_));
   if (!kernel_encrypts_) SSL_set0_wbio(ssl_, new_buffer_bio(&records_.buffer()));
   SSL_set_read_ahead(ssl_, 1);
-  SSL_set_default_read_buffer_len(ssl_, kTlsBatch);
+  // OpenSSL 3.0 moves all that it has read ahead to the front for each record, so more would cost
+  // more.
+  SSL_set_default_read_buffer_len(ssl_, 2 * (SSL3_RT_MAX_PLAIN_LENGTH + 32));
   // Nothing answers the client's last flight, and Nagle's algorithm may hold what comes next.
   socket_->acknowledge();
   return Status::kMore;
@@ -115,6 +117,9 @@ bool TlsTransport::seal(OutputQueue& output) {
 
 Transport::Result TlsTransport::write(OutputQueue& output) {
   if (kernel_encrypts_) return socket_->write(output);
+  // Idle connections hold no buffer, and busy ones need not get fresh pages for every write.
+  thread_local Buffer spare;
+  if (records_.buffer().capacity() == 0) std::swap(records_.buffer(), spare);
   Result total;
   while (!output.empty()) {
     if (end_ == Status::kLost || (sealed_ == 0 && !seal(output)))
@@ -124,6 +129,7 @@ Transport::Result TlsTransport::write(OutputQueue& output) {
     if (sent.status != Status::kMore) return total;
     output.consume(std::exchange(sealed_, 0));
   }
+  if (records_.empty() && spare.capacity() == 0) std::swap(records_.buffer(), spare);
   records_.buffer().release();
   return total;
 }

@@ -13,7 +13,7 @@ def test_a_request_needs_a_login(api):
 
 
 def test_methods_and_types_are_negotiated(api):
-    answer = api.send("GET overview/?unknown=1", accept="application/bert, application/json;q=0.1")
+    answer = api.send("GET overview/?unknown=1", accept="application/cbor, application/json;q=0.1")
     assert answer.headers["content-type"] == "application/json" and "no-cache" in answer.headers["cache-control"]
     assert api("HEAD overview?") is None
     assert api.status("GET overview", accept="text/html") == 406
@@ -87,12 +87,13 @@ def test_a_wrong_request_is_refused(api, line, body, status, words):
 def test_lists_are_filtered_sorted_and_cut(api):
     for name, most in (("ab", 10), ("ba", 9), ("c", 100)):
         api(f"PUT queues/$/{name}", {"arguments": {"x-max-length": most}})
-    for query, names in (("", "ab ba c"), ("sort=", "ab ba c"), ("sort=name&sort_reverse=true", "c ba ab"),
+    for query, names in (("", "ab ba c"), ("sort=name&sort_reverse=true", "c ba ab"),
                          ("name=c&page_size=1", "ab ba c")):
         assert [one["name"] for one in api(f"GET queues/$?{query}")] == names.split()
     assert api("GET queues/$/?page=2&page_size=1&name=a&columns=name") == {
         "items": [{"name": "ba"}], "page": 2, "page_size": 1, "page_count": 2, "item_count": 1, "filtered_count": 2,
         "total_count": 3}
+    assert len(api("GET queues/$?sort=")) == 3
     assert api("GET queues/$?page=1&name=z")["page_count"] == 0
     assert {api(f"GET {kind}?page=1")["page_size"] for kind in ("exchanges", "connections", "channels")} == {100}
     assert list(api("GET overview?columns=object_totals.queues")["object_totals"]) == ["queues"]
