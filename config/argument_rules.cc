@@ -2,6 +2,7 @@
 
 #include <array>
 
+#include "config/stream_arguments.h"
 #include "protocol/limits.h"
 
 namespace leveret::config {
@@ -200,37 +201,60 @@ Complaint check_leader_locator(const FieldValue& value, FieldTable, QueueSetting
   return "invalid_queue_locator_arg";
 }
 
+template <auto member>
+Complaint check_interval(const FieldValue& value, FieldTable, QueueSettings* out) {
+  if (!value.string()) return unacceptable_type(value);
+  out->*member = parse_stream_interval(value.payload);
+  if (out->*member) return {};
+  return member == &QueueSettings::max_age_ms ? "invalid_max_age" : "invalid_interval";
+}
+
+Complaint check_segment_bytes(const FieldValue& value, FieldTable, QueueSettings* out) {
+  std::int64_t bytes = 0;
+  Complaint complaint = read_non_negative(value, &bytes);
+  if (complaint.empty()) out->segment_bytes = bytes;
+  return complaint;
+}
+
+Complaint check_key_header(const FieldValue& value, FieldTable, QueueSettings* out) {
+  if (!value.string()) return unacceptable_type(value);
+  out->key_header = value.payload;
+  return {};
+}
+
 Complaint check_nothing(const FieldValue&, FieldTable, QueueSettings*) {
   return {};
 }
 
 // x-queue-leader-locator is known to classic queues since RabbitMQ 4, x-consumer-timeout to both.
 constexpr auto kRules = std::to_array<ArgumentRule>({
-    {"x-expires", ArgumentRule::kBothTypes, check_expires},
-    {"x-message-ttl", ArgumentRule::kBothTypes, check_message_ttl},
-    {kDeadLetterExchange, ArgumentRule::kBothTypes, check_dead_letter_exchange},
-    {"x-dead-letter-routing-key", ArgumentRule::kBothTypes, check_dead_letter_routing_key},
+    {"x-expires", ArgumentRule::kNoStreams, check_expires},
+    {"x-message-ttl", ArgumentRule::kNoStreams, check_message_ttl},
+    {kDeadLetterExchange, ArgumentRule::kNoStreams, check_dead_letter_exchange},
+    {"x-dead-letter-routing-key", ArgumentRule::kNoStreams, check_dead_letter_routing_key},
     {"x-dead-letter-strategy", ArgumentRule::kQuorumOnly, check_dead_letter_strategy},
-    {"x-max-length", ArgumentRule::kBothTypes, check_max_length},
-    {"x-max-length-bytes", ArgumentRule::kBothTypes, check_max_length_bytes},
+    {"x-max-length", ArgumentRule::kNoStreams, check_max_length},
+    {"x-max-length-bytes", ArgumentRule::kAllTypes, check_max_length_bytes},
     {"x-max-in-memory-length", ArgumentRule::kQuorumOnly, check_size_only},
     {"x-max-in-memory-bytes", ArgumentRule::kQuorumOnly, check_size_only},
     {"x-max-priority", ArgumentRule::kClassicOnly, check_max_priority},
-    {"x-overflow", ArgumentRule::kBothTypes, check_overflow},
+    {"x-overflow", ArgumentRule::kNoStreams, check_overflow},
     {"x-queue-mode", ArgumentRule::kClassicOnly, check_queue_mode},
     {"x-queue-version", ArgumentRule::kClassicOnly, check_queue_version},
-    {"x-single-active-consumer", ArgumentRule::kBothTypes, check_single_active_consumer},
-    {kQueueType, ArgumentRule::kBothTypes, check_nothing},
+    {"x-single-active-consumer", ArgumentRule::kNoStreams, check_single_active_consumer},
+    {kQueueType, ArgumentRule::kAllTypes, check_nothing},
     {"x-queue-master-locator", ArgumentRule::kClassicOnly, check_nothing},
     {"x-quorum-initial-group-size", ArgumentRule::kQuorumOnly, check_group_size},
     {"x-delivery-limit", ArgumentRule::kQuorumOnly, check_delivery_limit},
-    {"x-queue-leader-locator", ArgumentRule::kBothTypes, check_leader_locator},
-    {"x-consumer-timeout", ArgumentRule::kBothTypes, check_consumer_timeout},
-    {kMessageDeduplication, ArgumentRule::kBothTypes, check_message_deduplication},
-    {"x-max-age", ArgumentRule::kNoType, check_nothing},
-    {"x-stream-max-segment-size-bytes", ArgumentRule::kNoType, check_nothing},
-    {"x-stream-filter-size-bytes", ArgumentRule::kNoType, check_nothing},
-    {"x-initial-cluster-size", ArgumentRule::kNoType, check_nothing},
+    {"x-queue-leader-locator", ArgumentRule::kAllTypes, check_leader_locator},
+    {"x-consumer-timeout", ArgumentRule::kAllTypes, check_consumer_timeout},
+    {kMessageDeduplication, ArgumentRule::kNoStreams, check_message_deduplication},
+    {"x-max-age", ArgumentRule::kStreamOnly, check_interval<&QueueSettings::max_age_ms>},
+    {"x-stream-max-segment-size-bytes", ArgumentRule::kStreamOnly, check_segment_bytes},
+    {"x-stream-filter-size-bytes", ArgumentRule::kStreamOnly, check_size_only},
+    {"x-initial-cluster-size", ArgumentRule::kStreamOnly, check_group_size},
+    {"x-stream-key-ttl", ArgumentRule::kStreamOnly, check_interval<&QueueSettings::key_ttl_ms>},
+    {"x-stream-key-header", ArgumentRule::kStreamOnly, check_key_header},
 });
 
 }  // namespace
@@ -247,9 +271,7 @@ const ArgumentRule* find_queue_argument_rule(std::string_view name) {
 }
 
 bool knows(const ArgumentRule& rule, QueueType type) {
-  const int bit =
-      type == QueueType::kQuorum ? ArgumentRule::kQuorumOnly : ArgumentRule::kClassicOnly;
-  return (rule.types & bit) != 0;
+  return (rule.types >> static_cast<int>(type) & 1) != 0;
 }
 
 }  // namespace leveret::config

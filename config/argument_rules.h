@@ -20,8 +20,14 @@ inline constexpr std::string_view kMessageDeduplication = "x-message-deduplicati
 using Complaint = std::string;
 
 struct ArgumentRule {
-  // The queue types that know the argument; the others refuse it. kNoType: streams have it.
-  enum Types : std::uint8_t { kNoType = 0, kClassicOnly = 1, kQuorumOnly = 2, kBothTypes = 3 };
+  // The queue types that know the argument; the others refuse it.
+  enum Types : std::uint8_t {
+    kClassicOnly = 1,
+    kQuorumOnly = 2,
+    kNoStreams = 3,
+    kStreamOnly = 4,
+    kAllTypes = 7
+  };
 
   std::string_view name;
   Types types;

@@ -5,6 +5,7 @@
 
 #include "config/argument_rules.h"
 #include "config/refusals.h"
+#include "config/words.h"
 
 namespace leveret::config {
 
@@ -25,14 +26,11 @@ std::string describe(std::string_view kind, const ObjectName& object) {
   return text(kind) + " '" + text(object.name) + "' in vhost '" + text(object.vhost) + "'";
 }
 
-std::string_view type_module(QueueType type) {
-  return type == QueueType::kQuorum ? "rabbit_quorum_queue" : "rabbit_classic_queue";
-}
-
 QueueType type_of(FieldTable arguments) {
-  const std::optional<FieldValue> value = arguments.find(kQueueType);
-  const bool quorum = value && value->string() == std::string_view("quorum");
-  return quorum ? QueueType::kQuorum : QueueType::kClassic;
+  const auto* known = std::find(kQueueTypes.begin(), kQueueTypes.end(),
+                                arguments.find(kQueueType).value_or(FieldValue()).string());
+  return known == kQueueTypes.end() ? QueueType::kClassic
+                                    : static_cast<QueueType>(known - kQueueTypes.begin());
 }
 
 AmqpError invalid_argument(const ObjectName& queue, std::string_view key,
@@ -43,7 +41,7 @@ AmqpError invalid_argument(const ObjectName& queue, std::string_view key,
 
 AmqpError wrong_queue_type(const ObjectName& queue, std::string_view key, QueueType type) {
   return precondition_error("invalid arg '" + text(key) + "' for " + describe("queue", queue) +
-                            " of queue type " + text(type_module(type)));
+                            " of queue type " + type_module(type));
 }
 
 AmqpError invalid_type(std::string_view kind, const ObjectName& object, std::string_view key,
@@ -57,17 +55,13 @@ std::optional<AmqpError> check_queue_type(const ObjectName& queue, FieldTable ar
   if (!value) return std::nullopt;
   const auto type = value->string();
   if (!type) return invalid_argument(queue, kQueueType, unacceptable_type(*value));
-  if (*type == "classic" || *type == "quorum") return std::nullopt;
-  if (*type == "stream") {
-    return invalid_argument(queue, kQueueType,
-                            quoted("queue type 'stream' is not supported by this broker"));
-  }
+  if (has_word(kQueueTypes, *type)) return std::nullopt;
   return invalid_argument(queue, kQueueType,
                           quoted("unsupported queue type '" + text(*type) + "'"));
 }
 
-std::optional<AmqpError> check_quorum_properties(const ObjectName& queue, bool durable,
-                                                 bool exclusive, bool auto_delete) {
+std::optional<AmqpError> check_lasting_properties(const ObjectName& queue, bool durable,
+                                                  bool exclusive, bool auto_delete) {
   const char* wrong = auto_delete ? "auto-delete"
                       : exclusive ? "exclusive-owner"
                       : !durable  ? "non-durable"
@@ -116,8 +110,9 @@ std::optional<AmqpError> parse_queue_arguments(const ObjectName& queue, FieldTab
                                                QueueSettings* out) {
   QueueSettings settings;
   settings.type = type_of(arguments);
-  if (queue.name.empty() && settings.type == QueueType::kQuorum) {
-    return precondition_error("Cannot declare a server-named queue for type rabbit_quorum_queue");
+  if (queue.name.empty() && settings.type != QueueType::kClassic) {
+    return precondition_error("Cannot declare a server-named queue for type " +
+                              type_module(settings.type));
   }
   const std::optional<FieldValue> exchange = arguments.find(kDeadLetterExchange);
   if (exchange && !exchange->string()) {
@@ -136,8 +131,8 @@ std::optional<AmqpError> parse_queue_arguments(const ObjectName& queue, FieldTab
       return wrong_queue_type(queue, entry.name, settings.type);
     }
   }
-  if (settings.type == QueueType::kQuorum) {
-    if (auto error = check_quorum_properties(queue, durable, exclusive, auto_delete)) return error;
+  if (settings.type != QueueType::kClassic) {
+    if (auto error = check_lasting_properties(queue, durable, exclusive, auto_delete)) return error;
   }
   *out = settings;
   return std::nullopt;
@@ -162,8 +157,9 @@ std::vector<std::string> restore_queue_arguments(const ObjectName& queue, FieldT
 std::string with_default_type(std::string arguments, std::string_view default_type, bool durable,
                               bool exclusive, bool auto_delete) {
   // Whoever names no type has a classic queue anyway.
-  if (default_type != "quorum" || FieldTable(arguments).find(kQueueType)) return arguments;
-  if (check_quorum_properties({}, durable, exclusive, auto_delete)) return arguments;
+  if (default_type.empty() || default_type == "classic" || FieldTable(arguments).find(kQueueType))
+    return arguments;
+  if (check_lasting_properties({}, durable, exclusive, auto_delete)) return arguments;
   return arguments + protocol::FieldTableBuilder().string(kQueueType, default_type).take();
 }
 
@@ -216,7 +212,7 @@ std::optional<AmqpError> parse_consumer_arguments(const ObjectName& queue, Field
     result.timeout_ms = ms;
   }
   for (const FieldTable::Entry& entry : arguments) {
-    if (entry.name == "x-stream-offset" ||
+    if ((entry.name == "x-stream-offset" && type != QueueType::kStream) ||
         (entry.name == "x-cancel-on-ha-failover" && type == QueueType::kQuorum)) {
       return wrong_queue_type(queue, entry.name, type);
     }

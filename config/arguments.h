@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -13,7 +14,16 @@
 namespace leveret::config {
 
 enum class Overflow : std::uint8_t { kDropHead, kRejectPublish, kRejectPublishDlx };
-enum class QueueType : std::uint8_t { kClassic, kQuorum };
+enum class QueueType : std::uint8_t { kClassic, kQuorum, kStream };
+inline constexpr auto kQueueTypes =
+    std::to_array<std::string_view>({"classic", "quorum", "stream"});
+inline std::string_view name_of(QueueType type) {
+  return kQueueTypes[static_cast<std::size_t>(type)];
+}
+// As RabbitMQ's errors have it: "rabbit_quorum_queue".
+inline std::string type_module(QueueType type) {
+  return "rabbit_" + std::string(name_of(type)) + "_queue";
+}
 enum class DeadLetterStrategy : std::uint8_t { kAtMostOnce, kAtLeastOnce };
 // Of which priority a queue that overflows with kDropHead drops the oldest message.
 enum class OverflowDrops : std::uint8_t { kLowestPriority, kHighestPriority };
@@ -45,6 +55,11 @@ struct QueueSettings {
   // It holds the messages of an x-delayed-message exchange until they are due. No argument asks for
   // it.
   bool delays = false;
+  // Of streams, for which max_length_bytes is the size of their files.
+  std::optional<std::int64_t> max_age_ms;
+  std::optional<std::int64_t> segment_bytes;
+  std::optional<std::int64_t> key_ttl_ms;  // how long a message outlives the next one of its key
+  std::string key_header;                  // empty: the routing key is the key
 
   // Whether dead letters are kept until they can be delivered. As in RabbitMQ that takes overflow
   // reject-publish, too; else the strategy is at-most-once, whatever was asked for.
@@ -105,7 +120,7 @@ struct ConsumerArguments {
 };
 
 // The arguments of basic.consume on a queue of that type: x-priority must be an integer (cut to 32
-// bits), x-stream-offset is refused.
+// bits), x-stream-offset is for streams; see stream_arguments.h.
 std::optional<protocol::AmqpError> parse_consumer_arguments(const ObjectName& queue,
                                                             protocol::FieldTable arguments,
                                                             ConsumerArguments* out,

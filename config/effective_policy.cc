@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "config/policy_keys.h"
+#include "config/stream_arguments.h"
 
 namespace leveret::config {
 
@@ -35,9 +36,11 @@ constexpr NumberKey kNumbers[] = {
     {"consumer-timeout", &QueueSettings::consumer_timeout_ms},
     {"delivery-limit", &QueueSettings::delivery_limit},
     {"expires", &QueueSettings::expires_ms, kExpiryMaxMs},
+    {"max-age", &QueueSettings::max_age_ms},
     {"max-length", &QueueSettings::max_length},
     {"max-length-bytes", &QueueSettings::max_length_bytes},
     {"message-ttl", &QueueSettings::message_ttl_ms, kExpiryMaxMs},
+    {"stream-max-segment-size-bytes", &QueueSettings::segment_bytes},
 };
 
 // Who wants to set a key.
@@ -60,6 +63,7 @@ std::optional<std::string> string_in(const Policy& policy, std::string_view key)
 
 std::optional<std::int64_t> number_in(const Policy& policy, std::string_view key) {
   const auto value = value_in(policy, key);
+  if (value && value->string()) return parse_stream_interval(value->payload);
   const auto number = value ? value->integer() : std::nullopt;
   // Only a delivery limit may be negative. It is none then, so any other limit is stronger.
   return number && *number < 0 ? std::nullopt : number;
@@ -86,8 +90,7 @@ void add_claims(const AppliedPolicies& policies, std::uint8_t types, Policy Clai
 
 ClaimsByKey claims_on_queue(const QueueSettings& from_arguments, const EffectivePolicy& applied) {
   ClaimsByKey claims;
-  const auto type =
-      from_arguments.type == QueueType::kQuorum ? PolicyKey::kQuorumOnly : PolicyKey::kClassicOnly;
+  const auto type = static_cast<std::uint8_t>(1 << static_cast<int>(from_arguments.type));
   add_claims(applied.policies, type, &Claims::policy, &claims);
   add_claims(applied.operator_policies, type, &Claims::operator_policy, &claims);
   for (const NumberKey& number : kNumbers) {
@@ -129,6 +132,8 @@ Source lowest(const NumberKey& key, const Claims& claims, QueueSettings* setting
     value = std::min(*bound, key.max);
     source = candidate;
   };
+  // A stream's policy takes the place of its argument, so that it can be told to keep more.
+  if (settings->type == QueueType::kStream && number_in(claims.policy, key.name)) value.reset();
   lower(Source::kPolicy, claims.policy);
   lower(Source::kOperatorPolicy, claims.operator_policy);
   return source;
@@ -230,7 +235,7 @@ EffectiveExchange effective_exchange(const std::optional<std::string>& alternate
   result.alternate_exchange = alternate_argument;
   result.policy.policies = std::move(policies);
   ClaimsByKey claims;
-  add_claims(result.policy.policies, PolicyKey::kBothTypes, &Claims::policy, &claims);
+  add_claims(result.policy.policies, PolicyKey::kNoStreams, &Claims::policy, &claims);
   if (alternate_argument) claims[kAlternateKey].argument = true;
   for (const std::string_view key : kRouterKeys) {
     if (router_arguments.find(key)) claims[key].argument = true;

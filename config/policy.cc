@@ -24,6 +24,7 @@ std::vector<PolicySet::Compiled> PolicySet::compile(const std::vector<PolicyDefi
       if (key == nullptr) continue;
       compiled.for_classic |= (key->types & PolicyKey::kClassicOnly) != 0;
       compiled.for_quorum |= (key->types & PolicyKey::kQuorumOnly) != 0;
+      compiled.for_streams |= (key->types & PolicyKey::kStreamOnly) != 0;
     }
     result.push_back(std::move(compiled));
   }
@@ -49,6 +50,9 @@ bool PolicySet::applies(const Compiled& compiled, PolicyTarget target) {
     case PolicyTarget::kQuorumQueue:
       return compiled.for_quorum &&
              (to == ApplyTo::kAll || to == ApplyTo::kQueues || to == ApplyTo::kQuorumQueues);
+    case PolicyTarget::kStream:
+      return compiled.for_streams &&
+             (to == ApplyTo::kAll || to == ApplyTo::kQueues || to == ApplyTo::kStreams);
   }
   return false;
 }

@@ -7,13 +7,18 @@
 #include <string_view>
 #include <vector>
 
+#include "config/arguments.h"
 #include "config/definitions.h"
 #include "config/pattern.h"
 #include "protocol/field_table.h"
 
 namespace leveret::config {
 
-enum class PolicyTarget : std::uint8_t { kExchange, kClassicQueue, kQuorumQueue };
+enum class PolicyTarget : std::uint8_t { kExchange, kClassicQueue, kQuorumQueue, kStream };
+
+inline PolicyTarget target_of(QueueType type) {
+  return static_cast<PolicyTarget>(static_cast<int>(type) + 1);
+}
 
 // The policies that apply to one object, strongest first: each key is set by the first that has it.
 using AppliedPolicies = std::vector<std::shared_ptr<const PolicyDefinition>>;
@@ -42,6 +47,7 @@ class PolicySet {
     // Whether a queue of that type can follow any of the keys.
     bool for_classic = false;
     bool for_quorum = false;
+    bool for_streams = false;
   };
 
   static std::vector<Compiled> compile(const std::vector<PolicyDefinition>& policies);

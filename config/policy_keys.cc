@@ -56,7 +56,7 @@ constexpr PolicyKey router_key(std::string_view what) {
     RouterSettings ignored;
     return set_router_key(kRouterKeys[index], value, &ignored) == nullptr;
   };
-  return {kRouterKeys[index], PolicyKey::kBothTypes, false, fits, what};
+  return {kRouterKeys[index], PolicyKey::kNoStreams, false, fits, what};
 }
 bool a_strategy(const FieldValue& value) {
   return one_of(value, {"at-most-once", "at-least-once"});
@@ -87,49 +87,48 @@ bool an_overflow(const FieldValue& value) {
 
 using Key = PolicyKey;
 
-// Many steer what a single broker does not have (mirrors, streams, federation): they are taken so
+// Many steer what a single broker does not have (mirrors, federation): they are taken so
 // that existing policies load, and do nothing; those with `any` whatever they say.
 constexpr auto kPolicyKeys = std::to_array<PolicyKey>({
-    {"alternate-exchange", Key::kBothTypes, false, a_string, "alternate exchange name"},
+    {"alternate-exchange", Key::kNoStreams, false, a_string, "alternate exchange name"},
     {"consumer-disconnected-timeout", Key::kQuorumOnly, false, any, ""},
-    {"consumer-timeout", Key::kBothTypes, false, non_negative, "consumer timeout"},
-    {"dead-letter-exchange", Key::kBothTypes, false, a_string, "dead letter exchange name"},
-    {"dead-letter-routing-key", Key::kBothTypes, false, a_routing_key, "dead letter routing key"},
+    {"consumer-timeout", Key::kNoStreams, false, non_negative, "consumer timeout"},
+    {"dead-letter-exchange", Key::kNoStreams, false, a_string, "dead letter exchange name"},
+    {"dead-letter-routing-key", Key::kNoStreams, false, a_routing_key, "dead letter routing key"},
     {"dead-letter-strategy", Key::kQuorumOnly, false, a_strategy, "dead letter strategy"},
     {"delayed-retry-max", Key::kQuorumOnly, true, any, ""},
     {"delayed-retry-min", Key::kQuorumOnly, true, any, ""},
     {"delayed-retry-type", Key::kQuorumOnly, true, any, ""},
     {"delivery-limit", Key::kQuorumOnly, true, an_integer, "delivery limit"},
-    {"expires", Key::kBothTypes, true, positive, "queue expiry"},
-    {"federation-upstream", Key::kBothTypes, false, any, ""},
-    {"federation-upstream-pattern", Key::kBothTypes, false, any, ""},
-    {"federation-upstream-set", Key::kBothTypes, false, any, ""},
+    {"expires", Key::kNoStreams, true, positive, "queue expiry"},
+    {"federation-upstream", Key::kNoStreams, false, any, ""},
+    {"federation-upstream-pattern", Key::kNoStreams, false, any, ""},
+    {"federation-upstream-set", Key::kNoStreams, false, any, ""},
     {"ha-mode", Key::kClassicOnly, false, any, ""},
     {"ha-params", Key::kClassicOnly, false, any, ""},
     {"ha-promote-on-failure", Key::kClassicOnly, false, any, ""},
     {"ha-promote-on-shutdown", Key::kClassicOnly, false, any, ""},
     {"ha-sync-batch-size", Key::kClassicOnly, false, any, ""},
     {"ha-sync-mode", Key::kClassicOnly, false, any, ""},
-    {"initial-cluster-size", Key::kNoType, false, non_negative, "cluster size"},
-    {"max-age", Key::kNoType, false, a_max_age, "max age"},
+    {"initial-cluster-size", Key::kStreamOnly, false, non_negative, "cluster size"},
+    {"max-age", Key::kStreamOnly, false, a_max_age, "max age"},
     {"max-in-memory-bytes", Key::kQuorumOnly, true, non_negative, "maximum memory in bytes"},
     {"max-in-memory-length", Key::kQuorumOnly, true, non_negative, "maximum memory in bytes"},
-    {"max-length", Key::kBothTypes, true, non_negative, "maximum length"},
-    {"max-length-bytes", Key::kBothTypes, true, non_negative, "maximum length in bytes"},
+    {"max-length", Key::kNoStreams, true, non_negative, "maximum length"},
+    {"max-length-bytes", Key::kAllTypes, true, non_negative, "maximum length in bytes"},
     {"member-placement-tag", Key::kQuorumOnly, true, any, ""},
-    {"message-ttl", Key::kBothTypes, true, non_negative, "message TTL"},
-    {"overflow", Key::kBothTypes, true, an_overflow, "overflow value"},
-    {"queue-leader-locator", Key::kBothTypes, false, a_leader_locator,
-     "queue leader locator value"},
+    {"message-ttl", Key::kNoStreams, true, non_negative, "message TTL"},
+    {"overflow", Key::kNoStreams, true, an_overflow, "overflow value"},
+    {"queue-leader-locator", Key::kAllTypes, false, a_leader_locator, "queue leader locator value"},
     {"queue-master-locator", Key::kClassicOnly, true, any, ""},
     {"queue-mode", Key::kClassicOnly, false, a_queue_mode, "queue-mode value"},
     {"queue-version", Key::kClassicOnly, true, a_queue_version, "queue-version value"},
-    {"routing-key", Key::kBothTypes, false, any, ""},
-    {"shards-per-node", Key::kBothTypes, false, any, ""},
-    {"stream-filter-size-bytes", Key::kNoType, false, a_filter_size, "filter size"},
-    {"stream-max-segment-size-bytes", Key::kNoType, false, non_negative, "segment size"},
+    {"routing-key", Key::kNoStreams, false, any, ""},
+    {"shards-per-node", Key::kNoStreams, false, any, ""},
+    {"stream-filter-size-bytes", Key::kStreamOnly, false, a_filter_size, "filter size"},
+    {"stream-max-segment-size-bytes", Key::kStreamOnly, false, non_negative, "segment size"},
     {"target-group-size", Key::kQuorumOnly, true, any, ""},
-    {"x-message-deduplication", Key::kBothTypes, false, a_boolean, "message deduplication"},
+    {"x-message-deduplication", Key::kNoStreams, false, a_boolean, "message deduplication"},
     router_key<0>("way to settle conflicts (all, first, last, reject)"),
     router_key<1>("control queue name"),
     router_key<2>("boolean"),

@@ -12,7 +12,13 @@ namespace leveret::config {
 struct PolicyKey {
   // The queue types that can follow the key. A policy with none such does not apply to a queue, and
   // leaves the place to a weaker one.
-  enum Types : std::uint8_t { kNoType = 0, kClassicOnly = 1, kQuorumOnly = 2, kBothTypes = 3 };
+  enum Types : std::uint8_t {
+    kClassicOnly = 1,
+    kQuorumOnly = 2,
+    kNoStreams = 3,
+    kStreamOnly = 4,
+    kAllTypes = 7
+  };
 
   std::string_view name;
   Types types;

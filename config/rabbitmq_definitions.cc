@@ -9,8 +9,10 @@
 #include <tuple>
 #include <utility>
 
+#include "config/arguments.h"
 #include "config/exchange_rules.h"
 #include "config/policy_keys.h"
+#include "config/words.h"
 #include "config/yaml_loader.h"
 #include "config/yaml_spelling.h"
 
@@ -183,10 +185,7 @@ class Adoption {
     }
     YamlNode* type = find(vhost, "default_queue_type");
     if (type != nullptr) type->text = queue_type(type->text);
-    if (type != nullptr && type->text == "stream") {
-      note(type->place, "streams are not supported: classic is the default type of this vhost");
-    }
-    if (type != nullptr && type->text != "classic" && type->text != "quorum") {
+    if (type != nullptr && !has_word(kQueueTypes, type->text)) {
       take(vhost, "default_queue_type");
     }
     pairs_to_mapping(find(vhost, "limits"));
@@ -304,16 +303,16 @@ class Adoption {
     const std::string name = text_of(queue, "name");
     YamlNode* arguments = find(queue, "arguments");
     const std::string type = arguments == nullptr ? "" : text_of(arguments, "x-queue-type");
-    const bool stream = queue_type(type.empty() ? text_of(queue, "type") : type) == "stream";
-    if (type.empty() && queue_type(text_of(queue, "type")) == "quorum") {
+    const std::string listed(queue_type(text_of(queue, "type")));
+    if (type.empty() && (listed == "quorum" || listed == "stream")) {
       YamlNode all = take(queue, "arguments");
       all.kind = YamlNode::Kind::kMap;
-      put_text(&all, "x-queue-type", "quorum");
+      put_text(&all, "x-queue-type", listed);
       put(queue, "arguments", std::move(all));
     }
     keep_keys(queue, "queues", {"name", "vhost", "durable", "auto_delete", "arguments"}, {"type"});
-    if (!stream && !name.starts_with("amq.")) return true;
-    leave_out(queue, "queue", stream ? "streams are not supported" : "a client's own, by its name");
+    if (!name.starts_with("amq.")) return true;
+    leave_out(queue, "queue", "a client's own, by its name");
     return false;
   }
 

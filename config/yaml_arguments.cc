@@ -34,6 +34,8 @@ constexpr auto kQueueKeys = std::to_array<Known>({
     {"max-length-bytes", Form::kBytes},
     {"max-in-memory-length", Form::kCount},
     {"max-in-memory-bytes", Form::kBytes},
+    {"max-age", Form::kName},
+    {"stream-max-segment-size-bytes", Form::kBytes},
     {"max-priority", Form::kCount},
     {"delivery-limit", Form::kCount},
     {"quorum-initial-group-size", Form::kCount},

@@ -184,8 +184,7 @@ void DefinitionsReader::read_vhosts() {
     }
     if (const auto tags = fields.find("tags")) vhost.tags = tags->names();
     if (const auto value = fields.find("default_queue_type")) {
-      constexpr auto kTypes = std::to_array<std::string_view>({"classic", "quorum"});
-      vhost.default_queue_type = kTypes[value->choice(kTypes)];
+      vhost.default_queue_type = kQueueTypes[value->choice(kQueueTypes)];
     }
     if (const auto value = fields.find("limits")) {
       const YamlFields limits(

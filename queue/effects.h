@@ -49,7 +49,7 @@ struct Effect {
   std::uint32_t journal_file = 0;
   std::uint32_t left_file = 0;  // kAppend: the one that it no longer needs
   PageNumber page = 0;
-  MonotonicMs published_at = 0;  // kAppend, kDeadLetter
+  MonotonicMs published_at = 0;  // kDeliver, kAppend, kDeadLetter
   MessageSeq seq;
   ConsumerId consumer;
   void* cookie = nullptr;
@@ -58,5 +58,14 @@ struct Effect {
 
 // Reused by its owner, so that filling it allocates nothing once warm.
 using Effects = std::vector<Effect>;
+
+// The seq of a delivery from a stream has this bit, then its consumer, then the low bits of its
+// offset. No consumer is so far behind that those would not tell.
+inline constexpr std::uint64_t kStreamSeq = std::uint64_t{1} << 63;
+inline constexpr int kStreamOffsetBits = 40;
+// `later`: an offset that is not before it.
+inline std::uint64_t stream_offset_of(MessageSeq seq, std::uint64_t later) {
+  return later - (later - seq.value) % (1ULL << kStreamOffsetBits);
+}
 
 }  // namespace leveret::queue

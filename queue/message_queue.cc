@@ -72,7 +72,7 @@ MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, Mon
   }
   entry.seq = MessageSeq(++last_seq_);
   QueueConsumer* consumer = ready_.empty() && !on_hold_ ? consumers_.next() : nullptr;
-  if (durable_ && message->persistent() &&
+  if (durable_ && (message->persistent() || settings_.type == config::QueueType::kStream) &&
       (consumer == nullptr || !consumer->no_ack || !can_be_sent(*message, consumer->frame_max))) {
     if (unwritten) {
       unwritten_.insert(entry.seq.value);
@@ -140,6 +140,7 @@ void MessageQueue::deliver(QueueConsumer& consumer, Entry entry, Effects* effect
   effect.appended = entry.appended;
   effect.redelivered = entry.redelivered;
   effect.delivery_count = entry.delivery_count;
+  effect.published_at = entry.published_at;
   effect.message = fitted(entry.message, consumer.frame_max);
   if (effect.message == nullptr) [[unlikely]] {
     effect.message = entry.message;

@@ -26,7 +26,8 @@ inline MonotonicMs expiry(const config::QueueSettings& settings, const Message& 
                           MonotonicMs published_at) {
   MonotonicMs at = kNever;
   if (settings.message_ttl_ms) at = published_at + *settings.message_ttl_ms;
-  if (message.expiration_ms() >= 0) at = std::min(at, published_at + message.expiration_ms());
+  if (message.expiration_ms() >= 0 && settings.type != config::QueueType::kStream)
+    at = std::min(at, published_at + message.expiration_ms());
   return at;
 }
 

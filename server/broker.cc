@@ -21,6 +21,7 @@
 #include "server/queues/home_queues.h"
 #include "server/queues/loop_routes.h"
 #include "server/queues/paging.h"
+#include "server/queues/stream_host.h"
 #include "server/routers/routers.h"
 #include "server/vhosts/control.h"
 #include "server/vhosts/load.h"
@@ -42,7 +43,8 @@ std::uint16_t choose_loop_count(std::uint16_t configured) {
 }
 
 // The store has given the loop its TurnJournal.
-void add_parts(Loop& loop) {
+void add_parts(Loop& loop, RunningStore& store) {
+  add_stream_part(loop, store.streams());
   loop.add_part<LoopRoutes>(loop);
   loop.add_part<Paging>(loop);
   loop.add_part<HomeQueues>(loop, [&loop](const QueueIdentity& queue, bool expired) {
@@ -71,7 +73,7 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
       .failed = [this] { on_store_failed(); }};
   store_ = std::make_unique<RunningStore>(loops_, settings.data_dir, settings.durability,
                                           memory.journal, events);
-  for (std::uint16_t i = 0; i < loops_.count(); ++i) add_parts(loops_.at(i));
+  for (std::uint16_t i = 0; i < loops_.count(); ++i) add_parts(loops_.at(i), *store_);
   alarms_ = std::make_unique<Alarms>(control_loop(), settings.limits, store_->disk(),
                                      std::bind_front(&Broker::publish_alarm, this));
 }
@@ -87,7 +89,7 @@ void Broker::load_database() {
     spdlog::log(harmless ? spdlog::level::info : spdlog::level::err, "{}", notice);
   }
   const config::StoredDefinitions stored = database_->take_stored();
-  database_->avoid_store_ids(store_->store().last_id());
+  database_->avoid_store_ids(std::max(store_->store().last_id(), store_->streams().last_id()));
   control_loop().add_part<Routers>(control_loop().add_part<Control>(control_loop(), *database_));
   load_definitions(control(), stored);
   registry_ = std::make_unique<Registry>(control(), stored, source_.file,
@@ -117,6 +119,8 @@ void Broker::start() {
     if (messages > 0) {
       spdlog::warn("{} messages of {} queues that no longer exist were dropped", messages, queues);
     }
+    if (const std::uint64_t dropped = store_->streams().drop_unclaimed(); dropped > 0)
+      spdlog::warn("{} messages of streams that no longer exist were dropped", dropped);
     // Files that nothing needs any more go, so that the next start need not read them.
     store_->store().save_state(true);
     control_loop().post([this](Loop&) { shovels_->set_running(!loops_.stopping()); });

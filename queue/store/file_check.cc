@@ -53,6 +53,8 @@ class Contents {
       case RecordType::kFiller:
       case RecordType::kSaved:
         return kind_ == FileKind::kJournal;
+      case RecordType::kChunk:
+        return false;
       case RecordType::kState:
       case RecordType::kQueueState:
       case RecordType::kEnd:
@@ -87,6 +89,7 @@ class Contents {
       case RecordType::kClosed:
       case RecordType::kSaved:
         return parse_place(payload, &place);
+      case RecordType::kChunk:
       case RecordType::kFiller:
         return is_zero(payload);
       case RecordType::kEnd:

@@ -27,6 +27,7 @@ enum class RecordType : std::uint8_t {
   kFiller = 10,       // journal: nothing, where a power cut left a hole
   kSaved = 11,        // journal: a saved state that is complete
   kSettleAhead = 12,  // as kSettle, by a loop that is not the queue's; that will say so, too
+  kChunk = 13,        // segments of streams; see queue/stream/chunk.h
 };
 
 inline constexpr std::size_t kRecordAlignment = 8;

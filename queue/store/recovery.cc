@@ -287,6 +287,7 @@ void Recovery::apply(const RecordReader::Record& record, std::uint32_t file) {
     case RecordType::kState:
     case RecordType::kQueueState:
     case RecordType::kEnd:
+    case RecordType::kChunk:
     case RecordType::kFiller:
       return;
   }

@@ -6,7 +6,15 @@
 
 namespace leveret::queue::store {
 
-ThreadWorker::ThreadWorker() : thread_(start_thread("store", [this] { run(); })) {}
+ThreadWorker::ThreadWorker() {
+  const Lock lock(mutex_);
+  start();
+}
+
+void ThreadWorker::start() {
+  if (!started_) thread_ = start_thread(name_, [this] { run(); });
+  started_ = true;
+}
 
 ThreadWorker::~ThreadWorker() {
   {
@@ -14,13 +22,14 @@ ThreadWorker::~ThreadWorker() {
     stop_ = true;
   }
   wake_.notify_one();
-  thread_.join();
+  if (thread_.joinable()) thread_.join();
 }
 
 void ThreadWorker::post(std::function<void()> job) {
   {
     const Lock lock(mutex_);
     jobs_.push_back(std::move(job));
+    start();
   }
   wake_.notify_one();
 }
@@ -29,6 +38,7 @@ void ThreadWorker::post_first(std::function<void()> job) {
   {
     const Lock lock(mutex_);
     first_jobs_.push_back(std::move(job));
+    start();
   }
   wake_.notify_one();
 }

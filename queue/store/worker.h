@@ -25,6 +25,8 @@ class Worker {
 class ThreadWorker final : public Worker {
  public:
   ThreadWorker();
+  // The thread begins only with the first job.
+  explicit ThreadWorker(const char* name) : name_(name) {}
   // Runs what was posted before.
   ~ThreadWorker() override;
 
@@ -33,12 +35,16 @@ class ThreadWorker final : public Worker {
 
  private:
   void run();
+  void start() LV_REQUIRES(mutex_);
+
+  const char* const name_ = "store";
 
   Mutex mutex_;
   std::condition_variable wake_;
   std::deque<std::function<void()>> jobs_ LV_GUARDED_BY(mutex_);
   std::deque<std::function<void()>> first_jobs_ LV_GUARDED_BY(mutex_);
   bool stop_ LV_GUARDED_BY(mutex_) = false;
+  bool started_ LV_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "config/refusals.h"
+#include "config/stream_arguments.h"
 #include "protocol/frame_encoder.h"
 #include "protocol/methods.h"
 #include "queue/message_headers.h"
@@ -215,6 +216,17 @@ bool Channel::may_get() {
   return false;
 }
 
+bool Channel::refuses_for_stream(const std::vector<UnackedDeliveries::Entry>& entries) {
+  const auto entry = std::find_if(entries.begin(), entries.end(),
+                                  [](const auto& it) { return it.seq.value >= queue::kStreamSeq; });
+  if (entry == entries.end()) return false;
+  const auto consumer = consumers_.find(entry->consumer);
+  const std::string name = consumer == consumers_.end() ? "" : consumer->second->queue_name;
+  unacked_.put_back(entries);
+  fail(config::not_for_streams({session_.vhost_name(), name}, "basic.nack and basic.reject"));
+  return true;
+}
+
 bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {
   session_.loop().assert_home();
   std::vector<UnackedDeliveries::Entry>& entries = settle_scratch_;
@@ -225,6 +237,7 @@ bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {
     fail(config::precondition_error("unknown delivery tag " + std::to_string(tag)));
     return false;
   }
+  if (kind != SettleMail::Kind::kAck && refuses_for_stream(entries)) return false;
   if (publisher_.mode() == Publisher::Mode::kTransaction) {
     tx_settles_.push_back({kind, entries});
     return true;

@@ -40,7 +40,7 @@ struct ConsumerState : Consumer {
   QueueId queue;
   ConsumerId id;
   std::string queue_name;
-  std::string arguments;
+
   std::int64_t ack_timeout_ms = 0;  // in force; 0: none, and deliveries are not watched
 };
 

@@ -54,12 +54,13 @@ struct Sighting {
 
 // Forwards from a position, or the last ones before it.
 Sighting look_through(QueueBrowser browser, const MessageFilter& filter, std::uint64_t count,
-                      std::uint64_t from, bool backwards) {
+                      std::uint64_t from, bool backwards, bool by_offset = false) {
   Sighting seen;
   std::uint64_t position = 0;
   std::uint64_t bytes = 0;
   for (auto batch = browser.next(); !batch.empty(); batch = browser.next()) {
     for (const queue::Entry& entry : batch) {
+      if (by_offset) position = entry.seq.value;
       const bool before = position++ < from;
       if (backwards && !before) return seen;
       if (backwards != before || !filter.takes(entry)) continue;
@@ -77,15 +78,32 @@ Sighting look_through(QueueBrowser browser, const MessageFilter& filter, std::ui
   return seen;
 }
 
+// The positions of a stream are its offsets, so the look need not begin at the front.
+Sighting look_into_stream(QueueBrowser browser, const StreamState& stream,
+                          const MessageFilter& filter, std::uint64_t count, std::uint64_t from,
+                          bool backwards) {
+  const std::uint64_t first = std::max(stream.first_offset, filter.least_id());
+  from = std::max(first, std::min(from, stream.next_offset));
+  for (std::uint64_t span = backwards ? count + 1 : 0;; span *= 8) {
+    browser.seek(from - std::min(span, from - first));
+    Sighting seen = look_through(browser, filter, count, from, backwards, /*by_offset=*/true);
+    if (!backwards || seen.more || span >= from - first) return seen;
+  }
+}
+
 HttpResponse peek_messages(Call& call) {
   const JsonFields& json = call.body();
   refuse_other_keys(json, {"count", "position", "backwards", "filter", "encoding", "truncate"});
   const PayloadFormat format(json);
   const bool backwards = json.flag("backwards");
-  Sighting seen =
-      look_through({call.node.loops, readable_queue(call).front().listed.id},
-                   MessageFilter(json.object("filter")), json.count_or("count", 10, 1000),
-                   json.count_or("position", backwards ? UINT64_MAX : 0), backwards);
+  const QueueRows rows = readable_queue(call);
+  const QueueBrowser browser(call.node.loops, rows.front().listed.id);
+  const MessageFilter filter(json.object("filter"));
+  const std::uint64_t count = json.count_or("count", 10, 1000);
+  const std::uint64_t from = json.count_or("position", backwards ? UINT64_MAX : 0);
+  const auto& stream = rows.front().state.stream;
+  Sighting seen = stream ? look_into_stream(browser, *stream, filter, count, from, backwards)
+                         : look_through(browser, filter, count, from, backwards);
   if (backwards) std::reverse(seen.shown.begin(), seen.shown.end());
   return call.object([&](JsonWriter& out) {
     out.field("more", seen.more).objects("messages", seen.shown, [&](const auto& one) {
@@ -133,6 +151,8 @@ class Relocation {
     refuse_other_keys(json_, {"destination", "count", "filter", "dry_run", "first_death"});
     if (verb_ != "remove" && !call.may(call["vhost"], config::Access::kWrite, "exchange", ""))
       throw ApiError::not_authorised();
+    if (verb_ != "copy" && readable_queue(call).front().state.stream)
+      throw std::invalid_argument("no message leaves a stream; it can be copied");
     if (verb_ == "move" || verb_ == "copy") {
       named_ = json_.name("destination");
       const Target& to = target(named_);
@@ -147,6 +167,7 @@ class Relocation {
     if (!dry_run_) alone.emplace(source_);
     const MessageFilter filter(json_.object("filter"));
     const std::uint64_t most = std::min(json_.count_or("count", UINT64_MAX), filter.most());
+    browser_.seek(filter.least_id());
     while (matched_ < most) {
       const std::vector<queue::Entry> batch = browser_.next();
       if (batch.empty()) break;

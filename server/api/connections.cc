@@ -211,9 +211,12 @@ void write_consumer(JsonWriter& out, const Call& call, const ConsumerRow& row) {
   out.object("queue", [&] { out.field("name", row.queue->name()).field("vhost", session.vhost); });
   out.field("ack_required", !consumer.terms.no_ack).field("exclusive", consumer.terms.exclusive);
   out.field("active", row.is_active())
-      .field("activity_status", !row.queue->state.active_tag ? "up"
-                                : row.is_active()            ? "single_active"
-                                                             : "waiting");
+      .field("activity_status", !row.is_active()              ? "waiting"
+                                : row.queue->state.active_tag ? "single_active"
+                                                              : "up");
+  if (const auto& stream = row.queue->state.stream; stream && row.is_active())
+    out.field("offset", stream->places.at(consumer.id))
+        .field("offset_lag", stream->lag_of(stream->places.at(consumer.id)));
   out.field("prefetch_count", consumer.terms.prefetch)
       .field("consumer_timeout", consumer.ack_timeout_ms);
   out.field("messages_unacknowledged", row.unacked());

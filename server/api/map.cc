@@ -79,7 +79,8 @@ class MapSurvey {
   void add_queue(const QueueRow& queue) {
     const Trend trend = history_.of(queue);
     FlowMap::Box& box = map.boxes[{kQueue, queue.name()}];
-    box.waiting = queue.state.depth.ready;
+    box.detail = name_of(queue.listed.settings.type);
+    box.waiting = queue.state.stream ? 0 : queue.state.depth.ready;
     box.severity = QueueDiagnosis(queue, history_).severity();
     box.in = trend.rate(Count::kPublish);
     const config::QueueSettings& settings = queue.listed.settings;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -28,6 +29,13 @@ class MessageFilter {
   bool takes(const queue::Entry& entry) const;
   // How many it can take at most.
   std::uint64_t most() const { return ids_ ? ids_->size() : UINT64_MAX; }
+
+  // It takes none with a lower id.
+  std::uint64_t least_id() const {
+    return ids_ && !ids_->empty()
+               ? static_cast<std::uint64_t>(std::max<std::int64_t>(*ids_->begin(), 0))
+               : 0;
+  }
 
  private:
   const JsonFields filter_;

@@ -135,8 +135,7 @@ class PolicyPreview {
 
   void look_at(const QueueRow& queue) {
     const ListedQueue& listed = queue.listed;
-    const auto target = listed.is_quorum() ? config::PolicyTarget::kQuorumQueue
-                                           : config::PolicyTarget::kClassicQueue;
+    const auto target = config::target_of(listed.settings.type);
     config::QueueSettings declared;
     if (config::parse_queue_arguments(
             {vhost_, queue.name()}, protocol::FieldTable(listed.definition.arguments),
@@ -157,6 +156,7 @@ class PolicyPreview {
 
   // Ages and sizes take a look at the messages; beyond a budget all of them count as lost.
   std::uint64_t lost_of(const QueueRow& queue, const config::QueueSettings& then) {
+    if (queue.state.stream) return stream_would_drop(call_.node.loops, queue.listed.id, then);
     const bool drops = then.overflow == config::Overflow::kDropHead;
     const auto limit = [drops](const std::optional<std::int64_t>& most) {
       return drops && most ? static_cast<std::uint64_t>(*most) : UINT64_MAX;

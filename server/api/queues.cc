@@ -42,11 +42,11 @@ class QueueAnswer {
   void write(JsonWriter& out, const QueueRow& row) const {
     const ListedQueue& queue = row.listed;
     write_fields(out.field("vhost", row.vhost()), queue.definition);
-    out.field("type", queue.is_quorum() ? "quorum" : "classic")
+    out.field("type", name_of(queue.settings.type))
         .field("exclusive", queue.exclusive_owner != ConnectionId());
     out.field("node", call_.node.name).field("state", "running");
     write_policies(out, queue.policy);
-    if (queue.is_quorum()) {
+    if (queue.settings.type != config::QueueType::kClassic) {
       const std::vector members{call_.node.name};
       out.field("leader", call_.node.name).field("members", members).field("online", members);
       if (queue.settings.delivery_limit) out.field("delivery_limit", queue.settings.delivery_limit);
@@ -106,6 +106,7 @@ class QueueAnswer {
     out.field("message_bytes_persistent", state.bytes_of(state.persistent));
     out.field("message_bytes_ram", state.bytes() - state.bytes_of(depth.paged))
         .field("message_bytes_paged_out", state.bytes_of(depth.paged));
+    if (state.stream) write_stream(out, *state.stream);
     if (depth.dead > 0) out.field("messages_dlx", depth.dead);
     const double capacity = state.could_deliver ? 1 : 0;
     out.field("consumers", depth.consumers)
@@ -125,6 +126,20 @@ class QueueAnswer {
            {"minor_gcs", "fullsweep_after", "min_heap_size", "min_bin_vheap_size", "max_heap_size"})
         out.field(key, 0);
     });
+  }
+
+  void write_stream(JsonWriter& out, const StreamState& stream) const {
+    out.field("segments", stream.segments)
+        .field("first_offset", stream.first_offset)
+        .field("next_offset", stream.next_offset)
+        .field("offset_lag", stream.greatest_lag());
+    out.object("readers", [&] { out.field(call_.node.name, stream.places.size()); });
+    if (one_)
+      out.objects("positions", stream.positions, [&](const auto& it) {
+        out.field("consumer_tag", it.first)
+            .field("offset", it.second)
+            .field("offset_lag", stream.lag_of(it.second));
+      });
   }
 
   void write_details(JsonWriter& out, const QueueRow& row) const {

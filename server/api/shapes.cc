@@ -196,10 +196,11 @@ config::VhostDefinition read_vhost(const config::Catalog& catalog, const std::st
     type = about.text_or("default_queue_type", type);
   }
   if (type == "undefined") type.clear();
-  if (type == "rabbit_classic_queue" || type == "rabbit_quorum_queue")
+  if (type == "rabbit_classic_queue" || type == "rabbit_quorum_queue" ||
+      type == "rabbit_stream_queue")
     type = config::split_words(type, "_")[1];
-  if (!type.empty() && type != "classic" && type != "quorum")
-    throw std::invalid_argument("default_queue_type should be classic or quorum");
+  if (!type.empty() && !config::has_word(config::kQueueTypes, type))
+    throw std::invalid_argument("default_queue_type should be classic, quorum or stream");
   if (json.flag("tracing")) throw std::invalid_argument("tracing is not supported");
   return json.table("limits").empty() ? vhost : with_limits(vhost, json.object("limits"));
 }

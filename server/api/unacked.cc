@@ -16,8 +16,10 @@ HttpResponse get_unacked(Call& call) {
       held_messages(call.node, sessions, queues.front().listed.id, kShown);
   Listing list(call, Listing::Pages::kOnRequest);
   for (const HeldMessage& it : all) {
-    const auto write = [&it](JsonWriter& out) {
-      out.field("id", it.seq.value)
+    const auto write = [&it, &stream = queues.front().state.stream](JsonWriter& out) {
+      // The stream may have grown since its state was taken.
+      out.field("id", stream ? queue::stream_offset_of(it.seq, stream->next_offset + UINT32_MAX)
+                             : it.seq.value)
           .field("held_ms", it.held_ms)
           .field("delivery_tag", it.delivery_tag)
           .field("consumer_tag", it.consumer);

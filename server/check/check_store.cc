@@ -21,6 +21,7 @@
 #include "queue/store/repair.h"
 #include "queue/store/store_progress.h"
 #include "queue/store/verify.h"
+#include "queue/stream/check.h"
 #include "server/check/check_store_report.h"
 #include "server/durability/data_directory.h"
 #include "server/loop/system_clock.h"
@@ -72,12 +73,14 @@ StoreReport look(const std::string& directory, store::Disk& disk, const Clock& c
   }
   report.store = value_of(store::verify(disk, progress("checking the store", clock)));
   if (report.store.refusal) throw CheckError(*report.store.refusal);
+  check(queue::stream::verify_streams(disk, &report.store));
   return report;
 }
 
 // Files that were renamed because they were damaged.
 bool was_set_aside(const std::string& name) {
-  return store::is_set_aside(name) || name == std::string(store::kFormatFileName) + ".damaged" ||
+  return store::is_set_aside(name) || (name.starts_with("stream-") && name.ends_with(".damaged")) ||
+         name == std::string(store::kFormatFileName) + ".damaged" ||
          (name.starts_with("definitions.") && name.find(".damaged-") != std::string::npos);
 }
 
@@ -111,8 +114,12 @@ void mend(const std::string& directory, store::Disk& disk, const Clock& clock,
   const auto before = value_of(damaged->list());
   RepairOutcome& outcome = *report->repair;
   outcome.changed = true;
-  if (!report->store.sound()) {
-    check(store::repair(disk, *damaged, report->store, draw, progress("repairing", clock)));
+  store::Verification of_queues = report->store;
+  if (std::erase_if(of_queues.damages,
+                    [](const auto& it) { return it.file.starts_with("stream-"); }) > 0)
+    check(queue::stream::repair_streams(disk, report->store, draw));
+  if (!of_queues.sound()) {
+    check(store::repair(disk, *damaged, of_queues, draw, progress("repairing", clock)));
   }
   if (!report->definitions.damages.empty()) {
     const store::FormatCheck format = store::check_format_file(disk);

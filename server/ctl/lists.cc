@@ -51,7 +51,8 @@ Commands list_commands() {
               "messages_ready messages_unacknowledged messages_persistent message_bytes consumers "
               "memory durable auto_delete exclusive arguments type state policy operator_policy "
               "leader messages_ram message_bytes_ready message_bytes_unacknowledged "
-              "head_message_timestamp consumer_utilisation effective_policy_definition")},
+              "head_message_timestamp consumer_utilisation effective_policy_definition segments "
+              "first_offset next_offset offset_lag")},
       {"list_exchanges [COLUMN...]", "Listing exchanges for vhost {v}",
        lister("exchanges/{v}", "name type", "durable auto_delete internal arguments policy")},
       {"list_bindings [COLUMN...]", "Listing bindings for vhost {v}",
@@ -70,7 +71,7 @@ Commands list_commands() {
        lister("consumers/{v}",
               "queue_name=queue.name channel_pid=channel_details.name consumer_tag ack_required "
               "prefetch_count active arguments",
-              "")},
+              "offset offset_lag")},
       {"list_vhosts [COLUMN...]", "Listing vhosts",
        lister("vhosts?disable_stats=true", "name", "description tags tracing default_queue_type")},
       {"list_users", "Listing users", lister("users", "user=name tags")},
@@ -91,6 +92,11 @@ Commands list_commands() {
        lister("vhost-limits/{v}", "vhost limits=value")},
       {"list_user_limits", "Listing limits of users", lister("user-limits", "user limits=value")},
       {"list_feature_flags", "Listing feature flags", lister("feature-flags", "name state")},
+      {"list_stream_tracking QUEUE", "Listing where consumers resume",
+       [](const Invocation& call) {
+         print_table(call, {"consumer_tag", "offset", "offset_lag"},
+                     call.get("queues/{v}/{1}").objects("positions"));
+       }},
       {"attention", "Listing what needs attention, worst first",
        lister("attention", "severity vhost name text")},
       {"shovel_status", "Listing shovels",

@@ -27,7 +27,7 @@ struct FlowMap {
   struct Box {
     std::string last;
     std::uint64_t members = 1;
-    std::string detail;  // an exchange's type; the connection of a client
+    std::string detail;  // the type; the connection of a client
     std::uint64_t waiting = 0;
     Severity severity = Severity::kNone;
     double in = 0;  // of an exchange: from clients

@@ -50,6 +50,8 @@ bool QueueDiagnosis::is_full() const {
 
 bool QueueDiagnosis::is(std::string_view what) const {
   if (what == "not_empty") return queue_.state.messages() > 0;
+  // A stream is meant to grow, and to keep what nobody reads.
+  if (queue_.state.stream && config::has_word(kTroubles, what)) return false;
   if (what == "full") return is_full();
   if (what == "undeliverable") return depth_.dead > 0;
   if (what == "stuck") return depth_.unacked > 0 && acks_ == 0 && unserved_ms_ >= kMinuteMs;
@@ -87,6 +89,7 @@ Severity QueueDiagnosis::severity() const {
 std::int64_t QueueDiagnosis::weight() const {
   // All of it fits the 53 bits of a number in JSON.
   constexpr std::int64_t kMost = (1 << 25) - 1;
+  if (queue_.state.stream) return 0;
   const Severity how_bad = severity();
   const std::int64_t growth =
       how_bad == Severity::kNone ? 0 : std::clamp<std::int64_t>(change_, 0, kMost);
@@ -129,6 +132,14 @@ std::string QueueDiagnosis::about_consumers(const std::vector<ConsumerRow>& cons
 }
 
 std::string QueueDiagnosis::reason(const std::vector<ConsumerRow>& consumers) const {
+  if (const auto& stream = queue_.state.stream) {
+    const bool is_bounded = settings_.max_age_ms || settings_.max_length_bytes;
+    return say(is_bounded ? "why.stream" : "why.endless_stream",
+               {{"n", depth_.ready}, {"size", say_bytes(depth_.ready_bytes)}}) +
+           " " +
+           say(stream->places.empty() ? "why.no_reader" : "why.readers",
+               {{"n", stream->places.size()}, {"lag", stream->greatest_lag()}});
+  }
   const std::string_view what = trouble();
   const std::map<std::string_view, TextValue> values{
       {"n", depth_.ready},

@@ -79,8 +79,12 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
   };
   const auto begin = clock_.now_ms();
   try {
-    store_ = std::make_unique<Store>(*disk_, clock_, *worker_, std::move(options));
-  } catch (const queue::store::StoreError& error) {
+    store_ = std::make_unique<Store>(*disk_, clock_, *worker_, options);
+    streams_ = std::make_unique<queue::stream::StreamStore>(
+        *disk_, *stream_writer_, *stream_reader_,
+        queue::stream::StreamStore::Options{options.segment_bytes, draw, report,
+                                            options.on_disk_trouble, options.on_failed});
+  } catch (const std::runtime_error& error) {
     throw std::runtime_error("data directory " + directory + ": " + error.what());
   }
   commit_point_ = std::make_unique<CommitPoint>(
@@ -164,6 +168,8 @@ void RunningStore::stop() {
   if (journal_thread_ == nullptr) return;
   journal_thread_.reset();
   worker_.reset();
+  stream_reader_.reset();
+  stream_writer_.reset();
   if (!commit_point_->failed()) store_->journal().close();
 }
 

@@ -12,6 +12,7 @@
 #include "queue/store/journal_thread.h"
 #include "queue/store/store.h"
 #include "queue/store/worker.h"
+#include "queue/stream/stream_store.h"
 #include "server/counts/histogram.h"
 #include "server/durability/commit_point.h"
 
@@ -34,6 +35,7 @@ class RunningStore {
   ~RunningStore();
 
   queue::store::Store& store() { return *store_; }
+  queue::stream::StreamStore& streams() { return *streams_; }
   queue::store::Disk& disk() { return *disk_; }
   CommitPoint& commit_point() { return *commit_point_; }
 
@@ -59,6 +61,9 @@ class RunningStore {
   std::unique_ptr<queue::store::ThreadWorker> worker_;
   std::unique_ptr<queue::store::Store> store_;
   std::unique_ptr<CommitPoint> commit_point_;
+  std::unique_ptr<queue::stream::StreamStore> streams_;
+  std::optional<queue::store::ThreadWorker> stream_writer_{"stream-write"},
+      stream_reader_{"stream-read"};
   std::unique_ptr<queue::store::JournalThread> journal_thread_;
   Mutex slow_mutex_;
   TimeHistogram sync_times_ LV_GUARDED_BY(slow_mutex_);

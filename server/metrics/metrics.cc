@@ -16,7 +16,8 @@ namespace leveret::server {
 namespace {
 
 constexpr const char* kProtocolLabel = R"(protocol="amqp091")";
-constexpr std::array kQueueTypeLabels{"rabbit_classic_queue", "rabbit_quorum_queue"};
+constexpr std::array kQueueTypeLabels{"rabbit_classic_queue", "rabbit_quorum_queue",
+                                      "rabbit_stream_queue"};
 
 void write_identity(Exposition& out, const Node& node, const std::string& endpoint) {
   out.single("rabbitmq_identity_info", "Who answers", 1,

@@ -87,8 +87,20 @@ void write_derived_sizes(Objects<QueueState>& all) {
             [](auto& it) { return it.bytes_of(it.persistent); });
 }
 
+void write_stream_metrics(Exposition& out, const QueueRows& queues) {
+  Objects<StreamState> all(out);
+  for (const QueueRow& row : queues) {
+    if (row.state.stream)
+      all.add(row.vhost(), *row.state.stream, {{"vhost", row.vhost()}, {"queue", row.name()}});
+  }
+  all.write("stream_segments", "Files of the stream", [](auto& it) { return it.segments; });
+  all.write("leveret_stream_offset_lag", "How far the slowest consumer is behind",
+            [](auto& it) { return it.greatest_lag(); });
+}
+
 void write_queue_metrics(Exposition& out, const QueueRows& queues) {
   using enum Count;
+  if (out.wants("queue_metrics")) write_stream_metrics(out, queues);
   Objects<QueueState> all(out);
   for (const QueueRow& row : queues)
     all.add(row.vhost(), row.state, {{"vhost", row.vhost()}, {"queue", row.name()}});

@@ -51,6 +51,10 @@ type Queue = Resource &
     severity: Severity | 'none';
     reason: string;
     may_send: boolean;
+    segments?: number;
+    first_offset?: number;
+    next_offset?: number;
+    positions?: { consumer_tag: string; offset: number; offset_lag: number }[];
     head_message_age_ms?: number;
     operator_policy?: string;
     owner_pid_details?: { name: string };
@@ -90,6 +94,7 @@ type Consumer = Flags<'active' | 'exclusive' | 'ack_required'> &
     queue: Named;
     arguments: Table;
     ack_time_ms?: number;
+    offset_lag?: number;
     channel_details: Holder;
   };
 type Held = Holder & Numbers<'id' | 'channel' | 'held_ms'> & { consumer_tag: string };

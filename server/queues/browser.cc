@@ -3,10 +3,13 @@
 #include <functional>
 #include <utility>
 
+#include "config/words.h"
+#include "protocol/properties.h"
 #include "queue/store/open_record.h"
 #include "server/durability/turn_journal.h"
 #include "server/loop/call.h"
 #include "server/queues/home_queues.h"
+#include "server/queues/stream_host.h"
 
 namespace leveret::server {
 namespace {
@@ -21,6 +24,15 @@ void with_queue(Loop& home, const QueueId& id,
   });
   if (!worked)
     throw std::runtime_error("the queue was deleted meanwhile, or its messages cannot be stored");
+}
+
+// A stream keeps only the image, and a copy in a queue needs what its properties mean.
+queue::MessageRef as_published(const queue::Message& message) {
+  protocol::BasicProperties properties;
+  protocol::parse_properties(message.properties(), &properties);
+  return queue::Message::restore(
+      message.image(), properties.delivery_mode == 2, properties.priority.value_or(0),
+      config::whole_number<std::int64_t>(properties.expiration.value_or("")).value_or(-1));
 }
 
 // A queue that is full might drop its oldest message instead of refusing this one.
@@ -39,6 +51,10 @@ std::vector<queue::Entry> QueueBrowser::next() {
   std::vector<queue::Entry> entries;
   for (bool more = true; more && entries.empty();) {
     with_queue(home_, queue_, [&](QueueHost& host, const auto& done) {
+      if (host.stream() != nullptr) {
+        if (!stream_end_) stream_end_ = host.stream()->log().frontier().end;
+        return done(true);
+      }
       queue::MessageQueue::Look seen = host.core().look(&cursor_, kBatch);
       entries = std::move(seen.entries);
       more = seen.page != nullptr || !entries.empty();
@@ -51,7 +67,47 @@ std::vector<queue::Entry> QueueBrowser::next() {
       };
       store_of(home_).read_page(host.store_key(), seen.page->location, read);
     });
+    if (stream_end_) return next_of_stream();
     std::erase_if(entries, [this](const queue::Entry& entry) { return entry.seq > *cursor_.last; });
+  }
+  return entries;
+}
+
+// This thread reads the file itself, so a search through a long stream holds up no consumer.
+std::vector<queue::Entry> QueueBrowser::next_of_stream() {
+  using namespace queue::stream;
+  std::vector<queue::Entry> entries;
+  for (std::optional<std::uint64_t> failed_salt; entries.empty() && offset_ < *stream_end_;) {
+    DiskResult<ChunksRead> read = ChunksRead();
+    std::optional<Segment> segment;
+    Disk* disk = nullptr;
+    with_queue(home_, queue_, [&](QueueHost& host, const auto& done) {
+      const Log& log = host.stream()->log();
+      disk = &streams_of(home_).store.disk;
+      if (const Segment* stored = log.segment_for({offset_})) {
+        segment = *stored;
+      } else {
+        read->chunks.push_back(std::make_shared<Chunk>(*log.find(offset_)));
+      }
+      done(true);
+    });
+    if (segment) read = read_chunks(*disk, *segment, {offset_});
+    // The first failure may only mean that retention has taken the file.
+    if (!read && std::exchange(failed_salt, segment->salt) == segment->salt)
+      throw std::runtime_error(read.error().what);
+    if (!read) continue;
+    const std::int64_t shift = home_.clock().now_ms() - home_.clock().wall_ms();
+    for (const ChunkRef& chunk : read->chunks) {
+      for (std::size_t at = 0; at < chunk->items.size();) {
+        const Chunk::Item item = chunk->next(&at);
+        queue::MessageRef message =
+            item.offset >= offset_ && item.offset < *stream_end_ ? item.message() : nullptr;
+        if (message)
+          entries.push_back(
+              {MessageSeq(item.offset), as_published(*message), item.time_ms + shift});
+      }
+    }
+    offset_ = read->chunks.empty() ? read->from : read->chunks.back()->frontier.end;
   }
   return entries;
 }
@@ -80,6 +136,16 @@ std::size_t put_into_queue(Loops& loops, const QueueId& queue,
     store_of(home).when_durable(done);
   });
   return taken;
+}
+
+std::uint64_t stream_would_drop(Loops& loops, const QueueId& stream,
+                                const config::QueueSettings& settings) {
+  std::uint64_t count = 0;
+  with_queue(loops.at(stream.loop), stream, [&](QueueHost& host, const auto& done) {
+    count = host.stream()->log().would_drop(settings);
+    done(true);
+  });
+  return count;
 }
 
 }  // namespace leveret::server

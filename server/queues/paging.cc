@@ -6,6 +6,7 @@
 #include "queue/memory_count.h"
 #include "server/durability/turn_journal.h"
 #include "server/queues/home_queues.h"
+#include "server/queues/stream_host.h"
 
 namespace leveret::server {
 namespace {
@@ -40,6 +41,8 @@ Paging::Paging(Loop& loop) : loop_(loop) {
 void Paging::set_plan(const MemoryPlan& plan) {
   loop_.assert_home();
   plan_ = plan;
+  streams_of(loop_).budget =
+      std::clamp<std::uint64_t>(plan.paging_budget / 16, 512U << 10, 8U << 20);
 }
 
 void Paging::set_alarm(bool any, bool memory_low) {
@@ -60,7 +63,8 @@ void Paging::page_out() {
   hold_deliveries(held > plan_.delivery_budget ||
                   (memory_low_ && held > plan_.delivery_budget / 2) ||
                   (holds_deliveries_ && held > plan_.delivery_budget / kBudgetPart * 7));
-  const bool overflows = journal_of(loop_).commit_point().store().journal_overflows();
+  const bool overflows =
+      journal_of(loop_).commit_point().store().journal_overflows() || streams_of(loop_).is_behind();
   if (store_of(loop_).pages_being_written() > 0) return hold_publishers(overflows || far_over);
   hold_publishers(overflows);
   if (held <= budget / 2) smaller_pages_ = 0;

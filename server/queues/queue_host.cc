@@ -14,24 +14,28 @@
 #include "server/queues/effects_lease.h"
 #include "server/queues/home_queues.h"
 #include "server/queues/paging.h"
+#include "server/queues/stream_host.h"
 
 namespace leveret::server {
 QueueHost::QueueHost(Loop& loop, QueueIdentity identity, const config::QueueSettings& settings)
     : loop_(loop),
       identity_(std::move(identity)),
       core_(
-          {identity_.store_id != 0, identity_.auto_delete, settings, store_of(loop).journal_file(),
-           paging_of(loop).page_sizes(), paging_of(loop).thrifty()},
+          {identity_.store_id != 0, identity_.auto_delete, StreamHost::core_settings(settings),
+           store_of(loop).journal_file(), paging_of(loop).page_sizes(), paging_of(loop).thrifty()},
           loop.now()),
       created_at_(loop.now()) {
   store_key_ = store_of(loop_).attach(identity_.store_id, *this);
   if (identity_.store_id != 0) {
     auto restored = journal_of(loop_).commit_point().store().take_restored(identity_.store_id);
     store_of(loop_).count_restored(restored);
+    if (settings.type == config::QueueType::kStream)
+      stream_ = std::make_unique<StreamHost>(loop_, *this, settings, &restored);
     EffectsLease effects(loop_);
     core_.restore(std::move(restored), effects.get());
     execute(*effects);
     persistent_ = static_cast<std::int64_t>(counts().ready + counts().dead);
+    if (stream_) stream_->start();
   }
   reschedule();
 }
@@ -41,14 +45,19 @@ QueueHost::~QueueHost() {
   store_of(loop_).detach(store_key_);
 }
 
+queue::QueueCounts QueueHost::counts() const {
+  loop_.assert_home();
+  return stream_ ? stream_->counts() : core_.counts();
+}
+
 QueueState QueueHost::report() {
   loop_.assert_home();
-  QueueTotals& totals = queues_of(loop_).totals()[counts_deliveries() ? 1 : 0];
+  QueueTotals& totals = queues_of(loop_).totals()[static_cast<std::size_t>(settings().type)];
   totals += {unreported_, core_.take_deaths()};
   reported_ += std::exchange(unreported_, {});
 
   QueueState state;
-  state.depth = core_.counts();
+  state.depth = counts();
   state.counts = reported_;
   state.counts[Count::kReady] = state.depth.ready;
   state.counts[Count::kUnacked] = state.depth.unacked;
@@ -58,6 +67,10 @@ QueueState QueueHost::report() {
   state.created_at = created_at_;
   state.delivered_at = delivered_at_;
   state.could_deliver = core_.consumers().any_ready();
+  if (stream_) {
+    stream_->report(&state);
+    return state;
+  }
   if (const queue::Entry* first = core_.front()) {
     protocol::BasicProperties properties;
     protocol::parse_properties(first->message->properties(), &properties);
@@ -136,6 +149,13 @@ std::optional<protocol::AmqpError> QueueHost::check_owner(ConnectionId connectio
   return config::locked_error(identity_.name, identity_.vhost);
 }
 
+std::optional<protocol::AmqpError> QueueHost::check_taker(ConnectionId connection,
+                                                          std::string_view method) const {
+  loop_.assert_home();
+  if (stream_) return config::not_for_streams({identity_.vhost, identity_.name}, method);
+  return check_owner(connection);
+}
+
 protocol::AmqpError QueueHost::in_use_error(const char* what) const {
   return protocol::make_error(
       protocol::ReplyCode::kPreconditionFailed,
@@ -185,7 +205,7 @@ std::uint64_t QueueHost::page_out(std::uint64_t bytes, queue::PageSizes sizes) {
   loop_.assert_home();
   // What was read for a client must not go back to the disk before that client gets it.
   constexpr MonotonicMs kInUseMs = 1000;
-  if (!links_.empty() || !getters_.empty() || loop_.now() - delivered_at_ < kInUseMs) {
+  if (stream_ || !links_.empty() || !getters_.empty() || loop_.now() - delivered_at_ < kInUseMs) {
     sizes.keep_bytes = std::max<std::uint64_t>(sizes.keep_bytes, 1);
   }
   EffectsLease effects(loop_);
@@ -196,6 +216,12 @@ std::uint64_t QueueHost::page_out(std::uint64_t bytes, queue::PageSizes sizes) {
 
 void QueueHost::settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) {
   loop_.assert_home();
+  if (stream_) {
+    const bool done = kind == SettleMail::Kind::kAck || kind == SettleMail::Kind::kReject;
+    if (done) unreported_[Count::kAck] += seqs.size();
+    for (const MessageSeq seq : seqs) stream_->readers().settle(seq, done);
+    return;
+  }
   EffectsLease effects(loop_);
   switch (kind) {
     case SettleMail::Kind::kAck:
@@ -224,6 +250,7 @@ void QueueHost::settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) 
 void QueueHost::unmark_rest() {
   loop_.assert_home();
   EffectsLease effects(loop_);
+  if (stream_) stream_->save_positions();
   core_.unmark_rest(effects.get());
   execute(*effects);
 }
@@ -272,7 +299,8 @@ void QueueHost::apply_settings(const config::QueueSettings& settings) {
   loop_.assert_home();
   const std::int64_t ack_timeout_before = ack_timeout_ms();
   EffectsLease effects(loop_);
-  core_.apply_settings(settings, loop_.now(), effects.get());
+  if (stream_) stream_->apply_settings(settings);
+  core_.apply_settings(StreamHost::core_settings(settings), loop_.now(), effects.get());
   execute(*effects);
   if (ack_timeout_ms() != ack_timeout_before) tell_ack_timeout();
 }
@@ -288,13 +316,14 @@ void QueueHost::on_timer(MonotonicMs at) {
 
 bool QueueHost::pump(std::size_t budget) {
   loop_.assert_home();
+  const bool readers_go_on = stream_ && feed_readers(budget);
   EffectsLease effects(loop_);
   // One by one: a delivery may fill its consumer's socket buffer or its channel's global prefetch,
   // and then the next message is for somebody else.
   for (; budget > 0; --budget) {
     const bool more = core_.pump(loop_.now(), 1, effects.get());
     execute(*effects);
-    if (!more) return false;
+    if (!more) return readers_go_on;
   }
   return true;
 }
@@ -304,7 +333,7 @@ void QueueHost::execute(Effects& effects) {
     if (QueueWatcher* watcher = queues_of(loop_).watcher()) watcher->carries_out(*this, effect);
     switch (effect.kind) {
       case queue::Effect::Kind::kDeliver:
-        deliver(effect);
+        stream_ ? stream_->take(effect) : deliver(effect);
         break;
       case queue::Effect::Kind::kAppend:
         if (!effect.rewritten) ++persistent_;
@@ -331,6 +360,7 @@ void QueueHost::execute(Effects& effects) {
         queues_of(loop_).dead_letters().add(*this, effect);
         break;
       case queue::Effect::Kind::kCancelConsumer:
+        if (stream_) break;
         if (Link* link = find_link(effect.consumer)) cancel_notice(*link);
         links_.erase(effect.consumer);
         break;

@@ -24,6 +24,7 @@
 namespace leveret::server {
 
 class Loop;
+class StreamHost;
 
 // Why a consumer gets nothing at the moment; a set of bits.
 enum PauseReason : std::uint8_t {
@@ -40,6 +41,7 @@ struct Consumer {
   ConsumerKey key = 0;
   std::string tag;
   queue::ConsumerSpec terms;
+  std::string arguments = {};  // of basic.consume, a field table
 };
 
 struct QueueIdentity {
@@ -65,7 +67,9 @@ class QueueHost final : public queue::store::StoredQueue {
 
   const QueueId& id() const { return identity_.id; }
   const QueueIdentity& identity() const { return identity_; }
-  queue::QueueCounts counts() const { return core_.counts(); }
+  queue::QueueCounts counts() const;
+  // Null: it is no stream.
+  StreamHost* stream() const { return stream_.get(); }
   const config::QueueSettings& settings() const { return core_.settings(); }
   // Also adds what has happened since the last call to the totals of its loop.
   QueueState report();
@@ -88,6 +92,10 @@ class QueueHost final : public queue::store::StoredQueue {
 
   // 405 for a connection that is not the exclusive owner; empty if it may use the queue.
   std::optional<protocol::AmqpError> check_owner(ConnectionId connection) const;
+
+  // The same, or 540 from a stream, for a method that takes messages away.
+  std::optional<protocol::AmqpError> check_taker(ConnectionId connection,
+                                                 std::string_view method) const;
 
   struct ConsumeResult {
     std::optional<protocol::AmqpError> error;
@@ -196,6 +204,10 @@ class QueueHost final : public queue::store::StoredQueue {
   template <typename Command>
   bool enqueue(const queue::Message& message, Command command);
   ConsumerId add_link(const Consumer& consumer, Receiver* local, std::uint16_t global_prefetch);
+  std::optional<protocol::AmqpError> check_terms(const Consumer& consumer,
+                                                 std::uint16_t global_prefetch) const;
+  // As pump(), for the consumers of a stream.
+  bool feed_readers(std::size_t budget);
   void hold_confirms();
   bool publish_delayed(const queue::Message& message);
   void execute(Effects& effects);
@@ -221,6 +233,7 @@ class QueueHost final : public queue::store::StoredQueue {
   Loop& loop_;
   const QueueIdentity identity_;
   queue::MessageQueue core_;
+  std::unique_ptr<StreamHost> stream_;
   boost::unordered_flat_map<ConsumerId, std::unique_ptr<Link>, std::hash<ConsumerId>> links_;
   std::shared_ptr<InnerConsumer> inner_;  // then it has the only link
   std::deque<Getter> getters_;            // wait for the store

@@ -12,6 +12,7 @@
 #include "server/queues/home_queues.h"
 #include "server/queues/paging.h"
 #include "server/queues/queue_host.h"
+#include "server/queues/stream_host.h"
 
 // A queue's consumers: who they are, why they are paused, and the way of a delivery to them.
 namespace leveret::server {
@@ -44,13 +45,29 @@ QueueHost::ConsumeResult QueueHost::consume(const Consumer& consumer, Receiver* 
                                             std::uint16_t global_prefetch) {
   loop_.assert_home();
   if (auto error = check_owner(consumer.to.connection)) return {std::move(error), {}, 0};
-  const bool is_shared = !links_.empty() || settings().single_active_consumer;
+  if (auto error = check_terms(consumer, global_prefetch)) return {std::move(error), {}, 0};
+  // As in RabbitMQ, nobody has a stream to itself.
+  const bool is_shared = !stream_ && (!links_.empty() || settings().single_active_consumer);
   if (core_.has_exclusive_consumer() || (consumer.terms.exclusive && is_shared)) {
     const std::string text =
         "queue '" + identity_.name + "' in vhost '" + identity_.vhost + "' in exclusive use";
     return {protocol::make_error(protocol::ReplyCode::kAccessRefused, text), {}, 0};
   }
   return {std::nullopt, add_link(consumer, local, global_prefetch), ack_timeout_ms()};
+}
+
+std::optional<protocol::AmqpError> QueueHost::check_terms(const Consumer& consumer,
+                                                          std::uint16_t global_prefetch) const {
+  if (stream_)
+    return inner_ ? in_use_error("in exclusive use") : stream_->check(consumer, global_prefetch);
+  config::ConsumerArguments ignored;
+  return config::parse_consumer_arguments({identity_.vhost, identity_.name},
+                                          protocol::FieldTable(consumer.arguments), &ignored);
+}
+
+bool QueueHost::feed_readers(std::size_t budget) {
+  for (queue::Effect delivery; stream_->readers().next(&budget, &delivery);) deliver(delivery);
+  return budget == 0;
 }
 
 ConsumerId QueueHost::add_link(const Consumer& consumer, Receiver* local,
@@ -60,7 +77,8 @@ ConsumerId QueueHost::add_link(const Consumer& consumer, Receiver* local,
   terms.cookie = link.get();
   terms.prefetch = stricter(terms.prefetch, global_prefetch);
   terms.frame_max = header_room(terms.frame_max);
-  const ConsumerId id = core_.add_consumer(terms, loop_.now());
+  const ConsumerId id =
+      stream_ ? stream_->add_reader(consumer, terms) : core_.add_consumer(terms, loop_.now());
   link->id = id;
   link->local = local;
   links_.emplace(id, std::move(link));
@@ -76,7 +94,7 @@ void QueueHost::cancel(ConsumerId id) {
   const bool in_turn = settings().single_active_consumer && !link->terms.no_ack;
   if (in_turn && link->bytes_under_way > 0) wait_for_returns(link->to.loop);
   EffectsLease effects(loop_);
-  core_.remove_consumer(id, loop_.now(), effects.get());
+  stream_ ? stream_->readers().remove(id) : core_.remove_consumer(id, loop_.now(), effects.get());
   links_.erase(id);
   execute(*effects);
   queues_of(loop_).mark_dirty(*this);
@@ -101,7 +119,8 @@ void QueueHost::consume_inner(std::shared_ptr<InnerConsumer> consumer) {
 void QueueHost::cancel_inner() {
   loop_.assert_home();
   if (!inner_ || links_.empty()) return;
-  for (const MessageSeq seq : inner_->unacknowledged()) core_.undeliver(seq);
+  for (const MessageSeq seq : inner_->unacknowledged())
+    stream_ ? stream_->readers().settle(seq, /*done=*/false) : core_.undeliver(seq);
   cancel(links_.begin()->first);
   inner_.reset();
 }
@@ -127,7 +146,8 @@ void QueueHost::pause(ConsumerId id, PauseReason reason) {
   loop_.assert_home();
   Link* link = find_link(id);
   if (link == nullptr) return;
-  if (link->paused == 0) core_.pause_consumer(id);
+  if (link->paused == 0)
+    stream_ ? stream_->readers().set_paused(id, true) : core_.pause_consumer(id);
   link->paused |= reason;
 }
 
@@ -138,6 +158,7 @@ void QueueHost::resume(ConsumerId id, PauseReason reason) {
   link->paused &= static_cast<std::uint8_t>(~reason);
   if (reason == kPausedByMemory) --starved_;
   if (link->paused != 0) return;
+  if (stream_) return stream_->readers().set_paused(id, false);
   core_.resume_consumer(id);
   if (core_.counts().ready == 0) return;
   // Room under a global prefetch goes to whoever is resumed first, not to whose turn comes first.
@@ -148,7 +169,7 @@ void QueueHost::resume(ConsumerId id, PauseReason reason) {
 void QueueHost::set_global_prefetch(ConsumerId id, std::uint16_t count) {
   loop_.assert_home();
   const Link* link = find_link(id);
-  if (link == nullptr) return;
+  if (link == nullptr || stream_) return;
   core_.set_prefetch(id, stricter(link->terms.prefetch, count));
   queues_of(loop_).mark_dirty(*this);
 }
@@ -217,7 +238,7 @@ void QueueHost::deliver(queue::Effect& effect) {
 }
 
 void QueueHost::starve(Link& link) {
-  if (link.terms.no_ack || (link.paused & kPausedByMemory) != 0) return;
+  if (stream_ || link.terms.no_ack || (link.paused & kPausedByMemory) != 0) return;
   const std::uint64_t unacked = core_.unacked_bytes(link.id);
   if (unacked < kUnackedAlways) return;
   pause(link.id, kPausedByMemory);

@@ -4,6 +4,7 @@
 #include "server/loop/loop.h"
 #include "server/queues/effects_lease.h"
 #include "server/queues/queue_host.h"
+#include "server/queues/stream_host.h"
 
 // The end of a queue, on its home loop. vhosts/queue_deletion.h says in which steps it comes.
 namespace leveret::server {
@@ -11,8 +12,7 @@ namespace leveret::server {
 std::optional<protocol::AmqpError> QueueHost::refuse_delete(bool if_unused, bool if_empty) const {
   loop_.assert_home();
   if (if_unused && !links_.empty()) return in_use_error("in use");
-  const queue::QueueCounts counts = core_.counts();
-  if (if_empty && counts.ready + counts.dead > 0) return in_use_error("not empty");
+  if (if_empty && counts().ready + counts().dead > 0) return in_use_error("not empty");
   return std::nullopt;
 }
 
@@ -20,7 +20,12 @@ QueueHost::DeleteResult QueueHost::prepare_delete(bool if_unused, bool if_empty)
   loop_.assert_home();
   if (auto error = refuse_delete(if_unused, if_empty)) return {std::move(error), 0};
   EffectsLease effects(loop_);
-  const std::uint64_t ready = core_.clear_for_deletion(effects.get());
+  const std::uint64_t ready = counts().ready;
+  if (stream_) {
+    for (const auto& [id, link] : links_) cancel_notice(*link);
+    stream_->log().destroy();
+  }
+  core_.clear_for_deletion(effects.get());
   execute(*effects);
   return {std::nullopt, ready};
 }

@@ -1,8 +1,11 @@
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -10,6 +13,23 @@
 #include "server/counts/counts.h"
 
 namespace leveret::server {
+
+struct StreamState {
+  std::uint64_t first_offset = 0;
+  std::uint64_t next_offset = 0;
+  std::uint64_t segments = 0;
+  std::map<ConsumerId, std::uint64_t> places;      // the next offset of each consumer that reads
+  std::map<std::string, std::uint64_t> positions;  // of the tags that resume
+
+  std::uint64_t lag_of(std::uint64_t offset) const {
+    return next_offset - std::clamp(offset, first_offset, next_offset);
+  }
+  std::uint64_t greatest_lag() const {
+    std::uint64_t most = 0;
+    for (const auto& [id, offset] : places) most = std::max(most, lag_of(offset));
+    return most;
+  }
+};
 
 // A queue at one moment, for another thread.
 struct QueueState {
@@ -27,6 +47,8 @@ struct QueueState {
   std::optional<std::string> exclusive_tag;
   std::optional<std::string> active_tag;  // of a single active consumer, which is the oldest
   std::vector<std::pair<ConsumerId, std::uint32_t>> unacked_by_consumer;  // oldest first
+  // Of a stream, all of whose messages count as ready, with the bytes of its files.
+  std::shared_ptr<const StreamState> stream;
 
   std::uint64_t messages() const { return depth.ready + depth.unacked; }
   std::uint64_t bytes() const { return depth.ready_bytes + depth.unacked_bytes; }
@@ -48,6 +70,6 @@ struct QueueTotals {
     }
   }
 };
-using TotalsByType = std::array<QueueTotals, 2>;  // classic, quorum
+using TotalsByType = std::array<QueueTotals, config::kQueueTypes.size()>;
 
 }  // namespace leveret::server

@@ -54,6 +54,7 @@ struct ConsumerRow {
   const QueueRow* queue;
 
   bool is_active() const {
+    if (queue->state.stream) return queue->state.stream->places.contains(consumer->id);
     return !queue->state.active_tag ||
            queue->state.unacked_by_consumer.front().first == consumer->id;
   }

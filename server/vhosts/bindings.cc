@@ -22,9 +22,10 @@ ErrorResult refuse_binding(const Vhost& vhost, const exchange::ExchangeSpec& sou
   if (auto error = check_conflict(vhost.routes, source, binding)) return error;
   // validate() has refused an exchange as the destination of this type.
   if (source.type == exchange::ExchangeType::kLocalRandom &&
-      vhost.queues.at(binding.destination).from_arguments.type == config::QueueType::kQuorum) {
+      vhost.queues.at(binding.destination).from_arguments.type != config::QueueType::kClassic) {
     return config::precondition_error(
-        "Queue type rabbit_quorum_queue not valid for this exchange type");
+        "Queue type " + type_module(vhost.queues.at(binding.destination).from_arguments.type) +
+        " not valid for this exchange type");
   }
   return std::nullopt;
 }

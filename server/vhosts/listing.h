@@ -31,8 +31,6 @@ struct ListedQueue {
   ConnectionId exclusive_owner;  // 0: none
   config::EffectivePolicy policy;
   config::QueueSettings settings;
-
-  bool is_quorum() const { return settings.type == config::QueueType::kQuorum; }
 };
 
 struct ListedBinding : exchange::Binding {

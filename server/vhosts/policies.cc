@@ -16,9 +16,7 @@ Policies::Policies(const config::Configuration& configuration)
 config::EffectiveQueue Policies::in_force(const Vhost& vhost, const std::string& name,
                                           const config::QueueSettings& from_arguments) const {
   if (from_arguments.delays) return {from_arguments, {}};
-  const auto target = from_arguments.type == config::QueueType::kQuorum
-                          ? config::PolicyTarget::kQuorumQueue
-                          : config::PolicyTarget::kClassicQueue;
+  const auto target = config::target_of(from_arguments.type);
   config::EffectiveQueue result =
       config::effective_queue(from_arguments, policies_.match(vhost.name, target, name),
                               policies_.match_operator(vhost.name, target, name));

@@ -64,7 +64,7 @@ std::string arguments_of(const Vhost& vhost, const QueueDeclaration& wanted,
   std::string_view type = vhost.definition.default_queue_type;
   // Whoever names no type is content with that of a queue that is there.
   if (current != nullptr && !type.empty()) {
-    type = current->from_arguments.type == config::QueueType::kQuorum ? "quorum" : "classic";
+    type = name_of(current->from_arguments.type);
   }
   if (wanted.server_named) return wanted.arguments;
   return config::with_default_type(wanted.arguments, type, wanted.durable, wanted.exclusive,
@@ -128,9 +128,9 @@ ErrorResult create_queue(Control& control, Vhost& vhost, const QueueDeclaration&
           wanted.exclusive, wanted.auto_delete, &record.from_arguments)) {
     return error;
   }
-  if (wanted.server_named && record.from_arguments.type == config::QueueType::kQuorum) {
-    return config::precondition_error(
-        "Cannot declare a server-named queue for type rabbit_quorum_queue");
+  if (wanted.server_named && record.from_arguments.type != config::QueueType::kClassic) {
+    return config::precondition_error("Cannot declare a server-named queue for type " +
+                                      type_module(record.from_arguments.type));
   }
   const std::int64_t queue_max = vhost.definition.limits.max_queues;
   if (queue_max >= 0 && vhost.queue_count() >= static_cast<std::uint64_t>(queue_max)) {

@@ -85,7 +85,7 @@ void on_get(Channel& channel, std::string_view args) {
       [no_queue, no_ack = get.no_ack, connection = session.id(), frame_max = session.frame_max()](
           QueueHost* host, const auto& reply) {
         if (host == nullptr) return reply({no_queue, std::nullopt, 0, 0});
-        if (auto error = host->check_owner(connection)) {
+        if (auto error = host->check_taker(connection, "basic.get")) {
           return reply({std::move(error), std::nullopt, 0, 0});
         }
         host->touch();

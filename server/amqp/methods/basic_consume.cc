@@ -94,9 +94,11 @@ void on_basic_consume(Channel& channel, std::string_view args) {
   Session& session = channel.session();
   const auto id = session.vhost()->routes->find_queue(*name);
   if (!id) return channel.fail(config::no_queue_error(*name, session.vhost_name()));
+  // Only the queue knows its type, and refuses what does not go with that.
   config::ConsumerArguments arguments;
-  if (auto error = config::parse_consumer_arguments({session.vhost_name(), *name},
-                                                    consume.arguments, &arguments)) {
+  if (auto error =
+          config::parse_consumer_arguments({session.vhost_name(), *name}, consume.arguments,
+                                           &arguments, config::QueueType::kStream)) {
     return channel.fail(std::move(*error));
   }
   if (session.move_towards(id->loop, true)) return;

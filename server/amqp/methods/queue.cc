@@ -171,7 +171,8 @@ void on_purge(Channel& channel, std::string_view args) {
       session, *id,
       [no_queue, connection = session.id()](QueueHost* host, const auto& reply) {
         if (host == nullptr) return reply({no_queue, 0});
-        if (auto error = host->check_owner(connection)) return reply({std::move(error), 0});
+        if (auto error = host->check_taker(connection, "queue.purge"))
+          return reply({std::move(error), 0});
         host->purge([reply](std::uint64_t count) { reply({std::nullopt, count}); });
       },
       [&channel, nowait = purge.nowait](const Purged& result) {

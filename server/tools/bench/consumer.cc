@@ -12,6 +12,7 @@ Consumer::Consumer(const Options& options, AckMode ack, OnMessage on_message)
     : client_(options),
       ack_(ack),
       write_each_(options.write_each),
+      offset_(options.offset),
       on_message_(std::move(on_message)) {
   if (options.prefetch == 0 || ack == AckMode::kNone) return;
   protocol::BasicQos qos;
@@ -21,6 +22,9 @@ Consumer::Consumer(const Options& options, AckMode ack, OnMessage on_message)
 
 void Consumer::consume(const std::string& queue) {
   protocol::BasicConsume consume;
+  protocol::FieldTableBuilder arguments;
+  if (offset_) arguments.int64("x-stream-offset", static_cast<std::int64_t>(*offset_));
+  consume.arguments = protocol::FieldTable(arguments.bytes());
   consume.queue = queue;
   consume.no_ack = ack_ == AckMode::kNone;
   client_.call<protocol::BasicConsume, protocol::BasicConsumeOk>(consume);

@@ -44,6 +44,7 @@ class Consumer final : public Endpoint {
   Client client_;
   const AckMode ack_;
   const bool write_each_;
+  const std::optional<std::uint64_t> offset_;
   const OnMessage on_message_;
   Buffer body_;  // of a message in several frames
   std::uint64_t body_size_ = 0;

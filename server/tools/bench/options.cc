@@ -103,6 +103,7 @@ const std::map<std::string_view, Setter>& setters() {
       {"--messages", maybe_number(&Options::messages, 1, kAny)},
       {"--rate", number(&Options::rate, 1, 100 * kMany)},
       {"--queue", text(&Options::queue)},
+      {"--offset", maybe_number(&Options::offset, 0, kAny)},
       {"--first",
        [](Options& options, auto name, auto value) {
          options.first = parse_number(name, value, 0, kAny);
@@ -208,6 +209,7 @@ Load:
   --queues N        queues, taken by publishers and consumers in turn (as many as the larger of the
                     two; confirms: one for each publisher up to 16; fanout: 100; queues: 10000)
   --size BYTES      of a body (16; at least 8 in latency and fanout, 16 in fill)
+  --offset N        consumers read a stream from that offset on
   --write-each      one write for each publish and acknowledgement, as stock clients do
   --persistent      durable queues and persistent messages (always so in fill)
   --confirms N      messages unconfirmed at most for each publisher; 0: no confirms (0; confirms: 1,

@@ -48,6 +48,7 @@ struct Options {
   std::size_t size = 16;
   bool persistent = false;
   bool write_each = false;
+  std::optional<std::uint64_t> offset;
   std::optional<std::uint64_t> confirms;  // in flight for each publisher; 0: no confirms
   std::uint16_t prefetch = 0;
   std::optional<AckMode> ack;

@@ -301,12 +301,6 @@ TEST(QueueArguments, QuorumQueuesNeedAName) {
   EXPECT_EQ(text_of(parse_queue_arguments({"/", ""}, {}, false, true, false, &out)), "ok");
 }
 
-// RabbitMQ has streams.
-TEST(QueueArguments, StreamsAreRefusedByName) {
-  EXPECT_EQ(complaint("x-queue-type", "stream"),
-            ": \"queue type 'stream' is not supported by this broker\"");
-}
-
 TEST(QueueArguments, AllOfThemArrive) {
   const QueueSettings settings = settings_of({{"x-message-ttl", 1},
                                               {"x-expires", 2},

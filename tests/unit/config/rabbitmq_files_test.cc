@@ -25,11 +25,12 @@ constexpr const char* kExport = R"({
   {"component": "shovel", "vhost": "/", "name": "mover", "value": {}}],
  "global_parameters": [{"name": "internal_cluster_id", "value": "x"}],
  "queues": [{"name": "jobs", "vhost": "/", "durable": true, "type": "quorum", "arguments": {}},
-            {"name": "log", "vhost": "/", "arguments": {"x-queue-type": "stream"}}],
+            {"name": "amq.gen-1", "vhost": "/"}],
  "exchanges": [{"name": "events", "vhost": "/", "type": "topic"},
                {"name": "last", "vhost": "/", "type": "x-lvc"}],
  "bindings": [{"source": "events", "vhost": "/", "destination": "jobs", "routing_key": "#"},
-              {"source": "events", "vhost": "/", "destination": "log", "routing_key": "#"}]})";
+              {"source": "events", "vhost": "/", "destination": "amq.gen-1", "routing_key": "#"}
+]})";
 
 bool tells(const Configuration& loaded, const char* words) {
   return std::any_of(
@@ -51,7 +52,7 @@ TEST(RabbitMqFiles, AnExportHoldsAsFarAsItCan) {
 
 TEST(RabbitMqFiles, EachThingThatIsLeftOutIsNamed) {
   const Configuration loaded = load_yaml(kExport, "f");
-  for (const char* words : {"'mover'", "'log'", "x-lvc", "'gone'", "topic permission"}) {
+  for (const char* words : {"'mover'", "'amq.gen-1'", "x-lvc", "'gone'", "topic permission"}) {
     EXPECT_TRUE(tells(loaded, words)) << words;
   }
   EXPECT_EQ(loaded.notices.size(), 5u);

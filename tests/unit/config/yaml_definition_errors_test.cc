@@ -11,8 +11,8 @@ using test::repeat;
 
 TEST(YamlDefinitionErrors, MistakesInVhostsAreRefusedWithTheirPlace) {
   expect_errors({
-      {"vhosts: [{name: a, default_queue_type: stream}]",
-       "f:1:40: vhosts[0].default_queue_type: got 'stream'; expected classic or quorum"},
+      {"vhosts: [{name: a, default_queue_type: ring}]",
+       "f:1:40: vhosts[0].default_queue_type: got 'ring'; expected classic, quorum or stream"},
       {"vhosts: [{description: x}]", "f:1:10: vhosts[0]: has no 'name'; expected that key"},
       {"vhosts: [{name: ''}]", "f:1:17: vhosts[0].name: is empty; expected a name"},
       {"vhosts: [{name: " + std::string(256, 'a') + "}]",
@@ -221,9 +221,9 @@ TEST(YamlDefinitionErrors, MistakesInQueuesAreRefusedWithTheirPlace) {
       {"queues: [{name: q, arguments: {x-overflow: foo}}]",
        "f:1:44: queues[0].arguments.x-overflow: invalid arg 'x-overflow' for queue 'q' in vhost "
        "'/': invalid_overflow; expected a valid argument"},
-      {"queues: [{name: q, arguments: {x-queue-type: stream}}]",
+      {"queues: [{name: q, arguments: {x-queue-type: ring}}]",
        "f:1:46: queues[0].arguments.x-queue-type: invalid arg 'x-queue-type' for queue 'q' in "
-       "vhost '/': \"queue type 'stream' is not supported by this broker\"; expected a valid "
+       "vhost '/': \"unsupported queue type 'ring'\"; expected a valid "
        "argument"},
       {"queues: [{name: q, arguments: {x-delivery-limit: 1}}]",
        "f:1:50: queues[0].arguments.x-delivery-limit: invalid arg 'x-delivery-limit' for queue 'q' "

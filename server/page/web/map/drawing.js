@@ -44,7 +44,9 @@ function drawBox(box, { x, y }, vhost) {
         ? addressOf(kind, { vhost, name })
         : addressOf('client', { name: detail });
   const about = [
-    members === 1 && kind === 'exchange' ? detail : t(members > 1 ? `map.${kind}s` : `map.${kind}`, { n: members }),
+    members === 1 && (kind === 'exchange' || detail === 'stream')
+      ? detail
+      : t(members > 1 ? `map.${kind}s` : `map.${kind}`, { n: members }),
     waiting && t('map.waiting', { n: waiting }),
   ]
     .filter(Boolean)

@@ -96,14 +96,15 @@ export function batchButtons(batch, hasDeadLetters) {
     const outcome = await relocate(batch, verb);
     if (outcome) tell(outcome);
   };
+  const mayLeave = batch.queue.type !== 'stream';
   return [
     batch.queue.may_send && [
-      button(t('move'), () => askWhereTo(batch, 'move')),
+      mayLeave && button(t('move'), () => askWhereTo(batch, 'move')),
       button(t('copy'), () => askWhereTo(batch, 'copy')),
-      hasDeadLetters && button(t('redrive'), atOnce('redrive')),
+      mayLeave && hasDeadLetters && button(t('redrive'), atOnce('redrive')),
     ],
     button(t('download'), () => download(batch)),
-    button(t('delete'), atOnce('remove'), { class: 'danger' }),
+    mayLeave && button(t('delete'), atOnce('remove'), { class: 'danger' }),
   ];
 }
 

@@ -87,23 +87,29 @@ export function messageBrowser(queue, path) {
     ],
     param('order'),
   );
-  const from = numberField('messages.from', Number(param('from')) || undefined, 1);
+  // People count the places of a queue from 1, and a stream has its offsets.
+  const base = queue.type === 'stream' ? 0 : 1;
+  const from = numberField(
+    base ? 'messages.from' : 'messages.from_offset',
+    param('from') ? Number(param('from')) : undefined,
+    base,
+  );
   const output = h('div', { tabindex: -1 });
   const source = { queue, path, changed: () => Promise.all([look(), refresh()]) };
 
   async function look() {
     const [contains, backwards] = [text.value, Boolean(order.value)];
-    if (output.isConnected) noteInAddress({ find: contains, order: order.value, from: from.value });
+    if (output.isConnected) noteInAddress({ find: contains, order: order.value, from: from.input.value });
     /** @type {Look} */
     const { messages, more } = await request('POST', `${path}/peek`, {
       count: SHOWN,
       truncate: BYTES_SHOWN,
       filter: { contains },
       backwards,
-      position: from.value && from.value - (backwards ? 0 : 1),
+      position: from.value === undefined ? undefined : from.value - base + Number(backwards),
     });
     const next = () => {
-      from.input.value = String(Number(messages.at(-1)?.position) + (backwards ? 0 : 2));
+      from.input.value = String(Number(messages.at(-1)?.position) + base + (backwards ? -1 : 1));
       output.focus();
       return look();
     };
@@ -115,6 +121,6 @@ export function messageBrowser(queue, path) {
   return [
     form(fieldGrid(text, order, from), t('messages.look'), look, aside(t('messages.harmless'))),
     output,
-    consumeForm(source),
+    queue.type !== 'stream' && consumeForm(source),
   ];
 }

@@ -106,7 +106,10 @@ export function messageDetails(message, actions = '') {
     facts([
       ['exchange', exchangeName(message.exchange)],
       ['redelivered', yesOrNo(message.redelivered)],
-      ['message.position', message.position !== undefined && sayCount(message.position + 1)],
+      [
+        'message.position',
+        message.position !== undefined && !('x-stream-offset' in headers) && sayCount(message.position + 1),
+      ],
     ]),
     valueList(properties),
     ownHeaders.length > 0 && section('headers', valueList(Object.fromEntries(ownHeaders))),

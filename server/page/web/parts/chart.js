@@ -124,18 +124,22 @@ export const FLOW_FIELDS = 'message_stats.publish_details,message_stats.deliver_
 /**
  * @param {Depths} depths
  * @param {Counted} counted
+ * @param {TextKey} label of the depth
  * @returns {Curve[]}
  */
-export const flowCurves = (depths, { message_stats }) => [
-  { label: 'waiting', say: sayCount, now: depths.messages_ready, past: depths.messages_ready_details.chart },
+export const flowCurves = (depths, { message_stats }, label = 'waiting') => [
+  { label, say: sayCount, now: depths.messages_ready, past: depths.messages_ready_details.chart },
   rateCurve('in', message_stats?.publish_details),
   rateCurve('out', message_stats?.deliver_get_details),
 ];
 
-/** @param {string} path of a queue or a vhost */
-export const flowChart = (path) =>
+/**
+ * @param {string} path of a queue or a vhost
+ * @param {TextKey} [label]
+ */
+export const flowChart = (path, label) =>
   chart(
     chartPath(path, `messages_ready,messages_ready_details,${FLOW_FIELDS}`),
-    (/** @type {Queue} */ it) => flowCurves(it, it),
+    (/** @type {Queue} */ it) => flowCurves(it, it, label),
     rangeChooser(),
   );

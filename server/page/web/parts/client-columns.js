@@ -42,6 +42,7 @@ export const CONSUMER_COLUMNS = [
     cell: (it) => [
       it.consumer_tag,
       ' ',
+      it.offset_lag !== undefined && badge(t('consumer.lag', { n: it.offset_lag })),
       !it.active && badge(t('consumer.waits')),
       it.exclusive && badge(t('feature.exclusive')),
       !it.ack_required && badge(t('consumer.no_ack')),

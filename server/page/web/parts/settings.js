@@ -6,7 +6,7 @@ import { badge } from './blocks.js';
 import { checkField, selectField, textField } from './fields.js';
 import { fieldGrid } from './forms.js';
 import { table } from './table.js';
-import { durationField, jsonField, nameField, numberField, sizeField } from './value-fields.js';
+import { durationField, intervalField, jsonField, nameField, numberField, sizeField } from './value-fields.js';
 
 /**
  * @param {string} prefix "x-" for arguments
@@ -41,6 +41,14 @@ export function settingFields(prefix, vhost, given = {}, limitsOnly = false) {
       'dead-letter-routing-key': textField('setting.dlk', { value: text('dead-letter-routing-key') }),
       'consumer-timeout': durationField('setting.timeout', number('consumer-timeout')),
     }),
+    ...(!limitsOnly && {
+      'max-age': intervalField('setting.age', text('max-age')),
+      'stream-max-segment-size-bytes': sizeField('setting.segment', number('stream-max-segment-size-bytes')),
+    }),
+    ...(prefix && {
+      'stream-key-ttl': intervalField('setting.key_ttl'),
+      'stream-key-header': textField('setting.key_header', {}, t('setting.key_hint')),
+    }),
     ...(!limitsOnly && !prefix && { 'alternate-exchange': exchangeField('alternate', 'alternate-exchange') }),
     ...(prefix && {
       'max-priority': numberField('setting.priority'),
@@ -50,6 +58,7 @@ export function settingFields(prefix, vhost, given = {}, limitsOnly = false) {
   const typed = () =>
     Object.fromEntries(
       Object.entries(known)
+        .filter(([, field]) => !field.node.hidden)
         .map(([key, field]) => [prefix + key, field.value])
         .filter(([, value]) => value || value === 0),
     );
@@ -60,6 +69,14 @@ export function settingFields(prefix, vhost, given = {}, limitsOnly = false) {
   );
   return {
     node: fieldGrid(...Object.values(known), others),
+    /**
+     * What is hidden keeps its text, and does not count.
+     * @param {'queues' | 'streams' | 'all'} kind
+     */
+    showFor(kind) {
+      for (const [key, { node }] of Object.entries(known))
+        node.hidden = key !== 'max-length-bytes' && kind === (/^stream-|^max-age/.test(key) ? 'queues' : 'streams');
+    },
     /** @returns {Table} */
     get value() {
       return { ...others.value, ...typed() };

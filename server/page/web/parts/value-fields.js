@@ -118,3 +118,20 @@ export async function requireNew(field, path) {
   const [answer] = await readSeveral([path]);
   if (!(answer instanceof ApiError)) throw new FieldError(field, t('field.taken', { name: field.value }));
 }
+
+const STREAM_UNITS = { Y: 365 * MS_OF.d, M: 30 * MS_OF.d, D: MS_OF.d, h: MS_OF.h, m: MS_OF.m, s: MS_OF.s };
+
+/**
+ * A duration whose value is text, as streams have it: "7D".
+ * @param {TextKey} label
+ */
+export function intervalField(label, value = '') {
+  const msOf = (/** @type {string} */ text) =>
+    parseAmount(text, { ...STREAM_UNITS, d: MS_OF.d }, 'field.duration') ?? 0;
+  return makeField(
+    label,
+    lineInput({ value }),
+    (text) => typedAmount(Math.ceil(msOf(text) / 1000) * 1000, STREAM_UNITS) || '',
+    (text) => (text ? spellDuration(msOf(String(text))) : t('field.duration')),
+  );
+}

@@ -11,7 +11,7 @@ export function editVhost(vhost) {
   const name = textField('name', { required: true, maxlength: 255, value: vhost?.name, readonly: Boolean(vhost) });
   const description = textField('description', { value: vhost?.description });
   const tags = textField('tags', { value: vhost?.tags.join(', ') });
-  const type = selectField('vhost.type', [['', t('unset')], 'classic', 'quorum'], vhost?.default_queue_type);
+  const type = selectField('vhost.type', [['', t('unset')], 'classic', 'quorum', 'stream'], vhost?.default_queue_type);
   const guarded = checkField('vhost.protected', vhost?.protected_from_deletion);
   formDialog(
     t(vhost ? 'vhost.edit' : 'vhost.add'),

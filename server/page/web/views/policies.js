@@ -80,6 +80,7 @@ function editPolicy(list, policy) {
   const priority = numberField('policy.priority', policy?.priority ?? 0, -(2 ** 31));
   const merge = checkField('policy.merge', policy?.merge);
   const settings = settingFields('', () => vhost.value, policy?.definition, list !== 'policies');
+  target.input.oninput = () => settings.showFor(target.value === 'streams' ? 'streams' : 'all');
   const path = () => at`${list}/${vhost.value}/${name.value || '~'}`;
   const body = () => ({
     pattern: pattern.value,
@@ -121,7 +122,10 @@ function editPolicy(list, policy) {
     if (!pattern.value) return aside(t('policy.preview'));
     if (Object.keys(settings.value).length) return showEffect(await tryOut(), priority.value ?? 0);
     // A policy needs some key; with any that all queues follow the broker can say what matches.
-    const { queues, exchanges, objects } = await tryOut({ ...body(), definition: { overflow: 'reject-publish' } });
+    const { queues, exchanges, objects } = await tryOut({
+      ...body(),
+      definition: { 'max-length-bytes': Number.MAX_SAFE_INTEGER },
+    });
     return [
       h('p', { role: 'status', class: 'note notice' }, t('policy.matches_both', { queues, exchanges })),
       objects.map((it) => it.name).join(', '),

@@ -39,8 +39,11 @@ const summary = (it) => [
   h('p', { class: `note reason ${it.severity}` }, it.reason),
   facts(
     [
-      ['waiting', sayCount(it.messages_ready)],
-      ['unacked', sayCount(it.messages_unacknowledged)],
+      [it.type === 'stream' ? 'messages' : 'waiting', sayCount(it.messages_ready)],
+      ['unacked', it.type !== 'stream' && sayCount(it.messages_unacknowledged)],
+      ['stream.first', it.first_offset],
+      ['stream.next', it.next_offset],
+      ['stream.segments', it.segments],
       ['queue.oldest', sayDuration(it.head_message_age_ms)],
       ['consumers', sayCount(it.consumers)],
       ['size', sayBytes(it.message_bytes)],
@@ -58,6 +61,18 @@ const clients = (it) => [
       it.consumer_details,
     ),
   ),
+  it.positions &&
+    section(
+      'stream.positions',
+      table(
+        [
+          textColumn('consumer.tag', 'consumer_tag'),
+          numberColumn('offset', 'offset'),
+          numberColumn('stream.lag', 'offset_lag'),
+        ],
+        it.positions,
+      ),
+    ),
   section(
     'publishers',
     table(
@@ -103,13 +118,15 @@ export default async function () {
       name,
       vhostNote(queue),
       h('a', { href: addressOf('map', { vhost, kind: 'queue', first: name, last: name }) }, t('map.show')),
-      queue.may_read && button(t('queue.purge'), () => purge(path), { class: 'danger' }),
+      queue.may_read && queue.type !== 'stream' && button(t('queue.purge'), () => purge(path), { class: 'danger' }),
     ),
     live(
-      explained('reason,severity,messages_ready,messages_unacknowledged,head_message_age_ms,consumers,message_bytes'),
+      explained(
+        'type,first_offset,next_offset,segments,reason,severity,messages_ready,messages_unacknowledged,head_message_age_ms,consumers,message_bytes',
+      ),
       summary,
     ),
-    flowChart(path),
+    flowChart(path, queue.type === 'stream' ? 'messages' : 'waiting'),
     tabs([
       queue.may_read && ['messages', 'messages', () => messageBrowser(queue, path)],
       [
@@ -117,7 +134,7 @@ export default async function () {
         'unacked',
         () => [h('p', {}, t('held.about')), pagedList({ path: () => `${path}/unacked`, columns: HELD_COLUMNS })],
       ],
-      ['clients', 'clients', () => live(explained('consumer_details,publishers'), clients)],
+      ['clients', 'clients', () => live(explained('consumer_details,publishers,positions'), clients)],
       ['bindings', 'bindings', () => bindingList(`${path}/bindings`, queue.may_write && { vhost, destination: name })],
       queue.may_send && ['publish', 'publish', () => routeTester({ vhost, exchange: '', key: name })],
       [

@@ -21,6 +21,7 @@ const COLUMNS = [
     cell: (it) => [
       linkTo('queue', it),
       ' ',
+      it.type === 'stream' && badge(t('stream')),
       it.trouble && badge(t(`trouble.${it.trouble}`), it.severity),
       ' ',
       vhostNote(it),
@@ -51,11 +52,14 @@ const COLUMNS = [
 function addQueue(vhosts) {
   const name = textField('name', { required: true, maxlength: 255 });
   const vhost = selectField('vhost', vhosts);
-  const type = selectField('type', [['', t('queue.usual_type')], 'classic', 'quorum']);
+  const type = selectField('type', [['', t('queue.usual_type')], 'classic', 'quorum', 'stream']);
   const durable = checkField('field.durable', true);
   const autoDelete = checkField('queue.auto_delete');
   const settings = settingFields('x-', () => vhost.value);
   const all = () => ({ ...settings.value, ...(type.value && { 'x-queue-type': type.value }) });
+  const showFitting = () => settings.showFor(type.value === 'stream' ? 'streams' : 'queues');
+  type.input.oninput = showFitting;
+  showFitting();
   const preview = h('div');
   const dialog = formDialog(
     t('queue.add'),
@@ -103,7 +107,7 @@ export default function () {
     pagedList({
       path: () => withQuery(inChosenVhost('queues'), { only: param('only') }),
       columns: COLUMNS,
-      fields: 'vhost,trouble,severity',
+      fields: 'vhost,type,trouble,severity',
       order: '-attention',
       controls: quickFilters(),
       empty: 'queues.none',

@@ -1,0 +1,67 @@
+#include "queue/stream/compaction.h"
+
+#include <algorithm>
+
+namespace leveret::queue::stream {
+
+std::optional<std::string> Compaction::key_of(const Message& message) const {
+  if (plan_.key_header.empty()) return std::string(message.routing_key());
+  const auto value = header_of(message, plan_.key_header);
+  if (!value || value->is_void()) return std::nullopt;
+  // Clients choose the width of a number by themselves.
+  if (const auto number = value->integer()) return 'l' + std::to_string(*number);
+  return (value->string() ? 'S' : value->type) + std::string(value->payload);
+}
+
+DiskResult<Compaction::Step> Compaction::learn() {
+  constexpr std::uint64_t kBytesOfAnEntry = 64;
+  const auto segment =
+      std::partition_point(plan_.segments.begin(), plan_.segments.end(),
+                           [this](const Segment& it) { return it.frontier.end <= learnt_end_; });
+  const auto read = read_chunks(disk_, *segment, {learnt_end_});
+  if (!read) return read.error();
+  learnt_end_ = read->chunks.empty() ? read->from : read->chunks.back()->frontier.end;
+  for (const ChunkRef& chunk : read->chunks) {
+    for (std::size_t at = 0; at < chunk->items.size();) {
+      const Chunk::Item item = chunk->next(&at);
+      const MessageRef message = item.message();
+      const auto key = message ? key_of(*message) : std::nullopt;
+      if (key && last_of_key_.insert_or_assign(*key, item.offset).second)
+        key_bytes_ += key->size() + kBytesOfAnEntry;
+    }
+  }
+  return Step();
+}
+
+void Compaction::begin_rewrite() {
+  const Segment& first = plan_.segments[copying_];
+  const Segment draft{first.stream, first.begin, plan_.generation, plan_.salt + copying_};
+  rewrite_.emplace(disk_, draft, [this](Offset offset, const Message& message) {
+    const auto key = key_of(message);
+    const auto last = key ? last_of_key_.find(*key) : last_of_key_.end();
+    return last == last_of_key_.end() || last->second <= offset;
+  });
+}
+
+DiskResult<Compaction::Step> Compaction::step() {
+  const std::vector<Segment>& all = plan_.segments;
+  if (learnt_end_ < all.back().frontier.end && key_bytes_ <= plan_.key_memory) return learn();
+  if (!rewrite_) begin_rewrite();
+  const auto copied = rewrite_->copy_some(all[copying_]);
+  if (!copied) return copied.error();
+  Step done{.damages = std::exchange(rewrite_->damages, {})};
+  if (!*copied) return done;
+  if (all[copying_++].frontier.end >= learnt_end_) done.clean_end = learnt_end_;
+  // Segments that have become small are joined.
+  if (!done.clean_end && rewrite_->bytes() < plan_.segment_bytes / 2) return done;
+  if (auto error = rewrite_->finish()) return *error;
+  done.made = rewrite_->result();
+  rewrite_.reset();
+  return done;
+}
+
+void Compaction::abandon() {
+  if (rewrite_) remove_segments(disk_, {rewrite_->result()});
+}
+
+}  // namespace leveret::queue::stream

@@ -1,0 +1,159 @@
+#include "queue/stream/log.h"
+
+#include <algorithm>
+
+namespace leveret::queue::stream {
+
+Log::Log(LoopStreams& home, std::uint64_t id, std::deque<Segment> segments,
+         config::QueueSettings settings, std::function<void(std::uint64_t)> on_stored)
+    : home_(home),
+      id_(id),
+      settings_(std::move(settings)),
+      on_stored_(std::move(on_stored)),
+      chunk_bytes_(std::min<std::uint64_t>(kChunkBytes, segment_bytes())),
+      segments_(std::move(segments)) {
+  for (const Segment& segment : segments_) {
+    stored_ = segment.frontier;
+    stored_messages_ += segment.messages;
+    stored_bytes_ += segment.bytes;
+    // A pass may have ended within the last segment that it has written.
+    if (segment.generation > 0) clean_end_ = segment.begin;
+    generation_ = std::max(generation_, segment.generation);
+  }
+  committed_ = stored_.end;
+  segment_began_ms_ = stored_.time_ms;
+}
+
+void Log::append(const Message& message, std::uint64_t seq, std::int64_t time_ms) {
+  // What an item adds to an image, at most.
+  constexpr std::size_t kItemBytes = 49;
+  if (tail_.size() > full_chunks_ &&
+      tail_.back()->items.size() + message.image().size() + kItemBytes > kChunkBytes)
+    close_chunk();
+  if (tail_.size() == full_chunks_) {
+    tail_.push_back(std::make_shared<Chunk>(Chunk{frontier().end, frontier()}));
+    // Only a busy stream is likely to fill it.
+    tail_.back()->items.reserve(
+        std::max(full_chunks_ > 0 ? chunk_bytes_ : 0, message.image().size() + kItemBytes));
+    chunk_opened_at_ = home_.clock.now_ms();
+  }
+  tail_.back()->append(message, seq, time_ms);
+  if (tail_.back()->items.size() >= chunk_bytes_) close_chunk();
+}
+
+void Log::close_chunk() {
+  home_.unwritten_bytes += bytes_on_disk(*tail_[full_chunks_++]);
+}
+
+void Log::commit(Offset end) {
+  committed_ = std::max(committed_, end);
+  plan_write();
+}
+
+std::uint64_t Log::bytes() const {
+  std::uint64_t sum = stored_bytes_;
+  for (const auto& chunk : tail_) sum += bytes_on_disk(*chunk);
+  return sum;
+}
+
+void Log::plan_write() {
+  if (write_ || full_chunks_ == 0 || tail_.front()->frontier.end > committed_) return;
+  const bool begins = segments_.empty() || (segments_.back().begin < stored_.end &&
+                                            (rolls_ || segments_.back().bytes >= segment_bytes()));
+  write_ = {begins ? Segment{id_, stored_.end, 0, home_.store.options.random()} : segments_.back(),
+            {}};
+  if (write_->to.messages == 0) segment_began_ms_ = tail_.front()->frontier.time_ms;
+  rolls_ = false;
+  for (std::uint64_t i = 0, size = 0; i < full_chunks_ && tail_[i]->frontier.end <= committed_;
+       ++i) {
+    size += bytes_on_disk(*write_->chunks.emplace_back(tail_[i]));
+    if (size >= std::min(kWriteBytes, home_.budget / 2) ||
+        write_->to.bytes + size >= segment_bytes())
+      break;
+  }
+  start_write();
+}
+
+void Log::start_write() {
+  write_failed_ = false;
+  run_on(
+      home_.store.writer,
+      [&disk = home_.store.disk, write = *write_] {
+        return append_chunks(disk, write.to, write.chunks);
+      },
+      [this](const DiskResult<Segment>& longer) {
+        if (longer) return finish_write(*longer);
+        write_failed_ = longer.error().no_space();
+        home_.store.report(longer.error());
+      });
+}
+
+void Log::finish_write(const Segment& longer) {
+  const Write done = *std::exchange(write_, std::nullopt);
+  (done.to.bytes == 0 ? segments_.emplace_back() : segments_.back()) = longer;
+  stored_ = longer.frontier;
+  stored_messages_ += longer.messages - done.to.messages;
+  stored_bytes_ += longer.bytes - done.to.bytes;
+  home_.unwritten_bytes -= longer.bytes - done.to.bytes;
+  full_chunks_ -= done.chunks.size();
+  for (const ChunkRef& chunk : done.chunks) {
+    home_.cache.add(id_, chunk, home_.budget);
+    tail_.pop_front();
+  }
+  plan_write();
+  drop_old();
+  on_stored_(stored_.seq);
+}
+
+ChunkRef Log::find(Offset offset) const {
+  if (offset < stored_.end) return home_.cache.find(id_, offset);
+  const auto at = std::partition_point(tail_.begin(), tail_.end(), [offset](const auto& chunk) {
+    return chunk->frontier.end <= offset;
+  });
+  return at == tail_.end() ? nullptr : *at;
+}
+
+const Segment* Log::segment_for(const Wanted& wanted) const {
+  const auto at = std::partition_point(segments_.begin(), segments_.end(), [&](const Segment& it) {
+    return wanted.is_beyond(it.frontier);
+  });
+  return at == segments_.end() ? nullptr : &*at;
+}
+
+void Log::read(const Wanted& wanted, const std::function<void(const ChunksRead*)>& then) {
+  const Segment segment = *segment_for(wanted);
+  run_on(
+      home_.store.reader,
+      [&disk = home_.store.disk, segment, wanted] { return read_chunks(disk, segment, wanted); },
+      [this, wanted, then, salt = segment.salt](const DiskResult<ChunksRead>& found) {
+        // Retention or compaction may have taken the file meanwhile.
+        if (const Segment* now = segment_for(wanted); now == nullptr || now->salt != salt) {
+          const ChunksRead nothing;
+          return then(&nothing);
+        }
+        if (!found) {
+          home_.store.options.on_disk_trouble(found.error().what);
+          return then(nullptr);
+        }
+        report(found->damages);
+        for (const ChunkRef& chunk : found->chunks) home_.cache.add(id_, chunk, home_.budget);
+        then(&*found);
+      });
+}
+
+void Log::report(const std::vector<Damage>& damages) {
+  for (const Damage& it : damages) {
+    if (std::exchange(last_damage_, {it.file, it.offset}) != std::pair(it.file, it.offset))
+      home_.store.options.on_damage(it);
+  }
+}
+
+void Log::destroy() {
+  for (std::size_t i = 0; i < full_chunks_; ++i) home_.unwritten_bytes -= bytes_on_disk(*tail_[i]);
+  if (compaction_) end_compaction();
+  home_.cache.forget(id_);
+  home_.store.remove(id_);
+  destroyed_ = true;
+}
+
+}  // namespace leveret::queue::stream

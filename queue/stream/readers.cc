@@ -1,0 +1,250 @@
+#include "queue/stream/readers.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "queue/message_headers.h"
+
+namespace leveret::queue::stream {
+namespace {
+
+constexpr std::uint64_t kIdMask = (kStreamSeq - 1) >> kStreamOffsetBits;
+
+}  // namespace
+
+Readers::Readers(Log& log, Positions positions, std::uint64_t share, std::function<void()> on_ready)
+    : log_(log), positions_(std::move(positions)), share_(share), on_ready_(std::move(on_ready)) {}
+
+Readers::Reader* Readers::find(std::uint64_t id) {
+  const auto at = readers_.find(id & kIdMask);
+  return at == readers_.end() ? nullptr : at->second.get();
+}
+
+ConsumerId Readers::add(Terms terms, Offset end, std::int64_t wall_ms) {
+  using Start = config::StreamReading::Start;
+  while (find(++last_id_) != nullptr) {
+  }
+  Reader& reader = *(readers_[last_id_ & kIdMask] =
+                         std::make_unique<Reader>(Reader{std::move(terms), ConsumerId(last_id_)}));
+  ++present_;
+  const config::StreamReading& reading = reader.reading;
+  Wanted& wanted = reader.wanted = {end};
+  if (reading.start == Start::kLast) wanted.offset -= std::min<Offset>(end, 1);
+  if (reading.start == Start::kOffset)
+    wanted.offset = std::min(end, static_cast<Offset>(reading.at));
+  if (reading.start == Start::kAge) wanted = {0, wall_ms - reading.at};
+  // As in RabbitMQ, a time or an offset that is still to come means the next message.
+  if (reading.start == Start::kTime && reading.at <= wall_ms) wanted = {0, reading.at};
+  for (const std::string& value : reading.filter)
+    wanted.filter.push_back(FilterBits::places_of(value));
+  if (!reading.filter.empty() && reading.match_unfiltered)
+    wanted.filter.push_back(FilterBits::places_of(std::nullopt));
+  if (reader.resumes()) {
+    if (positions_.size() >= kTagsMax && !positions_.contains(reader.tag))
+      positions_.erase(
+          std::min_element(positions_.begin(), positions_.end(),
+                           [](const auto& a, const auto& b) { return a.second < b.second; }));
+    Offset& position = positions_[reader.tag];
+    wanted.offset = position = std::min(position, end);
+    reader.active = false;
+    groups_[reader.tag].members.push_back(&reader);
+    elect(reader.tag);
+  }
+  list(reader);
+  return reader.id;
+}
+
+void Readers::remove(ConsumerId id) {
+  Reader& reader = *find(id.value);
+  reader.gone = true;
+  reader.chunk = nullptr;
+  --present_;
+  at_end_.erase(id.value);
+  if (reader.resumes()) {
+    std::erase(groups_[reader.tag].members, &reader);
+    elect(reader.tag);
+  }
+  forget_if_done(reader);
+}
+
+void Readers::forget_if_done(const Reader& reader) {
+  if (reader.gone && reader.unacked == 0) readers_.erase(reader.id.value & kIdMask);
+}
+
+void Readers::note_position(const Reader& reader) {
+  positions_[reader.tag] =
+      std::min(reader.wanted.offset, reader.open.empty() ? UINT64_MAX : *reader.open.begin());
+}
+
+void Readers::elect(const std::string& tag) {
+  Group& group = groups_[tag];
+  Reader* chosen = group.members.empty() ? nullptr : group.members[share_ % group.members.size()];
+  if (Reader* holder = group.holder; holder != nullptr && holder != chosen) {
+    holder->active = false;
+    note_position(*holder);
+    // One that was cancelled may never settle, so its successor does not wait.
+    if (holder->unacked > 0 && (!holder->gone || chosen == nullptr)) return;
+  }
+  if (chosen == nullptr) {
+    groups_.erase(tag);
+    return;
+  }
+  if (std::exchange(group.holder, chosen) != chosen) {
+    chosen->wanted.offset = positions_[tag];
+    chosen->chunk = nullptr;
+  }
+  chosen->active = true;
+  if (at_end_.erase(chosen->id.value) > 0) chosen->listed = false;
+  list(*chosen);
+}
+
+void Readers::set_paused(ConsumerId id, bool paused) {
+  Reader& reader = *find(id.value);
+  reader.paused = paused;
+  list(reader);
+}
+
+void Readers::settle(MessageSeq seq, bool done) {
+  Reader* reader = find(seq.value >> kStreamOffsetBits);
+  if (reader == nullptr || reader->unacked == 0) return;
+  const Offset offset = stream_offset_of(seq, log_.committed());
+  --reader->unacked;
+  if (!reader->open.empty()) reader->open.extract(offset);
+  if (!done && offset < reader->wanted.offset) {
+    reader->wanted.offset = offset;
+    reader->chunk = nullptr;
+    if (at_end_.erase(reader->id.value) > 0) reader->listed = false;
+  }
+  if (!reader->active && reader->unacked == 0) elect(reader->tag);
+  list(*reader);
+  forget_if_done(*reader);
+}
+
+void Readers::list(Reader& reader) {
+  if (reader.listed || !reader.may_take()) return;
+  reader.listed = true;
+  ready_.push_back(reader.id.value);
+  on_ready_();
+}
+
+void Readers::wake() {
+  ready_.insert(ready_.end(), at_end_.begin(), at_end_.end());
+  at_end_.clear();
+  if (!ready_.empty()) on_ready_();
+}
+
+bool Readers::has_item(Reader& reader) {
+  Offset& offset = reader.wanted.offset;
+  while (true) {
+    // The last chunk may grow, so a reader at the end keeps its place in it.
+    if (offset >= log_.committed()) {
+      if (offset <= log_.stored_end()) reader.chunk = nullptr;
+      at_end_.insert(reader.id.value);
+      return false;
+    }
+    if (reader.chunk && reader.at < reader.chunk->items.size()) return true;
+    offset = std::max({offset, reader.chunk ? reader.chunk->frontier.end : 0, log_.begin()});
+    reader.chunk = log_.find(offset);
+    reader.at = reader.chunk && reader.wanted.is_beyond(reader.chunk->frontier) &&
+                        offset < log_.stored_end()
+                    ? SIZE_MAX
+                    : 0;
+    if (reader.chunk || offset >= log_.committed()) continue;
+    waiting_.push_back(reader.id.value);
+    read_for_next();
+    return false;
+  }
+}
+
+// One read at a time, since what it brings may be what the next one waits for.
+void Readers::read_for_next() {
+  for (; !reading_ && !waiting_.empty(); waiting_.pop_front()) {
+    Reader* reader = find(waiting_.front());
+    if (reader == nullptr) continue;
+    Wanted& wanted = reader->wanted;
+    if (log_.segment_for(wanted) == nullptr)
+      wanted.offset = std::max(wanted.offset, log_.stored_end());
+    if (wanted.offset >= log_.stored_end() || log_.find(wanted.offset)) {
+      ready_.push_back(reader->id.value);
+      continue;
+    }
+    reading_ = true;
+    log_.read(wanted,
+              [this, id = reader->id.value, asked = wanted.offset](const ChunksRead* found) {
+                Reader* same = find(id);
+                if (same != nullptr && found != nullptr && same->wanted.offset == asked) {
+                  same->wanted.offset = std::max(asked, found->from);
+                  same->chunk = found->chunks.empty() ? nullptr : found->chunks.front();
+                  same->at = 0;
+                }
+                found == nullptr ? void(at_end_.insert(id)) : ready_.push_back(id);
+                reading_ = false;
+                read_for_next();
+                on_ready_();
+              });
+  }
+}
+
+bool Readers::wants(const Reader& reader, const Message& message) {
+  if (!reader.reading.filter.empty()) {
+    const auto value = filter_value_of(message);
+    if (value ? !reader.reading.filter.contains(*value) : !reader.reading.match_unfiltered)
+      return false;
+  }
+  return !reader.accepts || reader.accepts(message);
+}
+
+bool Readers::next(std::size_t* budget, Effect* delivery) {
+  constexpr std::size_t kBurst = 256;
+  while (*budget > 0 && !ready_.empty()) {
+    Reader* reader = find(ready_.front());
+    const bool goes_on = reader != nullptr && reader->may_take() && ++burst_ <= kBurst;
+    if (!goes_on || !has_item(*reader)) {
+      ready_.pop_front();
+      burst_ = 0;
+      if (goes_on || reader == nullptr) continue;
+      reader->listed = false;
+      list(*reader);
+      continue;
+    }
+    const Chunk::Item item = reader->chunk->next(&reader->at);
+    // A large message takes as long as many small ones.
+    *budget -= std::min(*budget, 1 + item.image.size() / 256);
+    if (item.offset < reader->wanted.offset) continue;
+    reader->wanted.offset = item.offset + 1;
+    MessageRef message = item.time_ms < reader->wanted.since_ms ? nullptr : item.message();
+    if (!message || !wants(*reader, *message)) continue;
+    delivery->withheld = !can_be_sent(*message, reader->spec.frame_max);
+    delivery->message = delivery->withheld || header_fits(*message, reader->spec.frame_max)
+                            ? std::move(message)
+                            : with_shorter_history(*message, reader->spec.frame_max);
+    delivery->seq = MessageSeq(kStreamSeq | reader->id.value << kStreamOffsetBits |
+                               item.offset % (1ULL << kStreamOffsetBits));
+    delivery->consumer = reader->id;
+    delivery->cookie = reader->spec.cookie;
+    if (delivery->withheld) return true;
+    ++reader->unacked;
+    if (reader->resumes()) reader->open.insert(reader->open.end(), item.offset);
+    return true;
+  }
+  return false;
+}
+
+std::vector<Readers::Place> Readers::places() const {
+  std::vector<Place> all;
+  for (const auto& [key, it] : readers_) {
+    if (!it->gone)
+      all.push_back({it->id, std::max(it->wanted.offset, log_.begin()), it->unacked, it->active});
+  }
+  std::sort(all.begin(), all.end(), [](const Place& a, const Place& b) { return a.id < b.id; });
+  return all;
+}
+
+const Positions& Readers::positions() {
+  for (const auto& [tag, group] : groups_) {
+    if (group.holder != nullptr) note_position(*group.holder);
+  }
+  return positions_;
+}
+
+}  // namespace leveret::queue::stream

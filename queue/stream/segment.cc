@@ -1,0 +1,164 @@
+#include "queue/stream/segment.h"
+
+#include <array>
+#include <cinttypes>
+#include <cstddef>
+#include <cstdio>
+#include <memory>
+#include <utility>
+
+#include "config/words.h"
+#include "queue/store/record.h"
+
+namespace leveret::queue::stream {
+namespace {
+
+constexpr std::uint64_t kReadBytes = 256 * 1024;
+
+DiskResult<std::unique_ptr<store::File>> open_or_create(Disk& disk, const std::string& name) {
+  auto file = disk.open(name, Disk::OpenMode::kReadWrite);
+  if (file || file.error().code != ENOENT) return file;
+  return disk.open(name, Disk::OpenMode::kCreate);
+}
+
+// The bytes to read, with the offset that stands behind them.
+IndexEntry choose_stretch(Index index, const Segment& segment, const Wanted& wanted) {
+  auto [before, number] = index.last_where(std::bind_front(&Wanted::is_beyond, &wanted));
+  IndexEntry stretch{before.to, before.to, 0, before.frontier};
+  for (; number < index.size(); ++number) {
+    const std::optional<IndexEntry> entry = index.at(number);
+    if (!entry) continue;
+    const bool useless = entry->from == stretch.to && !entry->filter.may_have_any(wanted.filter);
+    if (stretch.from < stretch.to && (useless || entry->to - stretch.from > kReadBytes))
+      return stretch;
+    stretch = {useless ? entry->to : stretch.from, entry->to, 0, entry->frontier};
+  }
+  return {stretch.from, segment.bytes, 0, segment.frontier};
+}
+
+}  // namespace
+
+std::optional<Segment> Segment::named(std::string_view name) {
+  const std::vector<std::string> parts = config::split_words(name, "-.");
+  if (parts.size() != 6) return std::nullopt;
+  const auto number = [&parts](std::size_t i, int base) {
+    return config::whole_number<std::uint64_t>(parts[i], base).value_or(0);
+  };
+  Segment segment{number(1, 10), number(2, 10), static_cast<std::uint32_t>(number(3, 10)),
+                  number(4, 16)};
+  for (const char* ending : {".log", ".index", ".new"}) {
+    if (segment.file(ending) == name) return segment;
+  }
+  return std::nullopt;
+}
+
+std::string Segment::file(std::string_view ending) const {
+  std::array<char, 96> name{};
+  std::snprintf(name.data(), name.size(),
+                "stream-%" PRIu64 "-%020" PRIu64 "-%" PRIu32 "-%016" PRIx64, stream, begin,
+                generation, salt);
+  return std::string(name.data()).append(ending);
+}
+
+IndexEntry Segment::extend(const Chunk& chunk, std::uint64_t from) {
+  frontier = chunk.frontier;
+  bytes = from + bytes_on_disk(chunk);
+  messages += chunk.count;
+  ++chunks;
+  return {from, bytes, messages, frontier, chunk.filter};
+}
+
+std::uint64_t bytes_on_disk(const Chunk& chunk) {
+  return store::record_bytes(Chunk::kHeadBytes + chunk.items.size());
+}
+
+DiskResult<Segment> append_chunks(Disk& disk, Segment segment,
+                                  const std::vector<ChunkRef>& chunks) {
+  const bool is_new = segment.bytes == 0;
+  const auto file = open_or_create(disk, segment.log_file());
+  if (!file) return file.error();
+  std::string entries;
+  for (const ChunkRef& chunk : chunks) {
+    std::array<char, store::kRecordHeaderBytes + Chunk::kHeadBytes> head{};
+    std::array<char, store::kRecordAlignment> padding{};
+    char* payload = &head[store::kRecordHeaderBytes];
+    const std::string& items = chunk->items;
+    chunk->write_head(payload);
+    store::encode_record_header(
+        {store::payload_crc(items, store::payload_crc({payload, Chunk::kHeadBytes})),
+         static_cast<std::uint32_t>(Chunk::kHeadBytes + items.size()), store::RecordType::kChunk},
+        segment.record_salt(), segment.bytes, head.data());
+    const std::array<iovec, 3> parts{
+        {{head.data(), head.size()},
+         {const_cast<char*>(items.data()), items.size()},
+         {padding.data(), bytes_on_disk(*chunk) - head.size() - items.size()}}};
+    if (auto error = (*file)->write_at(segment.bytes, parts)) return *error;
+    segment.extend(*chunk, segment.bytes).append_to(entries, segment.salt);
+  }
+  if (auto error = segment.draft ? std::nullopt : (*file)->sync()) return *error;
+  if (auto error = is_new && !segment.draft ? disk.sync_directory() : std::nullopt) return *error;
+  write_index(disk, segment, std::move(entries));
+  return segment;
+}
+
+void write_index(Disk& disk, const Segment& segment, std::string entries) {
+  // A start reads the chunks whose entries a power cut has taken, so those must be few.
+  constexpr std::uint64_t kSyncedEvery = 256 * IndexEntry::kBytes;
+  const std::uint64_t end = segment.chunks * IndexEntry::kBytes;
+  const std::uint64_t at = end - entries.size();
+  const iovec part{entries.data(), entries.size()};
+  const auto file = open_or_create(disk, segment.file(".index"));
+  if (file && !(*file)->write_at(at, {&part, 1}) && at / kSyncedEvery != end / kSyncedEvery)
+    (*file)->sync();
+}
+
+DiskFailure publish_draft(Disk& disk, Segment* segment) {
+  const auto file = disk.open(segment->log_file(), Disk::OpenMode::kReadWrite);
+  if (!file) return file.error();
+  if (auto error = (*file)->sync()) return error;
+  if (auto error = disk.rename(segment->log_file(), segment->file(".log"))) return error;
+  segment->draft = false;
+  return disk.sync_directory();
+}
+
+DiskFailure remove_segments(Disk& disk, const std::vector<Segment>& segments) {
+  for (const Segment& segment : segments) {
+    for (const std::string& name : {segment.log_file(), segment.file(".index")}) {
+      if (auto error = disk.remove(name); error && error->code != ENOENT) return error;
+    }
+    // One by one, or a power cut could bring an older one back without a newer.
+    if (auto error = disk.sync_directory()) return error;
+  }
+  return std::nullopt;
+}
+
+DiskResult<ChunksRead> read_chunks(Disk& disk, const Segment& segment, const Wanted& wanted,
+                                   Unreadable unreadable) {
+  const auto file = disk.open(segment.log_file(), Disk::OpenMode::kRead);
+  if (!file) return file.error();
+  auto index = disk.open(segment.file(".index"), Disk::OpenMode::kRead);
+  const IndexEntry stretch = choose_stretch(
+      {index ? std::move(*index) : nullptr, segment.salt, segment.chunks}, segment, wanted);
+  ChunksRead result;
+  const auto note = [&](const Damage& it) {
+    result.damages.push_back({segment.log_file(), it.offset, it.bytes, it.what});
+  };
+  store::RecordReader records(**file, segment.record_salt(), stretch.from, stretch.to, note);
+  for (std::uint64_t bytes = 0; bytes < kReadBytes && records.sound_end() < stretch.to;) {
+    const auto record = records.next();
+    if (!record) {
+      note({"", records.sound_end(), stretch.to - records.sound_end(),
+            "checksum does not match, or the file ends early"});
+      break;
+    }
+    const ChunkRef chunk = Chunk::parse(record->payload);
+    if (!chunk || wanted.is_beyond(chunk->frontier)) continue;
+    result.chunks.push_back(chunk);
+    bytes += record->payload.size();
+  }
+  if (records.read_failure() && unreadable == Unreadable::kIsError) return *records.read_failure();
+  result.from = result.chunks.empty() ? stretch.frontier.end : result.chunks.front()->begin;
+  return result;
+}
+
+}  // namespace leveret::queue::stream

@@ -1,0 +1,174 @@
+#include "queue/stream/survey.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <utility>
+
+#include "config/words.h"
+#include "queue/store/record.h"
+
+namespace leveret::queue::stream {
+namespace {
+
+class Surveyor {
+ public:
+  Surveyor(Disk& disk, bool mend) : disk_(disk), mend_(mend) {}
+
+  DiskResult<Survey> run() {
+    const auto names = disk_.list();
+    if (!names) return names.error();
+    std::map<std::uint64_t, std::vector<Segment>> logs;
+    for (const std::string& name : *names) {
+      if (!name.starts_with("stream-")) continue;
+      const std::optional<Segment> segment = Segment::named(name);
+      if (!segment) {
+        if (auto error = read_positions(name)) return *error;
+      } else if (name == segment->log_file()) {
+        logs[segment->stream].push_back(*segment);
+      } else if (name.ends_with(".new") ||
+                 !std::binary_search(names->begin(), names->end(), segment->log_file())) {
+        left_over_.push_back(name);
+      }
+    }
+    for (auto& [id, segments] : logs) {
+      if (auto error = line_up(segments, survey_.streams[id].segments)) return *error;
+    }
+    if (!mend_ || (logs.empty() && left_over_.empty())) return std::move(survey_);
+    // A process that was killed may have left to the kernel what takes their place.
+    if (auto error = disk_.sync_directory()) return *error;
+    for (const std::string& name : left_over_) {
+      if (auto error = disk_.remove(name); error && error->code != ENOENT) return *error;
+    }
+    if (auto error = disk_.sync_directory()) return *error;
+    return std::move(survey_);
+  }
+
+ private:
+  DiskFailure read_positions(const std::string& name) {
+    constexpr std::uint64_t kBytesMax = 16U << 20;
+    const std::uint64_t id = config::whole_number<std::uint64_t>(
+                                 config::split_at(config::split_at(name, '-').second, '.').first)
+                                 .value_or(0);
+    if (name == positions_file(id) + ".new") left_over_.push_back(name);
+    if (name != positions_file(id)) return std::nullopt;
+    const auto file = disk_.open(name, Disk::OpenMode::kRead);
+    if (!file && file.error().shut_out()) return file.error();
+    std::string bytes(file ? std::min(size_of(**file), kBytesMax) : 0, '\0');
+    const auto positions =
+        file && (*file)->read_at(0, bytes) ? parse_positions(bytes) : std::nullopt;
+    survey_.streams[id].positions = positions.value_or(Positions());
+    if (!positions) survey_.damages.push_back({name, 0, bytes.size(), "checksum does not match"});
+    return std::nullopt;
+  }
+
+  static std::uint64_t size_of(store::File& file) {
+    const auto size = file.size();
+    return size ? *size : 0;
+  }
+
+  DiskFailure line_up(std::vector<Segment>& found, std::deque<Segment>& kept) {
+    std::sort(found.begin(), found.end(), [](const Segment& a, const Segment& b) {
+      return std::tie(a.begin, b.generation) < std::tie(b.begin, a.generation);
+    });
+    for (Segment& segment : found) {
+      const bool replaced =
+          !kept.empty() && kept.back().generation > segment.generation &&
+          (segment.begin < kept.back().frontier.end || segment.begin == kept.back().begin);
+      const bool is_last = &segment == &found.back();
+      const DiskFailure error = replaced ? std::nullopt : measure(segment, is_last);
+      // Without the last one nobody knows which offset comes next.
+      if (error && (is_last || error->shut_out() || error->no_space())) return error;
+      if (!error && segment.chunks > 0) {
+        if (!kept.empty() && kept.back().frontier.end < segment.begin)
+          survey_.damages.push_back({segment.log_file(), 0, 0,
+                                     "the offsets from " +
+                                         std::to_string(kept.back().frontier.end) +
+                                         " up to this file are missing"});
+        kept.push_back(segment);
+      } else if (replaced || is_last) {
+        left_over_.insert(left_over_.end(), {segment.log_file(), segment.file(".index")});
+      } else {
+        survey_.damages.push_back(
+            {segment.log_file(), 0, 0, error ? error->what : "it has no sound chunk"});
+      }
+    }
+    return std::nullopt;
+  }
+
+  DiskFailure measure(Segment& segment, bool is_last) {
+    if (auto index = disk_.open(segment.file(".index"), Disk::OpenMode::kRead)) {
+      const std::uint64_t entries = size_of(**index) / IndexEntry::kBytes;
+      const auto [last, count] =
+          Index(std::move(*index), segment.salt, entries).last_where([](const Frontier&) {
+            return true;
+          });
+      std::tie(segment.frontier, segment.bytes, segment.messages, segment.chunks) =
+          std::tie(last.frontier, last.to, last.messages, count);
+    }
+    const auto file =
+        disk_.open(segment.log_file(), mend_ ? Disk::OpenMode::kReadWrite : Disk::OpenMode::kRead);
+    const auto size = file ? (*file)->size() : file.error();
+    if (!size) return size.error();
+    return *size > segment.bytes ? adopt_rest(**file, *size, segment, is_last) : std::nullopt;
+  }
+
+  // Behind a hole in the last write nothing counts: the journal still has all of that write.
+  DiskFailure adopt_rest(store::File& file, std::uint64_t size, Segment& segment, bool is_last) {
+    std::string entries;
+    const std::uint64_t indexed = segment.chunks;
+    std::deque<Segment> before_holes;
+    store::RecordReader records(file, segment.record_salt(), segment.bytes, size,
+                                [](const Damage&) {});
+    while (const auto record = records.next()) {
+      const auto chunk = Chunk::parse(record->payload);
+      if (!chunk) continue;
+      if (is_last && record->offset != segment.bytes) before_holes.push_back(segment);
+      while (!before_holes.empty() && record->offset - before_holes.front().bytes >= kWriteBytes)
+        before_holes.pop_front();
+      for (std::size_t at = 0; at < chunk->items.size();) {
+        if (const MessageRef message = chunk->next(&at).message())
+          chunk->filter.add(FilterBits::places_of(filter_value_of(*message)));
+      }
+      segment.extend(*chunk, record->offset).append_to(entries, segment.salt);
+    }
+    if (records.read_failure()) return records.read_failure();
+    if (!before_holes.empty()) segment = before_holes.front();
+    if (!mend_) return std::nullopt;
+    if (auto error =
+            is_last ? write_again(file,
+                                  entries.empty() ? segment.bytes : store::get_u64(entries.data()),
+                                  segment.bytes)
+                    : std::nullopt)
+      return error;
+    write_index(disk_, segment, entries.substr(0, (segment.chunks - indexed) * IndexEntry::kBytes));
+    return std::nullopt;
+  }
+
+  // After a sync that has failed the kernel shows bytes that no later sync would write.
+  static DiskFailure write_again(store::File& file, std::uint64_t from, std::uint64_t end) {
+    if (auto error = file.truncate(end)) return error;
+    for (std::string bytes; from < end; from += bytes.size()) {
+      bytes.resize(std::min(end - from, kWriteBytes / 8));
+      if (const auto got = file.read_at(from, bytes); !got) return got.error();
+      const iovec part{bytes.data(), bytes.size()};
+      if (auto error = file.write_at(from, {&part, 1})) return error;
+    }
+    return file.sync();
+  }
+
+  Disk& disk_;
+  const bool mend_;
+  Survey survey_;
+  std::vector<std::string> left_over_;
+};
+
+}  // namespace
+
+DiskResult<Survey> survey_streams(Disk& disk, bool mend) {
+  return Surveyor(disk, mend).run();
+}
+
+}  // namespace leveret::queue::stream
