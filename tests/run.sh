@@ -219,7 +219,7 @@ sanitizers() {
   else
     # The tests in which threads meet.
     local files='_(acks|at_least|blocked|config_reload|confirms|consumers|dedup|delayed|direct_reply|exclusive|get|log'
-    files+='|diagnosis|publish_rate|qos|queue_features_dead|queue_life|recent|restart|router_control|signals|tx)'
+    files+='|diagnosis|publish_rate|qos|queue_features_dead|queue_life|recent|restart|router_control|signals|streams|tx)'
     stage "build with TSan" 200 build tsan leveret leveret-bench
     stage "wire tests under TSan, two loops" 150 wire_tests tsan 2 "$files" -m "not memory"
   fi
@@ -231,6 +231,8 @@ crashes() {
   stage "SIGKILL, two loops" 60 crash_tests crash_loop.py --rounds "$(by_length 8 15)" --loops 2
   stage "power cut, two loops, xfs" 50 crash_tests crash_loop.py --rounds "$(by_length 4 10)" --mode powercut --fs xfs --loops 2
   stage "power cuts after declares" 30 crash_tests crash_loop.py --rounds 100 --declares
+  stage "streams, SIGKILL" 30 crash_tests crash_loop.py --rounds "$(by_length 5 30)" --streams
+  stage "streams, power cut, two loops" 30 crash_tests crash_loop.py --rounds "$(by_length 5 30)" --streams --mode powercut --loops 2
   stage "damage at rest" 130 crash_tests damage.py --trials "$(by_length 6 30)" --verify
   stage "disk faults" 100 crash_tests disk_faults.py
   stage "small containers" 100 crash_tests containers.py

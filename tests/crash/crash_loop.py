@@ -240,6 +240,7 @@ def parse():
     add("--mode", choices=["kill", "powercut", "term", "drop"], default="kill")
     add("--fs", choices=["ext4", "xfs"], default="ext4", help="for powercut")
     add("--declares", action="store_true", help="power cuts right after definitions are acknowledged")
+    add("--streams", action="store_true", help="streams instead of queues: offsets, retention, compaction")
     add("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     add("--without", nargs="+", default=[], metavar="QUEUE", help="publish nothing there, to look for other faults")
     add("--binary", help="the daemon; else LEVERET_BINARY or the release build")
@@ -265,6 +266,9 @@ def main():
         if options.declares:
             from declares import declare_rounds
             bad, kept = declare_rounds(options, disk, directory)
+        elif options.streams:
+            from stream_rounds import stream_rounds
+            bad, kept = stream_rounds(options, disk, directory)
         else:
             bad, kept = crash_rounds(options, disk, directory)
     except NotPossible as reason:

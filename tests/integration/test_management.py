@@ -72,8 +72,8 @@ def test_what_the_file_declares_is_changed_only_there(start_daemon):
 
 def test_an_export_loads_elsewhere_and_what_cannot_is_named(api, start_daemon):
     exported = Api(start_daemon())("GET", "definitions")
-    stream = {"name": "s", "vhost": "/", "durable": True, "arguments": {"x-queue-type": "stream"}}
-    status, answer = api.send("POST", "definitions", exported | {"queues": [stream, *exported["queues"]]})
+    ring = {"name": "s", "vhost": "/", "durable": True, "arguments": {"x-queue-type": "ring"}}
+    status, answer = api.send("POST", "definitions", exported | {"queues": [ring, *exported["queues"]]})
     assert status == 400 and "queue 's' in vhost '/'" in answer["reason"]
     assert api("GET", "definitions") == exported
 

@@ -229,7 +229,7 @@ pageTest('a user is added in one step, and is offered only what the role allows'
     queue('orders.eu'),
   ]) {
     await it.visit(...place);
-    if (place[1]?.tab === '') await it.sees('All that wait');
+    if (place[1]?.tab === '') await it.sees('All messages:');
     assert.deepEqual(
       await it.page
         .locator('a, button')
@@ -310,4 +310,28 @@ pageTest('a vhost gets limits, a topic permission, an exchange and a shovel, and
   await it.visit('vhost', { name: 'b' });
   await it.press('Delete the vhost');
   await it.sees('Delete the vhost b with 1 queue and 2 messages for good?');
+});
+
+pageTest('a stream is declared, read from an offset, and copied from but never emptied', async (it) => {
+  const shop = await openShop(it);
+  await it.visit('queues');
+  await it.press('Add a queue');
+  await it.choose('Type', 'stream');
+  await it.type({ Name: 'events', 'A stream keeps messages for': '7d' });
+  await it.press('Add');
+  await it.sees('events is added.');
+  await it.sees('7D');
+  await send(shop, '', 'events', numbered(5000));
+  await it.visit(...queue('events'));
+  await it.sees('A stream that keeps 5,000 messages');
+  await it.type({ 'Begin at offset': '4321' });
+  await it.press('Look');
+  await it.page.getByLabel('Select message 4321').check();
+  assert.equal(await it.page.getByRole('button', { name: /Purge|Move|Delete/ }).count(), 0);
+  await it.press('Copy');
+  await it.type({ 'To the queue': 'orders.eu' });
+  await it.press('Continue');
+  await it.press('Copy 1 message');
+  await it.sees('1 copied.');
+  assert.equal(String((await shop.get('orders.eu')).content), '{"order":4321}');
 });

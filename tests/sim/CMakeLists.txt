@@ -9,6 +9,7 @@ add_executable(test_sim
   plan.cc
   sim_test.cc
   simulation.cc
+  stream_simulation.cc
 )
 target_link_libraries(test_sim PRIVATE leveret_queues leveret_fake_disk GTest::gtest)
 set_target_properties(test_sim PROPERTIES UNITY_BUILD ${LEVERET_UNITY} UNITY_BUILD_BATCH_SIZE 5)

@@ -43,7 +43,7 @@ Lineage lineage_of(const queue::Message& message) {
   Lineage lineage{*id};
   protocol::BasicProperties properties;
   protocol::parse_properties(message.properties(), &properties);
-  if (!properties.headers) return lineage;
+  if (!properties.headers || !properties.headers->find("x-death")) return lineage;
   std::vector<protocol::FieldTable> oldest_first;
   const auto deaths = properties.headers->find("x-death")->array();
   for (const auto& death : *deaths) oldest_first.insert(oldest_first.begin(), *death.table());

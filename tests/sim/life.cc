@@ -8,6 +8,7 @@
 #include "server/queues/loop_routes.h"
 #include "server/queues/paging.h"
 #include "server/queues/publishing.h"
+#include "server/queues/stream_host.h"
 #include "tests/sim/trace.h"
 
 namespace leveret::sim {
@@ -34,7 +35,11 @@ Life::Life(FakeDisk& disk, SimClock& clock, Random& random, Ledger& ledger, Plan
     if (!ledger_.damaged()) throw Violation("damage reported in " + damage.file);
   };
   options.on_disk_trouble = [](const std::string& what) { trace("  trouble: %s", what.c_str()); };
-  store_ = std::make_unique<Store>(disk, clock, worker_, std::move(options));
+  store_ = std::make_unique<Store>(disk, clock, worker_, options);
+  streams_ = std::make_unique<stream::StreamStore>(
+      disk, worker_, stream_reader_,
+      stream::StreamStore::Options{UINT64_MAX, options.random, options.on_damage,
+                                   options.on_disk_trouble, options.on_failed});
   known_file_ = journal().current_file();
 
   // Syncs come when the simulation says, or when a loop does one itself.
@@ -52,10 +57,11 @@ Life::Life(FakeDisk& disk, SimClock& clock, Random& random, Ledger& ledger, Plan
 }
 
 void Life::add_parts(Loop& loop) {
+  add_stream_part(loop, *streams_);
   loop.add_part<LoopRoutes>(loop);
   loop.add_part<Paging>(loop).set_plan({.pages = plan_.page_sizes});
   auto& books = loop.add_part<Bookkeeper>(store_of(loop), ledger_);
-  loop.add_part<HomeQueues>(loop, nullptr, &books);
+  loop.add_part<HomeQueues>(loop, nullptr, plan_.keeps_books ? &books : nullptr);
   loop.add_part<std::vector<Delivery>>();
   loop.at(Step::kRead, [this] {
     if (work_) work_();
@@ -150,14 +156,15 @@ void Life::settle_down() {
     if (round == 1000) throw Violation("the broker never comes to rest");
     bool busy = false;
     for (std::size_t i = 0; i < loops(); ++i) busy |= turn(i, nullptr);
-    quiet = busy || !worker_.idle() ? 0 : quiet + 1;
+    quiet = busy || !worker_.idle() || !stream_reader_.idle() ? 0 : quiet + 1;
     while (!worker_.idle()) worker_.run_one();
+    stream_reader_.run_one();
     sync();
   }
 }
 
-void Life::publish(std::size_t index, const Message::Parts& parts, std::size_t body_size,
-                   const std::vector<QueueName>& queues) {
+Id Life::publish(std::size_t index, const Message::Parts& parts, std::size_t body_size,
+                 const std::vector<QueueName>& queues) {
   const Id id = ledger_.new_id();
   trace("  loop %zu publishes message %lu, %zu bytes%s", index, id, body_size,
         parts.persistent ? "" : ", transient");
@@ -170,6 +177,7 @@ void Life::publish(std::size_t index, const Message::Parts& parts, std::size_t b
   const Published published = publish_to_queues(loop(index), from, id, message, ids);
   outcomes_[id] = published.outcomes + 1;
   on_published({from, id, !published.refused, 0});
+  return id;
 }
 
 void Life::on_published(const PublishedMail& mail) {
@@ -178,7 +186,7 @@ void Life::on_published(const PublishedMail& mail) {
   outcomes_.erase(left);
   if (!mail.accepted) return;
   trace("  message %lu confirmed", mail.publish_seq);
-  ledger_.confirmed(mail.publish_seq);
+  on_confirmed(mail.publish_seq);
 }
 
 }  // namespace leveret::sim

@@ -7,6 +7,7 @@
 #include <memory>
 #include <vector>
 
+#include "queue/stream/stream_store.h"
 #include "server/durability/commit_point.h"
 #include "tests/sim/bookkeeper.h"
 #include "tests/sim/clients.h"
@@ -36,6 +37,7 @@ class Life {
   queue::store::Store& store() { return *store_; }
   queue::store::Journal& journal() { return store_->journal(); }
   ManualWorker& worker() { return worker_; }
+  ManualWorker& stream_reader() { return stream_reader_; }
   std::size_t loops() const { return loops_.count(); }
   server::Loop& loop(std::size_t index) { return loops_.at(static_cast<std::uint16_t>(index)); }
   Bookkeeper& books(std::size_t index) { return loop(index).part<Bookkeeper>(); }
@@ -56,10 +58,12 @@ class Life {
   void publish_routes();
 
   // Within a turn of that loop, or of the queue's.
-  void publish(std::size_t index, const queue::Message::Parts& parts, std::size_t body_size,
-               const std::vector<QueueName>& queues);
+  Id publish(std::size_t index, const queue::Message::Parts& parts, std::size_t body_size,
+             const std::vector<QueueName>& queues);
   void add_queue(const QueuePlan& plan);
   void remove_queue(QueueName name);
+
+  std::function<void(Id)> on_confirmed = [this](Id id) { ledger_.confirmed(id); };
 
  private:
   void add_parts(server::Loop& loop);
@@ -71,6 +75,8 @@ class Life {
   Ledger& ledger_;
   Plan& plan_;
   ManualWorker worker_;
+  ManualWorker stream_reader_;
+  std::unique_ptr<queue::stream::StreamStore> streams_;
   std::unique_ptr<queue::store::Store> store_;
   std::unique_ptr<server::CommitPoint> commit_point_;
   std::map<QueueName, Clients> clients_;

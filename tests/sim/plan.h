@@ -28,6 +28,7 @@ struct Plan {
   std::uint64_t rewrite_bytes = 0;
   queue::PageSizes page_sizes;
   std::size_t body_max = 0;
+  bool keeps_books = true;  // of queues, in the Ledger
   std::vector<QueuePlan> queues;
   std::uint64_t last_durable_name = 0;
   std::uint64_t last_transient_name = std::uint64_t{1} << 63;

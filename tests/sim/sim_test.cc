@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "tests/sim/simulation.h"
+#include "tests/sim/stream_simulation.h"
 #include "tests/sim/trace.h"
 
 // LEVERET_SIM_SEEDS: how many; LEVERET_SIM_FIRST: the first of them; LEVERET_SIM_SEED: only this
@@ -31,6 +32,8 @@ std::string run(std::uint64_t seed) {
   current_seed = seed;
   try {
     Simulation(seed).run();
+    // One of streams takes several times as long.
+    if (seed % 4 == 0) simulate_streams(seed);
     return "";
   } catch (const std::exception& violation) {
     return violation.what();

@@ -211,6 +211,25 @@ func prefetch(connection *amqp.Connection) {
 	none(deliveries)
 }
 
+func stream(connection *amqp.Connection) {
+	channel := open(connection)
+	queue := unique("stream")
+	_, err := channel.QueueDeclare(queue, true, false, false, false, amqp.Table{"x-queue-type": "stream"})
+	must(err)
+	defer channel.QueueDelete(queue, false, false, false)
+	publish(channel, "", queue, body("a"))
+	publish(channel, "", queue, body("b"))
+	must(channel.Qos(1, 0, false))
+	for _, start := range []interface{}{"first", 0, "1h", time.Now().Add(-time.Hour)} {
+		deliveries, err := channel.Consume(queue, "", false, false, false, false, amqp.Table{"x-stream-offset": start})
+		must(err)
+		must(next(deliveries).Ack(false))
+		second := next(deliveries)
+		same("body", string(second.Body), "b")
+		same("offset", second.Headers["x-stream-offset"], int64(1))
+	}
+}
+
 func confirms(connection *amqp.Connection) {
 	channel := open(connection)
 	queue := unique("durable")
@@ -497,7 +516,7 @@ func main() {
 		{"passive-missing", passiveMissing}, {"tx", tx}, {"direct-reply-to", directReplyTo},
 		{"big-body", bigBody}, {"empty-body", emptyBody}, {"header-types", headerTypes},
 		{"consumer-cancel", consumerCancel}, {"two-channels", twoChannels},
-		{"close-is-no-error", closeIsNoError},
+		{"close-is-no-error", closeIsNoError}, {"stream", stream},
 		{"heartbeat", heartbeat}, {"ttl-dead-letter", ttlDeadLetter},
 	}
 	exit := 0

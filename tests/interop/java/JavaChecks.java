@@ -203,6 +203,26 @@ public class JavaChecks {
     collector.none();
   }
 
+  static void stream(Connection connection) throws Exception {
+    Channel channel = connection.createChannel();
+    String queue = unique("stream");
+    channel.queueDeclare(queue, true, false, false, Map.of("x-queue-type", "stream"));
+    try {
+      for (String body : List.of("a", "b")) publish(channel, "", queue, body);
+      channel.basicQos(1);
+      for (Object start : List.of("first", 0L, "1h", new Date(0))) {
+        Collector collector = new Collector(channel);
+        channel.basicConsume(queue, false, Map.of("x-stream-offset", start), collector);
+        channel.basicAck(next("first", collector.deliveries).getEnvelope().getDeliveryTag(), false);
+        GetResponse second = next("second", collector.deliveries);
+        same("body", text(second.getBody()), "b");
+        same("offset", second.getProps().getHeaders().get("x-stream-offset"), 1L);
+      }
+    } finally {
+      channel.queueDelete(queue);
+    }
+  }
+
   static void confirms(Connection connection) throws Exception {
     Channel channel = connection.createChannel();
     String queue = unique("durable");
@@ -445,6 +465,7 @@ public class JavaChecks {
     checks.put("nack-requeue", JavaChecks::nackRequeue);
     checks.put("reject", JavaChecks::reject);
     checks.put("prefetch", JavaChecks::prefetch);
+    checks.put("stream", JavaChecks::stream);
     checks.put("confirms", JavaChecks::confirms);
     checks.put("mandatory-return", JavaChecks::mandatoryReturn);
     checks.put("topic", JavaChecks::topic);

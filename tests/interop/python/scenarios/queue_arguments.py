@@ -245,17 +245,6 @@ def x_delivery_limit_must_be_an_integer(broker):
                              "'/': \"expected integer, got longstr\"", durable=True)
 
 
-@scenario("x-queue-type", differs="streams are refused")
-def streams(broker):
-    arguments = {"x-queue-type": "stream"}
-    if broker.pick(rabbitmq="declared", leveret="refused") == "declared":
-        broker.queue(arguments=arguments, durable=True)
-    else:
-        broker.refused_queue(arguments, "invalid arg 'x-queue-type' for queue 'Q' in vhost '/': "
-                             "\"queue type 'stream' is not supported by this broker\"",
-                             durable=True)
-
-
 @scenario("x-stream-filter-size-bytes", differs="refused as in RabbitMQ 4; 3.10 does not know it")
 def x_stream_filter_size_bytes_on_a_classic_queue(broker):
     arguments = {"x-stream-filter-size-bytes": 16}
