@@ -1,5 +1,6 @@
 #include "queue/store/disk.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 
@@ -32,6 +33,20 @@ DiskFailure unless_lost(Disk& disk, const std::string& name, DiskFailure error) 
   const auto file = disk.open(name, Disk::OpenMode::kRead);
   const bool lost = !file && !file.error().no_space() && !file.error().shut_out();
   return lost ? std::nullopt : std::move(error);
+}
+
+DiskFailure write_over(File& file, std::uint64_t from, std::uint64_t end) {
+  constexpr std::uint64_t kPieceBytes = 1U << 20;
+  for (std::string bytes; from < end;) {
+    bytes.resize(std::min(end - from, kPieceBytes));
+    const auto got = file.read_at(from, bytes);
+    if (!got) return got.error();
+    if (*got == 0) break;
+    const iovec part{bytes.data(), *got};
+    if (auto error = file.write_at(from, {&part, 1})) return error;
+    from += *got;
+  }
+  return std::nullopt;
 }
 
 }  // namespace leveret::queue::store

@@ -99,4 +99,8 @@ class Disk {
 // its inode is damaged. It stays then, and does no harm.
 DiskFailure unless_lost(Disk& disk, const std::string& name, DiskFailure error);
 
+// Writes those bytes as they are. After a sync that has failed, even one of an earlier process, the
+// kernel shows bytes that no later sync would write otherwise.
+DiskFailure write_over(File& file, std::uint64_t from, std::uint64_t end);
+
 }  // namespace leveret::queue::store

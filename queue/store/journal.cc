@@ -340,16 +340,7 @@ DiskFailure Journal::sync_part(const SyncPart& part) {
 
 DiskFailure Journal::write_refused(const SyncPart& part) {
   OpenFile& file = *part.file;
-  std::vector<char> bytes(kFillBytes);
-  for (std::uint64_t at = file.synced_end; at < part.end;) {
-    const std::span<char> into(bytes.data(), std::min<std::uint64_t>(part.end - at, bytes.size()));
-    const auto read = file.file->read_at(at, into);
-    if (!read) return read.error();
-    const iovec again{bytes.data(), *read};
-    if (*read == 0) break;
-    if (auto error = file.file->write_at(at, {&again, 1})) return error;
-    at += *read;
-  }
+  if (auto error = write_over(*file.file, file.synced_end, part.end)) return error;
   // Only now, since what is on its way to the disk again stays as it is seen.
   bool sound = true;
   RecordReader reader(*file.file, file.name, file.synced_end, part.end,

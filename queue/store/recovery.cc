@@ -456,6 +456,14 @@ DiskFailure Recovery::make_durable(const std::vector<FileName>& files) {
     }
     if (auto error = (*file)->sync()) return error;
   }
+  // Its last sync may have been refused. A disk that still is full, or damaged there, must not keep
+  // the broker from starting: what is at stake has never been confirmed.
+  for (const Journal::FileInfo& info : result_.journal_files) {
+    if (JournalPlace{info.name.number, info.bytes} <= notes_.synced) continue;
+    const std::uint64_t from = info.name.number == notes_.synced.file ? notes_.synced.offset : 0;
+    const auto file = disk_.open(info.name.text(), Disk::OpenMode::kReadWrite);
+    if (file && !write_over(**file, from, info.bytes)) (*file)->sync();
+  }
   return disk_.sync_directory();
 }
 

@@ -138,24 +138,18 @@ class Surveyor {
     if (!before_holes.empty()) segment = before_holes.front();
     if (!mend_) return std::nullopt;
     if (auto error =
-            is_last ? write_again(file,
-                                  entries.empty() ? segment.bytes : store::get_u64(entries.data()),
-                                  segment.bytes)
+            is_last ? make_durable(file,
+                                   entries.empty() ? segment.bytes : store::get_u64(entries.data()),
+                                   segment.bytes)
                     : std::nullopt)
       return error;
     write_index(disk_, segment, entries.substr(0, (segment.chunks - indexed) * IndexEntry::kBytes));
     return std::nullopt;
   }
 
-  // After a sync that has failed the kernel shows bytes that no later sync would write.
-  static DiskFailure write_again(store::File& file, std::uint64_t from, std::uint64_t end) {
+  static DiskFailure make_durable(store::File& file, std::uint64_t from, std::uint64_t end) {
     if (auto error = file.truncate(end)) return error;
-    for (std::string bytes; from < end; from += bytes.size()) {
-      bytes.resize(std::min(end - from, kWriteBytes / 8));
-      if (const auto got = file.read_at(from, bytes); !got) return got.error();
-      const iovec part{bytes.data(), bytes.size()};
-      if (auto error = file.write_at(from, {&part, 1})) return error;
-    }
+    if (auto error = store::write_over(file, from, end)) return error;
     return file.sync();
   }
 

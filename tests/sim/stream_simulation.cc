@@ -15,6 +15,7 @@
 #include "server/queues/stream_host.h"
 #include "tests/sim/bodies.h"
 #include "tests/sim/life.h"
+#include "tests/sim/trace.h"
 
 namespace leveret::sim {
 namespace {
@@ -50,6 +51,7 @@ class StreamClient final : public server::Receiver {
         *queue::stream::header_of(*delivery.message, queue::stream::kOffsetHeader)->integer());
     const Lineage lineage = lineage_of(*delivery.message);
     const Id id = lineage.parent != 0 ? lineage.parent : lineage.id;
+    trace("    stream %lu offset %lu is message %lu", host_.identity().store_id, offset, id);
     demand(book_.seen.emplace(offset, id).first->second == id, "an offset has had two messages");
     demand(resumes_ || got.empty() || got.rbegin()->first < offset, "offsets do not rise");
     got[offset] = id;
@@ -102,6 +104,7 @@ class StreamSimulation {
         settings.dead_letter_exchange = "dead";
       }
       plan_.queues.push_back({true, pick(plan_.loops), settings, {kOfTheDead - 1}, name});
+      trace("streams: %lu is on loop %zu", name, loop_of(name));
     }
   }
 
@@ -116,6 +119,7 @@ class StreamSimulation {
       } catch (const queue::store::PowerCut&) {
         has_power = false;
       }
+      trace(has_power ? "streams: kill" : "streams: power cut");
       has_power ? disk_.kill() : disk_.crash(random_);
       life_.reset();
       clients_.clear();
