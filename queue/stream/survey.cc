@@ -78,7 +78,7 @@ class Surveyor {
           !kept.empty() && kept.back().generation > segment.generation &&
           (segment.begin < kept.back().frontier.end || segment.begin == kept.back().begin);
       const bool is_last = &segment == &found.back();
-      const DiskFailure error = replaced ? std::nullopt : measure(segment, is_last);
+      DiskFailure error = replaced ? std::nullopt : measure(segment, is_last);
       // Without the last one nobody knows which offset comes next.
       if (error && (is_last || error->shut_out() || error->no_space())) return error;
       if (!error && segment.chunks > 0) {
