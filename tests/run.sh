@@ -220,7 +220,7 @@ sanitizers() {
     # The tests in which threads meet.
     local files='_(acks|at_least|blocked|config_reload|confirms|consumers|dedup|delayed|direct_reply|exclusive|get|log'
     files+='|diagnosis|publish_rate|qos|queue_features_dead|queue_life|recent|restart|router_control|signals|streams|tx)'
-    stage "build with TSan" 200 build tsan leveret leveret-bench
+    stage "build with TSan" 200 build tsan leveret leveret-bench leveretctl
     stage "wire tests under TSan, two loops" 150 wire_tests tsan 2 "$files" -m "not memory"
   fi
 }
@@ -276,7 +276,7 @@ if [[ $mode = full || $mode = long ]]; then
   fi
   sanitizers
   stage "build of the fuzzers" 200 build fuzz tests/fuzz/all
-  stage "fuzzing" $((fuzz_seconds * 8)) fuzz
+  stage "fuzzing" $((fuzz_seconds * 12)) fuzz
 fi
 
 # Once more, where a reader of a long log looks first.
