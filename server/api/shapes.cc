@@ -11,6 +11,7 @@
 #include "config/pattern.h"
 #include "config/policy.h"
 #include "config/shovel_settings.h"
+#include "config/words.h"
 #include "server/shovels/shovels.h"
 
 namespace leveret::server {
