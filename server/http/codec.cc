@@ -111,6 +111,9 @@ template <typename Message>
 typename HttpReader<Message>::State HttpReader<Message>::read(Buffer& input, bool ended) {
   boost::beast::error_code error;
   while (!error && !input.empty() && !parser_->is_done()) {
+    // Beast 1.81 asserts that it never sees less than the five bytes of a last chunk twice.
+    if (input.size() < 5 && *input.data() == '0' && parser_->is_header_done() && parser_->chunked())
+      break;
     input.consume(parser_->put(boost::asio::const_buffer(input.data(), input.size()), error));
   }
   if (error == beast_http::error::need_more) {
