@@ -23,7 +23,7 @@ std::unique_ptr<MetadataFile> open_copy(const MetadataOptions& options, const ch
                                         const Meta& meta) {
   const std::string path = (std::filesystem::path(options.directory) / name).string();
   try {
-    return std::make_unique<MetadataFile>(path, meta, options.pages_max);
+    return std::make_unique<MetadataFile>(path, meta, options.pages_max, *options.files);
   } catch (const sqlite::Error& error) {
     throw DatabaseError(path + ": cannot be opened: " + error.what());
   }
@@ -36,7 +36,7 @@ void move_changes(std::vector<Change>& from, std::vector<Change>* to) {
 }  // namespace
 
 MetadataDatabase::MetadataDatabase(const MetadataOptions& options) : directory_(options.directory) {
-  Recovered recovered = recover_copies(options.directory, options.migrations);
+  Recovered recovered = recover_copies(options.directory, options.migrations, *options.files);
   notices_ = std::move(recovered.notices);
   stored_ = decode(recovered.contents, &notices_);
   next_store_id_ = static_cast<std::uint64_t>(recovered.meta.next_store_id);

@@ -24,6 +24,7 @@ struct MetadataOptions {
   std::span<const Migration> migrations = known_migrations();
   // Size of a copy at which it counts as full, in pages of 4 KiB; 0: when the disk is.
   std::uint32_t pages_max = 0;
+  DatabaseFiles* files = &DatabaseFiles::direct();
 };
 
 // The definitions on disk: two copies, definitions.db and definitions.mirror.db, of which the

@@ -1,13 +1,8 @@
 #include "config/metadata_file.h"
 
 #include <algorithm>
-#include <cerrno>
-#include <cstdio>
-#include <fcntl.h>
 #include <filesystem>
 #include <sqlite3.h>
-#include <system_error>
-#include <unistd.h>
 #include <utility>
 
 namespace leveret::config {
@@ -54,8 +49,9 @@ void insert(sqlite::Statement& statement, const Row& row, std::uint32_t checksum
 
 }  // namespace
 
-MetadataFile::MetadataFile(const std::string& path, const Meta& meta, std::uint32_t pages_max)
-    : database_(path), meta_(meta) {
+MetadataFile::MetadataFile(const std::string& path, const Meta& meta, std::uint32_t pages_max,
+                           const DatabaseFiles& files)
+    : database_(path, files.vfs()), meta_(meta) {
   // Exclusive before the log is opened: then its index is in memory and not in a third file.
   database_.execute("PRAGMA locking_mode = EXCLUSIVE");
   const std::string mode = database_.ask("PRAGMA journal_mode = WAL");
@@ -127,8 +123,9 @@ void MetadataFile::tidy() {
 
 namespace {
 
-void write_rows(const std::string& path, const Meta& meta, const Contents& contents) {
-  sqlite::Database database(path);
+void write_rows(const std::string& path, const Meta& meta, const Contents& contents,
+                const char* vfs) {
+  sqlite::Database database(path, vfs);
   // The file counts only once it is complete: a journal on disk would be for nothing.
   database.execute("PRAGMA journal_mode = MEMORY");
   database.execute("BEGIN IMMEDIATE");
@@ -144,48 +141,20 @@ void write_rows(const std::string& path, const Meta& meta, const Contents& conte
   database.execute("COMMIT");
 }
 
-[[noreturn]] void fail(const std::string& path, const char* what) {
-  const int error = errno;
-  throw DatabaseError(path + ": " + what + ": " + std::generic_category().message(error));
-}
-
-// With hashes of passwords in it, it is for this user alone; SQLite keeps the mode for the log.
-void create_private(const std::string& path) {
-  const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  if (file < 0) fail(path, "cannot be created");
-  ::close(file);
-}
-
 }  // namespace
 
-void sync_path(const std::string& path) {
-  const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (file < 0) fail(path, "cannot be opened");
-  const int result = ::fsync(file);
-  if (result != 0) {
-    const int error = errno;
-    ::close(file);
-    errno = error;
-    fail(path, "cannot be synced");
-  }
-  ::close(file);
-}
-
-void remove_file(const std::string& path) {
-  if (::unlink(path.c_str()) != 0 && errno != ENOENT) fail(path, "cannot be removed");
-}
-
-void write_file(const std::string& path, const Meta& meta, const Contents& contents) {
+void write_file(const std::string& path, const Meta& meta, const Contents& contents,
+                DatabaseFiles& files) {
   const std::string fresh = path + ".new";
-  remove_file(fresh);
-  remove_file(fresh + "-journal");
-  create_private(fresh);
-  write_rows(fresh, meta, contents);
-  sync_path(fresh);
-  remove_file(path + "-wal");
-  remove_file(path + "-journal");
-  if (::rename(fresh.c_str(), path.c_str()) != 0) fail(path, "cannot be replaced");
-  sync_path(std::filesystem::path(path).parent_path().string());
+  files.remove(fresh);
+  files.remove(fresh + "-journal");
+  files.create(fresh);
+  write_rows(fresh, meta, contents, files.vfs());
+  files.sync(fresh);
+  files.remove(path + "-wal");
+  files.remove(path + "-journal");
+  files.rename(fresh, path);
+  files.sync(std::filesystem::path(path).parent_path().string());
 }
 
 }  // namespace leveret::config

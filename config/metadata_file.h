@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "config/database_files.h"
 #include "config/metadata_encode.h"
 #include "config/metadata_schema.h"
 #include "config/sqlite.h"
@@ -28,7 +29,8 @@ class MetadataFile {
  public:
   // REQUIRES: the file is sound (inspect_file) or fresh (write_file), and its meta is this.
   // pages_max: the size at which it counts as full; 0: that of the disk.
-  MetadataFile(const std::string& path, const Meta& meta, std::uint32_t pages_max);
+  MetadataFile(const std::string& path, const Meta& meta, std::uint32_t pages_max,
+               const DatabaseFiles& files);
 
   // All changes in one transaction, durable when it returns. After an error nothing has changed.
   void apply(std::span<const Change> changes, std::int64_t generation);
@@ -65,15 +67,12 @@ struct Inspection {
 // Reads the whole file and checks its structure, schema, checksums and sums. A file of a version
 // later than `version` is sound as far as its meta goes, and its contents are not read. Throws
 // DatabaseError if the file cannot be opened for a reason other than damage.
-Inspection inspect_file(const std::string& path, std::int64_t version);
+Inspection inspect_file(const std::string& path, std::int64_t version,
+                        const DatabaseFiles& files = DatabaseFiles::direct());
 
 // Writes a file anew, at `path` only once it is complete and durable. A write-ahead log that
 // belonged to the file before it is removed. Throws sqlite::Error or DatabaseError.
-void write_file(const std::string& path, const Meta& meta, const Contents& contents);
-
-// Both throw DatabaseError. A file that is missing counts as removed.
-void remove_file(const std::string& path);
-// Makes a file's bytes or a directory's entries durable.
-void sync_path(const std::string& path);
+void write_file(const std::string& path, const Meta& meta, const Contents& contents,
+                DatabaseFiles& files);
 
 }  // namespace leveret::config

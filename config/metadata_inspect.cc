@@ -87,9 +87,9 @@ void read_meta(sqlite::Database& database, Inspection* result) {
   result->meta = meta;
 }
 
-void read_all(const std::string& path, std::int64_t version, Inspection* result) {
+void read_all(const std::string& path, std::int64_t version, const char* vfs, Inspection* result) {
   // Should the file be damaged, salvage wants the log as it is.
-  sqlite::Database database(path, sqlite::Database::Log::kKept);
+  sqlite::Database database(path, vfs, sqlite::Database::Log::kKept);
   database.execute("PRAGMA locking_mode = EXCLUSIVE");
   database.execute("PRAGMA cell_size_check = ON");
   const auto schema = read_schema(database);
@@ -119,7 +119,7 @@ void read_all(const std::string& path, std::int64_t version, Inspection* result)
 
 }  // namespace
 
-Inspection inspect_file(const std::string& path, std::int64_t version) {
+Inspection inspect_file(const std::string& path, std::int64_t version, const DatabaseFiles& files) {
   Inspection result;
   if (::access(path.c_str(), F_OK) != 0) {
     if (errno != ENOENT) refuse(path, std::generic_category().message(errno));
@@ -132,7 +132,7 @@ Inspection inspect_file(const std::string& path, std::int64_t version) {
     refuse(path, std::generic_category().message(errno));
   }
   try {
-    read_all(path, version, &result);
+    read_all(path, version, files.vfs(), &result);
   } catch (const Damage& damage) {
     result.damage = damage.what;
   } catch (const sqlite::Error& error) {

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
-#include <cstdio>
 #include <filesystem>
 #include <optional>
 #include <system_error>
@@ -34,8 +32,10 @@ std::uintmax_t log_size(const std::string& path) {
 
 class Recovery {
  public:
-  Recovery(const std::string& directory, std::span<const Migration> migrations)
-      : directory_(directory),
+  Recovery(const std::string& directory, std::span<const Migration> migrations,
+           DatabaseFiles& files)
+      : files_(files),
+        directory_(directory),
         migrations_(migrations),
         version_(1 + static_cast<std::int64_t>(migrations.size())),
         copies_{inspect(kPrimaryFile), inspect(kMirrorFile), inspect(kSalvagedFile)} {}
@@ -70,8 +70,8 @@ class Recovery {
     }
     restore(copies_[0], best);
     restore(copies_[1], best);
-    remove_file(path_of(kSalvagedFile));
-    remove_file(path_of(kSalvagedFile) + "-wal");
+    files_.remove(path_of(kSalvagedFile));
+    files_.remove(path_of(kSalvagedFile) + "-wal");
     return std::move(result_);
   }
 
@@ -108,7 +108,7 @@ class Recovery {
 
   Copy inspect(const char* name) const {
     Copy copy{name, path_of(name), {}, 0};
-    copy.found = inspect_file(copy.path, version_);
+    copy.found = inspect_file(copy.path, version_, files_);
     copy.seen = copy.found.meta.generation;
     if (copy.found.sound() && log_size(copy.path) > 0) {
       copy.seen = std::max(copy.seen, salvage_file(copy.path).meta.generation);
@@ -245,7 +245,7 @@ class Recovery {
   void write(const std::string& name) {
     count_rows(result_.contents, &result_.meta);
     try {
-      write_file(path_of(name), result_.meta, result_.contents);
+      write_file(path_of(name), result_.meta, result_.contents, files_);
     } catch (const sqlite::Error& error) {
       throw DatabaseError(path_of(name) + ": cannot be written: " + error.what());
     }
@@ -259,17 +259,12 @@ class Recovery {
       std::error_code ignored;
       if (!std::filesystem::exists(aside, ignored)) break;
     }
-    move(copy.path, aside);
-    if (log_size(copy.path) > 0) move(copy.path + "-wal", aside + "-wal");
+    files_.rename(copy.path, aside);
+    if (log_size(copy.path) > 0) files_.rename(copy.path + "-wal", aside + "-wal");
     return std::filesystem::path(aside).filename().string();
   }
 
-  static void move(const std::string& from, const std::string& to) {
-    if (std::rename(from.c_str(), to.c_str()) == 0 || errno == ENOENT) return;
-    throw DatabaseError(from + ": cannot be set aside as " + to + ": " +
-                        std::generic_category().message(errno));
-  }
-
+  DatabaseFiles& files_;
   const std::string directory_;
   const std::span<const Migration> migrations_;
   const std::int64_t version_;
@@ -279,12 +274,13 @@ class Recovery {
 
 }  // namespace
 
-Recovered recover_copies(const std::string& directory, std::span<const Migration> migrations) {
-  return Recovery(directory, migrations).run();
+Recovered recover_copies(const std::string& directory, std::span<const Migration> migrations,
+                         DatabaseFiles& files) {
+  return Recovery(directory, migrations, files).run();
 }
 
 CopiesCheck check_copies(const std::string& directory, std::span<const Migration> migrations) {
-  return Recovery(directory, migrations).check();
+  return Recovery(directory, migrations, DatabaseFiles::direct()).check();
 }
 
 }  // namespace leveret::config

@@ -27,7 +27,8 @@ struct Recovered {
 // NAME.damaged-N, files of an earlier version as NAME.version-V-N. An interruption at any point
 // loses nothing. Throws DatabaseError if a copy is of a later version, or cannot be used for a
 // reason other than damage.
-Recovered recover_copies(const std::string& directory, std::span<const Migration> migrations);
+Recovered recover_copies(const std::string& directory, std::span<const Migration> migrations,
+                         DatabaseFiles& files = DatabaseFiles::direct());
 
 struct CopiesCheck {
   struct Problem {

@@ -10,6 +10,7 @@
 
 #include "config/access_settings.h"
 #include "config/arguments.h"
+#include "config/cluster_settings.h"
 
 namespace leveret::config {
 
@@ -47,10 +48,11 @@ enum class LogArea : std::uint8_t {
   kAuth,
   kHttp,
   kShovel,
-  kAudit
+  kAudit,
+  kCluster
 };
 inline constexpr auto kLogAreas = std::to_array<std::string_view>(
-    {"connection", "queue", "store", "definitions", "auth", "http", "shovel", "audit"});
+    {"connection", "queue", "store", "definitions", "auth", "http", "shovel", "audit", "cluster"});
 
 struct LogSettings {
   LogLevel level = LogLevel::kInfo;
@@ -120,6 +122,9 @@ struct Settings {
   AuthSettings auth;
   HttpSettings management;
   HttpSettings metrics;
+  // At most one of the two.
+  std::optional<ReplicationSettings> replication;
+  std::optional<ClusterSettings> cluster;
   // Users that may only connect from loopback addresses.
   std::vector<std::string> loopback_users = {"guest"};
 };

@@ -103,12 +103,13 @@ void Database::Close::operator()(sqlite3* database) const {
   sqlite3_close_v2(database);
 }
 
-Database::Database(const std::string& path, Log on_close) : log_pages_(std::make_unique<int>(0)) {
+Database::Database(const std::string& path, const char* vfs, Log on_close)
+    : log_pages_(std::make_unique<int>(0)) {
   sqlite3* opened = nullptr;
   const int code = sqlite3_open_v2(
       path.c_str(), &opened,
       SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE,
-      nullptr);
+      vfs);
   database_.reset(opened);
   if (opened == nullptr) throw Error(SQLITE_NOMEM, "out of memory");
   check_code(opened, code);

@@ -63,7 +63,9 @@ class Database {
 
   // Opens the file for reading and writing, and creates it if it is missing. Whatever finds it
   // locked by another process waits for some seconds.
-  explicit Database(const std::string& path, Log on_close = Log::kIntoFile);
+  // `vfs`: see DatabaseFiles.
+  explicit Database(const std::string& path, const char* vfs = nullptr,
+                    Log on_close = Log::kIntoFile);
 
   Statement prepare(const std::string& sql);
   // Runs a statement to its end and drops its rows.

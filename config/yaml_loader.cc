@@ -21,29 +21,12 @@ namespace leveret::config {
 
 namespace {
 
-const std::initializer_list<std::string_view> kTopKeys = {"listeners",
-                                                          "data_dir",
-                                                          "durability",
-                                                          "loops",
-                                                          "logging",
-                                                          "limits",
-                                                          "compatibility",
-                                                          "loopback_users",
-                                                          "definitions",
-                                                          "vhosts",
-                                                          "users",
-                                                          "permissions",
-                                                          "topic_permissions",
-                                                          "policies",
-                                                          "operator_policies",
-                                                          "exchanges",
-                                                          "queues",
-                                                          "bindings",
-                                                          "shovels",
-                                                          "tls",
-                                                          "auth",
-                                                          "management",
-                                                          "metrics"};
+const std::initializer_list<std::string_view> kTopKeys = {
+    "listeners", "data_dir",      "durability",        "loops",       "logging",
+    "limits",    "compatibility", "loopback_users",    "definitions", "vhosts",
+    "users",     "permissions",   "topic_permissions", "policies",    "operator_policies",
+    "exchanges", "queues",        "bindings",          "shovels",     "tls",
+    "auth",      "management",    "metrics",           "replication", "cluster"};
 
 // Templates for anchors, as compose files have them.
 void drop_templates(YamlNode* root) {
@@ -79,6 +62,33 @@ YamlNode read_document(const std::string& text, const std::string& name,
   return root;
 }
 
+// FNV-1a. The keys of a mapping may stand in any order.
+std::uint64_t digest_of(const YamlNode& node, std::string_view key = "") {
+  std::uint64_t digest = 0xcbf29ce484222325;
+  const auto add = [&digest](std::uint64_t part) { digest = (digest ^ part) * 0x100000001b3; };
+  for (const std::string_view text : {key, std::string_view(node.text)}) {
+    for (const char letter : text) add(static_cast<unsigned char>(letter));
+    add(text.size());
+  }
+  for (const YamlNode& item : node.items) add(digest_of(item));
+  std::uint64_t entries = 0;
+  for (const YamlEntry& entry : node.entries) entries += digest_of(entry.value, entry.key);
+  add(entries);
+  return digest;
+}
+
+void note_cluster(const YamlFields& top, Configuration* result) {
+  for (const char* key : {"vhosts", "users", "permissions", "topic_permissions", "policies",
+                          "operator_policies", "exchanges", "queues", "bindings", "shovels", "auth",
+                          "limits", "compatibility", "loopback_users"}) {
+    if (const auto section = top.find(key)) result->digests[key] = digest_of(section->node());
+  }
+  if (result->settings.cluster->nodes.size() % 2 == 0) {
+    result->notices.push_back(top.require("cluster").located(
+        "has an even number of nodes, which outlives no more failures than one node fewer"));
+  }
+}
+
 // A slip in a template may stand in thousands of places.
 void shorten(std::vector<std::string>* notices) {
   constexpr std::size_t kNoticesMax = 1000;
@@ -104,6 +114,7 @@ Configuration load_yaml(const std::string& text, const std::string& name) {
   result.listeners_configured = top.find("listeners").has_value();
   result.loopback_users_configured = top.find("loopback_users").has_value();
   note_users_without_password(top, &result.notices);
+  if (result.settings.cluster) note_cluster(top, &result);
   shorten(&result.notices);
   return result;
 }

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -20,6 +22,8 @@ struct Configuration {
   // What stands in the file and has no effect, or hardly the one that was meant, each with its
   // place. For the log, at start and at every reload.
   std::vector<std::string> notices;
+  // In a cluster: of each key of the top level that should say the same on all nodes.
+  std::map<std::string, std::uint64_t> digests;
 };
 
 // what(): "FILE:LINE:COLUMN: KEY: what was wrong and what was expected".

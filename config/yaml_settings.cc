@@ -228,6 +228,17 @@ Settings read_settings(const YamlFields& top) {
   if (const auto durability = top.find("durability")) {
     result.durability = read_durability(*durability);
   }
+  if (const auto section = top.find("replication")) result.replication = read_replication(*section);
+  if (const auto section = top.find("cluster")) {
+    result.cluster = read_cluster(*section);
+    if (result.replication)
+      section->fail(
+          "stands beside replication; expected one of the two, for copies can follow a node of a "
+          "cluster as it is");
+    if (result.durability != Durability())
+      top.require("durability")
+          .fail_expected("fsync, since a cluster confirms what a majority has on its disks");
+  }
   if (const auto limits = top.find("limits")) result.limits = read_limits(*limits);
   if (const auto compatibility = top.find("compatibility")) {
     result.compatibility = read_compatibility(*compatibility);

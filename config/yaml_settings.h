@@ -14,6 +14,10 @@ Settings read_settings(const YamlFields& top);
 // `port`: of those that name none.
 std::vector<Listener> read_listeners(const YamlValue& value, std::uint16_t port);
 
+// yaml_cluster.cc
+ReplicationSettings read_replication(const YamlValue& value);
+ClusterSettings read_cluster(const YamlValue& value);
+
 // yaml_access.cc
 TlsSettings read_tls(const YamlValue& value);
 AuthSettings read_auth(const YamlValue& value);

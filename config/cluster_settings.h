@@ -1,0 +1,51 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace leveret::config {
+
+inline constexpr std::uint16_t kPeerPort = 5680;
+inline constexpr std::size_t kSecretBytesMin = 16;
+inline constexpr std::size_t kNodesMax = 9;
+
+// Where a node takes connections of other nodes.
+struct PeerAddress {
+  // HOST, HOST:PORT, or [IPv6]:PORT. Empty: it is none of these.
+  static std::optional<PeerAddress> parse(std::string_view text);
+  std::string text() const;
+  bool operator==(const PeerAddress&) const = default;
+
+  std::string host;
+  std::uint16_t port = kPeerPort;
+};
+
+// Up to 63 letters, digits, dots, - and _.
+bool is_node_name(std::string_view text);
+
+// The section `replication`: a single broker that warm copies may follow.
+struct ReplicationSettings {
+  bool operator==(const ReplicationSettings&) const = default;
+
+  std::optional<PeerAddress> listen;  // empty: the section only has the secret, for --follow
+  std::string secret;
+};
+
+// The section `cluster`.
+struct ClusterSettings {
+  bool operator==(const ClusterSettings&) const = default;
+
+  std::string name;
+  std::string node;                          // one of `nodes`
+  std::map<std::string, PeerAddress> nodes;  // for the first start; later the log knows
+  PeerAddress listen;
+  std::string secret;
+  std::int64_t election_timeout_ms = 300;
+  bool proxies_clients = true;  // else only the leader has its ports open
+};
+
+}  // namespace leveret::config
