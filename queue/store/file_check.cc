@@ -54,6 +54,7 @@ class Contents {
       case RecordType::kSaved:
         return kind_ == FileKind::kJournal;
       case RecordType::kChunk:
+      case RecordType::kEntry:
         return false;
       case RecordType::kState:
       case RecordType::kQueueState:
@@ -90,6 +91,7 @@ class Contents {
       case RecordType::kSaved:
         return parse_place(payload, &place);
       case RecordType::kChunk:
+      case RecordType::kEntry:
       case RecordType::kFiller:
         return is_zero(payload);
       case RecordType::kEnd:

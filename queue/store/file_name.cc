@@ -4,6 +4,7 @@
 #include <charconv>
 #include <cinttypes>
 #include <cstdio>
+#include <random>
 
 namespace leveret::queue::store {
 namespace {
@@ -58,6 +59,11 @@ std::optional<FileName> FileName::parse(std::string_view text) {
     return name;
   }
   return std::nullopt;
+}
+
+std::uint64_t draw_random() {
+  thread_local std::random_device device;
+  return std::uint64_t{device()} << 32 | device();
 }
 
 std::string set_aside_name(const std::string& name) {

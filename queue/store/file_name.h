@@ -26,6 +26,9 @@ struct FileName {
   friend bool operator==(const FileName&, const FileName&) = default;
 };
 
+// 64 bits from the kernel, for salts and identities. Any thread.
+std::uint64_t draw_random();
+
 // What a damaged file is called once it is not needed: nobody reads or removes it.
 std::string set_aside_name(const std::string& name);
 bool is_set_aside(std::string_view text);

@@ -45,15 +45,15 @@ bool has_nothing_else(const std::vector<std::string>& names) {
 
 std::string newer(std::uint32_t version) {
   return "was written by a newer Leveret: format " + std::to_string(version) + ", this one reads " +
-         std::to_string(kDirectoryFormat);
+         std::to_string(kReplicaFormat);
 }
 
 // Whole or not at all, whenever the power goes.
-DiskFailure write(Disk& disk, bool keep_old) {
+DiskFailure write(Disk& disk, bool keep_old, std::uint32_t version = kDirectoryFormat) {
   if (auto error = disk.remove(kNew); error && error->code != ENOENT) return error;
   const auto file = disk.open(kNew, Disk::OpenMode::kCreate);
   if (!file) return file.error();
-  std::string text = format_file_text(kDirectoryFormat);
+  std::string text = format_file_text(version);
   const iovec part{text.data(), text.size()};
   if (auto error = (*file)->write_at(0, {&part, 1})) return error;
   if (auto error = (*file)->sync()) return error;
@@ -83,6 +83,11 @@ std::string format_file_text(std::uint32_t version) {
   return text + checksum.data();
 }
 
+DiskFailure write_format_file(Disk& disk, std::uint32_t version) {
+  if (const auto now = read_start(disk); now && parse(*now) == version) return std::nullopt;
+  return write(disk, false, version);
+}
+
 FormatCheck check_format_file(Disk& disk) {
   const auto names = disk.list();
   if (!names) return {names.error().what, ""};
@@ -96,7 +101,7 @@ FormatCheck check_format_file(Disk& disk) {
   if (!text) return repair(disk, "could not be read", true);
   const auto version = parse(*text);
   if (!version) return repair(disk, "was damaged", true);
-  if (*version == kDirectoryFormat) return {};
+  if (*version <= kReplicaFormat) return {};
   return {newer(*version), ""};
 }
 
@@ -111,7 +116,7 @@ FormatCheck inspect_format_file(Disk& disk) {
   if (!text) return {"", text.error().what};
   const auto version = parse(*text);
   if (!version) return {"", "checksum does not match"};
-  if (*version == kDirectoryFormat) return {};
+  if (*version <= kReplicaFormat) return {};
   return {newer(*version), ""};
 }
 

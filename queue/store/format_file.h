@@ -10,6 +10,8 @@ namespace leveret::queue::store {
 // Version of the whole data directory, in its file FORMAT. It rises when an older Leveret would
 // misread a directory of a newer one.
 constexpr std::uint32_t kDirectoryFormat = 1;
+// That of a warm copy and of a node of a cluster: the same files, but a log has what they lack.
+constexpr std::uint32_t kReplicaFormat = 2;
 
 // "Leveret data directory", "format N" and a checksum of both, a line each.
 std::string format_file_text(std::uint32_t version);
@@ -23,6 +25,9 @@ struct FormatCheck {
 // FORMAT.damaged: damage must not keep the broker from starting, and every other file has a version
 // of its own.
 FormatCheck check_format_file(Disk& disk);
+
+// Whole or not at all, whenever the power goes.
+DiskFailure write_format_file(Disk& disk, std::uint32_t version);
 
 constexpr const char* kFormatFileName = "FORMAT";
 // The same, but changes nothing: `notice` says what is wrong with it. A directory without any other

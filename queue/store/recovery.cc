@@ -40,6 +40,7 @@ class Recovery {
   void replay(const std::vector<FileName>& files);
   void replay_file(const FileName& name);
   void judge();
+  void tell_flaws(const std::vector<Damage>& flaws) const;
   // From its beginning.
   bool has_whole_journal() const {
     return !replayed_.empty() && replayed_.front().name.number == 1;
@@ -288,6 +289,7 @@ void Recovery::apply(const RecordReader::Record& record, std::uint32_t file) {
     case RecordType::kQueueState:
     case RecordType::kEnd:
     case RecordType::kChunk:
+    case RecordType::kEntry:
     case RecordType::kFiller:
       return;
   }
@@ -347,7 +349,13 @@ void Recovery::replay(const std::vector<FileName>& files) {
     replay_file(file);
     if (result_.refusal) return;
   }
+  tell_flaws(state_damages_);
+  for (const ReplayedFile& file : replayed_) tell_flaws(file.damages);
   judge();
+}
+
+void Recovery::tell_flaws(const std::vector<Damage>& flaws) const {
+  if (options_.on_flaw) std::for_each(flaws.begin(), flaws.end(), options_.on_flaw);
 }
 
 // What was damaged before the journal had got to stable storage up to there was never finished.
@@ -494,6 +502,7 @@ DiskResult<Recovered> Recovery::run() {
   if (!result_.refusal) replay(files);
   if (result_.refusal) return std::move(result_);
   build();
+  tell_flaws(result_.damages);
   if (options_.clean_up) {
     if (auto error = make_durable(files)) return *error;
     // What could not be removed will be removed another time.

@@ -53,6 +53,9 @@ struct RecoveryOptions {
   unsigned threads = 1;
   // Called now and then with bytes read and bytes to read.
   std::function<void(std::uint64_t done, std::uint64_t total)> progress;
+  // Hears of all that is not sound, whether a crash explains it or not, before any message is given
+  // up for it. That is the moment for who knows of a better copy of the store.
+  std::function<void(const Damage&)> on_flaw = nullptr;
 };
 
 // Reads the saved state and replays the journal. Damage is passed over and reported. An error: the

@@ -50,7 +50,8 @@ DiskResult<Compaction::Step> Compaction::step() {
   const auto copied = rewrite_->copy_some(all[copying_]);
   if (!copied) return copied.error();
   Step done{.damages = std::exchange(rewrite_->damages, {})};
-  if (!*copied) return done;
+  // Damage is reported before the segment that has it is replaced.
+  if (!*copied || !done.damages.empty()) return done;
   if (all[copying_++].frontier.end >= learnt_end_) done.clean_end = learnt_end_;
   // Segments that have become small are joined.
   if (!done.clean_end && rewrite_->bytes() < plan_.segment_bytes / 2) return done;

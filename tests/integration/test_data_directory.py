@@ -69,7 +69,7 @@ def test_one_of_a_newer_version_is_refused_and_left_alone(start_daemon):
     (daemon.data / "FORMAT").write_text(NEWER)
     before = {file.name: file.read_bytes() for file in daemon.data.iterdir() if file.name != "leveret.lock"}
     said = start_and_fail(daemon.data)
-    assert ": was written by a newer Leveret: format 7, this one reads 1 (" in said
+    assert ": was written by a newer Leveret: format 7, this one reads 2 (" in said
     assert before == {file.name: file.read_bytes() for file in daemon.data.iterdir() if file.name != "leveret.lock"}
 
 

@@ -120,7 +120,7 @@ def test_data_of_another_format_is_refused_and_left_alone(filled, option):
     before = files(filled.data)
     code, output, said = tool(filled.data, option)
     assert (code, output) == (2, "")
-    assert said == f"data directory {filled.data}: was written by a newer Leveret: format 7, this one reads 1\n"
+    assert said == f"data directory {filled.data}: was written by a newer Leveret: format 7, this one reads 2\n"
     assert files(filled.data) == before
     (filled.data / "FORMAT").write_text(sound)
 

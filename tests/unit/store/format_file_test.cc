@@ -55,7 +55,7 @@ TEST_F(FormatFile, InspectionSaysWhatIsWrongAndChangesNothing) {
   EXPECT_EQ(inspect().refusal, "");
   disk_.put("FORMAT", format_file_text(7));
   EXPECT_EQ(inspect().notice, "");
-  EXPECT_EQ(inspect().refusal, "was written by a newer Leveret: format 7, this one reads 1");
+  EXPECT_EQ(inspect().refusal, "was written by a newer Leveret: format 7, this one reads 2");
   EXPECT_EQ(disk_.changes(), 0u);
 }
 
@@ -80,7 +80,7 @@ TEST_F(FormatFile, IsThereOrMissingWheneverThePowerGoes) {
 
 TEST_F(FormatFile, OfANewerLeveretIsRefusedAndLeftAlone) {
   disk_.put("FORMAT", format_file_text(7));
-  EXPECT_EQ(check().refusal, "was written by a newer Leveret: format 7, this one reads 1");
+  EXPECT_EQ(check().refusal, "was written by a newer Leveret: format 7, this one reads 2");
   EXPECT_EQ(disk_.changes(), 0u);
 }
 

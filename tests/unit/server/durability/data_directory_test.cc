@@ -91,7 +91,7 @@ TEST_F(DataDirectoryTest, OfANewerLeveretIsRefusedAndNotLocked) {
   std::ofstream(path / "FORMAT") << queue::store::format_file_text(7);
   for (int i = 0; i < 2; ++i) {
     EXPECT_EQ(complaint(path), "data directory " + path.string() +
-                                   ": was written by a newer Leveret: format 7, this one reads 1" +
+                                   ": was written by a newer Leveret: format 7, this one reads 2" +
                                    tail_);
   }
 }
