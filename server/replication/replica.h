@@ -1,0 +1,110 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/replication/applier.h"
+#include "server/replication/entry_log.h"
+#include "server/replication/image_source.h"
+#include "server/replication/staging.h"
+
+namespace leveret::replication {
+
+// A data directory that follows a log: the files at some checkpoint, and the entries since. Only
+// entries that will never be taken back are applied, so the files are always those of a broker that
+// was killed at some moment, and a broker can start from them.
+class Replica {
+ public:
+  struct Events {
+    std::function<void()> applied;
+    std::function<void(const std::string& name)> damaged;  // a file that somebody has asked for
+  };
+
+  // Blocks, and throws ReplicaError. `around` must outlive it.
+  Replica(const Surroundings& around, Events events);
+
+  // False: the directory has never had an image.
+  bool exists() const { return applied_.origin != 0; }
+  EntryLog& log() { return log_; }
+  const EntryLog& log() const { return log_; }
+  const Checkpoint& applied() const { return applied_; }
+  bool is_whole() const { return applied_.place.index >= whole_from(); }
+  // Changes with each start and each image.
+  std::uint64_t life() const { return life_; }
+  // Entries wait for the log's disk, or for the files, in such number that more had better not
+  // come.
+  bool is_congested() const;
+  bool is_busy() const { return applying_since_ || saving_; }
+  // How long the files have been busy with the same entries.
+  MonotonicMs busy_for() const {
+    return applying_since_ ? around_.clock.now_ms() - *applying_since_ : 0;
+  }
+
+  // REQUIRES: they are durable, and final.
+  void apply_up_to(std::uint64_t index);
+  // Others may still want the entries behind this one.
+  void keep_log_from(std::uint64_t index) { wanted_from_ = index; }
+  // then() runs when all that may be applied is, and a checkpoint says so.
+  void settle(std::function<void()> then);
+  // Sends the answer, if ImageSource::is_request().
+  bool serve(const std::string& from, std::string_view message);
+
+  // REQUIRES: !exists(). job() calls begin_replica(), on a worker.
+  void begin_with(std::function<void()> job, std::function<void()> then);
+  // Nothing is applied while an image is fetched.
+  void set_paused(bool paused);
+  // REQUIRES: paused, and the staging is complete. The log stays if it has the checkpoint's entry.
+  void install(const Staging& staging, const Checkpoint& checkpoint, std::function<void()> then);
+
+ private:
+  std::uint64_t whole_from() const;
+  void begin_at(const Checkpoint& checkpoint);
+  void proceed();
+  void apply_some();
+  void save_checkpoint();
+  void trim_log();
+
+  const Surroundings& around_;
+  const Events events_;
+  Checkpoint applied_;
+  EntryLog log_;
+  std::uint64_t life_;
+  // These three are the apply worker's.
+  std::optional<Applier> applier_;
+  std::uint64_t served_whole_from_ = 0;
+  ImageSource source_;
+
+  std::uint64_t maybe_applied_;  // by an earlier process
+  std::uint64_t target_ = 0;
+  std::uint64_t given_;  // to the applier
+  std::uint64_t saved_;  // the index of the checkpoint on the disk
+  std::uint64_t wanted_from_ = UINT64_MAX;
+  std::optional<MonotonicMs> applying_since_;
+  bool saving_ = false;
+  bool paused_ = false;
+  std::vector<std::function<void()>> settling_;
+  std::function<void()> install_;  // waits for the workers
+};
+
+// For a directory that no process follows with. All of it blocks, and throws ReplicaError.
+
+// Also if its first image is not complete.
+bool is_replica(Disk& disk);
+// Makes the files as they are the first state of a replica.
+void begin_replica(Disk& disk, const Checkpoint& checkpoint);
+struct WholeLog {
+  Checkpoint reached;
+  bool had_lost_entries = false;  // to damage
+};
+// Applies all that the log has, final or not, and makes it durable.
+WholeLog apply_whole_log(Disk& disk);
+// Leaves the directory of a single broker. REQUIRES: apply_whole_log().
+void end_replica(Disk& disk);
+
+}  // namespace leveret::replication
