@@ -8,6 +8,7 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 option(LEVERET_TESTS "Build unit tests and micro benchmarks" ON)
 option(LEVERET_FUZZ "Build libFuzzer harnesses (Clang only)" OFF)
+option(LEVERET_CLUSTER "Build with the consensus engine, which needs cargo and protoc" OFF)
 option(LEVERET_UNITY "Compile the sources of a library in batches, which parse headers once" ON)
 set(LEVERET_SANITIZE "" CACHE STRING "Sanitizers to build with, e.g. address,undefined or thread")
 
@@ -60,7 +61,7 @@ target_compile_definitions(leveret_flags INTERFACE LEVERET_VERSION="${PROJECT_VE
 function(leveret_library name)
   list(TRANSFORM ARGN APPEND /*.cc OUTPUT_VARIABLE patterns)
   file(GLOB sources CONFIGURE_DEPENDS ${patterns})
-  list(FILTER sources EXCLUDE REGEX "/(main|boost_json)\\.cc$")
+  list(FILTER sources EXCLUDE REGEX "/(main|boost_json|engine/[a-z]+)\\.cc$")
   add_library(leveret_${name} STATIC ${sources})
   target_link_libraries(leveret_${name} PUBLIC leveret_flags)
   set_target_properties(leveret_${name} PROPERTIES UNITY_BUILD ${LEVERET_UNITY}

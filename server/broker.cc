@@ -12,7 +12,6 @@
 #include "server/amqp/sessions.h"
 #include "server/durability/running_store.h"
 #include "server/loop/asio_events.h"
-#include "server/ports.h"
 #include "server/process/logging.h"
 #include "server/process/memory.h"
 #include "server/process/memory_plan.h"
@@ -23,6 +22,8 @@
 #include "server/queues/paging.h"
 #include "server/queues/stream_host.h"
 #include "server/routers/routers.h"
+#include "server/services.h"
+#include "server/sockets.h"
 #include "server/vhosts/control.h"
 #include "server/vhosts/load.h"
 #include "server/vhosts/queue_deletion.h"
@@ -33,6 +34,7 @@ namespace {
 constexpr MonotonicMs kStopPollMs = 20;
 // Clients have this long to answer connection.close at shutdown.
 constexpr int kStopPolls = 150;
+constexpr int kHandoverPolls = 3;
 
 // One loop carries more than a core's worth of clients; a second one on a machine that also runs
 // the kernel's network stack and the clients costs hand-overs without gaining throughput.
@@ -58,9 +60,24 @@ void add_parts(Loop& loop, RunningStore& store) {
 
 }  // namespace
 
-Broker::Broker(config::Configuration configuration, ConfigurationSource source, const Clock& clock)
+config::Configuration ConfigurationSource::read_again(Credentials* credentials,
+                                                      const Clock& clock) const {
+  config::Configuration fresh = config::load_yaml_file(file);
+  overrides(&fresh);
+  Credentials read(fresh.settings, clock);
+  // A listener with TLS stays until the next start, and must not turn plain.
+  for (const auto kind : {&Credentials::amqp, &Credentials::management, &Credentials::metrics}) {
+    if (!(read.*kind)) read.*kind = credentials->*kind;
+  }
+  *credentials = std::move(read);
+  return fresh;
+}
+
+Broker::Broker(config::Configuration configuration, ConfigurationSource source, const Clock& clock,
+               Replication replication)
     : configuration_(std::move(configuration)),
       source_(std::move(source)),
+      replication_(std::move(replication)),
       credentials_(configuration_.settings, clock),
       loops_(choose_loop_count(configuration_.settings.loops), clock),
       login_desk_(clock) {
@@ -72,7 +89,7 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
       .space_changed = [this] { control_loop().post([this](Loop&) { on_store_space_changed(); }); },
       .failed = [this] { on_store_failed(); }};
   store_ = std::make_unique<RunningStore>(loops_, settings.data_dir, settings.durability,
-                                          memory.journal, events);
+                                          memory.journal, events, replication_.store);
   for (std::uint16_t i = 0; i < loops_.count(); ++i) add_parts(loops_.at(i), *store_);
   alarms_ = std::make_unique<Alarms>(control_loop(), settings.limits, store_->disk(),
                                      std::bind_front(&Broker::publish_alarm, this));
@@ -83,6 +100,7 @@ Broker::~Broker() = default;
 void Broker::load_database() {
   config::MetadataOptions options;
   options.directory = configuration_.settings.data_dir;
+  options.files = replication_.database;
   database_ = std::make_unique<config::MetadataDatabase>(options);
   for (const std::string& notice : database_->notices()) {
     const bool harmless = notice.starts_with(config::kMigrationNotice);
@@ -98,8 +116,9 @@ void Broker::load_database() {
 
 void Broker::start() {
   load_database();
-  node_.reset(new Node{loops_, *registry_, *alarms_, *store_, node_name(), source_.file,
-                       control_loop().now(), configuration_.settings});
+  node_.reset(new Node{loops_, *registry_, *alarms_, *store_, node_name(configuration_.settings),
+                       source_.file, control_loop().now(), configuration_.settings,
+                       replication_.controls});
   history_ = std::make_unique<History>(*node_);
   shovels_ = std::make_unique<Shovels>(loops_, *registry_);
   publish_settings();
@@ -127,8 +146,7 @@ void Broker::start() {
   });
   control_loop().take(Step::kWrite);
   control_loop().flush_outboxes();
-  const Management management{*node_, *history_, *shovels_, [this] { take_signal(SIGTERM); }};
-  ports_ = std::make_unique<Ports>(management, configuration_.settings, credentials_);
+  open_ports();
   alarms_->start();
   // An alarm reaches the loops before their first connection.
   control_loop().flush_outboxes();
@@ -137,8 +155,50 @@ void Broker::start() {
     loops_.at(i).start("loop-" + std::to_string(i));
   }
   history_->start();
-  ports_->start();
+  if (sockets_) sockets_->start();
   if (watchdog_interval_ms() > 0) feed_watchdog();
+}
+
+void Broker::open_ports() {
+  if (!replication_.ports) {
+    sockets_ = std::make_unique<Sockets>(control_loop(), configuration_.settings, credentials_,
+                                         [this](Service service, auto transport) {
+                                           services_->accept(service, std::move(transport));
+                                         });
+    sockets_->open({Service::kAmqp, Service::kManagement, Service::kMetrics, Service::kLocal});
+  }
+  node_->ports = sockets_ ? sockets_->ports() : *replication_.ports;
+  const Management management{*node_, *history_, *shovels_, [this] { take_signal(SIGTERM); }};
+  services_ = std::make_unique<Services>(management, configuration_.settings,
+                                         sockets_ ? sockets_->local_key() : "");
+}
+
+void Broker::accept(Service service, std::unique_ptr<Transport> transport) {
+  control_loop().post(
+      [this, service, shared = std::make_shared<decltype(transport)>(std::move(transport))](Loop&) {
+        if (!loops_.stopping()) services_->accept(service, std::move(*shared));
+      });
+}
+
+HttpResponse Broker::answer(Service service, const HttpRequest& request) {
+  return services_->answer(service, request);
+}
+
+void Broker::stop_for_handover() {
+  control_loop().post([this](Loop&) {
+    hands_over_ = true;
+    if (!loops_.stopping()) request_stop();
+  });
+}
+
+void Broker::send_clients_away() {
+  const auto error = protocol::make_error(protocol::ReplyCode::kConnectionForced,
+                                          "this node does not lead the cluster any more");
+  for (std::uint16_t i = 0; i < loops_.count(); ++i) {
+    loops_.at(i).post([error](Loop& loop) {
+      sessions_of(loop).close_if([](const Session&) { return true; }, error);
+    });
+  }
 }
 
 // A loop that hangs keeps the notice from being sent.
@@ -233,14 +293,7 @@ void Broker::reload() {
   }
   config::Configuration fresh;
   try {
-    fresh = config::load_yaml_file(source_.file);
-    source_.overrides(&fresh);
-    Credentials read(fresh.settings, control_loop().clock());
-    // A listener with TLS stays until the next start, and must not turn plain.
-    for (const auto kind : {&Credentials::amqp, &Credentials::management, &Credentials::metrics}) {
-      if (!(read.*kind)) read.*kind = credentials_.*kind;
-    }
-    credentials_ = std::move(read);
+    fresh = source_.read_again(&credentials_, control_loop().clock());
   } catch (const std::exception& error) {
     spdlog::error("configuration not reloaded, the old one stays: {}", error.what());
     return;
@@ -268,10 +321,10 @@ void Broker::request_stop() {
     control_loop().stop();
     return;
   }
-  notify_systemd("STOPPING=1");
-  ports_->stop();
+  if (!hands_over_) notify_systemd("STOPPING=1");
+  if (sockets_) sockets_->stop();
   shovels_->set_running(false);
-  wait_for_shovels(kStopPolls);
+  wait_for_shovels(hands_over_ ? kHandoverPolls : kStopPolls);
 }
 
 void Broker::wait_for_shovels(int polls_left) {
@@ -282,7 +335,7 @@ void Broker::wait_for_shovels(int polls_left) {
   loops_.send_to_all(control_loop(), [](Loop& loop) {
     sessions_of(loop).close_if([](const Session&) { return true; }, shutdown_error());
   });
-  wait_for_connections(kStopPolls);
+  wait_for_connections(hands_over_ ? kHandoverPolls : kStopPolls);
 }
 
 void Broker::wait_for_connections(int polls_left) {
@@ -296,7 +349,7 @@ void Broker::wait_for_connections(int polls_left) {
 }
 
 std::vector<std::string> Broker::addresses() const {
-  return ports_->addresses();
+  return sockets_->addresses();
 }
 
 }  // namespace leveret::server

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,21 +14,27 @@
 #include "server/auth/login.h"
 #include "server/credentials.h"
 #include "server/loop/loop.h"
+#include "server/peers/tunnel.h"
 #include "server/rates/publish_rates.h"
+#include "server/stats/node.h"
 
 namespace leveret::server {
 
 class Alarms;
 class History;
-class Ports;
 class Registry;
-class RunningStore;
+class Services;
 class Shovels;
+class Sockets;
 struct Control;
-struct Node;
+struct HttpRequest;
+struct HttpResponse;
 
 // Where the configuration comes from, so that it can be read again.
 struct ConfigurationSource {
+  // Also renews the credentials. Throws std::exception, and has changed nothing then.
+  config::Configuration read_again(Credentials* credentials, const Clock& clock) const;
+
   std::string file;  // empty: built-in defaults
   // What the command line and the environment say over the file.
   std::function<void(config::Configuration*)> overrides;
@@ -35,10 +42,20 @@ struct ConfigurationSource {
   config::Settings started_with;
 };
 
+// What a broker is given where other machines have its files, too.
+struct Replication {
+  RunningStore::Replicated store;
+  config::DatabaseFiles* database = &config::DatabaseFiles::direct();
+  replication::Controls controls = {};
+  // Not empty: the process has these open, and the broker opens none.
+  std::optional<std::vector<Node::Port>> ports = {};
+};
+
 // The whole daemon: puts the rooms together, owns them and ends them in order.
 class Broker {
  public:
-  Broker(config::Configuration configuration, ConfigurationSource source, const Clock& clock);
+  Broker(config::Configuration configuration, ConfigurationSource source, const Clock& clock,
+         Replication replication = {});
   ~Broker();
 
   // Loads what is stored, brings the configuration into force and opens the listeners. Throws
@@ -51,6 +68,15 @@ class Broker {
   // SIGHUP reloads the configuration; others stop the broker. Any thread, as soon as start() has
   // returned.
   void take_signal(int signal);
+
+  // For a process that has the ports. Any thread, as soon as start() has returned.
+  void accept(Service service, std::unique_ptr<Transport> transport);
+  // See Services::answer().
+  HttpResponse answer(Service service, const HttpRequest& request);
+  // As after a signal, but it does not wait for clients that are slow to answer.
+  void stop_for_handover();
+  // Closes all connections with 320, and waits for nothing.
+  void send_clients_away();
 
   Loops& loops() { return loops_; }
   // "127.0.0.1:5672" of each listener.
@@ -66,6 +92,7 @@ class Broker {
   void publish_alarm(const std::string& reason, bool memory_low);
   void feed_watchdog();
   void on_store_space_changed();
+  void open_ports();
   void reload();
   void request_stop();
   void wait_for_shovels(int polls_left);
@@ -75,9 +102,11 @@ class Broker {
 
   config::Configuration configuration_;
   const ConfigurationSource source_;
+  const Replication replication_;
   std::shared_ptr<const PublishRates> publish_rates_ = std::make_shared<PublishRates>();
   Credentials credentials_;
   std::atomic<int> exit_code_{0};
+  bool hands_over_ = false;
   // The loops are destroyed last, because the threads of the others post to them.
   Loops loops_;
   std::unique_ptr<RunningStore> store_;
@@ -88,7 +117,8 @@ class Broker {
   std::unique_ptr<Node> node_;
   std::unique_ptr<History> history_;
   std::unique_ptr<Shovels> shovels_;
-  std::unique_ptr<Ports> ports_;
+  std::unique_ptr<Sockets> sockets_;  // null: the process has them
+  std::unique_ptr<Services> services_;
 };
 
 }  // namespace leveret::server

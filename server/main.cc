@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <csignal>
 #include <cstdio>
 #include <exception>
@@ -7,9 +8,15 @@
 #include <sys/stat.h>
 
 #include "config/yaml_loader.h"
+#include "queue/store/posix_disk.h"
 #include "server/broker.h"
 #include "server/check/check_store.h"
+#include "server/cluster/founding.h"
+#include "server/cluster_process.h"
+#include "server/copy_source.h"
+#include "server/ctl/commands.h"
 #include "server/durability/data_directory.h"
+#include "server/follow.h"
 #include "server/loop/system_clock.h"
 #include "server/options.h"
 #include "server/ping.h"
@@ -42,6 +49,29 @@ void raise_descriptor_limit() {
   setrlimit(RLIMIT_NOFILE, &limit);
 }
 
+void require_engine(const leveret::config::Settings& settings) {
+  const char* missing = leveret::cluster::why_no_engine();
+  if (settings.cluster && missing != nullptr)
+    throw std::runtime_error(std::string("cluster: ") + missing);
+}
+
+int serve_alone(leveret::config::Configuration configuration,
+                leveret::server::ConfigurationSource source, const leveret::Clock& clock,
+                leveret::server::Signals& signals) {
+  const leveret::config::Settings& settings = configuration.settings;
+  leveret::server::take_over_copy(settings.data_dir);
+  std::optional<leveret::server::CopySource> copies;
+  if (settings.replication && settings.replication->listen) copies.emplace(settings, clock);
+  leveret::server::Broker broker(std::move(configuration), std::move(source), clock,
+                                 copies ? copies->for_broker() : leveret::server::Replication());
+  broker.start();
+  const leveret::server::Signals::Receiver receiver(
+      signals, [&broker](int signal) { broker.take_signal(signal); });
+  spdlog::info("Server startup complete");
+  leveret::server::notify_systemd("READY=1");
+  return broker.run();
+}
+
 int serve(const Options& options) {
   // Whoever reads the log may end.
   std::signal(SIGPIPE, SIG_IGN);
@@ -53,6 +83,7 @@ int serve(const Options& options) {
   leveret::server::start_logging();
   leveret::server::Signals signals;
   auto configuration = load(options);
+  if (!options.follow) require_engine(configuration.settings);
   const leveret::config::Settings as_read = configuration.settings;
   std::string& data_dir = configuration.settings.data_dir;
   if (data_dir.empty()) data_dir = leveret::server::default_data_directory();
@@ -66,19 +97,53 @@ int serve(const Options& options) {
   data_dir = data_directory.path();
   raise_descriptor_limit();
   const leveret::server::SystemClock clock;
-  leveret::server::Broker broker(std::move(configuration),
-                                 {options.config_file,
-                                  [options](leveret::config::Configuration* fresh) {
-                                    leveret::server::apply_overrides(options, fresh);
-                                  },
-                                  as_read},
-                                 clock);
-  broker.start();
-  const leveret::server::Signals::Receiver receiver(
-      signals, [&broker](int signal) { broker.take_signal(signal); });
-  spdlog::info("Server startup complete");
-  leveret::server::notify_systemd("READY=1");
-  return broker.run();
+  const leveret::server::ConfigurationSource source{
+      options.config_file,
+      [options](leveret::config::Configuration* fresh) {
+        leveret::server::apply_overrides(options, fresh);
+      },
+      as_read};
+  try {
+    if (options.follow)
+      return leveret::server::follow(configuration.settings, *options.follow, clock, signals);
+    if (!configuration.settings.cluster)
+      return serve_alone(std::move(configuration), source, clock, signals);
+    leveret::server::ClusterProcess(std::move(configuration), source, options.arguments, clock,
+                                    signals)
+        .run();
+  } catch (const leveret::replication::ReplicaError& error) {
+    throw std::runtime_error("data directory " + data_directory.path() + ": " + error.what());
+  }
+}
+
+int recover(const Options& options) {
+  const leveret::config::Settings settings = load(options).settings;
+  umask(S_IRWXG | S_IRWXO);
+  const leveret::server::DataDirectory directory(
+      settings.data_dir.empty() ? leveret::server::default_data_directory() : settings.data_dir,
+      leveret::server::DataDirectory::Purpose::kRepair);
+  try {
+    const auto disk =
+        leveret::replication::must(leveret::queue::store::open_posix_disk(directory.path()));
+    std::fputs(
+        leveret::cluster::recover_from(*disk, settings.cluster, leveret::queue::store::draw_random)
+            .c_str(),
+        stdout);
+    return 0;
+  } catch (const leveret::replication::ReplicaError& error) {
+    throw std::runtime_error("data directory " + directory.path() + ": " + error.what());
+  }
+}
+
+// These ask the running node, as leveretctl does, which finds it by its data directory.
+int run_cluster_command(std::vector<std::string> arguments) {
+  const auto option = std::find(arguments.begin(), arguments.end() - 1, "--config");
+  if (option != arguments.end() - 1) {
+    const std::string directory = leveret::config::load_yaml_file(option[1]).settings.data_dir;
+    arguments.erase(option, option + 2);
+    if (!directory.empty()) arguments.push_back("--data-dir=" + directory);
+  }
+  return leveret::ctl::run_command_line("leveret", arguments);
 }
 
 int check_config(const Options& options) {
@@ -87,6 +152,7 @@ int check_config(const Options& options) {
     std::fprintf(stderr, "%s\n", notice.c_str());
   }
   const leveret::server::SystemClock clock;
+  require_engine(configuration.settings);
   const leveret::server::Credentials readable(configuration.settings, clock);
   std::puts("configuration is valid");
   return 0;
@@ -133,6 +199,8 @@ int run(const Options& options) {
     case Options::Action::kVerify:
     case Options::Action::kRepair:
       return check_store(options);
+    case Options::Action::kRecover:
+      return recover(options);
     case Options::Action::kServe:
       return serve(options);
   }
@@ -144,6 +212,9 @@ int run(const Options& options) {
 int main(int argc, char** argv) {
   leveret::server::keep_standard_files();
   try {
+    if (argc > 1 && std::string_view(argv[1]) == "cluster" &&
+        (argc == 2 || std::string_view(argv[2]) != "recover"))
+      return run_cluster_command({argv + 1, argv + argc});
     const int code = run(leveret::server::parse_options(argc, argv));
     leveret::server::flush_log();
     return code;

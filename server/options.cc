@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "config/rabbitmq_conf.h"
+#include "config/yaml_environment.h"
 #include "server/environment.h"
 
 namespace leveret::server {
@@ -47,9 +48,9 @@ std::vector<std::string> parse_list(const std::string& text) {
 
 // The options that set_option() knows.
 constexpr std::string_view kValueOptions[] = {
-    "--config",       "--data-dir",  "--port",           "--bind",
-    "--log-level",    "--loops",     "--loopback-users", "--management-port",
-    "--metrics-port", "--log-format"};
+    "--config",       "--data-dir",   "--port",           "--bind",
+    "--log-level",    "--loops",      "--loopback-users", "--management-port",
+    "--metrics-port", "--log-format", "--follow",         "--secret-file"};
 
 bool takes_value(const std::string& name) {
   return std::find(std::begin(kValueOptions), std::end(kValueOptions), name) !=
@@ -61,6 +62,11 @@ void set_option(Options* options, const std::string& name, const std::string& va
     options->config_file = value;
   } else if (name == "--data-dir") {
     options->data_dir = value;
+  } else if (name == "--follow") {
+    options->follow = config::PeerAddress::parse(value);
+    if (!options->follow) throw OptionError(name + ": '" + value + "' is not HOST or HOST:PORT");
+  } else if (name == "--secret-file") {
+    options->secret_file = value;
   } else if (name == "--port") {
     options->port = parse_number(name, value, UINT16_MAX);
   } else if (name == "--management-port") {
@@ -156,13 +162,33 @@ std::vector<std::string> apply_container_defaults(const Options& options,
   return followed;
 }
 
+void apply_secret(const Options& options, config::Settings* settings) {
+  if (options.secret_file) {
+    std::string error = "it has fewer than " + std::to_string(config::kSecretBytesMin) + " bytes";
+    const std::string secret = config::read_secret_file(*options.secret_file, "", &error);
+    if (secret.size() < config::kSecretBytesMin)
+      throw OptionError("--secret-file: no secret in " + *options.secret_file + ": " + error);
+    settings->replication = {std::nullopt, secret};
+  }
+  if (!settings->replication && !settings->cluster)
+    throw OptionError(
+        "--follow needs that broker's secret: --secret-file, or the section replication");
+}
+
 }  // namespace
 
 Options parse_options(int argc, const char* const* argv) {
   Options options;
+  options.arguments.assign(argv, argv + argc);
+  bool recovers = false;
   for (int i = 1; i < argc; ++i) {
     std::string name = argv[i];
-    if (name == "--help" || name == "-h") {
+    if (name == "cluster" && i + 1 < argc && options.arguments[i + 1] == "recover") {
+      recovers = true;
+      ++i;
+    } else if (recovers && name == "--from-this-node") {
+      options.action = Options::Action::kRecover;
+    } else if (name == "--help" || name == "-h") {
       options.action = Options::Action::kHelp;
     } else if (name == "--version") {
       options.action = Options::Action::kVersion;
@@ -197,6 +223,12 @@ Options parse_options(int argc, const char* const* argv) {
       options.action != Options::Action::kRepair) {
     throw OptionError("--json goes with --verify or --repair");
   }
+  if (recovers && options.action != Options::Action::kRecover &&
+      options.action != Options::Action::kHelp) {
+    throw OptionError(
+        "cluster recover gives up all other nodes, and what only they have; say --from-this-node");
+  }
+  if (options.secret_file && !options.follow) throw OptionError("--secret-file goes with --follow");
   if (options.container && options.config_file.empty()) {
     options.config_file = find_container_file();
   }
@@ -206,6 +238,10 @@ Options parse_options(int argc, const char* const* argv) {
 const char* help_text() {
   return R"(Usage: leveret [OPTION...]        run the broker
        leveret ping [OPTION...]   ask a running broker whether it serves AMQP; exit code 0 or 1
+       leveret cluster status     show the nodes or copies, and how far each is behind
+       leveret cluster add NODE [ADDRESS] | remove NODE [--yes] | handover [NODE]
+       leveret cluster recover --from-this-node
+                                  with the node stopped, when a majority is lost for good
 
   --config FILE        read FILE (YAML); SIGHUP reads it again
   --check-config       read the configuration, say what is wrong with it, and exit
@@ -216,6 +252,9 @@ const char* help_text() {
   --repair             the same, then set aside what is damaged, in DIR/damaged, and keep the rest;
                        exit code 0: sound now
   --json               with --verify and --repair: print JSON
+  --follow HOST[:PORT] run no broker, but keep the data directory a copy of that broker's; to take
+                       over, start without this option
+  --secret-file FILE   with --follow: the secret, in place of the configuration's
   --port N             listen on port N in place of the configured ones; 0: any free port, printed
   --bind ADDR          listen on ADDR in place of the configured addresses
   --management-port N  the management API's port in place of 15672; 0: any free port, printed
@@ -254,6 +293,7 @@ void apply_overrides(const Options& options, config::Configuration* configuratio
   if (options.container && data_dir != nullptr && settings.data_dir.empty())
     settings.data_dir = data_dir;
   if (options.data_dir) settings.data_dir = *options.data_dir;
+  if (options.follow) apply_secret(options, &settings);
   if (options.log_level) settings.log.level = *options.log_level;
   if (options.loops) settings.loops = *options.loops;
   if (options.loopback_users) settings.loopback_users = *options.loopback_users;

@@ -18,6 +18,7 @@ struct Options {
     kPing,
     kVerify,
     kRepair,
+    kRecover,
     kVersion,
     kHelp
   };
@@ -28,6 +29,8 @@ struct Options {
   // With `container`, and unless it is given: what LEVERET_CONFIG_FILE names, or
   // /etc/leveret/leveret.yaml, or RabbitMQ's file, if it is there.
   std::string config_file;
+  std::optional<config::PeerAddress> follow;  // kServe: as a warm copy of that broker
+  std::optional<std::string> secret_file;
   std::optional<std::string> data_dir;
   std::optional<std::uint16_t> port;
   std::optional<std::uint16_t> management_port;
@@ -37,6 +40,7 @@ struct Options {
   std::optional<config::LogLevel> log_level;
   std::optional<std::uint16_t> loops;
   std::optional<std::vector<std::string>> loopback_users;
+  std::vector<std::string> arguments;  // all, with the program
 };
 
 class OptionError : public std::runtime_error {

@@ -6,6 +6,14 @@ build_packages=(
   libsqlite3-dev libsimdjson-dev zlib1g-dev libjs-dygraphs
 )
 
+# For -DLEVERET_CLUSTER=ON. A cargo that is new enough may come from elsewhere.
+install_cluster_packages() {
+  install_missing protobuf-compiler ca-certificates || return 1
+  local version
+  version=$(cargo --version 2>/dev/null | cut -d' ' -f2) || true
+  dpkg --compare-versions "${version:-0}" ge 1.88 || install_missing rustc-web cargo-web
+}
+
 # install_missing PACKAGE...: asks apt only when something is not there yet.
 install_missing() {
   local missing=() package sudo=()

@@ -99,9 +99,12 @@ HttpResponse Api::answer(const HttpRequest& request) {
   return response;
 }
 
-HttpResponse Api::answer_locally(const HttpRequest& request, const std::string& key) {
-  if (!config::same_secret(request.header("authorization"), "Bearer " + key))
-    return login_failed(request);
+std::optional<HttpResponse> refuse_without_key(const HttpRequest& request, const std::string& key) {
+  if (config::same_secret(request.header("authorization"), "Bearer " + key)) return std::nullopt;
+  return login_failed(request);
+}
+
+HttpResponse Api::answer_locally(const HttpRequest& request) {
   return dispatch(request, Identity::local("leveretctl"));
 }
 

@@ -20,8 +20,8 @@ class Api {
         logins_(management_.node) {}
 
   HttpResponse answer(const HttpRequest& request);
-  // For the local socket, where the key stands for a login.
-  HttpResponse answer_locally(const HttpRequest& request, const std::string& key);
+  // For who has shown the key of a local socket, which stands for a login.
+  HttpResponse answer_locally(const HttpRequest& request);
 
  private:
   // `user`: empty if the request has to say who it is.
@@ -32,5 +32,8 @@ class Api {
   const std::vector<std::string> allowed_origins_;
   HttpLogins logins_;
 };
+
+// Empty: the request has the key.
+std::optional<HttpResponse> refuse_without_key(const HttpRequest& request, const std::string& key);
 
 }  // namespace leveret::server

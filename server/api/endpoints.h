@@ -26,6 +26,7 @@ using Endpoints = std::vector<Endpoint>;
 Endpoints attention_endpoints();
 Endpoints binding_endpoints();
 Endpoints browsing_endpoints();
+Endpoints cluster_endpoints();
 Endpoints configuration_endpoints();
 Endpoints connection_endpoints();
 Endpoints definition_endpoints();

@@ -28,6 +28,11 @@ HttpResponse check_loops(Call& call) {
   return health_verdict(loops.stopping() ? "The broker is shutting down" : nullptr);
 }
 
+HttpResponse check_quorum(Call& call) {
+  if (!call.node.replication_status().is_critical()) return check_loops(call);
+  return health_verdict("The cluster would lose its majority if another node was stopped");
+}
+
 HttpResponse check_alarms(Call& call) {
   const Alarms::State alarms = alarm_state(call.node);
   std::vector<const char*> low;
@@ -111,7 +116,7 @@ Endpoints health_endpoints() {
       {"GET", "health/checks/ready-to-serve-clients", kManagement, check_connection_limit},
       {"GET", "health/checks/virtual-hosts", kManagement, check_loops},
       {"GET", "health/checks/is-in-service", kManagement, check_loops},
-      {"GET", "health/checks/node-is-quorum-critical", kManagement, check_loops},
+      {"GET", "health/checks/node-is-quorum-critical", kManagement, check_quorum},
       {"GET", "health/checks/node-is-mirror-sync-critical", kManagement, check_loops},
       {"GET", "health/checks/metadata-store/initialized/:with?", kManagement, check_loops},
       {"GET", "health/checks/reached-target-cluster-size", kManagement, check_loops},

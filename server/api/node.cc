@@ -159,6 +159,19 @@ HttpResponse get_nodes(Call& call) {
   Listing list(call);
   if (selects(call, "node", call.node.name))
     list.add([&](JsonWriter& out) { write_node(out, call, state); });
+  // The others run no broker, and so have no figures.
+  const replication::Status cluster = call.node.replication_status();
+  for (const replication::PeerStatus& peer : cluster.peers) {
+    if (peer.role == "copy" || peer.name == cluster.node ||
+        !selects(call, "node", "rabbit@" + peer.name))
+      continue;
+    list.add([peer](JsonWriter& out) {
+      out.field("name", "rabbit@" + peer.name)
+          .field("type", "disc")
+          .field("running", peer.reachable);
+      out.field("partitions", kEmptyArray).field("cluster_links", kEmptyArray);
+    });
+  }
   return list.answer(call.parts.contains("node"));
 }
 

@@ -5,7 +5,6 @@
 #include <cstdio>
 #include <filesystem>
 #include <memory>
-#include <random>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 #include <stdexcept>
@@ -25,6 +24,7 @@
 #include "server/check/check_store_report.h"
 #include "server/durability/data_directory.h"
 #include "server/loop/system_clock.h"
+#include "server/replication/replica.h"
 
 namespace leveret::server {
 namespace {
@@ -41,11 +41,6 @@ constexpr const char* kSetAsideDirectory = "damaged";
 class CheckError : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
-
-std::uint64_t draw() {
-  thread_local std::random_device device;
-  return std::uint64_t{device()} << 32 | device();
-}
 
 void check(const store::DiskFailure& failure) {
   if (failure) throw CheckError(failure->what);
@@ -117,9 +112,10 @@ void mend(const std::string& directory, store::Disk& disk, const Clock& clock,
   store::Verification of_queues = report->store;
   if (std::erase_if(of_queues.damages,
                     [](const auto& it) { return it.file.starts_with("stream-"); }) > 0)
-    check(queue::stream::repair_streams(disk, report->store, draw));
+    check(queue::stream::repair_streams(disk, report->store, queue::store::draw_random));
   if (!of_queues.sound()) {
-    check(store::repair(disk, *damaged, of_queues, draw, progress("repairing", clock)));
+    check(store::repair(disk, *damaged, of_queues, queue::store::draw_random,
+                        progress("repairing", clock)));
   }
   if (!report->definitions.damages.empty()) {
     const store::FormatCheck format = store::check_format_file(disk);
@@ -145,6 +141,10 @@ int run(const CheckStoreOptions& options) {
                                 options.repair ? Purpose::kRepair : Purpose::kInspect);
   try {
     const auto disk = value_of(store::open_posix_disk(directory.path()));
+    if (replication::is_replica(*disk) && options.repair)
+      throw CheckError(
+          "is a warm copy or a node of a cluster, which get their files from the others; a repair "
+          "would make them differ");
     StoreReport report = look(directory.path(), *disk, clock);
     bool sound = report.sound();
     if (options.repair) {

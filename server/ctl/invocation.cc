@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <memory>
 #include <optional>
+#include <thread>
 #include <utility>
 
 #include "config/words.h"
@@ -83,6 +84,13 @@ void Invocation::announce(std::string_view pattern) const {
     fmt::print("{}{}\n", fill(pattern), pattern.ends_with('.') ? "" : " ...");
 }
 
+void Invocation::poll_until(const std::function<bool()>& condition) const {
+  for (const auto until = std::chrono::steady_clock::now() + timeout(); !condition();) {
+    if (std::chrono::steady_clock::now() >= until) throw Failure(EX_TEMPFAIL, "timed out");
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+  }
+}
+
 std::string Invocation::data_directory() const {
   return has("data-dir") ? option("data-dir") : find_data_directory();
 }
@@ -127,9 +135,10 @@ server::HttpResponse Invocation::ask(const char* method, std::string_view path,
   if (response.status == 404)
     throw Failure(missing, "not found: " + fill(config::split_at(path, '?').first));
   const JsonFields error = JsonFields::parse(response.body.starts_with('{') ? response.body : "");
-  const int code = response.status == 401                ? EX_NOPERM
-                   : error.text_or("error") == "stopped" ? EX_USAGE
-                                                         : EX_UNAVAILABLE;
+  const int code = response.status == 401                                          ? EX_NOPERM
+                   : response.status == 409 && error.text_or("error") == "refused" ? EX_DATAERR
+                   : error.text_or("error") == "stopped"                           ? EX_USAGE
+                                                                                   : EX_UNAVAILABLE;
   throw Failure(code, error.text_or("reason", "status " + std::to_string(response.status)));
 }
 

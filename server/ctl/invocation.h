@@ -2,6 +2,7 @@
 
 #include <array>
 #include <chrono>
+#include <functional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -31,7 +32,7 @@ class Invocation {
   static constexpr std::array kFlags{"quiet",   "silent",   "help",      "no-table-headers",
                                      "offline", "online",   "if-empty",  "if-unused",
                                      "dry-run", "insecure", "longnames", "global",
-                                     "version", "minimal",  "enabled"};
+                                     "version", "minimal",  "enabled",   "yes"};
   static constexpr std::array kValued{
       "vhost",    "node",         "timeout",     "formatter", "apply-to",
       "priority", "pid",          "url",         "ca",        "cert",
@@ -70,6 +71,9 @@ class Invocation {
     return JsonFields::parse("{\"rows\":" + ask("GET", path, "", missing).body + "}")
         .objects("rows");
   }
+
+  // For as long as --timeout says.
+  void poll_until(const std::function<bool()>& condition) const;
 
   std::vector<std::string> words;  // the command, and its arguments
 

@@ -1,4 +1,3 @@
-#include <chrono>
 #include <cstddef>
 #include <filesystem>
 #include <fmt/format.h>
@@ -6,7 +5,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <thread>
 
 #include "server/ctl/commands.h"
 #include "server/ctl/table.h"
@@ -110,13 +108,6 @@ void check_certificates(const Invocation& call) {
   report_success(call, "No certificate of node {n} expires in that time");
 }
 
-void poll_until(const Invocation& call, const std::function<bool()>& condition) {
-  for (const auto until = std::chrono::steady_clock::now() + call.timeout(); !condition();) {
-    if (std::chrono::steady_clock::now() >= until) throw Failure(EX_TEMPFAIL, "timed out");
-    std::this_thread::sleep_for(std::chrono::milliseconds(20));
-  }
-}
-
 // Whether its application runs. Empty: no broker answers.
 std::optional<bool> probe_broker(const Invocation& call) {
   try {
@@ -130,7 +121,7 @@ std::optional<bool> probe_broker(const Invocation& call) {
 void wait_for_process(const Invocation& call) {
   if (call.has("pid") == (call.words.size() > 1))
     throw Failure(EX_USAGE, "expected a pid file, or --pid");
-  poll_until(call, [&] {
+  call.poll_until([&] {
     return (call.has("pid") || std::filesystem::exists(call.words[1])) &&
            probe_broker(call).value_or(false);
   });
@@ -139,7 +130,7 @@ void wait_for_process(const Invocation& call) {
 }
 
 void await_startup(const Invocation& call) {
-  poll_until(call, [&] { return probe_broker(call).has_value(); });
+  call.poll_until([&] { return probe_broker(call).has_value(); });
   require_serving(call);
 }
 
@@ -151,7 +142,7 @@ void shut_down(const Invocation& call) {
     // The broker may end before its answer has left.
     if (failure.code != EX_UNAVAILABLE) throw;
   }
-  poll_until(call, [&] { return !probe_broker(call).has_value(); });
+  call.poll_until([&] { return !probe_broker(call).has_value(); });
 }
 
 }  // namespace
@@ -168,6 +159,8 @@ Commands node_commands() {
       {"check_local_alarms", "", check_alarms},
       {"check_virtual_hosts", "",
        checker("health/checks/virtual-hosts", "Node {n} reported all vhosts as running")},
+      {"check_if_node_is_quorum_critical", "",
+       checker("health/checks/node-is-quorum-critical", "The cluster can do without a node")},
       {"check_port_listener PORT", "", listener_checker("port")},
       {"check_protocol_listener PROTOCOL", "", listener_checker("protocol")},
       {"node_health_check", "", checker("healthchecks/node", "Health check passed")},

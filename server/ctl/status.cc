@@ -16,7 +16,8 @@ namespace {
 class NodeStatus {
  public:
   explicit NodeStatus(const Invocation& call)
-      : node_(call.list("nodes?memory=true").at(0)),
+      : nodes_(call.list("nodes?memory=true")),
+        node_(nodes_.at(0)),
         overview_(call.get("overview")),
         vhosts_(call.list("vhosts?disable_stats=true").size()),
         flags_(call.list("feature-flags")) {
@@ -56,10 +57,9 @@ class NodeStatus {
   }
 
   void write_cluster(JsonWriter& out) const {
-    const std::vector members{name_};
     out.field("cluster_name", overview_.find("cluster_name"))
-        .field("running_nodes", members)
-        .field("disk_nodes", members);
+        .field("running_nodes", members(/*only_running=*/true))
+        .field("disk_nodes", members(/*only_running=*/false));
     out.field("ram_nodes", server::kEmptyArray).field("partitions", server::kEmptyObject);
     write_alarms(out);
     out.object("listeners", [&] { write_listeners(out, name_); });
@@ -95,8 +95,8 @@ class NodeStatus {
 
   void print_cluster() const {
     section("Basics", {"Cluster name: " + overview_.text("cluster_name")});
-    section("Disk Nodes", {name_});
-    section("Running Nodes", {name_});
+    section("Disk Nodes", members(/*only_running=*/false));
+    section("Running Nodes", members(/*only_running=*/true));
     section("Versions", {name_ + ": " + product()});
     section("Alarms", alarms_);
     section("Network Partitions", {});
@@ -129,6 +129,14 @@ class NodeStatus {
     return protocol.ends_with("prometheus") ? "metrics" : "HTTP API";
   }
 
+  std::vector<std::string> members(bool only_running) const {
+    std::vector<std::string> names;
+    for (const JsonFields& node : nodes_) {
+      if (!only_running || node.flag("running")) names.push_back(node.text("name"));
+    }
+    return names;
+  }
+
   std::string product() const { return "Leveret " + overview_.text("product_version"); }
   std::int64_t total(const char* of) const { return overview_.object("object_totals").integer(of); }
   std::string gigabytes(const char* key) const {
@@ -154,7 +162,8 @@ class NodeStatus {
     });
   }
 
-  const JsonFields node_;
+  const Rows nodes_;
+  const JsonFields node_;  // that has the broker
   const JsonFields overview_;
   const std::size_t vhosts_;
   const Rows flags_;

@@ -53,6 +53,21 @@ void add_near_limits(Findings& all, const Node& node, const NodeState& state) {
   }
 }
 
+void add_peers(Findings& all, const Node& node) {
+  constexpr std::int64_t kLagMs = 5000;
+  const replication::Status status = node.replication_status();
+  for (const replication::PeerStatus& peer : status.peers) {
+    if (peer.reachable && peer.ms_behind < kLagMs) continue;
+    const bool is_last = peer.votes && status.is_critical();
+    const char* trouble = peer.reachable        ? "peer_behind"
+                          : peer.role == "copy" ? "copy_silent"
+                          : is_last             ? "peer_last"
+                                                : "peer_silent";
+    all.push_back(of_node(node, Severity::kWarning, trouble,
+                          {{"name", peer.name}, {"time", say_duration(peer.ms_behind)}}));
+  }
+}
+
 void add_queues(Findings& all, const Census& census, const History& history) {
   std::unordered_map<const QueueRow*, std::vector<ConsumerRow>> consumers;
   for (const ConsumerRow& row : consumer_rows(census.sessions, census.queues))
@@ -122,6 +137,7 @@ std::vector<Finding> all_findings(const Node& node, const Census& census, const 
                                   const std::function<bool(const std::string&)>& sees) {
   Findings all = alarm_findings(node, census.node);
   add_near_limits(all, node, census.node);
+  add_peers(all, node);
   add_queues(all, census, history);
   add_exchanges(all, census, history);
   add_clients(all, node, census, sees);

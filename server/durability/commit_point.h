@@ -24,6 +24,7 @@ class CommitPoint {
     // Something was written; true: a confirm waits for its sync.
     std::function<void(bool waited_for)> written;
     // Syncs on the calling thread. False: another thread is syncing, and nothing was done.
+    // Null: a sync waits for other machines, which no loop may do.
     std::function<bool()> sync_here;
     // full() may have changed.
     std::function<void()> space_changed;
@@ -38,6 +39,7 @@ class CommitPoint {
   queue::store::Store& store() const { return store_; }
   bool syncs_for_confirms() const { return syncs_for_confirms_; }
   void written(bool waited_for) const { calls_.written(waited_for); }
+  bool may_sync_here() const { return calls_.sync_here != nullptr; }
   bool sync_here() const { return calls_.sync_here(); }
 
   // What is below this position may be confirmed.

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <bit>
 #include <chrono>
-#include <random>
 #include <stdexcept>
 #include <utility>
 
@@ -35,11 +34,6 @@ constexpr std::chrono::milliseconds kSettleDelay{15};
 // How often a slow disk is told of.
 constexpr MonotonicMs kSlowSyncsEvery = 60'000;
 
-std::uint64_t draw() {
-  thread_local std::random_device device;
-  return std::uint64_t{device()} << 32 | device();
-}
-
 void report(const Damage& damage) {
   log_of(LogArea::kStore)
       .error("damage in {} at offset {}, {} bytes: {}; what stood there is lost, the rest is kept",
@@ -51,13 +45,18 @@ void report(const Damage& damage) {
 
 RunningStore::RunningStore(Loops& loops, const std::string& directory,
                            const config::Durability& durability, std::uint64_t journal_most,
-                           const Events& events)
+                           const Events& events, const Replicated& replicated)
     : durability_(durability),
       clock_(loops.control().clock()),
+      disk_(replicated.disk),
       worker_(std::make_unique<queue::store::ThreadWorker>()) {
-  auto disk = queue::store::open_posix_disk(directory);
-  if (!disk) throw std::runtime_error(disk.error().what);
-  disk_ = std::move(*disk);
+  if (disk_ == nullptr) {
+    auto disk = queue::store::open_posix_disk(directory);
+    if (!disk) throw std::runtime_error(disk.error().what);
+    own_disk_ = std::move(*disk);
+    disk_ = own_disk_.get();
+  }
+  const bool in_cluster = replicated.on_damage != nullptr;
   Store::Options options;
   if (const auto space = disk_->space()) {
     const std::uint64_t share = std::min(space->total / kFilePart, journal_most / kFiles);
@@ -66,10 +65,16 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
     options.segment_bytes = space->file_max / 2;
   }
   options.journal_bytes = kFiles * options.journal_file_bytes;
-  options.reserve_bytes = std::bit_floor(std::min(options.journal_file_bytes, kReserveBytesMax));
-  options.random = draw;
+  // A cluster keeps room for its log, and so learns of a full disk while it can still write.
+  options.reserve_bytes =
+      in_cluster ? 0 : std::bit_floor(std::min(options.journal_file_bytes, kReserveBytesMax));
+  options.random = queue::store::draw_random;
   options.on_failed = [this](const std::string& what) { commit_point_->fail(what); };
-  options.on_damage = report;
+  options.on_damage = [first = replicated.on_damage](const Damage& damage) {
+    if (first) first(damage);
+    report(damage);
+  };
+  options.recovery.on_flaw = replicated.on_damage;
   options.recovery.threads = available_processors();
   options.recovery.progress = queue::store::StoreProgress(
       "reading the journal", clock_,
@@ -82,13 +87,15 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
     store_ = std::make_unique<Store>(*disk_, clock_, *worker_, options);
     streams_ = std::make_unique<queue::stream::StreamStore>(
         *disk_, *stream_writer_, *stream_reader_,
-        queue::stream::StreamStore::Options{options.segment_bytes, draw, report,
-                                            options.on_disk_trouble, options.on_failed});
+        queue::stream::StreamStore::Options{options.segment_bytes, queue::store::draw_random,
+                                            options.on_damage, options.on_disk_trouble,
+                                            options.on_failed});
   } catch (const std::runtime_error& error) {
     throw std::runtime_error("data directory " + directory + ": " + error.what());
   }
-  commit_point_ = std::make_unique<CommitPoint>(
-      loops, *store_, *disk_, durability.mode == config::Durability::Mode::kFsync, calls(events));
+  commit_point_ = std::make_unique<CommitPoint>(loops, *store_, *disk_,
+                                                durability.mode == config::Durability::Mode::kFsync,
+                                                calls(events, in_cluster));
   const queue::store::Recovered& found = store_->recovered();
   for (const Damage& damage : found.damages) report(damage);
   for (const Damage& cut : found.cuts) {
@@ -112,13 +119,14 @@ RunningStore::~RunningStore() {
   stop();
 }
 
-CommitPoint::Calls RunningStore::calls(const Events& events) {
+CommitPoint::Calls RunningStore::calls(const Events& events, bool in_cluster) {
+  const std::function<bool()> sync_here = [this] { return journal_thread_->sync_here(); };
   return {
       .written =
           [this](bool waited_for) {
             waited_for ? journal_thread_->want_sync() : journal_thread_->note_written();
           },
-      .sync_here = [this] { return journal_thread_->sync_here(); },
+      .sync_here = in_cluster ? nullptr : sync_here,
       .space_changed = events.space_changed,
       .failed =
           [failed = events.failed](const std::string& what) {

@@ -27,11 +27,19 @@ class RunningStore {
     std::function<void()> failed;
   };
 
+  // What is different where other machines have the files, too.
+  struct Replicated {
+    queue::store::Disk* disk = nullptr;  // in place of the directory's own
+    // Not null: the disk is a cluster's, which is never torn and whose syncs wait for a majority.
+    // It hears of damage first, for another node may have the file whole. Any thread.
+    std::function<void(const queue::store::Damage&)> on_damage;
+  };
+
   // Reads the store, before the loops run. `journal_most`: bytes that the journal may grow to,
   // about, because a restart has to read it into memory. Throws std::runtime_error if the store
   // must not or cannot be used.
   RunningStore(Loops& loops, const std::string& directory, const config::Durability& durability,
-               std::uint64_t journal_most, const Events& events);
+               std::uint64_t journal_most, const Events& events, const Replicated& replicated);
   ~RunningStore();
 
   queue::store::Store& store() { return *store_; }
@@ -51,13 +59,14 @@ class RunningStore {
   void stop();
 
  private:
-  CommitPoint::Calls calls(const Events& events);
+  CommitPoint::Calls calls(const Events& events, bool in_cluster);
   // Any thread.
   void on_slow_sync(std::chrono::milliseconds took);
 
   const config::Durability durability_;
   const Clock& clock_;
-  std::unique_ptr<queue::store::Disk> disk_;
+  std::unique_ptr<queue::store::Disk> own_disk_;
+  queue::store::Disk* disk_;
   std::unique_ptr<queue::store::ThreadWorker> worker_;
   std::unique_ptr<queue::store::Store> store_;
   std::unique_ptr<CommitPoint> commit_point_;

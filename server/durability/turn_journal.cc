@@ -88,7 +88,8 @@ bool TurnJournal::request_sync(bool quiet) {
   solo_sync_.note_turn(quiet);
   // Another thread's sync may have covered everything.
   if (waits()) {
-    if (!solo_sync_.wanted(precise_now()) || confirms_.size() >= kConfirmsOfSoloSync) {
+    if (!commit_point_.may_sync_here() || !solo_sync_.wanted(precise_now()) ||
+        confirms_.size() >= kConfirmsOfSoloSync) {
       commit_point_.written(true);
     } else if (loop_.sockets_ready() || !sync_here()) {
       return false;

@@ -16,6 +16,7 @@ namespace leveret::server {
 class Exposition {
  public:
   enum class View : std::uint8_t { kAggregated, kPerObject, kDetailed };
+  static constexpr const char* kContentType = "text/plain; version=0.0.4; charset=utf-8";
   using Labels = std::initializer_list<std::pair<std::string_view, std::string_view>>;
 
   // `query`: of kDetailed, with its families and vhosts.

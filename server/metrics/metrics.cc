@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "server/amqp/server_properties.h"
+#include "server/metrics/cluster.h"
 #include "server/metrics/objects.h"
 
 namespace leveret::server {
@@ -185,9 +186,10 @@ HttpResponse answer_metrics(Node& node, const HttpRequest& request) {
     write_message_totals(out, census.node);
     write_deaths(out, census.node.queues);
     write_store_and_alarms(out, node, census.node);
+    write_cluster_metrics(out, node.replication_status());
   }
   write_object_metrics(out, census);
-  return HttpResponse(200, out.take(), "text/plain; version=0.0.4; charset=utf-8");
+  return HttpResponse(200, out.take(), Exposition::kContentType);
 }
 
 }  // namespace leveret::server

@@ -36,6 +36,7 @@ class ClientStream {
 
   Buffer& input() { return input_; }
   Buffer& output() { return output_.buffer(); }
+  void set_patience(Patience patience) { patience_ = patience; }
   Deadline deadline() const { return std::chrono::steady_clock::now() + patience_.time; }
   // Writes what the peer takes, and with `reads` adds to input() what it has sent; never waits.
   // True: bytes have come.

@@ -1,6 +1,7 @@
 #include "server/net/tls_context.h"
 
 #include <algorithm>
+#include <cstdio>
 #include <ctime>
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -138,6 +139,41 @@ TlsContext::TlsContext(const TlsClientSettings& settings) {
     require_tls(SSL_CTX_load_verify_file(context, settings.ca_file.c_str()),
                 "the authorities in " + settings.ca_file);
   }
+}
+
+TlsContext::TlsContext(const SharedSecret& secret) {
+  static constexpr const char* kIdentity = "leveret";
+  SSL_CTX* context = add_context({});
+  const std::string labelled = "key between nodes of Leveret: " + secret.text;
+  require_tls(EVP_Digest(labelled.data(), labelled.size(), shared_key_.data(), nullptr,
+                         EVP_sha256(), nullptr),
+              "the secret");
+  SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
+  require_tls(
+      SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256"),
+      "the cipher suites");
+  SSL_CTX_set_app_data(context, this);
+  SSL_CTX_set_psk_server_callback(
+      context, [](SSL* connection, const char*, unsigned char* key, unsigned room) {
+        return copy_shared_key(connection, key, room);
+      });
+  SSL_CTX_set_psk_client_callback(
+      context, [](SSL* connection, const char*, char* identity, unsigned identity_room,
+                  unsigned char* key, unsigned room) {
+        // A server that lacks the key could offer a certificate instead. No authority is trusted.
+        SSL_set_verify(connection, SSL_VERIFY_PEER, nullptr);
+        std::snprintf(identity, identity_room, "%s", kIdentity);
+        return copy_shared_key(connection, key, room);
+      });
+}
+
+unsigned TlsContext::copy_shared_key(SSL* connection, unsigned char* into, unsigned room) {
+  const auto& key =
+      static_cast<const TlsContext*>(SSL_CTX_get_app_data(SSL_get_SSL_CTX(connection)))
+          ->shared_key_;
+  if (room < key.size()) return 0;
+  std::copy(key.begin(), key.end(), into);
+  return static_cast<unsigned>(key.size());
 }
 
 int TlsContext::choose_by_name(SSL* connection, int* /*alert*/, void* self) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -20,12 +21,18 @@ struct TlsClientSettings {
   bool verify = true;
 };
 
+// Both ends know it, and neither needs a certificate: TLS 1.3 with a pre-shared key.
+struct SharedSecret {
+  std::string text;
+};
+
 // Certificates, keys and rules, as they were when it was made. Immutable; any thread. The
 // constructors throw std::runtime_error, which names the file.
 class TlsContext {
  public:
   explicit TlsContext(const config::TlsSettings& settings);
   explicit TlsContext(const TlsClientSettings& settings);
+  explicit TlsContext(const SharedSecret& secret);
   TlsContext(const TlsContext&) = delete;
   TlsContext& operator=(const TlsContext&) = delete;
 
@@ -38,10 +45,12 @@ class TlsContext {
  private:
   SSL_CTX* add_context(const config::TlsSettings::Certificate& certificate);
   static int choose_by_name(SSL* connection, int* alert, void* self);
+  static unsigned copy_shared_key(SSL* connection, unsigned char* into, unsigned room);
 
   std::vector<std::shared_ptr<SSL_CTX>> contexts_;  // one a certificate
   std::map<std::string, std::int64_t> expiries_;
   config::TlsSettings::LoginFrom login_from_ = {};
+  std::array<unsigned char, 32> shared_key_{};
 };
 
 // Takes this thread's errors from OpenSSL, and returns the first in words.

@@ -27,6 +27,11 @@ type BrokerNode = Texts<'name' | 'os_pid' | 'db_dir'> &
   Figures<'connection_created' | 'channel_created' | 'queue_created'> &
   Record<'config_files' | 'log_files' | 'enabled_plugins', string[]> & { memory: Numbers<'binary' | 'other_system'> };
 
+type ClusterNode = Texts<'name' | 'address' | 'role' | 'version'> &
+  Numbers<'bytes_behind' | 'ms_behind'> &
+  Flags<'reachable' | 'fetches_files'>;
+type Cluster = { name: string; term: number; nodes: ClusterNode[] };
+
 type Setting = {
   key: string;
   value: unknown;

@@ -13,4 +13,18 @@ void notify_systemd(std::string_view state);
 // How often "WATCHDOG=1" is due; 0: nobody watches.
 std::int64_t watchdog_interval_ms();
 
+// For a thread that comes by often.
+class Watchdog {
+ public:
+  void feed(std::int64_t now_ms) {
+    if (interval_ms_ == 0 || now_ms < next_ms_) return;
+    next_ms_ = now_ms + interval_ms_;
+    notify_systemd("WATCHDOG=1");
+  }
+
+ private:
+  const std::int64_t interval_ms_ = watchdog_interval_ms();
+  std::int64_t next_ms_ = 0;
+};
+
 }  // namespace leveret::server

@@ -37,6 +37,15 @@ Signals::~Signals() {
   thread_.join();
 }
 
+void Signals::leave_pending() {
+  {
+    const Lock lock(mutex_);
+    leaves_ = true;
+  }
+  pthread_kill(thread_.native_handle(), SIGHUP);
+  thread_.join();
+}
+
 void Signals::run() {
   const sigset_t taken = taken_signals();
   while (true) {
@@ -44,6 +53,7 @@ void Signals::run() {
     sigwait(&taken, &signal);
     if (signal == SIGHUP) reopen_log();
     const Lock lock(mutex_);
+    if (leaves_ && signal == SIGHUP) return;
     if (receive_) {
       receive_(signal);
     } else if (ending_) {

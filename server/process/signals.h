@@ -27,6 +27,10 @@ class Signals {
   Signals(const Signals&) = delete;
   Signals& operator=(const Signals&) = delete;
 
+  // Before the process executes another program: what comes from now on waits for that.
+  // REQUIRES: this is never destroyed.
+  void leave_pending();
+
   // Gets the signals as long as it lives. `receive` is called on the thread that waits for them.
   class Receiver {
    public:
@@ -46,6 +50,7 @@ class Signals {
   Receive receive_ LV_GUARDED_BY(mutex_);
   bool hang_up_waits_ LV_GUARDED_BY(mutex_) = false;
   bool ending_ LV_GUARDED_BY(mutex_) = false;  // there was a receiver, or this is being destroyed
+  bool leaves_ LV_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

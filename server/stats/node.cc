@@ -12,10 +12,16 @@ std::string Node::cluster_name() const {
   const auto* set =
       catalog->parameters.get({"", config::ParameterDefinition::kGlobal, "cluster_name"});
   const auto value = set == nullptr ? std::nullopt : protocol::FieldTable(set->value).find("value");
-  return value && value->string() ? std::string(value->payload) : name;
+  if (value && value->string()) return std::string(value->payload);
+  return started_with.cluster ? started_with.cluster->name : name;
 }
 
-std::string node_name() {
+replication::Status Node::replication_status() const {
+  return replication.status ? replication.status() : replication::Status();
+}
+
+std::string node_name(const config::Settings& settings) {
+  if (settings.cluster) return "rabbit@" + settings.cluster->node;
   const char* given = std::getenv("RABBITMQ_NODENAME");
   std::string name = given == nullptr || *given == '\0' ? "rabbit" : given;
   std::array<char, HOST_NAME_MAX + 1> host{};

@@ -9,6 +9,7 @@
 #include "server/alarms/alarms.h"
 #include "server/auth/login.h"
 #include "server/durability/running_store.h"
+#include "server/replication/status.h"
 #include "server/vhosts/registry.h"
 
 namespace leveret::server {
@@ -21,6 +22,8 @@ struct Node {
   };
 
   std::string cluster_name() const;
+  // It may block.
+  replication::Status replication_status() const;
   const Clock& clock() const { return loops.control().clock(); }
 
   Loops& loops;
@@ -32,6 +35,7 @@ struct Node {
   std::string config_file;
   MonotonicMs started_at = 0;
   config::Settings started_with;
+  replication::Controls replication = {};
   std::vector<Port> ports = {};
 
   Latest<config::Settings> settings = {};
@@ -40,7 +44,8 @@ struct Node {
   std::atomic<bool> serving{true};  // false between stop_app and start_app
 };
 
-// RABBITMQ_NODENAME, else rabbit@HOST, which dashboards and scripts expect.
-std::string node_name();
+// RABBITMQ_NODENAME, else rabbit@HOST, which dashboards and scripts expect. In a cluster it is
+// rabbit@NODE.
+std::string node_name(const config::Settings& settings);
 
 }  // namespace leveret::server

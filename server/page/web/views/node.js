@@ -6,6 +6,7 @@ import { hasTag } from '../core/session.js';
 import { bytesPerSecond, sayBytes, sayDuration, sayTime, sayValue, t } from '../core/words.js';
 import { badge, bar, button, facts, heading, pairs, section, tabs } from '../parts/blocks.js';
 import { chart, chartPath, rangeChooser, rateCurve } from '../parts/chart.js';
+import { clusterNodes } from '../parts/cluster.js';
 import { textField } from '../parts/fields.js';
 import { formDialog } from '../parts/forms.js';
 import { resourceTiles } from '../parts/resources.js';
@@ -144,6 +145,7 @@ export default () => [
   tabs([
     ['resources', 'node.resources', resources],
     ['about', 'node.about', about],
+    ['cluster', 'cluster', clusterNodes],
     hasTag('administrator') && [
       'configuration',
       'node.configuration',

@@ -1,0 +1,22 @@
+# The library leveret_engine with the consensus engine, which cargo builds from Cargo.lock. All build
+# directories of a checkout share its result.
+find_program(CARGO cargo REQUIRED)
+find_program(PROTOC protoc REQUIRED)
+set(LEVERET_CARGO_DIR ${PROJECT_SOURCE_DIR}/build/cargo CACHE PATH "Where cargo builds")
+set(engine ${CMAKE_CURRENT_LIST_DIR})
+set(archive ${CMAKE_CURRENT_BINARY_DIR}/libleveret_raft.a)
+set(notices ${CMAKE_CURRENT_BINARY_DIR}/engine-licences.txt)
+add_custom_command(
+  OUTPUT ${archive} ${notices}
+  COMMAND ${CARGO} build --quiet --release --locked --target-dir ${LEVERET_CARGO_DIR}
+  COMMAND ${CMAKE_COMMAND} -E copy ${LEVERET_CARGO_DIR}/release/libleveret_raft.a ${archive}
+  COMMAND ${CMAKE_COMMAND} -DCARGO=${CARGO} -DOUTPUT=${notices} -P notices.cmake
+  WORKING_DIRECTORY ${engine}
+  DEPENDS ${engine}/Cargo.toml ${engine}/Cargo.lock ${engine}/src/lib.rs
+  COMMENT "Building the consensus engine")
+add_custom_target(leveret_raft DEPENDS ${archive})
+install(FILES ${notices} DESTINATION share/doc/leveret)
+
+add_library(leveret_engine STATIC ${engine}/engine.cc)
+add_dependencies(leveret_engine leveret_raft)
+target_link_libraries(leveret_engine PUBLIC leveret_replication ${archive} ${CMAKE_DL_LIBS})

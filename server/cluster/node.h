@@ -1,0 +1,133 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "config/cluster_settings.h"
+#include "server/cluster/catch_up.h"
+#include "server/cluster/cluster_disk.h"
+#include "server/cluster/consensus.h"
+#include "server/cluster/peers.h"
+#include "server/replication/feed.h"
+
+namespace leveret::cluster {
+
+// One node of a cluster, without sockets and threads of its own: it finds the others, follows or
+// leads, and tells its process when to run the broker. A node leads at most once in a process, for
+// a broker knows more than is committed, and only the end of the process takes that back.
+//
+// It lives at the replica's home. All of it throws replication::ReplicaError.
+class Node {
+ public:
+  static constexpr MonotonicMs kTickMs = 10;
+
+  struct Events {
+    // The files have all that was ever committed, and a broker is to start on this disk.
+    std::function<void(std::shared_ptr<ClusterDisk>)> leads;
+    // That broker will never be heard again: the process is to send its clients away, and end.
+    std::function<void(const std::string& why)> deposed;
+    std::function<void()> pass_time = nullptr;  // see ClusterDisk::Calls
+  };
+
+  // Blocks. `around` must outlive it.
+  Node(const replication::Surroundings& around, config::ClusterSettings settings, Events events);
+
+  void tick();
+  void receive(const std::string& route, std::string_view message);
+  // The broker takes clients, or not any more.
+  void set_serving(bool serving);
+  void set_digests(std::vector<Digest> digests) { digests_ = std::move(digests); }
+  // Closes the broker's disk, and has that node lead, or else the one that is furthest.
+  void hand_over(const std::string& name, const std::string& why);
+  // Leaves the others alone from now on; then() runs when the files have all that it knows to be
+  // committed.
+  void stop(std::function<void()> then);
+
+  // Returns why it is refused, or nothing. Of a handover it says only that.
+  std::string command(const replication::Command& command);
+  replication::Status status() const;
+  // Where clients go; empty: no leader serves.
+  std::string serving_address() const;
+  const replication::Replica& replica() const { return replica_; }
+  // Null: this node is in no cluster yet.
+  const Consensus* consensus() const { return consensus_.get(); }
+
+ private:
+  // The one time that this process leads.
+  struct Reign {
+    std::uint64_t term = 0;
+    std::shared_ptr<ClusterDisk> disk;
+    std::deque<replication::Entry> unproposed =
+        {};  // the rest of a batch, and nothing may come between
+    // The last entry of each batch.
+    std::deque<std::pair<std::uint64_t, ClusterDisk::Position>> uncommitted = {}, unapplied = {};
+    bool serves = false;
+    std::string why_ends = {};
+    MonotonicMs ends_at = INT64_MAX;
+    bool is_over = false;
+  };
+
+  // node.cc
+  void open_ballot();
+  void start_consensus();
+  void send_to(std::uint64_t id, const std::string& message) const;
+  void answer_pull(const std::string& route, const replication::Pull& pull);
+  void found();
+  std::vector<std::string> image_sources() const;
+  bool will_do(const replication::Checkpoint& image) const;
+  void on_damage(const std::string& file);
+  bool is_fit() const;
+  // After every event.
+  void review();
+
+  // node_beacons.cc
+  Beacon beacon() const;
+  void send_beacons();
+  void take_beacon(const std::string& route, Beacon heard);
+  const Peer* leader() const;
+  std::vector<Lag> lags() const;
+  bool is_removed() const;
+
+  // node_leading.cc
+  void begin_reign();
+  void advance_reign(bool proposes_all);
+  void end_reign(const std::string& why);
+  void tick_as_leader();
+  void share_free_space();
+  bool is_ready(const Member& member) const;
+  // Null: no other node could lead now.
+  const Member* successor(const std::string& name) const;
+  std::string add(const replication::Command& command);
+  std::string remove(const replication::Command& command);
+  void propose_members(std::vector<Member> all);
+
+  const replication::Surroundings& around_;
+  const config::ClusterSettings settings_;
+  const Events events_;
+  replication::Replica replica_;
+  Ballot ballot_;
+  bool has_data_ = false;  // of a single broker, before the cluster is founded
+  Peers peers_;
+  CatchUp catch_up_;
+  replication::Feed feed_;
+  std::unique_ptr<Consensus> consensus_;
+  std::optional<Reign> reign_;
+  bool starts_consensus_ = false;  // it waits for the disk, and does nothing meanwhile
+  bool stops_ = false;
+  std::vector<Digest> digests_;
+  MonotonicMs beacons_at_ = 0;
+  MonotonicMs upkeep_at_ = 0;
+  // As the log was last told.
+  std::pair<std::uint64_t, std::uint64_t> known_leader_;  // term and id
+  std::uint64_t known_members_ = 0;
+  std::uint64_t leader_changes_ = 0;
+};
+
+}  // namespace leveret::cluster

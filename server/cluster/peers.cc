@@ -1,0 +1,55 @@
+#include "server/cluster/peers.h"
+
+#include <utility>
+
+#include "server/process/log_area.h"
+
+namespace leveret::cluster {
+
+bool Peers::note(const std::string& route, Beacon beacon) {
+  std::erase_if(peers_, [&](const auto& other) {
+    return other.first != beacon.self.id && other.second.beacon.self.name == beacon.self.name &&
+           is_silent(other.second);
+  });
+  Peer& peer = peers_[beacon.self.id];
+  const bool is_new = peer.beacon.life != beacon.life;
+  peer = {std::move(beacon), route, clock_.now_ms()};
+  return is_new;
+}
+
+const Peer* Peers::last_of(std::uint64_t id) const {
+  const auto at = peers_.find(id);
+  return at == peers_.end() ? nullptr : &at->second;
+}
+
+const Peer* Peers::find(std::uint64_t id) const {
+  const Peer* peer = last_of(id);
+  return peer == nullptr || is_silent(*peer) ? nullptr : peer;
+}
+
+const Peer* Peers::find_blank(std::string_view name) const {
+  const Peer* newest = nullptr;
+  for (const Peer* peer : all()) {
+    if (peer->beacon.self.name == name && peer->beacon.origin == 0 &&
+        (newest == nullptr || peer->heard_at > newest->heard_at))
+      newest = peer;
+  }
+  return newest;
+}
+
+std::vector<const Peer*> Peers::all() const {
+  std::vector<const Peer*> heard;
+  for (const auto& [id, peer] : peers_) {
+    if (!is_silent(peer)) heard.push_back(&peer);
+  }
+  return heard;
+}
+
+void Peers::complain(const std::string& text) {
+  const MonotonicMs now = clock_.now_ms();
+  std::erase_if(complaints_, [now](const auto& said) { return now - said.second > 60'000; });
+  if (complaints_.emplace(text, now).second)
+    server::log_of(config::LogArea::kCluster).warn("{}", text);
+}
+
+}  // namespace leveret::cluster

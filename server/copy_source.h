@@ -1,0 +1,38 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "server/broker.h"
+#include "server/peers/peer_loops.h"
+#include "server/replication/database_on_disk.h"
+#include "server/replication/feed.h"
+#include "server/replication/image_source.h"
+#include "server/replication/tapped_disk.h"
+
+namespace leveret::server {
+
+// What the section `replication` adds to a single broker: the port at which warm copies follow it.
+// It is made before the broker, and outlives it.
+class CopySource {
+ public:
+  // Throws std::runtime_error.
+  CopySource(const config::Settings& settings, const Clock& clock);
+  // Gives the copies a moment to get the broker's last changes.
+  ~CopySource();
+
+  Replication for_broker();
+
+ private:
+  void receive(const std::string& route, std::string_view message);
+  replication::Status status();
+
+  PeerLoops loops_;
+  replication::Backlog backlog_;
+  replication::TappedDisk disk_;
+  replication::DatabaseOnDisk database_;
+  replication::ImageSource images_;
+  replication::Feed feed_;
+};
+
+}  // namespace leveret::server

@@ -1,0 +1,148 @@
+#include "server/follow.h"
+
+#include <atomic>
+#include <csignal>
+#include <future>
+#include <optional>
+#include <utility>
+
+#include "config/words.h"
+#include "queue/store/posix_disk.h"
+#include "queue/stream/check.h"
+#include "server/cluster/ballot.h"
+#include "server/front_desk.h"
+#include "server/peers/peer_loops.h"
+#include "server/process/log_area.h"
+#include "server/process/service_notice.h"
+#include "server/replication/warm_copy.h"
+#include "server/sockets.h"
+
+namespace leveret::server {
+namespace {
+
+using replication::must;
+
+void verify_copy(queue::store::Disk& disk) {
+  spdlog::logger& log = log_of(LogArea::kCluster);
+  queue::store::Verification found = must(queue::store::verify(disk, [](auto, auto) {}));
+  if (found.refusal) return log.error("the copy cannot be checked: {}", *found.refusal);
+  must(queue::stream::verify_streams(disk, &found));
+  for (const queue::store::Damage& damage : found.damages)
+    log.error("damage in {} at offset {}, as the source has it: {}", damage.file, damage.offset,
+              damage.what);
+  if (found.sound()) log.info("the copy is checked and sound: {} messages", found.messages());
+}
+
+class Follower {
+ public:
+  Follower(const config::Settings& settings, const config::PeerAddress& source, const Clock& clock)
+      : data_dir_(settings.data_dir),
+        credentials_(settings, clock),
+        loops_(clock, data_dir_,
+               settings.replication ? settings.replication->secret : settings.cluster->secret, 10,
+               {{[this](const std::string&, std::string_view message) { copy_.receive(message); }},
+                [this] { tick(); },
+                [this](const std::string& what) { fail(what); }}),
+        copy_(loops_.around(),
+              std::string(config::split_at(node_name({}), '@').second) + ":" + data_dir_,
+              source.text(),
+              {[this] { verify_copy(loops_.around().disk); },
+               [this](const std::string& why) { fail(why); }}),
+        sockets_(loops_.ports_loop(), settings, credentials_,
+                 [this](Service service, auto transport) {
+                   desk_.accept(service, std::move(transport));
+                 }),
+        desk_(settings, clock, sockets_.local_key(),
+              {[this] { return status(); }, [this] { stop(); },
+               [](Service, const HttpRequest&) { return std::nullopt; }}) {}
+  ~Follower() { loops_.stop(); }
+
+  int run(Signals& signals) {
+    sockets_.open({Service::kMetrics, Service::kLocal});
+    sockets_.start();
+    loops_.start(/*with_relay=*/false);
+    const Signals::Receiver receiver(signals, [this](int signal) {
+      if (signal != SIGHUP) stop();
+    });
+    notify_systemd("READY=1");
+    return exit_code_.get_future().get();
+  }
+
+ private:
+  void tick() {
+    constexpr MonotonicMs kTellMs = 10'000;
+    copy_.tick();
+    const MonotonicMs now = loops_.around().clock.now_ms();
+    watchdog_.feed(now);
+    if (now < tell_at_) return;
+    tell_at_ = now + kTellMs;
+    const replication::PeerStatus own = copy_.status().peers.back();
+    const bool lags = own.ms_behind > 1000;
+    if (std::exchange(lagged_, lags) || lags)
+      log_of(LogArea::kCluster)
+          .log(lags ? spdlog::level::warn : spdlog::level::info,
+               "the copy is {} ms and {} bytes behind", own.ms_behind, own.bytes_behind);
+  }
+
+  replication::Status status() {
+    replication::Status now;
+    loops_.call([&] { now = copy_.status(); });
+    return now;
+  }
+
+  void stop() {
+    loops_.around().post([this] { copy_.stop([this] { end(0); }); });
+  }
+
+  void fail(const std::string& what) {
+    log_of(LogArea::kCluster).critical("data directory {}: {}", data_dir_, what);
+    end(1);
+  }
+
+  void end(int code) {
+    if (!std::exchange(ended_, true)) exit_code_.set_value(code);
+  }
+
+  const std::string data_dir_;
+  const Credentials credentials_;
+  PeerLoops loops_;
+  replication::WarmCopy copy_;
+  Sockets sockets_;
+  FrontDesk desk_;
+  std::promise<int> exit_code_;
+  // At the replica's home:
+  Watchdog watchdog_;
+  MonotonicMs tell_at_ = 0;
+  bool lagged_ = false;
+  bool ended_ = false;
+};
+
+void refuse_a_node(const std::string& data_dir, queue::store::Disk& disk) {
+  if (!replication::is_replica(disk) || !replication::has_twin(disk, cluster::Ballot::kFileName))
+    return;
+  throw std::runtime_error(
+      "data directory " + data_dir +
+      ": is that of a node of a cluster; start it with its section cluster, or make it a single "
+      "broker's with `leveret cluster recover --from-this-node`");
+}
+
+}  // namespace
+
+int follow(const config::Settings& settings, const config::PeerAddress& source, const Clock& clock,
+           Signals& signals) {
+  refuse_a_node(settings.data_dir, *must(queue::store::open_posix_disk(settings.data_dir)));
+  return Follower(settings, source, clock).run(signals);
+}
+
+void take_over_copy(const std::string& data_dir) {
+  const auto disk = must(queue::store::open_posix_disk(data_dir));
+  if (!replication::is_replica(*disk)) return;
+  refuse_a_node(data_dir, *disk);
+  if (replication::apply_whole_log(*disk).had_lost_entries)
+    log_of(LogArea::kCluster).error("damage in the copy's log has taken its newest changes");
+  replication::end_replica(*disk);
+  log_of(LogArea::kCluster)
+      .info("the data directory was a warm copy, and is this broker's own from now on");
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,88 @@
+#include "server/front_desk.h"
+
+#include <unistd.h>
+#include <utility>
+#include <vector>
+
+#include "server/api/api.h"
+#include "server/api/cluster.h"
+#include "server/metrics/cluster.h"
+
+namespace leveret::server {
+
+FrontDesk::FrontDesk(const config::Settings& settings, const Clock& clock,
+                     const std::string& local_key, Calls calls)
+    : node_name_(node_name(settings)),
+      local_key_(local_key),
+      calls_(std::move(calls)),
+      metrics_{std::bind_front(&FrontDesk::answer_metrics, this),
+               0,
+               settings.metrics.timeout_ms,
+               {"metrics", 2}},
+      local_{std::bind_front(&FrontDesk::answer_locally, this),
+             settings.management.max_body,
+             settings.management.timeout_ms,
+             {"local", 8}},
+      forwarded_{std::bind_front(&FrontDesk::answer_of_broker, this),
+                 settings.management.max_body,
+                 settings.management.timeout_ms,
+                 {"forwarded", 8}},
+      server_(clock, 32U << 20) {}
+
+FrontDesk::~FrontDesk() {
+  for (HttpService* service : {&metrics_, &local_, &forwarded_}) service->workers.stop();
+}
+
+void FrontDesk::accept(Service service, std::unique_ptr<Transport> transport) {
+  server_.accept(std::move(transport), service == Service::kMetrics ? metrics_ : local_);
+}
+
+void FrontDesk::accept_forwarded(std::unique_ptr<Transport> transport) {
+  server_.accept(std::move(transport), forwarded_);
+}
+
+HttpResponse FrontDesk::answer_metrics(const HttpRequest& request) const {
+  const std::vector<std::string>& path = request.path;
+  if (request.method != "GET" && request.method != "HEAD") return HttpResponse(405);
+  if (path.size() == 2 && path[0] == "health" && (path[1] == "leader" || path[1] == "serving")) {
+    const replication::Status status = calls_.status();
+    const bool passes = status.serving && (path[1] == "serving" || status.role == "leader");
+    return HttpResponse(passes ? 200 : 503, status.role + "\n", "text/plain");
+  }
+  if (auto answer = calls_.ask_broker(Service::kMetrics, request)) return std::move(*answer);
+  if (path.empty() || path[0] != "metrics") return HttpResponse(404);
+  Exposition out(Exposition::View::kAggregated, request.query);
+  write_cluster_metrics(out, calls_.status());
+  return HttpResponse(200, out.take(), Exposition::kContentType);
+}
+
+HttpResponse FrontDesk::answer_locally(const HttpRequest& request) const {
+  using Path = std::vector<std::string>;
+  if (auto refusal = refuse_without_key(request, local_key_)) return std::move(*refusal);
+  const Path& path = request.path;
+  if (path == Path{"api", "cluster"})
+    return HttpResponse(
+        200, json_object([&](JsonWriter& out) { write_cluster_status(out, calls_.status()); }));
+  if (path.size() < 2 || path[1] != "process") return answer_of_broker(request);
+  if (path.size() == 2) {
+    return HttpResponse(200, json_object([&](JsonWriter& out) {
+                          out.field("node", node_name_)
+                              .field("pid", ::getpid())
+                              .field("serving", calls_.status().serving);
+                        }));
+  }
+  if (path[2] != "stop" || request.method != "POST")
+    return error_response(
+        {400, "bad_request", "that is for a single broker; see `leveret cluster`"});
+  calls_.stop();
+  return HttpResponse();
+}
+
+HttpResponse FrontDesk::answer_of_broker(const HttpRequest& request) const {
+  if (auto answer = calls_.ask_broker(Service::kLocal, request)) return std::move(*answer);
+  return error_response(
+      {503, "no_broker",
+       "this is a copy, or a node that knows of no leader; see `leveret cluster status`"});
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,114 @@
+#include "server/peers/peer_loops.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "queue/store/posix_disk.h"
+#include "server/loop/asio_events.h"
+#include "server/loop/call.h"
+#include "server/net/listener.h"
+#include "server/process/memory.h"
+
+namespace leveret::server {
+namespace {
+
+replication::Sizes sizes_for(queue::store::Disk& disk) {
+  replication::Sizes sizes = replication::Sizes::fitting(replication::must(disk.space()).total);
+  sizes.window = std::clamp(std::min(available_memory() / 32, sizes.checkpoint), 4 * sizes.entry,
+                            sizes.window);
+  sizes.cache = sizes.window / 4;
+  return sizes;
+}
+
+}  // namespace
+
+PeerLoops::PeerLoops(const Clock& clock, const std::string& data_dir, const std::string& secret,
+                     MonotonicMs tick_ms, Calls calls)
+    : calls_(std::move(calls)),
+      tick_ms_(tick_ms),
+      tls_(std::make_shared<TlsContext>(SharedSecret{secret})),
+      disk_(replication::must(queue::store::open_posix_disk(data_dir))),
+      loops_(2, clock),
+      links_(home(), tls_, sizes_for(*disk_).window,
+             {[this](const std::string& route, std::string_view message) {
+                guarded([&] { calls_.links.receive(route, message); });
+              },
+              calls_.links.takes_tunnels, calls_.links.tunnel}),
+      relay_(loops_.at(1), tls_),
+      around_{
+          *disk_,
+          clock,
+          *log_worker_,
+          *apply_worker_,
+          *sync_worker_,
+          sizes_for(*disk_),
+          [this](std::function<void()> task) {
+            home().post([this, task = std::move(task)](Loop&) { guarded(task); });
+          },
+          queue::store::draw_random,
+          [this](const std::string& to, const std::string& message) { links_.send(to, message); },
+          [this](const std::string& what) { fail(what); }} {
+  ports_loop().add_part<AsioEvents>(ports_loop());
+}
+
+PeerLoops::~PeerLoops() {
+  stop();
+}
+
+std::string PeerLoops::listen(const config::PeerAddress& where) {
+  const auto accept = [this](int descriptor, const config::Listener&) {
+    home().post([this, descriptor](Loop&) { links_.accept(descriptor); });
+  };
+  listeners_ = open_listeners(ports_loop(), accept, {{where.host, where.port}});
+  for (const auto& listener : listeners_) listener->start();
+  return listeners_.front()->address();
+}
+
+void PeerLoops::start(bool with_relay) {
+  if (calls_.tick) home().post([this](Loop&) { tick(); });
+  home().start("peers");
+  ports_loop().start("ports");
+  if (with_relay) loops_.at(1).start("relay");
+}
+
+void PeerLoops::stop() {
+  for (std::uint16_t i = 0; i <= loops_.count(); ++i) {
+    loops_.at(i).stop();
+    loops_.at(i).join();
+  }
+  loops_.note_ended();
+  for (auto* worker : {&log_worker_, &apply_worker_, &sync_worker_}) worker->reset();
+}
+
+// A process that has stood still makes up for no ticks, or it would depose a sound leader.
+void PeerLoops::tick() {
+  home().call_at(home().now() + tick_ms_, [this](Loop&) { tick(); });
+  guarded(calls_.tick);
+}
+
+void PeerLoops::guarded(const std::function<void()>& task) {
+  try {
+    if (!failed_) task();
+  } catch (const replication::ReplicaError& error) {
+    fail(error.what());
+  }
+}
+
+void PeerLoops::fail(const std::string& what) {
+  if (!std::exchange(failed_, true)) calls_.failed(what);
+}
+
+void PeerLoops::post_to_relay(const std::function<void(Relay&)>& task) {
+  loops_.at(1).post([this, task](Loop&) { task(relay_); });
+}
+
+void PeerLoops::call(const std::function<void()>& task) {
+  bool done = false;
+  call_on(home(), [&](Loop&) {
+    guarded(task);
+    done = !failed_;
+  });
+  if (!done) throw std::runtime_error("replication has failed on this node");
+}
+
+}  // namespace leveret::server

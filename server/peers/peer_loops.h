@@ -1,0 +1,69 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/peers/links.h"
+#include "server/peers/relay.h"
+#include "server/replication/surroundings.h"
+
+namespace leveret::server {
+
+class Listener;
+
+// The threads and sockets that replication runs on, apart from any broker's: a loop for the links,
+// which is the replica's home, one for listening ports, one for the relay, and the workers.
+class PeerLoops {
+ public:
+  // All run at home, and may throw replication::ReplicaError. After failed() none runs any more.
+  struct Calls {
+    Links::Calls links;
+    std::function<void()> tick;
+    std::function<void(const std::string& what)> failed;
+  };
+
+  // Throws std::runtime_error.
+  PeerLoops(const Clock& clock, const std::string& data_dir, const std::string& secret,
+            MonotonicMs tick_ms, Calls calls);
+  ~PeerLoops();
+
+  const replication::Surroundings& around() const { return around_; }
+  const std::shared_ptr<const TlsContext>& tls() const { return tls_; }
+  Loop& ports_loop() const { return loops_.control(); }
+
+  // Before start(). Returns the address with its port; throws std::runtime_error.
+  std::string listen(const config::PeerAddress& where);
+  void start(bool with_relay);
+  // Before whatever the calls and the workers' jobs refer to ends.
+  void stop();
+
+  // Any thread.
+  void post_to_relay(const std::function<void(Relay&)>& task);
+  // Runs the task at home, and waits for that; not on a loop. Throws std::runtime_error if it does
+  // not run.
+  void call(const std::function<void()>& task);
+
+ private:
+  Loop& home() const { return loops_.at(0); }
+  void guarded(const std::function<void()>& task);
+  void fail(const std::string& what);
+  void tick();
+
+  const Calls calls_;
+  const MonotonicMs tick_ms_;
+  const std::shared_ptr<const TlsContext> tls_;
+  const std::unique_ptr<queue::store::Disk> disk_;
+  Loops loops_;
+  Links links_;
+  Relay relay_;
+  std::vector<std::unique_ptr<Listener>> listeners_;
+  std::optional<queue::store::ThreadWorker> log_worker_{"replica-log"},
+      apply_worker_{"replica-apply"}, sync_worker_{"replica-sync"};
+  const replication::Surroundings around_;
+  bool failed_ = false;
+};
+
+}  // namespace leveret::server

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "server/api/api.h"
+#include "server/http/server.h"
+#include "server/peers/tunnel.h"
+
+namespace leveret::server {
+
+// The way from a new connection to what serves it in the broker. Destroyed when the loops have
+// ended.
+class Services {
+ public:
+  // `local_key`: see Sockets.
+  Services(const Management& management, const config::Settings& settings, std::string local_key);
+  ~Services();
+
+  // On the control loop.
+  void accept(Service service, std::unique_ptr<Transport> transport);
+  // For a request to kMetrics or kLocal that the caller has read, and whose key it has checked. Any
+  // thread that may block.
+  HttpResponse answer(Service service, const HttpRequest& request);
+
+ private:
+  Node& node_;
+  Api api_;
+  const std::string local_key_;
+  HttpService management_, metrics_, local_;
+  HttpServer server_;
+  std::uint64_t last_connection_ = 0;
+};
+
+}  // namespace leveret::server

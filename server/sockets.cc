@@ -1,0 +1,140 @@
+#include "server/sockets.h"
+
+#include <algorithm>
+#include <spdlog/spdlog.h>
+#include <utility>
+
+#include "server/net/listener.h"
+#include "server/net/local_socket.h"
+#include "server/net/tls_transport.h"
+
+namespace leveret::server {
+namespace {
+
+std::vector<config::Listener> beside_amqp(const config::Settings& settings, std::uint16_t port) {
+  std::vector<config::Listener> all;
+  for (const config::Listener& amqp : settings.listeners) {
+    const config::Listener one{amqp.address, port};
+    // No address can have the port beside one that stands for all.
+    if (amqp.address == "*" || amqp.address == "::") return {one};
+    if (std::find(all.begin(), all.end(), one) == all.end()) all.push_back(one);
+  }
+  if (std::any_of(all.begin(), all.end(), [](const auto& it) { return it.address == "0.0.0.0"; })) {
+    std::erase_if(all, [](const auto& it) {
+      return it.address != "0.0.0.0" && it.address.find(':') == std::string::npos;
+    });
+  }
+  if (all.empty()) all.push_back({"", port});
+  return all;
+}
+
+}  // namespace
+
+Sockets::Sockets(Loop& loop, config::Settings settings, const Credentials& credentials,
+                 Accept accept)
+    : loop_(loop),
+      settings_(std::move(settings)),
+      credentials_(credentials),
+      accept_(std::move(accept)) {}
+
+Sockets::~Sockets() {
+  if (!local_key_.empty()) remove_control_file(settings_.data_dir);
+}
+
+void Sockets::open(std::initializer_list<Service> services) {
+  for (const Service service : services) {
+    switch (service) {
+      case Service::kAmqp:
+        open_amqp();
+        break;
+      case Service::kManagement:
+        open_http(service, settings_.management, config::kManagementPort, credentials_.management);
+        break;
+      case Service::kMetrics:
+        open_http(service, settings_.metrics, config::kMetricsPort, credentials_.metrics);
+        break;
+      case Service::kLocal:
+        open_local();
+    }
+  }
+}
+
+std::vector<std::unique_ptr<Listener>> Sockets::listen(Service service,
+                                                       const std::vector<config::Listener>& wanted,
+                                                       const Tls& tls) {
+  const auto accept = [this, service, &tls](int descriptor, const config::Listener& where) {
+    accept_(service,
+            accepted_transport(descriptor, where.proxy_protocol, where.tls ? tls : nullptr));
+  };
+  return open_listeners(loop_, accept, wanted);
+}
+
+void Sockets::open_amqp() {
+  for (auto& listener : listen(Service::kAmqp, settings_.listeners, credentials_.amqp)) {
+    const bool secure = listener->where().tls;
+    ports_.push_back({secure ? "amqp/ssl" : "amqp", listener->where()});
+    const std::string line =
+        (secure ? "listening with TLS on " : "listening on ") + listener->address();
+    open_.push_back({Service::kAmqp, std::move(listener), line});
+  }
+}
+
+void Sockets::open_http(Service service, const config::HttpSettings& http, std::uint16_t usual_port,
+                        const Tls& tls) {
+  if (!http.enabled) return;
+  const char* purpose = service == Service::kMetrics ? "metrics" : "management API";
+  try {
+    for (auto& listener :
+         listen(service,
+                http.listeners.empty() ? beside_amqp(settings_, http.port.value_or(usual_port))
+                                       : http.listeners,
+                tls)) {
+      const std::string scheme = listener->where().tls ? "https" : "http";
+      ports_.push_back(
+          {service == Service::kMetrics ? scheme + "/prometheus" : scheme, listener->where()});
+      const std::string line = fmt::format("{} on {}://{}", purpose, scheme, listener->address());
+      open_.push_back({service, std::move(listener), line});
+    }
+  } catch (const ListenError& error) {
+    if (http.port || !http.listeners.empty()) throw;
+    spdlog::warn("no {}: {}", purpose, error.what());
+  }
+}
+
+void Sockets::open_local() {
+  try {
+    const LocalSocket socket = listen_locally(settings_.data_dir);
+    local_key_ = socket.key;
+    const auto accept = [this](int descriptor, const config::Listener&) {
+      accept_(Service::kLocal, std::make_unique<TcpTransport>(descriptor));
+    };
+    open_.push_back(
+        {Service::kLocal, std::make_unique<Listener>(loop_, accept, socket.descriptor), ""});
+  } catch (const std::runtime_error& error) {
+    spdlog::warn("leveretctl needs --url: {}", error.what());
+  }
+}
+
+void Sockets::start() {
+  for (Open& one : open_) {
+    if (std::exchange(one.started, true)) continue;
+    one.listener->start();
+    if (!one.log_line.empty()) spdlog::info("{}", one.log_line);
+  }
+}
+
+void Sockets::stop() {
+  for (const Open& one : open_) {
+    if (one.service != Service::kLocal) one.listener->stop();
+  }
+}
+
+std::vector<std::string> Sockets::addresses() const {
+  std::vector<std::string> all;
+  for (const Open& one : open_) {
+    if (one.service == Service::kAmqp) all.push_back(one.listener->address());
+  }
+  return all;
+}
+
+}  // namespace leveret::server
