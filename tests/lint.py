@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""clang-tidy, ruff, shellcheck, mypy, eslint and tsc on files newer than the first release. A moved one is not."""
+"""clang-tidy, ruff, shellcheck, mypy, eslint, tsc and clippy on files that are new since the first release."""
 import argparse
 import json
 import shlex
@@ -31,7 +31,7 @@ def is_shell(name):
 def batch_of(name):
     """Files with the same result are checked together, which parses their headers once."""
     parts = Path(name).parts
-    if parts[:2] in (("tests", "fuzz"), ("tests", "bench")):
+    if parts[:2] in (("tests", "fuzz"), ("tests", "bench")) or parts[-2] == "engine":
         return name
     return parts[:-1][:{"server": 2, "tests": 3}.get(parts[0], 1)]
 
@@ -63,6 +63,9 @@ def other_commands(names, folder):
     if scripts := [name for name in names if name.endswith(".js") and "/page/" in name]:
         yield ["tests/page/node_modules/.bin/eslint", "--config", "tests/page/eslint.config.js", *scripts]
         yield ["tests/page/node_modules/.bin/tsc", "--project", "server/page"]
+    if any(name.endswith(".rs") for name in names):
+        yield ["cargo", "clippy", "--quiet", "--release", "--locked", "--target-dir", "build/cargo", "--manifest-path",
+               "server/cluster/engine/Cargo.toml", "--", "--deny", "warnings"]
 
 
 def passes(command):

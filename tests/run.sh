@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Builds Leveret and runs its tests, on a Debian 12 machine with nothing but the base system.
 #
-#   tests/run.sh           unit, property, wire, crash, client and browser tests, about twenty minutes
+#   tests/run.sh           unit, property, wire, crash, cluster, client and browser tests, about twenty minutes
 #   tests/run.sh --quick   unit and property tests alone
-#   tests/run.sh --full    adds linters, power cuts, failing disks, sanitizers and fuzzing; 45 minutes at most
-#   tests/run.sh --long    everything at its full length, about an hour and a half
+#   tests/run.sh --full    adds linters, power cuts, failing disks, sanitizers and fuzzing; about an hour
+#   tests/run.sh --long    everything at its full length, about two hours
 #
 # A stage that fails does not stop the next. The exit code is 0 if everything passed.
 set -uo pipefail
@@ -51,7 +51,7 @@ client_packages=(
 )
 full_packages=(
   clang-14 clang-format-14 clang-tidy-14 shellcheck git lld-14 libclang-rt-14-dev
-  strace e2fsprogs xfsprogs btrfs-progs mount util-linux valgrind dpkg-dev file mypy
+  strace e2fsprogs xfsprogs btrfs-progs mount util-linux valgrind dpkg-dev file mypy iproute2 nftables
 )
 
 names=() outcomes=() counts=() seconds=()
@@ -120,8 +120,18 @@ count_tests() {
 
 # build PRESET TARGET...
 build() {
-  cmake --preset "$1" >"$work/configure.log" 2>&1 || { cat "$work/configure.log"; return 1; }
+  cmake --preset "$1" -DLEVERET_CLUSTER=ON >"$work/configure.log" 2>&1 || { cat "$work/configure.log"; return 1; }
   cmake --build --preset "$1" --target "${@:2}"
+}
+
+# The default build, which needs nothing of Rust, has no engine and says so.
+build_without_rust() {
+  local section='cluster: {name: x, node: a, nodes: {a: localhost}, secret: 0123456789abcdef}'
+  cmake --preset release -B build/plain -DLEVERET_TESTS=OFF >"$work/configure.log" 2>&1 || return 1
+  cmake --build build/plain --target leveret -j 2 || return 1
+  ! grep -qE 'cargo|protoc\b' build/plain/build.ninja || return 1
+  echo "$section" >"$work/cluster.yaml"
+  { build/plain/server/leveret --check-config --config "$work/cluster.yaml" 2>&1 || true; } | grep 'built without clusters'
 }
 
 # unit_tests PRESET [FOLDER]
@@ -145,11 +155,24 @@ wire_tests() {
   return $code
 }
 
+# cluster_tests PRESET LOOPS OPTION...: in two parts side by side.
+cluster_tests() {
+  local first code=0 pytest=(/usr/bin/python3 -m pytest -q -p no:cacheprovider --timeout 600 "${@:3}")
+  export LEVERET_BINARY=$root/build/$1/server/leveret LEVERET_LOOPS=$2
+  "${pytest[@]}" tests/cluster/test_failover.py >"$work/cluster.1" 2>&1 &
+  first=$!
+  "${pytest[@]}" tests/cluster --ignore tests/cluster/test_failover.py || code=1
+  wait $first || code=1
+  cat "$work/cluster.1"
+  return $code
+}
+
 # Debian 12 has no ruff.
 lint() {
   if ! command -v ruff >/dev/null; then
     /usr/bin/python3 -m venv build/ruff && build/ruff/bin/pip install --quiet ruff==0.17.8 || return 1
   fi
+  cargo clippy --version >/dev/null 2>&1 || { . server/packages.sh && install_missing rust-web-clippy; } || return 1
   PATH=$PATH:$root/build/ruff/bin /usr/bin/python3 tests/lint.py "$@"
 }
 
@@ -201,16 +224,18 @@ fuzz() {
 # Stages run in a shell of their own, so that a time limit can end them.
 export root work fuzz_seconds
 export -f build unit_tests wire_tests lint crash_tests instructions crash_loop_quick client_tests page_tests
-export -f check_format fuzz fuzz_one
+export -f check_format fuzz fuzz_one build_without_rust cluster_tests
 
 sanitizers() {
   export ASAN_OPTIONS=detect_stack_use_after_return=1 UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1
   # The release build has run more seeds, and each property a hundred times.
   LEVERET_SIM_SEEDS=$(by_length 500 2000) RC_PARAMS=max_success=$(by_length 20 100)
-  export LEVERET_SIM_SEEDS RC_PARAMS
+  LEVERET_SIM_CLUSTER_SEEDS=$(by_length 100 500)
+  export LEVERET_SIM_SEEDS LEVERET_SIM_CLUSTER_SEEDS RC_PARAMS
   stage "build with Clang, ASan and UBSan" 500 build asan all
   stage "unit tests under ASan and UBSan" 200 unit_tests asan
   stage "wire tests under ASan, two loops" 200 wire_tests asan 2 . -m "not memory"
+  stage "clusters under ASan, two loops" 120 cluster_tests asan 2 -k "not stock_client"
   if [ $mode = long ]; then
     stage "wire tests under ASan, one loop" 200 wire_tests asan 1 . -m "not memory"
     stage "build with TSan" 600 build tsan all
@@ -223,6 +248,7 @@ sanitizers() {
     stage "build with TSan" 200 build tsan leveret leveret-bench leveretctl
     stage "wire tests under TSan, two loops" 150 wire_tests tsan 2 "$files" -m "not memory"
   fi
+  stage "clusters under TSan, two loops" 120 cluster_tests tsan 2 -k "$(by_length 'in_turn or same_bytes or shows or rots' 'not stock_client')"
 }
 
 # Killed, without power, damaged, on disks that fail. Some of it needs root, and says so.
@@ -233,6 +259,7 @@ crashes() {
   stage "power cuts after declares" 30 crash_tests crash_loop.py --rounds 100 --declares
   stage "streams, SIGKILL" 30 crash_tests crash_loop.py --rounds "$(by_length 5 30)" --streams
   stage "streams, power cut, two loops" 30 crash_tests crash_loop.py --rounds "$(by_length 5 30)" --streams --mode powercut --loops 2
+  stage "three nodes, faults" 100 crash_tests ../cluster/fault_loop.py --faults "$(by_length 26 130)" --election-timeout 600ms
   stage "damage at rest" 130 crash_tests damage.py --trials "$(by_length 6 30)" --verify
   stage "disk faults" 100 crash_tests disk_faults.py
   stage "small containers" 100 crash_tests containers.py
@@ -240,6 +267,7 @@ crashes() {
 }
 
 install_missing "${build_packages[@]}" "${test_packages[@]}" || exit 1
+install_cluster_packages || exit 1
 if [ $mode != quick ]; then
   install_missing "${client_packages[@]}" || exit 1
   command -v node >/dev/null || install_missing nodejs || exit 1
@@ -248,7 +276,7 @@ fi
 [[ $mode != full && $mode != long ]] || install_missing "${full_packages[@]}" || exit 1
 
 stage "build" 600 build release all
-stage "unit and property tests" 100 unit_tests release
+stage "unit and property tests" 200 env LEVERET_SIM_CLUSTER_SEEDS="$(by_length 2000 10000)" bash -c 'unit_tests release'
 if [ $mode != quick ]; then
   stage "style" 10 /usr/bin/python3 tests/tidy.py
   stage "wire tests, one loop" 130 wire_tests release 1 .
@@ -260,6 +288,7 @@ if [ $mode != quick ]; then
     stage "wire tests, two loops" 130 wire_tests release 2 .
   fi
   stage "crash loop" 30 crash_loop_quick
+  stage "clusters and warm copies" 100 cluster_tests release 1
   stage "stock clients" 110 client_tests
   stage "operators' programs" 60 bash tests/operations/run.sh
   stage "management page" 120 page_tests
@@ -269,6 +298,7 @@ if [[ $mode = full || $mode = long ]]; then
   if [ $mode = long ]; then stage "linters, with the analyzer" 900 lint --analyzer; else stage "linters" 200 lint; fi
   stage "instructions a message" 40 instructions
   stage "installed and packaged" 15 bash tests/installed.sh build/release
+  stage "build without Rust" 200 build_without_rust
   crashes
   if [ $mode = long ]; then
     stage "crash loop, SIGKILL" 220 crash_tests crash_loop.py --rounds 60

@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import amqp from 'amqplib';
 import { chromium } from 'playwright-core';
 
-const BINARY =
+export const BINARY =
   process.env.LEVERET_BINARY ?? fileURLToPath(new URL('../../build/release/server/leveret', import.meta.url));
 const executablePath =
   process.env.CHROMIUM ??

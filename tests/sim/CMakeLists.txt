@@ -1,5 +1,5 @@
 # The server's queues and the store on a disk that fails, thousands of times with other random numbers each.
-add_executable(test_sim
+add_library(leveret_sim STATIC
   bodies.cc
   bookkeeper.cc
   clients.cc
@@ -7,11 +7,24 @@ add_executable(test_sim
   ledger.cc
   life.cc
   plan.cc
-  sim_test.cc
-  simulation.cc
-  stream_simulation.cc
+  seeds.cc
+  workload.cc
 )
-target_link_libraries(test_sim PRIVATE leveret_queues leveret_fake_disk GTest::gtest)
-set_target_properties(test_sim PROPERTIES UNITY_BUILD ${LEVERET_UNITY} UNITY_BUILD_BATCH_SIZE 5)
-add_test(NAME Simulation.OfTheStoreLosesNothing COMMAND test_sim)
-set_tests_properties(Simulation.OfTheStoreLosesNothing PROPERTIES LABELS unit TIMEOUT 600)
+target_link_libraries(leveret_sim PUBLIC leveret_queues leveret_fake_disk GTest::gtest)
+set_target_properties(leveret_sim PROPERTIES UNITY_BUILD ${LEVERET_UNITY} UNITY_BUILD_BATCH_SIZE 5)
+
+# simulation(PROGRAM TEST SOURCE...)
+function(simulation program test)
+  add_executable(${program} ${ARGN})
+  target_link_libraries(${program} PRIVATE leveret_sim GTest::gtest_main)
+  set_target_properties(${program} PROPERTIES UNITY_BUILD ${LEVERET_UNITY})
+  add_test(NAME ${test} COMMAND ${program})
+  set_tests_properties(${test} PROPERTIES LABELS unit TIMEOUT 1800)
+endfunction()
+
+simulation(test_sim Simulation.OfTheStoreLosesNothing sim_test.cc simulation.cc stream_simulation.cc)
+if(LEVERET_CLUSTER)
+  simulation(test_cluster_sim Simulation.OfAClusterLosesNothing
+             cluster/brokers.cc cluster/cluster_test.cc cluster/machine.cc cluster/world.cc)
+  target_link_libraries(test_cluster_sim PRIVATE leveret_cluster)
+endif()

@@ -24,6 +24,7 @@ Inspected inspect(Disk& disk) {
   Inspected result;
   const auto on_damage = [&](const Damage& damage) {
     result.damage_reported = true;
+    result.damaged_file = damage.file;
     trace("  damage in %s at %lu, %lu bytes: %s", damage.file.c_str(), damage.offset, damage.bytes,
           damage.what.c_str());
   };
@@ -31,8 +32,11 @@ Inspected inspect(Disk& disk) {
   result.damage_found = result.damage_reported;
   for (const Damage& cut : recovered->cuts) {
     result.damage_reported = true;
+    result.damaged_file = cut.file;
     trace("  cut in %s at %lu, %lu bytes", cut.file.c_str(), cut.offset, cut.bytes);
   }
+  for (const auto& file : recovered->journal_files)
+    result.journal_ends[file.name.number] = file.bytes;
   for (const auto& [id, queue] : recovered->queues) {
     std::vector<Found>& here = result.queues[id];
     for (const Entry& entry : queue.entries) {

@@ -1,5 +1,9 @@
 #pragma once
 
+#include <cstdint>
+#include <map>
+#include <string>
+
 #include "queue/store/disk.h"
 #include "tests/sim/ledger.h"
 
@@ -9,6 +13,8 @@ struct Inspected {
   FoundQueues queues;
   bool damage_found = false;     // other than what a crash left unfinished
   bool damage_reported = false;  // or that
+  std::string damaged_file;
+  std::map<std::uint32_t, std::uint64_t> journal_ends;  // by file
 };
 
 // What a restart would find, without changing anything.

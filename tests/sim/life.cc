@@ -17,7 +17,8 @@ using namespace queue;
 using namespace queue::store;
 using namespace server;
 
-Life::Life(FakeDisk& disk, SimClock& clock, Random& random, Ledger& ledger, Plan& plan)
+Life::Life(Disk& disk, SimClock& clock, Random& random, Ledger& ledger, Plan& plan,
+           const std::function<void(const Damage&)>& in_cluster)
     : random_(random),
       ledger_(ledger),
       plan_(plan),
@@ -26,12 +27,14 @@ Life::Life(FakeDisk& disk, SimClock& clock, Random& random, Ledger& ledger, Plan
   options.journal_file_bytes = plan_.journal_file_bytes;
   options.journal_bytes = plan_.journal_bytes;
   options.rewrite_bytes = plan_.rewrite_bytes;
-  options.reserve_bytes = plan_.journal_file_bytes;
+  options.reserve_bytes = in_cluster ? 0 : plan_.journal_file_bytes;
   options.random = [this] { return random_(); };
   options.on_failed = [this](const std::string& what) { commit_point_->fail(what); };
-  options.on_damage = [this](const Damage& damage) {
+  options.recovery.on_flaw = in_cluster;
+  options.on_damage = [this, in_cluster](const Damage& damage) {
     trace("  damage in %s at %lu, %lu bytes: %s", damage.file.c_str(), damage.offset, damage.bytes,
           damage.what.c_str());
+    if (in_cluster) return in_cluster(damage);
     if (!ledger_.damaged()) throw Violation("damage reported in " + damage.file);
   };
   options.on_disk_trouble = [](const std::string& what) { trace("  trouble: %s", what.c_str()); };
@@ -43,7 +46,7 @@ Life::Life(FakeDisk& disk, SimClock& clock, Random& random, Ledger& ledger, Plan
   known_file_ = journal().current_file();
 
   // Syncs come when the simulation says, or when a loop does one itself.
-  const CommitPoint::Calls calls{
+  CommitPoint::Calls calls{
       .written = [](bool) {},
       .sync_here =
           [this] {
@@ -52,6 +55,7 @@ Life::Life(FakeDisk& disk, SimClock& clock, Random& random, Ledger& ledger, Plan
           },
       .space_changed = [] {},
       .failed = [](const std::string& what) { trace("  failed: %s", what.c_str()); }};
+  if (in_cluster) calls.sync_here = nullptr;
   commit_point_ = std::make_unique<CommitPoint>(loops_, *store_, disk, true, calls);
   for (std::size_t i = 0; i < loops(); ++i) add_parts(loop(i));
 }
@@ -119,7 +123,9 @@ void Life::publish_routes() {
 
 bool Life::turn(std::size_t index, const std::function<void()>& work) {
   work_ = work;
+  in_turn_ = true;
   const bool busy = loop(index).run_turn();
+  in_turn_ = false;
   look_for_failure();
   if (journal().current_file() != known_file_) {
     known_file_ = journal().current_file();

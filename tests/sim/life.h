@@ -31,7 +31,9 @@ class Life {
   };
 
   // Recovers. Throws PowerCut if the disk's power is cut.
-  Life(queue::store::FakeDisk& disk, SimClock& clock, Random& random, Ledger& ledger, Plan& plan);
+  // `in_cluster`: see RunningStore::Replicated::on_damage.
+  Life(queue::store::Disk& disk, SimClock& clock, Random& random, Ledger& ledger, Plan& plan,
+       const std::function<void(const queue::store::Damage&)>& in_cluster = nullptr);
 
   Ledger& ledger() { return ledger_; }
   queue::store::Store& store() { return *store_; }
@@ -49,6 +51,7 @@ class Life {
   Clients* clients(QueueName name);
   bool failed() const { return commit_point_->failed(); }
 
+  bool is_in_turn() const { return in_turn_; }
   // A turn of a loop in which clients do `work`. True: it had mail, or has more to do.
   bool turn(std::size_t index, const std::function<void()>& work);
   void sync();
@@ -82,6 +85,7 @@ class Life {
   std::map<QueueName, Clients> clients_;
   server::Loops loops_;
   std::function<void()> work_;
+  bool in_turn_ = false;
   std::map<Id, std::uint32_t> outcomes_;  // still to come of publishes that none has refused
   std::uint32_t queues_made_ = 0;
   std::uint32_t known_file_ = 0;

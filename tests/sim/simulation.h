@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <memory>
 
-#include "tests/sim/life.h"
+#include "tests/sim/workload.h"
 
 namespace leveret::sim {
 
@@ -21,24 +21,14 @@ class Simulation {
   // Starts a life from what is on the disk; crashes on the way perhaps.
   void boot();
   void live();
-  void step();
-  void work(std::size_t loop);
-  void publish(std::size_t loop);
-  void settle_some(Clients& clients);
-  void ack_elsewhere(std::size_t loop);
-  void undeliver(std::size_t loop);
-  void replace_queue(std::size_t loop);
-  void change_settings(Clients& clients);
   void inject_fault();
   void fill_disk();
   void end_life(bool power_cut);
   void rot();
-  void drain();
-  void check_disk_is_released();
 
   bool chance(unsigned percent) { return queue::store::chance(random_, percent); }
   std::uint64_t below(std::uint64_t n) { return queue::store::below(random_, n); }
-  Clients* any_clients(std::size_t loop);
+  Workload workload() { return {*life_, random_, clock_, plan_}; }
 
   queue::store::Random random_;
   FakeDisk disk_;

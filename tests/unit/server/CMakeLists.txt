@@ -1,1 +1,1 @@
-leveret_tests(server leveret_server SQLite::SQLite3)
+leveret_tests(server leveret_server leveret_fake_disk SQLite::SQLite3)

@@ -1,0 +1,45 @@
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "protocol/base/assert.h"
+#include "server/cluster/ballot.h"
+#include "server/cluster/messages.h"
+#include "server/peers/tunnel.h"
+#include "server/replication/messages.h"
+#include "server/replication/operation.h"
+
+namespace {
+
+using namespace leveret::replication;
+
+template <typename Message>
+void check_as(std::string_view fields) {
+  const auto message = decode<Message>(static_cast<char>(Message::kKind) + std::string(fields));
+  if (!message) return;
+  const std::string again = encode(*message);
+  LEVERET_ASSERT(again.size() <= fields.size() + 1 &&
+                 encode(decode<Message>(again).value()) == again);
+}
+
+template <typename... Messages>
+void check_as_each(std::string_view fields) {
+  (check_as<Messages>(fields), ...);
+}
+
+}  // namespace
+
+// The input as all that another node may send or a replica stores: what is understood is written
+// back as the same, and no operation names a file outside of the directory.
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  namespace cluster = leveret::cluster;
+  const std::string_view input(reinterpret_cast<const char*>(data), size);
+  check_as_each<ListRequest, Listing, BlockRequest, Block, Pull, Pulled, Checkpoint,
+                cluster::Beacon, cluster::RaftMessage, cluster::Members, cluster::Ballot,
+                leveret::server::TunnelRequest>(input);
+  if (const auto value = unseal(input)) LEVERET_ASSERT(input.starts_with(seal(*value)));
+  for (const Operation& operation : parse_batch(input).value_or(std::vector<Operation>()))
+    LEVERET_ASSERT(operation.name.find('/') == input.npos);
+  return 0;
+}

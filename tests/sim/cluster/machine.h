@@ -1,0 +1,76 @@
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "server/cluster/node.h"
+#include "server/replication/warm_copy.h"
+#include "tests/sim/cluster/network.h"
+#include "tests/sim/manual_worker.h"
+#include "tests/unit/store/fake_disk.h"
+
+namespace leveret::sim {
+
+// A disk, and the process on it: a node or a warm copy, as the daemon has them but for threads and
+// sockets. It is started again whenever it has ended.
+class Machine {
+ public:
+  struct Shared {
+    Random& random;
+    SimClock& clock;
+    Network& network;
+    replication::Sizes sizes;
+    std::function<void(Machine&, std::uint64_t term, std::shared_ptr<cluster::ClusterDisk>)> leads =
+        nullptr;
+    std::function<void(Machine&)> ends = nullptr;
+    std::function<void(Machine&)> pass_time = nullptr;
+  };
+
+  // `follows`: not empty for a warm copy.
+  Machine(const Shared& shared, config::ClusterSettings own, std::string follows = "");
+
+  const std::string& name() const { return settings.node; }
+  std::string address() const { return settings.nodes.at(name()).text(); }
+  // Null: it does not run, or is a copy.
+  cluster::Node* node() const { return process_ && process_->node ? &*process_->node : nullptr; }
+  bool is_frozen() const { return shared_.clock.now_ms() < frozen_until; }
+
+  void receive(Network::Packet packet);
+  // Whatever its threads do in one step of time.
+  void work(bool ticks);
+  void at_home(const std::function<void(cluster::Node&)>& task);
+  void kill(MonotonicMs down_ms);
+  void cut_power(MonotonicMs down_ms);
+
+  const config::ClusterSettings settings;
+  std::unique_ptr<queue::store::FakeDisk> disk;
+  MonotonicMs frozen_until = 0;
+  MonotonicMs disk_hangs_until = 0;
+  unsigned disk_speed = 100;  // the chance of each worker to do a job in a step
+  bool disk_may_fail = false;
+  bool has_rotted = false;
+
+ private:
+  struct Process {
+    ManualWorker log, apply, sync;
+    std::deque<std::function<void()>> tasks;
+    std::optional<replication::Surroundings> around;
+    std::optional<cluster::Node> node;
+    std::optional<replication::WarmCopy> copy;
+    MonotonicMs ends_at = INT64_MAX;
+  };
+
+  void start();
+  void run(bool ticks);
+  void on_failure(const std::string& what);
+
+  const Shared& shared_;
+  const std::string follows_;
+  std::unique_ptr<Process> process_;
+  MonotonicMs starts_at_ = 0;
+};
+
+}  // namespace leveret::sim

@@ -1,0 +1,296 @@
+#include "tests/sim/cluster/world.h"
+
+#include <algorithm>
+#include <cerrno>
+
+#include "server/replication/twin_file.h"
+#include "tests/sim/inspect.h"
+#include "tests/sim/trace.h"
+
+namespace leveret::sim {
+namespace {
+
+using queue::store::FakeDisk;
+using replication::Command, replication::must;
+
+constexpr MonotonicMs kStepMs = 5;
+constexpr MonotonicMs kHealingMs = 300'000;
+constexpr std::size_t kMachinesMax = 9;
+
+replication::Sizes draw_sizes(Random& random) {
+  using queue::store::below;
+  replication::Sizes sizes;
+  sizes.entry = 1024U << below(random, 5);
+  sizes.block = 4096U << below(random, 3);
+  sizes.log_file = 4096U << below(random, 4);
+  sizes.checkpoint = 8192U << below(random, 6);
+  sizes.kept = below(random, 2) * sizes.checkpoint * 8;
+  sizes.cache = below(random, 30'000);
+  sizes.window = sizes.entry * (4 + below(random, 60));
+  return sizes;
+}
+
+std::map<std::string, std::string> files_of(FakeDisk& disk) {
+  std::map<std::string, std::string> files;
+  for (const std::string& name : replication::list_replicated(disk))
+    files[name] = must(replication::read_whole(disk, name));
+  return files;
+}
+
+}  // namespace
+
+World::World(std::uint64_t seed)
+    : random_(seed),
+      shared_{random_,
+              clock_,
+              network_,
+              draw_sizes(random_),
+              [this](Machine& machine, std::uint64_t term, auto disk) {
+                brokers_.add(machine, term, std::move(disk));
+              },
+              [this](Machine& machine) {
+                brokers_.end(machine);
+                checked_.erase(machine.name());
+              },
+              [this](Machine&) {
+                step();
+                brokers_.after_waiting();
+              }},
+      heals_at_(clock_.now_ms() + 5000 + some_ms(15'000)),
+      steps_a_fault_(40U << below(4)) {
+  settings_.name = "simulated";
+  const std::uint64_t count = chance(60) ? 3 : 5;
+  for (std::uint64_t i = 0; i < count; ++i)
+    settings_.nodes["n" + std::to_string(i)].host = "n" + std::to_string(i);
+  const auto founders = settings_.nodes;
+  add_machine("copy", founders.begin()->second.text());
+  for (const auto& [name, address] : founders) add_machine(name);
+  network_.delay_ms = chance(50) ? 0 : below(20);
+  network_.loss_percent = chance(50) ? 0 : static_cast<unsigned>(below(6));
+}
+
+Machine& World::add_machine(const std::string& name, const std::string& follows) {
+  config::ClusterSettings own = settings_;
+  own.node = name;
+  own.nodes[name].host = name;
+  return machines_.emplace_back(shared_, own, follows);
+}
+
+void World::run(Tally* tally) {
+  while (!healed_ || !brokers_.is_drained() || wiped_ != nullptr || clock_.now_ms() % 500 != 0 ||
+         !difference().empty())
+    step();
+  *tally = {tally->confirmed + brokers_.confirmed(), tally->takeovers + brokers_.takeovers(),
+            tally->faults + faults_, tally->changes_of_members + changes_of_members_};
+}
+
+void World::step() {
+  clock_.advance(kStepMs);
+  const MonotonicMs now = clock_.now_ms();
+  if (now >= heals_at_ && !healed_) heal();
+  // It is no Violation, which a broker that has been succeeded may throw without harm.
+  if (now > heals_at_ + kHealingMs)
+    throw std::logic_error("the cluster does not heal: " + difference());
+  if (now >= cuts_end_at_) network_.cuts.clear();
+  if (!healed_ && below(steps_a_fault_) == 0) inject_fault();
+  if (below(150) == 0) operate();
+  while (auto packet = network_.next_due()) {
+    for (Machine& machine : machines_) {
+      if (packet->to.starts_with(machine.name())) machine.receive(*packet);
+    }
+  }
+  for (Machine& machine : machines_) machine.work(/*ticks=*/now % cluster::Node::kTickMs == 0);
+  check_logs();
+  if (healed_ || chance(50)) brokers_.work(/*drains=*/healed_);
+}
+
+Machine& World::any_machine() {
+  return brokers_.leader() != nullptr && chance(40) ? *brokers_.leader()
+                                                    : machines_[below(machines_.size())];
+}
+
+void World::inject_fault() {
+  ++faults_;
+  Machine& machine = any_machine();
+  const MonotonicMs now = clock_.now_ms();
+  const std::uint64_t kind = below(24);
+  trace("%ld: fault %lu of %s", now, kind, machine.name().c_str());
+  if (kind < 3) {
+    machine.kill(some_ms(2000));
+  } else if (kind < 6) {
+    machine.cut_power(some_ms(2000));
+  } else if (kind < 9) {
+    machine.disk->crash_after(1 + below(40));
+  } else if (kind < 10) {
+    for (Machine& each : machines_) each.cut_power(some_ms(500));
+  } else if (kind < 15) {
+    cut_network(machine);
+  } else if (kind < 17) {
+    machine.frozen_until = now + some_ms(1500);
+  } else if (kind < 19) {
+    machine.disk_hangs_until = now + some_ms(4000);
+  } else if (kind < 21) {
+    machine.disk_speed = chance(50) ? 100 : 3 + static_cast<unsigned>(below(30));
+  } else if (kind < 22) {
+    machine.disk_may_fail = true;
+    machine.disk->fail({chance(50) ? FakeDisk::Operation::kWrite : FakeDisk::Operation::kSync,
+                        1 + below(20), EIO});
+  } else if (&machine != &machines_.front() && may_lose_data_) {
+    rot(machine);
+  }
+  if (&machine == &machines_.front()) check_copy_is_usable();
+}
+
+void World::cut_network(const Machine& machine) {
+  const bool all = chance(60);
+  const std::uint64_t ways = below(4);
+  for (const Machine& other : machines_) {
+    if (!all && chance(50)) continue;
+    if (ways != 0) network_.cuts.emplace(machine.address(), other.address());
+    if (ways != 1) network_.cuts.emplace(other.address(), machine.address());
+  }
+  cuts_end_at_ = clock_.now_ms() + some_ms(3000);
+}
+
+void World::rot(Machine& machine) {
+  const cluster::Member* member = members() == nullptr ? nullptr : members()->find(machine.name());
+  if (member == nullptr || machine.disk_may_fail) return;
+  may_lose_data_ = false;
+  // The copy would rightly wait for its source for ever.
+  if (chance(25) && &machine != &machines_[1]) {
+    trace("%s loses its disk", machine.name().c_str());
+    wiped_id_ = member->id;
+    wiped_ = &machine;
+    machine.kill(some_ms(1000));
+    machine.disk->crash_after(0);
+    for (const std::string& name : must(machine.disk->list())) must(machine.disk->remove(name));
+    return must(machine.disk->sync_directory());
+  }
+  machine.disk->crash_after(0);
+  // Bits do not rot within the second after they were written.
+  if (const auto note = replication::read_whole(*machine.disk, replication::kSyncedFile);
+      note && replication::unseal(*note))
+    machine.disk->put(replication::kSecuredFile, *note);
+  const std::vector<std::string> names = must(machine.disk->list());
+  const auto place = machine.disk->flip_bit(random_, chance(30) ? names[below(names.size())] : "");
+  if (!place) return;
+  trace("a bit flips in %s of %s at %lu", place->name.c_str(), machine.name().c_str(),
+        place->offset);
+  rotten_file_ = place->name;
+  machine.has_rotted = brokers_.expects_damage = true;
+}
+
+const cluster::Members* World::members() const {
+  const cluster::Node* node = brokers_.leader() == nullptr ? nullptr : brokers_.leader()->node();
+  return node == nullptr || node->consensus() == nullptr ? nullptr : &node->consensus()->members();
+}
+
+void World::operate() {
+  if (members() == nullptr) return;
+  std::optional<Command> command;
+  Machine& other = machines_[2 + below(machines_.size() - 2)];
+  if (wiped_ != nullptr) {
+    const cluster::Member* known = members()->find(wiped_->name());
+    if (known != nullptr && known->id != wiped_id_) {
+      wiped_ = nullptr;
+      return;
+    }
+    command = {known == nullptr ? Command::Type::kAdd : Command::Type::kRemove, wiped_->name(), "",
+               true};
+  } else if (healed_) {
+    return;
+  } else if (chance(15)) {
+    return brokers_.leader()->at_home(
+        [name = other.name()](cluster::Node& node) { node.hand_over(name, "asked"); });
+  } else if (members()->find(machines_.back().name()) == nullptr && chance(70)) {
+    command = {Command::Type::kAdd, machines_.back().name()};
+  } else if (members()->voters() > 3 && chance(50)) {
+    command = {Command::Type::kRemove, other.name(), "", true};
+  } else if (machines_.size() < kMachinesMax && chance(30)) {
+    add_machine("n" + std::to_string(machines_.size() - 1));
+  }
+  if (!command) return;
+  brokers_.leader()->at_home([command, voters = members()->voters()](cluster::Node& node) {
+    // The operator would not go below three by two commands in one moment.
+    if (node.consensus() == nullptr || node.consensus()->members().voters() != voters) return;
+    const std::string refusal = node.command(*command);
+    trace("command %d for %s: %s", static_cast<int>(command->type), command->name.c_str(),
+          refusal.c_str());
+  });
+}
+
+void World::heal() {
+  trace("%ld: healing", clock_.now_ms());
+  healed_ = true;
+  cuts_end_at_ = 0;
+  network_.loss_percent = 0;
+  for (Machine& machine : machines_) {
+    machine.frozen_until = machine.disk_hangs_until = 0;
+    machine.disk_speed = 100;
+    machine.disk->crash_after(0);
+    machine.disk->clear_faults();
+  }
+}
+
+void World::check_logs() {
+  for (Machine& machine : machines_) {
+    const cluster::Consensus* consensus =
+        machine.node() == nullptr ? nullptr : machine.node()->consensus();
+    if (consensus == nullptr) continue;
+    const std::uint64_t term = consensus->state().term;
+    if (consensus->leads() &&
+        leaders_.try_emplace(term, machine.name()).first->second != machine.name())
+      throw std::logic_error("two leaders in term " + std::to_string(term));
+    const replication::EntryLog& log = machine.node()->replica().log();
+    std::uint64_t& checked = checked_[machine.name()];
+    for (checked = std::max(checked, log.base().index); checked < consensus->state().commit;) {
+      const replication::LoggedEntry& logged = log.at(++checked);
+      const std::pair own(logged.entry.place.term, logged.size);
+      const auto [first, is_new] = committed_.try_emplace(checked, own);
+      if (first->second != own)
+        throw std::logic_error(machine.name() + " has committed another entry " +
+                               std::to_string(checked));
+      changes_of_members_ +=
+          is_new && logged.entry.type == replication::Entry::Type::kMembers ? 1 : 0;
+    }
+  }
+}
+
+// As if the power failed now, and somebody took over with the copy.
+void World::check_copy_is_usable() {
+  Machine& copy = machines_.front();
+  if (!rotten_file_.empty()) return;
+  copy.cut_power(0);
+  FakeDisk clone;
+  for (const std::string& name : must(copy.disk->list()))
+    clone.put(name, must(replication::read_whole(*copy.disk, name)));
+  try {
+    replication::apply_whole_log(clone);
+  } catch (const replication::ReplicaError& error) {
+    if (copy_was_usable_) throw std::logic_error(std::string("the copy ") + error.what());
+    return;
+  }
+  copy_was_usable_ = true;
+  if (inspect(clone).damage_reported) throw std::logic_error("the copy is damaged");
+}
+
+std::string World::difference() {
+  if (members() == nullptr) return "there is no leader";
+  if (members()->voters() < members()->all.size()) return "a learner does not get to vote";
+  auto wanted = files_of(*brokers_.leader()->disk);
+  // Rot that nobody has come across stays.
+  wanted.erase(rotten_file_);
+  for (Machine& machine : machines_) {
+    if (&machine != &machines_.front() && members()->find(machine.name()) == nullptr) continue;
+    auto files = files_of(*machine.disk);
+    files.erase(rotten_file_);
+    const auto [own, leaders] =
+        std::mismatch(files.begin(), files.end(), wanted.begin(), wanted.end());
+    if (own != files.end())
+      return machine.name() + " has another " + own->first + " than the leader";
+    if (leaders != wanted.end()) return machine.name() + " lacks " + leaders->first;
+  }
+  return "";
+}
+
+}  // namespace leveret::sim

@@ -1,0 +1,72 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "tests/sim/cluster/brokers.h"
+
+namespace leveret::sim {
+
+// One simulation: three or five nodes and a warm copy suffer faults and an operator for some
+// seconds, and then heal. The same seed does the same.
+class World {
+ public:
+  struct Tally {
+    std::uint64_t confirmed = 0, takeovers = 0, faults = 0, changes_of_members = 0;
+  };
+
+  explicit World(std::uint64_t seed);
+  // Throws Violation.
+  void run(Tally* tally);
+
+ private:
+  Machine& add_machine(const std::string& name, const std::string& follows = "");
+  void step();
+  void inject_fault();
+  void cut_network(const Machine& machine);
+  void rot(Machine& machine);
+  void operate();
+  void heal();
+  void check_logs();
+  void check_copy_is_usable();
+  // Empty: all members and the copy have the leader's files.
+  std::string difference();
+
+  Machine& any_machine();
+  const cluster::Members* members() const;
+  bool chance(unsigned percent) { return queue::store::chance(random_, percent); }
+  std::uint64_t below(std::uint64_t n) { return queue::store::below(random_, n); }
+  MonotonicMs some_ms(std::uint64_t most) { return static_cast<MonotonicMs>(below(most)); }
+
+  Random random_;
+  SimClock clock_;
+  Network network_{random_, clock_};
+  Machine::Shared shared_;
+  config::ClusterSettings settings_;
+  std::deque<Machine> machines_;  // the copy is the first
+  Brokers brokers_{random_};
+
+  MonotonicMs heals_at_;
+  bool healed_ = false;
+  std::uint64_t steps_a_fault_;
+  MonotonicMs cuts_end_at_ = 0;
+  // At most one disk rots or is lost.
+  bool may_lose_data_ = true;
+  std::string rotten_file_;
+  Machine* wiped_ = nullptr;
+  std::uint64_t wiped_id_ = 0;
+  bool copy_was_usable_ = false;
+  std::uint64_t faults_ = 0;
+
+  std::map<std::uint64_t, std::pair<std::uint64_t, std::uint64_t>>
+      committed_;                                 // term and size, by index
+  std::map<std::uint64_t, std::string> leaders_;  // by term
+  std::map<std::string, std::uint64_t> checked_;  // up to that index, by node
+  std::uint64_t changes_of_members_ = 0;
+};
+
+}  // namespace leveret::sim
