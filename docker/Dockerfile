@@ -5,14 +5,14 @@ SHELL ["/bin/bash", "-euo", "pipefail", "-c"]
 WORKDIR /src
 # Only the list of packages at first, so that a change of the sources does not install them again.
 COPY server/packages.sh server/
-RUN . server/packages.sh && install_missing "${build_packages[@]}"
+RUN . server/packages.sh && install_missing "${build_packages[@]}" && install_cluster_packages
 COPY CMakeLists.txt CMakePresets.json LICENSE ./
 COPY protocol protocol
 COPY config config
 COPY exchange exchange
 COPY queue queue
 COPY server server
-RUN cmake --preset release -DLEVERET_TESTS=OFF && \
+RUN cmake --preset release -DLEVERET_TESTS=OFF -DLEVERET_CLUSTER=ON && \
     cmake --build build/release --target leveret leveretctl --parallel "$(nproc)" && \
     strip --strip-unneeded build/release/server/leveret{,ctl}
 
@@ -31,6 +31,7 @@ RUN apt-get update -qq && \
       /var/log/rabbitmq
 COPY docker/entrypoint.sh /usr/local/bin/leveret-entrypoint
 COPY --from=build /src/build/release/server/leveret /src/build/release/server/leveretctl /usr/local/bin/
+COPY --from=build /src/build/release/server/engine-licences.txt /usr/share/doc/leveret/
 # A library that is missing from the list above shows here, and not when the container starts.
 RUN chmod 0755 /usr/local/bin/leveret-entrypoint && leveret --version && \
     for name in rabbitmqctl rabbitmq-diagnostics rabbitmq-plugins rabbitmqadmin; do \
@@ -39,7 +40,7 @@ RUN chmod 0755 /usr/local/bin/leveret-entrypoint && leveret --version && \
 # There is no USER: the entry point makes the data the broker's own, and then drops to user 999.
 WORKDIR /var/lib/leveret
 VOLUME /var/lib/leveret
-EXPOSE 5671 5672 15671 15672 15691 15692
+EXPOSE 5671 5672 5680 15671 15672 15691 15692
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=6s --start-period=30s --retries=3 \
   CMD ["leveret-entrypoint", "ping"]

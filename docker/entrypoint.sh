@@ -3,11 +3,12 @@
 # serves AMQP. Some other program, such as a shell, runs as it is.
 set -eu
 case ${1:-} in
-  '' | -* | ping) ;;
+  '' | -* | ping | cluster) ;;
   leveret | rabbitmq-server) shift ;;
   *) exec "$@" ;;
 esac
 [ "${1:-}" != ping ] || exec leveret --container "$@"
+[ "${1:-}" != cluster ] || [ "${2:-}" = recover ] || exec leveret "$@"
 [ "${1:-}" != -detached ] || { shift && exec setsid --fork "$0" "$@"; }
 
 if [ "$(id -u)" = 0 ] && ! setpriv --reuid leveret --regid leveret --keep-groups true; then

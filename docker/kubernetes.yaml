@@ -16,7 +16,7 @@ kind: StatefulSet
 metadata: {name: leveret}
 spec:
   serviceName: leveret
-  # Two would be two brokers that know nothing of each other.
+  # Two would be two brokers that know nothing of each other; see cluster/kubernetes.yaml.
   replicas: 1
   selector:
     matchLabels: {app: leveret}
