@@ -173,7 +173,7 @@ def test_a_page_that_rots_under_the_leader_is_read_from_another_node(unstarted):
     await_same_files(*cluster.nodes)
     # Only a saved state makes the journal's copy unneeded, and a takeover saves one.
     leader.run("cluster", "handover", follower.name)
-    cluster.settle()
+    await_same_files(*cluster.settle().nodes)
     for segment in follower.data.glob("segment-*"):
         follower.flip_bit(segment.name)
     with pytest.raises(BROKEN):
