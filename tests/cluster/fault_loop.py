@@ -26,7 +26,7 @@ from bulk import BulkConnection
 from definitions import Definitions
 from disks import LoopDisk, NotPossible, run
 from drain import drain_all
-from hosts import make_hosts
+from hosts import keep_mounts_private, make_hosts
 from ledger import KINDS, Ledger
 from load import Load
 
@@ -168,9 +168,10 @@ def fault_rounds(options, directory, hosts, disks):
         for number in range(1, options.faults + 1):
             order = order or rng.sample(options.only, len(options.only))
             fault, last = order.pop(), number % FRESH_EVERY == 0 or number == options.faults
+            fresh = life is None
+            life = life or Life(options, directory, hosts, disks, rng)
             try:
-                if life is None:
-                    life = Life(options, directory, hosts, disks, rng)
+                if fresh:
                     life.start()
                 hits_leader, seconds = life.round(number, fault)
                 times[fault, hits_leader].append(seconds)
@@ -224,10 +225,15 @@ def main():
     print(f"seed {options.seed}", flush=True)
     directory, disks, bad = Path(tempfile.mkdtemp(prefix="leveret-cluster.")), [], 0
     try:
+        keep_mounts_private()
         hosts = make_hosts(3)
         for name in "abc":
             disks.append(LoopDisk(directory / name, size=1 << 30))
-        bad = fault_rounds(options, directory, hosts, disks)
+        try:
+            bad = 1     # An exception keeps the logs too.
+            bad = fault_rounds(options, directory, hosts, disks)
+        except NotPossible as reason:
+            print(f"broken off: {reason}")
     except NotPossible as reason:
         print(f"not possible here: {reason}")
     finally:

@@ -5,7 +5,7 @@ import subprocess
 
 from disks import NotPossible, need, run
 
-CLONE_NEWNET = 0x40000000
+CLONE_NEWNET, CLONE_NEWNS = 0x40000000, 0x20000
 LIBC = ctypes.CDLL(None, use_errno=True)
 
 
@@ -34,6 +34,14 @@ class Host:
 
     def heal(self):
         self._filter("flush ruleset\n")
+
+
+def keep_mounts_private():
+    """A container that starts meanwhile would copy them, and so keep a file system whose power was cut from ending."""
+    need("mount")
+    if LIBC.unshare(CLONE_NEWNS) != 0:
+        raise NotPossible(f"no mount namespace: {os.strerror(ctypes.get_errno())}")
+    run("mount", "--make-rprivate", "/")
 
 
 def make_hosts(count):
