@@ -75,6 +75,10 @@ void Consensus::probe(std::uint64_t id) {
   if (leads() && id != ballot_.id) engine_->probe(id);
 }
 
+void Consensus::offer_log(std::uint64_t id) {
+  if (leads()) engine_->offer_log(id);
+}
+
 void Consensus::take_ready(const std::vector<Entry>& offered) {
   for (state_ = engine_->state(); const auto ready = engine_->ready(); state_ = engine_->state()) {
     append(*ready, offered);

@@ -34,6 +34,7 @@ class Consensus {
   void propose(replication::Entry entry);
   void transfer(std::uint64_t to);
   void probe(std::uint64_t id);
+  void offer_log(std::uint64_t id);
 
   const Engine::State& state() const { return state_; }
   bool leads() const { return state_.leader == ballot_.id; }

@@ -63,6 +63,8 @@ class Engine {
   virtual void transfer(std::uint64_t to) = 0;
   // That node may have other entries than the leader thinks.
   virtual void probe(std::uint64_t id) = 0;
+  // If that node seems to need trimmed entries, it is sent those that follow them.
+  virtual void offer_log(std::uint64_t id) = 0;
   // On the leader: up to where that node has the log durably.
   virtual std::uint64_t matched(std::uint64_t id) const = 0;
   virtual State state() const = 0;

@@ -118,6 +118,8 @@ void Node::take_beacon(const std::string& route, Beacon heard) {
         "the configuration of the leader, {}, is in force, and differs from this node's in: {}",
         other.name, fmt::join(differing_keys(digests_, heard.digests), ", ")));
   }
+  // It may have all that was trimmed here, and only its answer was lost.
+  if (consensus_ && !heard.fetches_files) consensus_->offer_log(other.id);
   if (peers_.note(route, std::move(heard)) && consensus_) consensus_->probe(other.id);
 }
 

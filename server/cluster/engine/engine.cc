@@ -43,6 +43,7 @@ bool lr_applied(Node*, std::uint64_t);
 bool lr_change(Node*, const Member*, bool);
 bool lr_transfer(Node*, std::uint64_t);
 bool lr_probe(Node*, std::uint64_t);
+bool lr_offer_log(Node*, std::uint64_t);
 std::uint64_t lr_matched(const Node*, std::uint64_t);
 void lr_state(const Node*, Engine::State*);
 }
@@ -118,6 +119,7 @@ class RaftEngine final : public Engine {
   }
   void transfer(std::uint64_t to) override { require_sound(lr_transfer(node_.get(), to)); }
   void probe(std::uint64_t id) override { require_sound(lr_probe(node_.get(), id)); }
+  void offer_log(std::uint64_t id) override { require_sound(lr_offer_log(node_.get(), id)); }
   std::uint64_t matched(std::uint64_t id) const override { return lr_matched(node_.get(), id); }
   State state() const override {
     State now;

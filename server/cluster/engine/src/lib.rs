@@ -418,6 +418,19 @@ pub extern "C" fn lr_probe(node: &mut Node, id: u64) -> bool {
     })
 }
 
+/// Where the engine waits for a snapshot, it tries the first entry of the log.
+#[no_mangle]
+pub extern "C" fn lr_offer_log(node: &mut Node, id: u64) -> bool {
+    guarded(node, |raw| {
+        let first = raw.raft.raft_log.first_index();
+        if let Some(progress) = raw.raft.mut_prs().get_mut(id).filter(|it| it.next_idx < first) {
+            progress.become_probe();
+            progress.next_idx = first;
+        }
+        Ok(())
+    })
+}
+
 #[no_mangle]
 pub extern "C" fn lr_matched(node: &Node, id: u64) -> u64 {
     node.raw.raft.prs().get(id).map_or(0, |progress| progress.matched)
