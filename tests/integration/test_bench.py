@@ -1,5 +1,6 @@
 """leveret-bench: each mode runs, says what it should, and leaves nothing behind."""
 import json
+import os
 import subprocess
 
 import pytest
@@ -62,22 +63,31 @@ def test_a_mode_measures_and_leaves_nothing_behind(broker, observer, name, optio
     assert not left
 
 
+@pytest.fixture
+def one_core():
+    """Processes that the test starts share one core."""
+    cores = os.sched_getaffinity(0)
+    os.sched_setaffinity(0, {max(cores)})
+    yield
+    os.sched_setaffinity(0, cores)
+
+
 @pytest.mark.memory
+@pytest.mark.usefixtures("one_core")
 def test_a_publisher_at_full_speed_leaves_its_consumer_no_backlog(start_daemon, broker, name):
-    """Without confirms nothing but the broker slows it; what the consumer has not acknowledged is all there may be."""
+    """Without confirms nothing but the broker slows it; what the consumer has not acknowledged is all there may be.
+
+    On a core of its own the consumer would be only as fast as that core wakes, which a virtual machine may put off for
+    milliseconds. On one core, what holds up the consumer holds up the broker as well.
+    """
     options = "throughput --size 16 --ack each --prefetch 1000 --seconds 2"
-
-    def memory_mib():
-        daemon = start_daemon()
-        done = subprocess.run([*command(broker, name("bench"), options), "--port", str(daemon.address[1]),
-                               "--pid", str(daemon.process.pid)],
-                              capture_output=True, text=True, timeout=60, stdin=subprocess.DEVNULL)
-        assert done.returncode == 0, done.stdout + done.stderr
-        return json.loads(done.stdout)["broker_rss_max_mib"]
-
-    # A backlog goes to the disk only above 128 MiB, and takes about 300 MiB with what is on its way there. On a busy
-    # machine the consumer may not get a core for a while, so the best of a few runs counts.
-    assert any(memory_mib() < 150 for _ in range(5))
+    daemon = start_daemon()
+    done = subprocess.run([*command(broker, name("bench"), options), "--port", str(daemon.address[1]),
+                           "--pid", str(daemon.process.pid)],
+                          capture_output=True, text=True, timeout=60, stdin=subprocess.DEVNULL)
+    assert done.returncode == 0, done.stdout + done.stderr
+    # The broker takes about 20 MiB. A backlog goes to the disk only above 128 MiB.
+    assert json.loads(done.stdout)["broker_rss_max_mib"] < 150
 
 
 @pytest.mark.slow
