@@ -3,6 +3,8 @@
 #include <cstddef>
 #include <utility>
 
+#include "server/process/log_area.h"
+
 namespace leveret::server {
 namespace {
 
@@ -61,11 +63,18 @@ void Relay::watch(ConnectionId id) {
 
 void Relay::look_at_watched() {
   looks_ = false;
+  std::size_t cut_off = 0;
+  std::size_t unserved = 0;
   for (const ConnectionId id : std::exchange(watched_, {})) {
     const auto at = pairs_.find(id);
     if (at == pairs_.end() || at->second.until == kNoDeadline) continue;
     Pair& pair = at->second;
     if (loop_.now() >= pair.until) {
+      if (pair.phase == Pair::Phase::kSplicing) {
+        ++cut_off;
+      } else if (pair.phase != Pair::Phase::kGreeting) {
+        ++unserved;
+      }
       pairs_.erase(at);
       continue;
     }
@@ -74,6 +83,11 @@ void Relay::look_at_watched() {
       dial(id, pair);
     watch(id);
   }
+  // Such a client gets no reason, and no leader knows of it.
+  auto& log = log_of(LogArea::kCluster);
+  if (cut_off > 0) log.warn("connections closed because their leader is not heard: {}", cut_off);
+  if (unserved > 0)
+    log.warn("connections closed after {} s without a leader: {}", kHoldMs / 1000, unserved);
 }
 
 // Both sockets of a pair have its id, and an event of either lets all move that can.

@@ -110,6 +110,19 @@ def test_a_client_that_comes_while_there_is_no_leader_is_held_until_there_is(clu
     connect(follower.address).channel().queue("q")
 
 
+def test_a_follower_without_a_leader_says_why_it_closes_its_clients(cluster):
+    leader, (follower, third) = cluster.leader(), cluster.followers()
+    connection = connect(follower.address)
+    leader.freeze()
+    third.freeze()
+    with pytest.raises(BROKEN):
+        connection.wait(0, "connection.close", timeout=60)
+    follower.wait_log("connections closed because their leader is not heard: 1")
+    with pytest.raises(BROKEN):
+        connect(follower.address)
+    follower.wait_log("connections closed after 5 s without a leader: 1")
+
+
 def test_the_leader_sees_a_followers_client_with_its_address_and_certificate(unstarted, tmp_path):
     subprocess.run([Path(__file__).parents[2] / "server/tools/test-certificates.sh", tmp_path], check=True,
                    capture_output=True)
