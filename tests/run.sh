@@ -91,7 +91,7 @@ stage() {
 # The first errors that a log names, without the tests that passed, and its end.
 what_failed() {
   grep -vE ': ok$|  Passed  |^ +Start ' "$1" >"$work/shortened"
-  grep -E -A 4 'ERROR: |WARNING: ThreadSanitizer|runtime error:|: Failure$|^E  |^ *error: |\*\*\*(Failed|Exception|Timeout)' \
+  grep -E -A 4 'ERROR: |WARNING: ThreadSanitizer|runtime error:|: Failure$|VIOLATED|^E  |^ *error: |\*\*\*(Failed|Exception|Timeout)' \
     "$work/shortened" | head -n 40
   tail -n 15 "$work/shortened"
 }

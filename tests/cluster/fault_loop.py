@@ -63,7 +63,7 @@ class Life:
             disk.settle()
             node.data = disk.data
             node.log.write_text("")
-        self.ledger = Ledger(topology.queues())
+        self.ledger = Ledger(topology.queues(), drops_clients=True)
         self.definitions = Definitions(self.ledger.violations)
 
     def start(self):

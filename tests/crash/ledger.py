@@ -64,7 +64,7 @@ class Queue:
 
     `dead`: the queue its dead letters go to. `expires`: they may go there without a reject. `drops`: a confirmed
     message may be missing. `priorities`: priority is the message's number modulo this. `unordered`: they come in
-    another order than they were published.
+    another order than they were published. `shared`: it has several consumers at a time.
     """
     name: str
     dead: str | None = None
@@ -72,6 +72,7 @@ class Queue:
     drops: bool = False
     priorities: int = 0
     unordered: bool = False
+    shared: bool = False
     sources: list = field(default_factory=list)     # queues whose dead letters come here
     flags: dict = field(default_factory=dict)       # of copies, by key
     confirmed: set = field(default_factory=set)     # keys to look for
@@ -82,7 +83,9 @@ class Queue:
 
 
 class Ledger:
-    def __init__(self, queues):
+    def __init__(self, queues, drops_clients=False):
+        """`drops_clients`: any connection may end while others go on, as when a follower misses its leader."""
+        self.drops_clients = drops_clients
         self.queues = {queue.name: queue for queue in queues}
         for queue in queues:
             if queue.dead:
@@ -147,8 +150,11 @@ class Ledger:
             add("ghost", f"{text}: {self._why_ghost(key)}")
             return key
         flags = queue.flags.get(key, 0)
-        if self.ending and not drain:
-            queue.flags[key] = flags & ~(ACKED | GONE) | DELIVERED | REQUEUED | HELD
+        passed_on = self.drops_clients and queue.shared and flags & (HELD | GONE) and not flags & SETTLED
+        if (self.ending or passed_on) and not drain:
+            # The consumer that went may read the first delivery after the next one has acknowledged the second.
+            undone = ACKED | GONE if redelivered else 0
+            queue.flags[key] = flags & ~undone | DELIVERED | REQUEUED | HELD
             return key
         again = flags & (HELD | GONE | FOUND | SETTLED)
         if flags & SETTLED and not flags & FOUND:

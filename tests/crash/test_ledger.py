@@ -285,3 +285,32 @@ def test_a_backlog_that_was_left_is_looked_for_in_the_next_drain(ledger, publish
     ledger.requeueing("q", keys[1:2])
     drain(ledger, {"q": keys[1:2]}, redelivered=keys)
     found(ledger, lost=1)
+
+
+@pytest.mark.parametrize(("drops", "shared", "duplicated"), [(True, True, 0), (True, False, 2), (False, True, 2)])
+def test_what_is_held_passes_to_another_consumer_only_if_clients_drop(ledger, publish, drops, shared, duplicated):
+    ledger.drops_clients, ledger.queues["q"].shared = drops, shared
+    keys = publish(2)
+    deliver(ledger, "q", keys)
+    ledger.acking("q", keys[:1])
+    deliver(ledger, "q", keys, redelivered=True)
+    assert ledger.violations.counts["duplicated"] == duplicated
+
+
+def test_a_settled_message_must_not_return_to_a_shared_queue_either(ledger, publish):
+    ledger.drops_clients = ledger.queues["q"].shared = True
+    keys = publish(1)
+    consume(ledger, "q", keys)
+    ledger.crashed(1.0)
+    deliver(ledger, "q", keys, redelivered=True)
+    found(ledger, resurrected=1)
+
+
+def test_a_first_delivery_that_a_dropped_consumer_reads_late_undoes_no_acknowledgement(ledger, publish):
+    keys = publish(1)
+    ledger.ending = True
+    deliver(ledger, "q", keys, redelivered=True)
+    ledger.acking("q", keys)
+    deliver(ledger, "q", keys)
+    drain(ledger, {})
+    found(ledger)

@@ -11,7 +11,7 @@ WAITING = "amq.delayed-" + DELAYING
 def queues():
     return [
         Queue("plain.0"), Queue("plain.1"), *(Queue(name) for name in FAN),
-        Queue("requeue"), Queue("get"), Queue("tx.in"), Queue("tx.out"),
+        Queue("requeue", shared=True), Queue("get"), Queue("tx.in"), Queue("tx.out"),
         Queue("dead"), Queue("rejecting", dead="dead"),
         Queue("expired"), Queue("expiring", dead="expired", expires=True),
         Queue("delayed", unordered=True),
