@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(leveret VERSION 0.1.0 LANGUAGES CXX)
+project(leveret VERSION 0.2.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -10,15 +10,14 @@ option(LEVERET_TESTS "Build unit tests and micro benchmarks" ON)
 option(LEVERET_FUZZ "Build libFuzzer harnesses (Clang only)" OFF)
 option(LEVERET_CLUSTER "Build with the consensus engine, which needs cargo and protoc" OFF)
 option(LEVERET_UNITY "Compile the sources of a library in batches, which parse headers once" ON)
+option(LEVERET_PRECOMPILE "Precompile the headers that most sources include" ON)
+option(LEVERET_STRICT "Turn on compiler warnings and treat them as errors" OFF)
 set(LEVERET_SANITIZE "" CACHE STRING "Sanitizers to build with, e.g. address,undefined or thread")
 
-find_program(CCACHE ccache)
-if(CCACHE)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
-endif()
+include(server/toolchain/compiler.cmake)
 
 find_package(Threads REQUIRED)
-find_package(Boost 1.81 REQUIRED)
+find_package(Boost 1.81 CONFIG REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(yaml-cpp REQUIRED)
 find_package(simdjson REQUIRED)
@@ -29,10 +28,14 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8)
 
 add_library(leveret_flags INTERFACE)
-target_compile_options(leveret_flags INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor
-                                               -Werror)
+# Looking for warnings takes GCC a third of its parsing time, so only strict builds do it.
+if(LEVERET_STRICT)
+  target_compile_options(leveret_flags INTERFACE -Wall -Wextra -Wpedantic -Wnon-virtual-dtor -Werror
+                         $<IF:$<CXX_COMPILER_ID:Clang>,-Wthread-safety,-Wshadow>)
+endif()
 if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
-  target_compile_options(leveret_flags INTERFACE -Wthread-safety)
+  # Clang 19 reports a deprecated function inside std::stable_sort of GCC 12's library.
+  target_compile_options(leveret_flags INTERFACE -Wno-deprecated-declarations)
 endif()
 if(LEVERET_SANITIZE)
   target_compile_options(leveret_flags INTERFACE -fsanitize=${LEVERET_SANITIZE}
@@ -55,7 +58,9 @@ target_compile_options(leveret_flags INTERFACE -ffile-prefix-map=${CMAKE_SOURCE_
 target_include_directories(leveret_flags INTERFACE ${CMAKE_SOURCE_DIR})
 target_compile_definitions(leveret_flags INTERFACE LEVERET_VERSION="${PROJECT_VERSION}"
                                                    BOOST_ASIO_NO_DEPRECATED
-                                                   BOOST_ERROR_CODE_HEADER_ONLY)
+                                                   BOOST_ERROR_CODE_HEADER_ONLY
+                                                   $<$<CONFIG:Debug>:LEVERET_CHECK_LOOPS>)
+include(server/toolchain/build_time.cmake)
 
 # leveret_library(NAME FOLDER...): the static library leveret_NAME, of all sources in these folders.
 function(leveret_library name)
@@ -65,7 +70,8 @@ function(leveret_library name)
   add_library(leveret_${name} STATIC ${sources})
   target_link_libraries(leveret_${name} PUBLIC leveret_flags)
   set_target_properties(leveret_${name} PROPERTIES UNITY_BUILD ${LEVERET_UNITY}
-                                                   UNITY_BUILD_BATCH_SIZE 16)
+                                                   UNITY_BUILD_BATCH_SIZE 24)
+  tune_build_time(leveret_${name})
   # In a batch GCC takes the sources for headers.
   target_compile_options(leveret_${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 endfunction()

@@ -26,6 +26,7 @@
 #include "server/process/service_notice.h"
 #include "server/process/signals.h"
 #include "server/process/standard_files.h"
+#include "server/toolchain/commit.h"
 
 namespace {
 
@@ -184,13 +185,22 @@ int check_store(const Options& options) {
       {directory, options.action == Options::Action::kRepair, options.json});
 }
 
+// One line, in which scripts find the version as the second word.
+void print_version() {
+  const std::string_view commit = leveret::server::build_commit();
+  fmt::print(
+      "leveret " LEVERET_VERSION " ({}{})\n",
+      commit.empty() ? "" : fmt::format("commit {}, ", commit),
+      leveret::cluster::why_no_engine() == nullptr ? "with clustering" : "without clustering");
+}
+
 int run(const Options& options) {
   switch (options.action) {
     case Options::Action::kHelp:
       std::fputs(leveret::server::help_text(), stdout);
       return 0;
     case Options::Action::kVersion:
-      std::puts("leveret " LEVERET_VERSION);
+      print_version();
       return 0;
     case Options::Action::kCheckConfig:
       return check_config(options);

@@ -32,7 +32,7 @@ def read_sources():
 
 def read_rooms(cmake):
     """The rooms of server/ in their order, each with those that it may use."""
-    return {"tools": [], **{name: used.split() for name, used in re.findall(r"^room\((\w+)(.*)\)", cmake, re.M)}}
+    return {"tools": [], "toolchain": [], **{name: used.split() for name, used in re.findall(r"^room\((\w+)(.*)\)", cmake, re.M)}}
 
 
 def room_of(name):
