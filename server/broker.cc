@@ -218,6 +218,8 @@ int Broker::run() {
   history_->stop();
   database_->stop();
   store_->stop();
+  // Only now, because the threads that have just ended log as well.
+  if (shut_down_in_order_) spdlog::info("shutdown complete");
   return exit_code_.load(std::memory_order_acquire);
 }
 
@@ -340,7 +342,7 @@ void Broker::wait_for_shovels(int polls_left) {
 
 void Broker::wait_for_connections(int polls_left) {
   if (control().connections.count() == 0 || polls_left == 0) {
-    spdlog::info("shutdown complete");
+    shut_down_in_order_ = true;
     control_loop().stop();
     return;
   }

@@ -107,6 +107,7 @@ class Broker {
   Credentials credentials_;
   std::atomic<int> exit_code_{0};
   bool hands_over_ = false;
+  bool shut_down_in_order_ = false;  // and not cut short by a second signal
   // The loops are destroyed last, because the threads of the others post to them.
   Loops loops_;
   std::unique_ptr<RunningStore> store_;
