@@ -2,6 +2,7 @@
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 
@@ -13,13 +14,13 @@ NOBODY = 65534
 PROGRESS = re.compile(r"[a-z ]+: \d+ % of \d+ MiB")
 
 
-def tool(data, *options, **settings):
+def tool(data, *options, program=None, **settings):
     """Runs the daemon as a tool: exit code, standard output, standard error.
 
     Without lines of progress: they come after a second, so how many there are is a matter of the machine.
     """
-    done = subprocess.run([str(binary()), "--data-dir", str(data), *options], capture_output=True, text=True,
-                          timeout=60, stdin=subprocess.DEVNULL, **settings)
+    done = subprocess.run([str(program or binary()), "--data-dir", str(data), *options], capture_output=True,
+                          text=True, timeout=60, stdin=subprocess.DEVNULL, **settings)
     said = "".join(line for line in done.stderr.splitlines(True) if not PROGRESS.fullmatch(line.strip()))
     return done.returncode, done.stdout, said
 
@@ -138,8 +139,11 @@ def test_a_file_is_no_data_directory(tmp_path):
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="takes another user")
-def test_data_that_can_only_be_read_is_checked_but_not_repaired(filled):
-    as_user = {"user": NOBODY, "group": NOBODY, "extra_groups": []}
+def test_data_that_can_only_be_read_is_checked_but_not_repaired(filled, tmp_path):
+    # A copy, because other users may be unable to reach the checkout.
+    program = shutil.copy(binary(), tmp_path)
+    os.chmod(program, 0o755)
+    as_user = {"user": NOBODY, "group": NOBODY, "extra_groups": [], "program": program}
     for parent in filled.data.parents:
         if parent != parent.parent and parent.stat().st_uid == os.geteuid():
             parent.chmod(parent.stat().st_mode | 0o011)
