@@ -2,6 +2,13 @@
 # directories of a checkout share its result.
 find_program(CARGO cargo REQUIRED)
 find_program(PROTOC protoc REQUIRED)
+file(STRINGS ${CMAKE_CURRENT_LIST_DIR}/Cargo.toml wanted REGEX "^rust-version")
+execute_process(COMMAND ${CARGO} --version OUTPUT_VARIABLE found)
+string(REGEX MATCH "[0-9.]+" wanted "${wanted}")
+string(REGEX MATCH "[0-9.]+" found "${found}")
+if(NOT found VERSION_GREATER_EQUAL wanted)
+  message(FATAL_ERROR "Clustering needs Rust ${wanted} or later, but ${CARGO} is version ${found}.")
+endif()
 set(LEVERET_CARGO_DIR ${PROJECT_SOURCE_DIR}/build/cargo CACHE PATH "Where cargo builds")
 set(engine ${CMAKE_CURRENT_LIST_DIR})
 set(archive ${CMAKE_CURRENT_BINARY_DIR}/libleveret_raft.a)
