@@ -6,11 +6,12 @@ set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
-option(LEVERET_TESTS "Build unit tests and micro benchmarks" ON)
+option(LEVERET_TESTS "Build the unit tests" ON)
+option(LEVERET_BENCHMARKS "Build the micro benchmarks with the tests" ON)
 option(LEVERET_FUZZ "Build libFuzzer harnesses (Clang only)" OFF)
 option(LEVERET_CLUSTER "Build with the consensus engine, which needs cargo and protoc" OFF)
-option(LEVERET_UNITY "Compile the sources of a library in batches, which parse headers once" ON)
-option(LEVERET_PRECOMPILE "Precompile the headers that most sources include" ON)
+set(LEVERET_BATCHES library CACHE STRING "Sources that are compiled together: none, library or few")
+set_property(CACHE LEVERET_BATCHES PROPERTY STRINGS none library few)
 option(LEVERET_STRICT "Turn on compiler warnings and treat them as errors" OFF)
 set(LEVERET_SANITIZE "" CACHE STRING "Sanitizers to build with, e.g. address,undefined or thread")
 
@@ -60,20 +61,41 @@ target_compile_definitions(leveret_flags INTERFACE LEVERET_VERSION="${PROJECT_VE
                                                    BOOST_ASIO_NO_DEPRECATED
                                                    BOOST_ERROR_CODE_HEADER_ONLY
                                                    $<$<CONFIG:Debug>:LEVERET_CHECK_LOOPS>)
-include(server/toolchain/build_time.cmake)
+# GCC collects its garbage from 128 MiB on, and each collection walks all headers again.
+target_compile_options(leveret_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=786432>)
+
+add_library(leveret_fmt STATIC server/toolchain/fmt_instance.cc)
+target_link_libraries(leveret_fmt PUBLIC leveret_flags spdlog::spdlog)
+
+set(empty_source ${CMAKE_BINARY_DIR}/empty.cc)
+file(CONFIGURE OUTPUT ${empty_source} CONTENT "")
+include(server/toolchain/precompiled.cmake)
+include(server/toolchain/few_batches.cmake)
+
+# compile_in_batches(TARGET SIZE): up to SIZE sources are compiled together, which parses headers once.
+function(compile_in_batches target size)
+  if(NOT LEVERET_BATCHES STREQUAL "none")
+    set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE ${size})
+    # In a batch GCC takes the sources for headers.
+    target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+  endif()
+endfunction()
 
 # leveret_library(NAME FOLDER...): the static library leveret_NAME, of all sources in these folders.
 function(leveret_library name)
   list(TRANSFORM ARGN APPEND /*.cc OUTPUT_VARIABLE patterns)
   file(GLOB sources CONFIGURE_DEPENDS ${patterns})
-  list(FILTER sources EXCLUDE REGEX "/(main|boost_json|engine/[a-z]+)\\.cc$")
+  list(FILTER sources EXCLUDE REGEX "/(main|boost_json|json_body|control_message|engine/[a-z]+)\\.cc$")
+  if(LEVERET_BATCHES STREQUAL "few" AND NOT name STREQUAL "bench_parts")
+    add_to_few_batches(${sources})
+    add_library(leveret_${name} STATIC ${empty_source})
+    target_link_libraries(leveret_${name} PUBLIC leveret_all)
+    return()
+  endif()
   add_library(leveret_${name} STATIC ${sources})
   target_link_libraries(leveret_${name} PUBLIC leveret_flags)
-  set_target_properties(leveret_${name} PROPERTIES UNITY_BUILD ${LEVERET_UNITY}
-                                                   UNITY_BUILD_BATCH_SIZE 24)
-  tune_build_time(leveret_${name})
-  # In a batch GCC takes the sources for headers.
-  target_compile_options(leveret_${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+  compile_in_batches(leveret_${name} 24)
+  use_precompiled_headers(leveret_${name})
 endfunction()
 
 add_subdirectory(protocol)
@@ -82,6 +104,9 @@ add_subdirectory(exchange)
 add_subdirectory(queue)
 add_subdirectory(server)
 add_subdirectory(server/packaging)
+if(LEVERET_BATCHES STREQUAL "few")
+  compile_few_batches()
+endif()
 if(LEVERET_TESTS OR LEVERET_FUZZ)
   enable_testing()
   add_subdirectory(tests)

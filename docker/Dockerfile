@@ -5,14 +5,16 @@ SHELL ["/bin/bash", "-euo", "pipefail", "-c"]
 WORKDIR /src
 # Only the list of packages at first, so that a change of the sources does not install them again.
 COPY server/packages.sh server/
-RUN . server/packages.sh && install_missing "${build_packages[@]}" && install_cluster_packages
+RUN . server/packages.sh && install_build_packages && install_cluster_packages
 COPY CMakeLists.txt CMakePresets.json LICENSE ./
 COPY protocol protocol
 COPY config config
 COPY exchange exchange
 COPY queue queue
 COPY server server
-RUN cmake --preset release -DLEVERET_TESTS=OFF -DLEVERET_CLUSTER=ON && \
+# For --version: docker build --build-arg COMMIT=$(git rev-parse --short HEAD) ...
+ARG COMMIT=
+RUN cmake --preset release -DLEVERET_TESTS=OFF -DLEVERET_CLUSTER=ON -DLEVERET_COMMIT="$COMMIT" && \
     cmake --build build/release --target leveret leveretctl --parallel "$(nproc)" && \
     strip --strip-unneeded build/release/server/leveret{,ctl}
 

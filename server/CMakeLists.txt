@@ -1,6 +1,5 @@
 add_library(leveret_boost_json STATIC boost_json.cc)
 target_link_libraries(leveret_boost_json PUBLIC leveret_flags Boost::headers)
-optimise_less(leveret_boost_json)
 
 # room(NAME ROOM...): the library of one folder, and the rooms that it may use. tests/tidy.py holds
 # the includes to these lines, and a room names only those that stand above it here.
@@ -44,7 +43,7 @@ else()
   add_library(leveret_engine STATIC cluster/engine/absent.cc)
   target_link_libraries(leveret_engine PUBLIC leveret_replication)
 endif()
-tune_build_time(leveret_engine)
+use_precompiled_headers(leveret_engine)
 target_link_libraries(leveret_cluster PUBLIC leveret_engine)
 target_link_libraries(leveret_replication PRIVATE OpenSSL::Crypto SQLite::SQLite3)
 target_link_libraries(leveret_json PRIVATE leveret_boost_json)
@@ -60,14 +59,14 @@ target_link_libraries(leveret_server PUBLIC leveret_api leveret_metrics leveret_
 
 add_executable(leveret main.cc)
 target_link_libraries(leveret PRIVATE leveret_server leveret_ctl leveret_commit)
-tune_build_time(leveret)
+use_precompiled_headers(leveret)
 if(LEVERET_SANITIZE MATCHES "thread")
   target_sources(leveret PRIVATE ${PROJECT_SOURCE_DIR}/tests/thread_sanitizer.cc)
 endif()
 
 add_executable(leveretctl ctl/main.cc)
 target_link_libraries(leveretctl PRIVATE leveret_ctl)
-tune_build_time(leveretctl)
+use_precompiled_headers(leveretctl)
 
 leveret_library(bench_parts tools/bench)
 target_link_libraries(leveret_bench_parts PUBLIC leveret_protocol Threads::Threads)

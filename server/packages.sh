@@ -1,30 +1,135 @@
-# What a build needs from Debian 12, and how to get it. Sourced by the run scripts.
+# What a build needs, and how to get it. Sourced by the run scripts.
+#
+# A requirement is a package of apt, or alternatives such as 'new>=2.0|old'. The first alternative
+# that the system offers in the given version is installed.
 
 build_packages=(
-  g++ cmake ninja-build ccache pkg-config
-  libboost1.81-dev libspdlog-dev libyaml-cpp-dev libssl-dev libpcre2-dev
+  'g++>=4:12' 'cmake>=3.25' ninja-build ccache pkg-config
+  'libboost-dev>=1.81|libboost1.81-dev' libspdlog-dev libyaml-cpp-dev libssl-dev libpcre2-dev
   libsqlite3-dev libsimdjson-dev zlib1g-dev libjs-dygraphs
 )
+# The same as rust-version in server/cluster/engine/Cargo.toml.
+rust_version=1.85
 
-# For -DLEVERET_CLUSTER=ON. A cargo that is new enough may come from elsewhere.
-install_cluster_packages() {
-  install_missing protobuf-compiler ca-certificates || return 1
-  local version
-  version=$(cargo --version 2>/dev/null | cut -d' ' -f2) || true
-  dpkg --compare-versions "${version:-0}" ge 1.88 || install_missing rustc-web cargo-web
+# is_at_least VERSION WANTED
+is_at_least() { [ -n "$1" ] && printf '%s\n' "$2" "$1" | sort -C -V; }
+
+# version_of PROGRAM: the first version number in what --version prints; nothing if it is not there.
+version_of() { "$1" --version 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)+' | sed -n 1p || true; }
+
+# need_program PROGRAM VERSION
+need_program() {
+  local found
+  found=$(version_of "$1")
+  is_at_least "$found" "$2" && return 0
+  echo "Leveret needs $1 $2 or later, but found ${found:-none} in PATH. Install it and try again." >&2
+  return 1
 }
 
-# install_missing PACKAGE...: asks apt only when something is not there yet.
-install_missing() {
-  local missing=() package sudo=()
-  for package in "$@"; do
-    dpkg-query -W -f='${Status}\n' "$package" 2>/dev/null | grep -q '^install ok installed' ||
-      missing+=("$package")
+installed_version() {
+  dpkg-query -W -f='${db:Status-Status} ${Version}\n' "$1" 2>/dev/null | sed -n 's/^installed //p' | sed -n 1p || true
+}
+offered_version() { LC_ALL=C apt-cache policy "$1" 2>/dev/null | sed -n 's/^  Candidate: \([0-9]\)/\1/p' | sed -n 1p || true; }
+
+# choose_package REQUIREMENT VERSION_FUNCTION: prints the first alternative whose version is high enough.
+choose_package() {
+  local alternative version wanted
+  for alternative in ${1//|/ }; do
+    version=$("$2" "${alternative%%>=*}")
+    wanted=0
+    [[ $alternative != *'>='* ]] || wanted=${alternative##*>=}
+    if [ -n "$version" ] && dpkg --compare-versions "$version" ge "$wanted"; then
+      echo "${alternative%%>=*}"
+      return 0
+    fi
   done
-  [ ${#missing[@]} -eq 0 ] && return 0
-  [ "$(id -u)" -eq 0 ] || sudo=(sudo)
-  echo "installing: ${missing[*]}" >&2
-  "${sudo[@]}" apt-get -o DPkg::Lock::Timeout=300 update -qq >&2
-  "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=300 \
-    install -y -qq --no-install-recommends "${missing[@]}" >&2
+  return 1
+}
+
+# list_packages REASON REQUIREMENT...
+list_packages() {
+  {
+    echo "$1"
+    printf '  %s\n' "${@:2}" | sed 's/>=\([0-9]:\)\?/ >= /g; s/|/, or /g'
+    echo "Continuing in case they are installed already."
+  } >&2
+}
+
+# install_missing REQUIREMENT...: asks apt only when something is not there yet. What cannot be
+# installed is listed and is no error, because it may be there without a package.
+install_missing() {
+  local missing=() chosen=() unavailable=() requirement package sudo=()
+  if ! command -v apt-get >/dev/null; then
+    list_packages "This system has no apt. These Debian packages, or your system's equivalents, are needed:" "$@"
+    return 0
+  fi
+  for requirement in "$@"; do
+    choose_package "$requirement" installed_version >/dev/null || missing+=("$requirement")
+  done
+  [ ${#missing[@]} -gt 0 ] || return 0
+  if [ "$(id -u)" -ne 0 ]; then
+    sudo=(sudo)
+    if ! command -v sudo >/dev/null || ! sudo true; then
+      list_packages "These packages are missing, and installing them needs root or sudo:" "${missing[@]}"
+      return 0
+    fi
+  fi
+  # One broken source must not keep packages of the others away.
+  "${sudo[@]}" apt-get -o DPkg::Lock::Timeout=300 update -qq >&2 || true
+  for requirement in "${missing[@]}"; do
+    if package=$(choose_package "$requirement" offered_version); then
+      chosen+=("$package")
+    else
+      unavailable+=("$requirement")
+    fi
+  done
+  [ ${#unavailable[@]} -eq 0 ] || list_packages "These packages are needed, but apt does not offer them:" "${unavailable[@]}"
+  [ ${#chosen[@]} -gt 0 ] || return 0
+  echo "installing: ${chosen[*]}" >&2
+  "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=300 -o Dpkg::Use-Pty=0 \
+    install -y -qq --no-install-recommends "${chosen[@]}" >/dev/null
+}
+
+# CMake checks the compiler and the libraries, also before it compiles anything.
+install_build_packages() {
+  install_missing "${build_packages[@]}" && need_program cmake 3.25 && need_program ninja 1.10 &&
+    need_program pkg-config 0.29
+}
+
+# For -DLEVERET_CLUSTER=ON. A Rust that is new enough may come from elsewhere, such as rustup.
+install_cluster_packages() {
+  install_missing protobuf-compiler ca-certificates || return 1
+  if ! is_at_least "$(version_of cargo)" $rust_version; then
+    install_missing "cargo>=$rust_version|cargo-web>=$rust_version|cargo-$rust_version" || return 1
+    # Ubuntu keeps its newer versions of Rust outside PATH.
+    [ ! -d /usr/lib/rust-$rust_version/bin ] || PATH=/usr/lib/rust-$rust_version/bin:$PATH
+    hash -r
+  fi
+  need_program cargo $rust_version && need_program rustc $rust_version && need_program protoc 3.1
+}
+
+# Prints the MiB of memory that a build may use: what is available, within the limit of a container.
+build_memory_mib() {
+  local mib limit
+  mib=$(awk '/^MemAvailable:/ { print int($2 / 1024) }' /proc/meminfo)
+  limit=$(cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes 2>/dev/null | sed -n 1p || true)
+  if [[ $limit =~ ^[0-9]+$ ]] && ((limit / 1048576 < mib)); then mib=$((limit / 1048576)); fi
+  echo "$mib"
+}
+
+# build_broker DIRECTORY OPTIONS TARGET...: a release build in the least CPU time. OPTIONS are for CMake.
+build_broker() {
+  local memory batches=few job_mib=3000 jobs log options
+  memory=$(build_memory_mib)
+  ((memory >= job_mib)) || batches=library
+  # Available memory changes, and another kind of batch would compile everything again.
+  ! grep -qs '^LEVERET_BATCHES:STRING=library' "$1/CMakeCache.txt" || batches=library
+  [ $batches = few ] || job_mib=1400
+  jobs=$((memory / job_mib))
+  ((jobs <= $(nproc))) || jobs=$(nproc)
+  ((jobs >= 1)) || jobs=1
+  read -ra options <<<"$2"
+  log=$(cmake --preset release -B "$1" -DLEVERET_BATCHES=$batches -DLEVERET_STRICT="${LEVERET_STRICT:-OFF}" \
+    "${options[@]}" 2>&1) || { echo "$log"; return 1; }
+  cmake --build "$1" -j "$jobs" --target "${@:3}" -- -k 0
 }

@@ -47,7 +47,7 @@ def clang_tidy_commands(names, build, folder, analyzer):
         # Only under such a name does the analyzer look into sources that are included.
         source = folder / f"UnifiedSource{number}.cc"
         source.write_text("".join(f'#include "{name}"\n' for name in batch))
-        yield ["clang-tidy-14", "--quiet", "--config-file=.clang-tidy", f"--header-filter={'|'.join(batch)}",
+        yield ["clang-tidy-19", "--quiet", "--config-file=.clang-tidy", f"--header-filter={'|'.join(batch)}",
                *([] if analyzer else ["--checks=-clang-analyzer-*"]), str(source), "--", "-std=c++20", "-I.", *defines]
 
 

@@ -95,7 +95,7 @@ def thread_problems(sources):
 
 
 def name_problems(sources):
-    """The sources of a library are compiled in batches, where two local names would meet."""
+    """Sources are compiled in batches, where two local names would meet."""
     places = defaultdict(set)
     for name, text in sources.items():
         if name.startswith("tests/") or name == "server/main.cc":
@@ -103,8 +103,8 @@ def name_problems(sources):
         space = tuple(re.findall(r"^namespace (\S+) {", text, re.M))
         for block in re.findall(r"^namespace {$(.*?)^}  // namespace$", text, re.M | re.S):
             for found in LOCAL_NAME.findall(block):
-                places[space, room_of(name), "".join(found)].add(name)
-    for (_, _, local), names in places.items():
+                places[space, "".join(found)].add(name)
+    for (_, local), names in places.items():
         if len(names) > 1:
             yield f"{' and '.join(sorted(names))}: each has a local {local}"
 

@@ -1,17 +1,24 @@
 # Makes a source of the files in web/ and of the chart library.
 # Included, it adds the step to the build; the step runs it as a script.
 if(NOT CMAKE_SCRIPT_MODE_FILE)
-  find_file(LEVERET_DYGRAPHS dygraph.min.js PATHS /usr/share/javascript/dygraphs REQUIRED)
+  # DYGRAPHS_DIR is the folder of the npm package, for systems that have no package of their own.
+  find_file(LEVERET_DYGRAPHS dygraph.min.js PATHS $ENV{DYGRAPHS_DIR}/dist /usr/share/javascript/dygraphs)
+  find_file(LEVERET_DYGRAPHS_LICENCE NAMES LICENSE.txt copyright
+            PATHS $ENV{DYGRAPHS_DIR} /usr/share/doc/libjs-dygraphs NO_DEFAULT_PATH)
+  if(NOT LEVERET_DYGRAPHS OR NOT LEVERET_DYGRAPHS_LICENCE)
+    message(FATAL_ERROR "The chart library dygraphs was not found. Install the package libjs-dygraphs, "
+                        "or run 'npm install dygraphs' and set DYGRAPHS_DIR to the full path of node_modules/dygraphs.")
+  endif()
   file(GLOB_RECURSE web CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/web/*)
-  find_file(LEVERET_DYGRAPHS_LICENCE copyright PATHS /usr/share/doc/libjs-dygraphs REQUIRED)
   add_custom_command(
     OUTPUT page_files.cc
     COMMAND ${CMAKE_COMMAND} -Dlibrary=${LEVERET_DYGRAPHS} -Dlicence=${LEVERET_DYGRAPHS_LICENCE}
             -P ${CMAKE_CURRENT_LIST_FILE}
     DEPENDS ${web} ${LEVERET_DYGRAPHS} ${CMAKE_CURRENT_LIST_FILE})
-  target_sources(leveret_page PRIVATE page_files.cc)
-  set_source_files_properties(page_files.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
-                                                       COMPILE_OPTIONS -Wno-overlength-strings)
+  add_library(leveret_page_files STATIC page_files.cc)
+  target_link_libraries(leveret_page_files PRIVATE leveret_flags)
+  set_source_files_properties(page_files.cc PROPERTIES COMPILE_OPTIONS -Wno-overlength-strings)
+  target_link_libraries(leveret_page PUBLIC leveret_page_files)
   return()
 endif()
 

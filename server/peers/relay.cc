@@ -17,7 +17,7 @@ constexpr MonotonicMs kFarewellMs = 300;
 constexpr MonotonicMs kNoDeadline = INT64_MAX;
 
 // An idle pair holds no memory.
-Transport::Result read_into(OutputQueue& queue, Transport& from) {
+Transport::Result read_for_relay(OutputQueue& queue, Transport& from) {
   constexpr std::size_t kReadBytes = 64 * 1024;
   const Transport::Result read = from.read(queue.buffer().prepare(kReadBytes), kReadBytes);
   queue.buffer().commit(read.bytes);
@@ -105,7 +105,7 @@ void Relay::serve(ConnectionId id) {
 }
 
 bool Relay::greet(ConnectionId id, Pair& pair) {
-  const Transport::Result read = read_into(pair.to_leader, *pair.client);
+  const Transport::Result read = read_for_relay(pair.to_leader, *pair.client);
   if (read.bytes == 0) return read.status == Transport::Status::kWait;
   pair.until = loop_.now() + kHoldMs;
   dial(id, pair);
@@ -151,7 +151,7 @@ bool Relay::carry(ConnectionId id, Transport& from, OutputQueue& queue, Transpor
     const Transport::Status written =
         queue.empty() ? Transport::Status::kMore : to.write(queue).status;
     if (written != Transport::Status::kMore) return written == Transport::Status::kWait;
-    const Transport::Result read = read_into(queue, from);
+    const Transport::Result read = read_for_relay(queue, from);
     if (read.bytes == 0) return read.status == Transport::Status::kWait;
   }
   events_.again(id);

@@ -21,9 +21,9 @@ namespace {
 
 // What a pipe takes at once, without the lines of others in between.
 constexpr std::size_t kPiece = 4096;
-constexpr std::chrono::milliseconds kRetry{1000};
+constexpr std::chrono::milliseconds kWriteRetry{1000};
 
-std::string describe(int error) {
+std::string describe_errno(int error) {
   return std::generic_category().message(error);
 }
 
@@ -72,7 +72,7 @@ LogSink::~LogSink() {
 void LogSink::open(const std::string& file) {
   const int descriptor = open_log(file);
   if (descriptor < 0) {
-    throw std::runtime_error("cannot write the log: " + file + ": " + describe(errno));
+    throw std::runtime_error("cannot write the log: " + file + ": " + describe_errno(errno));
   }
   {
     const Lock lock(mutex_);
@@ -174,16 +174,16 @@ bool LogSink::wait_to_retry(int error) {
   const bool full_pipe = error == EAGAIN || error == EWOULDBLOCK;
   if (full_pipe) {
     pollfd room{descriptor_, POLLOUT, 0};
-    ::poll(&room, 1, static_cast<int>(kRetry.count()));
+    ::poll(&room, 1, static_cast<int>(kWriteRetry.count()));
   } else if (!std::exchange(failing_, true)) {
-    print_error("cannot write the log: " + describe(error));
+    print_error("cannot write the log: " + describe_errno(error));
   }
   {
     Lock lock(mutex_);
     const auto wanted = [this]() LV_REQUIRES(mutex_) {
       return reopen_ || next_descriptor_ >= 0 || ending_;
     };
-    if (!full_pipe) work_.wait_for(lock.native(), kRetry, wanted);
+    if (!full_pipe) work_.wait_for(lock.native(), kWriteRetry, wanted);
     if (ending_) return false;
   }
   switch_files();
@@ -212,7 +212,7 @@ void LogSink::open_again(const std::string& file) {
   const int fresh = open_log(file);
   if (fresh < 0) {
     spdlog::error("the log file {} cannot be opened again, the old one stays: {}", file,
-                  describe(errno));
+                  describe_errno(errno));
     return;
   }
   // A new file is as readable as the old one, although the umask has become stricter.

@@ -11,13 +11,15 @@ add_library(leveret_sim STATIC
   workload.cc
 )
 target_link_libraries(leveret_sim PUBLIC leveret_queues leveret_fake_disk GTest::gtest)
-set_target_properties(leveret_sim PROPERTIES UNITY_BUILD ${LEVERET_UNITY} UNITY_BUILD_BATCH_SIZE 5)
+compile_in_batches(leveret_sim 9)
+use_precompiled_headers(leveret_sim)
 
 # simulation(PROGRAM TEST SOURCE...)
 function(simulation program test)
   add_executable(${program} ${ARGN})
   target_link_libraries(${program} PRIVATE leveret_sim GTest::gtest_main)
-  set_target_properties(${program} PROPERTIES UNITY_BUILD ${LEVERET_UNITY})
+  compile_in_batches(${program} 8)
+  use_precompiled_headers(${program})
   add_test(NAME ${test} COMMAND ${program})
   set_tests_properties(${test} PROPERTIES LABELS unit TIMEOUT 1800)
 endfunction()

@@ -1,0 +1,33 @@
+# Precompiled headers. They pay off where a build has a batch for each library.
+
+# Targets that include the AMQP session, and with it most headers of the project.
+set(with_session_headers
+    leveret leveret_amqp leveret_api leveret_client leveret_diagnosis leveret_metrics leveret_server
+    leveret_shovels leveret_stats)
+
+# Without this, ccache takes each new copy of a precompiled header for a different one.
+target_compile_options(leveret_flags INTERFACE "$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>")
+
+# precompiled_headers(NAME HEADER...): the target precompiled_NAME, whose headers other targets can reuse.
+# Write the headers as <path>, so that the generated file is the same in every checkout.
+function(precompiled_headers name)
+  add_library(precompiled_${name} OBJECT EXCLUDE_FROM_ALL ${empty_source})
+  target_link_libraries(precompiled_${name} PRIVATE leveret_flags spdlog::spdlog Boost::headers)
+  target_precompile_headers(precompiled_${name} PRIVATE <server/toolchain/libraries.h> ${ARGN})
+endfunction()
+
+precompiled_headers(libraries)
+precompiled_headers(session <server/amqp/sessions.h> <server/amqp/session.h> <server/vhosts/control.h>)
+
+function(use_precompiled_headers target)
+  if(NOT LEVERET_BATCHES STREQUAL "library")
+    return()
+  endif()
+  # GCC uses a precompiled header only with the macros that it was compiled with.
+  target_link_libraries(${target} PRIVATE leveret_fmt)
+  if(target IN_LIST with_session_headers)
+    target_precompile_headers(${target} REUSE_FROM precompiled_session)
+  else()
+    target_precompile_headers(${target} REUSE_FROM precompiled_libraries)
+  endif()
+endfunction()

@@ -1,0 +1,71 @@
+"""tests/run.sh with stages that only print: which stages it runs, and what counts as passed."""
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+RUN = Path(__file__).resolve().parents[1] / "run.sh"
+STAGES = """
+stage compile quick build 10 "" "a build"
+stage small default tests 10 compile "a few tests"
+stage large full tests 10 compile "many tests"
+install_for_stages() { :; }
+stage_compile() { eval "${COMPILE:-true}"; }
+stage_small() { eval "${SMALL:-echo 3 passed in 0.1s}"; }
+stage_large() { echo "40 passed in 0.1s"; }
+"""
+
+
+@pytest.fixture
+def run(tmp_path):
+    (tmp_path / "stages.sh").write_text(STAGES)
+
+    def run_with(*arguments, **commands):
+        environment = {**os.environ, "LEVERET_STAGE_FILE": str(tmp_path / "stages.sh"), **commands}
+        done = subprocess.run([RUN, *arguments], env=environment, text=True, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, check=False)
+        return done.returncode, done.stdout, done.stdout.splitlines()[-1]
+
+    return run_with
+
+
+def test_the_default_run_names_what_it_leaves_out(run):
+    code, output, last = run()
+    assert (code, last) == (0, "3 passed, 0 failed, 0 skipped")
+    assert "Left to tests/run.sh --full (--list explains them): large\n" in output
+    assert run("--full")[2] == "43 passed, 0 failed, 0 skipped"
+
+
+def test_a_named_stage_runs_with_its_build_and_nothing_else(run):
+    code, output, last = run("large")
+    assert (code, last) == (0, "40 passed, 0 failed, 0 skipped")
+    assert "=== compile" in output and "=== small" not in output
+
+
+@pytest.mark.parametrize("argument", ["smal", "--ful", ""])
+def test_a_typo_runs_nothing(run, argument):
+    code, output, _ = run(argument)
+    assert code == 2 and f"no option or stage '{argument}'" in output and "===" not in output
+
+
+@pytest.mark.parametrize("command", ["true", "echo 7 deselected in 0.1s", "echo '# pass 0'"])
+def test_a_stage_without_tests_fails(run, command):
+    code, output, last = run("--full", SMALL=command)
+    assert (code, last) == (1, "40 passed, 1 failed, 0 skipped") and "The stage ran no test." in output
+
+
+def test_a_stage_that_only_skips_does_not_pass(run):
+    code, output, last = run("--full", SMALL="echo 'not possible here: needs root'")
+    assert (code, last) == (0, "40 passed, 0 failed, 1 skipped") and "SKIPPED" in output
+    assert run("small", SMALL="echo 2 skipped in 0.1s")[0] == 1
+
+
+@pytest.mark.parametrize("command", ["echo 1 failed, 2 passed in 0.1s", "echo 2 passed in 0.1s; exit 3"])
+def test_a_failure_counts_and_the_next_stage_still_runs(run, command):
+    assert run("--full", SMALL=command)[::2] == (1, "42 passed, 1 failed, 0 skipped")
+
+
+def test_an_old_binary_is_not_tested_after_a_failed_build(run):
+    code, output, last = run(COMPILE="false")
+    assert (code, last) == (1, "0 passed, 1 failed, 0 skipped") and "NOT RUN" in output

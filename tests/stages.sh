@@ -1,0 +1,279 @@
+# The stages of tests/run.sh in their order, and what they need installed. run.sh explains the columns,
+# and sets root, work (a temporary directory) and mode.
+# shellcheck disable=SC2154
+
+stage build quick build 400 "" "the broker and its tools"
+stage build-tests quick build 400 build "the unit tests and simulators"
+stage unit quick tests 200 build-tests "unit and property tests, simulated crashes"
+stage style default check 10 "" "includes, line lengths and thread rules"
+stage scripts default tests 20 "" "the run scripts themselves"
+stage wire default tests 150 build "AMQP frames and HTTP requests against the daemon"
+stage crash default tests 30 build "kill -9 under load, with a ledger of confirmed messages"
+stage python-clients default tests 80 build "pika, py-amqp, kombu, aio-pika and Celery"
+
+stage wire-two-loops full tests 150 build "the wire tests with two event loops"
+stage cluster full tests 100 build "clusters and warm standbys"
+stage other-clients full tests 60 build "clients in C, Go, Java, JavaScript, PHP and Ruby"
+stage operations full tests 60 build "the HTTP API, rabbitmqadmin, promtool and Flower"
+stage ui full tests 120 build "the management UI in Chromium"
+stage format full check 10 "" "clang-format"
+stage lint full tests 300 build "clang-tidy, ruff, shellcheck, mypy, eslint, tsc and clippy"
+stage instructions full tests 40 build "instructions per message"
+stage installed full check 15 build "cmake --install and the Debian package"
+stage first-start full check 250 "" "server/run.sh builds without Rust and serves a client"
+stage power-cut full tests 70 build "power cuts under load"
+stage kill-two-loops full tests 60 build "kill -9 with two event loops"
+stage power-cut-xfs full tests 50 build "power cuts on XFS with two event loops"
+stage power-cut-declares full tests 30 build "power cuts after declares"
+stage kill-streams full tests 30 build "kill -9 with streams"
+stage power-cut-streams full tests 30 build "power cuts with streams and two event loops"
+stage cluster-faults full tests 100 build "three nodes with kills and network cuts"
+stage damage full tests 130 build "corrupt files"
+stage disk-faults full tests 100 build "full and failing disks"
+stage containers full tests 100 build "small memory limits"
+stage deep-queue full tests 60 build "a million messages in one queue"
+stage kill-long long tests 220 build "sixty rounds of kill -9"
+stage build-debug long build 400 "" "each source by itself, without precompiled headers"
+stage build-asan full build 500 "" "Clang with the address and undefined-behaviour sanitizers"
+stage unit-asan full tests 200 build-asan "unit tests under ASan and UBSan"
+stage wire-asan full tests 200 build-asan "wire tests under ASan, two event loops"
+stage cluster-asan full tests 120 build-asan "clusters under ASan"
+stage wire-asan-one-loop long tests 200 build-asan "wire tests under ASan, one event loop"
+stage build-tsan full build 400 "" "GCC with the thread sanitizer"
+stage unit-tsan long tests 600 build-tsan "unit tests under TSan"
+stage wire-tsan full tests 300 build-tsan "wire tests under TSan"
+stage cluster-tsan full tests 120 build-tsan "clusters under TSan"
+stage build-fuzz full build 200 "" "the fuzzers"
+stage fuzz full tests 150 build-fuzz "every parser under libFuzzer"
+
+# install_for_stages STAGE...
+install_for_stages() {
+  local name packages=(python3 libgtest-dev librapidcheck-dev)
+  for name in "$@"; do
+    case $name in
+      build-asan | build-fuzz) packages+=(clang-19 libclang-rt-19-dev) ;;
+      scripts | wire* | crash | python-clients | cluster* | operations | ui)
+        packages+=(python3-pytest python3-pytest-timeout python3-pika python3-jwt python3-cryptography openssl) ;;&
+      wire*) packages+=(gcc mount util-linux iproute2) ;;
+      python-clients | operations) packages+=(python3-amqp python3-kombu python3-aio-pika python3-celery) ;;&
+      other-clients | cluster* | operations)
+        packages+=(gcc librabbitmq-dev amqp-tools golang-go golang-github-rabbitmq-amqp091-go-dev ruby-bunny
+          default-jdk-headless librabbitmq-client-java php-cli php-amqp php-amqplib php-mbstring python3-aio-pika) ;;&
+      ui) packages+=(chromium fonts-dejavu-core) ;;&
+      operations | format | lint) packages+=(python3-venv) ;;&
+      other-clients | cluster* | operations | ui | lint)
+        is_at_least "$(version_of node)" 18.18 || packages+=('nodejs>=18.18')
+        command -v npm >/dev/null || packages+=(npm)
+        ;;&
+      lint) packages+=(clang-tidy-19 shellcheck git mypy) ;;
+      instructions) packages+=(valgrind) ;;
+      installed | first-start) packages+=(dpkg-dev file amqp-tools) ;;
+      crash) packages+=(gcc mount util-linux e2fsprogs) ;;
+      power-cut* | cluster* | damage | disk-faults | containers)
+        packages+=(strace e2fsprogs xfsprogs btrfs-progs mount util-linux iproute2 nftables) ;;
+    esac
+  done
+  ! is_full_run || packages+=(libbenchmark-dev)
+  mapfile -t packages < <(printf '%s\n' "${packages[@]}" | sort -u)
+  install_build_packages && install_missing "${packages[@]}" && need_program /usr/bin/python3 3.11 || return 1
+  if is_full_run || [ "${LEVERET_CLUSTER:-OFF}" != OFF ]; then install_cluster_packages || return 1; fi
+  if [[ " $* " =~ \ (other-clients|cluster|operations|ui|lint)\  ]]; then need_program node 18.18; fi
+}
+
+is_full_run() { [[ $mode = full || $mode = long ]]; }
+
+# by_length USUAL LONG: prints the one for this run.
+by_length() { if [ "$mode" = long ]; then echo "$2"; else echo "$1"; fi; }
+
+# The smaller runs test what server/run.sh has built. The others need the cluster's engine, and get
+# the rest from ccache.
+main_build() { if is_full_run; then echo full; else echo server; fi; }
+
+# use_daemon BUILD [LOOPS]: says which daemon the tests start.
+use_daemon() {
+  export LEVERET_BINARY=$root/build/$1/server/leveret LEVERET_LOOPS=${2:-1}
+  export LEVERET_MANAGEMENT_PORT=0 LEVERET_METRICS_PORT=0
+  export ASAN_OPTIONS=detect_stack_use_after_return=1 UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1
+}
+
+pytest() { /usr/bin/python3 -m pytest -q -p no:cacheprovider --timeout 600 "$@"; }
+
+# build BUILD TARGET...: BUILD is a folder of build/, and for the sanitizers the name of a preset.
+build() {
+  case $1 in
+    server)
+      build_broker build/server "-DLEVERET_TESTS=ON -DLEVERET_BENCHMARKS=OFF -DLEVERET_CLUSTER=${LEVERET_CLUSTER:-OFF}" "${@:2}"
+      ;;
+    full) build_broker build/full -DLEVERET_CLUSTER=ON "${@:2}" ;;
+    *)
+      cmake --preset "$1" -DLEVERET_CLUSTER=ON -DLEVERET_STRICT="${LEVERET_STRICT:-OFF}" >"$work/configure.log" 2>&1 ||
+        { cat "$work/configure.log"; return 1; }
+      cmake --build --preset "$1" --target "${@:2}" -- -k 0
+      ;;
+  esac
+}
+
+# unit_tests BUILD
+unit_tests() {
+  use_daemon "$1"
+  ctest --test-dir "build/$1" --output-on-failure --no-tests=error -j 2 -L unit
+}
+
+# The release build runs more seeds than the sanitizers, and each property a hundred times.
+sanitized_unit_tests() {
+  LEVERET_SIM_SEEDS=$(by_length 500 2000) LEVERET_SIM_CLUSTER_SEEDS=$(by_length 100 500) \
+    RC_PARAMS=max_success=$(by_length 20 100) unit_tests "$1"
+}
+
+# wire_tests BUILD LOOPS FILES OPTION...: FILES is a pattern of their names. The tests wait more than they work, so
+# four parts go side by side.
+wire_tests() {
+  local part code=0 pids=() files
+  use_daemon "$1" "$2"
+  for part in 0 1 2 3; do
+    mapfile -t files < <(find tests/integration -name 'test_*.py' | sort | grep -E "$3" | awk "NR % 4 == $part")
+    pytest --maxfail 20 "${@:4}" "${files[@]}" >"$work/wire.$part" 2>&1 &
+    pids+=($!)
+  done
+  for part in 0 1 2 3; do
+    wait "${pids[$part]}" || code=1
+    cat "$work/wire.$part"
+  done
+  return $code
+}
+
+# cluster_tests BUILD LOOPS OPTION...: in two parts side by side.
+cluster_tests() {
+  local first code=0
+  use_daemon "$1" "$2"
+  pytest "${@:3}" tests/cluster/test_failover.py >"$work/cluster.1" 2>&1 &
+  first=$!
+  pytest "${@:3}" tests/cluster --ignore tests/cluster/test_failover.py || code=1
+  wait $first || code=1
+  cat "$work/cluster.1"
+  return $code
+}
+
+# crash_tests PROGRAM ARGUMENT...: some of them need root, and say so.
+crash_tests() {
+  use_daemon "$(main_build)"
+  /usr/bin/python3 "tests/crash/$1" "${@:2}"
+}
+
+client_tests() {
+  use_daemon "$(main_build)"
+  LEVERET_QUEUE_FEATURES=1 bash tests/interop/run.sh "$@"
+}
+
+npm_install() { npm ci --prefix "$1" --no-audit --no-fund --loglevel=error; }
+
+# python_tool NAME VERSION: puts a program of PyPI on the PATH, for versions that not every Debian release has.
+python_tool() {
+  if [ ! -x "build/tools/bin/$1" ]; then
+    /usr/bin/python3 -m venv build/tools && build/tools/bin/pip install --quiet "$1==$2" || return 1
+  fi
+  PATH=$root/build/tools/bin:$PATH
+}
+
+stage_build() { build "$(main_build)" leveret leveretctl leveret-bench; }
+stage_build_tests() { build "$(main_build)" all; }
+stage_unit() { LEVERET_SIM_CLUSTER_SEEDS=$(by_length 2000 10000) unit_tests "$(main_build)"; }
+stage_style() { /usr/bin/python3 tests/tidy.py; }
+stage_scripts() { pytest tests/scripts; }
+stage_wire() { wire_tests "$(main_build)" 1 .; }
+stage_crash() { use_daemon "$(main_build)" && pytest tests/crash && crash_tests crash_loop.py --rounds 5; }
+stage_python_clients() { client_tests pika py-amqp kombu aio-pika celery queue-features; }
+stage_wire_two_loops() { wire_tests full 2 .; }
+stage_cluster() { npm_install tests/interop/node && cluster_tests full 1; }
+
+stage_other_clients() {
+  # Without its package that one client fails, and the others still run.
+  npm_install tests/interop/node
+  client_tests librabbitmq amqp-tools amqp091-go bunny rabbitmq-java-client php-amqplib php-amqp amqplib
+}
+
+stage_operations() { use_daemon full && bash tests/operations/run.sh; }
+
+stage_ui() {
+  use_daemon full
+  npm_install tests/page && node --test --test-reporter=tap tests/page/*.test.js
+}
+
+# Other versions of clang-format lay out some lines differently.
+stage_format() {
+  local program=clang-format-14
+  command -v $program >/dev/null || { program=clang-format && python_tool $program 14.0.6; } || return 1
+  # Not git's list: this must work in an unpacked archive, and in a checkout of another user.
+  find protocol config exchange queue server tests \( -name '*.h' -o -name '*.cc' \) -print0 |
+    xargs -0 $program --dry-run -Werror
+}
+
+stage_lint() {
+  local options=()
+  [ "$mode" != long ] || options=(--analyzer)
+  python_tool ruff 0.17.8 && npm_install tests/page || return 1
+  if ! cargo clippy --version >/dev/null 2>&1; then
+    if [ -n "$(installed_version cargo-web)" ]; then install_missing rust-web-clippy; else install_missing rust-clippy; fi
+  fi
+  /usr/bin/python3 tests/lint.py --build build/full "${options[@]}"
+}
+
+stage_instructions() { use_daemon full && tests/bench/instructions.py --binary "$LEVERET_BINARY"; }
+stage_installed() { use_daemon full && bash tests/installed.sh build/full; }
+stage_first_start() { use_daemon server && bash tests/first_start.sh; }
+stage_power_cut() { crash_tests crash_loop.py --rounds "$(by_length 6 20)" --mode powercut; }
+stage_kill_two_loops() { crash_tests crash_loop.py --rounds "$(by_length 8 15)" --loops 2; }
+stage_power_cut_xfs() { crash_tests crash_loop.py --rounds "$(by_length 4 10)" --mode powercut --fs xfs --loops 2; }
+stage_power_cut_declares() { crash_tests crash_loop.py --rounds 100 --declares; }
+stage_kill_streams() { crash_tests crash_loop.py --rounds "$(by_length 5 30)" --streams; }
+stage_power_cut_streams() { crash_tests crash_loop.py --rounds "$(by_length 5 30)" --streams --mode powercut --loops 2; }
+stage_cluster_faults() { crash_tests ../cluster/fault_loop.py --faults "$(by_length 26 130)" --election-timeout 600ms; }
+stage_damage() { crash_tests damage.py --trials "$(by_length 6 30)" --verify; }
+stage_disk_faults() { crash_tests disk_faults.py; }
+stage_containers() { crash_tests containers.py; }
+stage_deep_queue() { crash_tests deep_queue.py --messages 1000000; }
+stage_kill_long() { crash_tests crash_loop.py --rounds 60; }
+stage_build_debug() { build debug leveret leveret-bench; }
+stage_build_asan() { build asan all; }
+stage_unit_asan() { sanitized_unit_tests asan; }
+stage_wire_asan() { wire_tests asan 2 . -m "not memory"; }
+stage_cluster_asan() { cluster_tests asan 2 -k "not stock_client"; }
+stage_wire_asan_one_loop() { wire_tests asan 1 . -m "not memory"; }
+
+stage_build_tsan() {
+  if [ "$mode" = long ]; then build tsan all; else build tsan leveret leveret-bench leveretctl; fi
+}
+
+stage_unit_tsan() { sanitized_unit_tests tsan; }
+
+stage_wire_tsan() {
+  # The tests in which threads meet.
+  local pattern='_(acks|at_least|blocked|config_reload|confirms|consumers|dedup|delayed|direct_reply|exclusive|get|log'
+  pattern+='|diagnosis|publish_rate|qos|queue_features_dead|queue_life|recent|restart|router_control|signals|streams|tx)'
+  wire_tests tsan 2 "$(by_length "$pattern" .)" -m "not memory"
+}
+
+stage_cluster_tsan() {
+  cluster_tests tsan 2 -k "$(by_length 'in_turn or same_bytes or shows or rots' 'not stock_client')"
+}
+
+stage_build_fuzz() { build fuzz tests/fuzz/all; }
+
+fuzz_one() {
+  local code=0
+  cp -r "tests/fuzz/corpus/$1" "$work/corpus-$1" || return 1
+  "build/fuzz/tests/fuzz/fuzz_$1" -max_total_time="$fuzz_seconds" -max_len=8192 -timeout=60 -rss_limit_mb=2048 \
+    -verbosity=0 -print_final_stats=1 -artifact_prefix="$work/" "$work/corpus-$1" >"$work/fuzz-$1" 2>&1 || code=1
+  echo "fuzz: $((1 - code)) passed, $code failed ($1, $fuzz_seconds s, $(grep executed_units "$work/fuzz-$1"))"
+  [ $code = 0 ] || tail -n 80 "$work/fuzz-$1"
+  return $code
+}
+
+stage_fuzz() {
+  use_daemon fuzz
+  fuzz_seconds=${FUZZ_SECONDS:-$(by_length 8 60)}
+  export fuzz_seconds
+  export -f fuzz_one
+  # shellcheck disable=SC2016
+  find tests/fuzz -name 'fuzz_*.cc' | sed 's/.*fuzz_//; s/.cc$//' | sort | xargs -P 2 -n 1 bash -c 'fuzz_one "$1"' fuzz
+}
