@@ -55,18 +55,16 @@ target_link_libraries(leveret_amqp PRIVATE OpenSSL::Crypto)
 
 leveret_library(server .)
 target_link_libraries(leveret_server PUBLIC leveret_api leveret_metrics leveret_routers leveret_check
-                                            leveret_cluster leveret_peers)
+                                            leveret_cluster leveret_peers leveret_ctl leveret_commit)
 
 add_executable(leveret main.cc)
-target_link_libraries(leveret PRIVATE leveret_server leveret_ctl leveret_commit)
-use_precompiled_headers(leveret)
+target_link_libraries(leveret PRIVATE leveret_server)
 if(LEVERET_SANITIZE MATCHES "thread")
   target_sources(leveret PRIVATE ${PROJECT_SOURCE_DIR}/tests/thread_sanitizer.cc)
 endif()
 
 add_executable(leveretctl ctl/main.cc)
 target_link_libraries(leveretctl PRIVATE leveret_ctl)
-use_precompiled_headers(leveretctl)
 
 leveret_library(bench_parts tools/bench)
 target_link_libraries(leveret_bench_parts PUBLIC leveret_protocol Threads::Threads)

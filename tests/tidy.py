@@ -98,7 +98,7 @@ def name_problems(sources):
     """Sources are compiled in batches, where two local names would meet."""
     places = defaultdict(set)
     for name, text in sources.items():
-        if name.startswith("tests/") or name == "server/main.cc":
+        if name.startswith("tests/"):
             continue
         space = tuple(re.findall(r"^namespace (\S+) {", text, re.M))
         for block in re.findall(r"^namespace {$(.*?)^}  // namespace$", text, re.M | re.S):

@@ -2,7 +2,7 @@
 
 # Targets that include the AMQP session, and with it most headers of the project.
 set(with_session_headers
-    leveret leveret_amqp leveret_api leveret_client leveret_diagnosis leveret_metrics leveret_server
+    leveret_amqp leveret_api leveret_client leveret_diagnosis leveret_metrics leveret_server
     leveret_shovels leveret_stats)
 
 # Without this, ccache takes each new copy of a precompiled header for a different one.

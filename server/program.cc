@@ -1,0 +1,244 @@
+#include "server/program.h"
+
+#include <algorithm>
+#include <csignal>
+#include <cstdio>
+#include <exception>
+#include <spdlog/spdlog.h>
+#include <string>
+#include <sys/resource.h>
+#include <sys/stat.h>
+
+#include "config/yaml_loader.h"
+#include "queue/store/posix_disk.h"
+#include "server/broker.h"
+#include "server/check/check_store.h"
+#include "server/cluster/founding.h"
+#include "server/cluster_process.h"
+#include "server/copy_source.h"
+#include "server/ctl/commands.h"
+#include "server/durability/data_directory.h"
+#include "server/follow.h"
+#include "server/loop/system_clock.h"
+#include "server/options.h"
+#include "server/ping.h"
+#include "server/process/logging.h"
+#include "server/process/memory.h"
+#include "server/process/memory_plan.h"
+#include "server/process/service_notice.h"
+#include "server/process/signals.h"
+#include "server/process/standard_files.h"
+#include "server/toolchain/commit.h"
+
+namespace leveret::program {
+namespace {
+
+using leveret::server::Options;
+
+constexpr int kUsageError = 2;
+
+leveret::config::Configuration load(const Options& options) {
+  auto configuration = options.config_file.empty()
+                           ? leveret::config::load_yaml("", "built-in configuration")
+                           : leveret::config::load_yaml_file(options.config_file);
+  leveret::server::apply_overrides(options, &configuration);
+  return configuration;
+}
+
+// Each connection takes a descriptor: as many as the system lets this process have.
+void raise_descriptor_limit() {
+  rlimit limit{};
+  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+  limit.rlim_cur = limit.rlim_max;
+  setrlimit(RLIMIT_NOFILE, &limit);
+}
+
+void require_engine(const leveret::config::Settings& settings) {
+  const char* missing = leveret::cluster::why_no_engine();
+  if (settings.cluster && missing != nullptr)
+    throw std::runtime_error(std::string("cluster: ") + missing);
+}
+
+int serve_alone(leveret::config::Configuration configuration,
+                leveret::server::ConfigurationSource source, const leveret::Clock& clock,
+                leveret::server::Signals& signals) {
+  const leveret::config::Settings& settings = configuration.settings;
+  leveret::server::take_over_copy(settings.data_dir);
+  std::optional<leveret::server::CopySource> copies;
+  if (settings.replication && settings.replication->listen) copies.emplace(settings, clock);
+  leveret::server::Broker broker(std::move(configuration), std::move(source), clock,
+                                 copies ? copies->for_broker() : leveret::server::Replication());
+  broker.start();
+  const leveret::server::Signals::Receiver receiver(
+      signals, [&broker](int signal) { broker.take_signal(signal); });
+  spdlog::info("Server startup complete");
+  leveret::server::notify_systemd("READY=1");
+  return broker.run();
+}
+
+int serve(const Options& options) {
+  // Whoever reads the log may end.
+  std::signal(SIGPIPE, SIG_IGN);
+  // A limit on the size of files is an error of the write that meets it, like a full disk.
+  std::signal(SIGXFSZ, SIG_IGN);
+  // The threads of the log and of signals would get heaps of their own, which loops then share out.
+  leveret::server::fit_allocator(
+      leveret::server::plan_memory({}, leveret::server::available_memory()).watermark);
+  leveret::server::start_logging();
+  leveret::server::Signals signals;
+  auto configuration = load(options);
+  if (!options.follow) require_engine(configuration.settings);
+  const leveret::config::Settings as_read = configuration.settings;
+  std::string& data_dir = configuration.settings.data_dir;
+  if (data_dir.empty()) data_dir = leveret::server::default_data_directory();
+  leveret::server::set_up_logging(configuration.settings.log);
+  spdlog::info("Leveret " LEVERET_VERSION " starts, configuration: {}",
+               options.config_file.empty() ? "built-in" : options.config_file);
+  for (const std::string& notice : configuration.notices) spdlog::warn("{}", notice);
+  // All files from here on are data: messages, and hashes of passwords.
+  umask(S_IRWXG | S_IRWXO);
+  const leveret::server::DataDirectory data_directory(data_dir);
+  data_dir = data_directory.path();
+  raise_descriptor_limit();
+  const leveret::server::SystemClock clock;
+  const leveret::server::ConfigurationSource source{
+      options.config_file,
+      [options](leveret::config::Configuration* fresh) {
+        leveret::server::apply_overrides(options, fresh);
+      },
+      as_read};
+  try {
+    if (options.follow)
+      return leveret::server::follow(configuration.settings, *options.follow, clock, signals);
+    if (!configuration.settings.cluster)
+      return serve_alone(std::move(configuration), source, clock, signals);
+    leveret::server::ClusterProcess(std::move(configuration), source, options.arguments, clock,
+                                    signals)
+        .run();
+  } catch (const leveret::replication::ReplicaError& error) {
+    throw std::runtime_error("data directory " + data_directory.path() + ": " + error.what());
+  }
+}
+
+int recover(const Options& options) {
+  const leveret::config::Settings settings = load(options).settings;
+  umask(S_IRWXG | S_IRWXO);
+  const leveret::server::DataDirectory directory(
+      settings.data_dir.empty() ? leveret::server::default_data_directory() : settings.data_dir,
+      leveret::server::DataDirectory::Purpose::kRepair);
+  try {
+    const auto disk =
+        leveret::replication::must(leveret::queue::store::open_posix_disk(directory.path()));
+    std::fputs(
+        leveret::cluster::recover_from(*disk, settings.cluster, leveret::queue::store::draw_random)
+            .c_str(),
+        stdout);
+    return 0;
+  } catch (const leveret::replication::ReplicaError& error) {
+    throw std::runtime_error("data directory " + directory.path() + ": " + error.what());
+  }
+}
+
+// These ask the running node, as leveretctl does, which finds it by its data directory.
+int run_cluster_command(std::vector<std::string> arguments) {
+  const auto option = std::find(arguments.begin(), arguments.end() - 1, "--config");
+  if (option != arguments.end() - 1) {
+    const std::string directory = leveret::config::load_yaml_file(option[1]).settings.data_dir;
+    arguments.erase(option, option + 2);
+    if (!directory.empty()) arguments.push_back("--data-dir=" + directory);
+  }
+  return leveret::ctl::run_command_line("leveret", arguments);
+}
+
+int check_config(const Options& options) {
+  const auto configuration = load(options);
+  for (const std::string& notice : configuration.notices) {
+    std::fprintf(stderr, "%s\n", notice.c_str());
+  }
+  const leveret::server::SystemClock clock;
+  require_engine(configuration.settings);
+  const leveret::server::Credentials readable(configuration.settings, clock);
+  std::puts("configuration is valid");
+  return 0;
+}
+
+int ping(const Options& options) {
+  const auto configuration = load(options);
+  auto listeners = configuration.settings.listeners;
+  std::stable_partition(listeners.begin(), listeners.end(),
+                        [](const auto& it) { return !it.tls && !it.proxy_protocol; });
+  const std::string problem =
+      leveret::server::ping(listeners.empty() ? leveret::config::Listener{} : listeners.front());
+  if (problem.empty()) return 0;
+  std::fprintf(stderr, "%s\n", problem.c_str());
+  return 1;
+}
+
+int check_store(const Options& options) {
+  std::string directory;
+  try {
+    directory = load(options).settings.data_dir;
+  } catch (const std::exception& error) {
+    std::fprintf(stderr, "%s\n", error.what());
+    return kUsageError;  // and not 1, which says that the store is damaged
+  }
+  if (directory.empty()) directory = leveret::server::default_data_directory();
+  umask(S_IRWXG | S_IRWXO);
+  return leveret::server::check_store(
+      {directory, options.action == Options::Action::kRepair, options.json});
+}
+
+// One line, in which scripts find the version as the second word.
+void print_version() {
+  const std::string_view commit = leveret::server::build_commit();
+  fmt::print(
+      "leveret " LEVERET_VERSION " ({}{})\n",
+      commit.empty() ? "" : fmt::format("commit {}, ", commit),
+      leveret::cluster::why_no_engine() == nullptr ? "with clustering" : "without clustering");
+}
+
+int run(const Options& options) {
+  switch (options.action) {
+    case Options::Action::kHelp:
+      std::fputs(leveret::server::help_text(), stdout);
+      return 0;
+    case Options::Action::kVersion:
+      print_version();
+      return 0;
+    case Options::Action::kCheckConfig:
+      return check_config(options);
+    case Options::Action::kPing:
+      return ping(options);
+    case Options::Action::kVerify:
+    case Options::Action::kRepair:
+      return check_store(options);
+    case Options::Action::kRecover:
+      return recover(options);
+    case Options::Action::kServe:
+      return serve(options);
+  }
+  return kUsageError;
+}
+
+}  // namespace
+
+int run_program(int argc, char** argv) {
+  leveret::server::keep_standard_files();
+  try {
+    if (argc > 1 && std::string_view(argv[1]) == "cluster" &&
+        (argc == 2 || std::string_view(argv[2]) != "recover"))
+      return run_cluster_command({argv + 1, argv + argc});
+    const int code = run(leveret::server::parse_options(argc, argv));
+    leveret::server::flush_log();
+    return code;
+  } catch (const leveret::server::OptionError& error) {
+    std::fprintf(stderr, "leveret: %s\nTry 'leveret --help'.\n", error.what());
+    return kUsageError;
+  } catch (const std::exception& error) {
+    leveret::server::flush_log();
+    leveret::server::print_error(error.what());
+    return 1;
+  }
+}
+
+}  // namespace leveret::program
