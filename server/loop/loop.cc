@@ -95,6 +95,16 @@ void Loop::call_at(MonotonicMs at, Task task) {
   timers_.add(at, std::move(task));
 }
 
+TimerId Loop::start_timer(MonotonicMs at, Task task) {
+  assert_home();
+  return timers_.add(at, std::move(task));
+}
+
+void Loop::cancel_timer(const TimerId& id) {
+  assert_home();
+  timers_.cancel(id);
+}
+
 int Loop::sleep_ms() const {
   const std::optional<MonotonicMs> next = timers_.next();
   if (!next) return -1;

@@ -112,6 +112,11 @@ class Loop {
   }
   // Runs the task at that time or soon after. It cannot be taken back.
   void call_at(MonotonicMs at, Task task);
+  // As call_at(), for a time that may be far ahead. The owner cancels the timer when it is
+  // destroyed, or the task would take memory until then.
+  [[nodiscard]] TimerId start_timer(MonotonicMs at, Task task);
+  // Frees the task. Does nothing if the timer has run or was cancelled.
+  void cancel_timer(const TimerId& id);
 
   // Mail; see also ask.h.
 

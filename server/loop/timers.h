@@ -1,45 +1,51 @@
 #pragma once
 
-#include <algorithm>
+#include <compare>
 #include <cstddef>
+#include <cstdint>
+#include <map>
 #include <optional>
 #include <utility>
-#include <vector>
 
 #include "protocol/base/clock.h"
 #include "server/loop/mail.h"
 
 namespace leveret::server {
 
-// Tasks that a loop runs at given times.
+// Identifies one timer of one loop. The default value identifies none.
+struct TimerId {
+  MonotonicMs at = 0;
+  std::uint64_t number = 0;
+
+  explicit operator bool() const { return number != 0; }
+  friend auto operator<=>(const TimerId&, const TimerId&) = default;
+};
+
+// Tasks that a loop runs at given times. Tasks with the same time run in the order of add().
 class Timers {
  public:
-  void add(MonotonicMs at, Task task) {
-    heap_.push_back({at, std::move(task)});
-    std::push_heap(heap_.begin(), heap_.end(), later);
+  TimerId add(MonotonicMs at, Task task) {
+    const TimerId id{at, ++last_number_};
+    tasks_.emplace(id, std::move(task));
+    return id;
   }
+  void cancel(const TimerId& id) { tasks_.erase(id); }
   std::optional<MonotonicMs> next() const {
-    return heap_.empty() ? std::nullopt : std::optional(heap_.front().at);
+    return tasks_.empty() ? std::nullopt : std::optional(tasks_.begin()->first.at);
   }
   // Runs no more tasks than there are now, so that one which sets itself again cannot hold the
   // turn.
   void run_due(MonotonicMs now, Loop& loop) {
-    for (std::size_t left = heap_.size(); left > 0 && heap_.front().at <= now; --left) {
-      std::pop_heap(heap_.begin(), heap_.end(), later);
-      const Task due = std::move(heap_.back().task);
-      heap_.pop_back();
-      due(loop);
+    for (std::size_t left = tasks_.size();
+         left > 0 && !tasks_.empty() && tasks_.begin()->first.at <= now; --left) {
+      const auto due = tasks_.extract(tasks_.begin());
+      due.mapped()(loop);
     }
   }
 
  private:
-  struct Timer {
-    MonotonicMs at;
-    Task task;
-  };
-  static bool later(const Timer& a, const Timer& b) { return a.at > b.at; }
-
-  std::vector<Timer> heap_;
+  std::map<TimerId, Task> tasks_;
+  std::uint64_t last_number_ = 0;
 };
 
 }  // namespace leveret::server

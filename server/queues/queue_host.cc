@@ -43,6 +43,7 @@ QueueHost::QueueHost(Loop& loop, QueueIdentity identity, const config::QueueSett
 QueueHost::~QueueHost() {
   for (const Getter& getter : std::exchange(getters_, {})) getter.answer(std::nullopt);
   store_of(loop_).detach(store_key_);
+  loop_.cancel_timer(timer_);
 }
 
 queue::QueueCounts QueueHost::counts() const {
@@ -305,10 +306,8 @@ void QueueHost::apply_settings(const config::QueueSettings& settings) {
   if (ack_timeout_ms() != ack_timeout_before) tell_ack_timeout();
 }
 
-void QueueHost::on_timer(MonotonicMs at) {
-  loop_.assert_home();
-  if (at != timer_at_) return;
-  timer_at_ = 0;
+void QueueHost::on_timer() {
+  timer_ = {};
   EffectsLease effects(loop_);
   core_.on_timer(loop_.now(), effects.get());
   execute(*effects);
@@ -377,11 +376,9 @@ void QueueHost::execute(Effects& effects) {
 
 void QueueHost::reschedule() {
   const std::optional<MonotonicMs> deadline = core_.next_deadline();
-  if (!deadline || (timer_at_ != 0 && timer_at_ <= *deadline)) return;
-  timer_at_ = *deadline;
-  loop_.call_at(timer_at_, [id = identity_.id, at = timer_at_](Loop& home) {
-    if (QueueHost* host = queues_of(home).find(id)) host->on_timer(at);
-  });
+  if (!deadline || (timer_ && timer_.at <= *deadline)) return;
+  loop_.cancel_timer(timer_);
+  timer_ = loop_.start_timer(*deadline, [this](Loop&) { on_timer(); });
 }
 
 }  // namespace leveret::server

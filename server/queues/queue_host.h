@@ -18,6 +18,7 @@
 #include "queue/message_queue.h"
 #include "queue/store/queue_store.h"
 #include "server/loop/mail.h"
+#include "server/loop/timers.h"
 #include "server/queues/queue_state.h"
 #include "server/queues/receiver.h"
 
@@ -173,7 +174,6 @@ class QueueHost final : public queue::store::StoredQueue {
   void dead_letter_failed(MessageSeq seq);
 
   void apply_settings(const config::QueueSettings& settings);
-  void on_timer(MonotonicMs at);
 
   // True if it stopped for the budget.
   bool pump(std::size_t budget);
@@ -220,6 +220,7 @@ class QueueHost final : public queue::store::StoredQueue {
   // The channels of its consumers watch what they have not acknowledged.
   void tell_ack_timeout();
   void reschedule();
+  void on_timer();
   bool try_get(const Getter& getter);
   // What is left of a frame for a header when the count of deliveries is added to it.
   std::uint32_t header_room(std::uint32_t frame_max) const;
@@ -239,7 +240,7 @@ class QueueHost final : public queue::store::StoredQueue {
   std::deque<Getter> getters_;            // wait for the store
   std::unique_ptr<Deletion> deletion_;
   queue::store::QueueStore::Key store_key_ = 0;
-  MonotonicMs timer_at_ = 0;  // 0: not scheduled
+  TimerId timer_;  // for the next deadline of the core
   MonotonicMs delivered_at_ = 0;
   std::size_t starved_ = 0;              // consumers paused for want of memory
   std::uint64_t waits_for_returns_ = 0;  // the number of the last one
