@@ -15,7 +15,7 @@ namespace {
 constexpr MonotonicMs kPageOutInterval = 2;
 constexpr std::uint64_t kBudgetPart = 8;
 // With more at a time everybody else who waits for the disk would wait for it, too.
-constexpr std::uint64_t kPageOutMost = std::uint64_t{32} * 1024096;
+constexpr std::uint64_t kPageOutMost = std::uint64_t{32} * 1024 * 1024;
 // Disk space of what was consumed comes back this often.
 constexpr MonotonicMs kFreeInterval = 1000;
 // A queue with less in memory than so many times what it keeps there is left alone.
