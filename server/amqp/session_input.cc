@@ -113,7 +113,7 @@ void Session::read_gathered() {
   if (pace_.goes_on(loop_->now())) read_gathered_later();
   if (!pace_.gathers() || pace_.takes_early_reads() || turn_is_full) hear_input(true);
   // TLS may hold bytes of which the kernel knows nothing any more.
-  if (!pace_.gathers() && transport_->peer().tls) sessions_of(*loop_).events().again(id_);
+  if (!pace_.gathers() && transport_->buffers_input()) sessions_of(*loop_).events().again(id_);
 }
 
 void Session::hear_input(bool hear) {

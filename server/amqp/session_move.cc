@@ -60,7 +60,7 @@ void Session::arrive(Loop& loop) {
   if (!sessions_of(loop).events().watch(transport_->descriptor(), id_))
     return end("its socket cannot be watched");
   log_of(LogArea::kConnection).debug("connection {}: moved to loop {}", name(), loop.index());
-  if (transport_->peer().tls) sessions_of(loop).events().again(id_);
+  if (transport_->buffers_input()) sessions_of(loop).events().again(id_);
   auto vhost = routes_of(loop).find(vhost_->name);
   if (vhost == nullptr) return close_by_server(vhost_removed_error(vhost_->name));
   vhost_ = std::move(vhost);

@@ -39,6 +39,10 @@ class Transport {
   // -1 once it is closed.
   virtual int descriptor() const = 0;
   virtual const Peer& peer() const = 0;
+  // True if read() may have bytes that the socket no longer reports, as TLS does. The owner must
+  // then read once more before it waits for an event. A transport that wraps another one overrides
+  // this, because peer() describes the client and not the socket.
+  virtual bool buffers_input() const { return peer().tls != nullptr; }
   // Why it is kLost, if that is the fault of what the peer has sent; else empty.
   virtual std::string problem() const { return ""; }
 };

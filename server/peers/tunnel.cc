@@ -19,6 +19,7 @@ class TunnelEnd final : public Transport {
   void close() override { link_->close(); }
   int descriptor() const override { return link_->descriptor(); }
   const Peer& peer() const override { return client_; }
+  bool buffers_input() const override { return link_->buffers_input(); }
 
  private:
   const std::unique_ptr<Transport> link_;
