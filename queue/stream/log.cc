@@ -150,9 +150,16 @@ void Log::report(const std::vector<Damage>& damages) {
 
 void Log::destroy() {
   for (std::size_t i = 0; i < full_chunks_; ++i) home_.unwritten_bytes -= bytes_on_disk(*tail_[i]);
-  if (compaction_) end_compaction();
+  if (compaction_) {
+    end_compaction();
+    // The step that is running may add a segment of which this log never learns.
+    home_.store.find_and_remove({id_});
+  } else {
+    std::vector<Segment> segments(segments_.begin(), segments_.end());
+    if (write_) segments.push_back(write_->to);
+    home_.store.remove_stream(id_, std::move(segments));
+  }
   home_.cache.forget(id_);
-  home_.store.remove(id_);
   destroyed_ = true;
 }
 

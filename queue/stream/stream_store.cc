@@ -1,5 +1,7 @@
 #include "queue/stream/stream_store.h"
 
+#include <cerrno>
+#include <optional>
 #include <utility>
 
 namespace leveret::queue::stream {
@@ -22,22 +24,48 @@ StoredStream StreamStore::take(std::uint64_t id) {
 std::uint64_t StreamStore::drop_unclaimed() {
   const Lock lock(mutex_);
   std::uint64_t messages = 0;
+  std::set<std::uint64_t> ids;
   for (const auto& [id, stream] : std::exchange(unclaimed_, {})) {
     for (const Segment& segment : stream.segments) messages += segment.messages;
-    remove(id);
+    ids.insert(id);
   }
+  if (!ids.empty()) find_and_remove(std::move(ids));
   return messages;
 }
 
-// What stays is unclaimed at the next start.
-void StreamStore::remove(std::uint64_t id) {
-  writer.post([this, id] {
+// A file that cannot be removed, or that a crash brings back, is unclaimed at the next start.
+void StreamStore::remove_stream(std::uint64_t id, std::vector<Segment> segments) {
+  writer.post([this, id, segments = std::move(segments)] {
+    bool removed = false;
+    const auto remove_file = [&](const std::string& name) {
+      const DiskFailure error = disk.remove(name);
+      removed |= !error;
+      if (error && error->code != ENOENT) report(error);
+    };
+    const auto remove_segment = [&](const Segment& segment) {
+      if (segment.stream != id) return false;
+      remove_file(segment.log_file());
+      remove_file(segment.file(".index"));
+      return true;
+    };
+    std::erase_if(to_remove_, remove_segment);
+    for (const Segment& segment : segments) remove_segment(segment);
+    remove_file(positions_file(id));
+    remove_file(positions_file(id) + ".new");
+    if (removed) report(disk.sync_directory());
+  });
+}
+
+void StreamStore::find_and_remove(std::set<std::uint64_t> ids) {
+  writer.post([this, ids = std::move(ids)] {
     const auto names = disk.list();
     if (!names) return report(names.error());
-    const std::string prefix = "stream-" + std::to_string(id);
+    std::set<std::string> positions;
+    for (const std::uint64_t id : ids) positions.insert(positions_file(id));
     for (const std::string& name : *names) {
-      if (name.starts_with(prefix) &&
-          (name == positions_file(id) || Segment::named(name).value_or(Segment()).stream == id))
+      if (!name.starts_with("stream-")) continue;
+      const std::optional<Segment> segment = Segment::named(name);
+      if (segment ? ids.contains(segment->stream) : positions.contains(name))
         report(disk.remove(name));
     }
     report(disk.sync_directory());

@@ -3,8 +3,10 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <stdexcept>
 #include <string>
+#include <vector>
 
 #include "protocol/base/mutex.h"
 #include "queue/store/worker.h"
@@ -32,9 +34,12 @@ class StreamStore {
   StoredStream take(std::uint64_t id);
   // Removes the streams that nobody has taken, and returns how many messages they had.
   std::uint64_t drop_unclaimed();
-  // Removes all files of a stream, behind the jobs that the writer has.
-  void remove(std::uint64_t id);
-  // The same for some segments. Those that cannot be removed now go before the next ones.
+  // Removes all files of a stream that has no other segments than these, behind the jobs that the
+  // writer has.
+  void remove_stream(std::uint64_t id, std::vector<Segment> segments);
+  // The same for streams whose files are not known. Lists the whole data directory.
+  void find_and_remove(std::set<std::uint64_t> ids);
+  // Removes some segments. Those that cannot be removed now go before the next ones.
   void remove(const std::vector<Segment>& segments);
   // The greatest that the start has seen.
   std::uint64_t last_id() const { return last_id_; }
