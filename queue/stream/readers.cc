@@ -120,6 +120,11 @@ void Readers::settle(MessageSeq seq, bool done) {
   forget_if_done(*reader);
 }
 
+bool Readers::resumes(MessageSeq seq) {
+  const Reader* reader = find(seq.value >> kStreamOffsetBits);
+  return reader != nullptr && reader->resumes();
+}
+
 void Readers::list(Reader& reader) {
   if (reader.listed || !reader.may_take()) return;
   reader.listed = true;

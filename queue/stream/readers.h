@@ -50,6 +50,8 @@ class Readers {
   void set_paused(ConsumerId id, bool paused);
   // Gives credit back. Unless it is `done`, its consumer goes on from that message.
   void settle(MessageSeq seq, bool done);
+  // Whether that delivery went to a consumer whose position is stored under its tag.
+  bool resumes(MessageSeq seq);
   // More is committed, or a read that has failed may be tried again.
   void wake();
 

@@ -216,17 +216,6 @@ bool Channel::may_get() {
   return false;
 }
 
-bool Channel::refuses_for_stream(const std::vector<UnackedDeliveries::Entry>& entries) {
-  const auto entry = std::find_if(entries.begin(), entries.end(),
-                                  [](const auto& it) { return it.seq.value >= queue::kStreamSeq; });
-  if (entry == entries.end()) return false;
-  const auto consumer = consumers_.find(entry->consumer);
-  const std::string name = consumer == consumers_.end() ? "" : consumer->second->queue_name;
-  unacked_.put_back(entries);
-  fail(config::not_for_streams({session_.vhost_name(), name}, "basic.nack and basic.reject"));
-  return true;
-}
-
 bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {
   session_.loop().assert_home();
   std::vector<UnackedDeliveries::Entry>& entries = settle_scratch_;
@@ -237,7 +226,6 @@ bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {
     fail(config::precondition_error("unknown delivery tag " + std::to_string(tag)));
     return false;
   }
-  if (kind != SettleMail::Kind::kAck && refuses_for_stream(entries)) return false;
   if (publisher_.mode() == Publisher::Mode::kTransaction) {
     tx_settles_.push_back({kind, entries});
     return true;
@@ -256,7 +244,7 @@ bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {
   // First the consumers that waited for the global prefetch, in their turn; then the queue whose
   // message this was. But what goes back to its queue is the next that a consumer of it gets, and a
   // queue of another loop looks at its consumer's own room first.
-  const bool queue_first = kind == SettleMail::Kind::kRequeue ||
+  const bool queue_first = kind == SettleMail::Kind::kNack ||
                            (!entries.empty() && entries.front().queue.loop != loop.index());
   if (!queue_first) update_global_pause();
   apply_settle(kind, entries);

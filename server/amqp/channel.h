@@ -154,8 +154,6 @@ class Channel {
     std::vector<UnackedDeliveries::Entry> entries;
   };
   void apply_settle(SettleMail::Kind kind, std::vector<UnackedDeliveries::Entry>& entries);
-  // True: one is of a stream, all are outstanding again, and 540 was sent.
-  bool refuses_for_stream(const std::vector<UnackedDeliveries::Entry>& entries);
   void note_settled(const std::vector<UnackedDeliveries::Entry>& entries);
   // There are deliveries to watch.
   void watch_acks() {

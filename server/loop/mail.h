@@ -61,7 +61,13 @@ struct DeliverMail {
 
 // To a queue's home loop: settlements in the order the client gave them.
 struct SettleMail {
-  enum class Kind : std::uint8_t { kAck, kReject, kRequeue, kUndeliver };
+  enum class Kind : std::uint8_t {
+    kAck,
+    kReject,     // basic.reject or basic.nack without requeue
+    kNack,       // the same with requeue; only a stream tells it from kRequeue
+    kRequeue,    // basic.recover, or the channel has closed
+    kUndeliver,  // the client never got it
+  };
   Kind kind = Kind::kAck;
   QueueId queue;
   std::vector<MessageSeq> seqs;

@@ -219,8 +219,13 @@ void QueueHost::settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) 
   loop_.assert_home();
   if (stream_) {
     const bool done = kind == SettleMail::Kind::kAck || kind == SettleMail::Kind::kReject;
-    if (done) unreported_[Count::kAck] += seqs.size();
-    for (const MessageSeq seq : seqs) stream_->readers().settle(seq, done);
+    if (kind == SettleMail::Kind::kAck) unreported_[Count::kAck] += seqs.size();
+    queue::stream::Readers& readers = stream_->readers();
+    for (const MessageSeq seq : seqs) {
+      // As in RabbitMQ 4, a nack only returns credit. But a stored position must not move past a
+      // message that the client has given back.
+      readers.settle(seq, done || (kind == SettleMail::Kind::kNack && !readers.resumes(seq)));
+    }
     return;
   }
   EffectsLease effects(loop_);
@@ -232,6 +237,7 @@ void QueueHost::settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) 
     case SettleMail::Kind::kReject:
       for (MessageSeq seq : seqs) core_.reject(seq, effects.get());
       break;
+    case SettleMail::Kind::kNack:
     case SettleMail::Kind::kRequeue:
       core_.requeue(seqs, effects.get());
       break;

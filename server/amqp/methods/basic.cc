@@ -142,13 +142,13 @@ void on_basic_method(Channel& channel, std::uint16_t method_id, std::string_view
       return;
     case protocol::BasicNack::method_id:
       if (const auto nack = decoded<protocol::BasicNack>(channel, args)) {
-        channel.settle(nack->requeue ? SettleMail::Kind::kRequeue : SettleMail::Kind::kReject,
+        channel.settle(nack->requeue ? SettleMail::Kind::kNack : SettleMail::Kind::kReject,
                        nack->delivery_tag, nack->multiple);
       }
       return;
     case protocol::BasicReject::method_id:
       if (const auto reject = decoded<protocol::BasicReject>(channel, args)) {
-        channel.settle(reject->requeue ? SettleMail::Kind::kRequeue : SettleMail::Kind::kReject,
+        channel.settle(reject->requeue ? SettleMail::Kind::kNack : SettleMail::Kind::kReject,
                        reject->delivery_tag, false);
       }
       return;

@@ -113,13 +113,9 @@ def what_takes_messages_away_is_refused(broker):
         channel.basic_qos(prefetch_count=prefetch)
         broker.consume(stream, channel, **options)
 
-    def nack(channel):
-        channel.basic_nack(read(broker, stream, "first", 1, channel=channel)[0].tag)
-        channel.basic_qos()
-
     broker.refused(lambda channel: consume(channel, 0), 406,
                    f"PRECONDITION_FAILED - consumer prefetch count is not set for '{name}'")
     for what, call in {"basic.get": lambda channel: channel.basic_get(stream),
-                       "queue.purge": lambda channel: channel.queue_purge(stream), "basic.nack and basic.reject": nack,
+                       "queue.purge": lambda channel: channel.queue_purge(stream),
                        "automatic acknowledgement": lambda channel: consume(channel, auto_ack=True)}.items():
         broker.refused(call, 540, f"NOT_IMPLEMENTED - {what} not supported by stream queues {name}")
