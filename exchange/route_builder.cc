@@ -162,10 +162,12 @@ std::vector<Binding> RouteBuilder::remove_exchange(std::string_view name) {
   return removed;
 }
 
-void RouteBuilder::put_queue(std::string_view name, QueueId id) {
+void RouteBuilder::put_queue(std::string_view name, QueueId id, bool stores_all) {
   Endpoint* known = state_->find_endpoint(name, false);
   if (known != nullptr && known->destination == Destination::queue(id)) return;
   state_->changed = true;
+  if (known != nullptr) state_->tables.storing_queues.erase(known->destination.queue_id());
+  if (stores_all) state_->tables.storing_queues.insert(id, [id] { return id; });
   if (known == nullptr) {
     auto* record = new QueueRecord(name, id);
     const auto shared_name = [&] { return record->name; };
@@ -190,6 +192,7 @@ std::vector<Binding> RouteBuilder::remove_queue(std::string_view name) {
   if (found == nullptr) return removed;
   QueueRecord* record = *found;
   state_->remove_incoming(*record, &removed);
+  state_->tables.storing_queues.erase(record->destination.queue_id());
   state_->tables.queues.erase(name);
   state_->queues.erase(name);
   delete record;

@@ -32,7 +32,8 @@ class RouteBuilder {
   std::vector<Binding> remove_exchange(std::string_view name);
 
   // Also gives a queue that exists another id (it moved to another loop).
-  void put_queue(std::string_view name, QueueId id);
+  // `stores_all`: see RouteTables::storing_queues.
+  void put_queue(std::string_view name, QueueId id, bool stores_all = false);
   // Removes it and every binding to it; returns those bindings, so that the caller can look after
   // auto-delete exchanges.
   std::vector<Binding> remove_queue(std::string_view name);

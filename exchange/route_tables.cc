@@ -33,4 +33,10 @@ bool RouteTables::is_control_queue(const QueueId& id) const {
   return control_queues && std::binary_search(control_queues->begin(), control_queues->end(), id);
 }
 
+bool RouteTables::any_stores_all(const std::vector<QueueId>& ids) const {
+  return !storing_queues.empty() && std::any_of(ids.begin(), ids.end(), [this](const QueueId& id) {
+    return storing_queues.find(id) != nullptr;
+  });
+}
+
 }  // namespace leveret::exchange

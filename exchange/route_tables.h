@@ -57,6 +57,17 @@ struct ExchangeSlotTraits {
   static std::uint64_t hash(ExchangeSlot key, unsigned) { return key.value; }
 };
 
+struct QueueSetTraits {
+  using Key = QueueId;
+  using Value = Nothing;
+  using Lookup = QueueId;
+  static QueueId lookup(QueueId key) { return key; }
+  static bool equal(QueueId key, QueueId other) { return key == other; }
+  static std::uint64_t hash(QueueId key, unsigned round) {
+    return Destination::queue(key).hash(round);
+  }
+};
+
 // All that routing in one vhost looks at. A value: copies are free and independent.
 struct RouteTables {
   StringMap<QueueId> queues;
@@ -64,10 +75,14 @@ struct RouteTables {
   PersistentMap<ExchangeSlotTraits> exchanges;
   // Those that routers consume, sorted; null: none.
   std::shared_ptr<const std::vector<QueueId>> control_queues;
+  // Queues that store a message whatever its delivery_mode: quorum queues and streams.
+  PersistentMap<QueueSetTraits> storing_queues;
 
   // Null if there is none of that name.
   const Exchange* find_exchange(std::string_view name) const;
   bool is_control_queue(const QueueId& id) const;
+  // Whether one of these is among storing_queues.
+  bool any_stores_all(const std::vector<QueueId>& ids) const;
 };
 
 }  // namespace leveret::exchange

@@ -16,7 +16,7 @@ enum class DeadLetterReason : std::uint8_t { kRejected, kExpired, kMaxLength, kD
 struct Effect {
   enum class Kind : std::uint8_t {
     kDeliver,         // message `seq` goes to the consumer with `cookie`
-    kAppend,          // `seq` is persistent in a durable queue: the store keeps it before a confirm
+    kAppend,          // the queue stores() `seq`: the store keeps it before a confirm
     kSettle,          // `count` messages from `seq` on, appended earlier, are gone for good
     kDeadLetter,      // `message` left for `reason`; publish it to the dead-letter exchange. If
                       // `appended`, that settles `seq`, in one with the publish. If `kept`, the

@@ -72,7 +72,7 @@ MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, Mon
   }
   entry.seq = MessageSeq(++last_seq_);
   QueueConsumer* consumer = ready_.empty() && !on_hold_ ? consumers_.next() : nullptr;
-  if (durable_ && (message->persistent() || settings_.type == config::QueueType::kStream) &&
+  if (stores(*message) &&
       (consumer == nullptr || !consumer->no_ack || !can_be_sent(*message, consumer->frame_max))) {
     if (unwritten) {
       unwritten_.insert(entry.seq.value);

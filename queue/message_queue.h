@@ -85,6 +85,10 @@ class MessageQueue {
     ++last_seq_;
     consumers_.next();
   }
+  // Whether the queue keeps the message across a restart.
+  bool stores(const Message& message) const {
+    return durable_ && (message.persistent() || stores_every_message(settings_));
+  }
   // Whether a limit would keep it out, and nothing become of it: reject-publish-dlx passes it on.
   bool would_refuse(const Message& message) const {
     return refuses_for_good() && would_overflow(message);

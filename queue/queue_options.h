@@ -21,6 +21,12 @@ struct QueueOptions {
   const bool* thrifty = nullptr;
 };
 
+// Whether a durable queue with these settings stores messages whatever their delivery_mode.
+// A delayed message is stored because it may be on its way to a quorum queue or a stream.
+inline bool stores_every_message(const config::QueueSettings& settings) {
+  return settings.type != config::QueueType::kClassic || settings.delays;
+}
+
 // When a message expires in a queue with these settings; kNever: it does not.
 inline MonotonicMs expiry(const config::QueueSettings& settings, const Message& message,
                           MonotonicMs published_at) {

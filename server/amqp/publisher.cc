@@ -79,7 +79,7 @@ void Publisher::on_content_header(const protocol::ContentHeader& header, bool co
   incoming_.headers.clear();
   incoming_.properties.clear();
   incoming_.repeatable = true;
-  incoming_.require_all = incoming_.to_control_queue = false;
+  incoming_.require_all = incoming_.to_control_queue = incoming_.delayed = false;
   queue::Message::Parts parts{incoming_.exchange, incoming_.routing_key, header.properties,
                               header.body_size};
   // Two zero bytes: no property at all, the usual case of a light publisher.
@@ -90,9 +90,7 @@ void Publisher::on_content_header(const protocol::ContentHeader& header, bool co
   }
   if (parts.persistent && !journal_of(session_.loop()).commit_point().has_room(header.body_size)) {
     // At once: a full disk may keep the rest from being read.
-    return fail(protocol::make_error(protocol::ReplyCode::kContentTooLarge,
-                                     "message size " + std::to_string(header.body_size) +
-                                         " is larger than what is free on the disk"));
+    return fail_for_disk(header.body_size);
   }
   incoming_.message = queue::Message::create(parts);
   if (complete) finish_publish();
@@ -110,6 +108,20 @@ void Publisher::fail(AmqpError error) {
   error.class_id = protocol::BasicPublish::class_id;
   error.method_id = protocol::BasicPublish::method_id;
   channel_.fail(std::move(error));
+}
+
+void Publisher::fail_for_disk(std::uint64_t body_size) {
+  fail(protocol::make_error(
+      protocol::ReplyCode::kContentTooLarge,
+      "message size " + std::to_string(body_size) + " is larger than what is free on the disk"));
+}
+
+// Whether a transient message is stored is only known once it is routed.
+bool Publisher::lacks_disk_space(const queue::Message& message,
+                                 const std::vector<QueueId>& queues) const {
+  return !message.persistent() &&
+         !journal_of(session_.loop()).commit_point().has_room(message.body_size()) &&
+         (incoming_.delayed || session_.vhost()->routes->tables().any_stores_all(queues));
 }
 
 // A client that hears of a refusal earlier may answer in the middle of the content.
@@ -254,6 +266,7 @@ const std::vector<QueueId>& Publisher::find_route(const queue::Message& message)
   request.mandatory = incoming_.mandatory;
   const exchange::RouteOutcome outcome = routes_of(loop).router().route(routes, request, &queues);
   incoming_.to_control_queue = outcome.to_control_queue;
+  incoming_.delayed = outcome.delayed;
   if (!routes_of(loop).router().histories().empty())
     incoming_.histories = routes_of(loop).router().histories();
   // What would be lost when its delay is over goes back at once.
@@ -280,6 +293,7 @@ void Publisher::finish_publish() {
 
 void Publisher::route_publish(queue::MessageRef message, bool replied) {
   const std::vector<QueueId>& queues = find_route(*message);
+  if (lacks_disk_space(*message, queues)) return fail_for_disk(message->body_size());
   // A router knows the broker's own users alone, and would take a namesake for one.
   if (incoming_.to_control_queue) {
     message = with_publisher(*message, session_.is_own_user() ? session_.user() : "");
@@ -351,7 +365,8 @@ void Publisher::follow_route(const std::vector<QueueId>& queues) {
 std::uint32_t Publisher::publish_to(const queue::MessageRef& message, std::uint64_t publish_seq,
                                     const std::vector<QueueId>& queues, bool* refused) {
   const Published published =
-      publish_to_queues(session_.loop(), channel_.address(), publish_seq, message, queues);
+      publish_to_queues(session_.loop(), channel_.address(), publish_seq, message, queues,
+                        &session_.vhost()->routes->tables());
   session_.note_published(published);
   *refused |= published.refused;
   return published.outcomes;

@@ -88,6 +88,7 @@ class Publisher {
     std::vector<std::string> extra_keys;
     bool require_all = false;
     bool to_control_queue = false;
+    bool delayed = false;
     std::string headers;
     Histories histories;  // that are to remember it
     // A message with the same properties would be treated the same.
@@ -96,6 +97,8 @@ class Publisher {
 
   // Closes the channel or the connection for basic.publish.
   void fail(protocol::AmqpError error);
+  void fail_for_disk(std::uint64_t body_size);
+  bool lacks_disk_space(const queue::Message& message, const std::vector<QueueId>& queues) const;
   RouteVersions route_versions() const;
   std::optional<protocol::AmqpError> authorize_publish();
   void refuse_publish(protocol::AmqpError error, bool complete);
@@ -105,7 +108,7 @@ class Publisher {
   std::optional<protocol::AmqpError> read_header_keys(protocol::FieldTable headers,
                                                       std::string* without_bcc, bool* rewrite);
   // Valid until the next call on this loop.
-  // Also finds incoming_.histories and incoming_.to_control_queue.
+  // Also finds incoming_.histories, incoming_.to_control_queue and incoming_.delayed.
   const std::vector<QueueId>& find_route(const queue::Message& message);
   void finish_publish();
   // `replied`: a requester has it.

@@ -32,7 +32,7 @@ DeadLetters::Answer DeadLetters::look_for_room(Loop& home, const Letter& letter,
 }
 
 void DeadLetters::publish_kept(const Letter& letter) {
-  const QueueHost* source = queues_of(loop_).find(letter.queue_id);
+  QueueHost* source = queues_of(loop_).find(letter.queue_id);
   // The queue may have been deleted since.
   if (source == nullptr) return;
   // Without an exchange the letter would go to the default exchange, and perhaps back to where it
@@ -41,7 +41,7 @@ void DeadLetters::publish_kept(const Letter& letter) {
   // The route is a probe: the letter may be tried again, and must not be its own duplicate then.
   const std::optional<Route> route = find_route(letter, true);
   if (!route) return fail(letter);
-  const bool stored = source->identity().store_id != 0 && letter.effect.message->persistent();
+  const bool stored = source->core().stores(*letter.effect.message);
   if (stored || has_remote(route->targets)) return ask_for_room(letter, *route);
   const Answer answer = look_for_room(loop_, letter, *route);
   if (!answer.any || answer.full) return fail(letter);

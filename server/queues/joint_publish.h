@@ -22,7 +22,7 @@ struct JointPublish {
   queue::MessageRef message;
 };
 
-// Publishes a persistent message to queues of several loops so that a crash leaves it in all of
+// Publishes a stored message to queues of several loops so that a crash leaves it in all of
 // them or in none: every loop tells the places it gave the message, then the publisher's writes the
 // one record. The outcome comes as one PublishedMail, with the message's footprint.
 void publish_jointly(Loop& loop, const JointPublish& publish, const std::vector<QueueId>& queues);

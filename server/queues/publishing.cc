@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "exchange/route_tables.h"
 #include "queue/store/open_record.h"
 #include "server/durability/turn_journal.h"
 #include "server/queues/home_queues.h"
@@ -10,12 +11,13 @@
 namespace leveret::server {
 
 Published publish_to_queues(Loop& loop, const ChannelAddress& from, std::uint64_t seq,
-                            const queue::MessageRef& message, const std::vector<QueueId>& queues) {
+                            const queue::MessageRef& message, const std::vector<QueueId>& queues,
+                            const exchange::RouteTables* routes) {
   if (queues.empty()) return {};
   const std::uint32_t outcome = seq == 0 ? 0 : 1;
   const auto is_remote = [&loop](const QueueId& id) { return id.loop != loop.index(); };
-  if (queues.size() > 1 && message->persistent() &&
-      std::any_of(queues.begin(), queues.end(), is_remote)) {
+  if (queues.size() > 1 && std::any_of(queues.begin(), queues.end(), is_remote) &&
+      (message->persistent() || (routes != nullptr && routes->any_stores_all(queues)))) {
     publish_jointly(loop, {from, seq, message}, queues);
     return {.bytes_under_way = message->footprint(), .outcomes = outcome};
   }

@@ -5,6 +5,10 @@
 
 #include "server/loop/loop.h"
 
+namespace leveret::exchange {
+struct RouteTables;
+}  // namespace leveret::exchange
+
 namespace leveret::server {
 
 // How the consumers of a queue keep up with what is published to it.
@@ -24,10 +28,13 @@ struct Published {
   Lag lag = Lag::kNone;
 };
 
-// Gives a routed message to its queues, on whichever loops they live. A crash leaves a persistent
-// one in all of them or in none. `seq`: its number on its channel; 0: nobody waits for the outcome.
+// Gives a routed message to its queues, on whichever loops they live. A crash leaves it in all
+// queues that store it or in none. `seq`: its number on its channel; 0: nobody waits for the
+// outcome. `routes` tell which queues store a transient message. Without them, each loop stores
+// such a message in a record of its own.
 Published publish_to_queues(Loop& loop, const ChannelAddress& from, std::uint64_t seq,
-                            const queue::MessageRef& message, const std::vector<QueueId>& queues);
+                            const queue::MessageRef& message, const std::vector<QueueId>& queues,
+                            const exchange::RouteTables* routes = nullptr);
 
 // The other end, on the queue's loop.
 void publish_from_mail(Loop& home, const PublishMail& mail);

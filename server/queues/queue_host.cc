@@ -112,7 +112,7 @@ bool QueueHost::enqueue(const queue::Message& message, Command command) {
   const Result result = command(effects.get());
   execute(*effects);
   // What the queue has instead may not be durable yet, and the confirm speaks for that.
-  if (result == Result::kDuplicate && message.persistent() && identity_.store_id != 0) {
+  if (result == Result::kDuplicate && core_.stores(message)) {
     store_of(loop_).note_appended();
   }
   return result != Result::kRejected;
