@@ -167,7 +167,9 @@ void put_queue(Control& control, Vhost& vhost, const QueueDeclaration& wanted, Q
   control.loop.send(record.id.loop, Task([identity, settings = record.in_force](Loop& home) {
                       queues_of(home).add(identity, settings);
                     }));
-  if (!record.from_arguments.delays) vhost.routes.put_queue(wanted.name, record.id);
+  if (!record.from_arguments.delays) {
+    vhost.routes.put_queue(wanted.name, record.id, queue::stores_every_message(record.in_force));
+  }
   if (record.store_id != 0) control.turn.record(put_change(vhost, wanted.name, record));
   control.turn.record_undo(
       vhost, [&control, name = wanted.name](Vhost& same) { undo_create(control, same, name); });
