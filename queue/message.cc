@@ -21,6 +21,9 @@ using protocol::kFrameHeaderBytes;
 constexpr std::size_t kHeaderFixed = 12;
 // A larger body gets room for this much at first and more as it arrives.
 constexpr std::size_t kBodyRoomFirst = 1024 * 1024;
+// Offset of the channel in a frame, and its value in the header frame for a verified sender.
+constexpr std::size_t kChannelAt = 1;
+constexpr std::uint16_t kVerifiedSender = 1;
 
 char* put16(char* at, std::uint16_t value) {
   protocol::store_u16(at, value);
@@ -92,6 +95,7 @@ MessageRef Message::create(const Parts& parts) {
   at = put_short_string(at, parts.routing_key);
   *at++ = kFrameEnd;
   at = put_frame_header(at, protocol::FrameType::kHeader, kHeaderFixed + parts.properties.size());
+  if (parts.verified_sender) put16(message->bytes() + start + kChannelAt, kVerifiedSender);
   at = put16(at, 60);  // class basic
   at = put16(at, 0);   // weight
   at = put64(at, parts.body_size);
@@ -141,7 +145,6 @@ MessageRef Message::from_frames(const Frames& frames, const Parts& parts) {
   at += frames.names.copy(at, frames.names.size());
   *at++ = kFrameEnd;
   frames.content.copy(at, frames.content.size());
-  constexpr std::size_t kChannelAt = 1;
   put16(at + kChannelAt, 0);
   if (parts.body_size > 0) put16(at + frames.header_size + kChannelAt, 0);
   return MessageRef(message);
@@ -192,6 +195,10 @@ MessageRef Message::restore(std::string_view image, bool persistent, std::uint8_
   message->image_size_ = image.size();
   image.copy(message->bytes(), image.size());
   return MessageRef(message);
+}
+
+bool Message::has_verified_sender() const {
+  return protocol::load_u16(bytes() + header_at_ + kChannelAt) == kVerifiedSender;
 }
 
 std::string_view Message::exchange() const {

@@ -17,6 +17,9 @@
 // A delivery writes the beginning of its method frame, then this image, and patches the channel
 // into both frames. Only a body that is larger than the receiver's frame_max is cut into frames
 // anew.
+//
+// In the image the channel of the header frame is 0, or 1 for has_verified_sender(). No client can
+// set it, and it is stored wherever the image is: in the journal, in pages and in streams.
 namespace leveret::queue {
 
 class Message;
@@ -33,6 +36,7 @@ class Message {
     bool persistent = false;       // delivery_mode 2
     std::uint8_t priority = 0;
     std::int64_t expiration_ms = -1;  // the expiration property; -1: none
+    bool verified_sender = false;     // see has_verified_sender(); from_frames() ignores it
   };
 
   // Room for a large body grows as its bytes arrive: what a peer merely announces costs nothing.
@@ -67,6 +71,9 @@ class Message {
   bool persistent() const { return persistent_; }
   std::uint8_t priority() const { return priority_; }
   std::int64_t expiration_ms() const { return expiration_ms_; }
+  // The broker vouches for the user_id property: it names one of the broker's own users, and a
+  // connection of that user published this message to the route that it is on.
+  bool has_verified_sender() const;
 
   // Exchange, key and frame end, header frame, body frame: see above.
   std::string_view image() const { return {bytes(), image_size_}; }

@@ -21,14 +21,16 @@ MessageRef rebuilt(const Message& message, const Changes& changes) {
                 .body_size = message.body_size(),
                 .persistent = message.persistent(),
                 .priority = changes.priority.value_or(message.priority()),
-                .expiration_ms = changes.expiration_ms.value_or(message.expiration_ms())});
+                .expiration_ms = changes.expiration_ms.value_or(message.expiration_ms()),
+                .verified_sender = changes.verified_sender});
 }
 
-MessageRef with_publisher(const Message& message, std::string_view user) {
+MessageRef with_verified_sender(const Message& message, std::string_view user) {
   protocol::BasicProperties properties;
   protocol::parse_properties(message.properties(), &properties);
   properties.user_id = user;
-  return with_properties(message, properties);
+  const std::string encoded = protocol::encode_properties(properties);
+  return rebuilt(message, {.properties = encoded, .verified_sender = true});
 }
 
 MessageRef with_headers(const Message& message, protocol::FieldTable headers) {

@@ -17,13 +17,19 @@ struct Changes {
   std::optional<std::string_view> properties = {};
   std::optional<std::uint8_t> priority = {};
   std::optional<std::int64_t> expiration_ms = {};
+  // Not taken from the original, so that a copy acts for no user unless its maker says so.
+  bool verified_sender = false;
 };
 // The one place that makes a message out of another: body and persistence stay.
 MessageRef rebuilt(const Message& message, const Changes& changes);
 
-// The same message with this user_id. So the broker records, in memory and on the disk, who has
-// published to a control queue; any other user_id has been checked at its publish.
-MessageRef with_publisher(const Message& message, std::string_view user);
+// A copy of the message with this user_id, for which has_verified_sender() is true.
+MessageRef with_verified_sender(const Message& message, std::string_view user);
+// For a message that somebody else sends on: the message itself, or a copy for which
+// has_verified_sender() is false.
+inline MessageRef without_verified_sender(const MessageRef& message) {
+  return message->has_verified_sender() ? rebuilt(*message, {}) : message;
+}
 
 // A copy of the message. REQUIRES: delivery mode, priority and expiration are its own.
 MessageRef with_properties(const Message& message, const protocol::BasicProperties& properties);

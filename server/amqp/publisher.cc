@@ -186,6 +186,8 @@ std::optional<AmqpError> Publisher::read_properties(std::string_view raw,
                                       std::string(*properties.user_id) +
                                       "' but authenticated user was '" + session_.user() + "'");
   }
+  parts->verified_sender =
+      properties.user_id && session_.is_own_user() && *properties.user_id == session_.user();
   if (properties.expiration) {
     if (auto error = queue::parse_expiration(*properties.expiration, &parts->expiration_ms))
       return error;
@@ -295,8 +297,8 @@ void Publisher::route_publish(queue::MessageRef message, bool replied) {
   const std::vector<QueueId>& queues = find_route(*message);
   if (lacks_disk_space(*message, queues)) return fail_for_disk(message->body_size());
   // A router knows the broker's own users alone, and would take a namesake for one.
-  if (incoming_.to_control_queue) {
-    message = with_publisher(*message, session_.is_own_user() ? session_.user() : "");
+  if (incoming_.to_control_queue && session_.is_own_user()) {
+    message = with_verified_sender(*message, session_.user());
   }
   const bool unroutable = queues.empty() && !replied;
   if (incoming_.exchange != counted_exchange_) {

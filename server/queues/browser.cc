@@ -5,6 +5,7 @@
 
 #include "config/words.h"
 #include "protocol/properties.h"
+#include "queue/message_headers.h"
 #include "queue/store/open_record.h"
 #include "server/durability/turn_journal.h"
 #include "server/loop/call.h"
@@ -128,8 +129,9 @@ std::size_t put_into_queue(Loops& loops, const QueueId& queue,
   std::size_t taken = 0;
   with_queue(home, queue, [&](QueueHost& host, const auto& done) {
     for (; taken < messages.size() && has_room_for(host, *messages[taken]); ++taken) {
-      queue::store::OpenRecord record(store_of(home), messages[taken]);
-      const bool accepted = host.publish(messages[taken]);
+      const queue::MessageRef message = queue::without_verified_sender(messages[taken]);
+      queue::store::OpenRecord record(store_of(home), message);
+      const bool accepted = host.publish(message);
       record.close();
       if (!accepted) break;
     }

@@ -44,7 +44,9 @@ queue::MessageRef hold_back(const queue::Message& message, std::int64_t wall_ms)
   protocol::parse_properties(message.properties(), &properties);
   const std::int64_t delay_ms = properties.headers ? exchange::delay_of(*properties.headers) : 0;
   const auto priority = static_cast<std::uint8_t>((wall_ms + delay_ms) / kTogetherMs % 256);
-  return rebuilt(message, {.priority = priority, .expiration_ms = delay_ms});
+  return rebuilt(message, {.priority = priority,
+                           .expiration_ms = delay_ms,
+                           .verified_sender = message.has_verified_sender()});
 }
 
 Resumed resume(const queue::Message& held) {
@@ -68,7 +70,8 @@ Resumed resume(const queue::Message& held) {
   }
   resumed.message = rebuilt(held, {.properties = encoded,
                                    .priority = properties.priority.value_or(0),
-                                   .expiration_ms = expiration_ms});
+                                   .expiration_ms = expiration_ms,
+                                   .verified_sender = held.has_verified_sender()});
   return resumed;
 }
 

@@ -1,9 +1,11 @@
 #include "server/queues/message_history.h"
 
 #include <string_view>
+#include <utility>
 
 #include "exchange/extra_keys.h"
 #include "protocol/properties.h"
+#include "queue/message_headers.h"
 #include "server/loop/loop.h"
 #include "server/queues/loop_routes.h"
 
@@ -34,8 +36,10 @@ std::vector<QueueId> targets_of(Loop& loop, const VhostView& vhost,
 }  // namespace
 
 void MessageHistory::add(const queue::MessageRef& message, std::uint64_t routes) {
+  // Whoever binds later decides where the message goes, not its sender.
+  queue::MessageRef replayed = queue::without_verified_sender(message);
   const Lock lock(mutex_);
-  messages_.emplace_back(message, routes);
+  messages_.emplace_back(std::move(replayed), routes);
   if (messages_.size() > length_) messages_.pop_front();
 }
 

@@ -15,12 +15,12 @@ std::optional<Refusal> read_into(const queue::Message& message, const RouterName
                                  const config::AccessTable& users, ControlRequest* request) {
   protocol::BasicProperties properties;
   protocol::parse_properties(message.properties(), &properties);
-  // Whoever can have a message die could make it act for the user who published it elsewhere.
+  // A shovel may have published a dead letter again, under its own user.
   const bool dead_letter = properties.headers && properties.headers->find("x-death");
-  if (!properties.user_id || dead_letter) {
+  if (!message.has_verified_sender() || !properties.user_id || dead_letter) {
     return Refusal{"unknown-user",
-                   "its user is not known: expected a message that a client has published to the "
-                   "control queue"};
+                   "its sender is not known: publish it to the control queue as one of the "
+                   "broker's own users"};
   }
   request->user = *properties.user_id;
   const auto access = users.find(request->user, router.vhost);
