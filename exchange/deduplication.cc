@@ -52,6 +52,7 @@ void DeduplicationMatcher::match(const RouteRequest& request, MatchContext& cont
     } else {
       const auto ttl = request.headers.find(kTtlHeader);
       if (!cache_->enter(*value, ttl ? ttl->integer() : std::nullopt)) return;
+      context.deduplications.push_back(cache_.get());
     }
   }
   all_.match(request, context);

@@ -27,6 +27,11 @@ bool DeduplicationCache::enter(std::string_view value, std::optional<std::int64_
   return true;
 }
 
+void DeduplicationCache::forget(std::string_view value) {
+  const Lock lock(mutex_);
+  if (const auto at = by_value_.find(value); at != by_value_.end()) drop(at->second);
+}
+
 bool DeduplicationCache::contains(std::string_view value) const {
   const Lock lock(mutex_);
   const auto at = by_value_.find(value);

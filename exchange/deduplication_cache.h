@@ -28,6 +28,8 @@ class DeduplicationCache {
   // False: the value is in already, and stays as it was. Else it is in from now on, for `ttl_ms`,
   // by default that of the cache; with 0 or less it is not kept at all.
   bool enter(std::string_view value, std::optional<std::int64_t> ttl_ms);
+  // Takes back an enter() for a message that was refused, so that it can be published again.
+  void forget(std::string_view value);
   bool contains(std::string_view value) const;
   // With those that have expired since the last enter().
   std::size_t size() const;

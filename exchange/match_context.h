@@ -14,6 +14,8 @@
 
 namespace leveret::exchange {
 
+class DeduplicationCache;
+
 // What the matchers of one message share: where destinations go, and working memory that is kept
 // from message to message.
 struct MatchContext {
@@ -25,11 +27,22 @@ struct MatchContext {
   MessageFields fields;
   RuleIndex::Candidates candidates;
   bool keys_only = false;  // the exchange that is asked now is to leave its rules aside
+  // The rule that has cost the most so far.
+  struct Costliest {
+    std::uint64_t work = 0;
+    const Recipient* recipient = nullptr;
+    std::string_view exchange;
+    RouterCounters* counters = nullptr;
+  } costliest;
+  // The caches that the message has entered.
+  std::vector<DeduplicationCache*> deduplications;
 
-  void begin(std::vector<QueueId>* queues) {
+  void begin(std::vector<QueueId>* queues, std::uint64_t work_max = config::rule::kMessageWorkMax) {
     found.begin(queues);
     headers.forget();
-    fields.forget();
+    fields.forget(work_max);
+    costliest.work = 0;
+    deduplications.clear();
     histories.clear();
   }
 };

@@ -134,6 +134,7 @@ void RouteBuilder::put_exchange(const ExchangeSpec& spec) {
   const ExchangeSlot slot = state_->take_slot();
   auto* record = new ExchangeRecord(spec.name, slot);
   record->is_router = is_router(spec);
+  if (record->is_router) ++state_->tables.routers;
   const auto name = [&] { return record->name; };
   *state_->tables.exchange_slots.insert(spec.name, name).value = slot;
   *state_->tables.exchanges.insert(slot, [slot] { return slot; }).value = new Exchange(spec);
@@ -153,6 +154,7 @@ std::vector<Binding> RouteBuilder::remove_exchange(std::string_view name) {
     state_->bindings.remove(binding);
   }
   state_->remove_incoming(*record, &removed);
+  if (record->is_router) --state_->tables.routers;
   state_->tables.exchange_slots.erase(name);
   state_->tables.exchanges.erase(record->slot());
   state_->free_slots.push_back(record->slot());

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -77,6 +78,8 @@ struct RouteTables {
   std::shared_ptr<const std::vector<QueueId>> control_queues;
   // Queues that store a message whatever its delivery_mode: quorum queues and streams.
   PersistentMap<QueueSetTraits> storing_queues;
+  // The number of exchanges that route as x-router.
+  std::size_t routers = 0;
 
   // Null if there is none of that name.
   const Exchange* find_exchange(std::string_view name) const;

@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <random>
 
+#include "exchange/deduplication_cache.h"
 #include "exchange/delayed.h"
 #include "exchange/match_context.h"
+#include "protocol/base/assert.h"
+#include "protocol/deduplication_value.h"
 
 namespace leveret::exchange {
 namespace {
@@ -41,6 +44,7 @@ RouteOutcome ask_exchanges(const RouteTables& tables, const RouteRequest& reques
     const std::size_t given_before = context.found.given();
     exchange.matcher->match(request, context);
     context.keys_only = false;
+    if (context.fields.budget().exceeded()) break;
     if (exchange.matcher->looks_beyond_keys()) outcome.cacheable = false;
     // A destination that other exchanges gave already counts: the bindings took the message.
     if (context.found.given() != given_before || alternates == Alternates::kIgnored) continue;
@@ -65,7 +69,7 @@ bool all_keys_have_queues(const RouteTables& tables, const ExchangeSlot* start,
     context.keys_only = keys_only;
     context.found.visit_exchange(*start);
     ask_exchanges(tables, alone, Alternates::kIgnored, context);
-    const bool found = !queues->empty();
+    const bool found = !queues->empty() && !context.fields.budget().exceeded();
     context.found.begin(queues);
     context.histories.clear();
     return found;
@@ -83,6 +87,17 @@ void divert(const RouteTables& tables, ExchangeSlot start, MatchContext& context
   if (!visit_alternate(tables, exchange, context)) exchange.matcher->note_unroutable();
 }
 
+// Undoes what the exchanges on its way have noted of a message that is not routed after all.
+RouteOutcome give_up(const RouteRequest& request, MatchContext& context,
+                     std::vector<QueueId>* queues) {
+  context.found.begin(queues);
+  context.histories.clear();
+  if (const auto value = protocol::deduplication_value(request.headers)) {
+    for (DeduplicationCache* cache : context.deduplications) cache->forget(*value);
+  }
+  return {.status = RouteStatus::kTooCostly, .cacheable = false};
+}
+
 }  // namespace
 
 Router::Router() : Router(std::random_device()()) {}
@@ -97,17 +112,31 @@ const std::vector<std::shared_ptr<History>>& Router::histories() const {
   return context_->histories;
 }
 
+std::uint64_t Router::rule_work() const {
+  return context_->fields.budget().spent();
+}
+
+CostlyRule Router::costly_rule() const {
+  const MatchContext::Costliest& costliest = context_->costliest;
+  LEVERET_ASSERT(costliest.work > 0);
+  const protocol::FieldTable arguments(costliest.recipient->arguments.view());
+  return {costliest.exchange, costliest.recipient->destination_name.view(),
+          arguments.find(config::kRuleArgument).value_or(protocol::FieldValue()).payload,
+          costliest.counters};
+}
+
 RouteOutcome Router::route(const RouteSnapshot& snapshot, const RouteRequest& request,
                            std::vector<QueueId>* queues) {
   const RouteTables& tables = snapshot.tables();
   MatchContext& context = *context_;
-  context.begin(queues);
+  context.begin(queues, request.work_max);
   const ExchangeSlot* start = nullptr;
   if (!request.exchange.empty()) {
     start = tables.exchange_slots.find(request.exchange);
     if (start == nullptr) return {.status = RouteStatus::kNoExchange};
   }
   if (request.require_all && !all_keys_have_queues(tables, start, request, context, queues)) {
+    if (context.fields.budget().exceeded()) return give_up(request, context, queues);
     if (start != nullptr && !request.mandatory) divert(tables, *start, context);
   } else if (start != nullptr) {
     context.found.visit_exchange(*start);
@@ -117,6 +146,7 @@ RouteOutcome Router::route(const RouteSnapshot& snapshot, const RouteRequest& re
     });
   }
   RouteOutcome outcome = ask_exchanges(tables, request, Alternates::kFollowed, context);
+  if (context.fields.budget().exceeded()) return give_up(request, context, queues);
   outcome.to_control_queue =
       tables.control_queues && std::any_of(queues->begin(), queues->end(), [&](const QueueId& id) {
         return tables.is_control_queue(id);

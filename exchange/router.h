@@ -6,12 +6,14 @@
 #include <string_view>
 #include <vector>
 
+#include "config/rule/work_budget.h"
 #include "exchange/route_snapshot.h"
 #include "protocol/field_table.h"
 
 namespace leveret::exchange {
 
 struct MatchContext;
+struct RouterCounters;
 
 struct RouteRequest {
   std::string_view exchange = {};
@@ -34,9 +36,25 @@ struct RouteRequest {
   bool mandatory = false;
   // Gets the exchanges that were asked, unless it is null.
   std::vector<ExchangeSlot>* visited = nullptr;
+  // What the rules of all x-routers on its way may spend together.
+  std::uint64_t work_max = config::rule::kMessageWorkMax;
 };
 
-enum class RouteStatus : std::uint8_t { kOk, kNoExchange };
+enum class RouteStatus : std::uint8_t {
+  kOk,
+  kNoExchange,
+  // The rules have exceeded work_max, so it is not known where the message belongs. There are no
+  // queues, and no exchange remembers the message. The caller must not treat it as unroutable.
+  kTooCostly,
+};
+
+// The binding whose rule has cost the most for one message. Views into the snapshot.
+struct CostlyRule {
+  std::string_view exchange;
+  std::string_view destination;
+  std::string_view rule;
+  RouterCounters* counters = nullptr;  // of the exchange; null: nobody counts
+};
 
 struct RouteOutcome {
   RouteStatus status = RouteStatus::kOk;
@@ -69,6 +87,10 @@ class Router {
                      std::vector<QueueId>* queues);
   // Those that are to remember the message of the last route().
   const std::vector<std::shared_ptr<History>>& histories() const;
+  // What rules have spent in the last route().
+  std::uint64_t rule_work() const;
+  // REQUIRES: the last route() was kTooCostly, and its snapshot is still alive.
+  CostlyRule costly_rule() const;
 
  private:
   std::unique_ptr<MatchContext> context_;

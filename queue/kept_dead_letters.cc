@@ -24,6 +24,11 @@ void KeptDeadLetters::keep(const Entry& entry, DeadLetterReason reason, Effects*
   announce(letters_.emplace(entry.seq.value, Letter{entry, reason}).first->second, effects);
 }
 
+void KeptDeadLetters::adopt(const Entry& entry, DeadLetterReason reason) {
+  body_bytes_ += entry.message->body_size();
+  letters_.emplace(entry.seq.value, Letter{entry, reason});
+}
+
 void KeptDeadLetters::announce(const Letter& dead, Effects* effects) {
   Effect& effect = effects->emplace_back();
   effect.kind = Effect::Kind::kDeadLetter;

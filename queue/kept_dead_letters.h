@@ -10,7 +10,8 @@
 
 namespace leveret::queue {
 
-// Dead letters that a queue keeps until they can be delivered (strategy at-least-once), and when
+// Dead letters that a queue keeps until they can be delivered (strategy at-least-once, or rules
+// that are too costly), and when
 // each is tried again. They are in memory, and count toward the queue's limits.
 class KeptDeadLetters {
  public:
@@ -18,6 +19,8 @@ class KeptDeadLetters {
     Entry entry;
     DeadLetterReason reason;
     bool waits = false;  // no kDeadLetter of it is under way
+    // The version of the routes under which its rules were too costly; 0: none.
+    std::uint64_t too_costly_under = 0;
 
     // Writes the death into the entry, for the store. False: it stood there already.
     bool note_death();
@@ -25,6 +28,8 @@ class KeptDeadLetters {
 
   // Adds the letter's first kDeadLetter effect.
   void keep(const Entry& entry, DeadLetterReason reason, Effects* effects);
+  // For a letter whose kDeadLetter effect is already under way.
+  void adopt(const Entry& entry, DeadLetterReason reason);
   // True: the stored entry was dead already, and is kept here.
   bool restore(const Entry& entry, MonotonicMs now);
   // Null: no kDeadLetter with that seq is under way.

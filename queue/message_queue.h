@@ -155,6 +155,13 @@ class MessageQueue {
   // It could not be delivered. It stays, also through a restart, and there will be another
   // kDeadLetter for it, unless the settings do not want that any more.
   void dead_letter_failed(MessageSeq seq, MonotonicMs now, Effects* effects);
+  // Of any kDeadLetter that has a seq: the rules of its route are too costly, so nobody knows where
+  // it belongs. It stays as a kept letter, whatever the settings say. `routes`: the version of the
+  // routes that need not be tried again; 0: none.
+  void postpone_dead_letter(const Effect& dead, std::uint64_t routes, MonotonicMs now,
+                            Effects* effects);
+  // What that was last given for a kept letter that is under way; 0: nothing.
+  std::uint64_t too_costly_under(MessageSeq seq);
 
   // Shows ready messages in the order of delivery, and changes nothing: message_queue_look.cc.
   struct Cursor {

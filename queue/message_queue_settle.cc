@@ -147,6 +147,37 @@ void MessageQueue::dead_letter_failed(MessageSeq seq, MonotonicMs now, Effects* 
   }
 }
 
+void MessageQueue::postpone_dead_letter(const Effect& dead, std::uint64_t routes, MonotonicMs now,
+                                        Effects* effects) {
+  if (!dead.kept) {
+    dead_.adopt({.seq = dead.seq,
+                 .message = dead.message,
+                 .published_at = dead.published_at,
+                 .delivery_count = dead.delivery_count,
+                 .journal_file = dead.journal_file,
+                 .appended = dead.appended},
+                dead.reason);
+  }
+  KeptDeadLetters::Letter* letter = dead_.find_under_way(dead.seq);
+  if (letter == nullptr) return;
+  letter->too_costly_under = routes;
+  dead_.postpone(*letter, now);
+  if (!letter->entry.appended) return;
+  if (!dead.kept && dead.journal_file == 0) {
+    // It was in a page, which has let go of it.
+    letter->note_death();
+    paged_.append_again(letter->entry, effects);
+  } else if (dead.kept && !unwritten_.contains(dead.seq.value) && letter->note_death()) {
+    // Not at the first attempt, when the letter's own record may be still to come.
+    paged_.append_again(letter->entry, effects);
+  }
+}
+
+std::uint64_t MessageQueue::too_costly_under(MessageSeq seq) {
+  const KeptDeadLetters::Letter* letter = dead_.find_under_way(seq);
+  return letter == nullptr ? 0 : letter->too_costly_under;
+}
+
 void MessageQueue::expire(MonotonicMs now, Effects* effects) {
   if (paged_.deadline() <= now) paged_.look_at_due_pages(now, effects);
   // They expire in their order, wherever they are, so that dead letters come in order, too.

@@ -14,7 +14,14 @@ Truth known(bool value) {
   return value ? Truth::kTrue : Truth::kFalse;
 }
 
-Truth compared(Operator op, const Value& a, const Value& b) {
+// Units of a WorkBudget.
+constexpr std::uint64_t kNodeWork = 8;
+constexpr std::uint64_t kComparedBytesPerUnit = 16;
+
+Truth compared(Operator op, const Value& a, const Value& b, WorkBudget& budget) {
+  if (!budget.spend(std::min(a.text.size(), b.text.size()) / kComparedBytesPerUnit)) {
+    return Truth::kUnknown;
+  }
   const std::partial_ordering order = compare(a, b);
   if (order == std::partial_ordering::unordered) return Truth::kUnknown;
   switch (op) {
@@ -60,6 +67,7 @@ Value calculate(Operator op, const Value& a, const Value& b) {
 Truth truth_of(const Expression& part, FieldSource& message);
 
 Value value_of(const Expression& part, FieldSource& message) {
+  if (!message.budget().spend(kNodeWork)) return {};
   if (part.op == Operator::kField) return message.get(*part.field);
   if (part.op == Operator::kConstant) return part.constant;
   if (part.op <= Operator::kDivide) {
@@ -83,28 +91,30 @@ Truth junction(const Expression& part, bool deciding, FieldSource& message) {
 Truth predicate(const Expression& part, FieldSource& message) {
   const auto operand = [&](std::size_t i) { return value_of(part.operands[i], message); };
   const Value value = operand(0);
+  WorkBudget& budget = message.budget();
   switch (part.op) {
     case Operator::kIsNull:
       return known(value.kind == Value::Kind::kNull);
     case Operator::kLike:
       if (value.kind != Value::Kind::kText) return Truth::kUnknown;
-      return known(like_matches(operand(1).text, value.text));
+      return known(like_matches(operand(1).text, value.text, budget));
     case Operator::kBetween:
-      return std::min(compared(Operator::kGreaterOrEqual, value, operand(1)),
-                      compared(Operator::kLessOrEqual, value, operand(2)));
+      return std::min(compared(Operator::kGreaterOrEqual, value, operand(1), budget),
+                      compared(Operator::kLessOrEqual, value, operand(2), budget));
     case Operator::kIn: {
       Truth result = Truth::kFalse;
       for (std::size_t i = 1; i < part.operands.size() && result != Truth::kTrue; ++i) {
-        result = std::max(result, compared(Operator::kEqual, value, operand(i)));
+        result = std::max(result, compared(Operator::kEqual, value, operand(i), budget));
       }
       return result;
     }
     default:
-      return compared(part.op, value, operand(1));
+      return compared(part.op, value, operand(1), budget);
   }
 }
 
 Truth truth_of(const Expression& part, FieldSource& message) {
+  if (!message.budget().spend(kNodeWork)) return Truth::kUnknown;
   if (part.op == Operator::kAnd || part.op == Operator::kOr) {
     return junction(part, /*deciding=*/part.op == Operator::kOr, message);
   }
@@ -120,7 +130,7 @@ Truth truth_of(const Expression& part, FieldSource& message) {
 }  // namespace
 
 bool holds(const Expression& rule, FieldSource& message) {
-  return truth_of(rule, message) == Truth::kTrue;
+  return truth_of(rule, message) == Truth::kTrue && !message.budget().exceeded();
 }
 
 }  // namespace leveret::config::rule

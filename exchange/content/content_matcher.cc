@@ -9,7 +9,8 @@ namespace {
 using config::Conflict;
 
 Recipient recipient_of(const BoundKey& binding) {
-  Recipient recipient{{}, binding.destination, binding.ordinal, binding.id};
+  Recipient recipient{{},         binding.destination, binding.ordinal,
+                      binding.id, binding.arguments,   binding.destination_name};
   const auto error =
       config::read_router_binding(protocol::FieldTable(binding.arguments.view()), &recipient.terms);
   LEVERET_ASSERT(!error);
@@ -23,6 +24,7 @@ std::unique_ptr<Matcher> ContentMatcher::clone() const {
 }
 
 void ContentMatcher::configure(const ExchangeSpec& spec) {
+  name_ = SharedString(spec.name);
   conflict_ = spec.router.conflict;
   body_bytes_max_ = spec.router.body_bytes_max;
   counters_ = spec.counters;
@@ -47,12 +49,27 @@ void ContentMatcher::match(const RouteRequest& request, MatchContext& context) c
   candidates.clear();
   context.fields.show(request, body_bytes_max_);
   for_each_key(request, [&](std::string_view key) { index_.find_by_key(key, &candidates); });
+  const config::rule::WorkBudget& budget = context.fields.budget();
+  std::uint64_t spent = budget.spent();
+  // Attributes the work since the last call to that recipient, if there is one.
+  const auto attribute = [&](const Recipient* recipient) {
+    const std::uint64_t work = budget.spent() - spent;
+    spent += work;
+    if (recipient != nullptr && work > context.costliest.work) {
+      context.costliest = {work, recipient, name_.view(), counters_.get()};
+    }
+  };
   if (!context.keys_only) index_.find_by_rule(context.fields, &candidates);
+  attribute(candidates.stopped_at);
 
   const Recipient* chosen = nullptr;
   const auto consider = [&](const Recipient* candidate, bool matches) {
-    if (chosen != nullptr && !prefers(*candidate, *chosen)) return;
-    if (!matches && !holds(*candidate->terms.rule, context.fields)) return;
+    if (budget.exceeded() || (chosen != nullptr && !prefers(*candidate, *chosen))) return;
+    if (!matches) {
+      matches = holds(*candidate->terms.rule, context.fields);
+      attribute(candidate);
+    }
+    if (!matches) return;
     if (conflict_ == Conflict::kFirst || conflict_ == Conflict::kLast) {
       chosen = candidate;
     } else {

@@ -25,6 +25,7 @@ class ContentMatcher final : public Matcher {
   bool prefers(const Recipient& one, const Recipient& other) const;
 
   RuleIndex index_;
+  SharedString name_;
   config::Conflict conflict_ = config::Conflict::kAll;
   std::uint64_t body_bytes_max_ = 0;
   std::shared_ptr<RouterCounters> counters_;  // null: nobody counts

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <array>
 #include <simdjson.h>
+#include <utility>
 #include <vector>
 
 namespace leveret::exchange {
 
 using config::rule::Field;
 using config::rule::Value;
+using config::rule::WorkBudget;
 namespace json = simdjson::ondemand;
 
 class JsonBody::Reader {
@@ -28,16 +30,30 @@ class JsonBody::Reader {
     is_json_ = !fence.empty() && scan();
   }
 
-  Value find(const Field& field) {
+  Value find(const Field& field, WorkBudget& budget) {
     if (!is_json_) return {};
     Known& known = known_[field.hash % known_.size()];
     if (known.opened != opened_ || known.name != field.name) {
       known = {opened_, field.name, walk(field)};
+      budget.spend(std::exchange(work_, 0));
     }
     return known.value;
   }
 
  private:
+  // Units of a WorkBudget.
+  static constexpr std::uint64_t kWalkWork = 40;
+  static constexpr std::uint64_t kTokenWork = 2;
+  static constexpr std::uint64_t kMemberWork = 4;
+  static constexpr std::uint64_t kDecodedByteWork = 2;
+  static constexpr std::uint64_t kRescannedByteWork = 2;
+
+  // A walk skips a long string in one step, so its cost is the tokens that it passes, not the
+  // bytes.
+  struct Document : json::document {
+    const std::uint32_t* token() const { return iter.position(); }
+  };
+
   struct Known {
     std::uint64_t opened = 0;
     std::string_view name;
@@ -58,7 +74,8 @@ class JsonBody::Reader {
 
   bool scan() {
     stumbled_ = false;
-    return passes(parser_.iterate(padded_.data(), size_, padded_.size()).get(document_));
+    return passes(parser_.iterate(padded_.data(), size_, padded_.size())
+                      .get(static_cast<json::document&>(document_)));
   }
 
   bool passes(simdjson::error_code error) {
@@ -68,8 +85,16 @@ class JsonBody::Reader {
 
   // Not inlined, so that a value that is known costs little.
   [[gnu::noinline]] Value walk(const Field& field) {
+    work_ += kWalkWork + (stumbled_ ? size_ * kRescannedByteWork : 0);
     if (stumbled_ && !scan()) return {};
     document_.rewind();
+    const std::uint32_t* first = document_.token();
+    const Value value = follow(field);
+    work_ += static_cast<std::uint64_t>(document_.token() - first) * kTokenWork;
+    return value;
+  }
+
+  Value follow(const Field& field) {
     json::value at;
     if (!passes(document_.get_value().get(at))) return {};
     for (const Field::Step& step : field.path) {
@@ -85,12 +110,15 @@ class JsonBody::Reader {
     for (auto next : object) {
       if (!passes(next.error())) return false;
       json::field& member = next.value_unsafe();
+      work_ += kMemberWork + name.size() / 16;
       std::string_view key;
       if (verbatim) {
         const std::string_view rest(member.key().raw(), padded_.data() + size_);
         if (rest.size() <= name.size() || rest[name.size()] != '"') continue;
         key = rest.substr(0, name.size());
-      } else if (!passes(member.unescaped_key().get(key))) {
+      } else if (passes(member.unescaped_key().get(key))) {
+        work_ += kMemberWork + key.size() * kDecodedByteWork;
+      } else {
         return false;
       }
       if (key != name) continue;
@@ -105,6 +133,7 @@ class JsonBody::Reader {
     if (!passes(at->get_array().get(array))) return false;
     for (auto next : array) {
       if (!passes(next.error())) return false;
+      work_ += kMemberWork;
       if (index-- > 0) continue;
       *at = next.value_unsafe();
       return true;
@@ -118,6 +147,7 @@ class JsonBody::Reader {
     if (type == json::json_type::object || type == json::json_type::array) {
       return {Value::Kind::kOpaque};
     }
+    work_ += at.raw_json_token().size() * kDecodedByteWork;
     if (type == json::json_type::string) return decode_text(at);
     if (std::int64_t whole = 0; at.get(whole) == simdjson::SUCCESS) return Value::of_integer(whole);
     if (double real = 0; at.get(real) == simdjson::SUCCESS) return Value::of_real(real);
@@ -135,7 +165,7 @@ class JsonBody::Reader {
   }
 
   json::parser parser_;
-  json::document document_;
+  Document document_;
   std::vector<char> padded_;
   std::vector<char> decoded_;
   std::size_t size_ = 0;
@@ -143,21 +173,23 @@ class JsonBody::Reader {
   bool is_json_ = false;
   bool stumbled_ = false;  // the document has met a mistake, and cannot be rewound
   std::uint64_t opened_ = 0;
+  std::uint64_t work_ = 0;  // not yet charged
   std::array<Known, 1024> known_{};
 };
 
 JsonBody::JsonBody() = default;
 JsonBody::~JsonBody() = default;
 
-void JsonBody::open(std::string_view text) {
+void JsonBody::open(std::string_view text, WorkBudget& budget) {
   if (!reader_) reader_ = std::make_unique<Reader>();
+  if (!budget.spend(text.size())) text = {};
   // Programs on Windows write a byte order mark.
   if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
   reader_->open(text);
 }
 
-Value JsonBody::find(const Field& field) {
-  return reader_->find(field);
+Value JsonBody::find(const Field& field, WorkBudget& budget) {
+  return reader_->find(field, budget);
 }
 
 }  // namespace leveret::exchange

@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "config/rule/expression.h"
+#include "config/rule/work_budget.h"
 
 namespace leveret::exchange {
 
@@ -15,10 +16,11 @@ class JsonBody {
   JsonBody();
   ~JsonBody();
 
-  void open(std::string_view text);
+  // Both functions charge their work to the budget.
+  void open(std::string_view text, config::rule::WorkBudget& budget);
   // NULL if the text is no JSON or has nothing there; of two members with one name, the first.
   // The field, and text in the result, live until the next open().
-  config::rule::Value find(const config::rule::Field& field);
+  config::rule::Value find(const config::rule::Field& field, config::rule::WorkBudget& budget);
 
  private:
   class Reader;

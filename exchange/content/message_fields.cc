@@ -55,11 +55,10 @@ Value property(Field::Kind kind, const protocol::BasicProperties& all) {
 }  // namespace
 
 Value MessageFields::get(const Field& field) {
+  if (!budget().spend(field.name.size() / 16)) return {};
   switch (field.kind) {
-    case Field::Kind::kHeader: {
-      const auto header = request_->headers.find(field.name);
-      return header ? Value::of_header(*header) : Value{};
-    }
+    case Field::Kind::kHeader:
+      return get_header(field);
     case Field::Kind::kRoutingKey:
       return Value::of_text(request_->routing_key);
     case Field::Kind::kExchange:
@@ -75,15 +74,27 @@ Value MessageFields::get(const Field& field) {
   }
 }
 
+Value MessageFields::get_header(const Field& field) {
+  constexpr std::uint64_t kHeaderWork = 8;
+  for (const auto& [name, value] : request_->headers) {
+    budget().spend(kHeaderWork + name.size() / 32);
+    if (name == field.name) return Value::of_header(value);
+  }
+  return {};
+}
+
 Value MessageFields::get_body(const Field& field) {
   body_asked_for_ = true;
   if (body_too_large_) return {};
   if (field.kind == Field::Kind::kBody) {
-    if (!is_utf8_) is_utf8_ = protocol::valid_utf8(request_->body);
+    if (!is_utf8_) {
+      if (!budget().spend(request_->body.size() / 2)) return {};
+      is_utf8_ = protocol::valid_utf8(request_->body);
+    }
     return *is_utf8_ ? Value::of_text(request_->body) : Value{};
   }
-  if (!std::exchange(json_opened_, true)) json_.open(request_->body);
-  return json_.find(field);
+  if (!std::exchange(json_opened_, true)) json_.open(request_->body, budget());
+  return json_.find(field, budget());
 }
 
 }  // namespace leveret::exchange

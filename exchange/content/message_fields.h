@@ -14,8 +14,9 @@ namespace leveret::exchange {
 // routers on the message's way. One for each Router.
 class MessageFields final : public config::rule::FieldSource {
  public:
-  // Another message follows.
-  void forget() {
+  // Another message follows, on which rules may spend so much.
+  void forget(std::uint64_t work_max = config::rule::kMessageWorkMax) {
+    budget() = config::rule::WorkBudget(work_max);
     properties_.reset();
     is_utf8_.reset();
     json_opened_ = false;
@@ -33,6 +34,7 @@ class MessageFields final : public config::rule::FieldSource {
   bool refused_body() const { return body_asked_for_ && body_too_large_; }
 
  private:
+  config::rule::Value get_header(const config::rule::Field& field);
   config::rule::Value get_body(const config::rule::Field& field);
 
   const RouteRequest* request_ = nullptr;

@@ -3,6 +3,8 @@
 #include <atomic>
 #include <cstdint>
 
+#include "exchange/content/costly_rule.h"
+
 namespace leveret::exchange {
 
 // What an x-router has met since it was declared or the broker started. Any thread.
@@ -10,6 +12,7 @@ struct RouterCounters {
   std::atomic<std::uint64_t> bodies_too_large{0};   // for a rule that asked for them
   std::atomic<std::uint64_t> without_recipient{0};  // messages that no alternate exchange got
   std::atomic<std::uint64_t> malformed{0};          // control messages
+  CostlyRuleRecord costly_rule;
 };
 
 }  // namespace leveret::exchange

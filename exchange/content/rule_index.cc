@@ -6,6 +6,7 @@
 #include <cmath>
 #include <string>
 
+#include "config/rule/parser.h"
 #include "exchange/content/index_paths.h"
 #include "exchange/persistent/interval_tree.h"
 
@@ -16,6 +17,11 @@ using config::rule::Field;
 using config::rule::Value;
 template <typename Bound>
 using Recipients = IntervalTree<Bound, std::shared_ptr<const Recipient>>;
+
+// Units of a WorkBudget.
+constexpr std::uint64_t kLookUpWork = 24;
+constexpr std::uint64_t kRecipientWork = 24;
+constexpr std::uint64_t kTextBytesPerUnit = 8;
 
 // A value that outlives the rule that it came from.
 struct Constant {
@@ -52,11 +58,16 @@ struct Change {
   }
 };
 
+// Returns how many it has visited.
 template <typename Bound, typename Point>
-void collect(const Recipients<Bound>& from, const Point& at, RuleIndex::Candidates* found) {
-  from.for_each_at(at, [found](const std::shared_ptr<const Recipient>& recipient) {
+std::uint64_t collect(const Recipients<Bound>& from, const Point& at,
+                      RuleIndex::Candidates* found) {
+  std::uint64_t visited = 0;
+  from.for_each_at(at, [&](const std::shared_ptr<const Recipient>& recipient) {
+    ++visited;
     if (found->seen.insert(recipient.get())) found->undecided.push_back(recipient.get());
   });
+  return visited;
 }
 
 }  // namespace
@@ -79,25 +90,30 @@ class RuleIndex::Node : public RefCounted {
     }
   }
 
-  void find_here(Candidates* found) const {
+  // Returns how many it has visited.
+  std::uint64_t find_here(Candidates* found) const {
+    const std::size_t before = found->matching.size();
     matching_.for_each_at(false,
                           [found](const auto& one) { found->matching.push_back(one.get()); });
-    collect(undecided_, false, found);
+    return found->matching.size() - before + collect(undecided_, false, found);
   }
 
   void find(MessageFields& message, Candidates* found) const {
-    find_here(found);
+    if (!message.budget().spend(find_here(found) * kRecipientWork)) return note_stop(found);
     // Rules may name many more headers than a message has.
     for (const auto& header : headers_.empty() ? protocol::FieldTable() : message.headers()) {
+      if (!message.budget().spend(kLookUpWork + header.name.size() / kTextBytesPerUnit)) break;
       const Branch* branch = headers_.find(header.name);
       // Of two headers with one name the first counts.
       if (branch == nullptr || !found->seen.insert(branch)) continue;
       follow(*branch, Value::of_header(header.value), message, found);
     }
-    if (others_.empty()) return;
     others_.for_each([&](const SharedString&, const Branch& branch) {
+      if (!message.budget().spend(kLookUpWork)) return;
       follow(branch, message.get(*branch.field), message, found);
+      if (message.budget().exceeded()) note_stop(branch, found);
     });
+    if (message.budget().exceeded()) note_stop(found);
   }
 
  private:
@@ -144,12 +160,45 @@ class RuleIndex::Node : public RefCounted {
   static void follow(const Branch& branch, const Value& value, MessageFields& message,
                      Candidates* found) {
     if (value.kind == Value::Kind::kNull || value.kind == Value::Kind::kOpaque) return;
-    if (value.is_number()) collect(branch.numbers, value.real, found);
-    if (value.kind == Value::Kind::kText && !branch.texts.empty()) {
-      collect(branch.texts, std::min(value.text, kAboveAllText), found);
+    config::rule::WorkBudget& budget = message.budget();
+    if (value.is_number()) {
+      budget.spend(kLookUpWork + collect(branch.numbers, value.real, found) * kRecipientWork);
     }
-    if (branch.equal.empty()) return;
+    if (value.kind == Value::Kind::kText && !branch.texts.empty()) {
+      // A comparison with a bound ends where the shorter of the two does.
+      const std::uint64_t work =
+          kRecipientWork + std::min(value.text.size(), config::rule::kRuleBytesMax) / 32;
+      budget.spend((1 + collect(branch.texts, std::min(value.text, kAboveAllText), found)) * work);
+    }
+    // No rule has a longer constant, and hashing the text would read all of it.
+    if (branch.equal.empty() || value.text.size() > config::rule::kRuleBytesMax) return;
+    if (!budget.spend(kLookUpWork + value.text.size() / kTextBytesPerUnit)) return;
     if (const Ref<Node>* next = branch.equal.find(value)) (*next)->find(message, found);
+  }
+
+  // Sets found->stopped_at to a recipient in or below this node, unless it is set.
+  void note_stop(Candidates* found) const {
+    note_stop(undecided_, found);
+    note_stop(matching_, found);
+    for (const StringMap<Branch>* branches : {&others_, &headers_}) {
+      if (found->stopped_at != nullptr) return;
+      branches->for_each(
+          [found](const SharedString&, const Branch& one) { note_stop(one, found); });
+    }
+  }
+
+  static void note_stop(const Branch& branch, Candidates* found) {
+    note_stop(branch.numbers, found);
+    note_stop(branch.texts, found);
+    if (found->stopped_at != nullptr) return;
+    branch.equal.for_each([found](const Constant&, const Ref<Node>& next) {
+      if (found->stopped_at == nullptr) next->note_stop(found);
+    });
+  }
+
+  template <typename Bound>
+  static void note_stop(const Recipients<Bound>& among, Candidates* found) {
+    if (found->stopped_at == nullptr && !among.empty()) found->stopped_at = among.any().get();
   }
 
   // Those with no further condition to look up, so all at one point.

@@ -19,6 +19,9 @@ struct Recipient {
   Destination destination;
   std::int64_t ordinal = 0;
   std::uint64_t id = 0;  // see BoundKey
+  // To name the binding in a report.
+  SharedString arguments = {};
+  SharedString destination_name = {};
 };
 
 // Finds the bindings that may match a message without looking at the others. A tree: each step
@@ -38,11 +41,14 @@ class RuleIndex {
       matching.clear();
       undecided.clear();
       seen.clear();
+      stopped_at = nullptr;
     }
 
     std::vector<const Recipient*> matching;
     std::vector<const Recipient*> undecided;  // each once; their rules are to be evaluated
     EpochSet<const void*, HashOfAddress> seen;
+    // If the search has exceeded the message's budget: one whose rule it was working on.
+    const Recipient* stopped_at = nullptr;
   };
 
   // `key` counts for a recipient without a rule.
@@ -52,7 +58,8 @@ class RuleIndex {
 
   // Adds those without a rule that have this key.
   void find_by_key(std::string_view key, Candidates* found) const;
-  // Adds all whose rule holds, and as undecided some whose rule does not.
+  // Adds all whose rule holds, and as undecided some whose rule does not. Charges the message's
+  // budget, and stops when that is exceeded.
   void find_by_rule(MessageFields& message, Candidates* found) const;
 
  private:

@@ -21,6 +21,8 @@ class IntervalTree {
   using Id = std::pair<std::uint64_t, std::uint64_t>;
 
   bool empty() const { return !root_; }
+  // One of the items. REQUIRES: it is not empty.
+  const Item& any() const { return root_->item; }
 
   // REQUIRES: no item has that id.
   void insert(const Bound& low, const Bound& high, Id id, Item item) {

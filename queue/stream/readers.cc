@@ -190,13 +190,13 @@ void Readers::read_for_next() {
   }
 }
 
-bool Readers::wants(const Reader& reader, const Message& message) {
+Readers::Filtered Readers::wants(const Reader& reader, const Message& message) {
   if (!reader.reading.filter.empty()) {
     const auto value = filter_value_of(message);
     if (value ? !reader.reading.filter.contains(*value) : !reader.reading.match_unfiltered)
-      return false;
+      return {.accepted = false};
   }
-  return !reader.accepts || reader.accepts(message);
+  return reader.accepts ? reader.accepts(message) : Filtered();
 }
 
 bool Readers::next(std::size_t* budget, Effect* delivery) {
@@ -218,15 +218,23 @@ bool Readers::next(std::size_t* budget, Effect* delivery) {
     if (item.offset < reader->wanted.offset) continue;
     reader->wanted.offset = item.offset + 1;
     MessageRef message = item.time_ms < reader->wanted.since_ms ? nullptr : item.message();
-    if (!message || !wants(*reader, *message)) continue;
+    if (!message) continue;
+    const Filtered filtered = wants(*reader, *message);
+    *budget -= std::min(*budget, filtered.cost);
+    if (!filtered.accepted && !filtered.too_costly) continue;
+    delivery->consumer = reader->id;
+    delivery->cookie = reader->spec.cookie;
+    delivery->kind = filtered.too_costly ? Effect::Kind::kCancelConsumer : Effect::Kind::kDeliver;
+    if (filtered.too_costly) {
+      reader->wanted.offset = item.offset;
+      return true;
+    }
     delivery->withheld = !can_be_sent(*message, reader->spec.frame_max);
     delivery->message = delivery->withheld || header_fits(*message, reader->spec.frame_max)
                             ? std::move(message)
                             : with_shorter_history(*message, reader->spec.frame_max);
     delivery->seq = MessageSeq(kStreamSeq | reader->id.value << kStreamOffsetBits |
                                item.offset % (1ULL << kStreamOffsetBits));
-    delivery->consumer = reader->id;
-    delivery->cookie = reader->spec.cookie;
     if (delivery->withheld) return true;
     ++reader->unacked;
     if (reader->resumes()) reader->open.insert(reader->open.end(), item.offset);

@@ -26,11 +26,17 @@ class Readers {
   // A stream remembers so many tags; beyond that it forgets the one that is furthest behind.
   static constexpr std::size_t kTagsMax = 10'000;
 
+  // What a consumer's filter says about a message.
+  struct Filtered {
+    bool accepted = true;
+    bool too_costly = false;  // it could not decide
+    std::size_t cost = 0;     // in the unit of next()'s budget
+  };
   struct Terms {
     ConsumerSpec spec;
     config::StreamReading reading;
     std::string tag;
-    std::function<bool(const Message&)> accepts;  // empty: all
+    std::function<Filtered(const Message&)> accepts;  // empty: all
   };
   struct Place {
     ConsumerId id;
@@ -56,7 +62,8 @@ class Readers {
   void wake();
 
   // Fills in a kDeliver. Each message that is looked at takes one of *budget. False: there is none,
-  // or no budget.
+  // or no budget. Fills in a kCancelConsumer if a filter is too costly: the caller removes that
+  // consumer, whose position stays before the message.
   bool next(std::size_t* budget, Effect* delivery);
 
   std::size_t size() const { return present_; }
@@ -93,7 +100,7 @@ class Readers {
   void forget_if_done(const Reader& reader);
   // False: it has to wait, and is listed for that.
   bool has_item(Reader& reader);
-  static bool wants(const Reader& reader, const Message& message);
+  static Filtered wants(const Reader& reader, const Message& message);
   void read_for_next();
   // Lets the member whose turn it is read, once the one before has nothing open.
   void elect(const std::string& tag);

@@ -80,6 +80,8 @@ void Publisher::on_content_header(const protocol::ContentHeader& header, bool co
   incoming_.properties.clear();
   incoming_.repeatable = true;
   incoming_.require_all = incoming_.to_control_queue = incoming_.delayed = false;
+  incoming_.too_costly = false;
+  incoming_.rule_work = 0;
   queue::Message::Parts parts{incoming_.exchange, incoming_.routing_key, header.properties,
                               header.body_size};
   // Two zero bytes: no property at all, the usual case of a light publisher.
@@ -266,22 +268,40 @@ const std::vector<QueueId>& Publisher::find_route(const queue::Message& message)
       message.properties(), message.body()};
   request.require_all = incoming_.require_all;
   request.mandatory = incoming_.mandatory;
-  const exchange::RouteOutcome outcome = routes_of(loop).router().route(routes, request, &queues);
+  const exchange::RouteOutcome outcome = routes_of(loop).route(vhost, request, &queues);
+  incoming_.too_costly = outcome.status == exchange::RouteStatus::kTooCostly;
+  incoming_.rule_work = routes_of(loop).router().rule_work();
   incoming_.to_control_queue = outcome.to_control_queue;
   incoming_.delayed = outcome.delayed;
   if (!routes_of(loop).router().histories().empty())
     incoming_.histories = routes_of(loop).router().histories();
-  // What would be lost when its delay is over goes back at once.
-  if (outcome.delayed && incoming_.mandatory) {
-    request.ignore_delay = request.probe = true;
-    std::vector<QueueId> later;
-    routes_of(loop).router().route(routes, request, &later);
-    if (later.empty()) queues.clear();
+  if (outcome.delayed && (incoming_.mandatory || routes.tables().routers > 0)) {
+    probe_after_delay(request, &queues);
   }
   if (plain && outcome.cacheable && outcome.status == exchange::RouteStatus::kOk) {
     route_cache_.put(incoming_.exchange, incoming_.routing_key, route_versions(), queues);
   }
   return queues;
+}
+
+void Publisher::probe_after_delay(exchange::RouteRequest request, std::vector<QueueId>* queues) {
+  request.ignore_delay = request.probe = true;
+  std::vector<QueueId> later;
+  LoopRoutes& routes = routes_of(session_.loop());
+  const exchange::RouteOutcome outcome = routes.route(*session_.vhost(), request, &later);
+  incoming_.too_costly = outcome.status == exchange::RouteStatus::kTooCostly;
+  incoming_.rule_work += routes.router().rule_work();
+  incoming_.to_control_queue |= outcome.to_control_queue;
+  // What would be lost when its delay is over goes back at once.
+  if (incoming_.mandatory && later.empty()) queues->clear();
+}
+
+void Publisher::refuse_too_costly() {
+  if (mode_ == Mode::kConfirm) return settle_publish(confirms_.add(1), false);
+  fail(config::precondition_error(
+      "the content rules for a message to exchange '" + incoming_.exchange +
+      "' exceed the work limit; send a smaller message, or simplify the rule that the broker's log "
+      "names"));
 }
 
 void Publisher::finish_publish() {
@@ -295,7 +315,24 @@ void Publisher::finish_publish() {
 
 void Publisher::route_publish(queue::MessageRef message, bool replied) {
   const std::vector<QueueId>& queues = find_route(*message);
-  if (lacks_disk_space(*message, queues)) return fail_for_disk(message->body_size());
+  // A refusal may destroy the channel, and this object with it.
+  Session& session = session_;
+  const std::uint64_t rule_work = incoming_.rule_work;
+  if (incoming_.too_costly) {
+    refuse_too_costly();
+  } else if (lacks_disk_space(*message, queues)) {
+    fail_for_disk(message->body_size());
+  } else {
+    accept_publish(std::move(message), queues, replied);
+  }
+  // One read may bring thousands of messages. Rule work counts like fan-out, so that the loop
+  // serves other clients between costly ones.
+  constexpr std::uint64_t kWorkPerQueueEntry = 128;
+  if (rule_work >= kWorkPerQueueEntry) session.note_fan_out(rule_work / kWorkPerQueueEntry);
+}
+
+void Publisher::accept_publish(queue::MessageRef message, const std::vector<QueueId>& queues,
+                               bool replied) {
   // A router knows the broker's own users alone, and would take a namesake for one.
   if (incoming_.to_control_queue && session_.is_own_user()) {
     message = with_verified_sender(*message, session_.user());

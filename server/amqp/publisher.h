@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "exchange/route_snapshot.h"
+#include "exchange/router.h"
 #include "protocol/amqp_error.h"
 #include "protocol/properties.h"
 #include "protocol/whole_publish.h"
@@ -89,6 +90,8 @@ class Publisher {
     bool require_all = false;
     bool to_control_queue = false;
     bool delayed = false;
+    bool too_costly = false;      // its rules have exceeded the work limit
+    std::uint64_t rule_work = 0;  // what they have spent
     std::string headers;
     Histories histories;  // that are to remember it
     // A message with the same properties would be treated the same.
@@ -108,11 +111,15 @@ class Publisher {
   std::optional<protocol::AmqpError> read_header_keys(protocol::FieldTable headers,
                                                       std::string* without_bcc, bool* rewrite);
   // Valid until the next call on this loop.
-  // Also finds incoming_.histories, incoming_.to_control_queue and incoming_.delayed.
+  // Also finds what incoming_ says about the route.
   const std::vector<QueueId>& find_route(const queue::Message& message);
+  // Checks where a message would go when its delay is over. Empties *queues if it is not to wait.
+  void probe_after_delay(exchange::RouteRequest request, std::vector<QueueId>* queues);
   void finish_publish();
+  void refuse_too_costly();
   // `replied`: a requester has it.
   void route_publish(queue::MessageRef message, bool replied);
+  void accept_publish(queue::MessageRef message, const std::vector<QueueId>& queues, bool replied);
   void hand_out(const queue::MessageRef& message, const std::vector<QueueId>& queues);
   void remember_publish(const queue::Message& message, const std::vector<QueueId>& queues);
   void return_unroutable(const queue::MessageRef& message);

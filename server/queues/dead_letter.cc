@@ -76,6 +76,30 @@ bool DeadLetters::Route::leads_to(const QueueHost& host) const {
   return !history.is_cycle(host.identity().name);
 }
 
+bool DeadLetters::find_targets(const Letter& letter, const VhostView& vhost,
+                               exchange::RouteRequest request) {
+  // Thousands of letters can die at once, and they are all routed in this turn. So after one has
+  // exceeded the limit, the next ones only get a small part of it, and wait if that is too little.
+  constexpr MonotonicMs kCautiousMs = 500;
+  const bool cautious = loop_.now() < cautious_until_;
+  if (cautious) request.work_max /= 500;
+  const exchange::RouteOutcome outcome = routes_of(loop_).route(vhost, request, &targets_);
+  if (outcome.status != exchange::RouteStatus::kTooCostly) return true;
+  if (!cautious) cautious_until_ = loop_.clock().now_ms() + kCautiousMs;
+  postpone(letter, cautious ? 0 : vhost.routes->version());
+  return false;
+}
+
+void DeadLetters::postpone(const Letter& letter, std::uint64_t routes) {
+  QueueHost* source = queues_of(loop_).find(letter.queue_id);
+  // Without a seq it was never in the queue: reject-publish-dlx has refused it, with a nack.
+  if (source != nullptr && letter.effect.seq != MessageSeq()) {
+    source->postpone_dead_letter(letter.effect, routes);
+  } else {
+    settle(letter);
+  }
+}
+
 std::optional<DeadLetters::Route> DeadLetters::find_route(const Letter& letter, bool probe) {
   const auto vhost = routes_of(loop_).find(letter.vhost);
   if (vhost == nullptr || !vhost->routes->find_exchange(letter.exchange)) return std::nullopt;
@@ -92,12 +116,15 @@ std::optional<DeadLetters::Route> DeadLetters::find_route(const Letter& letter, 
   properties.expiration.reset();
   const std::vector<std::string_view> extra = history.cc_keys();
   std::string encoded = protocol::encode_properties(properties);
-  routes_of(loop_).router().route(*vhost->routes,
+  const bool found = find_targets(letter, *vhost,
                                   {letter.exchange, letter.key(), extra, *properties.headers,
-                                   encoded, dead.body(), false, probe},
-                                  &targets_);
-  return Route{std::move(history), std::move(encoded), targets_,
-               routes_of(loop_).router().histories(), vhost->routes->version()};
+                                   encoded, dead.body(), false, probe});
+  return Route{std::move(history),
+               std::move(encoded),
+               targets_,
+               routes_of(loop_).router().histories(),
+               vhost->routes->version(),
+               !found};
 }
 
 queue::MessageRef DeadLetters::copy(const Letter& letter, const Route& route) {
@@ -116,6 +143,7 @@ bool DeadLetters::publish(const Letter& letter) {
   if (letter.delayed) return publish_delayed(letter);
   const std::optional<Route> route = find_route(letter, false);
   if (!route) return false;
+  if (route->postponed) return true;
   const queue::MessageRef message = copy(letter, *route);
   remember(route->histories, message, route->routes);
   publish_once(letter, message,
@@ -136,7 +164,7 @@ bool DeadLetters::publish_delayed(const Letter& letter) {
                                  resumed.message->body()};
   request.ignore_delay = true;
   request.require_all = exchange::requires_all(request.headers);
-  routes_of(loop_).router().route(*vhost->routes, request, &targets_);
+  if (!find_targets(letter, *vhost, request)) return true;
   remember(routes_of(loop_).router().histories(), resumed.message, vhost->routes->version());
   publish_once(letter, resumed.message, nullptr);
   return true;

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "exchange/router.h"
 #include "protocol/base/ids.h"
 #include "queue/effects.h"
 #include "queue/message.h"
@@ -24,6 +25,7 @@ namespace leveret::server {
 class Loop;
 class QueueHost;
 struct JointLetter;
+struct VhostView;
 
 // Messages that died in queues of this loop, on their way to dead-letter exchanges.
 //
@@ -32,6 +34,9 @@ struct JointLetter;
 // routed to have room, and with the record that brings them there; else the queue is told to try
 // again. Several that are under way between loops at the same time may take a queue past its limit.
 // With no exchange, no route, or nothing but cycles they stay, too.
+//
+// A letter whose rules exceed the work limit stays in its queue whatever the strategy, and is tried
+// again when the routes have changed.
 //
 // Home loop: its loop's. A dead letter may kill another message (a full target queue), so they are
 // worked off one by one from a list, not by recursion.
@@ -77,6 +82,7 @@ class DeadLetters {
     std::vector<QueueId> targets;
     Histories histories;
     std::uint64_t routes = 0;  // their version
+    bool postponed = false;    // see find_targets(); then the rest has no meaning
 
     bool leads_to(const QueueHost& host) const;
   };
@@ -87,6 +93,9 @@ class DeadLetters {
   };
 
   void publish_all();
+  // Fills targets_. False: the rules are too costly, and the letter has gone back to its queue.
+  bool find_targets(const Letter& letter, const VhostView& vhost, exchange::RouteRequest request);
+  void postpone(const Letter& letter, std::uint64_t routes);
   // Empty: there is no such exchange.
   std::optional<Route> find_route(const Letter& letter, bool probe);
   // The message as the queues get it.
@@ -103,6 +112,7 @@ class DeadLetters {
 
   // Letters that their queues keep.
   void publish_kept(const Letter& letter);
+  void publish_postponed_delayed(Letter letter, QueueHost& source);
   static Answer look_for_room(Loop& home, const Letter& letter, const Route& route);
   void publish_kept_here(const Letter& letter, const Route& route);
   void ask_for_room(const Letter& letter, const Route& route);
@@ -117,6 +127,7 @@ class DeadLetters {
   std::deque<Letter> letters_;
   std::vector<QueueId> targets_;
   bool running_ = false;
+  MonotonicMs cautious_until_ = 0;                                       // see find_targets()
   UnderWay moving_;                                                      // until written
   std::unordered_map<queue::store::QueueStore::Key, UnderWay> leaving_;  // until durable
 };

@@ -9,6 +9,7 @@
 #include "server/queues/dead_letter.h"
 #include "server/queues/home_queues.h"
 #include "server/queues/joint_publish.h"
+#include "server/queues/loop_routes.h"
 #include "server/queues/queue_host.h"
 
 // Dead letters that stay in their queue until they can be delivered.
@@ -38,14 +39,31 @@ void DeadLetters::publish_kept(const Letter& letter) {
   // Without an exchange the letter would go to the default exchange, and perhaps back to where it
   // was rejected.
   if (!source->settings().dead_letter_exchange) return fail(letter);
+  const auto vhost = routes_of(loop_).find(letter.vhost);
+  const std::uint64_t tried = source->core().too_costly_under(letter.effect.seq);
+  if (tried != 0 && vhost != nullptr && vhost->routes->version() == tried) {
+    return postpone(letter, tried);
+  }
+  if (letter.delayed) return publish_postponed_delayed(letter, *source);
   // The route is a probe: the letter may be tried again, and must not be its own duplicate then.
   const std::optional<Route> route = find_route(letter, true);
   if (!route) return fail(letter);
+  if (route->postponed) return;
   const bool stored = source->core().stores(*letter.effect.message);
   if (stored || has_remote(route->targets)) return ask_for_room(letter, *route);
   const Answer answer = look_for_room(loop_, letter, *route);
   if (!answer.any || answer.full) return fail(letter);
   publish_kept_here(letter, *route);
+}
+
+// The queue lets go of the message, which then takes the way of one whose delay has just ended.
+void DeadLetters::publish_postponed_delayed(Letter letter, QueueHost& source) {
+  const std::optional<queue::Effect> taken = source.dead_letter_moved(letter.effect.seq);
+  if (!taken) return;
+  letter.effect.kept = false;
+  letter.effect.appended = taken->appended;
+  letter.effect.journal_file = taken->journal_file;
+  if (!publish(letter)) settle(letter);
 }
 
 // For a letter that its queue has not stored.

@@ -302,6 +302,14 @@ void QueueHost::dead_letter_failed(MessageSeq seq) {
   execute(*effects);
 }
 
+void QueueHost::postpone_dead_letter(const queue::Effect& dead, std::uint64_t routes) {
+  loop_.assert_home();
+  if (dead.appended && !dead.kept) ++persistent_;
+  EffectsLease effects(loop_);
+  core_.postpone_dead_letter(dead, routes, loop_.now(), effects.get());
+  execute(*effects);
+}
+
 void QueueHost::apply_settings(const config::QueueSettings& settings) {
   loop_.assert_home();
   const std::int64_t ack_timeout_before = ack_timeout_ms();

@@ -172,6 +172,7 @@ class QueueHost final : public queue::store::StoredQueue {
   // What became of a dead letter that the core keeps; see there.
   std::optional<queue::Effect> dead_letter_moved(MessageSeq seq);
   void dead_letter_failed(MessageSeq seq);
+  void postpone_dead_letter(const queue::Effect& dead, std::uint64_t routes);
 
   void apply_settings(const config::QueueSettings& settings);
 

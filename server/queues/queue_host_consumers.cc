@@ -66,7 +66,16 @@ std::optional<protocol::AmqpError> QueueHost::check_terms(const Consumer& consum
 }
 
 bool QueueHost::feed_readers(std::size_t budget) {
-  for (queue::Effect delivery; stream_->readers().next(&budget, &delivery);) deliver(delivery);
+  for (queue::Effect delivery; stream_->readers().next(&budget, &delivery);) {
+    if (delivery.kind == queue::Effect::Kind::kDeliver) {
+      deliver(delivery);
+      continue;
+    }
+    Link& link = *static_cast<Link*>(delivery.cookie);
+    stream_->report_costly_filter(link);
+    cancel_notice(link);
+    cancel(link.id);
+  }
   return budget == 0;
 }
 

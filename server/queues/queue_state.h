@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "exchange/content/costly_rule.h"
 #include "queue/message_queue.h"
 #include "server/counts/counts.h"
 
@@ -20,6 +21,8 @@ struct StreamState {
   std::uint64_t segments = 0;
   std::map<ConsumerId, std::uint64_t> places;      // the next offset of each consumer that reads
   std::map<std::string, std::uint64_t> positions;  // of the tags that resume
+  // The last consumer that was cancelled because its rule exceeded the work limit.
+  std::optional<exchange::CostlyRuleRecord::Event> costly_rule = {};
 
   std::uint64_t lag_of(std::uint64_t offset) const {
     return next_offset - std::clamp(offset, first_offset, next_offset);

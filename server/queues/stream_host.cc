@@ -4,16 +4,20 @@
 #include <functional>
 
 #include "config/refusals.h"
+#include "config/router_binding.h"
 #include "config/router_settings.h"
 #include "exchange/content/message_fields.h"
 #include "exchange/router.h"
 #include "server/durability/turn_journal.h"
+#include "server/process/log_area.h"
 #include "server/queues/home_queues.h"
 
 namespace leveret::server {
 namespace {
 
-std::function<bool(const queue::Message&)> rule_filter(
+using Filtered = queue::stream::Readers::Filtered;
+
+std::function<Filtered(const queue::Message&)> rule_filter(
     const std::shared_ptr<const config::rule::Expression>& rule) {
   if (!rule) return nullptr;
   return [rule](const queue::Message& message) {
@@ -28,7 +32,11 @@ std::function<bool(const queue::Message&)> rule_filter(
                                          message.body()};
     fields.forget();
     fields.show(request, config::RouterSettings().body_bytes_max);
-    return config::rule::holds(*rule, fields);
+    const bool accepted = config::rule::holds(*rule, fields);
+    // About what a delivery costs, so that costly filters end the stream's part of a turn early.
+    constexpr std::uint64_t kWorkPerDelivery = 256;
+    return Filtered{accepted, fields.budget().exceeded(),
+                    fields.budget().spent() / kWorkPerDelivery};
   };
 }
 
@@ -135,7 +143,8 @@ void StreamHost::report(QueueState* state) {
                                                                 log_->frontier().end + coming(),
                                                                 log_->segment_count(),
                                                                 {},
-                                                                readers_.positions()});
+                                                                readers_.positions(),
+                                                                costly_rule_.last()});
   for (const auto& place : readers_.places()) {
     state->unacked_by_consumer.emplace_back(place.id, place.unacked);
     if (place.active) stream->places.emplace(place.id, place.next);
@@ -168,6 +177,18 @@ ConsumerId StreamHost::add_reader(const Consumer& consumer, const queue::Consume
   keep_ticking();
   return readers_.add({terms, reading, consumer.tag, rule_filter(reading.rule)},
                       log_->frontier().end + coming(), loop_.wall_ms());
+}
+
+void StreamHost::report_costly_filter(const Consumer& consumer) {
+  loop_.assert_home();
+  const auto rule = protocol::FieldTable(consumer.arguments).find(config::kRuleArgument);
+  const auto event = costly_rule_.note(consumer.tag, rule ? rule->payload : "", loop_.now());
+  if (!event) return;
+  log_of(LogArea::kQueue)
+      .warn(
+          "consumer '{}' of stream '{}' in vhost '{}' is cancelled, because its rule exceeds the "
+          "work limit for a message ({} consumers so far). Simplify the rule: {}",
+          event->owner, host_.identity().name, host_.identity().vhost, event->count, event->rule);
 }
 
 void StreamHost::apply_settings(const config::QueueSettings& settings) {

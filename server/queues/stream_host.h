@@ -47,6 +47,8 @@ class StreamHost {
                                            std::uint16_t global_prefetch) const;
   // REQUIRES: check() has passed, or it is the broker itself, which resumes.
   ConsumerId add_reader(const Consumer& consumer, const queue::ConsumerSpec& terms);
+  // Tells the log and the diagnosis that the consumer is cancelled for its x-rule.
+  void report_costly_filter(const Consumer& consumer);
   void apply_settings(const config::QueueSettings& settings);
   // Has them written if they have changed.
   void save_positions();
@@ -68,6 +70,7 @@ class StreamHost {
   const std::shared_ptr<queue::stream::Log> log_;
   queue::stream::Readers readers_;
   queue::stream::Positions saved_;
+  exchange::CostlyRuleRecord costly_rule_;
 
   const std::shared_ptr<std::atomic<bool>> save_failed_ = std::make_shared<std::atomic<bool>>();
   ConsumerId intake_;

@@ -18,19 +18,20 @@ namespace leveret::server {
 namespace {
 
 // False: no queue takes it, and then() does not run.
-bool publish(Loop& loop, const exchange::RouteSnapshot& routes, std::string_view exchange,
+bool publish(Loop& loop, const VhostView& vhost, std::string_view exchange,
              const queue::MessageRef& message, protocol::FieldTable headers,
              const std::function<void()>& then) {
   std::vector<QueueId> queues;
-  routes_of(loop).router().route(routes,
-                                 {exchange,
-                                  message->routing_key(),
-                                  {},
-                                  headers,
-                                  message->properties(),
-                                  message->body(),
-                                  /*ignore_delay=*/true},
-                                 &queues);
+  const exchange::RouteSnapshot& routes = *vhost.routes;
+  routes_of(loop).route(vhost,
+                        {exchange,
+                         message->routing_key(),
+                         {},
+                         headers,
+                         message->properties(),
+                         message->body(),
+                         /*ignore_delay=*/true},
+                        &queues);
   remember(routes_of(loop).router().histories(), message, routes.version());
   // In a control queue the message would be refused, and come back here.
   std::erase_if(queues, [&](const QueueId& id) { return routes.tables().is_control_queue(id); });
@@ -83,7 +84,7 @@ void announce(Loop& loop, const RouterName& router, const config::RouterSettings
   const std::string encoded = protocol::encode_properties(properties);
   const auto message =
       queue::Message::create({exchange, router.exchange, encoded, body.size()}, body);
-  publish(loop, *vhost->routes, exchange, message, {}, [] {});
+  publish(loop, *vhost, exchange, message, {}, [] {});
 }
 
 void pass_on_refused(Loop& loop, const RouterName& router, const queue::Message& message,
@@ -94,8 +95,8 @@ void pass_on_refused(Loop& loop, const RouterName& router, const queue::Message&
   if (own != nullptr && !own->alternate.empty()) {
     const std::string entries = headers_with_reason(message, router, refusal);
     const protocol::FieldTable headers(entries);
-    if (publish(loop, *vhost->routes, own->alternate.view(), with_headers(message, headers),
-                headers, then)) {
+    if (publish(loop, *vhost, own->alternate.view(), with_headers(message, headers), headers,
+                then)) {
       return;
     }
   }

@@ -15,12 +15,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   static const auto paths = config::rule::parse(
       "body.a OR body.a.b OR body.b[1].a OR body.c OR body[0] OR body[2][1].a", &error);
   static exchange::JsonBody used;
-  used.open(text);
+  config::rule::WorkBudget budget;
+  used.open(text, budget);
   for (const config::rule::Expression& path : paths->operands) {
     exchange::JsonBody fresh;
-    fresh.open(text);
-    const config::rule::Value a = used.find(*path.field);
-    const config::rule::Value b = fresh.find(*path.field);
+    fresh.open(text, budget);
+    const config::rule::Value a = used.find(*path.field, budget);
+    const config::rule::Value b = fresh.find(*path.field, budget);
     LEVERET_ASSERT(a.kind == b.kind && a.integer == b.integer && a.text == b.text);
   }
   return 0;

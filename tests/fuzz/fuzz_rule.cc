@@ -27,7 +27,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   static exchange::RouterRig rig;
   const exchange::Binding binding = exchange::RouterRig::binding(0, text);
   rig.routes.bind(binding);
-  LEVERET_ASSERT(holds(*rule, fields) == (rig.route(headers, body) == "0"));
+  const bool plainly = holds(*rule, fields);
+  const bool routed = rig.route(headers, body) == "0";
+  // The two count their work differently, so near the limit only one of them may finish.
+  LEVERET_ASSERT(plainly == routed || fields.budget().exceeded() ||
+                 rig.router.rule_work() > config::rule::kMessageWorkMax);
   LEVERET_ASSERT(rig.routes.unbind(binding));
   return 0;
 }

@@ -86,6 +86,7 @@ void without_index(benchmark::State& state) {
   MessageFields fields;
   while (state.KeepRunning()) {
     const RouteRequest request = messages.next();
+    fields.forget();
     fields.show(request, 0);
     for (const auto& rule : rules) benchmark::DoNotOptimize(holds(rule, fields));
   }

@@ -1,0 +1,31 @@
+#pragma once
+
+#include <cstdint>
+
+namespace leveret::config::rule {
+
+// What all rules together may spend on one message. Work is counted, not timed, so a message has
+// the same outcome on every machine. One unit stands for about a nanosecond of an optimised build.
+inline constexpr std::uint64_t kMessageWorkMax = 50'000'000;
+
+// Counts the work that rules do for one message. Most steps are charged when they are done, so the
+// limit can be passed by one step, which reads the message at most once.
+class WorkBudget {
+ public:
+  explicit WorkBudget(std::uint64_t limit = kMessageWorkMax) : limit_(limit) {}
+
+  // False: the budget is exceeded, and the caller stops. Its result then has no meaning.
+  bool spend(std::uint64_t units) {
+    spent_ += units;
+    return !exceeded();
+  }
+  bool exceeded() const { return spent_ > limit_; }
+  std::uint64_t spent() const { return spent_; }
+  std::uint64_t left() const { return exceeded() ? 0 : limit_ - spent_; }
+
+ private:
+  std::uint64_t limit_;
+  std::uint64_t spent_ = 0;
+};
+
+}  // namespace leveret::config::rule
