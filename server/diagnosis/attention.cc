@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <fmt/format.h>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -94,6 +95,28 @@ void add_exchanges(Findings& all, const Census& census, const History& history) 
   }
 }
 
+void add_costly_rules(Findings& all, const Node& node, const Census& census) {
+  using Event = exchange::CostlyRuleRecord::Event;
+  // Longer than other findings, because a cancelled consumer does not repeat the event.
+  constexpr MonotonicMs kShownMs = 600'000;
+  const auto add = [&](const std::optional<Event>& event, std::string_view kind,
+                       const std::string& vhost, const std::string& name, std::string_view text) {
+    if (!event || node.clock().now_ms() - event->at > kShownMs) return;
+    all.push_back({Severity::kWarning, "costly_rule", kind, vhost, name,
+                   said(text, {{"n", event->count}, {"name", event->owner}, {"rule", event->rule}}),
+                   static_cast<std::int64_t>(event->count)});
+  };
+  for (const ListedExchange& row : census.exchanges) {
+    if (!row.spec.counters) continue;
+    add(row.spec.counters->costly_rule.last(), "exchange", row.definition.vhost,
+        row.definition.name, "attention.costly_rule");
+  }
+  for (const QueueRow& row : census.queues) {
+    if (!row.state.stream) continue;
+    add(row.state.stream->costly_rule, "queue", row.vhost(), row.name(), "attention.costly_filter");
+  }
+}
+
 void add_clients(Findings& all, const Node& node, const Census& census,
                  const std::function<bool(const std::string&)>& sees) {
   // A health check every ten seconds stays below it.
@@ -140,6 +163,7 @@ std::vector<Finding> all_findings(const Node& node, const Census& census, const 
   add_peers(all, node);
   add_queues(all, census, history);
   add_exchanges(all, census, history);
+  add_costly_rules(all, node, census);
   add_clients(all, node, census, sees);
   for (const auto& shovel : shovels.list()) {
     const std::string reason = shovel->status()->reason;
