@@ -69,7 +69,12 @@ class RouteAnswer {
 
   std::map<std::string, const QueueRow*> route(const exchange::RouteRequest& request) {
     std::vector<QueueId> ids;
-    router_.route(*routes_, request, &ids);
+    if (router_.route(*routes_, request, &ids).status == exchange::RouteStatus::kTooCostly) {
+      throw std::invalid_argument(fmt::format(
+          "The rules of exchange '{}' exceed the work limit for this message, so the broker would "
+          "not route it. Simplify the rules or send a smaller message.",
+          router_.costly_rule().exchange));
+    }
     std::map<std::string, const QueueRow*> reached;
     for (const QueueId& id : ids) {
       if (const auto at = by_id_.find(id); at != by_id_.end())
