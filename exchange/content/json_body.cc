@@ -147,8 +147,12 @@ class JsonBody::Reader {
     if (type == json::json_type::object || type == json::json_type::array) {
       return {Value::Kind::kOpaque};
     }
-    work_ += at.raw_json_token().size() * kDecodedByteWork;
-    if (type == json::json_type::string) return decode_text(at);
+    const std::size_t bytes = at.raw_json_token().size();
+    if (type == json::json_type::string) {
+      work_ += has_escapes_ ? bytes : bytes / 4;
+      return decode_text(at);
+    }
+    work_ += bytes * kDecodedByteWork;
     if (std::int64_t whole = 0; at.get(whole) == simdjson::SUCCESS) return Value::of_integer(whole);
     if (double real = 0; at.get(real) == simdjson::SUCCESS) return Value::of_real(real);
     if (bool truth = false; at.get(truth) == simdjson::SUCCESS) return Value::of_boolean(truth);
