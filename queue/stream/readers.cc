@@ -221,6 +221,7 @@ bool Readers::next(std::size_t* budget, Effect* delivery) {
     if (!message) continue;
     const Filtered filtered = wants(*reader, *message);
     *budget -= std::min(*budget, filtered.cost);
+    burst_ += filtered.cost;
     if (!filtered.accepted && !filtered.too_costly) continue;
     delivery->consumer = reader->id;
     delivery->cookie = reader->spec.cookie;

@@ -78,14 +78,18 @@ bool DeadLetters::Route::leads_to(const QueueHost& host) const {
 
 bool DeadLetters::find_targets(const Letter& letter, const VhostView& vhost,
                                exchange::RouteRequest request) {
-  // Thousands of letters can die at once, and they are all routed in this turn. So after one has
-  // exceeded the limit, the next ones only get a small part of it, and wait if that is too little.
+  // Thousands of letters can die at once, and they are all routed in this turn. So after much work,
+  // the next ones only get a small part of the limit, and wait if that is too little.
   constexpr MonotonicMs kCautiousMs = 500;
   const bool cautious = loop_.now() < cautious_until_;
   if (cautious) request.work_max /= 500;
   const exchange::RouteOutcome outcome = routes_of(loop_).route(vhost, request, &targets_);
+  if (std::exchange(worked_at_, loop_.now()) != loop_.now()) rule_work_ = 0;
+  rule_work_ += routes_of(loop_).router().rule_work();
+  if (!cautious && rule_work_ > config::rule::kMessageWorkMax) {
+    cautious_until_ = loop_.clock().now_ms() + kCautiousMs;
+  }
   if (outcome.status != exchange::RouteStatus::kTooCostly) return true;
-  if (!cautious) cautious_until_ = loop_.clock().now_ms() + kCautiousMs;
   postpone(letter, cautious ? 0 : vhost.routes->version());
   return false;
 }

@@ -127,7 +127,10 @@ class DeadLetters {
   std::deque<Letter> letters_;
   std::vector<QueueId> targets_;
   bool running_ = false;
-  MonotonicMs cautious_until_ = 0;                                       // see find_targets()
+  // See find_targets().
+  MonotonicMs cautious_until_ = 0;
+  MonotonicMs worked_at_ = 0;
+  std::uint64_t rule_work_ = 0;                                          // in the turn of that time
   UnderWay moving_;                                                      // until written
   std::unordered_map<queue::store::QueueStore::Key, UnderWay> leaving_;  // until durable
 };

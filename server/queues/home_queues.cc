@@ -12,6 +12,8 @@ namespace {
 // Deliveries that one queue makes before others get their turn: more than the messages of 16 bytes
 // that a turn reads, so that a backlog shrinks while its consumers keep up.
 constexpr std::size_t kPumpBudget = 32768;
+// About 8 ms. One message may reach many streams, each of which has costly filters.
+constexpr std::uint64_t kFilterWorkPerTurn = 8'000'000;
 
 }  // namespace
 
@@ -53,8 +55,13 @@ bool HomeQueues::may_deliver() const {
 void HomeQueues::deliver() {
   if (!may_deliver()) return;
   delivering_.swap(dirty_);
-  for (const QueueId& id : delivering_) {
-    QueueHost* host = find(id);
+  filter_work_ = 0;
+  for (auto at = delivering_.begin(); at != delivering_.end(); ++at) {
+    if (filter_work_ > kFilterWorkPerTurn) [[unlikely]] {
+      dirty_.insert(dirty_.begin(), at, delivering_.end());
+      break;
+    }
+    QueueHost* host = find(*at);
     if (host == nullptr) continue;
     host->clear_dirty();
     if (host->pump(kPumpBudget)) mark_dirty(*host);

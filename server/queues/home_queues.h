@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <vector>
@@ -57,6 +58,9 @@ class HomeQueues {
   void mark_dirty(QueueHost& host) {
     if (host.set_dirty()) dirty_.push_back(host.id());
   }
+  // A stream's filter has spent so many units of rule work. After much of that, the queues that
+  // have not delivered yet wait for the next turn.
+  void note_filter_work(std::uint64_t units) { filter_work_ += units; }
   void report_idle(const QueueIdentity& queue, bool expired) const { on_idle_(queue, expired); }
   QueueWatcher* watcher() const { return watcher_; }
   // Effect lists not in use; see EffectsLease.
@@ -74,6 +78,7 @@ class HomeQueues {
   std::vector<std::unique_ptr<queue::Effects>> idle_effects_;
   std::vector<QueueId> dirty_;
   std::vector<QueueId> delivering_;
+  std::uint64_t filter_work_ = 0;                   // in this turn
   std::vector<std::unique_ptr<QueueHost>> queues_;  // by QueueId::index
 };
 

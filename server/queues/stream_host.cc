@@ -18,9 +18,9 @@ namespace {
 using Filtered = queue::stream::Readers::Filtered;
 
 std::function<Filtered(const queue::Message&)> rule_filter(
-    const std::shared_ptr<const config::rule::Expression>& rule) {
+    HomeQueues& queues, const std::shared_ptr<const config::rule::Expression>& rule) {
   if (!rule) return nullptr;
-  return [rule](const queue::Message& message) {
+  return [&queues, rule](const queue::Message& message) {
     thread_local exchange::MessageFields fields;
     protocol::BasicProperties properties;
     protocol::parse_properties(message.properties(), &properties);
@@ -33,6 +33,7 @@ std::function<Filtered(const queue::Message&)> rule_filter(
     fields.forget();
     fields.show(request, config::RouterSettings().body_bytes_max);
     const bool accepted = config::rule::holds(*rule, fields);
+    queues.note_filter_work(fields.budget().spent());
     // About what a delivery costs, so that costly filters end the stream's part of a turn early.
     constexpr std::uint64_t kWorkPerDelivery = 256;
     return Filtered{accepted, fields.budget().exceeded(),
@@ -175,7 +176,7 @@ ConsumerId StreamHost::add_reader(const Consumer& consumer, const queue::Consume
   config::parse_stream_reading({}, protocol::FieldTable(consumer.arguments), &reading);
   if (consumer.tag.empty()) reading.start = config::StreamReading::Start::kResume;
   keep_ticking();
-  return readers_.add({terms, reading, consumer.tag, rule_filter(reading.rule)},
+  return readers_.add({terms, reading, consumer.tag, rule_filter(queues_of(loop_), reading.rule)},
                       log_->frontier().end + coming(), loop_.wall_ms());
 }
 
