@@ -134,6 +134,7 @@ void RouteBuilder::put_exchange(const ExchangeSpec& spec) {
   const ExchangeSlot slot = state_->take_slot();
   auto* record = new ExchangeRecord(spec.name, slot);
   record->is_router = is_router(spec);
+  if (record->is_router) ++state_->tables.routers;
   const auto name = [&] { return record->name; };
   *state_->tables.exchange_slots.insert(spec.name, name).value = slot;
   *state_->tables.exchanges.insert(slot, [slot] { return slot; }).value = new Exchange(spec);
@@ -153,6 +154,7 @@ std::vector<Binding> RouteBuilder::remove_exchange(std::string_view name) {
     state_->bindings.remove(binding);
   }
   state_->remove_incoming(*record, &removed);
+  if (record->is_router) --state_->tables.routers;
   state_->tables.exchange_slots.erase(name);
   state_->tables.exchanges.erase(record->slot());
   state_->free_slots.push_back(record->slot());
@@ -162,10 +164,12 @@ std::vector<Binding> RouteBuilder::remove_exchange(std::string_view name) {
   return removed;
 }
 
-void RouteBuilder::put_queue(std::string_view name, QueueId id) {
+void RouteBuilder::put_queue(std::string_view name, QueueId id, bool stores_all) {
   Endpoint* known = state_->find_endpoint(name, false);
   if (known != nullptr && known->destination == Destination::queue(id)) return;
   state_->changed = true;
+  if (known != nullptr) state_->tables.storing_queues.erase(known->destination.queue_id());
+  if (stores_all) state_->tables.storing_queues.insert(id, [id] { return id; });
   if (known == nullptr) {
     auto* record = new QueueRecord(name, id);
     const auto shared_name = [&] { return record->name; };
@@ -190,6 +194,7 @@ std::vector<Binding> RouteBuilder::remove_queue(std::string_view name) {
   if (found == nullptr) return removed;
   QueueRecord* record = *found;
   state_->remove_incoming(*record, &removed);
+  state_->tables.storing_queues.erase(record->destination.queue_id());
   state_->tables.queues.erase(name);
   state_->queues.erase(name);
   delete record;

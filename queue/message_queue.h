@@ -85,6 +85,10 @@ class MessageQueue {
     ++last_seq_;
     consumers_.next();
   }
+  // Whether the queue keeps the message across a restart.
+  bool stores(const Message& message) const {
+    return durable_ && (message.persistent() || stores_every_message(settings_));
+  }
   // Whether a limit would keep it out, and nothing become of it: reject-publish-dlx passes it on.
   bool would_refuse(const Message& message) const {
     return refuses_for_good() && would_overflow(message);
@@ -151,6 +155,13 @@ class MessageQueue {
   // It could not be delivered. It stays, also through a restart, and there will be another
   // kDeadLetter for it, unless the settings do not want that any more.
   void dead_letter_failed(MessageSeq seq, MonotonicMs now, Effects* effects);
+  // Of any kDeadLetter that has a seq: the rules of its route are too costly, so nobody knows where
+  // it belongs. It stays as a kept letter, whatever the settings say. `routes`: the version of the
+  // routes that need not be tried again; 0: none.
+  void postpone_dead_letter(const Effect& dead, std::uint64_t routes, MonotonicMs now,
+                            Effects* effects);
+  // What that was last given for a kept letter that is under way; 0: nothing.
+  std::uint64_t too_costly_under(MessageSeq seq);
 
   // Shows ready messages in the order of delivery, and changes nothing: message_queue_look.cc.
   struct Cursor {

@@ -1,9 +1,11 @@
 #include "server/queues/message_history.h"
 
 #include <string_view>
+#include <utility>
 
 #include "exchange/extra_keys.h"
 #include "protocol/properties.h"
+#include "queue/message_headers.h"
 #include "server/loop/loop.h"
 #include "server/queues/loop_routes.h"
 
@@ -24,18 +26,20 @@ std::vector<QueueId> targets_of(Loop& loop, const VhostView& vhost,
   // The header was an array when the message came.
   static_cast<void>(exchange::read_extra_keys(headers, exchange::kCc, &keys));
   const std::vector<std::string_view> extra(keys.begin(), keys.end());
-  routes_of(loop).router().route(*vhost.routes,
-                                 {binding.destination, message.routing_key(), extra, headers,
-                                  message.properties(), message.body()},
-                                 &targets);
+  routes_of(loop).route(vhost,
+                        {binding.destination, message.routing_key(), extra, headers,
+                         message.properties(), message.body()},
+                        &targets);
   return targets;
 }
 
 }  // namespace
 
 void MessageHistory::add(const queue::MessageRef& message, std::uint64_t routes) {
+  // Whoever binds later decides where the message goes, not its sender.
+  queue::MessageRef replayed = queue::without_verified_sender(message);
   const Lock lock(mutex_);
-  messages_.emplace_back(message, routes);
+  messages_.emplace_back(std::move(replayed), routes);
   if (messages_.size() > length_) messages_.pop_front();
 }
 

@@ -43,6 +43,7 @@ QueueHost::QueueHost(Loop& loop, QueueIdentity identity, const config::QueueSett
 QueueHost::~QueueHost() {
   for (const Getter& getter : std::exchange(getters_, {})) getter.answer(std::nullopt);
   store_of(loop_).detach(store_key_);
+  loop_.cancel_timer(timer_);
 }
 
 queue::QueueCounts QueueHost::counts() const {
@@ -111,7 +112,7 @@ bool QueueHost::enqueue(const queue::Message& message, Command command) {
   const Result result = command(effects.get());
   execute(*effects);
   // What the queue has instead may not be durable yet, and the confirm speaks for that.
-  if (result == Result::kDuplicate && message.persistent() && identity_.store_id != 0) {
+  if (result == Result::kDuplicate && core_.stores(message)) {
     store_of(loop_).note_appended();
   }
   return result != Result::kRejected;
@@ -218,8 +219,13 @@ void QueueHost::settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) 
   loop_.assert_home();
   if (stream_) {
     const bool done = kind == SettleMail::Kind::kAck || kind == SettleMail::Kind::kReject;
-    if (done) unreported_[Count::kAck] += seqs.size();
-    for (const MessageSeq seq : seqs) stream_->readers().settle(seq, done);
+    if (kind == SettleMail::Kind::kAck) unreported_[Count::kAck] += seqs.size();
+    queue::stream::Readers& readers = stream_->readers();
+    for (const MessageSeq seq : seqs) {
+      // As in RabbitMQ 4, a nack only returns credit. But a stored position must not move past a
+      // message that the client has given back.
+      readers.settle(seq, done || (kind == SettleMail::Kind::kNack && !readers.resumes(seq)));
+    }
     return;
   }
   EffectsLease effects(loop_);
@@ -231,6 +237,7 @@ void QueueHost::settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) 
     case SettleMail::Kind::kReject:
       for (MessageSeq seq : seqs) core_.reject(seq, effects.get());
       break;
+    case SettleMail::Kind::kNack:
     case SettleMail::Kind::kRequeue:
       core_.requeue(seqs, effects.get());
       break;
@@ -295,6 +302,14 @@ void QueueHost::dead_letter_failed(MessageSeq seq) {
   execute(*effects);
 }
 
+void QueueHost::postpone_dead_letter(const queue::Effect& dead, std::uint64_t routes) {
+  loop_.assert_home();
+  if (dead.appended && !dead.kept) ++persistent_;
+  EffectsLease effects(loop_);
+  core_.postpone_dead_letter(dead, routes, loop_.now(), effects.get());
+  execute(*effects);
+}
+
 void QueueHost::apply_settings(const config::QueueSettings& settings) {
   loop_.assert_home();
   const std::int64_t ack_timeout_before = ack_timeout_ms();
@@ -305,10 +320,8 @@ void QueueHost::apply_settings(const config::QueueSettings& settings) {
   if (ack_timeout_ms() != ack_timeout_before) tell_ack_timeout();
 }
 
-void QueueHost::on_timer(MonotonicMs at) {
-  loop_.assert_home();
-  if (at != timer_at_) return;
-  timer_at_ = 0;
+void QueueHost::on_timer() {
+  timer_ = {};
   EffectsLease effects(loop_);
   core_.on_timer(loop_.now(), effects.get());
   execute(*effects);
@@ -377,11 +390,9 @@ void QueueHost::execute(Effects& effects) {
 
 void QueueHost::reschedule() {
   const std::optional<MonotonicMs> deadline = core_.next_deadline();
-  if (!deadline || (timer_at_ != 0 && timer_at_ <= *deadline)) return;
-  timer_at_ = *deadline;
-  loop_.call_at(timer_at_, [id = identity_.id, at = timer_at_](Loop& home) {
-    if (QueueHost* host = queues_of(home).find(id)) host->on_timer(at);
-  });
+  if (!deadline || (timer_ && timer_.at <= *deadline)) return;
+  loop_.cancel_timer(timer_);
+  timer_ = loop_.start_timer(*deadline, [this](Loop&) { on_timer(); });
 }
 
 }  // namespace leveret::server
