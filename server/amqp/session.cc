@@ -53,6 +53,7 @@ void Session::count(NodeCount which, std::size_t times) const {
 std::optional<SessionState> Session::report() {
   loop_->assert_home();
   if (!is_open() || client_.kind == SessionKind::kRequest) return std::nullopt;
+  published_since_report_ = false;
   SessionState state;
   state.id = id_;
   state.loop = loop_->index();

@@ -129,7 +129,12 @@ class Session : public std::enable_shared_from_this<Session> {
   // A whole message has come.
   void note_publish(std::uint64_t body_bytes) {
     pace_.count();
-    sessions_of(*loop_).tally().totals.sizes.add(body_bytes);
+    SessionTally& tally = sessions_of(*loop_).tally();
+    tally.totals.sizes.add(body_bytes);
+    if (!published_since_report_) [[unlikely]] {
+      published_since_report_ = true;
+      tally.publishers.push_back(id_);
+    }
     if (gate_.count(body_bytes)) tell_of_alarm();
   }
   // An ack, nack or reject has come on a channel with so many deliveries unsettled.
@@ -294,6 +299,7 @@ class Session : public std::enable_shared_from_this<Session> {
     std::uint64_t bytes = 0;
     std::uint64_t times = 0;
   } received_, sent_;
+  bool published_since_report_ = false;  // then it is among SessionTally::publishers
 
   // Queues and other loops.
   std::size_t fanned_out_ = 0;           // entries of queues since input last waited for them

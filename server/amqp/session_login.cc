@@ -130,6 +130,7 @@ void Session::open_vhost(const protocol::ConnectionStep& step) {
   info.user = user();
   info.vhost = vhost;
   info.inner = client_.kind != SessionKind::kClient;
+  info.listed = client_.kind != SessionKind::kRequest;
   info.client_name = client_text(fsm_.client_properties(), "connection_name");
   using Result = Connections::Answer;
   ask_control<Result>(

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <deque>
 #include <string>
+#include <vector>
 
 #include "config/access.h"
 #include "server/amqp/session_state.h"
@@ -34,6 +35,9 @@ class SessionTally {
   }
 
   SessionTotals totals;
+  // Sessions that have published since their last report(), and so have counts to pass on. Some may
+  // have gone or moved. Whoever asks them for that report empties the list.
+  std::vector<ConnectionId> publishers;
   std::deque<BriefVisit> brief_visits;
 
  private:

@@ -67,6 +67,7 @@ QueueState QueueHost::report() {
   state.created_at = created_at_;
   state.delivered_at = delivered_at_;
   state.could_deliver = core_.consumers().any_ready();
+  for (const auto& [id, link] : links_) state.consumer_connections.push_back(link->to.connection);
   if (stream_) {
     stream_->report(&state);
     return state;

@@ -21,6 +21,7 @@ Connections::Answer Connections::open(const ConnectionInfo& info) {
   if (vhost == nullptr || vhost->leaving) return refuse("vhost " + info.vhost + " not found");
   if (info.inner) {
     ++inner_;
+    if (info.listed) by_name_.emplace(info.name, info.id);
     connections_[info.id].info = info;
     return {};
   }
@@ -42,6 +43,7 @@ Connections::Answer Connections::open(const ConnectionInfo& info) {
   }
   ++of_user.connections;
   ++vhost_counts_[info.vhost];
+  by_name_.emplace(info.name, info.id);
   connections_[info.id].info = info;
   return {std::nullopt, of_user.channels};
 }
@@ -51,6 +53,7 @@ std::optional<Connections::Connection> Connections::take(ConnectionId id) {
   const auto taken = connections_.extract(id);
   if (!taken) return std::nullopt;
   const ConnectionInfo& info = taken.mapped().info;
+  by_name_.erase({info.name, id});
   if (info.inner) {
     --inner_;
   } else {

@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "server/vhosts/queue_homes.h"
@@ -42,6 +43,11 @@ class Connections {
   std::optional<Connection> take(ConnectionId id);
   Connection* find(ConnectionId id);
   std::size_t count() const { return connections_.size(); }
+  // Those that count against `connection_max`.
+  std::size_t client_count() const { return connections_.size() - inner_; }
+  // Names and ids of the connections that the management API lists.
+  using ByName = std::set<std::pair<std::string, ConnectionId>>;
+  const ByName& by_name() const { return by_name_; }
 
  private:
   struct UserCounts {
@@ -53,6 +59,7 @@ class Connections {
   Loop& loop_;
   const Vhosts& vhosts_;
   std::unordered_map<ConnectionId, Connection> connections_;
+  ByName by_name_;
   std::unordered_map<std::string, UserCounts> user_counts_;
   std::unordered_map<std::string, config::UserLimits> user_limits_;
   std::uint32_t connection_max_ = 0;

@@ -84,6 +84,7 @@ struct ConnectionInfo {
   std::string vhost;
   std::string client_name;  // connection_name of the client properties
   bool inner = false;       // the broker's own, which no limit concerns
+  bool listed = true;       // false: it serves one request of the management API
 };
 
 }  // namespace leveret::server
