@@ -67,6 +67,10 @@ class PublishAccount : public std::enable_shared_from_this<PublishAccount> {
   // "user 'app'".
   const std::string& owner() const { return owner_; }
   bool has(const PublishBuckets& buckets) const;
+  // For a sender that is no connection, and may wait on a thread of its own.
+  PublishBuckets buckets() const {
+    return {messages_ ? messages_->bucket() : nullptr, bytes_ ? bytes_->bucket() : nullptr};
+  }
   // Nobody waits any more.
   void forget_waiting() { waiting_.clear(); }
 
