@@ -2,10 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <boost/json.hpp>
-
 #include "config/words.h"
 #include "protocol/limits.h"
+#include "server/json/parser.h"
 
 namespace leveret::server {
 namespace {
@@ -14,53 +13,12 @@ namespace {
   throw std::invalid_argument(fmt::format("{} should be {}", key, expected));
 }
 
-void add_json(protocol::FieldTableBuilder& table, std::string_view name,
-              const boost::json::value& value);
-
-std::string table_of_json(const boost::json::object& object) {
-  protocol::FieldTableBuilder table;
-  for (const auto& entry : object) {
-    if (entry.key().size() > protocol::kShortStringMax)
-      refuse_field("a key", "at most 255 bytes long");
-    add_json(table, entry.key(), entry.value());
-  }
-  return table.take();
-}
-
-void add_json(protocol::FieldTableBuilder& table, std::string_view name,
-              const boost::json::value& value) {
-  if (value.is_object()) {
-    table.table(name, table_of_json(value.get_object()));
-  } else if (value.is_array()) {
-    std::string items;
-    for (const boost::json::value& item : value.get_array()) {
-      protocol::FieldTableBuilder one;
-      add_json(one, "", item);
-      items += one.bytes().substr(1);
-    }
-    table.array(name, items);
-  } else if (value.is_string()) {
-    table.string(name, value.get_string());
-  } else if (value.is_bool()) {
-    table.boolean(name, value.get_bool());
-  } else if (value.is_int64()) {
-    table.int64(name, value.get_int64());
-  } else if (value.is_number()) {
-    table.real(name, value.to_number<double>());
-  } else {
-    table.nothing(name);
-  }
-}
-
 }  // namespace
 
 JsonFields JsonFields::parse(std::string_view text) {
   if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
   if (text.empty()) return {};
-  boost::json::error_code error;
-  const boost::json::value value = boost::json::parse(text, error);
-  if (error || !value.is_object()) throw std::invalid_argument("not_json");
-  return JsonFields(table_of_json(value.get_object()));
+  return JsonFields(table_of_json(text));
 }
 
 std::optional<protocol::FieldValue> JsonFields::find(std::string_view key) const {

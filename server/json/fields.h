@@ -20,7 +20,7 @@ namespace leveret::server {
 class JsonFields {
  public:
   JsonFields() = default;
-  // Empty text is {}. Text that is no object, or nests deeper than 32 levels, is "not_json".
+  // Empty text is {}. See table_of_json() for what is refused.
   static JsonFields parse(std::string_view text);
 
   bool has(std::string_view key) const { return find(key).has_value(); }

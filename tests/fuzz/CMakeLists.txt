@@ -15,6 +15,8 @@ if(LEVERET_FUZZ)
   leveret_fuzzer(topic_matcher leveret_exchange)
   leveret_fuzzer(yaml_loader leveret_config)
   leveret_fuzzer(http_request leveret_http)
+  leveret_fuzzer(json_table leveret_json)
+  target_link_libraries(fuzz_json_table PRIVATE leveret_boost_json)
   leveret_fuzzer(proxy_header leveret_net)
   leveret_fuzzer(token leveret_auth)
   # These two sources need none of the rooms that the rest of the API would have built.
