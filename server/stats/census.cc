@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <filesystem>
+#include <iterator>
 #include <optional>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -40,8 +41,61 @@ std::uint64_t open_descriptors() {
       std::distance(std::filesystem::directory_iterator(kFolder, error), {}));
 }
 
-bool stands_before(const auto& a, const auto& b) {
-  return std::tie(a.vhost, a.name) < std::tie(b.vhost, b.name);
+// Appends what list(control, cursor) returns, step by step.
+template <typename Rows, typename List>
+void list_in_steps(Node& node, Rows* rows, List list) {
+  ListCursor cursor;
+  do {
+    decltype(list(std::declval<const Control&>(), &cursor)) step;
+    call_on(node.loops.control(), [&](Loop& loop) { step = list(loop.part<Control>(), &cursor); });
+    std::move(step.begin(), step.end(), std::back_inserter(*rows));
+  } while (cursor.next);
+}
+
+// Adds the states of those of the sessions that are open on this loop.
+void add_session_states(Loop& home, const std::vector<ConnectionId>& ids,
+                        std::vector<SessionState>* all) {
+  visit_in_batches(home, ids, [&](ConnectionId id) {
+    Session* session = sessions_of(home).find(id);
+    std::optional<SessionState> state = session == nullptr ? std::nullopt : session->report();
+    return 1 + (state ? all->emplace_back(std::move(*state)).channels.size() : 0);
+  });
+}
+
+// One step of asking the oldest `most` publishers of this loop, or all, to pass on their counts.
+// Returns how many are left. Those that are not here go into `elsewhere`.
+std::size_t ask_publishers(Loop& home, std::optional<std::size_t> most,
+                           std::vector<ConnectionId>* elsewhere) {
+  constexpr std::size_t kBatch = 256;
+  SessionTally& tally = sessions_of(home).tally();
+  const std::size_t wanted = std::min(most.value_or(SIZE_MAX), tally.publishers.size());
+  const std::size_t now = std::min(wanted, kBatch);
+  for (std::size_t i = 0; i < now; ++i) {
+    if (Session* session = sessions_of(home).find(tally.publishers[i])) {
+      session->report();
+    } else {
+      elsewhere->push_back(tally.publishers[i]);
+    }
+  }
+  tally.publishers.erase(tally.publishers.begin(),
+                         tally.publishers.begin() + static_cast<std::ptrdiff_t>(now));
+  tally.tell_exchanges(home);
+  return wanted - now;
+}
+
+std::vector<SessionState> sessions_in_order(std::vector<SessionState> all) {
+  for (SessionState& session : all) {
+    session.name = session.peer.name();
+    std::sort(session.channels.begin(), session.channels.end(),
+              [](const auto& a, const auto& b) { return a.number < b.number; });
+  }
+  std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
+    return std::tie(a.name, a.id) < std::tie(b.name, b.id);
+  });
+  all.erase(std::unique(all.begin(), all.end(),
+                        [](const auto& a, const auto& b) { return a.id == b.id; }),
+            all.end());
+  return all;
 }
 
 // What comes into a queue is counted at its exchange already.
@@ -53,15 +107,53 @@ Counts without_publishes(Counts of_queue) {
 }  // namespace
 
 QueueRows::QueueRows(Node& node, const Selection& which) {
-  call_on(node.loops.control(),
-          [&](Loop& loop) { listed_ = list_queues(loop.part<Control>(), which); });
-  std::vector<std::reference_wrapper<const ListedQueue>> sorted(listed_.begin(), listed_.end());
-  std::sort(sorted.begin(), sorted.end(), [](const ListedQueue& a, const ListedQueue& b) {
-    return stands_before(a.definition, b.definition);
+  list_in_steps(node, &listed_, [&](const Control& control, ListCursor* cursor) {
+    return list_queues(control, which, cursor);
   });
-  reserve(sorted.size());
+  add_states(node);
+}
+
+QueueRows QueueRows::named(Node& node, const std::vector<ObjectName>& names) {
+  QueueRows rows;
+  Loop& control = node.loops.control();
+  visit_in_batches(control, names, [&](const ObjectName& it) {
+    for (ListedQueue& queue : list_queues(control.part<Control>(), {it.vhost, it.name}))
+      rows.listed_.push_back(std::move(queue));
+    return 1U;
+  });
+  rows.add_states(node);
+  return rows;
+}
+
+QueueRows QueueRows::with_counts(Node& node, const std::function<bool(const QueueId&)>& also) {
+  QueueRows rows;
+  for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
+    Loop& home = node.loops.at(i);
+    std::vector<QueueId> ids;
+    call_on(home, [&](Loop&) {
+      queues_of(home).for_each([&](const QueueHost& host) { ids.push_back(host.id()); });
+    });
+    rows.reserve(rows.size() + ids.size());
+    visit_in_batches(home, ids, [&](const QueueId& id) {
+      QueueHost* host = queues_of(home).find(id);
+      if (host == nullptr) return 1U;
+      QueueState state = host->report();
+      if (state.counts == Counts() && !also(id)) return 1U;
+      ListedQueue& listed = rows.listed_.emplace_back();
+      listed.id = id;
+      listed.definition.vhost = host->identity().vhost;
+      listed.definition.name = host->identity().name;
+      rows.push_back({listed, std::move(state)});
+      return 1U;
+    });
+  }
+  return rows;
+}
+
+void QueueRows::add_states(Node& node) {
+  reserve(listed_.size());
   std::map<std::uint16_t, std::vector<QueueRow*>> by_loop;
-  for (const ListedQueue& queue : sorted)
+  for (const ListedQueue& queue : listed_)
     by_loop[queue.id.loop].push_back(&emplace_back(QueueRow{queue}));
   for (const auto& [index, rows] : by_loop) {
     Loop& home = node.loops.at(index);
@@ -85,38 +177,92 @@ std::vector<SessionState> session_states(Node& node) {
     std::vector<ConnectionId> ids;
     call_on(home, [&](Loop&) { ids = sessions_of(home).ids(); });
     all.reserve(all.size() + ids.size());
-    visit_in_batches(home, ids, [&](ConnectionId id) {
-      Session* session = sessions_of(home).find(id);
-      std::optional<SessionState> state = session == nullptr ? std::nullopt : session->report();
-      return 1 + (state ? all.emplace_back(std::move(*state)).channels.size() : 0);
-    });
-    call_on(home, [](Loop& there) { sessions_of(there).tally().tell_exchanges(there); });
+    add_session_states(home, ids, &all);
   }
-  for (SessionState& session : all) {
-    session.name = session.peer.name();
-    std::sort(session.channels.begin(), session.channels.end(),
-              [](const auto& a, const auto& b) { return a.number < b.number; });
-  }
-  std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
-    return std::tie(a.name, a.id) < std::tie(b.name, b.id);
+  collect_exchange_counts(node);
+  return sessions_in_order(std::move(all));
+}
+
+std::vector<SessionState> session_states(Node& node, std::vector<ConnectionId> ids) {
+  std::sort(ids.begin(), ids.end());
+  ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
+  std::vector<SessionState> all;
+  for (std::uint16_t i = 0; i < node.loops.count(); ++i)
+    add_session_states(node.loops.at(i), ids, &all);
+  return sessions_in_order(std::move(all));
+}
+
+std::vector<ConnectionId> connections_named(Node& node, const std::string& name) {
+  std::vector<ConnectionId> ids;
+  call_on(node.loops.control(), [&](Loop& loop) {
+    const Connections::ByName& all = loop.part<Control>().connections.by_name();
+    for (auto at = all.lower_bound({name, ConnectionId()}); at != all.end() && at->first == name;
+         ++at)
+      ids.push_back(at->second);
   });
-  all.erase(std::unique(all.begin(), all.end(),
-                        [](const auto& a, const auto& b) { return a.id == b.id; }),
-            all.end());
-  return all;
+  return ids;
+}
+
+void collect_exchange_counts(Node& node) {
+  std::vector<ConnectionId> ids;
+  for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
+    Loop& home = node.loops.at(i);
+    // An id leaves the list in the same step in which its session reports. So a second caller, who
+    // finds the list empty, misses nothing.
+    std::optional<std::size_t> left;
+    do {
+      call_on(home, [&](Loop&) { left = ask_publishers(home, left, &ids); });
+    } while (left > 0U);
+  }
+  if (ids.empty()) return;
+  // These have ended, or have moved to another loop.
+  session_states(node, std::move(ids));
+  for (std::uint16_t i = 0; i < node.loops.count(); ++i)
+    call_on(node.loops.at(i), [](Loop& loop) { sessions_of(loop).tally().tell_exchanges(loop); });
 }
 
 std::vector<ListedExchange> exchange_rows(Node& node, const Selection& which) {
   std::vector<ListedExchange> all;
-  call_on(node.loops.control(),
-          [&](Loop& loop) { all = list_exchanges(loop.part<Control>(), which); });
+  list_in_steps(node, &all, [&](const Control& control, ListCursor* cursor) {
+    return list_exchanges(control, which, cursor);
+  });
+  return all;
+}
+
+std::vector<ListedExchange> exchange_rows_named(Node& node, const std::vector<ObjectName>& names) {
+  std::vector<ListedExchange> all;
+  Loop& control = node.loops.control();
+  visit_in_batches(control, names, [&](const ObjectName& it) {
+    for (ListedExchange& one : list_exchanges(control.part<Control>(), {it.vhost, it.name}))
+      all.push_back(std::move(one));
+    return 1U;
+  });
+  return all;
+}
+
+std::vector<ObjectName> object_names(Node& node, ObjectKind kind, const Selection& which) {
+  std::vector<ObjectName> all;
+  list_in_steps(node, &all, [&](const Control& control, ListCursor* cursor) {
+    return list_names(control, kind, which, cursor);
+  });
   return all;
 }
 
 std::vector<ListedBinding> binding_rows(Node& node, const Selection& which, BindingEnd end) {
   std::vector<ListedBinding> all;
-  call_on(node.loops.control(),
-          [&](Loop& loop) { all = list_bindings(loop.part<Control>(), which, end); });
+  Loop& control = node.loops.control();
+  if (which.name) {
+    call_on(control, [&](Loop&) { all = list_bindings(control.part<Control>(), which, end); });
+  } else {
+    const std::vector<ObjectName> sources = object_names(node, ObjectKind::kExchange, which);
+    std::deque<std::vector<ListedBinding>> parts;
+    visit_in_batches(control, sources, [&](const ObjectName& it) {
+      return 1 +
+             parts.emplace_back(list_bindings(control.part<Control>(), {it.vhost, it.name})).size();
+    });
+    for (; !parts.empty(); parts.pop_front())
+      std::move(parts.front().begin(), parts.front().end(), std::back_inserter(all));
+  }
   std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
     return a.vhost != b.vhost ? a.vhost < b.vhost : a.identity() < b.identity();
   });

@@ -1,6 +1,8 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
+#include <functional>
 #include <map>
 #include <string>
 #include <unordered_map>
@@ -29,17 +31,38 @@ class QueueRows : public std::vector<QueueRow> {
  public:
   QueueRows(Node& node, const Selection& which);
   QueueRows(QueueRows&&) = default;
+  // Those of these that exist, in this order.
+  static QueueRows named(Node& node, const std::vector<ObjectName>& names);
+  // Only the queues that have counted something or for which also(id) is true, in no order, and
+  // with nothing in `listed` but id, vhost and name. also() runs on the queues' loops.
+  static QueueRows with_counts(Node& node, const std::function<bool(const QueueId&)>& also);
 
   std::unordered_map<QueueId, const QueueRow*> by_id() const;
 
  private:
-  std::vector<ListedQueue> listed_;
+  QueueRows() = default;
+  // Makes a row for each of `listed_`, and asks the queues for their states.
+  void add_states(Node& node);
+
+  std::deque<ListedQueue> listed_;
 };
 
 // The open ones, by name. One that is moving between loops all the while may be missing.
 std::vector<SessionState> session_states(Node& node);
-// By vhost and name. Their counts are as of the last session_states().
+// The same for these alone. An id may come twice.
+std::vector<SessionState> session_states(Node& node, std::vector<ConnectionId> ids);
+// The connections with this name: one or none, unless a PROXY header gives several the same.
+std::vector<ConnectionId> connections_named(Node& node, const std::string& name);
+// Brings the counts of all exchanges up to date. It asks only the sessions that have published
+// since they were last asked.
+void collect_exchange_counts(Node& node);
+// By vhost and name. Their counts are as of the last collect_exchange_counts(), or of the last
+// session_states() for all.
 std::vector<ListedExchange> exchange_rows(Node& node, const Selection& which);
+// Those of these that exist, in this order.
+std::vector<ListedExchange> exchange_rows_named(Node& node, const std::vector<ObjectName>& names);
+// By vhost and name.
+std::vector<ObjectName> object_names(Node& node, ObjectKind kind, const Selection& which);
 // By vhost, source and destination.
 std::vector<ListedBinding> binding_rows(Node& node, const Selection& which,
                                         BindingEnd end = BindingEnd::kSource);
@@ -98,6 +121,12 @@ struct NodeState {
 struct Census {
   explicit Census(Node& of)
       : sessions(session_states(of)), queues(of, {}), exchanges(exchange_rows(of, {})), node(of) {}
+  // For counts alone; see QueueRows::with_counts().
+  Census(Node& of, const std::function<bool(const QueueId&)>& also)
+      : sessions(session_states(of)),
+        queues(QueueRows::with_counts(of, also)),
+        exchanges(exchange_rows(of, {})),
+        node(of) {}
 
   // Since the start.
   Counts total() const;

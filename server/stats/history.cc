@@ -5,6 +5,8 @@
 #include <stdexcept>
 #include <utility>
 
+#include "server/process/log_area.h"
+
 namespace leveret::server {
 
 History::History(Node& node)
@@ -12,8 +14,7 @@ History::History(Node& node)
       wall_minus_monotonic_(node.clock().wall_ms() - node.clock().now_ms()),
       started_at_(node.clock().now_ms()) {}
 
-History::Key History::key_of(const QueueRow& queue) {
-  const QueueId& id = queue.listed.id;
+History::Key History::key_of(const QueueId& id) {
   return {Kind::kQueue, std::uint64_t{id.loop} << 32 | id.index, id.generation};
 }
 
@@ -66,8 +67,11 @@ void History::sample_at(MonotonicMs time) {
   const auto job = [this, time] {
     try {
       sample(wall_of(time) / kTickMs);
-    } catch (const std::runtime_error&) {
-      return;  // the loops have ended
+    } catch (const std::exception& error) {
+      if (node_.loops.ended()) return;
+      log_of(LogArea::kHttp)
+          .warn("cannot take a sample for rates and charts: {}; the next one follows in 5 seconds",
+                error.what());
     }
     node_.loops.control().post([this](Loop& loop) {
       const MonotonicMs now = loop.clock().now_ms();
@@ -78,8 +82,8 @@ void History::sample_at(MonotonicMs time) {
 }
 
 void History::sample(std::int64_t tick) {
-  const Census census(node_);
   const auto before = series_.get();
+  const Census census(node_, [&](const QueueId& id) { return before->contains(key_of(id)); });
   busy_queues_ = static_cast<std::size_t>(std::distance(
       before->lower_bound({Kind::kQueue, 0, 0}), before->lower_bound({Kind::kExchange, 0, 0})));
   AllSeries all;
@@ -95,7 +99,7 @@ void History::sample(std::int64_t tick) {
   add({Kind::kNode, 0, 0}, census.node.counts);
   add({Kind::kTotal, 0, 0}, census.total());
   for (const auto& [vhost, counts] : census.by_vhost()) add(key_of(vhost), counts);
-  for (const QueueRow& queue : census.queues) add(key_of(queue), queue.state.counts);
+  for (const QueueRow& queue : census.queues) add(key_of(queue.listed.id), queue.state.counts);
   for (const ListedExchange& exchange : census.exchanges) add(key_of(exchange), exchange.counts);
   for (const SessionState& session : census.sessions) {
     add({Kind::kSession, session.id.value, 0}, session.counts);

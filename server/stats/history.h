@@ -26,7 +26,7 @@ class History {
   void stop() { worker_.stop(); }
 
   Trend of(const QueueRow& queue) const {
-    return trend(key_of(queue), queue.state.counts, queue.state.created_at);
+    return trend(key_of(queue.listed.id), queue.state.counts, queue.state.created_at);
   }
   Trend of(const ListedExchange& exchange) const {
     return trend(key_of(exchange), exchange.counts, 0);
@@ -50,7 +50,7 @@ class History {
   using Key = std::tuple<Kind, std::uint64_t, std::uint64_t>;
   using AllSeries = std::map<Key, std::shared_ptr<const Series>>;
 
-  static Key key_of(const QueueRow& queue);
+  static Key key_of(const QueueId& id);
   static Key key_of(const ListedExchange& exchange);
   static Key key_of(const std::string& vhost);
   static std::span<const Series::Tier> tiers_of(Kind kind, std::size_t busy_queues);
