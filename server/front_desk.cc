@@ -1,5 +1,6 @@
 #include "server/front_desk.h"
 
+#include <algorithm>
 #include <unistd.h>
 #include <utility>
 #include <vector>
@@ -7,6 +8,7 @@
 #include "server/api/api.h"
 #include "server/api/cluster.h"
 #include "server/metrics/cluster.h"
+#include "server/process/memory.h"
 
 namespace leveret::server {
 
@@ -15,22 +17,35 @@ FrontDesk::FrontDesk(const config::Settings& settings, const Clock& clock,
     : node_name_(node_name(settings)),
       local_key_(local_key),
       calls_(std::move(calls)),
-      metrics_{std::bind_front(&FrontDesk::answer_metrics, this),
-               0,
-               settings.metrics.timeout_ms,
-               {"metrics", 2}},
-      local_{std::bind_front(&FrontDesk::answer_locally, this),
-             settings.management.max_body,
-             settings.management.timeout_ms,
-             {"local", 8}},
-      forwarded_{std::bind_front(&FrontDesk::answer_of_broker, this),
-                 settings.management.max_body,
-                 settings.management.timeout_ms,
-                 {"forwarded", 8}},
-      server_(clock, 32U << 20) {}
+      metrics_{std::bind_front(&FrontDesk::plan_metrics, this), 0, settings.metrics.timeout_ms},
+      local_{std::bind_front(&FrontDesk::plan_local, this), settings.management.max_body,
+             settings.management.timeout_ms},
+      forwarded_{std::bind_front(&FrontDesk::plan_forwarded, this), settings.management.max_body,
+                 settings.management.timeout_ms},
+      server_(clock, std::min<std::uint64_t>(available_memory(), 512U << 20)) {}
 
 FrontDesk::~FrontDesk() {
-  for (HttpService* service : {&metrics_, &local_, &forwarded_}) service->workers.stop();
+  for (HttpLane* lane : {&own_, &scrapes_, &broker_health_, &broker_work_}) lane->workers.stop();
+}
+
+HttpPlan FrontDesk::plan_metrics(const HttpRequest& request) {
+  const bool is_probe = !request.path.empty() && request.path.front() == "health";
+  return HttpTask{is_probe ? &own_ : &scrapes_, scraper_of(request), 0,
+                  std::bind_front(&FrontDesk::answer_metrics, this)};
+}
+
+HttpPlan FrontDesk::plan_local(const HttpRequest& request) {
+  if (auto refusal = refuse_without_key(request, local_key_)) return std::move(*refusal);
+  const std::vector<std::string>& path = request.path;
+  HttpLane* lane = is_health_request(request) ? &broker_health_ : &broker_work_;
+  if (path.size() >= 2 && (path[1] == "process" || (path[1] == "cluster" && path.size() == 2)))
+    lane = &own_;
+  return HttpTask{lane, "local", UINT64_MAX, std::bind_front(&FrontDesk::answer_locally, this)};
+}
+
+HttpPlan FrontDesk::plan_forwarded(const HttpRequest& request) {
+  return HttpTask{is_health_request(request) ? &broker_health_ : &broker_work_, "forwarded",
+                  UINT64_MAX, std::bind_front(&FrontDesk::answer_of_broker, this)};
 }
 
 void FrontDesk::accept(Service service, std::unique_ptr<Transport> transport) {
@@ -58,7 +73,6 @@ HttpResponse FrontDesk::answer_metrics(const HttpRequest& request) const {
 
 HttpResponse FrontDesk::answer_locally(const HttpRequest& request) const {
   using Path = std::vector<std::string>;
-  if (auto refusal = refuse_without_key(request, local_key_)) return std::move(*refusal);
   const Path& path = request.path;
   if (path == Path{"api", "cluster"})
     return HttpResponse(

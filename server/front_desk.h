@@ -34,6 +34,9 @@ class FrontDesk {
   void accept_forwarded(std::unique_ptr<Transport> transport);
 
  private:
+  HttpPlan plan_metrics(const HttpRequest& request);
+  HttpPlan plan_local(const HttpRequest& request);
+  HttpPlan plan_forwarded(const HttpRequest& request);
   HttpResponse answer_metrics(const HttpRequest& request) const;
   HttpResponse answer_locally(const HttpRequest& request) const;
   HttpResponse answer_of_broker(const HttpRequest& request) const;
@@ -41,6 +44,12 @@ class FrontDesk {
   const std::string node_name_;
   const std::string& local_key_;
   const Calls calls_;
+  // What concerns this process never waits behind requests that a broker answers.
+  HttpLane own_{"desk", 4, 2};
+  HttpLane scrapes_{"metrics", 2, 1};
+  // The owners are the local socket and the other nodes.
+  HttpLane broker_health_{"local-health", 4, 2};
+  HttpLane broker_work_{"local", 16, 8};
   HttpService metrics_, local_, forwarded_;
   HttpServer server_;
 };

@@ -1,6 +1,6 @@
 #include "server/services.h"
 
-#include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "server/amqp/sessions.h"
@@ -15,28 +15,35 @@ Services::Services(const Management& management, const config::Settings& setting
     : node_(management.node),
       api_(management, settings.management.allowed_origins),
       local_key_(std::move(local_key)),
-      management_{[this](const HttpRequest& request) {
-                    auto file = answer_for_page(request);
-                    return file ? std::move(*file) : api_.answer(request);
-                  },
-                  settings.management.max_body,
-                  settings.management.timeout_ms,
-                  {"api", 16}},
-      metrics_{std::bind_front(answer_metrics, std::ref(node_)),
-               0,
-               settings.metrics.timeout_ms,
-               {"metrics", 1}},
-      local_{[this](const HttpRequest& request) {
-               auto refusal = refuse_without_key(request, local_key_);
-               return refusal ? std::move(*refusal) : api_.answer_locally(request);
-             },
-             settings.management.max_body,
-             settings.management.timeout_ms,
-             {"local", 8}},
-      server_(node_.clock(), std::min<std::uint64_t>(128U << 20, available_memory() / 16)) {}
+      management_{std::bind_front(&Services::plan_management, this), settings.management.max_body,
+                  settings.management.timeout_ms},
+      metrics_{std::bind_front(&Services::plan_metrics, this), 0, settings.metrics.timeout_ms},
+      local_{std::bind_front(&Services::plan_local, this), settings.management.max_body,
+             settings.management.timeout_ms},
+      server_(node_.clock(), available_memory()) {}
 
 Services::~Services() {
-  for (HttpService* service : {&management_, &metrics_, &local_}) service->workers.stop();
+  api_.stop();
+  for (HttpLane* lane : {&files_, &scrapes_, &local_health_, &local_work_}) lane->workers.stop();
+}
+
+HttpPlan Services::plan_management(const HttpRequest& request) {
+  if (!request.path.empty() && request.path.front() == "api") return api_.plan(request);
+  return HttpTask{&files_, request.peer.host, kHttpSmallBody, [](const HttpRequest& whole) {
+                    auto file = answer_for_page(whole);
+                    return file ? std::move(*file) : error_response(ApiError::not_found());
+                  }};
+}
+
+HttpPlan Services::plan_metrics(const HttpRequest& request) {
+  return HttpTask{&scrapes_, scraper_of(request), 0,
+                  std::bind_front(answer_metrics, std::ref(node_))};
+}
+
+HttpPlan Services::plan_local(const HttpRequest& request) {
+  if (auto refusal = refuse_without_key(request, local_key_)) return std::move(*refusal);
+  return HttpTask{is_health_request(request) ? &local_health_ : &local_work_, "", UINT64_MAX,
+                  std::bind_front(&Api::answer_locally, &api_)};
 }
 
 void Services::accept(Service service, std::unique_ptr<Transport> transport) {

@@ -25,9 +25,17 @@ class Services {
   HttpResponse answer(Service service, const HttpRequest& request);
 
  private:
+  HttpPlan plan_management(const HttpRequest& request);
+  HttpPlan plan_metrics(const HttpRequest& request);
+  HttpPlan plan_local(const HttpRequest& request);
+
   Node& node_;
   Api api_;
   const std::string local_key_;
+  HttpLane files_{"ui-files", 2, 2};
+  HttpLane scrapes_{"metrics", 2, 1};
+  HttpLane local_health_{"local-health", 2, 2};
+  HttpLane local_work_{"local", 8, 8};
   HttpService management_, metrics_, local_;
   HttpServer server_;
   std::uint64_t last_connection_ = 0;

@@ -8,20 +8,26 @@
 namespace leveret::server {
 namespace {
 
+bool shows_finding(Call& call, const Finding& it) {
+  // An alarm concerns everybody who publishes.
+  if (it.kind == "node") return it.severity == Severity::kAlarm || call.has(Role::kMonitoring);
+  if (!selects(call, "vhost", it.vhost)) return false;
+  if (it.kind == "client") return call.sees(it.vhost);
+  if (it.kind == "shovel" && !call.has(Role::kMonitoring) && !call.has(Role::kPolicymaker))
+    return false;
+  return call.sees_into(it.vhost);
+}
+
 HttpResponse list_findings(Call& call, const std::vector<Finding>& findings) {
   Listing list(call, Listing::Pages::kOnRequest);
   for (const Finding& it : findings) {
-    // An alarm concerns everybody who publishes.
-    const bool shown = it.kind == "node"
-                           ? it.severity == Severity::kAlarm || call.has(Role::kMonitoring)
-                           : selects(call, "vhost", it.vhost) && call.sees(it.vhost);
     const auto write = [&it](JsonWriter& out) {
       out.field("severity", name_of(it.severity))
           .field("trouble", it.trouble)
           .field("kind", it.kind);
       out.field("vhost", it.vhost).field("name", it.name).field("text", it.text());
     };
-    if (shown) list.add(write, it.name);
+    if (shows_finding(call, it)) list.add(write, it.name);
   }
   return list.answer();
 }
@@ -40,7 +46,7 @@ HttpResponse get_alarms(Call& call) {
 }  // namespace
 
 Endpoints attention_endpoints() {
-  return {{"GET", "attention/:vhost?", Role::kManagement, get_attention},
+  return {{"GET", "attention/:vhost?", Role::kManagement, get_attention, Role::kMonitoring},
           {"GET", "alarms", Role::kManagement, get_alarms}};
 }
 

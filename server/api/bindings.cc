@@ -1,5 +1,6 @@
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <boost/algorithm/string/replace.hpp>
@@ -8,6 +9,7 @@
 #include "config/password.h"
 #include "server/api/catalog_calls.h"
 #include "server/api/endpoints.h"
+#include "server/loop/call.h"
 
 namespace leveret::server {
 namespace {
@@ -20,7 +22,27 @@ std::string properties_key(const exchange::Binding& binding) {
   return key + "~" + config::encode_base64url(config::sha256(binding.arguments).substr(0, 9));
 }
 
+// The binding without arguments that the path names by its key, found without a search.
+std::optional<ListedBinding> binding_by_key(const Call& call) {
+  const auto key = config::percent_decode(boost::replace_all_copy(call["key"], "+", "%20"));
+  const bool to_exchange = call.parts.contains("exchange");
+  const exchange::Binding wanted{call.exchange("source"),
+                                 to_exchange ? call.exchange("exchange") : call["queue"],
+                                 to_exchange, call["key"] == "~" ? "" : key.value_or("")};
+  std::optional<exchange::Binding> binding;
+  if (properties_key(wanted) != call["key"]) return std::nullopt;
+  call_on(call.node.loops.control(), [&](Loop& loop) {
+    if (const Vhost* vhost = loop.part<Control>().vhosts.find(call["vhost"]))
+      binding = vhost->routes.find(wanted);
+  });
+  if (!binding || properties_key(*binding) != call["key"]) return std::nullopt;
+  return ListedBinding{std::move(*binding), call["vhost"]};
+}
+
 std::vector<ListedBinding> named_bindings(Call& call) {
+  if (call.part("key")) {
+    if (auto binding = binding_by_key(call)) return {std::move(*binding)};
+  }
   const std::optional<std::string> vhost = call.part("vhost");
   const char* end = call.part("queue") ? "queue" : call.part("exchange") ? "exchange" : "source";
   if (!call.part(end)) return binding_rows(call.node, {vhost});
@@ -59,7 +81,7 @@ HttpResponse get_bindings(Call& call) {
                     call.may(binding.vhost, config::Access::kWrite,
                              binding.to_exchange ? "exchange" : "queue", binding.destination));
     };
-    if (call.sees(binding.vhost))
+    if (call.sees_into(binding.vhost))
       list.add(write, binding.source + " " + binding.destination + " " + binding.routing_key);
   }
   return list.answer(call.parts.contains("key"));

@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -14,10 +15,10 @@
 
 #include "config/refusals.h"
 #include "protocol/base/mutex.h"
-#include "queue/message_headers.h"
 #include "server/api/endpoints.h"
 #include "server/api/message_filter.h"
 #include "server/api/messages.h"
+#include "server/api/sender.h"
 #include "server/loop/call.h"
 #include "server/queues/browser.h"
 #include "server/queues/loop_routes.h"
@@ -53,18 +54,20 @@ struct Sighting {
 };
 
 // Forwards from a position, or the last ones before it.
-Sighting look_through(QueueBrowser browser, const MessageFilter& filter, std::uint64_t count,
-                      std::uint64_t from, bool backwards, bool by_offset = false) {
+Sighting look_through(const Call& call, QueueBrowser browser, const MessageFilter& filter,
+                      std::uint64_t count, std::uint64_t from, bool backwards,
+                      bool by_offset = false) {
   Sighting seen;
   std::uint64_t position = 0;
   std::uint64_t bytes = 0;
   for (auto batch = browser.next(); !batch.empty(); batch = browser.next()) {
     for (const queue::Entry& entry : batch) {
+      call.check_time();
       if (by_offset) position = entry.seq.value;
       const bool before = position++ < from;
       if (backwards && !before) return seen;
       if (backwards != before || !filter.takes(entry)) continue;
-      while (!seen.shown.empty() && (seen.shown.size() >= count || bytes >= kMessagesBytesMax)) {
+      while (!seen.shown.empty() && (seen.shown.size() >= count || bytes >= messages_bytes_max())) {
         seen.more = true;
         if (!backwards) return seen;
         bytes -= seen.shown.front().second.message->footprint();
@@ -79,14 +82,14 @@ Sighting look_through(QueueBrowser browser, const MessageFilter& filter, std::ui
 }
 
 // The positions of a stream are its offsets, so the look need not begin at the front.
-Sighting look_into_stream(QueueBrowser browser, const StreamState& stream,
+Sighting look_into_stream(const Call& call, QueueBrowser browser, const StreamState& stream,
                           const MessageFilter& filter, std::uint64_t count, std::uint64_t from,
                           bool backwards) {
   const std::uint64_t first = std::max(stream.first_offset, filter.least_id());
   from = std::max(first, std::min(from, stream.next_offset));
   for (std::uint64_t span = backwards ? count + 1 : 0;; span *= 8) {
     browser.seek(from - std::min(span, from - first));
-    Sighting seen = look_through(browser, filter, count, from, backwards, /*by_offset=*/true);
+    Sighting seen = look_through(call, browser, filter, count, from, backwards, /*by_offset=*/true);
     if (!backwards || seen.more || span >= from - first) return seen;
   }
 }
@@ -102,12 +105,11 @@ HttpResponse peek_messages(Call& call) {
   const std::uint64_t count = json.count_or("count", 10, 1000);
   const std::uint64_t from = json.count_or("position", backwards ? UINT64_MAX : 0);
   const auto& stream = rows.front().state.stream;
-  Sighting seen = stream ? look_into_stream(browser, *stream, filter, count, from, backwards)
-                         : look_through(browser, filter, count, from, backwards);
+  Sighting seen = stream ? look_into_stream(call, browser, *stream, filter, count, from, backwards)
+                         : look_through(call, browser, filter, count, from, backwards);
   if (backwards) std::reverse(seen.shown.begin(), seen.shown.end());
   return call.object([&](JsonWriter& out) {
-    out.field("more", seen.more).objects("messages", seen.shown, [&](const auto& one) {
-      const auto& [position, entry] = one;
+    const auto write = [&](std::uint64_t position, const queue::Entry& entry) {
       out.field("id", entry.seq.value)
           .field("position", position)
           .field("age_ms", call.node.clock().now_ms() - entry.published_at);
@@ -115,7 +117,18 @@ HttpResponse peek_messages(Call& call) {
           .field("routing_key", entry.message->routing_key());
       out.field("redelivered", entry.redelivered).field("delivery_count", entry.delivery_count);
       format.write(out, entry.message->properties(), entry.message->body());
+    };
+    out.array("messages", [&] {
+      for (const auto& one : seen.shown) {
+        // The JSON of a message can be several times as large as the message.
+        if (out.size() > 2 * messages_bytes_max()) {
+          seen.more = true;
+          break;
+        }
+        out.object([&] { write(one.first, one.second); });
+      }
     });
+    out.field("more", seen.more);
   });
 }
 
@@ -165,20 +178,13 @@ class Relocation {
   HttpResponse run() {
     std::optional<SoleMover> alone;
     if (!dry_run_) alone.emplace(source_);
-    const MessageFilter filter(json_.object("filter"));
-    const std::uint64_t most = std::min(json_.count_or("count", UINT64_MAX), filter.most());
-    browser_.seek(filter.least_id());
-    while (matched_ < most) {
-      const std::vector<queue::Entry> batch = browser_.next();
-      if (batch.empty()) break;
-      std::map<std::string, std::vector<queue::Entry>> by_target;
-      for (const queue::Entry& entry : batch) {
-        if (matched_ == most || !filter.takes(entry)) continue;
-        ++matched_;
-        by_target[verb_ == "redrive" ? std::string(death_of(entry).queue) : named_].push_back(
-            entry);
-      }
-      for (auto& [name, entries] : by_target) carry_out(name, entries);
+    if (!dry_run_) call_.time_max_ms = kRelocationTimeMs;
+    try {
+      go_through_queue();
+    } catch (const ApiError& error) {
+      if (dry_run_) throw;
+      throw ApiError(error.status, error.error,
+                     fmt::format("{} ({} messages were done before that)", error.what(), done_));
     }
     return call_.object([this](JsonWriter& out) { write_result(out); });
   }
@@ -192,6 +198,34 @@ class Relocation {
     const char* problem = nullptr;  // then its messages stay
   };
 
+  void go_through_queue() {
+    const MessageFilter filter(json_.object("filter"));
+    const std::uint64_t most = std::min(json_.count_or("count", UINT64_MAX), filter.most());
+    browser_.seek(filter.least_id());
+    while (matched_ < most) {
+      const std::vector<queue::Entry> batch = browser_.next();
+      if (batch.empty()) break;
+      std::map<std::string, std::vector<queue::Entry>> by_target;
+      for (const queue::Entry& entry : batch) {
+        call_.check_time();
+        if (matched_ == most || !filter.takes(entry)) continue;
+        ++matched_;
+        by_target[verb_ == "redrive" ? std::string(death_of(entry).queue) : named_].push_back(
+            entry);
+      }
+      for (const auto& [name, entries] : by_target) carry_out(name, entries);
+    }
+  }
+
+  // A permission may be withdrawn while the request runs.
+  void check_source() {
+    call_.forget_rights();
+    const std::int64_t expires_at_s = call_.user.expires_at_s;
+    if (!call_.may(call_["vhost"], config::Access::kRead, "queue", call_["name"]) ||
+        (expires_at_s != 0 && expires_at_s <= call_.node.clock().wall_ms() / 1000))
+      throw ApiError::not_authorised();
+  }
+
   RecordedDeath death_of(const queue::Entry& entry) const {
     return find_death(*entry.message, json_.flag("first_death")).value_or(RecordedDeath());
   }
@@ -202,6 +236,12 @@ class Relocation {
     if (!is_new) return to;
     const QueueRows rows(call_.node, {call_["vhost"], name});
     if (rows.empty() || rows.front().listed.settings.delays) {
+      // Clients can write any number of names into x-death, so the report names only some.
+      constexpr std::size_t kMissingNamed = 1000;
+      if (++missing_ > kMissingNamed) {
+        targets_.erase(at);
+        return unnamed_;
+      }
       to.problem = "does not exist";
       return to;
     }
@@ -216,43 +256,55 @@ class Relocation {
     return to;
   }
 
-  void carry_out(const std::string& name, std::vector<queue::Entry>& entries) {
+  void carry_out(const std::string& name, const std::vector<queue::Entry>& entries) {
     if (verb_ == "remove") {
+      check_source();
       done_ += dry_run_ ? entries.size() : browser_.remove(entries);
       return;
     }
     Target& to = target(name);
     to.matched += entries.size();
-    if (to.problem == nullptr && !dry_run_) {
-      const Alarms::State alarms = alarm_state(call_.node);
-      if (alarms.memory_low || alarms.disk_low) to.problem = "takes nothing during an alarm";
+    for (std::span left(entries); !left.empty() && to.problem == nullptr;) {
+      const std::size_t arrived = dry_run_ ? left.size() : send_some(name, to, left);
+      left = left.subspan(arrived);
+      to.done += arrived;
+      done_ += arrived;
     }
-    if (to.problem != nullptr) return;
-    if (!dry_run_) send(to, entries);
-    to.done += entries.size();
-    done_ += entries.size();
   }
 
-  // Leaves in `entries` those that have arrived.
-  void send(Target& to, std::vector<queue::Entry>& entries) {
-    constexpr std::size_t kBytesAtOnce = 4U << 20;
-    for (std::size_t at = 0; at < entries.size();) {
-      std::vector<queue::MessageRef> messages;
-      for (std::size_t bytes = 0; at + messages.size() < entries.size() && bytes < kBytesAtOnce;
-           bytes += messages.back()->footprint()) {
-        const queue::Entry& entry = entries[at + messages.size()];
+  // Sends the first entries, as many as may go at once. Returns how many have arrived.
+  std::size_t send_some(const std::string& name, Target& to,
+                        std::span<const queue::Entry> entries) {
+    constexpr std::size_t kBytesAtOnce = 1U << 20;
+    call_.check_time();
+    check_source();
+    sender_.refresh();
+    std::vector<queue::MessageRef> messages;
+    std::size_t footprint = 0;
+    std::size_t body_bytes = 0;
+    for (const queue::Entry& entry : entries) {
+      if (footprint >= kBytesAtOnce || sender_.is_enough(messages.size(), body_bytes)) break;
+      Sender::Origin origin{entry.message->exchange(), entry.message->routing_key()};
+      if (verb_ == "redrive") {
         const RecordedDeath death = death_of(entry);
-        messages.push_back(verb_ == "redrive"
-                               ? queue::rebuilt(*entry.message, {death.exchange, death.routing_key})
-                               : entry.message);
+        origin = {death.exchange, death.routing_key, /*is_claimed=*/true};
       }
-      const std::size_t taken = put_into_queue(call_.node.loops, to.id, messages);
-      at += taken;
-      if (taken == messages.size()) continue;
-      to.problem = "is full";
-      entries.resize(at);
+      messages.push_back(sender_.prepare(entry.message, origin, name));
+      footprint += messages.back()->footprint();
+      body_bytes += messages.back()->body_size();
     }
-    if (verb_ != "copy") also_consumed_ += entries.size() - browser_.remove(entries);
+    sender_.wait_for_rates(messages.size(), body_bytes);
+    if (const Alarms::State alarms = alarm_state(call_.node);
+        alarms.memory_low || alarms.disk_low) {
+      to.problem = "takes nothing during an alarm";
+      return 0;
+    }
+    const std::span arrived = entries.first(put_into_queue(call_.node.loops, to.id, messages));
+    if (arrived.size() < messages.size()) to.problem = "is full";
+    if (verb_ != "copy")
+      also_consumed_ +=
+          arrived.size() - browser_.remove(std::vector(arrived.begin(), arrived.end()));
+    return arrived.size();
   }
 
   void write_result(JsonWriter& out) const {
@@ -281,7 +333,10 @@ class Relocation {
   const QueueId source_;
   QueueBrowser browser_;
   std::string named_;
+  Sender sender_{call_};
   std::map<std::string, Target> targets_;
+  std::size_t missing_ = 0;
+  Target unnamed_{{}, 0, 0, 0, "does not exist"};
   std::uint64_t matched_ = 0;
   std::uint64_t done_ = 0;
   std::uint64_t also_consumed_ = 0;

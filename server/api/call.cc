@@ -1,6 +1,7 @@
 #include "server/api/call.h"
 
 #include <chrono>
+#include <fmt/format.h>
 #include <utility>
 
 #include "server/client/inner_stream.h"
@@ -14,7 +15,8 @@ Call::Call(Management& of, const HttpRequest& http, Identity who)
       request(http),
       user(std::move(who)),
       catalog(node.registry.in_force()),
-      columns(JsonColumns::parse(query("columns"))) {}
+      columns(JsonColumns::parse(query("columns"))),
+      started_at(node.clock().now_ms()) {}
 
 std::optional<std::string> Call::part(const std::string& name) const {
   const auto at = parts.find(name);
@@ -27,7 +29,7 @@ const JsonFields& Call::body() {
 }
 
 bool Call::has(Role role) const {
-  if (user.has_tag("administrator")) return true;
+  if (role == Role::kAnyone || user.has_tag("administrator")) return true;
   if (role == Role::kManagement)
     return user.has_tag("management") || has(Role::kPolicymaker) || has(Role::kMonitoring);
   return role != Role::kAdministrator &&
@@ -37,6 +39,7 @@ bool Call::has(Role role) const {
 const config::Rights* Call::rights_in(const std::string& vhost) {
   const auto [at, is_new] = rights_.try_emplace(vhost);
   if (is_new) {
+    check_time();
     const auto rights = rights_of(*node.users.get(), user, vhost);
     if (ask_until_known([&] { return server::may_enter(rights.get(), request.peer); }))
       at->second = rights;
@@ -55,6 +58,23 @@ bool Call::may(const std::string& vhost, config::Access access, std::string_view
          ask_until_known([&] { return rights->allows_resource(access, kind, name); });
 }
 
+bool Call::may_write_topic(const std::string& vhost, std::string_view exchange,
+                           std::string_view key) {
+  const config::Rights* rights = rights_in(vhost);
+  return rights != nullptr && (!rights->has_topic_permissions() || ask_until_known([&] {
+           return rights->allows_topic(config::Access::kWrite, exchange, key);
+         }));
+}
+
+void Call::check_time() const {
+  if (node.loops.ended()) throw ApiError(503, "stopped", "the broker is shutting down");
+  if (request.is_abandoned()) throw ApiError(503, "cancelled", "the client has gone");
+  if (node.clock().now_ms() - started_at < time_max_ms) return;
+  throw ApiError(503, "timeout",
+                 fmt::format("the request was stopped after {} seconds; ask for less at a time",
+                             time_max_ms / 1000));
+}
+
 void Call::write_rights(JsonWriter& out, std::string_view kind, std::string_view name,
                         bool accessible) {
   using enum config::Access;
@@ -64,7 +84,7 @@ void Call::write_rights(JsonWriter& out, std::string_view kind, std::string_view
 }
 
 void Call::with_channel(const std::function<void(AmqpClient&)>& use) const {
-  const Patience patience{std::chrono::seconds(60), &node.loops.ended()};
+  const Patience patience{std::chrono::milliseconds(kRequestTimeMs), &node.loops.ended()};
   AmqpClient client(
       open_inner_stream(node.loops, user, SessionKind::kRequest, request.peer.host, patience),
       {parts.at("vhost"), "management API"});

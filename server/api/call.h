@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "server/api/limits.h"
 #include "server/http/message.h"
 #include "server/json/fields.h"
 #include "server/json/writer.h"
@@ -39,7 +40,8 @@ struct ApiError : std::runtime_error {
 };
 
 // The tag that an endpoint asks for. An administrator has all, and each includes kManagement.
-enum class Role : std::uint8_t { kManagement, kPolicymaker, kMonitoring, kAdministrator };
+// kAnyone needs no login, and its call has a user without a name.
+enum class Role : std::uint8_t { kManagement, kPolicymaker, kMonitoring, kAdministrator, kAnyone };
 
 // One request of a user who has logged in. It lives on a worker, and all of it may block.
 class Call {
@@ -61,17 +63,26 @@ class Call {
 
   bool has(Role role) const;
   bool may_enter(const std::string& vhost);
-  // Whether lists show what is in it.
+  // Whether the user sees its name, limits and totals.
   bool sees(const std::string& vhost) { return has(Role::kMonitoring) || may_enter(vhost); }
+  // Whether the user sees its queues, exchanges, bindings and policies, as in RabbitMQ.
+  bool sees_into(const std::string& vhost) { return has(Role::kAdministrator) || may_enter(vhost); }
   bool sees(const SessionState& session) const { return sees_clients_of(session.user); }
   bool sees_clients_of(const std::string& name) const {
     return has(Role::kMonitoring) || name == user.name;
   }
   bool may(const std::string& vhost, config::Access access, std::string_view kind,
            std::string_view name);
+  bool may_write_topic(const std::string& vhost, std::string_view exchange, std::string_view key);
+  // For long work: the functions above then follow the permissions of now.
+  void forget_rights() { rights_.clear(); }
   // "may_configure", "may_write" and "may_read" of an object in the vhost of the path.
   void write_rights(JsonWriter& out, std::string_view kind, std::string_view name,
                     bool accessible = true);
+
+  // For every step of long work. Throws 503 after the deadline, when the client has gone, and when
+  // the broker shuts down.
+  void check_time() const;
 
   // Runs use() with a connection as this user to the vhost of the path, and closes that in order.
   void with_channel(const std::function<void(AmqpClient&)>& use) const;
@@ -87,6 +98,9 @@ class Call {
   const std::shared_ptr<const config::Catalog> catalog;  // as the request has found it
   const JsonColumns columns;
   std::map<std::string, std::string> parts;
+  MonotonicMs started_at;
+  MonotonicMs time_max_ms = kRequestTimeMs;
+  std::size_t list_max = list_bytes_max();  // bytes
 
  private:
   const config::Rights* rights_in(const std::string& vhost);

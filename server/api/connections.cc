@@ -1,9 +1,11 @@
 #include "server/api/connections.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <fmt/format.h>
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "server/amqp/session.h"
@@ -24,9 +26,13 @@ std::string channel_name(const SessionState& session, const ChannelState& channe
 
 // Those that the path names. A user who may not see them gets 401 for one, and none in a list.
 std::vector<SessionState> named_sessions(Call& call) {
-  std::vector<SessionState> all = session_states(call.node);
   if (const auto channel = call.part("channel"))
     call.parts["name"] = channel->substr(0, channel->rfind(" ("));
+  if (call.part("user") && !call.sees_clients_of(call["user"]))
+    throw ApiError::not_authorised("User not authorised to access object");
+  std::vector<SessionState> all =
+      call.part("name") ? session_states(call.node, connections_named(call.node, call["name"]))
+                        : session_states(call.node);
   std::erase_if(all, [&](const SessionState& it) {
     return !selects(call, "vhost", it.vhost) || !selects(call, "name", it.name) ||
            !selects(call, "user", it.user);
@@ -38,6 +44,32 @@ std::vector<SessionState> named_sessions(Call& call) {
   }
   std::erase_if(all, [&](const SessionState& it) { return !call.sees(it); });
   return all;
+}
+
+// The sessions on one page of the list of all connections. Sets `size`.
+std::vector<SessionState> page_of_sessions(Call& call, ListSize* size) {
+  const ListPaging paging(call);
+  const bool reverse = call.asks("sort_reverse");
+  std::vector<ConnectionId> ids;
+  call_on(call.node.loops.control(), [&](Loop& loop) {
+    const Connections::ByName& all = loop.part<Control>().connections.by_name();
+    *size = {all.size(), all.size()};
+    if (paging.first() >= all.size()) return;
+    const std::size_t count = std::min(paging.size, all.size() - paging.first());
+    auto at = iterator_at(all, reverse ? all.size() - paging.first() - count : paging.first());
+    for (; ids.size() < count; ++at) ids.push_back(at->second);
+  });
+  std::vector<SessionState> sessions = session_states(call.node, std::move(ids));
+  if (reverse) std::reverse(sessions.begin(), sessions.end());
+  return sessions;
+}
+
+QueueRows queues_consumed_by(const Call& call, const SessionState& session,
+                             const ChannelState& channel) {
+  std::vector<ObjectName> names;
+  names.reserve(channel.consumers.size());
+  for (const ConsumerState& it : channel.consumers) names.push_back({session.vhost, it.queue_name});
+  return QueueRows::named(call.node, names);
 }
 
 void write_tls(JsonWriter& out, const TlsFacts* tls) {
@@ -91,7 +123,11 @@ void write_what_it_uses(JsonWriter& out, const SessionState& session) {
 }
 
 HttpResponse list_connections(Call& call) {
-  const std::vector<SessionState> sessions = named_sessions(call);
+  const bool by_name = asks_page_by_name(call) && call.parts.empty() &&
+                       call.query("name").empty() && call.has(Role::kMonitoring);
+  ListSize size;
+  const std::vector<SessionState> sessions =
+      by_name ? page_of_sessions(call, &size) : named_sessions(call);
   const Rates rates(call);
   Listing list(call, Listing::Pages::kOnRequest);
   for (const SessionState& session : sessions) {
@@ -104,7 +140,7 @@ HttpResponse list_connections(Call& call) {
                         ? fmt::format("{} {} {}", session.client_name(), session.user, session.name)
                         : session.name);
   }
-  return list.answer(call.parts.contains("name"));
+  return by_name ? list.answer_page(size) : list.answer(call.parts.contains("name"));
 }
 
 HttpResponse close_connections(Call& call) {
@@ -152,7 +188,7 @@ HttpResponse list_channels(Call& call) {
         rates.message_stats(out, trend);
         write_idle(out, trend);
         if (!one) return;
-        const QueueRows queues(call.node, {session.vhost});
+        const QueueRows queues = queues_consumed_by(call, session, channel);
         std::vector<ConsumerRow> consumers = consumer_rows(sessions, queues);
         std::erase_if(consumers, [&](const ConsumerRow& row) { return row.channel != &channel; });
         out.objects("consumer_details", consumers,
@@ -174,7 +210,7 @@ HttpResponse list_consumers(Call& call) {
   const QueueRows queues(call.node, {call.part("vhost")});
   Listing list(call);
   for (const ConsumerRow& row : consumer_rows(sessions, queues)) {
-    if (call.sees(row.session->vhost))
+    if (call.sees(*row.session))
       list.add([&call, row](JsonWriter& out) { write_consumer(out, call, row); },
                row.queue->name() + " " + row.consumer->tag);
   }
@@ -241,7 +277,7 @@ Endpoints connection_endpoints() {
       {"GET", "channels/:channel?", kManagement, list_channels},
       {"GET", "connections/:name/channels", kManagement, list_channels},
       {"GET", "vhosts/:vhost/channels", kManagement, list_channels},
-      {"GET", "consumers/:vhost?", kManagement, list_consumers},
+      {"GET", "consumers/:vhost?", kManagement, list_consumers, kManagement},
   };
 }
 

@@ -24,8 +24,8 @@ HttpResponse describe_endpoints(Call& call) {
     out.objects("endpoints", all_endpoints(), [&](const ParsedEndpoint& one) {
       const Endpoint& it = one.endpoint;
       out.field("method", it.method == "ASK" ? "POST" : it.method).field("path", it.pattern);
-      out.field("tag", std::array{"management", "policymaker", "monitoring",
-                                  "administrator"}[static_cast<std::size_t>(it.role)]);
+      out.field("tag", std::array{"management", "policymaker", "monitoring", "administrator",
+                                  "none"}[static_cast<std::size_t>(it.role)]);
     });
   });
 }
@@ -71,6 +71,7 @@ std::optional<Match> match_path(const ParsedEndpoint& candidate,
 }
 
 void check_access(Call& call, const Endpoint& endpoint) {
+  if (endpoint.role == Role::kAnyone) return;
   constexpr std::array kLacks{"Not management user", "User not authorised to access object",
                               "Not monitor user", "Not administrator user"};
   for (const Role role : {Role::kManagement, endpoint.role}) {
@@ -88,9 +89,7 @@ void check_access(Call& call, const Endpoint& endpoint) {
     require_found(endpoint.method != "GET" && endpoint.method != "DELETE");
     throw ApiError(404, "not_found", "vhost_not_found");
   }
-  const bool watches =
-      endpoint.method == "GET" && endpoint.role == Role::kManagement && call.sees(*vhost);
-  if (!watches && !call.has(Role::kAdministrator) && !call.may_enter(*vhost))
+  if (!call.has(endpoint.in_any_vhost) && !call.may_enter(*vhost))
     throw ApiError::not_authorised("User not authorised to access virtual host");
 }
 
@@ -132,6 +131,10 @@ HttpResponse run_endpoint(Call& call, const Match& match) {
     return error_response(error);
   } catch (const AmqpRefusal& refusal) {
     return error_response(like(refusal));
+  } catch (const TimedOut&) {
+    return error_response({503, "timeout",
+                           "the broker has not answered within 60 seconds, perhaps because of a "
+                           "rate limit or an alarm; the request may still take effect"});
   } catch (const std::invalid_argument& error) {
     return error_response({400, "bad_request", error.what()});
   } catch (const std::runtime_error& error) {

@@ -14,11 +14,13 @@ struct Endpoint {
   // "ASK" is a POST that changes nothing, and so is not in the audit log.
   std::string_view method;
   // Below /api. ":name" takes a part of the path, and ":name?" may be missing, with all behind it.
-  // The part called vhost must be a vhost that exists and that the user may see, or for any
-  // method but GET, enter.
+  // The part called vhost must be a vhost that exists and in which the user has permissions. An
+  // administrator needs none.
   std::string_view pattern;
   Role role;
   std::function<HttpResponse(Call&)> answer;
+  // Who else passes that check. The endpoint must then leave out what the user may not see.
+  Role in_any_vhost = Role::kAdministrator;
 };
 using Endpoints = std::vector<Endpoint>;
 

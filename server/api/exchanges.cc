@@ -5,6 +5,7 @@
 #include "exchange/content/router_counters.h"
 #include "server/api/endpoints.h"
 #include "server/api/lists.h"
+#include "server/api/name_page.h"
 #include "server/api/policies.h"
 #include "server/api/rates.h"
 #include "server/api/shapes.h"
@@ -21,8 +22,10 @@ std::vector<ListedExchange> named_exchanges(const Call& call) {
 HttpResponse get_exchanges(Call& call) {
   const bool one = call.parts.contains("name");
   const bool with_stats = !call.asks("disable_stats");
-  if (with_stats) session_states(call.node);
-  const std::vector<ListedExchange> exchanges = named_exchanges(call);
+  if (with_stats) collect_exchange_counts(call.node);
+  const std::optional<NamePage> page = page_of_names(call, ObjectKind::kExchange);
+  const std::vector<ListedExchange> exchanges =
+      page ? exchange_rows_named(call.node, page->names) : named_exchanges(call);
   const Rates rates(call);
   Listing list(call, Listing::Pages::kOnRequest);
   for (const ListedExchange& exchange : exchanges) {
@@ -46,9 +49,9 @@ HttpResponse get_exchanges(Call& call) {
       out.field("incoming", kEmptyArray).field("outgoing", kEmptyArray);
       write_settings(out, exchange.policy, protocol::FieldTable(definition.arguments));
     };
-    if (call.sees(definition.vhost)) list.add(write, definition.name);
+    if (call.sees_into(definition.vhost)) list.add(write, definition.name);
   }
-  return list.answer(one);
+  return page ? list.answer_page(page->size) : list.answer(one);
 }
 
 HttpResponse make_exchange(Call& call) {

@@ -1,3 +1,4 @@
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -95,9 +96,11 @@ HttpResponse check_certificates(Call& call) {
 
 HttpResponse check_connection_limit(Call& call) {
   const std::uint32_t most = call.node.settings.get()->limits.connection_max;
-  return most != 0 && session_states(call.node).size() >= most
-             ? health_verdict("The connection limit is reached")
-             : check_loops(call);
+  std::size_t open = 0;
+  call_on(call.node.loops.control(),
+          [&open](Loop& loop) { open = loop.part<Control>().connections.client_count(); });
+  return most != 0 && open >= most ? health_verdict("The connection limit is reached")
+                                   : check_loops(call);
 }
 
 }  // namespace
@@ -112,14 +115,14 @@ Endpoints health_endpoints() {
       {"GET", "health/checks/port-listener/:port", kManagement, check_port},
       {"GET", "health/checks/protocol-listener/:protocols", kManagement, check_protocols},
       {"GET", "health/checks/certificate-expiration/:count/:unit", kManagement, check_certificates},
-      {"GET", "health/checks/below-node-connection-limit", kManagement, check_connection_limit},
-      {"GET", "health/checks/ready-to-serve-clients", kManagement, check_connection_limit},
+      {"GET", "health/checks/below-node-connection-limit", kAnyone, check_connection_limit},
+      {"GET", "health/checks/ready-to-serve-clients", kAnyone, check_connection_limit},
       {"GET", "health/checks/virtual-hosts", kManagement, check_loops},
-      {"GET", "health/checks/is-in-service", kManagement, check_loops},
+      {"GET", "health/checks/is-in-service", kAnyone, check_loops},
       {"GET", "health/checks/node-is-quorum-critical", kManagement, check_quorum},
       {"GET", "health/checks/node-is-mirror-sync-critical", kManagement, check_loops},
       {"GET", "health/checks/metadata-store/initialized/:with?", kManagement, check_loops},
-      {"GET", "health/checks/reached-target-cluster-size", kManagement, check_loops},
+      {"GET", "health/checks/reached-target-cluster-size", kAnyone, check_loops},
       {"GET", "health/checks/quorum-queues-without-elected-leaders/all-vhosts", kManagement,
        check_loops},
   };

@@ -6,8 +6,6 @@
 
 #include <boost/algorithm/string/predicate.hpp>
 
-#include "config/pattern.h"
-
 namespace leveret::server {
 namespace {
 
@@ -35,16 +33,30 @@ std::pair<double, std::string> sort_key(const std::string& json) {
 
 }  // namespace
 
-void Listing::filter() {
-  const std::string wanted = call_.query("name");
-  if (wanted.empty()) return;
+ListPaging::ListPaging(const Call& call)
+    : page(paging_number(call.query("page"), INT32_MAX)),
+      size(paging_number(config::value_or(call.request.query, "page_size", "100"), 500)) {}
+
+NameFilter::NameFilter(const Call& call) : call_(call), wanted_(call.query("name")) {
+  constexpr std::size_t kFilterMax = 4096;
+  if (wanted_.size() > kFilterMax)
+    throw std::invalid_argument("the parameter name is longer than 4096 bytes");
+  if (wanted_.empty() || !call.asks("use_regex")) return;
   std::string error;
-  const auto pattern =
-      call_.asks("use_regex") ? config::Pattern::compile("(?i)" + wanted, &error) : std::nullopt;
+  pattern_ = config::Pattern::compile("(?i)" + wanted_, &error);
   if (!error.empty()) refuse_paging();
-  std::erase_if(rows_, [&](const Row& row) {
-    return pattern ? !pattern->matches(row.name) : !boost::icontains(row.name, wanted);
-  });
+}
+
+bool NameFilter::takes(const std::string& name) const {
+  if (wanted_.empty()) return true;
+  call_.check_time();
+  return pattern_ ? pattern_->matches(name) : boost::icontains(name, wanted_);
+}
+
+bool asks_page_by_name(const Call& call) {
+  const std::string order = call.query("sort");
+  return call.request.query.contains("page") && !call.parts.contains("name") &&
+         (order.empty() || order == "name");
 }
 
 void Listing::sort() {
@@ -56,7 +68,13 @@ void Listing::sort() {
   }
   std::vector<std::pair<std::pair<double, std::string>, Row*>> keys;
   keys.reserve(rows_.size());
-  for (Row& row : rows_) keys.emplace_back(sort_key(json_object(row.write, &by)), &row);
+  std::size_t bytes = 0;
+  for (Row& row : rows_) {
+    call_.check_time();
+    bytes += keys.emplace_back(sort_key(json_object(row.write, &by)), &row).first.second.size();
+    if (bytes > call_.list_max)
+      throw std::invalid_argument("the values to sort by are too large; sort by another field");
+  }
   std::stable_sort(keys.begin(), keys.end(), [reverse](const auto& a, const auto& b) {
     return reverse ? b.first < a.first : a.first < b.first;
   });
@@ -66,48 +84,58 @@ void Listing::sort() {
   rows_ = std::move(sorted);
 }
 
-std::string Listing::items(std::size_t first, std::size_t count) const {
+void Listing::write_rows(JsonWriter& out, std::size_t first, std::size_t count) const {
   constexpr std::size_t kSample = 64;
-  constexpr std::size_t kBytesMax = 256U << 20;
-  JsonWriter out(&call_.columns);
+  const std::size_t most = call_.list_max;
   out.array([&] {
     for (std::size_t i = 0; i < count; ++i) {
-      if (i == kSample) out.reserve(std::min(out.size() / kSample * count * 3 / 2, kBytesMax));
-      if (out.size() > kBytesMax)
-        throw std::invalid_argument(
-            "the list is larger than 256 MiB; ask for a page, or for columns");
+      call_.check_time();
+      // With room for the row that goes beyond the limit, so that the text is never copied.
+      if (i == kSample) out.reserve(std::min(out.size() / kSample * count, most) * 3 / 2);
+      if (out.size() > most) {
+        throw std::invalid_argument(fmt::format(
+            "the list is larger than {} MiB; ask for a page, or for columns", most >> 20));
+      }
       out.object([&] { rows_[first + i].write(out); });
     }
   });
-  return out.take();
+}
+
+HttpResponse Listing::page(ListSize size, std::size_t first) const {
+  const ListPaging paging(call_);
+  // A list may shrink under a page that refreshes itself.
+  if (paging.page > 1 && paging.first() >= size.filtered && !call_.asks("paged")) {
+    throw ApiError(400, "page_out_of_range",
+                   fmt::format("page {} of {} rows", paging.page, size.filtered));
+  }
+  const std::size_t count = std::min(paging.size, rows_.size() - std::min(first, rows_.size()));
+  // `columns` concerns the items alone.
+  JsonWriter out(&call_.columns);
+  out.object([&] {
+    out.value(
+        JsonWriter::Raw{fmt::format(R"("filtered_count":{},"item_count":{},"total_count":{},)"
+                                    R"("page":{},"page_count":{},"page_size":{},"items":)",
+                                    size.filtered, count, size.total, paging.page,
+                                    (size.filtered + paging.size - 1) / paging.size, paging.size)});
+    write_rows(out, first, count);
+  });
+  return HttpResponse(200, out.take());
 }
 
 HttpResponse Listing::answer() {
   // Lists that RabbitMQ never cuts stay whole unless the reader insists.
   if (!call_.request.query.contains("page") || (pages_ == Pages::kNever && !call_.asks("paged"))) {
     sort();
-    return HttpResponse(200, items(0, rows_.size()));
+    JsonWriter out(&call_.columns);
+    write_rows(out, 0, rows_.size());
+    return HttpResponse(200, out.take());
   }
-  const std::size_t page = paging_number(call_.query("page"), INT32_MAX);
-  const std::size_t size =
-      paging_number(config::value_or(call_.request.query, "page_size", "100"), 500);
+  const ListPaging paging(call_);
   const std::size_t total = rows_.size();
-  filter();
+  const NameFilter filter(call_);
+  std::erase_if(rows_, [&](const Row& row) { return !filter.takes(row.name); });
   sort();
-  const std::size_t first = (page - 1) * size;
-  // A list may shrink under a page that refreshes itself.
-  if (page > 1 && first >= rows_.size() && !call_.asks("paged"))
-    throw ApiError(400, "page_out_of_range", fmt::format("page {} of {} rows", page, rows_.size()));
-  const std::size_t count = std::min(size, rows_.size() - std::min(first, rows_.size()));
-  return HttpResponse(200, json_object([&](JsonWriter& out) {
-                        out.field("filtered_count", rows_.size())
-                            .field("item_count", count)
-                            .field("total_count", total);
-                        out.field("page", page)
-                            .field("page_count", (rows_.size() + size - 1) / size)
-                            .field("page_size", size);
-                        out.field("items", JsonWriter::Raw{items(first, count)});
-                      }));
+  return page({total, rows_.size()}, paging.first());
 }
 
 }  // namespace leveret::server

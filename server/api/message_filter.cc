@@ -1,6 +1,7 @@
 #include "server/api/message_filter.h"
 
 #include <array>
+#include <cstddef>
 #include <cstring>
 #include <fmt/format.h>
 #include <utility>
@@ -47,6 +48,12 @@ std::optional<RecordedDeath> find_death(const queue::Message& message, bool firs
 MessageFilter::MessageFilter(JsonFields filter)
     : filter_(std::move(filter)), headers_(filter_.object("headers")) {
   constexpr std::array kTexts{"contains", "routing_key", "exchange", "reason", "died_in"};
+  constexpr std::size_t kHeadersMax = 100;
+  std::size_t headers = 0;
+  for ([[maybe_unused]] const auto& entry : headers_.all()) {
+    if (++headers > kHeadersMax)
+      throw std::invalid_argument("filter: headers may have at most 100 entries");
+  }
   for (const auto& [key, value] : filter_.all()) {
     if (key == "ids" && value.array()) {
       ids_.emplace();
@@ -63,8 +70,10 @@ MessageFilter::MessageFilter(JsonFields filter)
 bool MessageFilter::takes(const queue::Entry& entry) const {
   const queue::Message& message = *entry.message;
   if (ids_ && !ids_->contains(static_cast<std::int64_t>(entry.seq.value))) return false;
+  const protocol::FieldTable headers =
+      headers_.all().empty() ? protocol::FieldTable() : headers_of(message);
   for (const auto& [key, wanted] : headers_.all()) {
-    if (!protocol::equivalent(entry_of(headers_of(message), key), wanted)) return false;
+    if (!protocol::equivalent(entry_of(headers, key), wanted)) return false;
   }
   for (const auto& [key, value] : filter_.all()) {
     const std::string_view wanted = value.payload;

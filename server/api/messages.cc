@@ -1,6 +1,8 @@
 #include "server/api/messages.h"
 
+#include <algorithm>
 #include <array>
+#include <cstddef>
 #include <fmt/format.h>
 #include <stdexcept>
 #include <utility>
@@ -14,6 +16,16 @@
 
 namespace leveret::server {
 namespace {
+
+// A control character takes six bytes in JSON, so a large body of zeros is better sent in base64.
+bool swells_as_text(std::string_view body) {
+  constexpr std::size_t kAlwaysText = std::size_t{256} * 1024;
+  if (body.size() <= kAlwaysText) return false;
+  const auto controls = std::count_if(body.begin(), body.end(), [](unsigned char c) {
+    return (c < ' ' && c != '\n') || c == 0x7F;
+  });
+  return static_cast<std::size_t>(controls) > body.size() / 4;
+}
 
 HttpResponse publish_message(Call& call) {
   const JsonFields& json = call.body();
@@ -48,7 +60,8 @@ HttpResponse get_messages(Call& call) {
     std::uint64_t last = 0;
     out.array([&] {
       for (const std::uint64_t count = json.count_or("count", 1);
-           last < count && out.size() < kMessagesBytesMax; ++last) {
+           last < count && out.size() < messages_bytes_max(); ++last) {
+        call.check_time();
         const AmqpClient::Event event = channel.call(protocol::BasicGet{0, call["name"], false});
         const auto got = event.as<protocol::BasicGetOk>();
         if (!got) break;
@@ -80,7 +93,7 @@ void PayloadFormat::write(JsonWriter& out, std::string_view properties,
   protocol::parse_properties(properties, &parsed);
   out.field("properties", protocol::FieldTable(protocol::named_properties(parsed)))
       .field("payload_bytes", body.size());
-  if (always_base64_ || !protocol::valid_utf8(body)) {
+  if (always_base64_ || !protocol::valid_utf8(body) || swells_as_text(body.substr(0, truncate_))) {
     out.field("payload", config::encode_base64(body.substr(0, truncate_)))
         .field("payload_encoding", "base64");
   } else {
@@ -102,6 +115,11 @@ std::string read_payload(const JsonFields& json) {
 }
 
 std::string read_properties(const JsonFields& json) {
+  // No frame holds them, and they would be copied several times before that is found out.
+  for (const char* key : {"properties", "headers"}) {
+    if (json.has(key) && json.require(key).payload.size() > 1U << 20)
+      throw std::invalid_argument(fmt::format("{} should be at most 1 MiB large", key));
+  }
   const JsonFields named = json.object("properties");
   const JsonFields headers = json.object("headers");
   protocol::BasicProperties properties;

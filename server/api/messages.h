@@ -1,6 +1,5 @@
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -10,9 +9,6 @@
 // Messages in JSON.
 
 namespace leveret::server {
-
-// An answer takes no further message once it has so many bytes.
-inline constexpr std::size_t kMessagesBytesMax = 16U << 20;
 
 // As "encoding" and "truncate" of a request ask.
 class PayloadFormat {

@@ -23,14 +23,37 @@ namespace leveret::server {
 namespace {
 
 // Programs ask for these before they use a broker at all.
-constexpr std::array kFeatureFlags{"implicit_default_bindings", "quorum_queue", "stream_queue",
-                                   "user_limits", "virtual_host_metadata"};
+constexpr std::array kFeatureFlags{"drop_unroutable_metric",
+                                   "empty_basic_get_metric",
+                                   "implicit_default_bindings",
+                                   "maintenance_mode_status",
+                                   "quorum_queue",
+                                   "stream_queue",
+                                   "user_limits",
+                                   "virtual_host_metadata"};
+
+// The web listeners. As in RabbitMQ, only `monitoring` sees them.
+void write_contexts(JsonWriter& out, const Call& call, bool with_node) {
+  out.array("contexts", [&] {
+    for (const Node::Port& port : call.node.ports) {
+      if (!port.protocol.starts_with("http") || !call.has(Role::kMonitoring)) continue;
+      out.object([&] {
+        if (with_node) out.field("node", call.node.name).field("ssl_opts", kEmptyArray);
+        out.field("description", port.protocol.ends_with("prometheus") ? "RabbitMQ Prometheus"
+                                                                       : "RabbitMQ Management");
+        out.field("path", "/").field("ip", port.where.address);
+        out.field("port", std::to_string(port.where.port));
+        if (port.where.tls) out.field("ssl", true);
+      });
+    }
+  });
+}
 
 void write_common(JsonWriter& out) {
   out.field("rabbitmq_version", kRabbitmqVersion)
       .field("erlang_version", "0")
       .field("erlang_full_version", "none");
-  out.field("rates_mode", "basic").field("contexts", kEmptyArray);
+  out.field("rates_mode", "basic");
   out.objects("exchange_types", config::kExchangeTypes, [&](std::string_view type) {
     out.field("name", type).field("description", type).field("enabled", true);
   });
@@ -63,6 +86,7 @@ HttpResponse get_overview(Call& call) {
                                                   : call.history.of_vhosts(vhosts);
   return call.object([&](JsonWriter& out) {
     write_common(out);
+    write_contexts(out, call, /*with_node=*/true);
     out.field("node", call.node.name).field("cluster_name", call.node.cluster_name());
     out.field("product_name", "Leveret")
         .field("product_version", LEVERET_VERSION)
@@ -113,6 +137,7 @@ void write_node(JsonWriter& out, const Call& call, const NodeState& state) {
   const auto settings = node.settings.get();
   const auto as_list = [](const std::string& file) { return config::split_words(file, ""); };
   write_common(out);
+  write_contexts(out, call, /*with_node=*/false);
   out.field("name", node.name)
       .field("type", "disc")
       .field("running", true)
@@ -212,6 +237,13 @@ HttpResponse enable_feature_flag(Call& call) {
   return HttpResponse();
 }
 
+// RabbitMQ lists the scripts of its management UI here.
+HttpResponse list_extensions(Call& call) {
+  Listing list(call);
+  list.add([](JsonWriter& out) { out.field("javascript", "main.js"); });
+  return list.answer();
+}
+
 HttpResponse get_process(Call& call) {
   return call.object([&](JsonWriter& out) {
     out.field("node", call.node.name)
@@ -256,7 +288,11 @@ Endpoints node_endpoints() {
       {"GET", "feature-flags", kManagement, list_feature_flags},
       {"PUT", "feature-flags/:name/enable", kAdministrator, enable_feature_flag},
       {"GET", "deprecated-features/:used?", kManagement, none},
-      {"GET", "extensions", kManagement, none},
+      {"GET", "extensions", kManagement, list_extensions},
+      // There is no stream protocol, so nobody uses it.
+      {"GET", "stream/connections/:vhost?", kManagement, none},
+      {"GET", "stream/publishers/:vhost?", kManagement, none},
+      {"GET", "stream/consumers/:vhost?", kManagement, none},
       {"GET", "federation-links/:vhost?", kManagement, none},
       {"GET", "process", kManagement, get_process},
       {"POST", "process/:action", kAdministrator, steer_process},

@@ -54,7 +54,7 @@ HttpResponse list_policies(Call& call) {
   for (const auto& entry : (*call.catalog).*policies_of(call)) {
     const config::PolicyDefinition& policy = entry.second;
     if (!selects(call, "vhost", policy.vhost) || !selects(call, "name", policy.name) ||
-        !call.sees(policy.vhost))
+        !call.sees_into(policy.vhost))
       continue;
     const auto write = [&](JsonWriter& out) {
       write_fields(out.field("vhost", policy.vhost), policy);

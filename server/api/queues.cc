@@ -1,11 +1,14 @@
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "server/api/connections.h"
 #include "server/api/endpoints.h"
 #include "server/api/lists.h"
+#include "server/api/name_page.h"
 #include "server/api/policies.h"
 #include "server/api/rates.h"
 #include "server/api/shapes.h"
@@ -17,28 +20,34 @@ namespace {
 // The queues that a request names, and what is needed to write them.
 class QueueAnswer {
  public:
-  explicit QueueAnswer(Call& call)
-      : call_(call), queues_(call.node, {call.part("vhost"), call.part("name")}) {
-    const auto has_client = [this](const QueueRow& row) {
-      return row.listed.exclusive_owner != ConnectionId() ||
-             (one_ && (explains_ || row.state.depth.consumers > 0));
-    };
-    if (with_stats_ && std::any_of(queues_.begin(), queues_.end(), has_client))
-      sessions_ = session_states(call.node);
+  explicit QueueAnswer(Call& call) : call_(call) {
+    if (with_stats_) sessions_ = read_sessions();
     for (const SessionState& session : sessions_) owners_.emplace(session.id, &session);
   }
 
   HttpResponse answer() {
     Listing list(call_, Listing::Pages::kOnRequest);
     for (const QueueRow& row : queues_) {
-      if (call_.sees(row.vhost()) &&
+      if (call_.sees_into(row.vhost()) &&
           (only_.empty() || QueueDiagnosis(row, call_.history).is(only_)))
         list.add([this, &row](JsonWriter& out) { write(out, row); }, row.name());
     }
-    return list.answer(one_);
+    return page_ ? list.answer_page(page_->size) : list.answer(one_);
   }
 
  private:
+  std::vector<SessionState> read_sessions() const {
+    // Any session may be one of the publishers that `explain` names.
+    if (one_ && explains_ && !queues_.empty()) return session_states(call_.node);
+    std::vector<ConnectionId> ids;
+    for (const QueueRow& row : queues_) {
+      if (row.listed.exclusive_owner != ConnectionId()) ids.push_back(row.listed.exclusive_owner);
+      const std::vector<ConnectionId>& consumers = row.state.consumer_connections;
+      if (one_) ids.insert(ids.end(), consumers.begin(), consumers.end());
+    }
+    return session_states(call_.node, std::move(ids));
+  }
+
   void write(JsonWriter& out, const QueueRow& row) const {
     const ListedQueue& queue = row.listed;
     write_fields(out.field("vhost", row.vhost()), queue.definition);
@@ -156,7 +165,11 @@ class QueueAnswer {
   const bool explains_ = call_.asks("explain");
   const std::string only_ = call_.query("only");
   const Rates rates_{call_};
-  const QueueRows queues_;
+  const std::optional<NamePage> page_ =
+      only_.empty() ? page_of_names(call_, ObjectKind::kQueue) : std::nullopt;
+  const QueueRows queues_ = page_
+                                ? QueueRows::named(call_.node, page_->names)
+                                : QueueRows(call_.node, {call_.part("vhost"), call_.part("name")});
   std::vector<SessionState> sessions_;
   std::unordered_map<ConnectionId, const SessionState*> owners_;
 };

@@ -30,7 +30,8 @@ Rates::Window Rates::window(const Call& call, const std::string& name) {
 }
 
 void Rates::write_samples(JsonWriter& out, const Trend& trend, Window window, Figure figure) {
-  const std::int64_t newest = trend.now_ms / window.step_ms * window.step_ms;
+  // As in RabbitMQ, the present figure is stamped with the end of the step that is running.
+  const std::int64_t newest = (trend.now_ms / window.step_ms + 1) * window.step_ms;
   std::vector<std::pair<std::int64_t, std::int64_t>> samples;
   double sum = 0;
   for (std::int64_t i = 0; i <= window.steps; ++i) {

@@ -159,7 +159,7 @@ class RouteAnswer {
 HttpResponse explain_route(Call& call) {
   const JsonFields& json = call.body();
   const std::string vhost = json.name_or("vhost", "/");
-  if (!call.sees(vhost))
+  if (!call.sees_into(vhost))
     throw ApiError::not_authorised("User not authorised to access virtual host");
   const std::string name = json.name("exchange") == "amq.default" ? "" : json.name("exchange");
   const std::string key = json.name_or("routing_key", json.name_or("key"));

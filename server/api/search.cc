@@ -28,16 +28,17 @@ std::vector<SearchHit> searchable(Call& call) {
   };
   std::vector<SearchHit> all;
   const auto add = [&](const char* kind, const auto& it) {
-    if (call.sees(it.vhost) && !it.name.empty())
+    if (call.sees_into(it.vhost) && !it.name.empty())
       all.push_back({0, kind, it.vhost, it.name, it.name});
   };
   if (wanted("queue")) {
-    for (const QueueRow& row : QueueRows(call.node, {call.part("vhost")}))
-      add("queue", row.listed.definition);
+    for (const ObjectName& it : object_names(call.node, ObjectKind::kQueue, {call.part("vhost")}))
+      add("queue", it);
   }
   if (wanted("exchange")) {
-    for (const ListedExchange& row : exchange_rows(call.node, {call.part("vhost")}))
-      add("exchange", row.definition);
+    for (const ObjectName& it :
+         object_names(call.node, ObjectKind::kExchange, {call.part("vhost")}))
+      add("exchange", it);
   }
   if (wanted("client")) {
     for (const SessionState& it : session_states(call.node)) {
@@ -93,7 +94,7 @@ HttpResponse search_names(Call& call) {
 }  // namespace
 
 Endpoints search_endpoints() {
-  return {{"GET", "search/:vhost?", Role::kManagement, search_names}};
+  return {{"GET", "search/:vhost?", Role::kManagement, search_names, Role::kMonitoring}};
 }
 
 }  // namespace leveret::server

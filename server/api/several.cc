@@ -1,3 +1,6 @@
+#include <algorithm>
+#include <cstddef>
+#include <fmt/format.h>
 #include <stdexcept>
 #include <string>
 
@@ -11,10 +14,11 @@
 namespace leveret::server {
 namespace {
 
-HttpResponse answer_part(Call& call, const std::string& target) {
+HttpResponse answer_part(Call& call, const std::string& target, std::size_t bytes_max) {
   const auto [path, query] = config::split_at(target, '?');
   HttpRequest request;
   request.peer = call.request.peer;
+  request.abandoned = call.request.abandoned;
   request.query = config::parse_query(query).value_or(config::Query());
   request.path = {"api"};
   for (const std::string& part : config::split_words(path, "/"))
@@ -23,16 +27,23 @@ HttpResponse answer_part(Call& call, const std::string& target) {
   if (!matches.contains("GET") || request.path == call.request.path)
     return error_response(ApiError::not_found());
   Call inner(call.management, request, call.user);
+  inner.started_at = call.started_at;
+  inner.list_max = bytes_max;
   return run_endpoint(inner, matches.at("GET"));
 }
 
 HttpResponse get_several(Call& call) {
   if (call.request.query.size() > 10) throw std::invalid_argument("several takes 10 paths at most");
+  const std::size_t most = std::min<std::size_t>(call.list_max / 2, 16U << 20);
   HttpResponse response = call.object([&](JsonWriter& out) {
     for (const auto& [name, target] : call.request.query) {
-      if (out.size() > 16U << 20)
-        throw std::invalid_argument("the answers are larger than 16 MiB; ask for each by itself");
-      const HttpResponse part = answer_part(call, target);
+      call.check_time();
+      if (out.size() > most) {
+        throw std::invalid_argument(
+            fmt::format("the answers are larger than {} MiB; ask for each by itself", most >> 20));
+      }
+      // A part is copied once, so it gets half of what a list may have.
+      const HttpResponse part = answer_part(call, target, call.list_max / 2);
       out.object(name, [&] {
         out.field("status", part.status).field("body", JsonWriter::Raw{part.body});
       });

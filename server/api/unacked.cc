@@ -1,4 +1,5 @@
 #include <cstddef>
+#include <cstdint>
 #include <vector>
 
 #include "server/api/endpoints.h"
@@ -11,7 +12,14 @@ HttpResponse get_unacked(Call& call) {
   constexpr std::size_t kShown = 200;
   const QueueRows queues(call.node, {call["vhost"], call["name"]});
   require_found(!queues.empty());
-  const std::vector<SessionState> sessions = session_states(call.node);
+  const QueueState& state = queues.front().state;
+  std::uint64_t of_consumers = 0;
+  for (const auto& [id, unacked] : state.unacked_by_consumer) of_consumers += unacked;
+  // Any session may hold a message by basic.get, or for a consumer that it has cancelled.
+  const std::vector<SessionState> sessions =
+      of_consumers == state.depth.unacked && !state.stream
+          ? session_states(call.node, state.consumer_connections)
+          : session_states(call.node);
   const std::vector<HeldMessage> all =
       held_messages(call.node, sessions, queues.front().listed.id, kShown);
   Listing list(call, Listing::Pages::kOnRequest);

@@ -1,11 +1,15 @@
 #include "server/http/codec.h"
 
+#include <algorithm>
+#include <array>
 #include <cctype>
 #include <cstddef>
+#include <ctime>
 #include <fmt/format.h>
 #include <string>
 #include <utility>
 
+#include <boost/algorithm/string/predicate.hpp>
 #include <boost/beast/http/basic_parser.hpp>
 #include <boost/beast/http/status.hpp>
 
@@ -15,6 +19,18 @@ namespace leveret::server {
 namespace {
 
 namespace beast_http = boost::beast::http;
+
+// Cuts scheme and host off a target in absolute form (RFC 9112, 3.2.2), and returns the host.
+std::string take_authority(std::string& target) {
+  if (!boost::istarts_with(target, "http://") && !boost::istarts_with(target, "https://"))
+    return "";
+  const std::size_t begin = target.find('/') + 2;
+  const std::size_t end = std::min(target.find_first_of("/?", begin), target.size());
+  std::string authority = target.substr(begin, end - begin);
+  target.erase(0, end);
+  if (!target.starts_with('/')) target.insert(0, 1, '/');
+  return authority;
+}
 
 bool read_target(HttpRequest& request) {
   auto [path, query] = config::split_at(request.target, '?');
@@ -56,7 +72,14 @@ class HttpReader<Message>::Parser final
                        int, Error& error) override {
     if constexpr (std::is_same_v<Message, HttpRequest>) {
       message_.method = method;
+      // Its parts take up to 32 times its size.
+      constexpr std::size_t kTargetMax = std::size_t{32} * 1024;
+      if (target.size() > kTargetMax) {
+        error = beast_http::error::header_limit;
+        return;
+      }
       message_.target = target;
+      authority_ = take_authority(message_.target);
       if (!read_target(message_)) error = beast_http::error::bad_target;
     }
   }
@@ -77,6 +100,7 @@ class HttpReader<Message>::Parser final
   }
   void on_header_impl(Error& error) override {
     head_done_ = true;
+    if (!authority_.empty()) message_.headers["host"] = authority_;
     // A proxy in front might see the end of such a message elsewhere.
     if (message_.headers.contains("transfer-encoding") && !this->chunked())
       error = beast_http::error::bad_transfer_encoding;
@@ -93,6 +117,7 @@ class HttpReader<Message>::Parser final
   void on_finish_impl(Error&) override {}
 
   Message& message_;
+  std::string authority_;
   std::size_t head_bytes_ = 0;
   bool head_done_ = false;
 };
@@ -109,6 +134,9 @@ HttpReader<Message>::~HttpReader() = default;
 
 template <typename Message>
 typename HttpReader<Message>::State HttpReader<Message>::read(Buffer& input, bool ended) {
+  // Some clients send an empty line after a body (RFC 9112, 2.2).
+  while (!parser_->got_some() && !input.empty() && (*input.data() == '\r' || *input.data() == '\n'))
+    input.consume(1);
   boost::beast::error_code error;
   while (!error && !input.empty() && !parser_->is_done()) {
     // Beast 1.81 asserts that it never sees less than the five bytes of a last chunk twice.
@@ -133,6 +161,12 @@ typename HttpReader<Message>::State HttpReader<Message>::read(Buffer& input, boo
 }
 
 template <typename Message>
+std::optional<std::uint64_t> HttpReader<Message>::declared_length() const {
+  const auto length = parser_->content_length();
+  return length ? std::optional<std::uint64_t>(*length) : std::nullopt;
+}
+
+template <typename Message>
 bool HttpReader<Message>::keeps_alive() const {
   return parser_->keep_alive();
 }
@@ -149,6 +183,14 @@ void write_head(const HttpResponse& response, Buffer& out) {
   const std::string reason = obsolete_reason(static_cast<beast_http::status>(response.status));
   out.append(fmt::format("HTTP/1.1 {} {}\r\n", response.status, reason));
   write_headers(response, response.status != 204 && response.status != 304, out);
+}
+
+std::string http_date(std::int64_t seconds) {
+  const std::time_t time = seconds;
+  std::tm parts{};
+  std::array<char, 40> text{};
+  std::strftime(text.data(), text.size(), "%a, %d %b %Y %H:%M:%S GMT", ::gmtime_r(&time, &parts));
+  return text.data();
 }
 
 }  // namespace leveret::server

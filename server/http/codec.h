@@ -2,6 +2,8 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <string>
 
 #include "protocol/base/buffer.h"
 #include "server/http/message.h"
@@ -10,7 +12,8 @@
 
 namespace leveret::server {
 
-inline constexpr std::uint32_t kHttpHeadMax = 32 * 1024;
+// Enough for a token of 64 KiB, also as the password of Basic authorization.
+inline constexpr std::uint32_t kHttpHeadMax = 96 * 1024;
 
 // Reads one HttpRequest or HttpResponse.
 template <typename Message>
@@ -31,6 +34,8 @@ class HttpReader {
   // REQUIRES: the last result was kHead or kBody.
   State read(Buffer& input, bool ended = false);
   Message& message() { return message_; }
+  // Of Content-Length. REQUIRES: kBody or kWhole.
+  std::optional<std::uint64_t> declared_length() const;
   // REQUIRES: kWhole.
   bool keeps_alive() const;
 
@@ -44,5 +49,8 @@ class HttpReader {
 // All but the body. A control character in a header's value becomes a space.
 void write_head(const HttpRequest& request, Buffer& out);
 void write_head(const HttpResponse& response, Buffer& out);
+
+// For the Date header. `seconds`: since 1970.
+std::string http_date(std::int64_t seconds);
 
 }  // namespace leveret::server

@@ -82,6 +82,9 @@ def test_every_endpoint_refuses_who_lacks_its_tag(api):
     users = {tag: api.add_user(tag, tag) for tag in ("other", "management", "policymaker", "monitoring")}
     for endpoint in api("GET", "")["endpoints"]:
         path = re.sub(r":\w+\??", "%2F", endpoint["path"])
+        if endpoint["tag"] == "none":
+            assert endpoint["path"].startswith("health/checks/")
+            continue
         assert api.send(endpoint["method"], path, Authorization="")[0] == 401, endpoint
         for tag, user in users.items():
             if tag == "other" or endpoint["tag"] not in (tag, "management"):

@@ -76,7 +76,7 @@ def test_only_who_watches_sees_the_vhosts_and_clients_of_others(api, tag):
     for kind in ("vhosts", "connections", "channels", "queues", "exchanges"):
         api.settled(kind, lambda rows: api.vhost in str(rows))
         seen = api.vhost in str(api(f"GET {kind}", user=user))
-        assert seen == has(tag, "monitoring") or (kind in ("queues", "exchanges") and not seen), kind
+        assert seen == has(tag, "administrator" if kind in ("queues", "exchanges") else "monitoring"), kind
     assert api.status("PUT queues/$/n", {}, user) == 401
 
 

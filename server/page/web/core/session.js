@@ -16,10 +16,10 @@ export async function loadSession() {
 /** @param {string} tag */
 export const hasTag = (tag) => session.tags.includes(tag) || session.tags.includes('administrator');
 /**
- * The chosen one comes first.
+ * The chosen one comes first. By default, those whose queues and exchanges the user may see.
  * @param {(vhost: Vhost) => boolean} which
  */
-export const vhostNames = (which = () => true) =>
+export const vhostNames = (which = (it) => hasTag('administrator') || it.may_enter) =>
   session.vhosts
     .filter(which)
     .map((it) => it.name)

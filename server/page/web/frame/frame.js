@@ -115,7 +115,8 @@ export function buildFrame(main) {
   return () => {
     showLinks();
     opener.ariaExpanded = 'false';
-    const choices = [['', t('vhosts.all')], ...session.vhosts.map(({ name }) => [name, name])];
+    const open = session.vhosts.filter((it) => hasTag('administrator') || it.may_enter);
+    const choices = [['', t('vhosts.all')], ...open.map(({ name }) => [name, name])];
     if (!vhosts.contains(document.activeElement))
       fill(
         vhosts,
