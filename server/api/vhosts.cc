@@ -94,7 +94,7 @@ Endpoints vhost_endpoints() {
       {"POST", "vhosts/:vhost/deletion/protection", kAdministrator, protect_vhost},
       {"DELETE", "vhosts/:vhost/deletion/protection", kAdministrator, protect_vhost},
       {"GET", "vhost-limits/:vhost?", kManagement,
-       [](Call& call) { return list_limits(call, call.catalog->vhosts, "vhost"); }},
+       [](Call& call) { return list_limits(call, call.catalog->vhosts, "vhost"); }, kMonitoring},
       {"PUT", "vhost-limits/:vhost/:limit", kAdministrator, change_vhost_limit},
       {"DELETE", "vhost-limits/:vhost/:limit", kAdministrator, change_vhost_limit},
   };
