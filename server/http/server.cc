@@ -88,7 +88,13 @@ HttpServer::HttpServer(const Clock& clock, std::uint64_t memory)
       large_bodies_(body_slots(std::clamp<std::uint64_t>(memory >> 29, 1, 2))) {
   loop_.sleep_in(events_);
   loop_.at(Step::kRead, [this] {
-    while (const SocketEvents::Event* event = events_.next()) serve(event->id, event->hung_up);
+    while (const SocketEvents::Event* event = events_.next()) {
+      Connection* connection = find(event->id);
+      if (connection == nullptr) continue;
+      connection->hung_up |= event->hung_up;
+      if (event->again) connection->served_again = false;
+      serve(event->id);
+    }
   });
   loop_.post([this](Loop&) { close_overdue(); });
 }
@@ -134,16 +140,21 @@ void HttpServer::enter(Connection& connection, Connection::Phase phase) {
   by_deadline_.emplace(connection.deadline, connection.id);
 }
 
-void HttpServer::serve(ConnectionId id, bool hung_up) {
+void HttpServer::serve(ConnectionId id) {
   Connection* connection = find(id);
   if (connection == nullptr) return;
-  connection->hung_up |= hung_up;
   if (write(*connection) && read(*connection) && probe(*connection)) return account(*connection);
   if (const std::string problem = connection->transport->problem(); !problem.empty()) {
     log_of(LogArea::kHttp)
         .warn("HTTP connection {}: {}", connection->transport->peer().name(), problem);
   }
   close(id);
+}
+
+// At most once, or fast senders would get more and more reads in one iteration of the loop, and
+// every other client would wait for all of them.
+void HttpServer::serve_again(Connection& connection) {
+  if (!std::exchange(connection.served_again, true)) events_.again(connection.id);
 }
 
 bool HttpServer::read(Connection& connection) {
@@ -156,7 +167,7 @@ bool HttpServer::read(Connection& connection) {
   std::array<char, std::size_t{64} * 1024> bytes;
   const Transport::Result result = connection.transport->read(bytes.data(), bytes.size());
   if (result.bytes == 0) return result.status == Transport::Status::kWait;
-  events_.again(connection.id);
+  serve_again(connection);
   if (connection.phase == Phase::kDraining) {
     // Many clients send all of a refused body before they read the refusal.
     if (loop_.now() < connection.written_at + connection.service->timeout_ms)
@@ -255,7 +266,7 @@ void HttpServer::advance(Connection& connection) {
   }
   if (request.headers.erase("expect") > 0) {
     write_start(connection, "HTTP/1.1 100 Continue\r\n\r\n");
-    events_.again(connection.id);
+    serve_again(connection);
   }
 }
 
@@ -285,7 +296,7 @@ void HttpServer::start_waiting(FairQueue& queue) {
     exchange.may_be_large = true;
     enter(connection, Connection::Phase::kReading);
     advance(connection);
-    events_.again(*id);
+    serve_again(connection);
   }
 }
 
@@ -368,7 +379,7 @@ void HttpServer::respond(Connection& connection, HttpResponse response) {
   connection.written_at = loop_.now();
   enter(connection, Connection::Phase::kWriting);
   end_exchange(connection);
-  events_.again(connection.id);
+  serve_again(connection);
 }
 
 void HttpServer::end_exchange(Connection& connection) {

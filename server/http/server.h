@@ -62,6 +62,7 @@ class HttpServer {
     Buffer input;
     Exchange exchange;
     bool keeps_alive = false;
+    bool served_again = false;  // in the next iteration of the loop
     bool hung_up = false;
     std::optional<MonotonicMs> probe_at;
     bool probed = false;  // the first bytes of the next answer have been sent
@@ -71,7 +72,8 @@ class HttpServer {
 
   void add(const std::shared_ptr<Transport>& transport, HttpService& service);
   Connection* find(ConnectionId id);
-  void serve(ConnectionId id, bool hung_up = false);
+  void serve(ConnectionId id);
+  void serve_again(Connection& connection);
   // These return false if the connection is over.
   bool read(Connection& connection);
   bool write(Connection& connection);

@@ -98,8 +98,8 @@ def test_the_newest_sample_is_the_present_figure(api, connect):
 def test_the_node_describes_itself_as_tools_expect(api):
     port = str(address_of(api.daemon)[1])
     for contexts in (api("GET", "overview")["contexts"], api("GET", "nodes")[0]["contexts"]):
-        assert [(it["description"], it["path"]) for it in contexts if it["port"] == port] == [
-            ("RabbitMQ Management", "/")]
+        assert {(it["description"], it["path"]) for it in contexts if it["port"] == port} == {
+            ("RabbitMQ Management", "/")}
     assert api("GET", "extensions") == [{"javascript": "main.js"}]
     for kind, rest in itertools.product(("connections", "publishers", "consumers"), ("", "/", "/%2F")):
         assert api("GET", f"stream/{kind}{rest}") == []

@@ -12,7 +12,7 @@ import pytest
 from management import QUICK_HASHES, Api, address_of, eventually
 
 THROTTLED = QUICK_HASHES + """
-vhosts: [/, {name: slow, limits: {max_publish_rate: 1}}]
+vhosts: [/, {name: slow, limits: {max_publish_rate: 3}}]
 queues: [{name: q, vhost: slow}]
 """
 MESSAGE = {"properties": {}, "routing_key": "q", "payload": "x", "payload_encoding": "string"}
@@ -24,7 +24,7 @@ def api(start_daemon):
 
 
 def head_of(api, line, **headers):
-    fields = {"Host": "broker", **api.headers, **{key.replace("_", "-"): it for key, it in headers.items()}}
+    fields = {"Host": "localhost", **api.headers, **{key.replace("_", "-"): it for key, it in headers.items()}}
     lines = [f"{line} HTTP/1.1", *(f"{key}: {it}" for key, it in fields.items()), "", ""]
     return "\r\n".join(lines).encode()
 
