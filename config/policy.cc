@@ -39,6 +39,23 @@ PolicySet::PolicySet(const std::vector<PolicyDefinition>& policies,
                      const std::vector<PolicyDefinition>& operator_policies)
     : policies_(compile(policies)), operator_policies_(compile(operator_policies)) {}
 
+void PolicySet::replace(const PolicyDefinition* before, const PolicyDefinition* after,
+                        bool of_operator) {
+  std::vector<Compiled>& all = of_operator ? operator_policies_ : policies_;
+  const auto place_of = [&all](const PolicyDefinition& policy) {
+    return std::partition_point(all.begin(), all.end(), [&policy](const Compiled& it) {
+      if (it.policy->priority != policy.priority) return it.policy->priority > policy.priority;
+      return it.policy->name < policy.name;
+    });
+  };
+  if (before != nullptr) {
+    const auto at = std::find_if(place_of(*before), all.end(),
+                                 [before](const Compiled& it) { return *it.policy == *before; });
+    if (at != all.end()) all.erase(at);
+  }
+  if (after != nullptr) all.insert(place_of(*after), compile({*after}).front());
+}
+
 bool PolicySet::applies(const Compiled& compiled, PolicyTarget target) {
   const ApplyTo to = compiled.policy->apply_to;
   switch (target) {

@@ -23,13 +23,16 @@ inline PolicyTarget target_of(QueueType type) {
 // The policies that apply to one object, strongest first: each key is set by the first that has it.
 using AppliedPolicies = std::vector<std::shared_ptr<const PolicyDefinition>>;
 
-// The policies of one broker, ready to be matched. Immutable once built.
+// The policies of one broker, ready to be matched.
 class PolicySet {
  public:
   PolicySet() = default;
   // REQUIRES: patterns and definitions were validated (yaml_loader does).
   PolicySet(const std::vector<PolicyDefinition>& policies,
             const std::vector<PolicyDefinition>& operator_policies);
+
+  // Replaces one policy. Null: there was none before, or there is none afterwards.
+  void replace(const PolicyDefinition* before, const PolicyDefinition* after, bool of_operator);
 
   // Of the policies whose pattern and apply-to match: the one of highest priority of those without
   // `merge`, and all with `merge`. RabbitMQ has the former only. Of equal priorities the name that
