@@ -2,9 +2,10 @@
 
 #include <atomic>
 #include <cctype>
-#include <map>
+#include <set>
 #include <utility>
 
+#include "config/password.h"
 #include "protocol/base/assert.h"
 
 namespace leveret::config {
@@ -49,9 +50,7 @@ Rights::Rights() : version_(last_version.fetch_add(1, std::memory_order_relaxed)
 
 VhostAccess::VhostAccess(const PermissionDefinition& permission,
                          const std::vector<TopicPermissionDefinition>& topic_permissions)
-    : permission_(permission),
-      topic_permissions_(topic_permissions),
-      configure_(compile_or_nothing(permission.configure)),
+    : configure_(compile_or_nothing(permission.configure)),
       write_(compile_or_nothing(permission.write)),
       read_(compile_or_nothing(permission.read)) {
   for (const TopicPermissionDefinition& topic : topic_permissions) {
@@ -88,40 +87,41 @@ bool VhostAccess::has_topic_permissions() const {
   return !topics_.empty();
 }
 
-AccessTable::AccessTable(const Definitions& definitions, const AccessTable* before) {
-  std::map<std::pair<std::string_view, std::string_view>, std::vector<TopicPermissionDefinition>>
-      topics;
-  for (const TopicPermissionDefinition& topic : definitions.topic_permissions) {
-    topics[{topic.user, topic.vhost}].push_back(topic);
-  }
-  for (const UserDefinition& user : definitions.users) {
-    users_.try_emplace(user.name, Entry{user, {}});
-  }
-  for (const PermissionDefinition& permission : definitions.permissions) {
-    const auto user = users_.find(permission.user);
-    if (user == users_.end()) continue;
-    auto& by_vhost = user->second.by_vhost;
-    if (by_vhost.contains(permission.vhost)) continue;
-    const auto& own_topics = topics[{permission.user, permission.vhost}];
-    auto access = before == nullptr ? nullptr : before->find(permission.user, permission.vhost);
-    if (!access || !access->is_made_of(permission, own_topics)) {
-      access = std::make_shared<const VhostAccess>(permission, own_topics);
+AccessTable::AccessTable(const Catalog& catalog, const AccessTable* before) {
+  if (before != nullptr) *this = *before;
+  const Catalog old = std::exchange(catalog_, catalog);
+  each_difference(old.users, catalog.users,
+                  [this](const CatalogKey&, const UserDefinition* was, const UserDefinition* is) {
+                    if (was != nullptr && was->hashing_algorithm == kPbkdf2) --slow_hashes_;
+                    if (is != nullptr && is->hashing_algorithm == kPbkdf2) ++slow_hashes_;
+                  });
+  std::set<CatalogKey> changed;
+  const auto note = [&changed](const CatalogKey& key, const auto*, const auto*) {
+    changed.insert(CatalogKey{key[0], key[1]});
+  };
+  each_difference(old.permissions, catalog.permissions, note);
+  each_difference(old.topic_permissions, catalog.topic_permissions, note);
+  for (const CatalogKey& key : changed) {
+    const PermissionDefinition* permission = catalog.permissions.get(key);
+    if (permission == nullptr) {
+      access_.remove(key);
+      continue;
     }
-    by_vhost.emplace(permission.vhost, std::move(access));
+    std::vector<TopicPermissionDefinition> topics;
+    for (const auto* topic : catalog.topic_permissions.starting_with(key, 2))
+      topics.push_back(*topic);
+    access_.set(key, std::make_shared<const VhostAccess>(*permission, topics));
   }
 }
 
 const UserDefinition* AccessTable::find_user(std::string_view name) const {
-  const auto found = users_.find(name);
-  return found == users_.end() ? nullptr : &found->second.user;
+  return catalog_.users.get({std::string(name)});
 }
 
 std::shared_ptr<const VhostAccess> AccessTable::find(std::string_view user,
                                                      std::string_view vhost) const {
-  const auto found = users_.find(user);
-  if (found == users_.end()) return nullptr;
-  const auto access = found->second.by_vhost.find(vhost);
-  return access == found->second.by_vhost.end() ? nullptr : access->second;
+  const auto* access = access_.get({std::string(vhost), std::string(user)});
+  return access == nullptr || find_user(user) == nullptr ? nullptr : *access;
 }
 
 }  // namespace leveret::config

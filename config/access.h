@@ -9,6 +9,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "config/catalog.h"
 #include "config/definitions.h"
 #include "config/pattern.h"
 
@@ -66,10 +67,6 @@ class VhostAccess final : public Rights {
   bool allows_topic(Access access, std::string_view exchange,
                     std::string_view routing_key) const override;
   bool has_topic_permissions() const override;
-  bool is_made_of(const PermissionDefinition& permission,
-                  const std::vector<TopicPermissionDefinition>& topics) const {
-    return permission == permission_ && topics == topic_permissions_;
-  }
 
  private:
   struct TopicPatterns {
@@ -77,33 +74,32 @@ class VhostAccess final : public Rights {
     Pattern read;
   };
 
-  const PermissionDefinition permission_;
-  const std::vector<TopicPermissionDefinition> topic_permissions_;
   Pattern configure_;
   Pattern write_;
   Pattern read_;
   NameMap<TopicPatterns> topics_;  // by exchange
 };
 
-// All users with their permissions. Immutable once built; a configuration change builds a new one.
+// All users with their permissions. Immutable once built; each change builds a new one.
 class AccessTable {
  public:
-  // Of two entries for one user and vhost the first counts (yaml_loader refuses a second).
-  // What has not changed is shared with `before`, which saves compiling its patterns.
-  explicit AccessTable(const Definitions& definitions, const AccessTable* before = nullptr);
+  // What has not changed is shared with `before`. If `catalog` is a changed copy of the catalog
+  // that `before` was built from, this takes time in proportion to the changes.
+  explicit AccessTable(const Catalog& catalog, const AccessTable* before = nullptr);
+  explicit AccessTable(const Definitions& definitions, const AccessTable* before = nullptr)
+      : AccessTable(catalog_of(definitions), before) {}
 
   // Null: no such user. Valid as long as this table.
   const UserDefinition* find_user(std::string_view name) const;
   // Null: the user has no permission entry for the vhost.
   std::shared_ptr<const VhostAccess> find(std::string_view user, std::string_view vhost) const;
+  // Whether some user's password is hashed with PBKDF2.
+  bool has_slow_hashes() const { return slow_hashes_ > 0; }
 
  private:
-  struct Entry {
-    UserDefinition user;
-    NameMap<std::shared_ptr<const VhostAccess>> by_vhost;
-  };
-
-  NameMap<Entry> users_;
+  Catalog catalog_;
+  SharedMap<CatalogKey, std::shared_ptr<const VhostAccess>> access_;  // by vhost and user
+  std::size_t slow_hashes_ = 0;
 };
 
 }  // namespace leveret::config

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "protocol/field_table.h"
+
 namespace leveret::config {
 namespace {
 
@@ -21,26 +23,6 @@ void each_kind(Visit visit, Catalogs&... of) {
   visit("parameter", put_parameter, of.parameters...);
 }
 
-// Calls visit(key, before, after) where the two differ; one that is missing is null.
-template <typename Definition, typename Visit>
-void each_difference(const Keyed<Definition>& before, const Keyed<Definition>& after, Visit visit) {
-  const Definition* none = nullptr;
-  auto a = before.begin();
-  auto b = after.begin();
-  while (a != before.end() || b != after.end()) {
-    if (a != before.end() && b != after.end() && a->first == b->first) {
-      if (a->second != b->second) visit(a->first, &a->second, &b->second);
-      ++a, ++b;
-    } else if (b == after.end() || (a != before.end() && a->first < b->first)) {
-      visit(a->first, &a->second, none);
-      ++a;
-    } else {
-      visit(b->first, none, &b->second);
-      ++b;
-    }
-  }
-}
-
 template <typename Definition>
 Definition as_made(Definition definition) {
   if constexpr (requires { definition.built_in; }) definition.built_in = false;
@@ -58,30 +40,70 @@ std::string catalog_text(const std::string& kind, const CatalogKey& key) {
   return kind + (kind.ends_with("permission") ? " of user '" : " '") + key[1] + where;
 }
 
-Keyed<ParameterDefinition> vhost_extras(const Catalog& catalog) {
+// Null: the vhost does not exist, and has none.
+Keyed<ParameterDefinition> vhost_extras(const VhostDefinition* vhost) {
   Keyed<ParameterDefinition> extras;
-  for (const auto& [key, vhost] : catalog.vhosts) {
-    if (vhost.protected_from_deletion) extras.put({vhost.name, kVhostExtras, "protected", ""});
-    if (vhost.default_queue_type.empty()) continue;
-    extras.put({vhost.name, kVhostExtras, "default_queue_type", vhost.default_queue_type});
-  }
+  if (vhost == nullptr) return extras;
+  if (vhost->protected_from_deletion) extras.put({vhost->name, kVhostExtras, "protected", ""});
+  if (!vhost->default_queue_type.empty())
+    extras.put({vhost->name, kVhostExtras, "default_queue_type", vhost->default_queue_type});
   return extras;
+}
+
+template <typename Definition>
+bool is_orphan([[maybe_unused]] const Catalog& catalog, [[maybe_unused]] const Definition& it) {
+  if constexpr (requires { it.user; }) {
+    if (!catalog.users.contains({it.user})) return true;
+  }
+  if constexpr (requires { it.vhost; }) {
+    if (!it.vhost.empty() && !catalog.vhosts.contains({it.vhost})) return true;
+  }
+  return false;
+}
+
+template <typename Definition>
+std::vector<std::string> removed_names(const Keyed<Definition>& before,
+                                       const Keyed<Definition>& after) {
+  std::vector<std::string> names;
+  each_difference(before, after, [&](const CatalogKey& key, const auto*, const auto* fresh) {
+    if (fresh == nullptr) names.push_back(key[0]);
+  });
+  return names;
 }
 
 }  // namespace
 
 void Catalog::drop_orphans() {
-  const auto lacks_vhost = [this](const auto& entry) {
-    return !entry.second.vhost.empty() && vhosts.get({entry.second.vhost}) == nullptr;
+  const auto drop = [this](auto, auto, auto& keyed) {
+    keyed.remove_if([this](const auto& entry) { return is_orphan(*this, entry.second); });
   };
-  const auto lacks_either = [&](const auto& entry) {
-    return lacks_vhost(entry) || users.get({entry.second.user}) == nullptr;
+  each_kind(drop, *this);
+}
+
+void Catalog::drop_orphans_since(const Catalog& before) {
+  const std::vector<std::string> users_gone = removed_names(before.users, users);
+  // With many users in many vhosts, one pass over the permissions is shorter.
+  if (users_gone.size() > 1 && users_gone.size() * vhosts.size() > permissions.size())
+    return drop_orphans();
+  for (const std::string& user : users_gone) {
+    for (const auto& [key, vhost] : vhosts) {
+      permissions.remove({vhost.name, user});
+      topic_permissions.remove_starting_with({vhost.name, user}, 2);
+    }
+  }
+  for (const std::string& vhost : removed_names(before.vhosts, vhosts)) {
+    permissions.remove_starting_with({vhost}, 1);
+    topic_permissions.remove_starting_with({vhost}, 1);
+    policies.remove_starting_with({vhost}, 1);
+    operator_policies.remove_starting_with({vhost}, 1);
+    parameters.remove_starting_with({vhost}, 1);
+  }
+  const auto drop_new = [this](auto, auto, const auto& old, auto& keyed) {
+    each_difference(old, keyed, [&](const CatalogKey& key, const auto*, const auto* fresh) {
+      if (fresh != nullptr && is_orphan(*this, *fresh)) keyed.remove(key);
+    });
   };
-  std::erase_if(permissions, lacks_either);
-  std::erase_if(topic_permissions, lacks_either);
-  std::erase_if(policies, lacks_vhost);
-  std::erase_if(operator_policies, lacks_vhost);
-  std::erase_if(parameters, lacks_vhost);
+  each_kind(drop_new, before, *this);
 }
 
 Catalog catalog_of(const Definitions& definitions) {
@@ -110,25 +132,29 @@ Catalog made_at_run_time(const StoredDefinitions& stored) {
     }
   };
   each_kind(copy, stored, made);
-  for (auto& [key, vhost] : made.vhosts) {
+  const Keyed<VhostDefinition> rows = made.vhosts;
+  for (const auto& [key, row] : rows) {
+    VhostDefinition vhost = row;
     vhost.protected_from_deletion = made.parameters.remove({vhost.name, kVhostExtras, "protected"});
-    const auto type = made.parameters.extract({vhost.name, kVhostExtras, "default_queue_type"});
-    if (type) vhost.default_queue_type = type.mapped().value;
+    const CatalogKey type{vhost.name, kVhostExtras, "default_queue_type"};
+    if (const auto* given = made.parameters.get(type)) vhost.default_queue_type = given->value;
+    made.parameters.remove(type);
+    made.vhosts.put(vhost);
   }
   return made;
 }
 
 Catalog merged(const Catalog& file, const Catalog& made) {
   Catalog all = made;
-  std::erase_if(all.parameters, [](const auto& entry) {
-    return entry.second.component.starts_with(kDeletedPrefix);
-  });
+  all.parameters.remove_if(
+      [](const auto& entry) { return entry.second.component.starts_with(kDeletedPrefix); });
   const auto add = [&made](const char* kind, auto, const auto& declared, auto& keyed) {
     for (const auto& [key, definition] : declared) {
       if (declared.declares(key)) {
         keyed.put(definition);
-      } else if (!made.parameters.contains(catalog_key(deletion_note(kind, key)))) {
-        keyed.emplace(key, definition);
+      } else if (!keyed.contains(key) &&
+                 !made.parameters.contains(catalog_key(deletion_note(kind, key)))) {
+        keyed.put(definition);
       }
     }
   };
@@ -136,32 +162,77 @@ Catalog merged(const Catalog& file, const Catalog& made) {
   return all;
 }
 
-std::optional<std::string> adopt_changes(const Catalog& file, const Catalog& now,
-                                         const Catalog& wanted, Catalog* made) {
-  std::optional<std::string> declared;
-  const auto adopt = [&](const char* kind, auto, const auto& of_file, const auto& before,
-                         const auto& after, auto& own) {
-    each_difference(before, after, [&](const CatalogKey& key, const auto* old, const auto* fresh) {
-      if (old != nullptr && fresh != nullptr && as_made(*old) == as_made(*fresh)) return;
-      if (of_file.declares(key)) {
-        if (!declared) declared = catalog_text(kind, key);
-      } else if (fresh != nullptr) {
-        own.put(as_made(*fresh));
-      } else {
-        own.remove(key);
-        if (of_file.contains(key)) made->parameters.put(deletion_note(kind, key));
-      }
+Catalog orphans_of(const Catalog& all, const Catalog& in_force) {
+  Catalog orphans;
+  const auto collect = [](auto, auto, const auto& with, const auto& without, auto& keyed) {
+    each_difference(with, without, [&](const CatalogKey&, const auto* old, const auto* fresh) {
+      if (old != nullptr && fresh == nullptr) keyed.put(*old);
     });
   };
-  each_kind(adopt, file, now, wanted, *made);
-  if (wanted.users.size() <= now.users.size() && wanted.vhosts.size() <= now.vhosts.size())
-    return declared;
+  each_kind(collect, all, in_force, orphans);
+  orphans.vhosts = {};
+  return orphans;
+}
+
+std::optional<std::string> adopt_changes(const Catalog& file, Catalog wanted, CatalogState* state) {
+  Catalog& now = state->in_force;
+  wanted.drop_orphans_since(now);
+  const bool has_new_owner =
+      wanted.users.size() > now.users.size() || wanted.vhosts.size() > now.vhosts.size();
+  std::optional<std::string> declared;
+  const auto store = [&](const char* kind, const auto& of_file, auto& own, const CatalogKey& key,
+                         const auto* fresh) {
+    if (of_file.declares(key)) {
+      if (!declared) declared = catalog_text(kind, key);
+    } else if (fresh != nullptr) {
+      own.put(as_made(*fresh));
+    } else {
+      own.remove(key);
+      if (of_file.contains(key)) state->made.parameters.put(deletion_note(kind, key));
+    }
+  };
+  const auto adopt = [&](const char* kind, auto, const auto& of_file, auto& in_force,
+                         const auto& after, auto& own) {
+    each_difference(in_force, after, [&](const CatalogKey& key, const auto* old, const auto* it) {
+      if (old != nullptr && it != nullptr && as_made(*old) == as_made(*it)) return;
+      store(kind, of_file, own, key, it);
+      it != nullptr ? in_force.put(as_made(*it)) : in_force.remove(key);
+    });
+  };
+  each_kind(adopt, file, now, wanted, state->made);
+  if (!has_new_owner) return declared;
   // A new user or vhost must not inherit what one of its name has left behind in leaving the file.
-  Catalog result = merged(file, *made);
-  for (const auto& [key, vhost] : wanted.vhosts) result.vhosts.put(vhost);
-  result.drop_orphans();
-  each_kind(adopt, file, result, wanted, *made);
+  const auto disown = [&](const char* kind, auto, const auto& of_file, const auto& in_force,
+                          auto& orphans, auto& own) {
+    orphans.remove_if([&](const auto& entry) {
+      if (is_orphan(now, entry.second)) return false;
+      const auto* replacement = in_force.get(entry.first);
+      if (replacement == nullptr) store(kind, of_file, own, entry.first, replacement);
+      return true;
+    });
+  };
+  each_kind(disown, file, now, state->orphans, state->made);
   return declared;
+}
+
+bool publish_limits_differ(const Catalog& before, const Catalog& after) {
+  bool differ = false;
+  const auto compare = [&differ](const CatalogKey&, const auto* old, const auto* fresh) {
+    const auto of = [](const auto* it) {
+      return it == nullptr ? PublishLimits() : it->limits.publish;
+    };
+    differ = differ || of(old) != of(fresh);
+  };
+  each_difference(before.users, after.users, compare);
+  each_difference(before.vhosts, after.vhosts, compare);
+  return differ;
+}
+
+std::string global_text(const Catalog& catalog, const std::string& name) {
+  const auto* parameter = catalog.parameters.get({"", ParameterDefinition::kGlobal, name});
+  if (parameter == nullptr) return "";
+  const auto value = protocol::FieldTable(parameter->value).find("value");
+  return std::string(value ? value->string().value_or("") : "");
 }
 
 std::vector<Change> rows_between(const Catalog& made_before, const Catalog& made) {
@@ -174,7 +245,10 @@ std::vector<Change> rows_between(const Catalog& made_before, const Catalog& made
     });
   };
   each_kind(compare, made_before, made);
-  compare("", put_parameter, vhost_extras(made_before), vhost_extras(made));
+  each_difference(made_before.vhosts, made.vhosts,
+                  [&](const CatalogKey&, const auto* old, const auto* fresh) {
+                    compare("", put_parameter, vhost_extras(old), vhost_extras(fresh));
+                  });
   return rows;
 }
 

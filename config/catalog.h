@@ -1,12 +1,14 @@
 #pragma once
 
+#include <algorithm>
 #include <array>
-#include <map>
+#include <cstddef>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "config/metadata_encode.h"
+#include "config/shared_map.h"
 
 // The definitions that operators manage, in the file or at run time: all but exchanges, queues and
 // bindings.
@@ -35,23 +37,34 @@ inline CatalogKey catalog_key(const ParameterDefinition& it) {
 }
 
 template <typename Definition>
-struct Keyed : std::map<CatalogKey, Definition> {
+struct Keyed : SharedMap<CatalogKey, Definition> {
   // True: it is new.
-  bool put(const Definition& it) { return this->insert_or_assign(catalog_key(it), it).second; }
-  // Null: there is none.
-  const Definition* get(const CatalogKey& key) const {
-    const auto at = this->find(key);
-    return at == this->end() ? nullptr : &at->second;
-  }
+  bool put(const Definition& it) { return this->set(catalog_key(it), it); }
   // Of a file's catalog: it is there, and not just built in.
   bool declares(const CatalogKey& key) const {
-    const Definition* it = get(key);
+    const Definition* it = this->get(key);
     if constexpr (requires { it->built_in; }) return it != nullptr && !it->built_in;
     return it != nullptr;
   }
-  bool remove(const CatalogKey& key) { return this->erase(key) > 0; }
+  // The definitions whose keys begin with the first `parts` parts of `key`, in order. The other
+  // parts of `key` must be empty.
+  std::vector<const Definition*> starting_with(const CatalogKey& key, std::size_t parts) const {
+    std::vector<const Definition*> found;
+    for (auto at = this->lower_bound(key); at != this->end(); ++at) {
+      if (!std::equal(key.data(), key.data() + parts, at->first.data())) break;
+      found.push_back(&at->second);
+    }
+    return found;
+  }
+  // Removes what starting_with() finds. False: there was nothing.
+  bool remove_starting_with(const CatalogKey& key, std::size_t parts) {
+    const std::vector<const Definition*> found = starting_with(key, parts);
+    for (const Definition* it : found) this->remove(catalog_key(*it));
+    return !found.empty();
+  }
 };
 
+// A copy takes constant time, and a change logarithmic time; see SharedMap.
 struct Catalog {
   Keyed<VhostDefinition> vhosts;
   Keyed<UserDefinition> users;
@@ -63,6 +76,8 @@ struct Catalog {
 
   // Removes what names a user or a vhost that is not there.
   void drop_orphans();
+  // The same for a changed copy of `before`, which has no orphans. Visits only the changes.
+  void drop_orphans_since(const Catalog& before);
   bool operator==(const Catalog&) const = default;
 };
 
@@ -74,10 +89,28 @@ Catalog made_at_run_time(const StoredDefinitions& stored);
 // What the file declares wins over what was made, and that over what is built in. Orphans stay.
 Catalog merged(const Catalog& file, const Catalog& made);
 
-// Changes *made so that `wanted` is in force instead of `now`. If that would change something which
-// the file declares, returns its name, such as "user 'app'", and *made is not to be used.
-std::optional<std::string> adopt_changes(const Catalog& file, const Catalog& now,
-                                         const Catalog& wanted, Catalog* made);
+// What `all` has and `in_force` lacks, because it names a user or a vhost that is not there.
+Catalog orphans_of(const Catalog& all, const Catalog& in_force);
+
+// The parts of a broker's catalog that a change at run time affects.
+struct CatalogState {
+  Catalog in_force;
+  Catalog made;     // what is stored
+  Catalog orphans;  // see orphans_of()
+};
+
+// Changes *state so that `wanted`, a changed copy of its catalog in force, is in force. If that
+// would change something which the file declares, returns its name, such as "user 'app'", and
+// *state is not to be used. Takes time in proportion to the changes.
+std::optional<std::string> adopt_changes(const Catalog& file, Catalog wanted, CatalogState* state);
+
+// Whether the publish rate limit of some user or vhost differs.
+bool publish_limits_differ(const Catalog& before, const Catalog& after);
+
+// The global parameter that identifies a broker's data. It is made at the first start.
+inline constexpr const char* kClusterIdParameter = "internal_cluster_id";
+// Empty: there is no such global parameter, or its value is not text.
+std::string global_text(const Catalog& catalog, const std::string& name);
 
 // The rows that take the database from one state of what was made to the next. The row of a vhost
 // that goes is not among them: it is removed with the vhost's last exchange.

@@ -3,6 +3,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "server/api/lists.h"
 #include "server/api/shapes.h"
@@ -29,6 +30,14 @@ inline HttpResponse change_in_catalog(const Call& call,
 // The part of the path is missing, or is this.
 inline bool selects(const Call& call, const std::string& part, const std::string& value) {
   return call.part(part).value_or(value) == value;
+}
+
+// The user or vhost that this part of the path names, or all of them if the path has no such part.
+template <typename Definition>
+std::vector<const Definition*> selected(const Call& call, const std::string& part,
+                                        const config::Keyed<Definition>& all) {
+  const auto name = call.part(part);
+  return all.starting_with({name.value_or("")}, name ? 1 : 0);
 }
 
 // With explain=true: "declared_in", the file that alone can change it.
@@ -59,10 +68,10 @@ template <typename Definition>
 HttpResponse list_limits(Call& call, const config::Keyed<Definition>& all, const char* owner) {
   if (call.part(owner)) found(all.get({call[owner]}));
   Listing list(call);
-  for (const auto& [key, definition] : all) {
-    const std::string table = limits_table(definition.limits);
-    if (table.empty() || !selects(call, owner, key[0]) || !call.sees(key[0])) continue;
-    list.add([owner, name = key[0], table](JsonWriter& out) {
+  for (const Definition* definition : selected(call, owner, all)) {
+    const std::string table = limits_table(definition->limits);
+    if (table.empty() || !call.sees(definition->name)) continue;
+    list.add([owner, name = definition->name, table](JsonWriter& out) {
       out.field(owner, name).field("value", protocol::FieldTable(table));
     });
   }

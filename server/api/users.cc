@@ -16,15 +16,29 @@ namespace {
 
 using config::Catalog;
 
+// The permissions or topic permissions of the vhost and the user that the path names, if it does.
+template <typename Definition>
+std::vector<const Definition*> selected_permissions(const Call& call,
+                                                    const config::Keyed<Definition>& all) {
+  const auto user = call.part("user");
+  std::vector<const Definition*> found;
+  for (const auto* vhost : selected(call, "vhost", call.catalog->vhosts)) {
+    const auto some = all.starting_with({vhost->name, user.value_or("")}, user ? 2 : 1);
+    found.insert(found.end(), some.begin(), some.end());
+  }
+  return found;
+}
+
 HttpResponse list_users(Call& call, bool without_permissions) {
   std::map<std::string, std::vector<std::string>> vhosts;
-  for (const auto& [key, permission] : call.catalog->permissions)
-    vhosts[permission.user].push_back(permission.vhost);
+  if (without_permissions || call.asks("explain")) {
+    for (const auto* permission : selected_permissions(call, call.catalog->permissions))
+      vhosts[permission->user].push_back(permission->vhost);
+  }
   Listing list(call, Listing::Pages::kOnRequest);
-  for (const auto& entry : call.catalog->users) {
-    const config::UserDefinition& user = entry.second;
-    if (!selects(call, "user", user.name) || (without_permissions && vhosts.contains(user.name)))
-      continue;
+  for (const auto* entry : selected(call, "user", call.catalog->users)) {
+    const config::UserDefinition& user = *entry;
+    if (without_permissions && vhosts.contains(user.name)) continue;
     const auto write = [&](JsonWriter& out) {
       write_fields(out, user);
       write_origin(out, call, &Catalog::users, user);
@@ -109,16 +123,13 @@ template <auto kind>
 HttpResponse list_permissions(Call& call) {
   if (call.part("user")) found(call.catalog->users.get({call["user"]}));
   Listing list(call);
-  for (const auto& entry : (*call.catalog).*kind) {
-    const config::CatalogKey& key = entry.first;
-    if (!selects(call, "vhost", key[0]) || !selects(call, "user", key[1]) ||
-        !selects(call, "exchange", key[2]))
-      continue;
-    const auto write = [&](JsonWriter& out) {
-      write_fields(out.field("vhost", key[0]), entry.second);
-      write_origin(out, call, kind, entry.second);
+  for (const auto* permission : selected_permissions(call, (*call.catalog).*kind)) {
+    if (!selects(call, "exchange", config::catalog_key(*permission)[2])) continue;
+    const auto write = [&call, permission](JsonWriter& out) {
+      write_fields(out.field("vhost", permission->vhost), *permission);
+      write_origin(out, call, kind, *permission);
     };
-    list.add(write, key[0] + " " + key[1]);
+    list.add(write, permission->vhost + " " + permission->user);
   }
   const bool names_both = call.parts.size() >= 2;
   require_found(!names_both || !list.empty());
@@ -144,12 +155,11 @@ HttpResponse put_topic_permission(Call& call) {
 
 template <auto kind>
 HttpResponse delete_permissions(Call& call) {
-  const auto is_named = [&](const auto& entry) {
-    return entry.first[0] == call["vhost"] && entry.first[1] == call["user"] &&
-           selects(call, "exchange", entry.first[2]);
-  };
-  return change_in_catalog(
-      call, [&](Catalog& catalog) { return std::erase_if(catalog.*kind, is_named) > 0; });
+  const auto exchange = call.part("exchange");
+  const config::CatalogKey key{call["vhost"], call["user"], exchange.value_or("")};
+  return change_in_catalog(call, [&](Catalog& catalog) {
+    return (catalog.*kind).remove_starting_with(key, exchange ? 3 : 2);
+  });
 }
 
 HttpResponse change_user_limit(Call& call) {

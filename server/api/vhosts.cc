@@ -26,9 +26,9 @@ HttpResponse list_vhosts(Call& call) {
   if (with_stats) counts = Census(call.node).by_vhost();
   const Rates rates(call);
   Listing list(call, Listing::Pages::kOnRequest);
-  for (const auto& entry : call.catalog->vhosts) {
-    const config::VhostDefinition& vhost = entry.second;
-    if (!selects(call, "vhost", vhost.name) || !call.sees(vhost.name)) continue;
+  for (const auto* entry : selected(call, "vhost", call.catalog->vhosts)) {
+    const config::VhostDefinition& vhost = *entry;
+    if (!call.sees(vhost.name)) continue;
     const auto write = [&](JsonWriter& out) {
       write_fields(out, vhost);
       write_origin(out, call, &Catalog::vhosts, vhost);

@@ -1,7 +1,9 @@
 #include "server/vhosts/apply.h"
 
+#include <cctype>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "config/exchange_types.h"
@@ -102,29 +104,74 @@ void apply_bindings(Control& control, const config::Definitions& definitions) {
   }
 }
 
+void apply_policies_to(Control& control, Vhost& vhost, const std::string& name,
+                       ExchangeRecord& record) {
+  const config::EffectivePolicy before = record.policy;
+  const bool differs = bring_into_force(control, vhost, &record);
+  if (before != record.policy) log_policy("exchange", vhost, name, record.policy, /*fresh=*/false);
+  if (!differs) return;
+  vhost.routes.put_exchange(record.spec);
+  control.turn.changed(vhost);
+}
+
+void apply_policies_to(Control& control, Vhost& vhost, const std::string& name,
+                       QueueRecord& record) {
+  auto [settings, policy] = control.policies.in_force(vhost, name, record.from_arguments);
+  if (policy != record.policy) log_policy("queue", vhost, name, policy, /*fresh=*/false);
+  record.policy = std::move(policy);
+  if (settings == record.in_force) return;
+  record.in_force = settings;
+  control.turn.change_settings(record.id, std::move(settings));
+}
+
+// Text that every name which matches the pattern begins with. Empty if that is not obvious.
+std::string literal_prefix(std::string_view pattern) {
+  if (!pattern.starts_with('^') || pattern.find('|') != pattern.npos) return "";
+  constexpr std::string_view kPlain = "_-:/@=";
+  const auto is_literal = [kPlain](char c) {
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 || kPlain.find(c) != kPlain.npos;
+  };
+  std::string prefix;
+  for (pattern.remove_prefix(1); !pattern.empty(); pattern.remove_prefix(1)) {
+    if (pattern.starts_with("\\.") || pattern.starts_with("\\-")) {
+      pattern.remove_prefix(1);
+    } else if (!is_literal(pattern.front())) {
+      break;
+    }
+    prefix += pattern.front();
+  }
+  // What follows may be a quantifier that makes the last character optional.
+  const bool is_required = pattern.empty() || pattern.find_first_of("$.[") == 0;
+  if (!is_required && !prefix.empty()) prefix.pop_back();
+  return prefix;
+}
+
 }  // namespace
 
 void apply_policies(Control& control) {
   for (const auto& [vhost_name, vhost] : control.vhosts.all()) {
-    for (auto& [name, record] : vhost->exchanges) {
-      const config::EffectivePolicy before = record.policy;
-      const bool differs = bring_into_force(control, *vhost, &record);
-      if (before != record.policy) {
-        log_policy("exchange", *vhost, name, record.policy, /*fresh=*/false);
-      }
-      if (!differs) continue;
-      vhost->routes.put_exchange(record.spec);
-      control.turn.changed(*vhost);
-    }
-    for (auto& [name, record] : vhost->queues) {
-      auto [settings, policy] = control.policies.in_force(*vhost, name, record.from_arguments);
-      if (policy != record.policy) log_policy("queue", *vhost, name, policy, /*fresh=*/false);
-      record.policy = std::move(policy);
-      if (settings == record.in_force) continue;
-      record.in_force = settings;
-      control.turn.change_settings(record.id, std::move(settings));
-    }
+    for (auto& [name, record] : vhost->exchanges) apply_policies_to(control, *vhost, name, record);
+    for (auto& [name, record] : vhost->queues) apply_policies_to(control, *vhost, name, record);
   }
+}
+
+void apply_policies_matching(Control& control, const config::PolicyDefinition& policy) {
+  Vhost* vhost = control.vhosts.find(policy.vhost);
+  if (vhost == nullptr) return;
+  std::string error;
+  const auto pattern =
+      config::Pattern::compile(policy.pattern.empty() ? ".*" : policy.pattern, &error);
+  if (!pattern) return;
+  const std::string prefix = literal_prefix(policy.pattern);
+  const auto apply = [&](auto& records) {
+    for (auto at = records.lower_bound(prefix);
+         at != records.end() && at->first.starts_with(prefix); ++at) {
+      if (pattern->matches(at->first)) apply_policies_to(control, *vhost, at->first, at->second);
+    }
+  };
+  if (policy.apply_to == config::ApplyTo::kAll || policy.apply_to == config::ApplyTo::kExchanges)
+    apply(vhost->exchanges);
+  if (policy.apply_to != config::ApplyTo::kExchanges) apply(vhost->queues);
 }
 
 void apply_configuration(Control& control, const config::Configuration& configuration) {

@@ -10,5 +10,8 @@ void apply_configuration(Control& control, const config::Configuration& configur
 
 // Gives every exchange and queue what control.policies make of it.
 void apply_policies(Control& control);
+// The same for the exchanges and queues that one policy can apply to, after it has come or gone.
+// For a pattern that begins with ^ and literal text, only names with that prefix are visited.
+void apply_policies_matching(Control& control, const config::PolicyDefinition& policy);
 
 }  // namespace leveret::server

@@ -5,11 +5,10 @@
 namespace leveret::server {
 
 void Connections::set_limits(std::uint32_t connection_max,
-                             const std::vector<config::UserDefinition>& users) {
+                             config::Keyed<config::UserDefinition> users) {
   loop_.assert_home();
   connection_max_ = connection_max;
-  user_limits_.clear();
-  for (const config::UserDefinition& user : users) user_limits_[user.name] = user.limits;
+  users_ = std::move(users);
 }
 
 Connections::Answer Connections::open(const ConnectionInfo& info) {
@@ -33,8 +32,8 @@ Connections::Answer Connections::open(const ConnectionInfo& info) {
     return refuse("access to vhost '" + info.vhost + "' refused for user '" + info.user +
                   "': connection limit (" + std::to_string(vhost_max) + ") is reached");
   }
-  const auto limits = user_limits_.find(info.user);
-  const std::int64_t user_max = limits == user_limits_.end() ? -1 : limits->second.max_connections;
+  const config::UserDefinition* user = users_.get({info.user});
+  const std::int64_t user_max = user == nullptr ? -1 : user->limits.max_connections;
   UserCounts& of_user = user_counts_[info.user];
   if (user_max >= 0 && of_user.connections >= static_cast<std::uint64_t>(user_max)) {
     return refuse("connection refused for user '" + info.user + "': user connection limit (" +

@@ -8,8 +8,8 @@
 #include <set>
 #include <string>
 #include <unordered_map>
-#include <vector>
 
+#include "config/catalog.h"
 #include "server/vhosts/queue_homes.h"
 #include "server/vhosts/requests.h"
 #include "server/vhosts/vhost.h"
@@ -35,7 +35,7 @@ class Connections {
   Connections(Loop& loop, const Vhosts& vhosts) : loop_(loop), vhosts_(vhosts) {}
 
   // `connection_max`: of the whole broker; 0: no limit.
-  void set_limits(std::uint32_t connection_max, const std::vector<config::UserDefinition>& users);
+  void set_limits(std::uint32_t connection_max, config::Keyed<config::UserDefinition> users);
   // Counts the connection against the limits, or refuses it.
   Answer open(const ConnectionInfo& info);
   // Empty, or null: it is not open.
@@ -54,7 +54,7 @@ class Connections {
   const Vhosts& vhosts_;
   std::unordered_map<ConnectionId, Connection> connections_;
   std::unordered_map<std::string, UserCounts> user_counts_;
-  std::unordered_map<std::string, config::UserLimits> user_limits_;
+  config::Keyed<config::UserDefinition> users_;
   std::uint32_t connection_max_ = 0;
   std::size_t inner_ = 0;
   std::unordered_map<std::string, std::size_t> vhost_counts_;

@@ -8,9 +8,7 @@
 namespace leveret::server {
 
 Policies::Policies(const config::Configuration& configuration)
-    : list_(configuration.definitions.policies),
-      operator_list_(configuration.definitions.operator_policies),
-      policies_(list_, operator_list_),
+    : policies_(configuration.definitions.policies, configuration.definitions.operator_policies),
       compatibility_(configuration.settings.compatibility) {}
 
 config::EffectiveQueue Policies::in_force(const Vhost& vhost, const std::string& name,

@@ -2,7 +2,6 @@
 
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "config/policy.h"
 #include "config/yaml_loader.h"
@@ -10,7 +9,7 @@
 
 namespace leveret::server {
 
-// The policies of now, and what they make of a queue or an exchange. Immutable.
+// The policies of now, and what they make of a queue or an exchange.
 class Policies {
  public:
   Policies() = default;
@@ -20,12 +19,13 @@ class Policies {
                                   const config::QueueSettings& from_arguments) const;
   // True: the exchange's spec has changed.
   bool apply_to(const Vhost& vhost, ExchangeRecord* exchange) const;
-  const std::vector<config::PolicyDefinition>& list() const { return list_; }
-  const std::vector<config::PolicyDefinition>& operator_list() const { return operator_list_; }
+  // See config::PolicySet::replace().
+  void replace(const config::PolicyDefinition* before, const config::PolicyDefinition* after,
+               bool of_operator) {
+    policies_.replace(before, after, of_operator);
+  }
 
  private:
-  std::vector<config::PolicyDefinition> list_;
-  std::vector<config::PolicyDefinition> operator_list_;
   config::PolicySet policies_;
   config::Compatibility compatibility_;
 };

@@ -2,19 +2,38 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <tuple>
 #include <utility>
 
+#include "config/base64.h"
+#include "config/password.h"
 #include "server/loop/call.h"
 #include "server/vhosts/apply.h"
 #include "server/vhosts/file_origins.h"
 #include "server/vhosts/vhosts.h"
 
 namespace leveret::server {
+namespace {
+
+config::ParameterDefinition new_cluster_id() {
+  // The prefix is RabbitMQ's, since dashboards show the value.
+  const std::string id =
+      "rabbitmq-cluster-id-" + config::encode_base64url(config::random_bytes(16));
+  return {"", config::ParameterDefinition::kGlobal, config::kClusterIdParameter,
+          protocol::FieldTableBuilder().string("value", id).take()};
+}
+
+}  // namespace
 
 Registry::Registry(Control& control, const config::StoredDefinitions& stored, std::string file,
                    OnChange on_change)
     : control_(control), file_(std::move(file)), on_change_(std::move(on_change)) {
-  made_.set(config::made_at_run_time(stored));
+  config::Catalog made = config::made_at_run_time(stored);
+  if (const auto id = new_cluster_id(); !made.parameters.contains(config::catalog_key(id))) {
+    made.parameters.put(id);
+    control_.turn.record(config::put_parameter(id, config::Origin::kClient));
+  }
+  made_.set(std::move(made));
 }
 
 void Registry::follow(const config::Configuration& configuration) {
@@ -32,7 +51,7 @@ void Registry::follow(const config::Configuration& configuration) {
   put_made_vhosts();
   if (!file_.empty()) follow_file(control_, configuration.definitions);
   apply_configuration(control_, applied);
-  publish();
+  publish_all();
 }
 
 void Registry::put_made_vhosts() {
@@ -44,24 +63,52 @@ void Registry::put_made_vhosts() {
   }
 }
 
-void Registry::publish() {
-  config::Catalog all = config::merged(*declared(), *made_.get());
+void Registry::publish_all() {
+  const config::Catalog all = config::merged(*declared(), *made_.get());
+  config::Catalog catalog = all;
   // A vhost stays when it leaves the file, so the control loop knows best.
-  all.vhosts.clear();
-  for (const auto& [name, vhost] : control_.vhosts.all()) all.vhosts.put(vhost->definition);
-  all.drop_orphans();
+  catalog.vhosts = {};
+  for (const auto& [name, vhost] : control_.vhosts.all()) catalog.vhosts.put(vhost->definition);
+  catalog.drop_orphans();
+  rebuild_policies(catalog);
+  publish(catalog, config::orphans_of(all, catalog));
+}
+
+void Registry::publish(const config::Catalog& catalog, const config::Catalog& orphans) {
+  const auto before = in_force();
+  control_.connections.set_limits(configuration_.settings.limits.connection_max, catalog.users);
+  orphans_.set(orphans);
+  in_force_.set(catalog);
+  on_change_(*before, catalog);
+}
+
+void Registry::rebuild_policies(const config::Catalog& catalog) {
   config::Configuration now;
   now.settings = configuration_.settings;
-  now.definitions = config::definitions_of(all);
-  const config::Definitions& definitions = now.definitions;
-  if (definitions.policies != control_.policies.list() ||
-      definitions.operator_policies != control_.policies.operator_list()) {
-    control_.policies = Policies(now);
-    apply_policies(control_);
+  for (const auto& [key, policy] : catalog.policies) now.definitions.policies.push_back(policy);
+  for (const auto& [key, policy] : catalog.operator_policies)
+    now.definitions.operator_policies.push_back(policy);
+  control_.policies = Policies(now);
+  apply_policies(control_);
+}
+
+void Registry::follow_policies(const config::Catalog& before, const config::Catalog& after) {
+  using Policy = const config::PolicyDefinition*;
+  std::vector<std::tuple<Policy, Policy, bool>> changes;
+  for (const auto kind : {&config::Catalog::policies, &config::Catalog::operator_policies}) {
+    each_difference(before.*kind, after.*kind, [&](const auto&, Policy old, Policy fresh) {
+      changes.emplace_back(old, fresh, kind == &config::Catalog::operator_policies);
+    });
   }
-  control_.connections.set_limits(now.settings.limits.connection_max, definitions.users);
-  in_force_.set(std::move(all));
-  on_change_(definitions);
+  // Each policy may have to be matched against every name. Beyond a few, one pass is shorter.
+  constexpr std::size_t kFew = 8;
+  if (changes.size() > kFew) return rebuild_policies(after);
+  for (const auto& [old, fresh, of_operator] : changes)
+    control_.policies.replace(old, fresh, of_operator);
+  for (const auto& [old, fresh, of_operator] : changes) {
+    if (old != nullptr) apply_policies_matching(control_, *old);
+    if (fresh != nullptr) apply_policies_matching(control_, *fresh);
+  }
 }
 
 void Registry::refuse(const std::string& what) const {
@@ -86,24 +133,25 @@ void Registry::change(const Edit& edit) {
   const auto now = in_force();
   config::Catalog wanted = *now;
   edit(wanted);
-  wanted.drop_orphans();
-  config::Catalog made = *made_.get();
-  if (const auto what = config::adopt_changes(*declared(), *now, wanted, &made)) refuse(*what);
+  config::CatalogState state{*now, *made_.get(), *orphans_.get()};
+  if (const auto what = config::adopt_changes(*declared(), wanted, &state)) refuse(*what);
   std::vector<std::string> gone;
-  for (const auto& [key, vhost] : now->vhosts) {
-    if (wanted.vhosts.contains(key)) continue;
-    keep_declared_objects(vhost.name);
-    gone.push_back(vhost.name);
-  }
-  commit(std::move(made), gone);
+  each_difference(now->vhosts, wanted.vhosts, [&](const auto& key, const auto*, const auto* fresh) {
+    if (fresh == nullptr) gone.push_back(key[0]);
+  });
+  for (const std::string& vhost : gone) keep_declared_objects(vhost);
+  commit(now, state, gone);
 }
 
 void Registry::reset() {
   const Lock lock(changing_);
   const auto now = in_force();
   std::vector<std::string> all;
+  all.reserve(now->vhosts.size());
   for (const auto& [key, vhost] : now->vhosts) all.push_back(vhost.name);
-  commit({}, all);
+  config::CatalogState empty;
+  empty.made.parameters.put(new_cluster_id());
+  commit(nullptr, empty, all);
   take_turn([this] { follow(configuration_); });
 }
 
@@ -117,8 +165,10 @@ void Registry::take_turn(const std::function<void()>& work) {
   if (error) throw std::runtime_error(error->text);
 }
 
-void Registry::commit(config::Catalog made, const std::vector<std::string>& vhosts_gone) {
-  const std::vector<config::Change> rows = config::rows_between(*made_.get(), made);
+void Registry::commit(const std::shared_ptr<const config::Catalog>& before,
+                      const config::CatalogState& after,
+                      const std::vector<std::string>& vhosts_gone) {
+  const std::vector<config::Change> rows = config::rows_between(*made_.get(), after.made);
   if (rows.empty() && vhosts_gone.empty()) return;
   take_turn([&] {
     for (const config::Change& row : rows) {
@@ -126,7 +176,7 @@ void Registry::commit(config::Catalog made, const std::vector<std::string>& vhos
       control_.turn.record(row);
     }
   });
-  made_.set(std::move(made));
+  made_.set(after.made);
   // A vhost goes after its permissions, or a crash would leave them to the next one of its name.
   ErrorResult error;
   for (const std::string& name : vhosts_gone) {
@@ -135,9 +185,19 @@ void Registry::commit(config::Catalog made, const std::vector<std::string>& vhos
       remove_vhost(control_, name, reply);
     });
   }
-  take_turn([this] {
-    put_made_vhosts();
-    publish();
+  take_turn([&] {
+    // After a reload in the meantime, or a deletion that failed, `after` is not what there is.
+    if (error || in_force() != before) {
+      put_made_vhosts();
+      return publish_all();
+    }
+    each_difference(before->vhosts, after.in_force.vhosts,
+                    [this](const auto&, const auto*, const config::VhostDefinition* fresh) {
+                      const Turn::Recording stored_already(control_.turn, false);
+                      if (fresh != nullptr) put_vhost(control_, *fresh, config::Origin::kClient);
+                    });
+    follow_policies(*before, after.in_force);
+    publish(after.in_force, after.orphans);
   });
   if (error) throw std::runtime_error(error->text);
 }

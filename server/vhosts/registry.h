@@ -19,8 +19,8 @@ namespace leveret::server {
 // taken back.
 class Registry {
  public:
-  // Gets what is in force after each change, on the control loop.
-  using OnChange = std::function<void(const config::Definitions&)>;
+  // Gets what was in force before each change and what is in force after it, on the control loop.
+  using OnChange = std::function<void(const config::Catalog&, const config::Catalog&)>;
   using Edit = std::function<void(config::Catalog&)>;
 
   // `file`: its name, for refusals.
@@ -38,13 +38,15 @@ class Registry {
   // Any thread that may block. Has `edit` change a copy of what is in force, and returns when every
   // loop follows the result. What names a user or vhost that goes, goes with it. Throws what `edit`
   // throws; std::invalid_argument if the file declares something that would change; and
-  // std::runtime_error if the change cannot be stored.
+  // std::runtime_error if the change cannot be stored. Takes time in proportion to what changes.
   void change(const Edit& edit);
   // As change(): deletes every vhost with its messages and all that was made, and applies the file.
   void reset();
 
  private:
-  void commit(config::Catalog made, const std::vector<std::string>& vhosts_gone)
+  // `before`: the catalog in force that `after` was derived from. Null: only `after.made` counts.
+  void commit(const std::shared_ptr<const config::Catalog>& before,
+              const config::CatalogState& after, const std::vector<std::string>& vhosts_gone)
       LV_REQUIRES(changing_);
   // Waits for a turn of the control loop that does work().
   void take_turn(const std::function<void()>& work);
@@ -52,7 +54,11 @@ class Registry {
   [[noreturn]] void refuse(const std::string& what) const;
   // On the control loop.
   void put_made_vhosts();
-  void publish();
+  // Works out anew what is in force, from the file and what was made.
+  void publish_all();
+  void publish(const config::Catalog& catalog, const config::Catalog& orphans);
+  void rebuild_policies(const config::Catalog& catalog);
+  void follow_policies(const config::Catalog& before, const config::Catalog& after);
 
   Control& control_;
   const std::string file_;
@@ -61,6 +67,7 @@ class Registry {
   Latest<config::Catalog> declared_;
   Latest<config::Catalog> made_;
   Latest<config::Catalog> in_force_;
+  Latest<config::Catalog> orphans_;
   Mutex changing_;
 };
 

@@ -69,7 +69,7 @@ struct Vhost {
   // During the start: the file's bindings of routers to what is not durable, for their ages.
   BindingSet earlier_file_bindings;
   std::map<std::string, ExchangeRecord, std::less<>> exchanges;
-  std::unordered_map<std::string, QueueRecord> queues;
+  std::map<std::string, QueueRecord, std::less<>> queues;  // in order, for pages of lists
   Counts default_exchange_counts;
   bool changed = false;  // since the loops were last sent its routes
   bool leaving = false;  // it is being removed, and takes nothing new
