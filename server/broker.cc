@@ -261,17 +261,20 @@ void Broker::publish_settings() {
   });
 }
 
-void Broker::publish_users(const config::Definitions& in_force) {
-  const auto is_slow = [](const auto& user) { return user.hashing_algorithm == config::kPbkdf2; };
-  const Users users{
-      std::make_shared<const config::AccessTable>(in_force, node_->users.get()->table.get()),
-      configuration_.settings.loopback_users,
-      &login_desk_,
-      std::any_of(in_force.users.begin(), in_force.users.end(), is_slow),
-      credentials_.issuer,
-      credentials_.service};
+void Broker::publish_users(const config::Catalog& before, const config::Catalog& in_force) {
+  const auto table =
+      std::make_shared<const config::AccessTable>(in_force, node_->users.get()->table.get());
+  const Users users{table,
+                    configuration_.settings.loopback_users,
+                    &login_desk_,
+                    table->has_slow_hashes(),
+                    credentials_.issuer,
+                    credentials_.service};
   node_->users.set(users);
-  publish_rates_ = std::make_shared<const PublishRates>(in_force, *publish_rates_);
+  if (config::publish_limits_differ(before, in_force)) {
+    publish_rates_ =
+        std::make_shared<const PublishRates>(config::definitions_of(in_force), *publish_rates_);
+  }
   loops_.send_to_all(control_loop(), [users, rates = publish_rates_](Loop& loop) {
     sessions_of(loop).install(users, *rates);
   });

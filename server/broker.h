@@ -88,7 +88,7 @@ class Broker {
   Control& control() { return control_loop().part<Control>(); }
   void load_database();
   void publish_settings();
-  void publish_users(const config::Definitions& in_force);
+  void publish_users(const config::Catalog& before, const config::Catalog& in_force);
   void publish_alarm(const std::string& reason, bool memory_low);
   void feed_watchdog();
   void on_store_space_changed();

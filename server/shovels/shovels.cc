@@ -49,8 +49,7 @@ void Shovels::retire(const std::shared_ptr<Shovel>& shovel) {
 void Shovels::forget(const config::ParameterDefinition& done) {
   try {
     registry_.change([&done](config::Catalog& catalog) {
-      std::erase_if(catalog.parameters,
-                    [&done](const auto& entry) { return entry.second == done; });
+      catalog.parameters.remove_if([&done](const auto& entry) { return entry.second == done; });
     });
   } catch (const std::exception& error) {
     log_of(LogArea::kShovel)
