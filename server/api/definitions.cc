@@ -39,11 +39,9 @@ void export_catalog(JsonWriter& out, const Call& call) {
   config::Definitions all = config::definitions_of(catalog);
   if (!call.part("vhost")) {
     const auto write = [&](const auto& it) { write_fields(out, it); };
-    for (config::UserDefinition& user : all.users) {
-      if (call.query("password_hashes") == "false") user.password_hash.clear();
-    }
+    const bool with_passwords = call.query("password_hashes") != "false";
     std::erase_if(all.parameters, [](const auto& it) { return !it.vhost.empty(); });
-    out.objects("users", all.users, write)
+    out.objects("users", all.users, [&](const auto& it) { write_fields(out, it, with_passwords); })
         .objects("vhosts", all.vhosts, write)
         .objects("global_parameters", all.parameters, write);
     in_vhosts("permissions", all.permissions);
@@ -51,6 +49,16 @@ void export_catalog(JsonWriter& out, const Call& call) {
   }
   in_vhosts("parameters", all_parameters(catalog));
   in_vhosts("policies", all.policies);
+}
+
+// Without its type, a classic queue would be restored with the default type of its vhost.
+config::QueueDefinition with_explicit_type(config::QueueDefinition queue, const Call& call) {
+  const config::VhostDefinition* vhost = call.catalog->vhosts.get({queue.vhost});
+  const bool is_ambiguous = vhost != nullptr && !vhost->default_queue_type.empty() &&
+                            vhost->default_queue_type != "classic";
+  if (is_ambiguous && !protocol::FieldTable(queue.arguments).find("x-queue-type"))
+    queue.arguments += protocol::FieldTableBuilder().string("x-queue-type", "classic").bytes();
+  return queue;
 }
 
 // What lasts only as long as a client, or comes by itself, is left out.
@@ -64,7 +72,7 @@ void export_objects(JsonWriter& out, const Call& call) {
     for (const QueueRow& row : QueueRows(call.node, which)) {
       if (row.listed.exclusive_owner != ConnectionId() || row.name().starts_with("amq.")) continue;
       queues.insert({row.vhost(), row.name()});
-      write(row.listed.definition);
+      write(with_explicit_type(row.listed.definition, call));
     }
   });
   out.array("exchanges", [&] {
@@ -161,8 +169,9 @@ void write_report(JsonWriter& out, std::vector<Import::Item>& items) {
   std::array<std::size_t, Import::kOutcomes.size()> counts{};
   for (const Import::Item& item : items) ++counts[static_cast<std::size_t>(item.outcome)];
   for (std::size_t i = 0; i < counts.size(); ++i) out.field(Import::kOutcomes[i], counts[i]);
-  std::erase_if(items,
-                [](const Import::Item& item) { return item.outcome == Import::Outcome::kSame; });
+  std::erase_if(items, [](const Import::Item& item) {
+    return item.outcome == Import::Outcome::kSame && item.remark.empty();
+  });
   out.objects("objects", items, [&](const Import::Item& item) {
     out.field("object", item.object)
         .field("outcome", Import::kOutcomes[static_cast<std::size_t>(item.outcome)])
@@ -171,26 +180,30 @@ void write_report(JsonWriter& out, std::vector<Import::Item>& items) {
 }
 
 HttpResponse import_definitions(Call& call) {
-  Import plan(JsonFields::parse(uploaded_text(call.request)), call.part("vhost"));
-  const bool dry_run = call.asks("dry_run");
   Registry& registry = call.node.registry;
+  Import plan(JsonFields::parse(uploaded_text(call.request)), call.part("vhost"),
+              {*registry.declared(), call.node.config_file,
+               std::string(call.node.settings.get()->auth.password_hashing),
+               call.user.source == Identity::Source::kOwn ? call.user.name : "", read_parameter});
+  const bool dry_run = call.asks("dry_run");
+  config::Catalog before;
   config::Catalog wanted;
   registry.change([&](config::Catalog& catalog) {
-    wanted = catalog;
-    plan.add_to(wanted, *registry.declared(), call.node.config_file,
-                call.node.settings.get()->auth.password_hashing);
+    before = catalog;
+    wanted = plan.add_to(catalog);
     if (dry_run) return;
+    catalog = wanted;
     // Shovels come last, or they would declare their queues in their own way.
-    catalog.parameters = std::exchange(catalog, wanted).parameters;
+    catalog.parameters = before.parameters;
   });
-  plan.plan(wanted, existing_objects(call));
+  plan.plan(existing_objects(call));
   if (dry_run) return call.object([&](JsonWriter& out) { write_report(out, plan.items); });
   declare_items(call.node, plan.items);
   registry.change([&](config::Catalog& catalog) {
-    for (const auto& [key, parameter] : wanted.parameters) {
-      const auto* before = call.catalog->parameters.get(key);
-      if (before == nullptr || *before != parameter) catalog.parameters.put(parameter);
-    }
+    each_difference(before.parameters, wanted.parameters,
+                    [&catalog](const auto&, const auto*, const auto* parameter) {
+                      if (parameter != nullptr) catalog.parameters.put(*parameter);
+                    });
   });
   std::string refused;
   std::string remarks;

@@ -10,6 +10,7 @@
 #include "config/password.h"
 #include "config/pattern.h"
 #include "config/policy.h"
+#include "config/rabbitmq_definitions.h"
 #include "config/shovel_settings.h"
 #include "config/words.h"
 #include "server/shovels/shovels.h"
@@ -63,19 +64,10 @@ std::string read_pattern(const JsonFields& json, const std::string& key) {
   return json.text(key);
 }
 
-template <typename Definition>
-Definition known_or_new(const config::Keyed<Definition>& all, const config::CatalogKey& key) {
-  return all.contains(key) ? all.at(key) : Definition();
-}
-
 void require_both(const config::Catalog& catalog, const std::string& vhost,
                   const std::string& user) {
   if (catalog.vhosts.get({vhost}) == nullptr || catalog.users.get({user}) == nullptr)
     throw std::invalid_argument("vhost_or_user_not_found");
-}
-
-void assign_table(std::string& table, const std::string& given) {
-  if (table_as_json(table) != table_as_json(given)) table = given;
 }
 
 std::string policy_table(const config::PolicyDefinition& policy) {
@@ -93,6 +85,17 @@ std::string table_as_json(std::string_view table) {
   JsonWriter out;
   out.value(FieldTable(exchange::sort_arguments(table)));
   return out.take();
+}
+
+void assign_table(std::string& table, const std::string& given) {
+  if (table_as_json(table) != table_as_json(given)) table = given;
+}
+
+void set_password(config::UserDefinition& user, const std::string& password,
+                  std::string_view hashing) {
+  if (config::verify_password(user, password)) return;
+  user.hashing_algorithm = hashing;
+  user.password_hash = config::hash_password(password, hashing);
 }
 
 std::string limits_table(config::VhostLimits limits) {
@@ -124,10 +127,12 @@ void write_fields(JsonWriter& out, const config::VhostDefinition& vhost) {
   about();
 }
 
-void write_fields(JsonWriter& out, const config::UserDefinition& user) {
-  out.field("name", user.name)
-      .field("password_hash", user.password_hash)
-      .field("hashing_algorithm", user.hashing_algorithm);
+void write_fields(JsonWriter& out, const config::UserDefinition& user, bool with_password) {
+  out.field("name", user.name);
+  if (with_password) {
+    out.field("password_hash", user.password_hash)
+        .field("hashing_algorithm", user.hashing_algorithm);
+  }
   out.field("tags", user.tags).field("limits", FieldTable(limits_table(user.limits)));
 }
 
@@ -225,16 +230,13 @@ config::UserDefinition read_user(const config::Catalog& catalog, const std::stri
   if (!password.empty() && !hash.empty())
     throw std::invalid_argument("both_password_and_password_hash_are_provided");
   if (!password.empty()) {
-    // Tools apply their whole state again and again, which is no change.
-    if (config::verify_password(user, password)) return user;
-    user.hashing_algorithm = hashing;
-    user.password_hash = config::hash_password(password, hashing);
+    set_password(user, password, hashing);
     return user;
   }
   user.password_hash = hash;
   user.hashing_algorithm = json.text_or("hashing_algorithm");
   if (user.hashing_algorithm.empty() || hash.empty())
-    user.hashing_algorithm = config::kSaltedSha256;
+    user.hashing_algorithm = config::algorithm_of_hash(hash);
   if (!config::decode_base64(hash)) throw std::invalid_argument("not_base64: password_hash");
   if (const auto error =
           hash.empty() ? std::nullopt : config::check_password_hash(hash, user.hashing_algorithm))

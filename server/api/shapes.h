@@ -10,13 +10,13 @@
 #include "server/json/fields.h"
 #include "server/json/writer.h"
 
-// Definitions in RabbitMQ's JSON, both ways, for single requests and for whole exports. Writers
-// leave out the vhost. Readers throw std::invalid_argument.
+// Definitions in RabbitMQ's JSON. The writers serve single requests and whole exports, and leave
+// out the vhost. The readers serve single requests, and throw std::invalid_argument.
 
 namespace leveret::server {
 
 void write_fields(JsonWriter& out, const config::VhostDefinition& vhost);
-void write_fields(JsonWriter& out, const config::UserDefinition& user);
+void write_fields(JsonWriter& out, const config::UserDefinition& user, bool with_password = true);
 void write_fields(JsonWriter& out, const config::PermissionDefinition& permission);
 void write_fields(JsonWriter& out, const config::TopicPermissionDefinition& permission);
 void write_fields(JsonWriter& out, const config::PolicyDefinition& policy);
@@ -36,6 +36,18 @@ void set_limit(config::UserLimits& limits, std::string_view name,
 
 // With operator policies and limits of vhosts, which RabbitMQ keeps as parameters.
 std::vector<config::ParameterDefinition> all_parameters(const config::Catalog& catalog);
+
+// A copy of the definition with that key, or an empty definition.
+template <typename Definition>
+Definition known_or_new(const config::Keyed<Definition>& all, const config::CatalogKey& key) {
+  const Definition* known = all.get(key);
+  return known == nullptr ? Definition() : *known;
+}
+// These two leave the old value alone if the new one means the same. Tools apply their whole state
+// again and again, and that is no change.
+void assign_table(std::string& table, const std::string& given);
+void set_password(config::UserDefinition& user, const std::string& password,
+                  std::string_view hashing);
 
 // These begin with what the catalog has of that name, and keep what the JSON does not speak of.
 config::VhostDefinition read_vhost(const config::Catalog& catalog, const std::string& name,

@@ -17,9 +17,10 @@ if(LEVERET_FUZZ)
   leveret_fuzzer(http_request leveret_http)
   leveret_fuzzer(proxy_header leveret_net)
   leveret_fuzzer(token leveret_auth)
-  # These two sources need none of the rooms that the rest of the API would have built.
+  # These sources need none of the rooms that the rest of the API would have built.
   leveret_fuzzer(definitions leveret_json)
-  target_sources(fuzz_definitions PRIVATE ../../server/api/import.cc ../../server/api/shapes.cc)
+  target_sources(fuzz_definitions PRIVATE ../../server/api/import.cc ../../server/api/shapes.cc
+                                          ../../server/api/import_values.cc)
   add_library(leveret_fuzz_disk STATIC ../unit/store/fake_disk.cc ../unit/store/fake_inode.cc)
   target_link_libraries(leveret_fuzz_disk PUBLIC leveret_queue)
   leveret_fuzzer(message_record leveret_queue)

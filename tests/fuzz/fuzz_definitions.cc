@@ -1,5 +1,6 @@
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "config/password.h"
@@ -12,9 +13,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   config::Catalog catalog;
   try {
-    server::Import plan(server::JsonFields::parse(input), std::nullopt);
-    plan.add_to(catalog, {}, "file", config::kSaltedSha256);
-    plan.plan(catalog, {});
+    server::Import plan(
+        server::JsonFields::parse(input), std::nullopt,
+        {{}, "file", std::string(config::kSaltedSha256), "guest", server::read_parameter});
+    catalog = plan.add_to({});
+    plan.plan({});
   } catch (const std::invalid_argument&) {
     return 0;
   }

@@ -75,7 +75,8 @@ def test_an_export_loads_elsewhere_and_what_cannot_is_named(api, start_daemon):
     ring = {"name": "s", "vhost": "/", "durable": True, "arguments": {"x-queue-type": "ring"}}
     status, answer = api.send("POST", "definitions", exported | {"queues": [ring, *exported["queues"]]})
     assert status == 400 and "queue 's' in vhost '/'" in answer["reason"]
-    assert api("GET", "definitions") == exported
+    own_id = api("GET", "global-parameters")
+    assert api("GET", "definitions") == exported | {"global_parameters": own_id}
 
 
 def test_every_endpoint_refuses_who_lacks_its_tag(api):
