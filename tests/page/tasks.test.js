@@ -256,11 +256,11 @@ pageTest('a policy says while it is typed that it loses, or what it would drop',
   assert.equal(await it.depth('orders.eu'), 10);
 });
 
-pageTest('an export has no hashes unless asked, and an import names its conflicts first', async (it) => {
+pageTest('an export has the password hashes, and an import names its conflicts first', async (it) => {
   await openShop(it);
   await it.visit('definitions');
   const file = JSON.parse(await downloaded(it, 'Export'));
-  assert.equal(file.users[0].password_hash, '');
+  assert.ok(file.users[0].password_hash);
   file.queues[0].durable = false;
   file.queues.push({ vhost: '/', name: 'fresh' });
   await it.page.getByLabel('File of').setInputFiles({

@@ -15,7 +15,7 @@ const scopeField = (/** @type {TextKey} */ label) =>
 function exportForm() {
   const vhost = scopeField('from');
   const name = textField('export.name', { value: 'definitions.json', required: true });
-  const hashes = checkField('export.hashes');
+  const hashes = checkField('export.hashes', true);
   return form(fieldGrid(vhost, name, hashes), t('export'), async () =>
     saveFile(
       name.value,
