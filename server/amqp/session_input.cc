@@ -75,6 +75,7 @@ bool Session::read_once(bool may_wait) {
     fsm_.offer_mechanism("EXTERNAL");
   }
   received_ = {received_.bytes + read.bytes, received_.times + 1};
+  sessions_of(*loop_).tally().totals.sockets += {read.bytes, 1, 0, 0};
   if (may_wait && read.input.size() < ReadPace::kSmallReadBytes) {
     input_.keep(read.input);
     if (!pace_.note_early_read()) hear_input(false);

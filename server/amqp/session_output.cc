@@ -47,6 +47,7 @@ bool Session::try_write() {
   if (written.bytes > 0) {
     last_write_ = loop_->now();
     sent_ = {sent_.bytes + written.bytes, sent_.times + 1};
+    sessions_of(*loop_).tally().totals.sockets += {0, 0, written.bytes, 1};
   }
   return written.status != Transport::Status::kLost;
 }

@@ -17,6 +17,7 @@ struct SessionTotals {
   std::uint64_t published_for_confirm = 0;
   SizeHistogram sizes;
   Counts churn;  // NodeCounts of connections and channels
+  SocketCounts sockets;
 };
 
 // What the sessions of one loop have done since the start, as far as they have passed it on.
