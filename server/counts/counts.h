@@ -67,6 +67,21 @@ struct Counts {
   }
 };
 
+// The bytes and the system calls of the sockets of AMQP clients.
+struct SocketCounts {
+  std::uint64_t received_bytes = 0;
+  std::uint64_t reads = 0;
+  std::uint64_t sent_bytes = 0;
+  std::uint64_t writes = 0;
+
+  void operator+=(const SocketCounts& other) {
+    received_bytes += other.received_bytes;
+    reads += other.reads;
+    sent_bytes += other.sent_bytes;
+    writes += other.writes;
+  }
+};
+
 // The sum of some counts.
 class Figure {
  public:

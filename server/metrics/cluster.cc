@@ -1,9 +1,16 @@
 #include "server/metrics/cluster.h"
 
+#include <algorithm>
+
 namespace leveret::server {
 
 void write_cluster_metrics(Exposition& out, const replication::Status& status) {
   using replication::PeerStatus;
+  const auto is_missing = [&status](const PeerStatus& peer) {
+    return !status.cluster.empty() && !peer.reachable && peer.role != "copy";
+  };
+  out.single("unreachable_cluster_peers_count", "Nodes of the cluster that do not answer",
+             std::count_if(status.peers.begin(), status.peers.end(), is_missing));
   if (!status.cluster.empty()) {
     out.single("leveret_cluster_leader", "1 on the node that leads", status.role == "leader");
     out.single("leveret_cluster_serving", "1 if clients of this node get to a leader",

@@ -21,10 +21,12 @@ constexpr std::array kQueueTypeLabels{"rabbit_classic_queue", "rabbit_quorum_que
                                       "rabbit_stream_queue"};
 
 void write_identity(Exposition& out, const Node& node, const std::string& endpoint) {
+  const std::string id =
+      config::global_text(*node.registry.in_force(), config::kClusterIdParameter);
   out.single("rabbitmq_identity_info", "Who answers", 1,
              Exposition::labels({{"rabbitmq_node", node.name},
                                  {"rabbitmq_cluster", node.cluster_name()},
-                                 {"rabbitmq_cluster_permanent_id", node.name},
+                                 {"rabbitmq_cluster_permanent_id", id.empty() ? node.name : id},
                                  {"rabbitmq_endpoint", endpoint}}));
   out.single("rabbitmq_build_info", "Versions", 1,
              Exposition::labels({{"rabbitmq_version", kRabbitmqVersion},
@@ -40,6 +42,7 @@ void write_process(Exposition& out, const Node& node, const NodeState& state) {
   const Counts& counts = state.counts;
   if (out.wants("node_coarse_metrics")) {
     out.single("process_open_fds", "File descriptors in use", counts[kDescriptors]);
+    out.single("process_open_tcp_sockets", "Open AMQP connections", state.connections());
     out.single("process_resident_memory_bytes", "Memory in use", counts[kMemory]);
     out.single("disk_space_available_bytes", "Free in the data directory", counts[kDiskFree]);
   }
@@ -47,6 +50,7 @@ void write_process(Exposition& out, const Node& node, const NodeState& state) {
     out.single("erlang_uptime_seconds", "Since the start",
                (node.clock().now_ms() - node.started_at) / 1000);
     out.single("process_max_fds", "Limit of file descriptors", state.descriptors_max);
+    out.single("process_max_tcp_sockets", "Limit of file descriptors", state.descriptors_max);
     out.single("resident_memory_limit_bytes", "Where the memory alarm starts",
                state.alarms.memory_limit);
     out.single("disk_space_available_limit_bytes", "Where the disk alarm starts",
@@ -188,7 +192,7 @@ HttpResponse answer_metrics(Node& node, const HttpRequest& request) {
     write_store_and_alarms(out, node, census.node);
     write_cluster_metrics(out, node.replication_status());
   }
-  write_object_metrics(out, census);
+  write_object_metrics(out, node, census);
   return HttpResponse(200, out.take(), Exposition::kContentType);
 }
 

@@ -9,9 +9,30 @@
 #include <vector>
 
 #include "exchange/content/router_counters.h"
+#include "server/amqp/sessions.h"
+#include "server/loop/call.h"
+#include "server/vhosts/control.h"
 
 namespace leveret::server {
 namespace {
+
+// What all objects have done since the start, including those that are gone.
+struct SinceStart {
+  SinceStart(Node& node, const NodeState& state) : published(state.sessions.published) {
+    for (const QueueTotals& of_type : state.queues) queues += of_type.counts;
+    call_on(node.loops.control(),
+            [this](Loop& loop) { routers = loop.part<Control>().router_totals.sum(); });
+    for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
+      call_on(node.loops.at(i),
+              [this](Loop& loop) { sockets += sessions_of(loop).tally().totals.sockets; });
+    }
+  }
+
+  Counts published;
+  Counts queues;
+  RouterTotals::Sum routers;
+  SocketCounts sockets;
+};
 
 template <typename Object>
 class Objects {
@@ -29,6 +50,18 @@ class Objects {
   }
   void count(std::string_view name, std::string_view help, Figure figure) {
     write(name, help, [figure](const Object& object) { return figure.of(object.counts); });
+  }
+  // A counter. The aggregated view shows `since_start`, which includes the objects that are gone.
+  // The sum of the present ones would fall with each deletion, and Prometheus takes that for a
+  // restart.
+  void write_total(std::string_view name, std::string_view help, std::uint64_t since_start,
+                   auto value) {
+    sums() ? out_.single(name, help, since_start) : write(name, help, value);
+  }
+  void count_total(std::string_view name, std::string_view help, const Counts& since_start,
+                   Count which) {
+    write_total(name, help, since_start[which],
+                [which](const Object& object) { return object.counts[which]; });
   }
   bool sums() const { return out_.view() == Exposition::View::kAggregated; }
 
@@ -98,7 +131,35 @@ void write_stream_metrics(Exposition& out, const QueueRows& queues) {
             [](auto& it) { return it.greatest_lag(); });
 }
 
-void write_queue_metrics(Exposition& out, const QueueRows& queues) {
+// `of`: "queue" or "channel".
+template <typename Object>
+void write_deliveries(Objects<Object>& all, const std::string& of, const Counts& total) {
+  using enum Count;
+  const auto write = [&](const char* name, const char* help, Count which) {
+    all.count_total(of + name, help, total, which);
+  };
+  write("_messages_delivered_ack_total", "Deliveries to be acknowledged", kDeliver);
+  write("_messages_delivered_total", "Deliveries without acknowledgement", kDeliverNoAck);
+  write("_messages_redelivered_total", "Repeated deliveries", kRedeliver);
+  write("_messages_acked_total", "Messages acknowledged", kAck);
+  write("_get_ack_total", "Gets to be acknowledged", kGet);
+  write("_get_total", "Gets without acknowledgement", kGetNoAck);
+  write("_get_empty_total", "Gets that have found nothing", kGetEmpty);
+}
+
+// `of`: "exchange" or "channel".
+template <typename Object>
+void write_publishes(Objects<Object>& all, const std::string& of, const Counts& total) {
+  const auto write = [&](const char* name, const char* help, Count which) {
+    all.count_total(of + name, help, total, which);
+  };
+  write("_messages_published_total", "Messages that clients have published", Count::kPublish);
+  write("_messages_confirmed_total", "Messages confirmed", Count::kConfirm);
+  write("_messages_unroutable_returned_total", "Messages returned", Count::kReturned);
+  write("_messages_unroutable_dropped_total", "Messages that nobody got", Count::kDropped);
+}
+
+void write_queue_metrics(Exposition& out, const QueueRows& queues, const SinceStart& total) {
   using enum Count;
   if (out.wants("queue_metrics")) write_stream_metrics(out, queues);
   Objects<QueueState> all(out);
@@ -116,18 +177,15 @@ void write_queue_metrics(Exposition& out, const QueueRows& queues) {
   if (out.wants("queue_metrics")) write_queue_sizes(all);
   if (out.wants("queue_metrics") && out.view() != Exposition::View::kPerObject)
     write_derived_sizes(all);
-  if (!out.wants("queue_delivery_metrics")) return;
-  all.count("queue_messages_published_total", "Messages that have come", kPublish);
-  all.count("queue_messages_delivered_ack_total", "Deliveries to be acknowledged", kDeliver);
-  all.count("queue_messages_delivered_total", "Deliveries without acknowledgement", kDeliverNoAck);
-  all.count("queue_messages_redelivered_total", "Repeated deliveries", kRedeliver);
-  all.count("queue_messages_acked_total", "Messages acknowledged", kAck);
-  all.count("queue_get_ack_total", "Gets to be acknowledged", kGet);
-  all.count("queue_get_total", "Gets without acknowledgement", kGetNoAck);
-  all.count("queue_get_empty_total", "Gets that have found nothing", kGetEmpty);
+  if (out.wants("queue_delivery_metrics") || out.wants("channel_queue_exchange_metrics")) {
+    all.count_total("queue_messages_published_total", "Messages that have come", total.queues,
+                    kPublish);
+  }
+  if (out.wants("queue_delivery_metrics")) write_deliveries(all, "queue", total.queues);
 }
 
-void write_exchange_metrics(Exposition& out, const std::vector<ListedExchange>& exchanges) {
+void write_exchange_metrics(Exposition& out, const std::vector<ListedExchange>& exchanges,
+                            const SinceStart& total) {
   Objects<ListedExchange> all(out);
   Objects<ListedExchange> typed(out);
   Objects<ListedExchange> vhosts(out);
@@ -141,18 +199,15 @@ void write_exchange_metrics(Exposition& out, const std::vector<ListedExchange>& 
       routers.add(it.vhost, *row.spec.counters, {{"vhost", it.vhost}, {"exchange", it.name}});
   }
   if (out.wants("exchange_metrics")) {
-    all.count("exchange_messages_published_total", "Messages that clients have published",
-              Count::kPublish);
-    all.count("exchange_messages_confirmed_total", "Messages confirmed", Count::kConfirm);
-    all.count("exchange_messages_unroutable_returned_total", "Messages returned", Count::kReturned);
-    all.count("exchange_messages_unroutable_dropped_total", "Messages that nobody got",
-              Count::kDropped);
-    routers.write("leveret_router_without_recipient_total", "Messages that no rule took",
-                  [](auto& it) { return it.without_recipient.load(); });
-    routers.write("leveret_router_bodies_too_large_total", "Bodies too large for rules",
-                  [](auto& it) { return it.bodies_too_large.load(); });
-    routers.write("leveret_router_malformed_total", "Control messages not understood",
-                  [](auto& it) { return it.malformed.load(); });
+    write_publishes(all, "exchange", total.published);
+    routers.write_total("leveret_router_without_recipient_total", "Messages that no rule took",
+                        total.routers.without_recipient,
+                        [](auto& it) { return it.without_recipient.load(); });
+    routers.write_total("leveret_router_bodies_too_large_total", "Bodies too large for rules",
+                        total.routers.bodies_too_large,
+                        [](auto& it) { return it.bodies_too_large.load(); });
+    routers.write_total("leveret_router_malformed_total", "Control messages not understood",
+                        total.routers.malformed, [](auto& it) { return it.malformed.load(); });
   }
   if (out.view() != Exposition::View::kDetailed) return;
   if (out.wants("vhost_status"))
@@ -164,22 +219,37 @@ void write_exchange_metrics(Exposition& out, const std::vector<ListedExchange>& 
                 [](auto& it) { return it.bindings; });
 }
 
-void write_session_metrics(Exposition& out, const std::vector<SessionState>& sessions) {
+void write_session_metrics(Exposition& out, const std::vector<SessionState>& sessions,
+                           const SinceStart& total) {
   Objects<SessionState> all(out);
   Objects<ChannelState> channels(out);
+  Objects<ChannelState> publishers(out);
+  Objects<ChannelState> receivers(out);
   for (const SessionState& session : sessions) {
     all.add(session.vhost, session, {{"channel", session.name}});
-    for (const ChannelState& channel : session.channels)
-      channels.add(session.vhost, channel,
-                   {{"channel", fmt::format("{} ({})", session.name, channel.number)}});
+    for (const ChannelState& channel : session.channels) {
+      const std::string name = fmt::format("{} ({})", session.name, channel.number);
+      channels.add(session.vhost, channel, {{"channel", name}});
+      if (channel.counts[Count::kPublish] > 0)
+        publishers.add(session.vhost, channel, {{"channel", name}, {"vhost", session.vhost}});
+      if (kDeliveredAnyhow.of(channel.counts) > 0 || channel.counts[Count::kGetEmpty] > 0)
+        receivers.add(session.vhost, channel, {{"channel", name}, {"vhost", session.vhost}});
+    }
   }
+  if (out.wants("channel_exchange_metrics"))
+    write_publishes(publishers, "channel", total.published);
+  if (out.wants("channel_queue_metrics")) write_deliveries(receivers, "channel", total.queues);
   if (out.wants("connection_coarse_metrics")) {
-    all.count("connection_incoming_bytes_total", "Bytes read", Count::kReceivedBytes);
-    all.count("connection_outgoing_bytes_total", "Bytes written", Count::kSentBytes);
+    all.write_total("connection_incoming_bytes_total", "Bytes read", total.sockets.received_bytes,
+                    [](auto& it) { return it.counts[Count::kReceivedBytes]; });
+    all.write_total("connection_outgoing_bytes_total", "Bytes written", total.sockets.sent_bytes,
+                    [](auto& it) { return it.counts[Count::kSentBytes]; });
   }
   if (out.wants("connection_metrics")) {
-    all.write("connection_incoming_packets_total", "Reads", [](auto& it) { return it.reads; });
-    all.write("connection_outgoing_packets_total", "Writes", [](auto& it) { return it.writes; });
+    all.write_total("connection_incoming_packets_total", "Reads", total.sockets.reads,
+                    [](auto& it) { return it.reads; });
+    all.write_total("connection_outgoing_packets_total", "Writes", total.sockets.writes,
+                    [](auto& it) { return it.writes; });
     all.write("connection_pending_packets", "Bytes that wait for the client",
               [](auto& it) { return it.output_bytes; });
     all.write("connection_channels", "Open channels", [](auto& it) { return it.channels.size(); });
@@ -201,10 +271,11 @@ void write_session_metrics(Exposition& out, const std::vector<SessionState>& ses
 
 }  // namespace
 
-void write_object_metrics(Exposition& out, const Census& census) {
-  write_session_metrics(out, census.sessions);
-  write_exchange_metrics(out, census.exchanges);
-  write_queue_metrics(out, census.queues);
+void write_object_metrics(Exposition& out, Node& node, const Census& census) {
+  const SinceStart total(node, census.node);
+  write_session_metrics(out, census.sessions, total);
+  write_exchange_metrics(out, census.exchanges, total);
+  write_queue_metrics(out, census.queues, total);
 }
 
 }  // namespace leveret::server

@@ -6,6 +6,6 @@
 namespace leveret::server {
 
 // The metrics of queues, exchanges, connections and channels: one by one, or their sums.
-void write_object_metrics(Exposition& out, const Census& census);
+void write_object_metrics(Exposition& out, Node& node, const Census& census);
 
 }  // namespace leveret::server

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "config/configured_names.h"
+#include "server/counts/router_totals.h"
 #include "server/vhosts/connections.h"
 #include "server/vhosts/policies.h"
 #include "server/vhosts/queue_homes.h"
@@ -49,6 +50,7 @@ struct Control {
   Turn turn;
   Policies policies;
   FileOrigins origins;
+  RouterTotals router_totals;
   Counts churn;                        // NodeCounts of queues
   ExchangeWatcher* watcher = nullptr;  // set before the first operation
 };

@@ -145,6 +145,7 @@ void put_exchange(Control& control, Vhost& vhost, const ExchangeDeclaration& wan
   record.spec.arguments = wanted.arguments;
   if (is_router(record.spec)) {
     record.spec.counters = std::make_shared<exchange::RouterCounters>();
+    control.router_totals.add(record.spec.counters);
   }
   bring_into_force(control, vhost, &record);
   log_policy("exchange", vhost, wanted.name, record.policy, /*fresh=*/true);

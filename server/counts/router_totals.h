@@ -1,0 +1,32 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "exchange/content/router_counters.h"
+
+namespace leveret::server {
+
+// The counters of all x-router exchanges since the start, including the deleted ones. For use by
+// one thread.
+class RouterTotals {
+ public:
+  struct Sum {
+    std::uint64_t bodies_too_large = 0;
+    std::uint64_t without_recipient = 0;
+    std::uint64_t malformed = 0;
+  };
+
+  // The counters of a new router.
+  void add(std::shared_ptr<const exchange::RouterCounters> counters);
+  Sum sum() const;
+
+ private:
+  std::vector<std::shared_ptr<const exchange::RouterCounters>> counters_;
+  Sum retired_;                // of the counters that nobody else holds any more
+  std::size_t retire_at_ = 0;  // the size of counters_ at which to look for those
+};
+
+}  // namespace leveret::server
