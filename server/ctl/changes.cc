@@ -78,7 +78,18 @@ void set_permissions(Call call) {
   });
 }
 
-void add_vhost(Call call) {
+// As with rabbitmqctl, it is no error if the user has no such permission.
+void clear_permissions(Call call) {
+  std::string path = "permissions/{v}/{1}";
+  if (call.words[0] == "clear_topic_permissions")
+    path = "topic-" + path + (call.words.size() > 2 ? "/{2}" : "");
+  call.get("users/{1}");
+  call.get("vhosts/{v}?disable_stats=true");
+  if (call.send("GET", path).status != 404) call.ask("DELETE", path);
+}
+
+void put_vhost(Call call) {
+  if (call.words[0] == "update_vhost_metadata") call.get("vhosts/{1}?disable_stats=true");
   put_json(call, "vhosts/{1}", [&](JsonWriter& out) {
     for (const char* key : {"description", "tags"}) {
       if (call.has(key)) out.field(key, call.option(key));
@@ -115,6 +126,12 @@ void set_user_limits(Call call) {
     put_json(call, "user-limits/{1}/" + config::percent_encode(limit.name),
              [&](JsonWriter& out) { out.field("value", limit.value); });
   }
+}
+
+void clear_user_limits(Call call) {
+  if (call.words[2] != "all") return deleter("user-limits/{1}/{2}", EX_NOUSER)(call);
+  deleter("user-limits/{1}/max-connections", EX_NOUSER)(call);
+  deleter("user-limits/{1}/max-channels", EX_NOUSER)(call);
 }
 
 void set_cluster_name(Call call) {
@@ -172,19 +189,18 @@ Commands change_commands() {
       {"set_topic_permissions USER EXCHANGE WRITE READ",
        R"(Setting topic permissions for user "{1}" in vhost "{v}")", set_permissions},
       {"clear_permissions USER", R"(Clearing permissions for user "{1}" in vhost "{v}")",
-       deleter("permissions/{v}/{1}")},
-      {"clear_topic_permissions USER",
-       R"(Clearing topic permissions for user "{1}" in vhost "{v}")",
-       deleter("topic-permissions/{v}/{1}")},
+       clear_permissions},
+      {"clear_topic_permissions USER [EXCHANGE]",
+       R"(Clearing topic permissions for user "{1}" in vhost "{v}")", clear_permissions},
       {"clear_password USER", R"(Clearing password for user "{1}")", change_password},
       {"hash_password PASSWORD", "",
        [](Call call) { fmt::print("{}\n", config::hash_password(call.words[1])); }},
       {"set_user_limits USER JSON", R"(Setting limits for user "{1}")", set_user_limits},
-      {"clear_user_limits USER LIMIT", R"(Clearing {2} for user "{1}")",
-       deleter("user-limits/{1}/{2}", EX_NOUSER)},
+      {"clear_user_limits USER LIMIT", R"(Clearing {2} for user "{1}")", clear_user_limits},
       {"clear_vhost_limits", R"(Clearing limits for vhost "{v}")",
        deleter("parameters/vhost-limits/{v}/limits")},
-      {"add_vhost VHOST", R"(Adding vhost "{1}")", add_vhost},
+      {"add_vhost VHOST", R"(Adding vhost "{1}")", put_vhost},
+      {"update_vhost_metadata VHOST", R"(Updating metadata of vhost "{1}")", put_vhost},
       {"delete_vhost VHOST", R"(Deleting vhost "{1}")", deleter("vhosts/{1}", EX_DATAERR)},
       {"set_vhost_limits JSON", R"(Setting limits for vhost "{v}")",
        parameter_setter("parameters/vhost-limits/{v}/limits")},

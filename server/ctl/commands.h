@@ -21,6 +21,7 @@ using Commands = std::vector<Command>;
 // Each is the table at the end of the file of that name.
 Commands change_commands();
 Commands cluster_commands();
+Commands eval_commands();
 Commands list_commands();
 Commands message_commands();
 Commands node_commands();

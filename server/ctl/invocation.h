@@ -34,11 +34,11 @@ class Invocation {
                                      "dry-run", "insecure", "longnames", "global",
                                      "version", "minimal",  "enabled",   "yes"};
   static constexpr std::array kValued{
-      "vhost",    "node",         "timeout",     "formatter", "apply-to",
-      "priority", "pid",          "url",         "ca",        "cert",
-      "key",      "data-dir",     "description", "tags",      "default-queue-type",
-      "count",    "filter",       "headers",     "body",      "unit",
-      "within",   "erlang-cookie"};
+      "vhost",    "node",          "timeout",     "formatter", "apply-to",
+      "priority", "pid",           "url",         "ca",        "cert",
+      "key",      "data-dir",      "description", "tags",      "default-queue-type",
+      "count",    "filter",        "headers",     "body",      "unit",
+      "within",   "erlang-cookie", "user"};
 
   // Options may stand anywhere before "--".
   explicit Invocation(const std::vector<std::string>& arguments);

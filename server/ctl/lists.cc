@@ -13,7 +13,8 @@ namespace {
 
 Columns asked_columns(const Invocation& call, const Columns& known) {
   Columns columns;
-  for (const std::string& head : std::span(call.words).subspan(1)) {
+  const std::string heads = fmt::to_string(fmt::join(std::span(call.words).subspan(1), ","));
+  for (const std::string& head : config::split_words(heads, ", ")) {
     const auto at = std::find_if(known.begin(), known.end(), [&](const std::string& column) {
       return config::split_at(column, '=').first == head;
     });
@@ -39,6 +40,25 @@ std::function<void(const Invocation&)> lister(const char* path, const char* usua
                 : call.list(path, std::string_view(path).starts_with("users") ? EX_NOUSER
                                                                               : EX_UNAVAILABLE));
   };
+}
+
+// The limits of one vhost or user are one line of JSON, which Ansible parses.
+void list_vhost_limits(const Invocation& call) {
+  const Rows rows = call.list(call.has("global") ? "vhost-limits" : "vhost-limits/{v}");
+  if (call.has("global") || call.option("formatter", "table") != "table")
+    return print_table(call, {"vhost", "limits=value"}, rows);
+  fmt::print("{}\n", rows.empty() ? "" : cell_json(rows.front(), "value"));
+}
+
+void list_user_limits(const Invocation& call) {
+  const bool of_one = call.has("user");
+  if (of_one && call.option("user").empty()) throw Failure(EX_USAGE, "--user is empty");
+  const Rows rows = call.list(
+      of_one ? "user-limits/" + config::percent_encode(call.option("user")) : "user-limits",
+      EX_NOUSER);
+  if (!of_one || call.option("formatter", "table") != "table")
+    return print_table(call, {"user", "limits=value"}, rows);
+  fmt::print("{}\n", rows.empty() ? "{}" : cell_json(rows.front(), "value"));
 }
 
 }  // namespace
@@ -79,6 +99,8 @@ Commands list_commands() {
        lister("vhosts/{v}/permissions", "user configure write read")},
       {"list_user_permissions USER", R"(Listing permissions for user "{1}")",
        lister("users/{1}/permissions", "vhost configure write read")},
+      {"list_user_topic_permissions USER", R"(Listing topic permissions for user "{1}")",
+       lister("users/{1}/topic-permissions", "vhost exchange write read")},
       {"list_policies", R"(Listing policies for vhost "{v}")", lister("policies/{v}", kPolicy)},
       {"list_operator_policies", R"(Listing operator policies for vhost "{v}")",
        lister("operator-policies/{v}", kPolicy)},
@@ -88,9 +110,8 @@ Commands list_commands() {
        lister("parameters/shovel/{v}", "component name value")},
       {"list_global_parameters", "Listing global runtime parameters",
        lister("global-parameters", "name value")},
-      {"list_vhost_limits", R"(Listing limits for vhost "{v}")",
-       lister("vhost-limits/{v}", "vhost limits=value")},
-      {"list_user_limits", "Listing limits of users", lister("user-limits", "user limits=value")},
+      {"list_vhost_limits", R"(Listing limits for vhost "{v}")", list_vhost_limits},
+      {"list_user_limits", "Listing limits of users", list_user_limits},
       {"list_feature_flags", "Listing feature flags", lister("feature-flags", "name state")},
       {"list_stream_tracking QUEUE", "Listing where consumers resume",
        [](const Invocation& call) {

@@ -36,6 +36,40 @@ std::string plain_text(const protocol::FieldValue& value) {
   return out.take();
 }
 
+std::string erlang_string(std::string_view text) {
+  // An empty string is an empty list in Erlang.
+  if (text.empty()) return "[]";
+  std::string quoted = "\"";
+  for (const char c : text) {
+    if (c == '"' || c == '\\') quoted += '\\';
+    quoted += c;
+  }
+  return quoted + '"';
+}
+
+// As rabbitmqctl prints arguments, which Puppet parses: [{"x-max-length",7},{"x-overflow","a"}].
+std::string erlang_term(const protocol::FieldValue& value) {
+  std::vector<std::string> items;
+  if (const auto table = value.table()) {
+    for (const auto& entry : *table) {
+      items.push_back(
+          fmt::format("{{{},{}}}", erlang_string(entry.name), erlang_term(entry.value)));
+    }
+  } else if (const auto array = value.array()) {
+    for (const protocol::FieldValue& item : *array) items.push_back(erlang_term(item));
+  } else {
+    if (value.is_void()) return "undefined";
+    return value.string() ? erlang_string(value.payload) : plain_text(value);
+  }
+  return fmt::format("[{}]", fmt::join(items, ","));
+}
+
+std::string table_cell(const JsonFields& row, std::string_view column) {
+  const protocol::FieldValue value = field_at(row, column);
+  if (column == "arguments" && value.table()) return printable(erlang_term(value));
+  return column == "value" ? printable(cell_json(row, column)) : cell_text(row, column);
+}
+
 // A spreadsheet would run text that begins like a formula, quotes or not.
 std::string csv_cell(const protocol::FieldValue& value) {
   const std::string text = boost::replace_all_copy(plain_text(value), "\"", "\"\"");
@@ -110,6 +144,12 @@ std::string cell_text(const JsonFields& row, std::string_view path) {
   return printable(plain_text(field_at(row, path)));
 }
 
+std::string cell_json(const JsonFields& row, std::string_view path) {
+  JsonWriter out;
+  out.value(field_at(row, path));
+  return out.take();
+}
+
 Grid grid_of(const Columns& columns, const Rows& rows) {
   Grid grid(rows.size() + 1);
   for (const std::string& column : columns) {
@@ -148,7 +188,7 @@ void print_table(const Invocation& call, const Columns& columns, const Rows& row
   }
   for (const JsonFields& row : rows) {
     print_line([&](const std::string& column) {
-      return csv ? csv_cell(field_at(row, column)) : cell_text(row, column);
+      return csv ? csv_cell(field_at(row, column)) : table_cell(row, column);
     });
   }
 }

@@ -8,7 +8,8 @@
 
 namespace leveret::ctl {
 
-// A column is "head=path", or just the path of a field, such as "queue.name".
+// A column is "head=path", or just the path of a field, such as "queue.name". In a table of
+// rabbitmqctl's format, the column "arguments" is an Erlang term and the column "value" is JSON.
 using Columns = std::vector<std::string>;
 
 // Lines of cells; the first has the heads.
@@ -21,6 +22,9 @@ std::vector<std::size_t> align(Grid& grid, bool centre_heads = false);
 std::string printable(std::string_view text);
 // A field as a table shows it, printable.
 std::string cell_text(const JsonFields& row, std::string_view path);
+
+// A field as JSON text.
+std::string cell_json(const JsonFields& row, std::string_view path);
 
 // In the format that the command line asks for.
 void print_table(const Invocation& call, const Columns& columns, const Rows& rows);

@@ -95,3 +95,46 @@ def test_bash_completes_commands_and_names_without_running_them(ctl, tmp_path):
 def test_only_built_in_plugins_can_be_enabled_and_that_needs_no_broker(plugin, code):
     assert subprocess.call(["rabbitmq-plugins", "enable", "--offline", plugin],
                            executable=binary().with_name("leveretctl")) == code
+
+
+def test_users_and_limits_are_listed_as_ansible_reads_them(ctl):
+    ctl("add_user", "app", "pw")
+    for exchange in "ab":
+        ctl("set_topic_permissions", "app", exchange, "^w", "^r")
+    for _ in range(2):
+        ctl("clear_topic_permissions", "app", "a")
+        ctl("clear_permissions", "app")
+    assert json.loads(ctl("list_user_topic_permissions", "app", "--formatter", "json")) == [
+        {"vhost": "/", "exchange": "b", "write": "^w", "read": "^r"}]
+    ctl("list_user_topic_permissions", "nobody", code=67)
+    ctl("clear_permissions", "nobody", code=69)
+    ctl("set_user_limits", "app", '{"max-channels": 9, "max-connections": 2}')
+    assert json.loads(ctl("list_user_limits", "--user", "app")) == {"max-channels": 9, "max-connections": 2}
+    ctl("clear_user_limits", "app", "all")
+    assert ctl("list_user_limits", "--user", "app") == "{}\n"
+    assert ctl("list_vhost_limits") == "\n"
+    ctl("set_vhost_limits", '{"max-queues": 50}')
+    assert ctl("list_vhost_limits") == '{"max-queues":50}\n'
+    assert ctl("list_vhost_limits", "--global") == 'vhost\tlimits\n/\t{"max-queues":50}\n'
+    ctl("set_global_parameter", "site", '"north"')
+    assert 'site\t"north"\n' in ctl("list_global_parameters")
+
+
+def test_arguments_and_vhosts_are_listed_as_puppet_reads_them(ctl):
+    Api(ctl.daemon)("PUT", "queues/%2F/q", {"arguments": {"a": 'x"y', "b": 7, "c": [True, {"d": ""}]}})
+    assert ctl("-s", "list_queues", "arguments") == '[{"a","x\\"y"},{"b",7},{"c",[true,[{"d",[]}]]}]\n'
+    assert "amq.topic\t[]\n" in ctl("list_exchanges", "name", "arguments")
+    ctl("update_vhost_metadata", "shop", "--description", "d", code=69)
+    ctl("add_vhost", "shop", "--description", "d")
+    ctl("update_vhost_metadata", "shop", "--tags", "a,b", "--default-queue-type", "quorum")
+    assert "shop\td\tquorum\t[a, b]\n" in ctl("list_vhosts", "name,description,default_queue_type,tags", "-s")
+
+
+def test_eval_checks_a_password_and_nothing_else(ctl):
+    check = 'rabbit_access_control:check_user_pass_login(list_to_binary("{}"), list_to_binary("{}")).'.format
+    ctl("add_user", "a/b", 'p"w')
+    assert ctl("eval", check("a/b", r'p\"w')) == "{ok,user}\n"
+    for user, password in (("a/b", "pw"), ("nobody", "pw")):
+        assert ctl("eval", check(user, password)).startswith("{refused,")
+    for other in ("node().", check("a/b", "s3cret")[:-4], check("a/b", "s3cret") + " halt()."):
+        assert "s3cret" not in ctl("eval", other, code=64)
