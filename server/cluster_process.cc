@@ -48,9 +48,14 @@ std::optional<HttpResponse> ask_leader(const config::PeerAddress& leader,
   forwarded.method = request.method;
   forwarded.target = request.target;
   forwarded.body = request.body;
-  forwarded.headers["content-type"] = request.header("content-type");
+  for (const auto& [name, value] : request.headers) {
+    if (name == "content-type" || name.starts_with("x-")) forwarded.headers[name] = value;
+  }
   HttpResponse answer = fetch(*stream, std::move(forwarded), 1U << 30);
-  return HttpResponse(answer.status, std::move(answer.body), answer.header("content-type").c_str());
+  // These describe the connection to the leader. The other headers belong to the answer.
+  for (const char* name : {"connection", "content-length", "keep-alive", "transfer-encoding"})
+    answer.headers.erase(name);
+  return answer;
 }
 
 }  // namespace

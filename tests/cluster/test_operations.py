@@ -19,15 +19,25 @@ def test_every_node_shows_the_cluster(cluster):
     assert all(f"rabbit@{node.name}" in follower.ctl("cluster_status") for node in cluster.nodes)
     assert follower.api("overview")["cluster_name"] == "shop"
     follower.ctl("check_if_node_is_quorum_critical")
+    assert follower.metrics()["rabbitmq_unreachable_cluster_peers_count"] == 0
     other.kill()
     eventually(lambda: [it["trouble"] for it in follower.api("attention")] == ["peer_last"])
     assert {it["name"]: it["running"] for it in follower.api("nodes")}[f"rabbit@{other.name}"] is False
     assert leader.metrics()[f'leveret_replication_reachable{{peer="{other.name}"}}'] == 0
+    assert leader.metrics()["rabbitmq_unreachable_cluster_peers_count"] == 1
     follower.ctl("check_if_node_is_quorum_critical", code=69)
     leader.kill()
     eventually(lambda: "no leader" in follower.run("cluster", "status"))
     follower.ctl("ping")
     follower.ctl("check_running", code=69)
+
+
+def test_leveretctl_on_a_follower_gets_the_headers_of_the_answer(cluster):
+    follower = cluster.followers()[0]
+    definitions = follower.data.parent / "queue.json"
+    definitions.write_text('{"queues": [{"name": "q", "vhost": "/"}]}')
+    follower.ctl("import_definitions", definitions)
+    assert "deleted with 0 ready messages" in follower.ctl("delete_queue", "q")
 
 
 def test_only_an_administrator_changes_the_cluster_and_a_script_for_one_broker_does_not_empty_it(cluster):
