@@ -11,7 +11,11 @@ namespace leveret::server {
 AmqpClient::AmqpClient(ClientStream stream, const Greeting& greeting)
     : stream_(std::move(stream)), heartbeat_(std::chrono::seconds(greeting.heartbeat_s)) {
   stream_.output().append("AMQP\0\0\x09\x01", 8);
-  wait();
+  const Event first = wait();
+  const auto start = first.as<protocol::ConnectionStart>();
+  if (!start) throw std::runtime_error("expected connection.start");
+  const auto broker = start->server_properties.find("broker");
+  peer_is_leveret_ = broker && broker->string() == "Leveret";
   protocol::FieldTableBuilder capabilities;
   for (const char* name : {"publisher_confirms", "basic.nack", "consumer_cancel_notify",
                            "connection.blocked", "authentication_failure_close"}) {
@@ -55,6 +59,16 @@ AmqpClient::Event AmqpClient::wait() {
 void AmqpClient::close() {
   send(protocol::ConnectionClose{200, "", 0, 0});
   while (!wait().as<protocol::ConnectionCloseOk>()) {
+  }
+}
+
+void AmqpClient::try_close(std::chrono::milliseconds time) {
+  stream_.set_patience({time});
+  try {
+    close();
+  } catch (const std::runtime_error&) {
+    // The socket is closed with this object, and that ends the connection too.
+    return;
   }
 }
 

@@ -69,12 +69,15 @@ class AmqpClient {
   void open_channel() { call(protocol::ChannelOpen{}); }
   // Returns when the broker has handled all that was sent.
   void close();
+  // As close(), but waits at most `time` for each answer and ignores failures.
+  void try_close(std::chrono::milliseconds time);
 
   // For an owner with several: ClientStream::exchange() with heartbeats, and what that has brought.
   bool exchange(bool reads);
   std::optional<Event> next();
   ClientStream& stream() { return stream_; }
   bool blocked() const { return blocked_; }
+  bool peer_is_leveret() const { return peer_is_leveret_; }
 
  private:
   static constexpr ChannelId kChannel{1};
@@ -90,6 +93,7 @@ class AmqpClient {
   Awaits awaits_ = Awaits::kMethod;
   std::uint64_t body_size_ = 0;
   bool blocked_ = false;
+  bool peer_is_leveret_ = false;
   std::chrono::milliseconds heartbeat_{0};
   std::chrono::steady_clock::time_point heard_, beat_;
 };

@@ -28,9 +28,11 @@ class ClientStream {
  public:
   using Deadline = std::chrono::steady_clock::time_point;
 
-  // `tls`: null for none.
+  // Tries each address of `host`; they share the time of `patience`. `tls`: null for none.
+  // `server_name` is sent as SNI and checked against the certificate; empty means `host`.
   ClientStream(const std::string& host, std::uint16_t port,
-               const std::shared_ptr<const TlsContext>& tls, Patience patience);
+               const std::shared_ptr<const TlsContext>& tls, Patience patience,
+               const std::string& server_name = "");
   // Takes a connected socket that does not block.
   ClientStream(int descriptor, Patience patience);
 
@@ -43,13 +45,19 @@ class ClientStream {
   bool exchange(bool reads = true);
   // The peer has closed the connection.
   bool ended() const { return ended_; }
+  bool peer_is_loopback() const { return transport_->peer().is_loopback; }
   // Goes on writing until bytes have come, or the end.
   void receive(Deadline until);
-  // Waits a quarter of a second at most, until exchange() as last called may get further with one
-  // of these.
-  static void wait(std::initializer_list<const ClientStream*> streams);
+  // Waits until exchange() as last called may get further with one of these, or for `most`. Null
+  // entries are ignored.
+  static void wait(std::initializer_list<const ClientStream*> streams,
+                   std::chrono::milliseconds most = kWaitSlice);
 
  private:
+  static constexpr std::chrono::milliseconds kWaitSlice{250};
+
+  // The result of a connect() in progress: 0 or an errno value.
+  int await_connection(int descriptor, Deadline until) const;
   void check_patience(Deadline until) const;
   std::unique_ptr<class TcpTransport> connect(const std::string& host, std::uint16_t port) const;
   [[noreturn]] void fail() const;
