@@ -1,6 +1,10 @@
 #include "config/shovel_settings.h"
 
+#include <algorithm>
+#include <cctype>
+#include <cmath>
 #include <map>
+#include <utility>
 
 #include "protocol/field_table.h"
 #include "protocol/named_properties.h"
@@ -62,15 +66,25 @@ class ShovelKeys {
 
 ShovelSettings::End read_shovel_end(ShovelKeys& keys, const std::string& side) {
   ShovelSettings::End end;
-  if (keys.name(side + "protocol").value_or("amqp091") != "amqp091")
-    ShovelKeys::refuse(side + "protocol", "amqp091");
+  end.protocol = keys.name(side + "protocol").value_or("amqp091");
+  if (end.protocol != "amqp091" && end.protocol != "local")
+    ShovelKeys::refuse(side + "protocol", "amqp091 or local");
   const auto add_uri = [&](const protocol::FieldValue& text) {
-    const auto uri = parse_url(text.string().value_or(""));
+    auto uri = parse_url(text.string().value_or(""));
+    if (uri) {
+      for (char& c : uri->scheme)
+        c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    }
     if (!uri || (uri->scheme != "amqp" && uri->scheme != "amqps") ||
         vhost_of(*uri).size() > UINT8_MAX) {
       ShovelKeys::refuse(side + "uri", "an AMQP URI, or a list of them");
     }
-    end.uris.push_back(*uri);
+    if (end.protocol == "local") {
+      uri->scheme = "amqp";
+      uri->host.clear();
+      uri->port = 0;
+    }
+    end.uris.push_back(std::move(*uri));
   };
   const protocol::FieldValue uris = keys.take(side + "uri").value_or(protocol::FieldValue());
   for (const auto& uri : uris.array().value_or(protocol::FieldArray())) add_uri(uri);
@@ -94,11 +108,13 @@ std::int64_t read_delete_after(const std::optional<protocol::FieldValue>& value)
   return *value->integer();
 }
 
-ShovelSettings::Ack read_ack_mode(const std::string& mode) {
-  if (mode == "on-confirm") return ShovelSettings::Ack::kOnConfirm;
-  if (mode == "on-publish") return ShovelSettings::Ack::kOnPublish;
-  if (mode != "no-ack") ShovelKeys::refuse("ack-mode", "on-confirm, on-publish or no-ack");
-  return ShovelSettings::Ack::kNever;
+std::chrono::milliseconds read_reconnect_delay(const protocol::FieldValue& value) {
+  constexpr double kYearSeconds = 365.0 * 86'400;
+  const double seconds = value.number().value_or(-1);
+  if (std::isnan(seconds) || seconds < 0)
+    ShovelKeys::refuse("reconnect-delay", "a number of seconds, 0 or more");
+  return std::chrono::ceil<std::chrono::milliseconds>(
+      std::chrono::duration<double>(std::min(seconds, kYearSeconds)));
 }
 
 }  // namespace
@@ -112,22 +128,45 @@ ShovelSettings read_shovel(const ParameterDefinition& parameter) {
   shovel.destination = read_shovel_end(keys, "dest-");
   if (!shovel.source.queue && !shovel.source.exchange)
     ShovelKeys::refuse("src-queue or src-exchange", "given");
-  shovel.ack = read_ack_mode(keys.name("ack-mode").value_or("on-confirm"));
+  // Every mode acknowledges after the confirm, because an earlier acknowledgement loses the
+  // messages that the destination refuses.
+  const std::string ack_mode = keys.name("ack-mode").value_or("on-confirm");
+  if (ack_mode != "on-confirm" && ack_mode != "on-publish" && ack_mode != "no-ack")
+    ShovelKeys::refuse("ack-mode", "on-confirm, on-publish or no-ack");
   shovel.prefetch = static_cast<std::uint16_t>(keys.count("src-prefetch-count", shovel.prefetch));
-  shovel.reconnect_delay_s = keys.count("reconnect-delay", shovel.reconnect_delay_s);
+  if (const auto delay = keys.take("reconnect-delay"))
+    shovel.reconnect_delay = read_reconnect_delay(*delay);
   shovel.delete_after = read_delete_after(keys.take("src-delete-after"));
-  // What the source has sent beyond the last message would be lost.
-  if (shovel.ack == ShovelSettings::Ack::kNever && shovel.delete_after != ShovelSettings::kNever) {
+  // RabbitMQ refuses this combination too.
+  if (ack_mode == "no-ack" && shovel.delete_after != ShovelSettings::kNever) {
     ShovelKeys::refuse("src-delete-after", "never with no-ack");
   }
   shovel.consumer_arguments = keys.table("src-consumer-args");
   shovel.publish_properties = keys.table("dest-publish-properties");
   protocol::BasicProperties tried;
   protocol::set_named_properties(protocol::FieldTable(shovel.publish_properties), &tried);
+  // A subscription to an exchange usually gets some messages that nobody wants.
+  const std::string unroutable =
+      keys.name("dest-unroutable").value_or(shovel.source.queue ? "retry" : "drop");
+  if (unroutable != "retry" && unroutable != "drop")
+    ShovelKeys::refuse("dest-unroutable", "retry or drop");
+  shovel.drop_unroutable = unroutable == "drop";
   shovel.add_forward_headers = keys.flag("dest-add-forward-headers");
   shovel.add_timestamp_header = keys.flag("dest-add-timestamp-header");
   keys.finish();
   return shovel;
+}
+
+void check_new_shovel(const ShovelSettings& shovel) {
+  const auto lacks_host = [](const Url& uri) {
+    return uri.host.empty() && (uri.port != 0 || uri.scheme == "amqps");
+  };
+  const auto check = [&](const char* key, const ShovelSettings::End& end) {
+    if (std::any_of(end.uris.begin(), end.uris.end(), lacks_host))
+      ShovelKeys::refuse(key, "a URI with a host, or amqp:// without a port for this broker");
+  };
+  check("src-uri", shovel.source);
+  check("dest-uri", shovel.destination);
 }
 
 std::string vhost_of(const Url& uri) {

@@ -5,6 +5,7 @@
 
 #include "server/api/catalog_calls.h"
 #include "server/api/endpoints.h"
+#include "server/shovels/maker.h"
 
 // Parameters of vhosts and global ones, and the state of the shovels among them.
 
@@ -32,41 +33,46 @@ HttpResponse list_parameters(Call& call) {
       continue;
     // A shovel has passwords, which are not for those who only watch.
     if (!global && !call.has(Role::kAdministrator) && !call.may_enter(it.vhost)) continue;
-    list.add([global, it](JsonWriter& out) {
-      write_fields(global ? out : out.field("vhost", it.vhost), it);
+    list.add([global, shown = without_maker(it)](JsonWriter& out) {
+      write_fields(global ? out : out.field("vhost", shown.vhost), shown);
     });
   }
   return list.answer(call.parts.contains("name"));
 }
 
-// An end in this broker needs no password, so it may do only what the shovel's maker may.
-void check_inner_end(Call& call, const config::ShovelSettings::End& end, bool is_source) {
-  for (const config::Url& uri : end.uris) {
-    if (!uri.host.empty()) continue;
-    const std::string vhost = config::vhost_of(uri);
-    if (call.catalog->vhosts.get({vhost}) == nullptr)
-      throw std::invalid_argument("vhost '" + vhost + "' not found");
-    if (call.has(Role::kAdministrator) ||
-        (call.user.source == Identity::Source::kOwn && uri.user == call.user.name))
-      continue;
-    bool allowed = !end.queue || end.predeclared ||
-                   call.may(vhost, config::Access::kConfigure, "queue", *end.queue);
-    if (is_source) {
-      allowed &= call.may(vhost, config::Access::kRead, end.queue ? "queue" : "exchange",
-                          end.queue ? *end.queue : *end.exchange);
-    } else {
-      allowed &= (end.queue || end.exchange) &&
-                 call.may(vhost, config::Access::kWrite, "exchange", end.exchange.value_or(""));
+// Tells the user at once about what would keep the shovel from starting. The running shovel
+// repeats the check of the permissions.
+void check_shovel(const Call& call, const ParameterDefinition& parameter) {
+  const config::ShovelSettings shovel = config::read_shovel(parameter);
+  config::check_new_shovel(shovel);
+  for (const auto* end : {&shovel.source, &shovel.destination}) {
+    for (const config::Url& uri : end->uris) {
+      const std::string vhost = config::vhost_of(uri);
+      if (uri.host.empty() && call.catalog->vhosts.get({vhost}) == nullptr)
+        throw std::invalid_argument("vhost '" + vhost + "' not found");
     }
-    if (!allowed || uri.user)
-      throw ApiError::not_authorised("the shovel would do in vhost '" + vhost +
-                                     "' what this user may not; name the user in its URI");
   }
+  try {
+    ShovelRights(parameter, *call.node.users.get()).check(shovel);
+  } catch (const ShovelNotAllowed& refusal) {
+    throw ApiError::not_authorised(refusal.what());
+  }
+}
+
+ParameterDefinition parameter_from_body(Call& call, const Catalog& catalog,
+                                        const config::CatalogKey& key) {
+  ParameterDefinition parameter = read_parameter(catalog, key, call.body());
+  // Repeating a shovel of the configuration file is not a change, so it gets no maker.
+  if (call.node.registry.declared()->parameters.declares(key)) return without_maker(parameter);
+  return with_maker(parameter, call.user, call.request.peer);
 }
 
 HttpResponse put_parameter(Call& call) {
   const config::CatalogKey key = parameter_key(call);
   call.body().require("value");
+  // The check may ask the auth service, so it runs before the registry is locked.
+  if (key[1] == ParameterDefinition::kShovel)
+    check_shovel(call, parameter_from_body(call, *call.catalog, key));
   return put_in_catalog(call, [&](Catalog& catalog) {
     if (key[1] == "operator_policy")
       return catalog.operator_policies.put(
@@ -74,13 +80,7 @@ HttpResponse put_parameter(Call& call) {
     if (key[1] == "vhost-limits")
       return catalog.vhosts.put(
           with_limits(found(catalog.vhosts.get({key[0]})), call.body().object("value")));
-    const ParameterDefinition parameter = read_parameter(catalog, key, call.body());
-    if (parameter.component == ParameterDefinition::kShovel) {
-      const config::ShovelSettings shovel = config::read_shovel(parameter);
-      check_inner_end(call, shovel.source, true);
-      check_inner_end(call, shovel.destination, false);
-    }
-    return catalog.parameters.put(parameter);
+    return catalog.parameters.put(parameter_from_body(call, catalog, key));
   });
 }
 
@@ -117,7 +117,7 @@ void write_shovel(JsonWriter& out, const Call& call, const Shovel& shovel) {
   if (!status->reason.empty()) out.field("reason", status->reason);
   const auto write_end = [&](const std::string& side, const config::ShovelSettings::End& end,
                              const std::string& uri) {
-    out.field(side + "uri", uri).field(side + "protocol", "amqp091");
+    out.field(side + "uri", uri).field(side + "protocol", end.protocol);
     if (end.queue) out.field(side + "queue", end.queue);
     if (end.exchange) out.field(side + "exchange", end.exchange);
     if (end.key) out.field(side + "exchange_key", end.key);
@@ -136,7 +136,7 @@ HttpResponse list_shovels(Call& call) {
   for (const auto& shovel : call.management.shovels.list()) {
     const ParameterDefinition& it = shovel->definition();
     if (!selects(call, "vhost", it.vhost) || !selects(call, "name", it.name) ||
-        !call.sees(it.vhost))
+        (!call.has(Role::kAdministrator) && !call.may_enter(it.vhost)))
       continue;
     list.add([&call, shovel](JsonWriter& out) { write_shovel(out, call, *shovel); }, it.name);
   }
@@ -161,8 +161,8 @@ Endpoints parameter_endpoints() {
       {"DELETE", "global-parameters/:name", kAdministrator, delete_parameter},
       {"GET", "cluster-name", kManagement, get_cluster_name},
       {"PUT", "cluster-name", kAdministrator, put_cluster_name},
-      {"GET", "shovels/:vhost?", kManagement, list_shovels},
-      {"GET", "shovels/vhost/:vhost/:name", kManagement, list_shovels},
+      {"GET", "shovels/:vhost?", kMonitoring, list_shovels},
+      {"GET", "shovels/vhost/:vhost/:name", kMonitoring, list_shovels},
       {"DELETE", "shovels/vhost/:vhost/:name", kPolicymaker, delete_parameter},
       {"DELETE", "shovels/vhost/:vhost/:name/restart", kPolicymaker, restart_shovel},
   };

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -19,20 +20,22 @@ namespace leveret::server {
 class Shovel {
  public:
   struct Status {
-    const char* state = "starting";                     // or "running", "terminated"
-    std::string reason = {};                            // of the last failure, unless it runs
+    const char* state = "starting";                     // see Transfer::Condition
+    std::string reason = {};                            // why it is blocked or terminated
     std::int64_t since_ms = 0;                          // wall clock
     std::string source_uri = {}, destination_uri = {};  // without credentials
   };
 
   // on_done() runs on the shovel's thread when src-delete-after is reached. Throws
   // std::invalid_argument or std::system_error.
-  Shovel(Loops& loops, const config::ParameterDefinition& definition,
-         std::function<void()> on_done);
+  Shovel(Loops& loops, const Latest<Users>& users, const config::ParameterDefinition& definition,
+         std::shared_ptr<SavedPosition> position, std::function<void()> on_done);
   // Waits for the thread, which may wait for a loop: a loop destroys it only once it has_ended().
   ~Shovel();
 
   void stop() { stop_ = true; }
+  // Has the shovel check its permissions before it publishes again.
+  void note_rights_changed() { rights_changed_ = true; }
   bool has_ended() const { return ended_; }
   const config::ParameterDefinition& definition() const { return definition_; }
   const config::ShovelSettings& settings() const { return settings_; }
@@ -42,18 +45,22 @@ class Shovel {
  private:
   void run();
   void transfer();
-  // Tries the URIs in turn, and notes the one in use.
-  AmqpClient connect(const config::ShovelSettings::End& end, std::string* shown);
-  AmqpClient connect(const config::Url& uri);
-  void become(const char* state, const std::string& reason);
+  void become(const Transfer::Condition& condition);
+  void log_status();
 
   Loops& loops_;
+  const Latest<Users>& users_;
   const config::ParameterDefinition definition_;
   const config::ShovelSettings settings_;
+  const std::shared_ptr<SavedPosition> position_;
   const std::function<void()> on_done_;
   ShovelProgress progress_;
   Status own_status_;  // of the thread
   Latest<Status> status_;
+  std::string logged_reason_;
+  std::chrono::steady_clock::time_point logged_at_;
+  bool logged_running_ = false;
+  std::atomic<bool> rights_changed_{false};
   std::atomic<bool> stop_{false};
   std::atomic<bool> ended_{false};
   std::thread thread_;

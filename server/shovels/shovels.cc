@@ -1,10 +1,18 @@
 #include "server/shovels/shovels.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "server/process/log_area.h"
 
 namespace leveret::server {
+
+Shovels::Shovels(Loops& loops, Registry& registry, const Latest<Users>& users,
+                 ShovelPositions positions)
+    : loops_(loops), registry_(registry), users_(users) {
+  for (auto& [key, position] : positions)
+    positions_[key] = std::make_shared<SavedPosition>(loops.control(), key, std::move(position));
+}
 
 void Shovels::set_running(bool running) {
   {
@@ -20,19 +28,29 @@ void Shovels::follow() {
   for (auto at = shovels_.begin(); at != shovels_.end();) {
     const config::ParameterDefinition* wanted = catalog->parameters.get(at->first);
     const bool stays = running_ && wanted != nullptr && *wanted == at->second->definition();
+    at->second->note_rights_changed();
     if (!stays) retire(at->second);
     at = stays ? std::next(at) : shovels_.erase(at);
   }
-  if (running_) start_missing(*catalog);
+  if (!running_) return;
+  for (auto at = positions_.begin(); at != positions_.end();) {
+    const bool stays = catalog->parameters.contains(at->first);
+    if (!stays) at->second->discard();
+    at = stays ? std::next(at) : positions_.erase(at);
+  }
+  start_missing(*catalog);
 }
 
 void Shovels::start_missing(const config::Catalog& catalog) {
   for (const auto& [key, parameter] : catalog.parameters) {
     if (parameter.component != config::ParameterDefinition::kShovel || shovels_.contains(key))
       continue;
+    std::shared_ptr<SavedPosition>& position = positions_[key];
+    if (!position)
+      position = std::make_shared<SavedPosition>(loops_.control(), key, StreamPosition());
     try {
       shovels_.emplace(
-          key, std::make_shared<Shovel>(loops_, parameter,
+          key, std::make_shared<Shovel>(loops_, users_, parameter, position,
                                         std::bind_front(&Shovels::forget, this, parameter)));
     } catch (const std::exception& error) {
       log_of(LogArea::kShovel).error("shovel '{}' cannot start: {}", parameter.name, error.what());

@@ -18,7 +18,8 @@ class Shovels {
  public:
   static constexpr std::size_t kMost = 1000;
 
-  Shovels(Loops& loops, Registry& registry) : loops_(loops), registry_(registry) {}
+  // `users` is replaced before each call of follow(), and must outlive this object.
+  Shovels(Loops& loops, Registry& registry, const Latest<Users>& users, ShovelPositions positions);
   // REQUIRES: the loops have ended.
   ~Shovels() { set_running(false); }
 
@@ -39,9 +40,11 @@ class Shovels {
 
   Loops& loops_;
   Registry& registry_;
+  const Latest<Users>& users_;
   Mutex mutex_;
   bool running_ LV_GUARDED_BY(mutex_) = false;
   std::map<config::CatalogKey, std::shared_ptr<Shovel>> shovels_ LV_GUARDED_BY(mutex_);
+  std::map<config::CatalogKey, std::shared_ptr<SavedPosition>> positions_ LV_GUARDED_BY(mutex_);
   std::vector<std::shared_ptr<Shovel>> ending_ LV_GUARDED_BY(mutex_);
 };
 

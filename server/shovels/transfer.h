@@ -1,58 +1,77 @@
 #pragma once
 
 #include <atomic>
-#include <cstdint>
-#include <map>
+#include <chrono>
 #include <string>
-#include <string_view>
 
 #include "config/shovel_settings.h"
-#include "server/client/amqp_client.h"
+#include "server/loop/latest.h"
+#include "server/loop/loop.h"
+#include "server/shovels/link.h"
+#include "server/shovels/outbox.h"
+#include "server/shovels/source.h"
 
 namespace leveret::server {
 
-// How far a shovel has come, through all of its connections. Any thread may read it.
-struct ShovelProgress {
-  std::atomic<std::uint64_t> forwarded{0};
-  std::atomic<std::uint64_t> pending{0};   // published, and not confirmed
-  std::atomic<std::int64_t> remaining{0};  // as ShovelSettings::delete_after
-  std::atomic<bool> blocked{false};
-};
-
-// Moves messages between two open connections. After a failure, which is thrown, the source
-// delivers again what was not acknowledged: on-confirm loses nothing, and may duplicate what was
-// under way.
+// Moves the messages of one shovel. Used by one thread, which it blocks.
+//
+// Every return of a message to a quorum queue counts toward its delivery limit. So the two ends
+// fail and reconnect independently, and these rules hold:
+// - A message is acknowledged only after the destination has confirmed it.
+// - A failure of the destination neither closes the source nor gives messages back.
+// - A consumer starts only when the destination is open and has confirmed all held messages.
 class Transfer {
  public:
-  // Declares what is missing, and begins to consume. `stamp`: an entry for the header x-shovelled.
-  Transfer(const config::ShovelSettings& settings, AmqpClient& source, AmqpClient& destination,
-           std::string stamp, ShovelProgress& progress);
+  struct Condition {
+    const char* state = "starting";  // or "running", "blocked", "terminated"
+    std::string reason = {};         // of "blocked" and "terminated"
+  };
 
-  // Returns when none remain, or soon after `stop`.
-  void run(const std::atomic<bool>& stop);
+  // All arguments must outlive this object.
+  Transfer(Loops& loops, const Latest<Users>& users, const config::ParameterDefinition& definition,
+           const config::ShovelSettings& settings, SavedPosition& position,
+           ShovelProgress& progress);
+
+  // Does the work that is due, and returns whether there may be more right now. `rights_changed`
+  // is cleared when the permissions have been checked again.
+  bool step(std::atomic<bool>& rights_changed);
+  // Waits for the sockets, a quarter of a second at most.
+  void wait();
+  // Waits briefly for the last confirms, closes both ends, and stores the position.
+  void close();
+
+  Condition condition();
+  const config::Url& source_uri() const { return source_link_.uri(); }
+  const config::Url& destination_uri() const { return destination_link_.uri(); }
 
  private:
-  using Ack = config::ShovelSettings::Ack;
+  using Time = std::chrono::steady_clock::time_point;
 
-  bool wants_more() const {
-    return progress_.remaining < 0 || progress_.remaining > std::ssize(unconfirmed_);
-  }
-  void step(bool takes_more);
-  void forward(const AmqpClient::Event& event);
-  std::string changed_properties(std::string_view encoded) const;
-  void take_outcome(const AmqpClient::Event& event);
-  void settle(std::uint64_t tag, bool multiple, bool accepted);
-  void count_forwarded(std::int64_t messages);
+  AmqpClient open_end(const config::Url& uri, const std::atomic<bool>& give_up,
+                      bool is_destination) const;
+  void check_rights(std::atomic<bool>& rights_changed);
+  bool read_destination();
+  void write_destination();
+  void fail_destination(const std::string& why);
+  bool read_source();
+  void take_deliveries(AmqpClient& client);
+  bool wants_more() const;
+  std::string stamp() const;
 
+  Loops& loops_;
+  const Latest<Users>& users_;
+  const config::ParameterDefinition& definition_;
   const config::ShovelSettings& settings_;
-  AmqpClient& source_;
-  AmqpClient& destination_;
-  const std::string stamp_;
   ShovelProgress& progress_;
-  // A destination that refuses, such as a full queue, is not asked again at once.
-  std::chrono::steady_clock::time_point rests_until_;
-  std::uint64_t published_ = 0;
-  std::map<std::uint64_t, std::uint64_t> unconfirmed_;  // number of the publish: delivery tag
+  ShovelSource source_;
+  ShovelOutbox outbox_;
+  std::string granted_;      // the last result of ShovelRights::check()
+  std::string not_allowed_;  // why that check has failed, or empty
+  bool asks_auth_service_ = false;
+  Time check_rights_at_, save_at_;
+  // Last, because their threads use the members above.
+  ShovelLink source_link_;
+  ShovelLink destination_link_;
 };
 
 }  // namespace leveret::server
