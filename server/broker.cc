@@ -97,7 +97,7 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
 
 Broker::~Broker() = default;
 
-void Broker::load_database() {
+config::StoredDefinitions Broker::load_database() {
   config::MetadataOptions options;
   options.directory = configuration_.settings.data_dir;
   options.files = replication_.database;
@@ -106,21 +106,22 @@ void Broker::load_database() {
     const bool harmless = notice.starts_with(config::kMigrationNotice);
     spdlog::log(harmless ? spdlog::level::info : spdlog::level::err, "{}", notice);
   }
-  const config::StoredDefinitions stored = database_->take_stored();
+  config::StoredDefinitions stored = database_->take_stored();
   database_->avoid_store_ids(std::max(store_->store().last_id(), store_->streams().last_id()));
   control_loop().add_part<Routers>(control_loop().add_part<Control>(control_loop(), *database_));
   load_definitions(control(), stored);
   registry_ = std::make_unique<Registry>(control(), stored, source_.file,
                                          std::bind_front(&Broker::publish_users, this));
+  return stored;
 }
 
 void Broker::start() {
-  load_database();
+  auto positions = stored_shovel_positions(load_database());
   node_.reset(new Node{loops_, *registry_, *alarms_, *store_, node_name(configuration_.settings),
                        source_.file, control_loop().now(), configuration_.settings,
                        replication_.controls});
   history_ = std::make_unique<History>(*node_);
-  shovels_ = std::make_unique<Shovels>(loops_, *registry_);
+  shovels_ = std::make_unique<Shovels>(loops_, *registry_, node_->users, std::move(positions));
   publish_settings();
   registry_->follow(configuration_);
   control().watcher->finish_turn();

@@ -86,7 +86,7 @@ class Broker {
   // These run on the control loop, or before it runs.
   Loop& control_loop() { return loops_.control(); }
   Control& control() { return control_loop().part<Control>(); }
-  void load_database();
+  config::StoredDefinitions load_database();
   void publish_settings();
   void publish_users(const config::Definitions& in_force);
   void publish_alarm(const std::string& reason, bool memory_low);
