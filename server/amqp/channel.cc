@@ -354,7 +354,9 @@ void Channel::return_messages(std::set<std::uint16_t>* loops) {
   for (const auto& entry : entries) {
     if (entry.queue.loop != here) loops->insert(entry.queue.loop);
   }
-  apply_settle(SettleMail::Kind::kRequeue, entries);
+  // Stopping a shovel is not a failed delivery, so it does not count toward a delivery limit.
+  apply_settle(session_.is_shovel() ? SettleMail::Kind::kUndeliver : SettleMail::Kind::kRequeue,
+               entries);
 }
 
 bool Channel::on_direct_reply(const queue::MessageRef& message) {

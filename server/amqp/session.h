@@ -46,6 +46,7 @@ class Session : public std::enable_shared_from_this<Session> {
   bool client_capability(std::string_view name) const { return fsm_.client_capability(name); }
   const std::string& user() const { return client_.identity.name; }
   bool is_own_user() const { return client_.identity.source == Identity::Source::kOwn; }
+  bool is_shovel() const { return client_.kind == SessionKind::kShovel; }
   bool user_may_impersonate() const { return client_.may_impersonate; }
   // Null before connection.open.
   const VhostView* vhost() const { return vhost_.get(); }
