@@ -17,6 +17,7 @@
 #include "server/api/import.h"
 #include "server/loop/call.h"
 #include "server/process/log_area.h"
+#include "server/shovels/maker.h"
 #include "server/vhosts/bindings.h"
 #include "server/vhosts/exchanges.h"
 #include "server/vhosts/queues.h"
@@ -189,7 +190,9 @@ HttpResponse import_definitions(Call& call) {
   registry.change([&](config::Catalog& catalog) {
     for (const auto& [key, parameter] : wanted.parameters) {
       const auto* before = call.catalog->parameters.get(key);
-      if (before == nullptr || *before != parameter) catalog.parameters.put(parameter);
+      if (before != nullptr && *before == parameter) continue;
+      catalog.parameters.put(
+          has_maker(parameter) ? parameter : with_maker(parameter, call.user, call.request.peer));
     }
   });
   std::string refused;

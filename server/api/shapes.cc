@@ -12,6 +12,7 @@
 #include "config/policy.h"
 #include "config/shovel_settings.h"
 #include "config/words.h"
+#include "server/shovels/maker.h"
 #include "server/shovels/shovels.h"
 
 namespace leveret::server {
@@ -150,6 +151,7 @@ void write_fields(JsonWriter& out, const config::PolicyDefinition& policy) {
 void write_fields(JsonWriter& out, const config::ParameterDefinition& parameter) {
   if (!parameter.vhost.empty()) out.field("component", parameter.component);
   out.field("name", parameter.name).field("value", FieldTable(parameter.value).find("value"));
+  if (const auto maker = exported_maker(parameter)) out.field("maker", *maker);
 }
 
 void write_fields(JsonWriter& out, const config::QueueDefinition& queue) {
@@ -298,8 +300,13 @@ config::ParameterDefinition read_parameter(const config::Catalog& catalog,
                                            const config::CatalogKey& key, const JsonFields& json) {
   config::ParameterDefinition parameter{key[0], key[1], key[2],
                                         known_or_new(catalog.parameters, key).value};
-  assign_table(parameter.value,
-               protocol::FieldTableBuilder().value("value", json.require("value")).take());
+  const std::string given =
+      protocol::FieldTableBuilder().value("value", json.require("value")).take();
+  // A shovel that does not change keeps its maker.
+  if (table_as_json(without_maker(parameter).value) != table_as_json(given)) {
+    parameter.value = given;
+    if (json.has("maker")) parameter = with_imported_maker(parameter, json.require("maker"));
+  }
   if (parameter.vhost.empty()) return parameter;
   if (parameter.component != config::ParameterDefinition::kShovel)
     validation_failed("component " + parameter.component + " not found");
