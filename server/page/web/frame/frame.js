@@ -21,7 +21,7 @@ export const MENU = [
   ['exchanges', ['exchanges', 'exchange']],
   ['clients', ['clients', 'client', 'channel']],
   ['policies', ['policies']],
-  ['shovels', ['shovels']],
+  ['shovels', ['shovels'], 'monitoring'],
   ['users', ['users', 'user'], 'administrator'],
   ['vhosts', ['vhosts', 'vhost']],
   ['definitions', ['definitions'], 'administrator'],
