@@ -9,13 +9,13 @@
 namespace leveret::server {
 namespace {
 
-std::size_t held_bytes(const HeldMessage& message) {
+std::size_t held_bytes(const ShovelMessage& message) {
   return message.properties.size() + message.body.size();
 }
 
 }  // namespace
 
-void ShovelOutbox::add(HeldMessage message) {
+void ShovelOutbox::add(ShovelMessage message) {
   bytes_ += held_bytes(message);
   held_.emplace_hint(held_.end(), ++last_number_, std::move(message));
 }
@@ -48,7 +48,7 @@ void ShovelOutbox::start_over() {
   window_ = 1;
 }
 
-protocol::BasicPublish ShovelOutbox::method_for(const HeldMessage& message) const {
+protocol::BasicPublish ShovelOutbox::method_for(const ShovelMessage& message) const {
   const config::ShovelSettings::End& to = settings_.destination;
   // Without `mandatory` the destination would confirm and drop what it cannot route.
   if (to.queue) return {0, "", *to.queue, /*mandatory=*/true};
@@ -73,7 +73,7 @@ void ShovelOutbox::publish(AmqpClient& destination, const std::string& stamp) {
   if (in_flight_.empty()) waiting_since_ = std::chrono::steady_clock::now();
   for (auto at = held_.lower_bound(next_number_); at != held_.end(); ++at) {
     if (in_flight_.size() >= window_ || destination.stream().output().size() >= kOutputMax) return;
-    const HeldMessage& message = at->second;
+    const ShovelMessage& message = at->second;
     next_number_ = at->first + 1;
     protocol::BasicPublish method = method_for(message);
     if (!unroutable_.empty() && unroutable_.contains(Route(method.exchange, method.routing_key)))
@@ -110,13 +110,13 @@ void ShovelOutbox::take_return(const protocol::BasicReturn& method, const std::s
     }
     return found;
   };
-  const bool found = mark_returned([&](const HeldMessage& message) {
+  const bool found = mark_returned([&](const ShovelMessage& message) {
     const protocol::BasicPublish sent = method_for(message);
     return sent.routing_key == method.routing_key && sent.exchange == method.exchange &&
            message.body == body;
   });
   // RabbitMQ may report another routing key than it was given, for example with a CC header.
-  if (!found) mark_returned([&](const HeldMessage& message) { return message.body == body; });
+  if (!found) mark_returned([&](const ShovelMessage& message) { return message.body == body; });
   if (settings_.destination.queue) queue_is_gone_ = true;
 }
 

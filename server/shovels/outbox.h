@@ -16,7 +16,7 @@
 namespace leveret::server {
 
 // A message as the source delivered it.
-struct HeldMessage {
+struct ShovelMessage {
   std::string exchange, routing_key, properties, body;
   std::uint64_t delivery_tag = 0;  // 0: its source connection is gone
   std::int64_t offset = -1;        // in a stream; -1: none
@@ -27,7 +27,7 @@ struct HeldMessage {
 class ShovelOutbox {
  public:
   // Gets a message that has left the outbox, and whether it was the oldest.
-  using OnConfirm = std::function<void(const HeldMessage&, bool was_oldest)>;
+  using OnConfirm = std::function<void(const ShovelMessage&, bool was_oldest)>;
 
   // `settings` must outlive this object.
   ShovelOutbox(const config::ShovelSettings& settings, OnConfirm on_confirm)
@@ -37,8 +37,8 @@ class ShovelOutbox {
   bool has_room() const { return held_.size() < kMessagesMax && bytes_ < kBytesMax; }
   std::size_t size() const { return held_.size(); }
   // Null if it is empty.
-  const HeldMessage* oldest() const { return held_.empty() ? nullptr : &held_.begin()->second; }
-  void add(HeldMessage message);
+  const ShovelMessage* oldest() const { return held_.empty() ? nullptr : &held_.begin()->second; }
+  void add(ShovelMessage message);
   // Sets all delivery tags to 0.
   void forget_delivery_tags();
   void clear();
@@ -71,7 +71,7 @@ class ShovelOutbox {
   static constexpr std::chrono::milliseconds kRetryDelayMax{2000};
 
   // The result has views into the message and the settings.
-  protocol::BasicPublish method_for(const HeldMessage& message) const;
+  protocol::BasicPublish method_for(const ShovelMessage& message) const;
   bool may_publish();
   void start_over();
   void take_return(const protocol::BasicReturn& method, const std::string& body);
@@ -80,7 +80,7 @@ class ShovelOutbox {
 
   const config::ShovelSettings& settings_;
   const OnConfirm on_confirm_;
-  std::map<std::uint64_t, HeldMessage> held_;  // numbered in the order of their delivery
+  std::map<std::uint64_t, ShovelMessage> held_;  // numbered in the order of their delivery
   std::uint64_t last_number_ = 0;
   std::size_t bytes_ = 0;
 

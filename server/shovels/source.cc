@@ -40,7 +40,7 @@ std::string sha256_of(std::string_view bytes) {
   return {digest.begin(), digest.end()};
 }
 
-std::string message_digest(const HeldMessage& message) {
+std::string message_digest(const ShovelMessage& message) {
   return sha256_of(sha256_of(message.exchange) + sha256_of(message.routing_key) +
                    sha256_of(without_delivery_count(message.properties)) + sha256_of(message.body));
 }
@@ -175,11 +175,11 @@ void ShovelSource::consume(AmqpClient& client, bool at_position) {
   last_offset_ = -1;
 }
 
-std::optional<HeldMessage> ShovelSource::take(AmqpClient& client, AmqpClient::Event event) {
+std::optional<ShovelMessage> ShovelSource::take(AmqpClient& client, AmqpClient::Event event) {
   const auto delivery = event.as<protocol::BasicDeliver>();
   if (!delivery) throw std::runtime_error("the broker has cancelled the consumer");
-  HeldMessage message{std::string(delivery->exchange), std::string(delivery->routing_key),
-                      std::move(event.properties), std::move(event.body), delivery->delivery_tag};
+  ShovelMessage message{std::string(delivery->exchange), std::string(delivery->routing_key),
+                        std::move(event.properties), std::move(event.body), delivery->delivery_tag};
   bool forwards = !tracks_offsets_ || track_offset(message);
   // Returned messages come first, so no redelivery is to be expected after a new message.
   if (!delivery->redelivered) forwarded_early_.clear();
@@ -192,7 +192,7 @@ std::optional<HeldMessage> ShovelSource::take(AmqpClient& client, AmqpClient::Ev
   return std::nullopt;
 }
 
-bool ShovelSource::track_offset(HeldMessage& message) {
+bool ShovelSource::track_offset(ShovelMessage& message) {
   const auto header = find_header(message.properties, kOffsetArgument);
   const std::int64_t offset = header ? header->integer().value_or(-1) : -1;
   if (offset < 0 || offset == INT64_MAX) {
@@ -213,8 +213,8 @@ bool ShovelSource::track_offset(HeldMessage& message) {
   return true;
 }
 
-void ShovelSource::confirm(AmqpClient* client, const HeldMessage& message, bool was_oldest,
-                           const HeldMessage* oldest) {
+void ShovelSource::confirm(AmqpClient* client, const ShovelMessage& message, bool was_oldest,
+                           const ShovelMessage* oldest) {
   ++progress_.forwarded;
   // last_offset_ is still that of the message's own consumer, since a new one waits for it.
   if (was_oldest && message.offset >= 0 && position_.kind == Kind::kOffset)

@@ -41,11 +41,11 @@ class ShovelSource {
   void note_late_start() { start_noted_at_.reset(); }
   bool is_subscribed() const { return subscribed_; }
   // Returns the message to forward. Empty: it needs no forwarding, and is acknowledged.
-  std::optional<HeldMessage> take(AmqpClient& client, AmqpClient::Event event);
+  std::optional<ShovelMessage> take(AmqpClient& client, AmqpClient::Event event);
   // The destination has confirmed `message`. `oldest`: the oldest message that is still held, or
   // null. `client` is null only if the message has no delivery tag.
-  void confirm(AmqpClient* client, const HeldMessage& message, bool was_oldest,
-               const HeldMessage* oldest);
+  void confirm(AmqpClient* client, const ShovelMessage& message, bool was_oldest,
+               const ShovelMessage* oldest);
   // Adds the acknowledgements that confirm() has collected to the output.
   void flush(AmqpClient& client);
   void forget_connection();
@@ -63,7 +63,7 @@ class ShovelSource {
   void note_start(const ProvidedQueue& queue);
   void consume(AmqpClient& client, bool at_position);
   // False: the message is older than the shovel.
-  bool track_offset(HeldMessage& message);
+  bool track_offset(ShovelMessage& message);
   void count_done();
 
   const config::ShovelSettings& settings_;

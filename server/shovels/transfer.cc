@@ -16,7 +16,7 @@ Transfer::Transfer(Loops& loops, const Latest<Users>& users,
       progress_(progress),
       source_(settings, definition.name, position, progress),
       outbox_(settings,
-              [this](const HeldMessage& message, bool was_oldest) {
+              [this](const ShovelMessage& message, bool was_oldest) {
                 source_.confirm(source_link_.client(), message, was_oldest, outbox_.oldest());
                 source_link_.note_working();
               }),
