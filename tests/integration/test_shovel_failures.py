@@ -98,6 +98,15 @@ def test_a_lost_destination_leaves_the_source_connected(api, client, over_tcp):
         assert take(client, "b", 10) == list(range(10))
 
 
+def test_a_destination_with_an_alarm_is_waited_for(api, over_tcp, start_daemon, connect):
+    far = start_daemon("limits: {disk_free_limit: 4000000TiB}\n")
+    put_shovel(api, src_uri=over_tcp, src_queue="a", dest_uri=uri_of(far.address), dest_queue="b")
+    await_state(api, "blocked", "alarms")
+    far.reload("limits: {disk_free_limit: 1MiB}\n", "configuration reloaded")
+    assert take(connect(far.address).channel(), "b", 6) == list(range(6))
+    await_state(api, "running")
+
+
 @pytest.mark.parametrize("limit", [0, 5])
 def test_held_messages_arrive_once_after_the_source_connection_is_lost(api, client, limit):
     client.queue("a", durable=True, arguments=FRAGILE | {"x-delivery-limit": limit})
@@ -172,6 +181,7 @@ def test_a_stream_is_resumed_after_a_restart_of_the_broker(api, client, connect,
     await_state(api, "running")
     fill(source, "a", range(3))
     eventually(lambda: status(api)["forwarded"] == 3)
+    client.connection.close()
     api.daemon.process.terminate() if clean else api.daemon.process.kill()
     api.daemon.process.wait()
     fill(source, "a", range(3, 6))

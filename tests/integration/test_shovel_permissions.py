@@ -91,8 +91,12 @@ def test_an_administrator_who_loses_the_tag_keeps_only_the_own_permissions(api):
     await_state(api, "terminated", "may not read from queue 'secret'")
 
 
-def test_the_rate_limit_of_the_maker_applies(api, maker, client):
-    api("PUT", "user-limits/maker/max-publish-rate", {"value": 20})
+def test_the_rate_limit_of_the_maker_applies(start_daemon, connect):
+    users = [{"name": "guest", "password": "guest"},
+             {"name": "maker", "password": "s3cret", "tags": ["policymaker"], "limits": {"max_publish_rate": 20}}]
+    permissions = [{"user": it["name"], "vhost": "/"} | EVERYTHING for it in users]
+    daemon = start_daemon(f"users: {json.dumps(users)}\npermissions: {json.dumps(permissions)}\n" + QUEUES)
+    maker, client = Api(daemon, "maker", "s3cret"), connect(daemon.address).channel()
     fill(client, "mine.a", range(40))
     start = time.monotonic()
     put_shovel(maker, **MOVE)
@@ -121,6 +125,16 @@ def test_an_imported_shovel_without_a_maker_belongs_to_the_importer(api):
     await_state(api, "running")
     api("DELETE", "users/boss")
     await_state(api, "terminated", "user 'boss', who made this shovel")
+
+
+def test_a_maker_on_another_host_cannot_use_a_loopback_only_user(api, maker):
+    value = definition(src_uri=uri_of(api.daemon.address), **MOVE)
+    for loopback, state, reason in ((False, "terminated", "only connect via localhost"), (True, "running", "")):
+        row = {"vhost": "/", "component": "shovel", "name": "s",
+               "maker": {"user": "maker", "backend": "internal", "loopback": loopback}}
+        api("POST", "definitions", {"parameters": [row | value]})
+        await_state(api, state, reason)
+        api("DELETE", "parameters/shovel/%2F/s")
 
 
 def test_a_shovel_of_the_configuration_file_has_all_rights(start_daemon):
