@@ -17,6 +17,7 @@
 #include "server/api/import.h"
 #include "server/loop/call.h"
 #include "server/process/log_area.h"
+#include "server/shovels/maker.h"
 #include "server/vhosts/bindings.h"
 #include "server/vhosts/exchanges.h"
 #include "server/vhosts/queues.h"
@@ -201,8 +202,12 @@ HttpResponse import_definitions(Call& call) {
   declare_items(call.node, plan.items);
   registry.change([&](config::Catalog& catalog) {
     each_difference(before.parameters, wanted.parameters,
-                    [&catalog](const auto&, const auto*, const auto* parameter) {
-                      if (parameter != nullptr) catalog.parameters.put(*parameter);
+                    [&](const auto&, const auto*, const auto* parameter) {
+                      if (parameter == nullptr) return;
+                      catalog.parameters.put(
+                          has_maker(*parameter)
+                              ? *parameter
+                              : with_maker(*parameter, call.user, call.request.peer));
                     });
   });
   std::string refused;
