@@ -41,6 +41,8 @@ struct HttpAuthSettings {
   bool post = true;
   std::string ca_file;  // empty: the system's
   std::int64_t timeout_ms = 5000;
+
+  bool operator==(const HttpAuthSettings&) const = default;
 };
 
 // The management page as a client of the OAuth 2 server.
@@ -49,6 +51,8 @@ struct SignOnSettings {
   std::string client_id;
   std::string client_secret;  // empty: a public client
   std::string scopes;
+
+  bool operator==(const SignOnSettings&) const = default;
 };
 
 struct OAuthSettings {
@@ -63,6 +67,11 @@ struct OAuthSettings {
   std::vector<std::string> preferred_username_claims;
   std::map<std::string, std::vector<std::string>> scope_aliases;
   bool verify_aud = true;
+  bool require_exp = false;  // a token without the claim `exp` is refused
+
+  // The address of the keys is then read from the issuer's OpenID configuration.
+  bool discovers_keys() const { return jwks_url.empty() && key_files.empty(); }
+  bool operator==(const OAuthSettings&) const = default;
 };
 
 struct AuthSettings {

@@ -73,7 +73,7 @@ OAuthSettings read_oauth(const YamlValue& value) {
   const YamlFields fields(
       value, {"resource_server_id", "issuer", "jwks_url", "key_files", "ca", "scope_prefix",
               "additional_scopes_key", "preferred_username_claims", "scope_aliases", "verify_aud",
-              "sign_on"});
+              "require_exp", "sign_on"});
   OAuthSettings result;
   result.resource_server_id = fields.require("resource_server_id").name();
   result.issuer = text_or(fields.find("issuer"));
@@ -81,8 +81,10 @@ OAuthSettings read_oauth(const YamlValue& value) {
   if (const auto files = fields.find("key_files")) {
     for (const YamlValue& file : files->items()) result.key_files.push_back(file_beside(file));
   }
-  if (result.jwks_url.empty() && result.key_files.empty())
-    value.fail("has no keys; expected jwks_url or key_files");
+  if (result.discovers_keys()) {
+    if (result.issuer.empty()) value.fail("has no keys; expected jwks_url, key_files or issuer");
+    read_https_url(fields.require("issuer"));
+  }
   result.ca_file = file_beside(fields.find("ca"));
   result.scope_prefix = text_or(fields.find("scope_prefix"), result.resource_server_id + ".");
   result.additional_scopes_key = text_or(fields.find("additional_scopes_key"));
@@ -94,6 +96,7 @@ OAuthSettings read_oauth(const YamlValue& value) {
   }
   if (const auto sign_on = fields.find("sign_on")) result.sign_on = read_sign_on(*sign_on);
   result.verify_aud = fields.boolean_or("verify_aud", true);
+  result.require_exp = fields.boolean_or("require_exp", false);
   return result;
 }
 
