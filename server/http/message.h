@@ -1,7 +1,9 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -31,6 +33,11 @@ struct HttpRequest : HttpMessage {
   std::vector<std::string> path;  // decoded; a slash at the end adds nothing
   config::Query query;
   Peer peer;
+  // Set when nobody waits for the answer any more. Null: the request did not come from a socket.
+  std::shared_ptr<std::atomic<bool>> abandoned;
+
+  // Long work asks this from time to time, and stops. Any thread.
+  bool is_abandoned() const { return abandoned != nullptr && *abandoned; }
 };
 
 struct HttpResponse : HttpMessage {
