@@ -99,6 +99,10 @@ class Channel {
   // The queue has accepted the consumer under this id, and has that acknowledgement timeout.
   void consumer_started(ConsumerKey key, ConsumerId id, const std::string& queue,
                         std::int64_t queue_ack_timeout_ms);
+  const boost::unordered_flat_map<ConsumerKey, std::unique_ptr<ChannelConsumer>>& consumers()
+      const {
+    return consumers_;
+  }
   std::size_t consumer_count() const { return consumers_.size(); }
   std::string new_consumer_tag();
 
