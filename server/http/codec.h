@@ -10,7 +10,8 @@
 
 namespace leveret::server {
 
-inline constexpr std::uint32_t kHttpHeadMax = 32 * 1024;
+// Enough for a token of 64 KiB, also as the password of Basic authorization.
+inline constexpr std::uint32_t kHttpHeadMax = 96 * 1024;
 
 // Reads one HttpRequest or HttpResponse.
 template <typename Message>

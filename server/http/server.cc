@@ -126,7 +126,7 @@ void HttpServer::parse(Connection& connection) {
     case State::kMalformed:
       return respond(connection.id, http_failure(400, "the request is malformed"));
     case State::kHeadTooLarge:
-      return respond(connection.id, http_failure(431, "more than 100 headers, or 32 KiB of them"));
+      return respond(connection.id, http_failure(431, "more than 100 headers, or 96 KiB of them"));
     case State::kBodyTooLarge:
       return respond(
           connection.id,
