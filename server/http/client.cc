@@ -1,5 +1,6 @@
 #include "server/http/client.h"
 
+#include <optional>
 #include <utility>
 
 #include "config/base64.h"
@@ -14,11 +15,16 @@ HttpResponse fetch(ClientStream& stream, HttpRequest request, std::uint64_t body
   request.headers["connection"] = "close";
   write_head(request, stream.output());
   stream.output().append(request.body);
-  HttpReader<HttpResponse> reader(body_max);
+  std::optional<HttpReader<HttpResponse>> reader(std::in_place, body_max);
   for (const ClientStream::Deadline until = stream.deadline();;) {
     stream.receive(until);
-    const State state = reader.read(stream.input(), stream.ended());
-    if (state == State::kWhole) return std::move(reader.message());
+    State state = reader->read(stream.input(), stream.ended());
+    // Interim responses, such as 103 Early Hints, come before the final one (RFC 9110, 15.2).
+    while (state == State::kWhole && reader->message().status / 100 == 1) {
+      reader.emplace(body_max);
+      state = reader->read(stream.input(), stream.ended());
+    }
+    if (state == State::kWhole) return std::move(reader->message());
     if (state == State::kMalformed)
       throw std::runtime_error("the answer is cut off, or is not HTTP");
     if (state > State::kMalformed) throw std::runtime_error("the answer is too large");
