@@ -26,6 +26,7 @@ ConnectionStep::Kind ConnectionFsm::no_frame(const FrameParser::Result& cut,
   if (cut.status == FrameParser::Status::kNeedMore) {
     return Kind::kNeedMore;
   }
+  if (const std::optional<Kind> kind = large_update_secret(input, out, step)) return *kind;
   // Where the next frame begins is unknown from here on.
   *input = {};
   if (state_ == State::kClosing) {
@@ -35,6 +36,30 @@ ConnectionStep::Kind ConnectionFsm::no_frame(const FrameParser::Result& cut,
   fail(out, step);
   state_ = State::kDraining;
   return Kind::kFailed;
+}
+
+// A method cannot be split into frames, and some clients negotiate a frame_max of 4 or 8 KiB.
+std::optional<ConnectionStep::Kind> ConnectionFsm::large_update_secret(std::string_view* input,
+                                                                       Buffer& out,
+                                                                       ConnectionStep* step) {
+  const char* at = input->data();
+  if (!running() || secret_frame_max_ == 0 || input->size() < kFrameHeaderBytes ||
+      at[0] != static_cast<char>(FrameType::kMethod) || load_u16(at + 1) != 0) {
+    return std::nullopt;
+  }
+  if (input->size() >= kFrameHeaderBytes + kMethodIdBytes &&
+      (load_u16(at + kFrameHeaderBytes) != ConnectionUpdateSecret::class_id ||
+       load_u16(at + kFrameHeaderBytes + 2) != ConnectionUpdateSecret::method_id)) {
+    return std::nullopt;
+  }
+  FrameParser wider;
+  wider.set_frame_max(secret_frame_max_);
+  Frame frame;
+  AmqpError ignored;
+  const FrameParser::Result cut = wider.next(*input, &frame, &ignored);
+  if (cut.status == FrameParser::Status::kError) return std::nullopt;
+  if (cut.status == FrameParser::Status::kNeedMore) return Kind::kNeedMore;
+  return rare_frame(frame, nullptr, cut.consumed, input, out, step);
 }
 
 ConnectionStep::Kind ConnectionFsm::rare_frame(const Frame& frame, ChannelFsm* channel,

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -93,6 +94,9 @@ class ConnectionFsm {
 
   // Before the first input.
   void offer_mechanism(std::string_view name) { offer_.mechanisms.append(" ").append(name); }
+  // Before the first input. Lets start-ok and update-secret carry a secret of this size, whatever
+  // frame_max is negotiated.
+  void allow_secret_bytes(std::uint32_t bytes);
   // Writes connection.tune.
   void login_accepted(Buffer& out);
   // Writes connection.open-ok.
@@ -209,6 +213,9 @@ class ConnectionFsm {
 
   Kind no_frame(const FrameParser::Result& cut, std::string_view* input, Buffer& out,
                 ConnectionStep* step);
+  // For a frame beyond frame_max. Empty: it is not an update-secret that may be so large.
+  std::optional<Kind> large_update_secret(std::string_view* input, Buffer& out,
+                                          ConnectionStep* step);
   Kind rare_frame(const Frame& frame, ChannelFsm* channel, std::size_t frame_bytes,
                   std::string_view* input, Buffer& out, ConnectionStep* step);
   Kind control_frame(const Frame& frame, Buffer& out, ConnectionStep* step);
@@ -237,6 +244,7 @@ class ConnectionFsm {
   std::uint16_t channel_max_;
   std::uint16_t heartbeat_s_;
   std::uint32_t frame_max_;
+  std::uint32_t secret_frame_max_ = 0;  // 0: see allow_secret_bytes(), which was not called
   FrameParser parser_;
   // The channel of the last frame; channel 0 and null when there is none.
   ChannelId last_channel_id_;

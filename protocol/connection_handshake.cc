@@ -17,6 +17,8 @@ constexpr std::string_view kProtocolHeaders[] = {"AMQP\0\0\x09\x01"sv, "AMQP\x01
 constexpr std::size_t kProtocolHeaderBytes = 8;
 // The parser's bound where "no limit" was offered and negotiated.
 constexpr std::uint32_t kFrameMaxUnlimited = 0x7FFFFFFF;
+// The bound until tune-ok, as in RabbitMQ 4.1 and later.
+constexpr std::uint32_t kHandshakeFrameMax = 8192;
 
 // One of the numbers of tune-ok against what was offered. Empty if it will do.
 struct Negotiated {
@@ -49,8 +51,12 @@ ConnectionFsm::ConnectionFsm(const ServerOffer& offer)
       channel_max_(offer.channel_max),
       heartbeat_s_(offer.heartbeat_s),
       frame_max_(offer.frame_max) {
-  // As RabbitMQ: until tune-ok nobody may send a larger frame than every peer must take.
-  parser_.set_frame_max(kFrameMin);
+  parser_.set_frame_max(kHandshakeFrameMax);
+}
+
+void ConnectionFsm::allow_secret_bytes(std::uint32_t bytes) {
+  secret_frame_max_ = kHandshakeFrameMax + bytes;
+  parser_.set_frame_max(secret_frame_max_);
 }
 
 ConnectionStep::Kind ConnectionFsm::advance_rare(std::string_view* input, Buffer& out,

@@ -140,12 +140,12 @@ TEST(ConnectionFsm, AnOfferWithoutLimitsLeavesTheClientFree) {
   script.play();
 }
 
-TEST(ConnectionFsm, BeforeTuningFramesAreNoLargerThanEveryPeerMustTake) {
+TEST(ConnectionFsm, BeforeTuningFramesAreNoLargerThan8KiB) {
   Script script = Script::starting();
-  script.client(bytes("\1\0\0\0\0\x10\1"));
+  script.client(bytes("\1\0\0\0\0\x20\1"));
   script.fails_with(
       error_of(ReplyCode::kFrameError,
-               "FRAME_ERROR - type 1, all octets = <<>>: {frame_too_large,4097,4088}"));
+               "FRAME_ERROR - type 1, all octets = <<>>: {frame_too_large,8193,8184}"));
   script.play();
 }
 
