@@ -79,6 +79,23 @@ bool same_secret(std::string_view a, std::string_view b) {
   return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
 }
 
+std::string apply_cipher(std::string_view key, std::string_view bytes) {
+  LEVERET_ASSERT(key.size() == 32);
+  constexpr std::array<unsigned char, 16> kCounter{};
+  std::string result(bytes.size(), '\0');
+  int size = 0;
+  EVP_CIPHER_CTX* context = EVP_CIPHER_CTX_new();
+  const bool ok = context != nullptr &&
+                  EVP_EncryptInit_ex(context, EVP_aes_256_ctr(), nullptr,
+                                     reinterpret_cast<const unsigned char*>(key.data()),
+                                     kCounter.data()) == 1 &&
+                  EVP_EncryptUpdate(context, reinterpret_cast<unsigned char*>(result.data()), &size,
+                                    reinterpret_cast<const unsigned char*>(bytes.data()),
+                                    static_cast<int>(bytes.size())) == 1;
+  EVP_CIPHER_CTX_free(context);
+  return ok ? result : "";
+}
+
 std::string hash_password(std::string_view password, std::string_view algorithm) {
   const std::string salt = random_bytes(salt_bytes(algorithm));
   return encode_base64(salt + salted_hash(algorithm, salt, password));

@@ -19,6 +19,10 @@ std::string sha256(std::string_view bytes);
 // Takes the same time wherever the two differ.
 bool same_secret(std::string_view a, std::string_view b);
 
+// AES-256 in counter mode, which is its own inverse. It does not detect changes of the bytes.
+// REQUIRES: the key has 32 bytes, and encrypts no other text.
+std::string apply_cipher(std::string_view key, std::string_view bytes);
+
 // A password_hash with a new salt. REQUIRES: is_hashing_algorithm().
 std::string hash_password(std::string_view password, std::string_view algorithm = kSaltedSha256);
 

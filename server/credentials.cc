@@ -12,6 +12,11 @@ Credentials::Credentials(const config::Settings& settings, const Clock& clock) {
   if (settings.auth.http) service = std::make_shared<AuthService>(*settings.auth.http);
 }
 
+void Credentials::continue_from(const Credentials& before) {
+  if (issuer && before.issuer) issuer->continue_from(*before.issuer);
+  if (service && before.service) service->continue_from(*before.service);
+}
+
 std::map<std::string, std::int64_t> Credentials::expiries() const {
   std::map<std::string, std::int64_t> all;
   for (const auto& context : {amqp, management, metrics}) {

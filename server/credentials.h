@@ -21,12 +21,14 @@ struct Credentials {
   // Throws std::runtime_error, which names the file.
   Credentials(const config::Settings& settings, const Clock& clock);
 
+  // For a reload: keeps the fetched keys and the generations of back ends that have not changed.
+  void continue_from(const Credentials& before);
   // See TlsContext::expiries().
   std::map<std::string, std::int64_t> expiries() const;
 
   std::shared_ptr<const TlsContext> amqp, management, metrics;
   std::shared_ptr<TokenIssuer> issuer;
-  std::shared_ptr<const AuthService> service;
+  std::shared_ptr<AuthService> service;
 };
 
 }  // namespace leveret::server

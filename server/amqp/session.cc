@@ -4,6 +4,7 @@
 
 #include "server/amqp/questions.h"
 #include "server/amqp/sessions.h"
+#include "server/auth/token.h"
 #include "server/durability/turn_journal.h"
 #include "server/process/log_area.h"
 #include "server/queues/home_queues.h"
@@ -29,7 +30,11 @@ Session::Session(Loop& loop, ConnectionId id, std::unique_ptr<Transport> transpo
       output_(settings_->limits.output_buffer_bytes),
       deadline_(loop.now() + settings_->limits.handshake_timeout_ms),
       last_read_(loop.now()),
-      last_write_(loop.now()) {}
+      last_write_(loop.now()) {
+  // An auth service may take tokens as passwords, too.
+  if (const Users& users = loop.part<Users>(); users.issuer || users.service)
+    fsm_.allow_secret_bytes(static_cast<std::uint32_t>(Token::kBytesMax));
+}
 
 void Session::start() {
   loop_->assert_home();

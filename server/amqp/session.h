@@ -77,6 +77,9 @@ class Session : public std::enable_shared_from_this<Session> {
   void on_alarm_changed();
   // The loop has other users, permissions or publish accounts now.
   void refresh_rights();
+  // Cancels the consumers whose queue the user may not read any more. Their unacknowledged messages
+  // stay with the channel. If the auth service has to be asked, that happens in the background.
+  void review_consumers();
   // A publish that waited for its rate limit may come.
   void tokens_back();
   // See Sessions::find_channel().
@@ -180,6 +183,10 @@ class Session : public std::enable_shared_from_this<Session> {
     std::string mechanism;
     std::shared_ptr<const config::Rights> access;
     MonotonicMs access_since = 0;
+    // Kept so that it can be checked against a new configuration. Null: no token was presented.
+    std::shared_ptr<const std::string> token;
+    std::uint64_t backend_generation = 0;  // that has checked the token, or that `access` asks
+    std::weak_ptr<Done> recheck;           // expired unless Session::recheck() is under way
     // Open channels of this user on all connections; null unless the session is open.
     std::shared_ptr<std::atomic<std::int64_t>> channels;
     std::int64_t channels_max = -1;  // -1: no limit
@@ -221,14 +228,33 @@ class Session : public std::enable_shared_from_this<Session> {
   void authenticate(const protocol::ConnectionStep& step);
   void open_vhost(const protocol::ConnectionStep& step);
   void update_secret(std::string_view secret);
-  // Runs job() on a worker, and then() here; input is held meanwhile.
+  // Runs job() on one of the workers, and then() here; input is held meanwhile.
   template <typename Result>
-  void ask_worker(std::function<Result()> job, std::function<void(const Result&)> then);
-  void check_claim(const Claim& claim);
+  void ask_worker(Workers& workers, std::function<Result()> job,
+                  std::function<void(const Result&)> then);
+  // Runs then() after that time; input is held meanwhile.
+  void pause_for(MonotonicMs time, const std::function<void()>& then);
+  void check_claim(Claim claim);
   void answer_login(const Login& login);
   // Asks the auth service, and handles the step again.
   void learn_right(const RightUnknown& unknown, const protocol::ConnectionStep& step);
+
+  // session_rights.cc
   void check_expiry();
+  // Checks the token, or asks the auth service, again if that is due.
+  void follow_backend();
+  // Replaces the rights, and with them what the auth service has answered.
+  void renew_rights();
+  // Runs job() on one of the workers, and then() here if the session is still open and has not
+  // moved. Input goes on meanwhile.
+  template <typename Result>
+  void recheck(Workers& workers, std::function<Result()> job,
+               std::function<void(Session&, const Result&)> then);
+  void recheck_token(std::uint64_t generation);
+  void adopt_token(const Identity& holder, std::shared_ptr<const std::string> token,
+                   std::uint64_t generation);
+  // REQUIRES: `queues` is sorted.
+  void cancel_consumers_of(const std::vector<std::string>& queues);
 
   // session_input.cc
   bool may_read() const;

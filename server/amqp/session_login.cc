@@ -6,7 +6,7 @@
 #include "server/amqp/questions.h"
 #include "server/amqp/session.h"
 #include "server/amqp/sessions.h"
-#include "server/auth/scopes.h"
+#include "server/auth/login_policy.h"
 #include "server/process/log_area.h"
 #include "server/queues/loop_routes.h"
 
@@ -17,6 +17,9 @@ namespace {
 using protocol::AmqpError;
 using protocol::make_error;
 using protocol::ReplyCode;
+
+// Until a login that has found no place to wait is tried again.
+constexpr MonotonicMs kLoginRetryMs = 250;
 
 std::string client_text(protocol::FieldTable properties, std::string_view key) {
   const auto value = properties.find(key);
@@ -36,15 +39,23 @@ bool drops_early_confirms(protocol::FieldTable client) {
 }  // namespace
 
 template <typename Result>
-void Session::ask_worker(std::function<Result()> job, std::function<void(const Result&)> then) {
-  const auto question = [job, self = weak_from_this()](Loop& here, const Reply<Result>& reply) {
-    here.part<Users>().desk->workers.post([job, self, &here, reply] {
+void Session::ask_worker(Workers& workers, std::function<Result()> job,
+                         std::function<void(const Result&)> then) {
+  const auto question = [&workers, job = std::move(job), self = weak_from_this()](
+                            Loop& here, const Reply<Result>& reply) {
+    workers.post([job, self, &here, reply] {
       // Work for clients that have given up would keep the others waiting.
       if (self.expired()) return;
       here.post([reply, result = job()](Loop& back) { reply(back, result); });
     });
   };
-  ask<Result>(loop_->index(), question, then);
+  ask<Result>(loop_->index(), question, std::move(then));
+}
+
+void Session::pause_for(MonotonicMs time, const std::function<void()>& then) {
+  hold_input();
+  loop_->call_at(loop_->now() + time,
+                 [id = id_, then](Loop& loop) { take_answer(loop, id, then); });
 }
 
 void Session::authenticate(const protocol::ConnectionStep& step) {
@@ -70,21 +81,37 @@ void Session::authenticate(const protocol::ConnectionStep& step) {
   check_claim({credentials->user, credentials->password});
 }
 
-void Session::check_claim(const Claim& claim) {
+void Session::check_claim(Claim claim) {
   const Users& users = loop_->part<Users>();
   const Peer& peer = transport_->peer();
-  const auto checked = [this, desk = users.desk, claimed = claim.user](const Login& login) {
-    const MonotonicMs delay =
-        desk->attempts.note(LoginAttempts::Protocol::kAmqp, transport_->peer().host, claimed,
-                            login.identity.has_value());
-    if (delay == 0) return answer_login(login);
-    hold_input();
-    loop_->call_at(loop_->now() + delay, [this, id = id_, login](Loop& loop) {
-      take_answer(loop, id, [&] { answer_login(login); });
-    });
-  };
-  if (!login_blocks(users, claim)) return checked(log_in(users, claim, peer));
-  ask_worker<Login>([users, claim, peer] { return log_in(users, claim, peer); }, checked);
+  claim.requester = {peer.host, [self = weak_from_this()] { return self.expired(); },
+                     Requester::Thread::kLoop};
+  const auto checked =
+      [this, claim, desk = users.desk,
+       generation = backend_generation(users, Identity::Source::kToken)](const LoginResult& login) {
+        // AMQP cannot tell a client to try later. The handshake timeout ends these tries.
+        if (login.may_retry) return pause_for(kLoginRetryMs, [this, claim] { check_claim(claim); });
+        const MonotonicMs delay =
+            desk->attempts.note(LoginAttempts::Protocol::kAmqp, claim.requester.host, claim.user,
+                                login.identity.has_value());
+        if (login.busy) {
+          // Not 403, after which many clients stop reconnecting.
+          log_of(LogArea::kAuth).warn("connection {}: login not checked: {}", name(), login.reason);
+          return pause_for(kBusyDelayMs, [this] { end("closed, too many logins are waiting"); });
+        }
+        if (login.identity && login.identity->source == Identity::Source::kToken) {
+          client_.token = std::make_shared<const std::string>(claim.password.value_or(""));
+          client_.backend_generation = generation;
+        }
+        if (delay == 0) return answer_login(login);
+        pause_for(delay, [this, login] { answer_login(login); });
+      };
+  if (!login_blocks(users, claim)) return checked(try_log_in(users, claim, peer));
+  const bool for_service = is_for_service(users, claim);
+  claim.requester.thread = for_service ? Requester::Thread::kService : Requester::Thread::kShared;
+  ask_worker<LoginResult>(
+      for_service ? users.desk->service_workers : users.desk->workers,
+      [users, claim, peer] { return try_log_in(users, claim, peer); }, checked);
 }
 
 void Session::answer_login(const Login& login) {
@@ -118,7 +145,13 @@ void Session::open_vhost(const protocol::ConnectionStep& step) {
   };
   const auto view = routes_of(*loop_).find(vhost);
   if (view == nullptr) return refuse("vhost " + vhost + " not found");
-  if (!client_.access) client_.access = rights_of(loop_->part<Users>(), client_.identity, vhost);
+  if (!client_.access) {
+    const Users& users = loop_->part<Users>();
+    client_.access = rights_of(users, client_.identity, vhost);
+    client_.access_since = loop_->now();
+    if (client_.identity.source == Identity::Source::kService)
+      client_.backend_generation = backend_generation(users, Identity::Source::kService);
+  }
   if (!may_enter(client_.access.get(), transport_->peer())) {
     return refuse("access to vhost '" + vhost + "' refused for user '" + user() + "'");
   }
@@ -157,26 +190,37 @@ void Session::open_vhost(const protocol::ConnectionStep& step) {
 }
 
 void Session::update_secret(std::string_view secret) {
-  const auto checked = [this](const Login& login) {
-    if (!login.identity || login.identity->name != user() ||
-        login.identity->source != client_.identity.source) {
-      log_of(LogArea::kAuth)
-          .error("connection {}: new secret refused: {}", name(),
-                 login.identity ? "it is another user's" : login.reason);
-      return fail(ChannelId{0}, make_error(ReplyCode::kNotAllowed,
-                                           "New secret was refused by one of the backends"));
-    }
-    client_.identity = *login.identity;
-    refresh_rights();
+  const auto confirm = [this] {
     log_of(LogArea::kConnection).info("connection {} ({}): secret updated", name(), user());
     fsm_.secret_updated(output_.buffer());
     touch_output();
   };
   // RabbitMQ keeps a login by password, and answers update-secret-ok whatever the new secret is.
-  if (client_.identity.source != Identity::Source::kToken) return checked({client_.identity});
-  ask_worker<Login>([users = loop_->part<Users>(), claim = Claim{"", std::string(secret)},
-                     peer = transport_->peer()] { return log_in(users, claim, peer); },
-                    checked);
+  if (client_.identity.source != Identity::Source::kToken) return confirm();
+  const Users& users = loop_->part<Users>();
+  const auto token = std::make_shared<const std::string>(secret);
+  const auto checked =
+      [this, confirm, token,
+       generation = backend_generation(users, Identity::Source::kToken)](const LoginResult& login) {
+        if (login.may_retry)
+          return pause_for(kLoginRetryMs, [this, token] { update_secret(*token); });
+        if (!login.identity || login.identity->name != user() ||
+            login.identity->source != client_.identity.source) {
+          log_of(LogArea::kAuth)
+              .error("connection {}: new secret refused: {}", name(),
+                     login.identity ? "it is another user's" : login.reason);
+          return fail(ChannelId{0}, make_error(ReplyCode::kNotAllowed,
+                                               "New secret was refused by one of the backends"));
+        }
+        adopt_token(*login.identity, token, generation);
+        confirm();
+      };
+  ask_worker<LoginResult>(
+      users.desk->workers,
+      [users, token, peer = transport_->peer()] {
+        return try_log_in(users, {"", *token}, peer);
+      },
+      checked);
 }
 
 void Session::learn_right(const RightUnknown& unknown, const protocol::ConnectionStep& step) {
@@ -187,45 +231,17 @@ void Session::learn_right(const RightUnknown& unknown, const protocol::Connectio
            : of.kind == Kind::kContentHeader ? of.header.properties
                                              : of.args;
   };
-  ask_worker<bool>(unknown.ask, [this, view_of, learn = unknown.learn, step,
-                                 bytes = std::string(view_of(step))](bool allowed) {
-    learn(allowed);
-    protocol::ConnectionStep again = step;
-    view_of(again) = bytes;
-    if (!is_open() || find_channel(step.channel) != nullptr) handle_step(again);
-  });
-}
-
-void Session::check_expiry() {
-  constexpr MonotonicMs kVerdictsHoldMs = 60'000;
-  const Identity& identity = client_.identity;
-  if (identity.source == Identity::Source::kService &&
-      loop_->now() - client_.access_since >= kVerdictsHoldMs) {
-    refresh_rights();
-  }
-  if (identity.expires_at_s != 0 && loop_->wall_ms() / 1000 >= identity.expires_at_s) {
-    close_by_server(make_error(ReplyCode::kConnectionForced, "credential expired"));
-  }
-}
-
-void Session::refresh_rights() {
-  loop_->assert_home();
-  if (vhost_ == nullptr || has_ended()) return;
-  const Users& users = loop_->part<Users>();
-  const config::UserDefinition* own = is_own_user() ? users.table->find_user(user()) : nullptr;
-  if (is_own_user())
-    client_.identity.tags = own == nullptr ? std::vector<std::string>() : own->tags;
-  client_.may_impersonate = client_.identity.has_tag("impersonator");
-  client_.channels_max = own == nullptr ? -1 : own->limits.max_channels;
-  const PublishAccounts& accounts = sessions_of(*loop_).accounts();
-  if (gate_.set_accounts(accounts.find_user(user()), accounts.find_vhost(vhost_->name))) {
-    go_on_later();
-  }
-  client_.access = rights_of(users, client_.identity, vhost_->name);
-  client_.access_since = loop_->now();
-  // The user or its permissions are gone: nothing is allowed any more.
-  if (!client_.access)
-    client_.access = std::make_shared<ScopeRights>(std::vector<std::string>(), "");
+  const auto job = [question = unknown.ask] {
+    return question({.thread = Requester::Thread::kService}).value_or(false);
+  };
+  ask_worker<bool>(loop_->part<Users>().desk->service_workers, job,
+                   [this, view_of, learn = unknown.learn, step,
+                    bytes = std::string(view_of(step))](bool allowed) {
+                     learn(allowed);
+                     protocol::ConnectionStep again = step;
+                     view_of(again) = bytes;
+                     if (!is_open() || find_channel(step.channel) != nullptr) handle_step(again);
+                   });
 }
 
 }  // namespace leveret::server

@@ -18,6 +18,9 @@ void Session::on_tick() {
     return;
   }
   if (life_ == Life::kHandshake) {
+    // The socket is not read while the login waits. Ending the session drops that work.
+    if (pause_ == Pause::kAnswer && vhost_ == nullptr && input_.hung_up())
+      return end("closed by the client during its login");
     if (now >= deadline_) {
       log_of(LogArea::kConnection).warn("connection {}: handshake took too long", name());
       end("handshake timeout");
@@ -25,6 +28,7 @@ void Session::on_tick() {
     return;
   }
   check_expiry();
+  if (has_ended()) return;
   if (gate_.tick()) go_on_later();
   const MonotonicMs interval = MonotonicMs{fsm_.heartbeat_s()} * 1000;
   // The end of a blocked publisher's stream may wait behind what it could not send. If it has died,

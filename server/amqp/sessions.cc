@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/amqp/session.h"
+#include "server/auth/login_policy.h"
 #include "server/durability/turn_journal.h"
 #include "server/queues/loop_routes.h"
 #include "server/queues/paging.h"
@@ -19,6 +20,21 @@ constexpr int kSmallHandledPerTurn = 64;
 // How often sessions look at their heartbeats and time-outs: a quarter of the shortest heartbeat
 // would be exact enough; half a second costs nothing.
 constexpr MonotonicMs kTick = 500;
+
+bool has_same_backends(const Users& a, const Users& b) {
+  using Source = Identity::Source;
+  return a.loopback_only == b.loopback_only &&
+         backend_generation(a, Source::kToken) == backend_generation(b, Source::kToken) &&
+         backend_generation(a, Source::kService) == backend_generation(b, Source::kService);
+}
+
+bool has_same_user(const config::AccessTable& a, const config::AccessTable& b,
+                   const std::string& name, const std::string& vhost) {
+  const config::UserDefinition* in_a = a.find_user(name);
+  const config::UserDefinition* in_b = b.find_user(name);
+  return in_a != nullptr && in_b != nullptr && *in_a == *in_b &&
+         a.find(name, vhost) == b.find(name, vhost);
+}
 
 }  // namespace
 
@@ -109,7 +125,18 @@ std::shared_ptr<Session> Sessions::take(ConnectionId id) {
   const auto at = sessions_.find(id);
   std::shared_ptr<Session> session = std::move(at->second);
   sessions_.erase(at);
+  if (session->vhost() == nullptr) return session;
+  const auto same = by_user_and_vhost_.find({session->user(), session->vhost_name()});
+  if (same != by_user_and_vhost_.end()) {
+    same->second.erase(id);
+    if (same->second.empty()) by_user_and_vhost_.erase(same);
+  }
   return session;
+}
+
+void Sessions::follow_user(const Session& session) {
+  loop_.assert_home();
+  by_user_and_vhost_[{session.user(), session.vhost_name()}].insert(session.id());
 }
 
 std::vector<std::shared_ptr<Session>> Sessions::all() const {
@@ -180,9 +207,24 @@ std::vector<ConnectionId> Sessions::ids() const {
 
 void Sessions::install(const Users& users, const PublishRates& rates) {
   loop_.assert_home();
-  loop_.part<Users>() = users;
-  accounts_.install(rates);
-  for (const auto& [id, session] : sessions_) session->refresh_rights();
+  const Users before = std::exchange(loop_.part<Users>(), users);
+  const bool same_rates = rates.users() == rates_.users() && rates.vhosts() == rates_.vhosts();
+  if (!same_rates) {
+    rates_ = rates;
+    accounts_.install(rates);
+  }
+  if (!same_rates || !before.table || !has_same_backends(before, users)) {
+    for (const auto& session : all()) session->refresh_rights();
+    return;
+  }
+  std::vector<ConnectionId> concerned;
+  for (const auto& [key, of_user] : by_user_and_vhost_) {
+    if (!has_same_user(*before.table, *users.table, key.first, key.second))
+      concerned.insert(concerned.end(), of_user.begin(), of_user.end());
+  }
+  for (const ConnectionId id : concerned) {
+    if (Session* session = find(id)) session->refresh_rights();
+  }
 }
 
 void Sessions::set_alarm(const std::string& reason) {

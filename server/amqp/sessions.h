@@ -1,8 +1,11 @@
 #pragma once
 
 #include <array>
+#include <map>
 #include <memory>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <boost/unordered/unordered_flat_map.hpp>
@@ -43,7 +46,8 @@ class Sessions {
 
   // From the control loop.
 
-  // Sessions that are open keep their settings, but follow the users and the rates.
+  // Sessions that are open keep their settings, but follow the users and the rates. A change of
+  // one user refreshes only the sessions of that user.
   void set_settings(std::shared_ptr<const RuntimeSettings> settings) {
     settings_ = std::move(settings);
   }
@@ -61,6 +65,9 @@ class Sessions {
   char* read_buffer() { return read_buffer_->data(); }
   // Session::flush() is called before the turn ends.
   void flush_later(std::shared_ptr<Session> session);
+  // install() is to refresh this open session when its user, one of the broker's own, changes. That
+  // holds until the session leaves this loop.
+  void follow_user(const Session& session);
   void add(std::shared_ptr<Session> session);
   // The session lives to the end of the turn, since its caller may still be at work with it.
   void remove(ConnectionId id);
@@ -88,6 +95,8 @@ class Sessions {
   MonotonicMs tick_due_ = 0;  // 0: there was no tick yet
   boost::unordered_flat_map<ConnectionId, std::shared_ptr<Session>, std::hash<ConnectionId>>
       sessions_;
+  std::map<std::pair<std::string, std::string>, std::set<ConnectionId>> by_user_and_vhost_;
+  PublishRates rates_;
   std::vector<std::shared_ptr<Session>> gone_;
   std::vector<std::shared_ptr<Session>> dirty_;
   std::vector<std::shared_ptr<Session>> flushing_;

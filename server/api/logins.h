@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -18,29 +19,44 @@ class HttpLogins {
   struct Verdict {
     std::optional<Identity> user = {};
     std::int64_t delay_ms = 0;  // of the answer; see LoginAttempts
+    std::string busy = {};      // not empty: the credential was not checked, for this reason
+    // For open_session(): what check() has accepted, and the state of its back end at that time.
+    Claim claim = {};
+    std::string backend_state = {};
   };
 
   explicit HttpLogins(Node& node) : node_(node) {}
 
   Verdict identify(const HttpRequest& request);
   Verdict check(const HttpRequest& request, const Claim& claim);
-  // Both return a Set-Cookie. A session ends after eight hours, with its token, and when its user
-  // goes or gets another password.
-  std::string open_session(const HttpRequest& request, const Identity& user);
+  // Both return a Set-Cookie. A session ends after eight hours, and when its login would no longer
+  // succeed. That is checked once a minute, and when the password or the back end has changed.
+  // REQUIRES: `login` is a success of check().
+  std::string open_session(const HttpRequest& request, const Verdict& login);
   std::string close_session(const HttpRequest& request);
 
  private:
   struct Session {
     Identity user;
-    std::string password_hash;
+    std::string claimed_name;
+    // The password or token, encrypted with a key that only the cookie gives.
+    std::string sealed_secret;
+    std::string backend_state;
+    MonotonicMs checked_at = 0;
     std::int64_t ends_at_s = 0;
+
+    std::size_t bytes() const;
   };
 
-  std::optional<Identity> resume_session(const HttpRequest& request);
+  Verdict resume_session(const HttpRequest& request);
+  // Ends sessions until another one of this size fits.
+  void make_room(std::size_t bytes) LV_REQUIRES(mutex_);
+  void end_session(const std::string& key) LV_REQUIRES(mutex_);
 
   Node& node_;
   Mutex mutex_;
   std::map<std::string, Session> sessions_ LV_GUARDED_BY(mutex_);  // by the hash of the cookie
+  std::size_t bytes_ LV_GUARDED_BY(mutex_) = 0;                    // of sessions_
 };
 
 }  // namespace leveret::server

@@ -16,7 +16,7 @@ MonotonicMs LoginAttempts::note(Protocol protocol, const std::string& host, cons
   const int count =
       before && clock_.now_ms() - before.mapped().last < 60'000 ? before.mapped().count : 0;
   if (!succeeded) failures_[key] = {std::min(count + 1, 2 * kFree), clock_.now_ms()};
-  return count < kFree ? 0 : std::min(100 << (count - kFree), 3000);
+  return count < kFree ? 0 : std::min(100 << (count - kFree), succeeded ? 200 : 3000);
 }
 
 auto LoginAttempts::tallies() -> std::array<Tally, kProtocols.size()> {

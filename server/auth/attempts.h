@@ -23,8 +23,9 @@ class LoginAttempts {
   explicit LoginAttempts(const Clock& clock) : clock_(clock) {}
 
   // Returns the milliseconds that the answer is to wait: after five failures 100, twice as many
-  // after each further one, 3,000 at most. A success waits, too, or silence would tell a failure.
-  // It ends the row, and so does a minute without a failure.
+  // after each further one, 3,000 at most. A success then waits, too, so that a guesser
+  // cannot take a moment of silence for a failure; but 200 at most, since a valid client may share
+  // its host with the guesser. A success ends the row, and so does a minute without a failure.
   MonotonicMs note(Protocol protocol, const std::string& host, const std::string& user,
                    bool succeeded);
   std::array<Tally, kProtocols.size()> tallies();

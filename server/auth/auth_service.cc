@@ -18,6 +18,15 @@ const char* permission_name(config::Access access) {
   return std::array{"configure", "write", "read"}[static_cast<std::size_t>(access)];
 }
 
+bool is_allowed(const RightUnknown& unknown) {
+  try {
+    return unknown.ask({}).value_or(false);
+  } catch (const LoginBusy& busy) {
+    log_of(LogArea::kAuth).warn("a permission check counts as denied: {}", busy.what());
+    return false;
+  }
+}
+
 }  // namespace
 
 AuthService::AuthService(config::HttpAuthSettings settings) : settings_(std::move(settings)) {
@@ -29,19 +38,32 @@ AuthService::AuthService(config::HttpAuthSettings settings) : settings_(std::mov
 }
 
 std::optional<std::vector<std::string>> AuthService::ask(const std::string& address,
-                                                         const config::Query& question) const {
+                                                         const config::Query& question,
+                                                         const Requester& requester) const {
+  Answer answer = request(address, question, requester);
+  if (answer.allowed != true) return std::nullopt;
+  return std::move(answer.words);
+}
+
+AuthService::Answer AuthService::request(const std::string& address, const config::Query& question,
+                                         const Requester& requester) const {
+  if (requester.has_left && requester.has_left())
+    throw LoginBusy("the client has left before the auth service was asked", false);
+  std::optional<WaitLimit::Place> place;
+  if (requester.thread != Requester::Thread::kService)
+    place.emplace(waiters_, config::value_or(question, "username"));
   config::Url url = config::parse_url(address).value();
-  HttpRequest request;
+  HttpRequest sent;
   if (settings_.post) {
-    request.method = "POST";
-    request.headers["content-type"] = "application/x-www-form-urlencoded";
-    request.body = config::encode_query(question);
+    sent.method = "POST";
+    sent.headers["content-type"] = "application/x-www-form-urlencoded";
+    sent.body = config::encode_query(question);
   } else {
     url.query.insert(question.begin(), question.end());
   }
   try {
     const HttpResponse answer =
-        fetch(url, tls_, {std::chrono::milliseconds(settings_.timeout_ms)}, request, 64 * 1024);
+        fetch(url, tls_, {std::chrono::milliseconds(settings_.timeout_ms)}, sent, 64 * 1024);
     if (answer.status != 200 && answer.status != 201)
       throw std::runtime_error("status " + std::to_string(answer.status));
     std::string text = answer.body;
@@ -49,14 +71,15 @@ std::optional<std::vector<std::string>> AuthService::ask(const std::string& addr
                    [](unsigned char c) { return std::tolower(c); });
     const std::vector<std::string> words = config::split_words(text, " \t\r\n");
     if (!words.empty() && words.front() == "allow")
-      return std::vector(words.begin() + 1, words.end());
+      return {true, std::vector(words.begin() + 1, words.end())};
     if (words.empty() || words.front() != "deny")
       throw std::runtime_error("expected allow or deny");
+    return {false};
   } catch (const std::runtime_error& error) {
     log_of(LogArea::kAuth)
         .error("no verdict from {}, which counts as deny: {}", url.shown(), error.what());
   }
-  return std::nullopt;
+  return {};
 }
 
 ServiceRights::ServiceRights(std::shared_ptr<const AuthService> service, const Identity& user,
@@ -71,8 +94,8 @@ bool ServiceRights::answer(const std::string& address, config::Query question) c
   if (const auto known = answers_->find(key); known != answers_->end()) return known->second;
   question.insert(who_.begin(), who_.end());
   RightUnknown unknown;
-  unknown.ask = [service = service_, address, question] {
-    return service->ask(address, question).has_value();
+  unknown.ask = [service = service_, address, question](const Requester& requester) {
+    return service->request(address, question, requester).allowed;
   };
   unknown.learn = [answers = answers_, key](bool allowed) { answers->emplace(key, allowed); };
   throw RightUnknown(std::move(unknown));
@@ -84,10 +107,10 @@ bool ServiceRights::allows_vhost(const std::string& client_host) const {
 
 bool ServiceRights::allows_resource(config::Access access, std::string_view kind,
                                     std::string_view name) const {
-  return answer(service_->settings().resource_url,
-                {{"resource", std::string(kind)},
-                 {"name", std::string(name.empty() ? "amq.default" : name)},
-                 {"permission", permission_name(access)}});
+  return may_stay() && answer(service_->settings().resource_url,
+                              {{"resource", std::string(kind)},
+                               {"name", std::string(name.empty() ? "amq.default" : name)},
+                               {"permission", permission_name(access)}});
 }
 
 bool ServiceRights::allows_topic(config::Access access, std::string_view exchange,
@@ -107,7 +130,7 @@ bool ask_until_known(const std::function<bool()>& check) {
     try {
       return check();
     } catch (const RightUnknown& unknown) {
-      unknown.learn(unknown.ask());
+      unknown.learn(is_allowed(unknown));
     }
   }
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -11,7 +12,9 @@
 
 #include "config/access.h"
 #include "config/url.h"
+#include "server/auth/generation.h"
 #include "server/auth/identity.h"
+#include "server/auth/waiting.h"
 #include "server/net/tls_context.h"
 
 namespace leveret::server {
@@ -22,21 +25,41 @@ class AuthService {
   // Throws std::runtime_error.
   explicit AuthService(config::HttpAuthSettings settings);
 
+  struct Answer {
+    std::optional<bool> allowed = {};     // empty: no valid answer came, which is logged
+    std::vector<std::string> words = {};  // behind "allow"
+  };
+
+  // For a reload, before this object is shared. Takes over the generation if the settings are the
+  // same.
+  void continue_from(const AuthService& before) {
+    if (settings_ == before.settings_) generation_ = before.generation_;
+  }
+  // Answers of one service hold for another one of the same generation.
+  std::uint64_t generation() const { return generation_; }
+
   const config::HttpAuthSettings& settings() const { return settings_; }
-  // The words behind "allow". Empty: it denies, or has not answered as it should, which is logged.
+  // Throws LoginBusy if too many shared workers are waiting for the service already.
+  Answer request(const std::string& address, const config::Query& question,
+                 const Requester& requester) const;
+  // As request(), but gives only the words behind "allow". No answer counts as deny.
   std::optional<std::vector<std::string>> ask(const std::string& address,
-                                              const config::Query& question) const;
+                                              const config::Query& question,
+                                              const Requester& requester) const;
 
  private:
   const config::HttpAuthSettings settings_;
+  std::uint64_t generation_ = new_backend_generation();
   std::shared_ptr<const TlsContext> tls_;
+  // The owner of a place is the user that the question is about.
+  mutable WaitLimit waiters_{64, 48, "too many requests are waiting for the auth service", true};
 };
 
 // Thrown in place of an answer that only the service has. Whoever catches it has a worker run
 // ask(), gives the result to learn(), and tries again; so checks come before an operation's first
 // effect.
 struct RightUnknown : std::exception {
-  std::function<bool()> ask;
+  std::function<std::optional<bool>(const Requester&)> ask;  // see AuthService::request()
   std::function<void(bool)> learn;
 };
 
@@ -45,6 +68,9 @@ class ServiceRights final : public config::Rights {
  public:
   ServiceRights(std::shared_ptr<const AuthService> service, const Identity& user,
                 const std::string& vhost);
+
+  // From now on nothing is allowed unless the service also allows the vhost to this host.
+  void require_vhost_access(const std::string& client_host) const { client_host_ = client_host; }
 
   // These throw RightUnknown.
   bool allows_vhost(const std::string& client_host) const;
@@ -57,14 +83,17 @@ class ServiceRights final : public config::Rights {
  private:
   using Answers = std::unordered_map<std::string, bool>;
 
+  bool may_stay() const { return !client_host_ || allows_vhost(*client_host_); }
   bool answer(const std::string& address, config::Query question) const;
 
   const std::shared_ptr<const AuthService> service_;
   const config::Query who_;
+  mutable std::optional<std::string> client_host_;
   const std::shared_ptr<Answers> answers_ = std::make_shared<Answers>();
 };
 
-// The result of check(), for a thread that may block while the service is asked.
+// The result of check(), for a thread that may block while the service is asked. A question that
+// gets no answer, or no place to wait, counts as denied.
 bool ask_until_known(const std::function<bool()>& check);
 
 }  // namespace leveret::server

@@ -30,7 +30,7 @@ struct Identity {
     return {name,
             Source::kLocal,
             {"administrator", "impersonator"},
-            {"configure:*/*", "write:*/*", "read:*/*"}};
+            {"configure:*/*/*", "write:*/*/*", "read:*/*/*"}};
   }
 };
 

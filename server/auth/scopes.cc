@@ -54,7 +54,7 @@ ScopeRights::ScopeRights(const std::vector<std::string>& scopes, const std::stri
         !fits_wildcard(wildcard_of(vhosts), vhost))
       continue;
     grants_.push_back({static_cast<config::Access>(known - kVerbs.begin()), wildcard_of(name),
-                       wildcard_of(slashes == 2 ? key : "*")});
+                       slashes == 2 ? wildcard_of(key) : Wildcard()});
   }
 }
 

@@ -9,7 +9,8 @@
 namespace leveret::server {
 
 // What scopes such as "read:VHOST/NAME/KEY" allow in one vhost, as RabbitMQ reads them: the parts
-// are percent-encoded, * stands for any text, and {vhost} for the vhost. Immutable.
+// are percent-encoded, * stands for any text, and {vhost} for the vhost. A scope without
+// KEY allows no routing key of a topic exchange. Immutable.
 class ScopeRights final : public config::Rights {
  public:
   ScopeRights(const std::vector<std::string>& scopes, const std::string& vhost);
@@ -22,7 +23,7 @@ class ScopeRights final : public config::Rights {
                     std::string_view routing_key) const override;
 
  private:
-  // The texts between the stars.
+  // The texts between the stars. Empty: it matches nothing.
   using Wildcard = std::vector<std::string>;
   struct Grant {
     config::Access access;

@@ -10,6 +10,8 @@
 #include <openssl/hmac.h>
 #include <openssl/pem.h>
 #include <openssl/rsa.h>
+#include <optional>
+#include <utility>
 
 #include "config/base64.h"
 #include "config/password.h"
@@ -36,16 +38,25 @@ EVP_PKEY* key_from(const char* type, OSSL_PARAM first, OSSL_PARAM second) {
   return key;
 }
 
-std::string jwk_bytes(const JsonFields& jwk, const char* name) {
-  return config::decode_base64url(jwk.text_or(name)).value_or("");
+// Throws std::invalid_argument if the field is there and is not text.
+std::string jwk_text(protocol::FieldTable jwk, const char* name, const char* otherwise = "") {
+  const auto value = jwk.find(name);
+  if (!value || value->is_void()) return otherwise;
+  if (!value->string()) throw std::invalid_argument(std::string(name) + " should be text");
+  return std::string(value->payload);
 }
 
-EVP_PKEY* key_of_jwk(const JsonFields& jwk) {
-  const std::string type = jwk.text_or("kty");
-  std::string curve = jwk.text_or("crv");
+std::string jwk_bytes(protocol::FieldTable jwk, const char* name) {
+  return config::decode_base64url(jwk_text(jwk, name)).value_or("");
+}
+
+EVP_PKEY* key_of_jwk(protocol::FieldTable jwk) {
+  const std::string type = jwk_text(jwk, "kty");
+  std::string curve = jwk_text(jwk, "crv");
   if (type == "RSA") {
     std::string n = jwk_bytes(jwk, "n");
     std::string e = jwk_bytes(jwk, "e");
+    if (n.empty() || e.empty()) return nullptr;
     if (std::endian::native == std::endian::little) {
       std::reverse(n.begin(), n.end());
       std::reverse(e.begin(), e.end());
@@ -98,6 +109,20 @@ const EVP_MD* digest_of(std::string_view bits) {
                          : nullptr;
 }
 
+// Empty: it is not a key that can check signatures.
+std::optional<SigningKey> read_jwk(protocol::FieldTable jwk) try {
+  if (jwk_text(jwk, "use", "sig") != "sig") return std::nullopt;
+  SigningKey one{jwk_text(jwk, "kid"), jwk_text(jwk, "alg"), owned(key_of_jwk(jwk), EVP_PKEY_free)};
+  if (jwk_text(jwk, "kty") == "oct") one.secret = jwk_bytes(jwk, "k");
+  if (!one.key && one.secret.empty()) return std::nullopt;
+  return one;
+} catch (const std::invalid_argument&) {
+  return std::nullopt;
+}
+
+constexpr const char* kNoSigningKey =
+    "no signing key; expected a JWK set, or a public key or certificate in PEM";
+
 }  // namespace
 
 bool SigningKey::has_signed(std::string_view used, std::string_view text,
@@ -132,24 +157,26 @@ bool SigningKey::has_signed(std::string_view used, std::string_view text,
                           text.size()) == 1;
 }
 
-std::vector<SigningKey> read_signing_keys(std::string_view text) {
+std::vector<SigningKey> read_keys_or_empty_set(std::string_view text) {
   std::vector<SigningKey> keys;
   if (text.find("\"keys\"") == text.npos) {
     keys.push_back({.key = owned(key_of_pem(text), EVP_PKEY_free)});
-  } else {
-    for (const JsonFields& jwk : JsonFields::parse(text).objects("keys")) {
-      if (jwk.text_or("use", "sig") != "sig") continue;
-      SigningKey& one = keys.emplace_back();
-      one.id = jwk.text_or("kid");
-      one.algorithm = jwk.text_or("alg");
-      one.key = owned(key_of_jwk(jwk), EVP_PKEY_free);
-      if (jwk.text_or("kty") == "oct") one.secret = jwk_bytes(jwk, "k");
-    }
+    if (!keys.back().key) throw std::invalid_argument(kNoSigningKey);
+    return keys;
   }
-  std::erase_if(keys, [](const SigningKey& one) { return !one.key && one.secret.empty(); });
-  if (keys.empty())
-    throw std::invalid_argument(
-        "no signing key; expected a JWK set, or a public key or certificate in PEM");
+  const JsonFields set = JsonFields::parse(text);
+  const auto members = set.require("keys").array();
+  if (!members) throw std::invalid_argument("keys should be a list");
+  for (const protocol::FieldValue& member : *members) {
+    if (auto key = read_jwk(member.table().value_or(protocol::FieldTable())))
+      keys.push_back(std::move(*key));
+  }
+  return keys;
+}
+
+std::vector<SigningKey> read_signing_keys(std::string_view text) {
+  std::vector<SigningKey> keys = read_keys_or_empty_set(text);
+  if (keys.empty()) throw std::invalid_argument(kNoSigningKey);
   return keys;
 }
 

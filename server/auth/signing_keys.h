@@ -20,8 +20,10 @@ struct SigningKey {
   bool has_signed(std::string_view used, std::string_view text, std::string signature) const;
 };
 
-// Reads a JWK set, or a public key or certificate in PEM. Keys of a set that are of another type or
-// use are passed over. Throws std::invalid_argument if none is left.
+// Reads a JWK set, or a public key or certificate in PEM. Members of a set that are malformed, or
+// of another type or use, are skipped. Throws std::invalid_argument if no key is left.
 std::vector<SigningKey> read_signing_keys(std::string_view text);
+// The same, but a well-formed JWK set may have no key left.
+std::vector<SigningKey> read_keys_or_empty_set(std::string_view text);
 
 }  // namespace leveret::server

@@ -15,23 +15,47 @@ std::string token_part(std::string_view text) {
   return *bytes;
 }
 
+// The words of a text, or the texts in a list. As in RabbitMQ, values of other types are skipped:
+// the issuer may use a claim for something else.
+std::vector<std::string> claimed_words(protocol::FieldTable claims, std::string_view name) {
+  const protocol::FieldValue value = claims.find(name).value_or(protocol::FieldValue());
+  if (value.string()) return config::split_words(value.payload, " ");
+  std::vector<std::string> words;
+  for (const protocol::FieldValue& item : value.array().value_or(protocol::FieldArray())) {
+    if (item.string() && !item.payload.empty()) words.emplace_back(item.payload);
+  }
+  return words;
+}
+
 // `path`: a claim, or one within objects and lists of objects, such as realm_access.roles.
-void add_scopes(const JsonFields& claims, std::string_view path, const std::string& server,
+void add_scopes(protocol::FieldTable claims, std::string_view path, const std::string& server,
                 std::vector<std::string>* scopes) {
-  if (const auto value = claims.find(path)) {
+  if (const auto value = claims.find(path); value && !value->is_void()) {
     // An object has the scopes of each resource server, without their prefix.
-    const bool by_server = value->table().has_value();
+    const auto by_server = value->table();
     for (const std::string& scope :
-         by_server ? claims.object(path).words(server, " ") : claims.words(path, " ")) {
+         by_server ? claimed_words(*by_server, server) : claimed_words(claims, path)) {
       scopes->push_back(by_server ? fmt::format("{}.{}", server, scope) : scope);
     }
     return;
   }
   const auto [outer, inner] = config::split_at(path, '.');
-  const auto value = claims.find(outer);
-  if (value && value->table()) add_scopes(claims.object(outer), inner, server, scopes);
-  if (!value || !value->array()) return;
-  for (const JsonFields& item : claims.objects(outer)) add_scopes(item, inner, server, scopes);
+  const protocol::FieldValue value = claims.find(outer).value_or(protocol::FieldValue());
+  if (const auto object = value.table()) add_scopes(*object, inner, server, scopes);
+  for (const protocol::FieldValue& item : value.array().value_or(protocol::FieldArray())) {
+    if (const auto object = item.table()) add_scopes(*object, inner, server, scopes);
+  }
+}
+
+std::string claimed_user(const JsonFields& claims, const config::OAuthSettings& settings) {
+  std::vector<std::string> candidates = settings.preferred_username_claims;
+  candidates.emplace_back("sub");
+  candidates.emplace_back("client_id");
+  for (const std::string& claim : candidates) {
+    const auto value = claims.find(claim);
+    if (value && value->string() && !value->payload.empty()) return claims.name(claim);
+  }
+  return "unknown";
 }
 
 std::vector<std::string> scopes_of(const JsonFields& claims,
@@ -39,7 +63,7 @@ std::vector<std::string> scopes_of(const JsonFields& claims,
   std::vector<std::string> given;
   for (const std::string& path : config::split_words(
            "scope authorization.permissions.scopes " + settings.additional_scopes_key, " ")) {
-    add_scopes(claims, path, settings.resource_server_id, &given);
+    add_scopes(claims.all(), path, settings.resource_server_id, &given);
   }
   std::vector<std::string> scopes;
   for (const std::string& word : given) {
@@ -90,20 +114,18 @@ Identity Token::identity(const config::OAuthSettings& settings, std::int64_t now
   if (claims_.has("exp")) {
     holder.expires_at_s = claimed_time(claims_, "exp");
     if (holder.expires_at_s <= now_s) throw std::invalid_argument("it has expired");
+  } else if (settings.require_exp) {
+    throw std::invalid_argument("it has no claim exp, which auth.oauth2.require_exp demands");
   }
   if (claims_.has("nbf") && claimed_time(claims_, "nbf") > now_s + kClockSkewS)
     throw std::invalid_argument("it is not valid yet");
   if (settings.verify_aud &&
-      !config::has_word(claims_.words("aud", " "), settings.resource_server_id)) {
+      !config::has_word(claimed_words(claims_.all(), "aud"), settings.resource_server_id)) {
     throw std::invalid_argument("its audience is not " + settings.resource_server_id);
   }
   if (!settings.issuer.empty() && claims_.text_or("iss") != settings.issuer)
     throw std::invalid_argument("its issuer is not " + settings.issuer);
-  for (const std::string& claim : settings.preferred_username_claims) {
-    if (holder.name.empty()) holder.name = claims_.name_or(claim);
-  }
-  if (holder.name.empty())
-    holder.name = claims_.name_or("sub", claims_.name_or("client_id", "unknown"));
+  holder.name = claimed_user(claims_, settings);
   holder.scopes = scopes_of(claims_, settings);
   for (const std::string& scope : holder.scopes) {
     if (scope.starts_with("tag:")) holder.tags.push_back(scope.substr(4));

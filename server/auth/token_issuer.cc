@@ -16,41 +16,30 @@ TokenIssuer::TokenIssuer(config::OAuthSettings settings, const Clock& clock)
     : settings_(std::move(settings)), clock_(clock) {
   for (const std::string& file : settings_.key_files) {
     try {
-      for (SigningKey& key : read_signing_keys(config::read_text_file(file)))
-        from_files_.push_back(std::move(key));
+      const std::string text = config::read_text_file(file);
+      files_digest_ += config::sha256(text);
+      for (SigningKey& key : read_signing_keys(text)) from_files_.push_back(std::move(key));
     } catch (const std::invalid_argument& error) {
       throw std::runtime_error(file + ": " + error.what());
     }
   }
-  if (!settings_.jwks_url.empty() || settings_.sign_on)
+  if (!settings_.jwks_url.empty() || settings_.discovers_keys())
+    published_ = std::make_shared<PublishedKeys>(settings_, clock);
+  if (published_ || settings_.sign_on)
     tls_ = std::make_shared<TlsContext>(TlsClientSettings{settings_.ca_file});
 }
 
-std::vector<SigningKey> TokenIssuer::published_keys(MonotonicMs age_max) {
-  const Lock lock(mutex_);
-  if (settings_.jwks_url.empty() || (tried_at_ && clock_.now_ms() - *tried_at_ < age_max))
-    return published_;
-  const config::Url url = config::parse_url(settings_.jwks_url).value();
-  try {
-    const HttpResponse answer = fetch(url, tls_, {std::chrono::seconds(3)}, {}, 1U << 20);
-    if (answer.status != 200) throw std::runtime_error("status " + std::to_string(answer.status));
-    published_ = read_signing_keys(answer.body);
-    // A secret that is published is none.
-    std::erase_if(published_, [](const SigningKey& key) { return !key.key; });
-  } catch (const std::exception& error) {
-    log_of(LogArea::kAuth).error("no keys from {}: {}", url.shown(), error.what());
-  }
-  tried_at_ = clock_.now_ms();
-  return published_;
+void TokenIssuer::continue_from(const TokenIssuer& before) {
+  if (published_ && before.published_ && published_->has_source_of(*before.published_))
+    published_ = before.published_;
+  if (settings_ == before.settings_ && files_digest_ == before.files_digest_)
+    generation_ = before.generation_;
 }
 
-Identity TokenIssuer::holder_of(std::string_view text) {
-  constexpr MonotonicMs kKeysHoldMs = 600'000;
-  // Forged tokens must not turn the broker into a flood for the issuer.
-  constexpr MonotonicMs kBetweenFetchesMs = 3000;
+Identity TokenIssuer::holder_of(std::string_view text, Workers& fetchers) const {
   const Token token(text);
-  if (!token.is_signed_by(from_files_) && !token.is_signed_by(published_keys(kKeysHoldMs)) &&
-      !token.is_signed_by(published_keys(kBetweenFetchesMs))) {
+  if (!token.is_signed_by(from_files_) &&
+      !(published_ && published_->has_signed(token, tls_, fetchers))) {
     throw std::invalid_argument("no known key has signed it");
   }
   return token.identity(settings_, clock_.wall_ms() / 1000);
@@ -80,6 +69,7 @@ std::string TokenIssuer::token_for(const config::Query& form) const {
   request.body = config::encode_query(grant);
   const config::Url url = config::parse_url(client.token_url).value();
   try {
+    const WaitLimit::Place place(sign_ons_);
     const JsonFields answer =
         JsonFields::parse(fetch(url, tls_, {std::chrono::seconds(5)}, request, 1U << 20).body);
     if (answer.has("error")) throw std::runtime_error(answer.name("error"));

@@ -1,29 +1,37 @@
 #pragma once
 
+#include <cstdint>
 #include <memory>
-#include <optional>
 #include <stdexcept>
+#include <string>
 #include <string_view>
 #include <vector>
 
 #include "config/url.h"
 #include "protocol/base/clock.h"
-#include "protocol/base/mutex.h"
+#include "server/auth/generation.h"
+#include "server/auth/published_keys.h"
 #include "server/auth/token.h"
 #include "server/net/tls_context.h"
 
 namespace leveret::server {
 
-// The OAuth 2 server whose tokens are believed, known by its keys. Those of its JWKS address are
-// fetched with the first token, again when they are ten minutes old, and when a token fits none.
-// While the address does not answer the last ones hold. Any thread that may block.
+// The OAuth 2 server whose tokens are believed, known by the keys in files and by those that it
+// publishes. Any thread that may block.
 class TokenIssuer {
  public:
   // Reads the files. Throws std::runtime_error.
   TokenIssuer(config::OAuthSettings settings, const Clock& clock);
 
-  // Throws std::invalid_argument with the reason to refuse it.
-  Identity holder_of(std::string_view text);
+  // For a reload, before this object is shared. Takes over the published keys if their address is
+  // the same, and the generation if the settings and key files are the same.
+  void continue_from(const TokenIssuer& before);
+  // Two issuers of the same generation treat every token alike.
+  std::uint64_t generation() const { return generation_; }
+
+  // Throws std::invalid_argument with the reason to refuse the token, and LoginBusy. `fetchers`:
+  // see PublishedKeys.
+  Identity holder_of(std::string_view text, Workers& fetchers) const;
 
   // The authorization code flow with PKCE, for the management page. The browser keeps verifier and
   // state, and adds its redirect_uri to the address.
@@ -34,16 +42,14 @@ class TokenIssuer {
   std::string token_for(const config::Query& form) const;
 
  private:
-  // Fetches them unless the last try is younger than that.
-  std::vector<SigningKey> published_keys(MonotonicMs age_max);
-
   const config::OAuthSettings settings_;
   const Clock& clock_;
   std::vector<SigningKey> from_files_;
+  std::string files_digest_;
+  std::uint64_t generation_ = new_backend_generation();
   std::shared_ptr<const TlsContext> tls_;
-  Mutex mutex_;
-  std::vector<SigningKey> published_ LV_GUARDED_BY(mutex_);
-  std::optional<MonotonicMs> tried_at_ LV_GUARDED_BY(mutex_);
+  std::shared_ptr<PublishedKeys> published_;  // null: there are only files
+  mutable WaitLimit sign_ons_{16, 16, "too many sign-ons are waiting for an answer", false};
 };
 
 }  // namespace leveret::server

@@ -51,7 +51,9 @@ bool check_consume(Channel& channel, const protocol::BasicConsume& consume) {
   return true;
 }
 
-void start_consuming(ChannelConsumer& consumer, const std::string& name, bool nowait) {
+// `checked_with`: the version of the rights that have allowed the consumer.
+void start_consuming(ChannelConsumer& consumer, const std::string& name, bool nowait,
+                     std::uint64_t checked_with) {
   // Empty: the queue was about to go, and may still be there.
   using Result = std::optional<QueueHost::ConsumeResult>;
   Channel& channel = *consumer.channel;
@@ -67,14 +69,16 @@ void start_consuming(ChannelConsumer& consumer, const std::string& name, bool no
         reply(host->consume(copy, local, global_prefetch));
       },
       // The consumer is still there: its queue can cancel it only behind this answer.
-      [&channel, &consumer, name, nowait](const Result& result) {
-        if (!result) return start_consuming(consumer, name, nowait);
+      [&channel, &consumer, name, nowait, checked_with](const Result& result) {
+        if (!result) return start_consuming(consumer, name, nowait, checked_with);
         if (result->error) {
           channel.remove_consumer(consumer.key);
           return channel.fail(*result->error);
         }
         if (!nowait) channel.reply(protocol::BasicConsumeOk{.consumer_tag = consumer.tag});
         channel.consumer_started(consumer.key, result->id, name, result->ack_timeout_ms);
+        if (channel.session().access()->version() != checked_with)
+          channel.session().review_consumers();
       },
       [queue = consumer.queue](Loop& loop, const Result& result) {
         if (!result || result->error) return;
@@ -113,7 +117,7 @@ void on_basic_consume(Channel& channel, std::string_view args) {
   consumer.queue_name = *name;
   consumer.arguments = consume.arguments.bytes();
   consumer.own_ack_timeout_ms = arguments.timeout_ms;
-  start_consuming(consumer, *name, consume.nowait);
+  start_consuming(consumer, *name, consume.nowait, session.access()->version());
 }
 
 void on_basic_cancel(Channel& channel, std::string_view args) {

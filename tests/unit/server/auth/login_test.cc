@@ -33,7 +33,7 @@ TEST(Login, RepeatedFailuresWaitLongerAndLongerAndNobodyElseDoes) {
     EXPECT_EQ(attempts.note(kAmqp, "here", "app", false), delay);
   }
   EXPECT_EQ(attempts.note(kAmqp, "there", "app", true), 0);
-  EXPECT_EQ(attempts.note(kAmqp, "here", "app", true), 3000);
+  EXPECT_EQ(attempts.note(kAmqp, "here", "app", true), 200);
   EXPECT_EQ(attempts.note(kAmqp, "here", "app", true), 0);
 }
 
