@@ -4,7 +4,6 @@
 #include <stdexcept>
 #include <utility>
 
-#include "config/base64.h"
 #include "config/password.h"
 #include "server/auth/scopes.h"
 #include "server/auth/token_issuer.h"
@@ -24,8 +23,9 @@ Login as_own_user(const Users& users, const Claim& claim) {
     return {.reason = "unknown user '" + claim.user + "'"};
   }
   const bool proven =
-      !claim.password || (has_slow_hash(user) ? users.desk->passwords.verify(*user, *claim.password)
-                                              : config::verify_password(*user, *claim.password));
+      !claim.password ||
+      (has_slow_hash(user) ? users.desk->passwords.verify(*user, *claim.password, claim.requester)
+                           : config::verify_password(*user, *claim.password));
   if (!proven) return {.reason = "wrong password of user '" + claim.user + "'"};
   return {Identity{user->name, Identity::Source::kOwn, user->tags}};
 }
@@ -35,7 +35,7 @@ Login by_any_source(const Users& users, const Claim& claim) {
   if (login.identity) return login;
   if (users.issuer && Token::resembles(claim.password.value_or(""))) {
     try {
-      return {users.issuer->holder_of(*claim.password)};
+      return {users.issuer->holder_of(*claim.password, users.desk->key_workers)};
     } catch (const std::invalid_argument& error) {
       login.reason = fmt::format("the token is refused: {}", error.what());
     }
@@ -43,16 +43,15 @@ Login by_any_source(const Users& users, const Claim& claim) {
   if (users.service && claim.password != "" && !claim.user.empty()) {
     config::Query question{{"username", claim.user}};
     if (claim.password) question.emplace("password", *claim.password);
-    if (auto tags = users.service->ask(users.service->settings().user_url, question)) {
+    if (auto tags =
+            users.service->ask(users.service->settings().user_url, question, claim.requester)) {
       return {Identity{claim.user, Identity::Source::kService, std::move(*tags)}};
     }
     login.reason += ", and the auth service does not allow it";
   }
   if (users.has_slow_hashes && claim.password &&
       !has_slow_hash(users.table->find_user(claim.user))) {
-    const std::string no_hash = config::encode_base64(std::string(80, '\0'));
-    users.desk->passwords.verify({claim.user, no_hash, std::string(config::kPbkdf2), {}, {}},
-                                 *claim.password);
+    users.desk->passwords.imitate(claim.user, *claim.password, claim.requester);
   }
   return login;
 }
@@ -73,7 +72,7 @@ bool login_blocks(const Users& users, const Claim& claim) {
   if (!users.has_slow_hashes && !users.issuer && !users.service) return false;
   const config::UserDefinition* user = users.table->find_user(claim.user);
   if (claim.password && has_slow_hash(user))
-    return users.desk->passwords.remembered(*user, *claim.password) != true;
+    return users.desk->passwords.remembered(*user, *claim.password, claim.requester.host) != true;
   return !as_own_user(users, claim).identity;
 }
 

@@ -21,7 +21,11 @@ struct LoginDesk {
 
   PasswordChecks passwords;
   LoginAttempts attempts;
+  // Separate pools, so that an outside service that hangs delays only those who depend on it.
+  Workers key_workers{"oauth-keys", 2};
   Workers workers{"login", 16};
+  Workers service_workers{"auth-service", 32};
+  Workers recheck_workers{"auth-recheck", 8};
 };
 
 // Who may log in, and from where. Each loop has a copy as one of its parts, replaced on a change.
@@ -38,6 +42,7 @@ struct Users {
 struct Claim {
   std::string user;
   std::optional<std::string> password;  // or a token. Empty: its certificate proves the user.
+  Requester requester = {};
 };
 
 struct Login {
@@ -46,7 +51,7 @@ struct Login {
 };
 
 // Tries the broker's own users, the password as a token, and the service, in this order. An unknown
-// user takes as long as a wrong password. May block.
+// user takes as long as a wrong password. May block, and throw LoginBusy.
 Login log_in(const Users& users, const Claim& claim, const Peer& peer);
 // False: log_in() returns at once, so a loop may call it.
 bool login_blocks(const Users& users, const Claim& claim);
