@@ -65,6 +65,7 @@ config::Configuration ConfigurationSource::read_again(Credentials* credentials,
   config::Configuration fresh = config::load_yaml_file(file);
   overrides(&fresh);
   Credentials read(fresh.settings, clock);
+  read.continue_from(*credentials);
   // A listener with TLS stays until the next start, and must not turn plain.
   for (const auto kind : {&Credentials::amqp, &Credentials::management, &Credentials::metrics}) {
     if (!(read.*kind)) read.*kind = credentials->*kind;

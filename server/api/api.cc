@@ -35,6 +35,15 @@ HttpResponse login_failed(const HttpRequest& request) {
   return response;
 }
 
+HttpResponse refuse_login(const HttpRequest& request, const HttpLogins::Verdict& verdict) {
+  if (verdict.busy.empty()) return login_failed(request);
+  HttpResponse response =
+      error_response({429, "too_many_requests",
+                      "The login was not checked: " + verdict.busy + ". Try again in a second."});
+  response.headers["retry-after"] = "1";
+  return response;
+}
+
 HttpResponse allowed_methods(int status, const std::map<std::string, Match>& matches) {
   HttpResponse response(status);
   std::string& allow = response.headers["allow"] =
@@ -119,7 +128,7 @@ HttpResponse Api::dispatch(const HttpRequest& request, const std::optional<Ident
   const HttpLogins::Verdict verdict = user ? HttpLogins::Verdict{user} : logins_.identify(request);
   HttpResponse response;
   if (!verdict.user) {
-    response = login_failed(request);
+    response = refuse_login(request, verdict);
   } else if (!management_.node.serving && !endpoint.pattern.starts_with("process")) {
     response =
         error_response({503, "stopped", "the application is stopped; start it with start_app"});
@@ -148,12 +157,12 @@ HttpResponse Api::log_in_or_out(const HttpRequest& request) {
       request, {config::value_or(form, "username"), signs_on && form.contains("code")
                                                         ? issuer->token_for(form)
                                                         : config::value_or(form, "password")});
-  response = login_failed(request);
+  response = refuse_login(request, verdict);
   if (verdict.user) {
     Call call(management_, request, *verdict.user);
     response = run_endpoint(call, find_endpoints({"api", "whoami"}).at("GET"));
     if (response.status == 200)
-      response.headers["set-cookie"] = logins_.open_session(request, *verdict.user);
+      response.headers["set-cookie"] = logins_.open_session(request, verdict);
   }
   response.delay_ms = verdict.delay_ms;
   return response;
