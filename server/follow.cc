@@ -104,7 +104,7 @@ class Follower {
   }
 
   const std::string data_dir_;
-  const Credentials credentials_;
+  Credentials credentials_;
   PeerLoops loops_;
   replication::WarmCopy copy_;
   Sockets sockets_;
