@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -25,10 +26,13 @@ struct TlsSettings {
 
   // A client gets the first one that is valid for the name it asks for (SNI), else the first.
   std::vector<Certificate> certificates;
+  // Signs client certificates, and completes the chain of a certificate file that has none.
   std::string ca_file;
+  std::optional<int> verify_depth;  // most intermediate certificates in a client's chain
   Clients client_certificates = Clients::kNone;
   LoginFrom login_from = LoginFrom::kSubject;
   bool only_1_3 = false;
+  bool only_1_2 = false;
   std::string ciphers = "ECDHE+AESGCM:ECDHE+CHACHA20";  // TLS 1.2
   std::string cipher_suites;                            // TLS 1.3; empty: OpenSSL's
   bool kernel = false;                                  // the kernel encrypts, if it can
@@ -56,8 +60,9 @@ struct OAuthSettings {
   std::string resource_server_id;
   std::string issuer;  // empty: any
   std::string jwks_url;
-  std::vector<std::string> key_files;  // public keys, certificates, or a JWK set
-  std::string ca_file;                 // for jwks_url; empty: the system's
+  std::vector<std::string> key_files;   // public keys, certificates, or a JWK set
+  std::string ca_file;                  // for jwks_url; empty: the system's
+  std::vector<std::string> algorithms;  // that a token may be signed with; empty: all
   std::string scope_prefix;
   std::string additional_scopes_key;
   std::vector<std::string> preferred_username_claims;
@@ -65,7 +70,23 @@ struct OAuthSettings {
   bool verify_aud = true;
 };
 
+enum class AuthBackend : std::uint8_t { kInternal, kOAuth2, kHttp };
+inline constexpr auto kAuthBackends =
+    std::to_array<std::string_view>({"internal", "oauth2", "http"});
+inline constexpr auto kAuthMechanisms =
+    std::to_array<std::string_view>({"PLAIN", "AMQPLAIN", "EXTERNAL"});
+
+// The ways to log in that are allowed.
+struct LoginMethods {
+  // In the order in which they are tried. One without its section admits nobody.
+  std::vector<AuthBackend> backends = {AuthBackend::kInternal, AuthBackend::kOAuth2,
+                                       AuthBackend::kHttp};
+  // SASL mechanisms, for AMQP.
+  std::vector<std::string_view> mechanisms = {kAuthMechanisms.begin(), kAuthMechanisms.end()};
+};
+
 struct AuthSettings {
+  LoginMethods methods;
   std::string_view password_hashing = kPbkdf2;  // of passwords that are set at run time
   std::optional<HttpAuthSettings> http;
   std::optional<OAuthSettings> oauth2;

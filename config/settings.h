@@ -22,6 +22,7 @@ struct Listener {
   std::uint16_t port = 5672;  // 0: the kernel's choice, printed at start
   bool tls = false;
   bool proxy_protocol = false;  // every connection begins with a PROXY header
+  bool beside_amqp = false;     // of HTTP: on the addresses of the AMQP listeners, not on `address`
 
   bool operator==(const Listener&) const = default;
 };
@@ -38,6 +39,9 @@ struct HttpSettings {
   std::uint64_t max_body = 20U << 20;  // bytes
   std::int64_t timeout_ms = 30'000;    // for a request to come, and for its answer to be taken
   std::vector<std::string> allowed_origins;  // of foreign pages that may use it
+  // Of the management API only.
+  bool basic_auth = true;                        // false: only tokens log in
+  std::int64_t session_timeout_ms = 28'800'000;  // of a login to the management UI
 };
 
 enum class LogArea : std::uint8_t {
@@ -87,6 +91,8 @@ struct Limits {
   std::uint64_t max_message_size = 134217728;  // bytes of body
   std::uint32_t connection_max = 0;            // 0: no limit
   std::uint32_t consumers_per_channel = 0;     // 0: no limit
+  // Time to acknowledge a delivery where neither queue nor consumer sets one; 0: no limit.
+  std::int64_t consumer_timeout_ms = 0;
   // Memory at which publishers are blocked: a share of the memory this process may use (cgroup
   // limit or RAM), or bytes if absolute is set.
   double memory_watermark = 0.6;
@@ -107,6 +113,7 @@ struct Compatibility {
   OverflowDrops overflow_drops = OverflowDrops::kLowestPriority;
   // 406 as from RabbitMQ 4; else the connection is closed with 503, as by RabbitMQ 3.
   bool unknown_exchange_type_closes_channel = false;
+  std::string rabbitmq_version;  // to report; empty: that of server/amqp/server_properties.h
 };
 
 // Everything about this process, as opposed to what it serves (Definitions).

@@ -1,9 +1,11 @@
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <filesystem>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "config/url.h"
 #include "config/yaml_settings.h"
@@ -71,9 +73,9 @@ SignOnSettings read_sign_on(const YamlValue& value) {
 
 OAuthSettings read_oauth(const YamlValue& value) {
   const YamlFields fields(
-      value, {"resource_server_id", "issuer", "jwks_url", "key_files", "ca", "scope_prefix",
-              "additional_scopes_key", "preferred_username_claims", "scope_aliases", "verify_aud",
-              "sign_on"});
+      value, {"resource_server_id", "issuer", "jwks_url", "key_files", "ca", "algorithms",
+              "scope_prefix", "additional_scopes_key", "preferred_username_claims", "scope_aliases",
+              "verify_aud", "sign_on"});
   OAuthSettings result;
   result.resource_server_id = fields.require("resource_server_id").name();
   result.issuer = text_or(fields.find("issuer"));
@@ -84,6 +86,7 @@ OAuthSettings read_oauth(const YamlValue& value) {
   if (result.jwks_url.empty() && result.key_files.empty())
     value.fail("has no keys; expected jwks_url or key_files");
   result.ca_file = file_beside(fields.find("ca"));
+  if (const auto algorithms = fields.find("algorithms")) result.algorithms = algorithms->names();
   result.scope_prefix = text_or(fields.find("scope_prefix"), result.resource_server_id + ".");
   result.additional_scopes_key = text_or(fields.find("additional_scopes_key"));
   if (const auto claims = fields.find("preferred_username_claims"))
@@ -97,12 +100,43 @@ OAuthSettings read_oauth(const YamlValue& value) {
   return result;
 }
 
+// The positions in `names` of the items of a list, or of a single name.
+std::vector<std::size_t> read_choices(const YamlValue& value,
+                                      std::span<const std::string_view> names) {
+  const bool single = value.node().kind == YamlNode::Kind::kScalar;
+  std::vector<std::size_t> result;
+  for (const YamlValue& item : single ? std::vector{value} : value.items()) {
+    const std::size_t position = item.choice(names);
+    if (std::find(result.begin(), result.end(), position) != result.end())
+      item.fail("is there twice; expected each name once");
+    result.push_back(position);
+  }
+  if (result.empty()) value.fail("is empty, so nobody could log in; expected at least one name");
+  return result;
+}
+
+void read_backend_list(const YamlValue& value, AuthSettings* auth) {
+  const std::vector<std::size_t> listed = read_choices(value, kAuthBackends);
+  const std::array has_section{true, auth->oauth2.has_value(), auth->http.has_value()};
+  for (std::size_t i = 1; i < has_section.size(); ++i) {
+    const bool is_listed = std::find(listed.begin(), listed.end(), i) != listed.end();
+    if (is_listed == has_section[i]) continue;
+    const std::string name(kAuthBackends[i]);
+    value.fail(is_listed
+                   ? "lists " + name + ", which is not configured; expected a section auth." + name
+                   : "does not list " + name + "; expected it in the list, or no section auth." +
+                         name);
+  }
+  auth->methods.backends.clear();
+  for (const std::size_t i : listed) auth->methods.backends.push_back(static_cast<AuthBackend>(i));
+}
+
 }  // namespace
 
 TlsSettings read_tls(const YamlValue& value) {
   const YamlFields fields(value, {"certificate", "key", "key_password", "more_certificates", "ca",
-                                  "client_certificates", "login_from", "min_version", "ciphers",
-                                  "cipher_suites", "kernel"});
+                                  "client_certificates", "login_from", "min_version", "max_version",
+                                  "verify_depth", "ciphers", "cipher_suites", "kernel"});
   TlsSettings result;
   result.certificates.push_back(read_certificate(fields));
   if (const auto more = fields.find("more_certificates")) {
@@ -125,6 +159,12 @@ TlsSettings read_tls(const YamlValue& value) {
   }
   if (const auto version = fields.find("min_version"))
     result.only_1_3 = choose(*version, {"1.2", "1.3"}) == 1;
+  if (const auto version = fields.find("max_version")) {
+    result.only_1_2 = choose(*version, {"1.2", "1.3"}) == 0;
+    if (result.only_1_2 && result.only_1_3) version->fail("is below min_version; expected 1.3");
+  }
+  if (const auto depth = fields.find("verify_depth"))
+    result.verify_depth = static_cast<int>(depth->integer(0, 255));
   result.ciphers = text_or(fields.find("ciphers"), result.ciphers);
   result.cipher_suites = text_or(fields.find("cipher_suites"));
   result.kernel = fields.boolean_or("kernel", false);
@@ -132,7 +172,7 @@ TlsSettings read_tls(const YamlValue& value) {
 }
 
 AuthSettings read_auth(const YamlValue& value) {
-  const YamlFields fields(value, {"password_hashing", "http", "oauth2"});
+  const YamlFields fields(value, {"backends", "mechanisms", "password_hashing", "http", "oauth2"});
   AuthSettings result;
   if (const auto hashing = fields.find("password_hashing")) {
     constexpr std::array kAlgorithms = {kPbkdf2, kSaltedSha256, kSaltedSha512};
@@ -140,6 +180,12 @@ AuthSettings read_auth(const YamlValue& value) {
   }
   if (const auto http = fields.find("http")) result.http = read_http_auth(*http);
   if (const auto oauth = fields.find("oauth2")) result.oauth2 = read_oauth(*oauth);
+  if (const auto backends = fields.find("backends")) read_backend_list(*backends, &result);
+  if (const auto mechanisms = fields.find("mechanisms")) {
+    result.methods.mechanisms.clear();
+    for (const std::size_t i : read_choices(*mechanisms, kAuthMechanisms))
+      result.methods.mechanisms.push_back(kAuthMechanisms[i]);
+  }
   return result;
 }
 

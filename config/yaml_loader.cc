@@ -1,7 +1,9 @@
 #include "config/yaml_loader.h"
 
+#include <algorithm>
 #include <deque>
 #include <filesystem>
+#include <optional>
 #include <utility>
 
 #include "config/included_definitions.h"
@@ -45,12 +47,14 @@ void note_users_without_password(const YamlFields& top, std::vector<std::string>
   }
 }
 
-// The document in our own words, whoever it was written for.
+// The document in our own words, whoever it was written for. *conf gets the rest of a
+// rabbitmq.conf.
 YamlNode read_document(const std::string& text, const std::string& name,
-                       std::deque<std::string>* files, std::vector<std::string>* notices) {
+                       std::deque<std::string>* files, std::optional<RabbitmqConf>* conf,
+                       std::vector<std::string>* notices) {
   const std::string decoded = decode_yaml(text, name).text;
-  if (is_rabbitmq_conf(decoded) || !rabbitmq_drop_ins(name).empty())
-    return parse_rabbitmq_conf(decoded, name, files, notices);
+  if (is_rabbitmq_conf(decoded, name) || !rabbitmq_drop_ins(name).empty())
+    return std::move(conf->emplace(parse_rabbitmq_conf(decoded, name, files, notices)).root);
   YamlNode root = parse_yaml(text, name, notices);
   if (!is_rabbitmq_export(root)) {
     drop_templates(&root);
@@ -60,6 +64,43 @@ YamlNode read_document(const std::string& text, const std::string& name,
   }
   adopt_rabbitmq_definitions(&root, name, kTopKeys, notices);
   return root;
+}
+
+// As in RabbitMQ, loaded definitions replace the default user. If they have no users, a default
+// user with a configured password is kept, but guest with password guest never is.
+void settle_default_user(const RabbitmqConf& conf, const std::string& name, Configuration* result) {
+  Definitions& all = result->definitions;
+  const bool described = conf.default_user.kind != YamlNode::Kind::kNull;
+  result->users_configured =
+      std::any_of(all.users.begin(), all.users.end(), [](const auto& it) { return !it.built_in; });
+  if (result->users_configured) {
+    if (described) {
+      result->notices.push_back(
+          name + ": the default user is left out, because the loaded definitions have users");
+    }
+    return;
+  }
+  if (described || all.users.empty()) {
+    Definitions own = read_definitions(YamlFields(YamlValue(name, conf.default_user, ""), kTopKeys),
+                                       &result->notices);
+    all.users = std::move(own.users);
+    all.permissions = std::move(own.permissions);
+    if (!conf.loads_definitions) all.vhosts.clear();
+    const auto is_same = [&own](const auto& it) { return it.name == own.vhosts.front().name; };
+    if (std::none_of(all.vhosts.begin(), all.vhosts.end(), is_same))
+      all.vhosts.push_back(own.vhosts.front());
+  }
+  if (conf.loads_definitions && !conf.has_default_password) all.users.front().password_hash.clear();
+}
+
+void finish_rabbitmq_conf(const RabbitmqConf& conf, const std::string& name,
+                          Configuration* result) {
+  result->from_rabbitmq_conf = true;
+  result->variables_used = conf.variables;
+  settle_default_user(conf, name, result);
+  for (HttpSettings* http : {&result->settings.management, &result->settings.metrics}) {
+    for (Listener& listener : http->listeners) listener.beside_amqp = listener.address.empty();
+  }
 }
 
 // FNV-1a. The keys of a mapping may stand in any order.
@@ -103,7 +144,8 @@ void shorten(std::vector<std::string>* notices) {
 Configuration load_yaml(const std::string& text, const std::string& name) {
   Configuration result;
   std::deque<std::string> included;
-  YamlNode root = read_document(text, name, &included, &result.notices);
+  std::optional<RabbitmqConf> conf;
+  YamlNode root = read_document(text, name, &included, &conf, &result.notices);
   list_sections(&root, name);
   include_definitions(&root, name, &included, &result.notices);
   read_known_arguments(&root, name, &result.notices);
@@ -113,6 +155,7 @@ Configuration load_yaml(const std::string& text, const std::string& name) {
   result.users_configured = top.find("users").has_value();
   result.listeners_configured = top.find("listeners").has_value();
   result.loopback_users_configured = top.find("loopback_users").has_value();
+  if (conf) finish_rabbitmq_conf(*conf, name, &result);
   note_users_without_password(top, &result.notices);
   if (result.settings.cluster) note_cluster(top, &result);
   shorten(&result.notices);

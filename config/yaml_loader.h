@@ -14,8 +14,12 @@ namespace leveret::config {
 struct Configuration {
   Settings settings;
   Definitions definitions;
-  // False: the file names no users, and guest stands in.
+  // False: the file names no users, and there is one default user: guest, or the one that the
+  // default_* keys of a rabbitmq.conf describe. Its password hash is empty if a rabbitmq.conf loads
+  // definitions and sets no default_pass; then it is meant to exist only if it gets a password.
   bool users_configured = false;
+  bool from_rabbitmq_conf = false;
+  std::vector<std::string> variables_used;  // of the environment, by a rabbitmq.conf
   // Whether the file has these keys, whatever they say: defaults for containers stand in if not.
   bool listeners_configured = false;
   bool loopback_users_configured = false;

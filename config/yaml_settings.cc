@@ -1,10 +1,12 @@
 #include "config/yaml_settings.h"
 
+#include <algorithm>
 #include <array>
 #include <string>
 #include <string_view>
 #include <tuple>
 
+#include "config/words.h"
 #include "config/yaml_scalar.h"
 #include "config/yaml_spelling.h"
 #include "protocol/limits.h"
@@ -14,6 +16,7 @@ namespace leveret::config {
 namespace {
 
 constexpr std::int64_t kUint32Max = 4294967295;
+constexpr std::int64_t kYearMs = 31'536'000'000;
 
 LogLevel read_level(const YamlValue& value) {
   constexpr auto kNames =
@@ -60,8 +63,18 @@ HttpSettings read_http(const YamlValue& value, std::uint16_t usual_port, bool ha
     result.enabled = !value.is_off() && value.boolean();
     return result;
   }
-  const YamlFields fields(value,
-                          {"port", "listeners", "tls", "max_body", "timeout", "allowed_origins"});
+  const YamlFields fields(value, {"port", "listeners", "tls", "max_body", "timeout",
+                                  "allowed_origins", "basic_auth", "session_timeout"});
+  for (const char* key : {"basic_auth", "session_timeout"}) {
+    if (usual_port == kMetricsPort && fields.find(key))
+      fields.require(key).fail(
+          "does not apply to metrics, which have no login; expected it under management");
+  }
+  result.basic_auth = fields.boolean_or("basic_auth", true);
+  if (const auto timeout = fields.find("session_timeout")) {
+    result.session_timeout_ms = timeout->duration_ms(kYearMs, /*bare_unit_ms=*/0);
+    if (result.session_timeout_ms < 1000) timeout->fail_expected("a duration of at least 1s");
+  }
   if (const auto tls = fields.find("tls")) result.tls = read_tls(*tls);
   if (const auto port = fields.find("port")) result.port = port->integer(0, UINT16_MAX);
   if (const auto listeners = fields.find("listeners")) {
@@ -140,7 +153,7 @@ Limits read_limits(const YamlValue& value) {
   const YamlFields fields(
       value, {"frame_max", "channel_max", "heartbeat", "handshake_timeout", "max_message_size",
               "connection_max", "consumers_per_channel", "memory_watermark", "disk_free_limit",
-              "paging_budget", "output_buffer", "read_interval"});
+              "paging_budget", "output_buffer", "read_interval", "consumer_timeout"});
   Limits result;
   if (const auto size = fields.find("frame_max")) {
     result.frame_max = static_cast<std::uint32_t>(
@@ -169,6 +182,10 @@ Limits read_limits(const YamlValue& value) {
       fields.limit_or("connection_max", result.connection_max, 0, kUint32Max));
   result.consumers_per_channel = static_cast<std::uint32_t>(
       fields.limit_or("consumers_per_channel", result.consumers_per_channel, 0, kUint32Max));
+  if (const auto timeout = fields.find("consumer_timeout");
+      timeout && !timeout->is_off() && !timeout->is_unlimited()) {
+    result.consumer_timeout_ms = timeout->duration_ms(1000 * kYearMs, /*bare_unit_ms=*/1);
+  }
   if (const auto watermark = fields.find("memory_watermark")) {
     read_memory_watermark(*watermark, &result);
   }
@@ -188,8 +205,15 @@ Limits read_limits(const YamlValue& value) {
 }
 
 Compatibility read_compatibility(const YamlValue& value) {
-  const YamlFields fields(value, {"overflow_drops", "unknown_exchange_type"});
+  const YamlFields fields(value, {"overflow_drops", "unknown_exchange_type", "rabbitmq_version"});
   Compatibility result;
+  if (const auto version = fields.find("rabbitmq_version")) {
+    const std::string text = version->name();
+    if (text.find_first_not_of("0123456789.") != text.npos ||
+        std::count(text.begin(), text.end(), '.') != 2 || split_words(text, ".").size() != 3)
+      version->fail_expected("a version such as 3.13.7");
+    result.rabbitmq_version = text;
+  }
   if (const auto closes = fields.find("unknown_exchange_type")) {
     constexpr auto kNames = std::to_array<std::string_view>({"close_connection", "close_channel"});
     result.unknown_exchange_type_closes_channel = closes->choice(kNames) == 1;

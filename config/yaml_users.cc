@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "config/base64.h"
 #include "config/password.h"
 #include "config/yaml_environment.h"
 #include "config/yaml_scalar.h"
@@ -83,10 +84,17 @@ void read_password(const YamlFields& fields, UserDefinition* user) {
     return;
   }
   if (algorithm) algorithm->fail("stands without password_hash; expected both or none");
-  user->password_hash = hash_password(read_clear_text(*given, given_key));
+  user->password_hash = hash_configured_password(user->name, read_clear_text(*given, given_key));
 }
 
 }  // namespace
+
+std::string hash_configured_password(const std::string& user, const std::string& password) {
+  constexpr std::size_t kSaltBytes = 4;  // of kSaltedSha256
+  static const std::string kProcessKey = random_bytes(32);
+  const std::string salt = sha256(kProcessKey + sha256(user) + password).substr(0, kSaltBytes);
+  return encode_base64(salt + sha256(salt + password));
+}
 
 PublishLimits read_publish_limits(const YamlFields& limits) {
   // 0 would stop a publisher for good, without a word to it.
@@ -126,7 +134,7 @@ UserDefinition read_user(const YamlValue& value) {
 UserDefinition default_user() {
   UserDefinition user;
   user.name = kDefaultUserName;
-  user.password_hash = hash_password("guest");
+  user.password_hash = hash_configured_password(user.name, "guest");
   user.hashing_algorithm = kSaltedSha256;
   user.tags = {"administrator"};
   user.built_in = true;

@@ -25,10 +25,6 @@ export LEVERET_DATA_DIR="${LEVERET_DATA_DIR:-$data}"
 for old in /var/lib/rabbitmq/mnesia/*/msg_stores; do
   [ ! -d "$old" ] || echo "RabbitMQ's own data in ${old%/*} is left alone and not read" >&2
 done
-plugins=${RABBITMQ_ENABLED_PLUGINS_FILE:-/etc/rabbitmq/enabled_plugins}
-grep -soE 'rabbitmq_\w+' "$plugins" | while read -r plugin; do
-  rabbitmq-plugins -q is_enabled "$plugin" 2>/dev/null || echo "$plugins: Leveret has no $plugin" >&2
-done
 if [ -n "${RABBITMQ_PID_FILE:-}" ]; then
   { mkdir -p "$(dirname "$RABBITMQ_PID_FILE")" && echo $$ >"$RABBITMQ_PID_FILE"; } || true
 fi

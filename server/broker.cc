@@ -10,6 +10,7 @@
 #include "server/alarms/alarms.h"
 #include "server/amqp/server_properties.h"
 #include "server/amqp/sessions.h"
+#include "server/certificate_renewal.h"
 #include "server/durability/running_store.h"
 #include "server/loop/asio_events.h"
 #include "server/process/logging.h"
@@ -42,6 +43,15 @@ std::uint16_t choose_loop_count(std::uint16_t configured) {
   if (configured != 0) return configured;
   const unsigned cores = available_processors();
   return static_cast<std::uint16_t>(cores <= 2 ? 1 : std::min(cores, 64u));
+}
+
+// A session adds EXTERNAL once it has seen a client certificate.
+std::string password_mechanisms(const config::LoginMethods& methods) {
+  std::string names;
+  for (const std::string_view name : methods.mechanisms) {
+    if (name != "EXTERNAL") names.append(names.empty() ? "" : " ").append(name);
+  }
+  return names;
 }
 
 // The store has given the loop its TurnJournal.
@@ -160,11 +170,19 @@ void Broker::start() {
 }
 
 void Broker::open_ports() {
-  if (!replication_.ports) {
-    sockets_ = std::make_unique<Sockets>(control_loop(), configuration_.settings, credentials_,
-                                         [this](Service service, auto transport) {
-                                           services_->accept(service, std::move(transport));
-                                         });
+  const auto note_expiries = [this] { node_->certificate_expiries.set(credentials_.expiries()); };
+  if (replication_.ports) {
+    // The process renews the certificates that it serves. This copy keeps the metrics current.
+    renewal_ = std::make_unique<CertificateRenewal>(control_loop(), credentials_, note_expiries,
+                                                    /*logs=*/false);
+    renewal_->start();
+  } else {
+    sockets_ = std::make_unique<Sockets>(
+        control_loop(), configuration_.settings, credentials_,
+        [this](Service service, auto transport) {
+          services_->accept(service, std::move(transport));
+        },
+        note_expiries);
     sockets_->open({Service::kAmqp, Service::kManagement, Service::kMetrics, Service::kLocal});
   }
   node_->ports = sockets_ ? sockets_->ports() : *replication_.ports;
@@ -249,7 +267,10 @@ void Broker::publish_settings() {
   settings->compatibility = configuration_.settings.compatibility;
   settings->memory = plan_memory(settings->limits, available_memory());
   settings->limits.max_message_size = settings->memory.message;
-  settings->offer.server_properties = server_properties();
+  announced_cluster_name_ = node_->cluster_name();
+  settings->offer.server_properties =
+      server_properties(announced_cluster_name_, reported_version(settings->compatibility));
+  settings->offer.mechanisms = password_mechanisms(configuration_.settings.auth.methods);
   settings->offer.channel_max = settings->limits.channel_max;
   settings->offer.frame_max = settings->limits.frame_max;
   settings->offer.heartbeat_s = settings->limits.heartbeat_s;
@@ -269,7 +290,11 @@ void Broker::publish_users(const config::Definitions& in_force) {
       &login_desk_,
       std::any_of(in_force.users.begin(), in_force.users.end(), is_slow),
       credentials_.issuer,
-      credentials_.service};
+      credentials_.service,
+      configuration_.settings.auth.methods,
+      credentials_.amqp &&
+          credentials_.amqp->settings().login_from == config::TlsSettings::LoginFrom::kSubject};
+  if (node_->cluster_name() != announced_cluster_name_) publish_settings();
   node_->users.set(users);
   publish_rates_ = std::make_shared<const PublishRates>(in_force, *publish_rates_);
   loops_.send_to_all(control_loop(), [users, rates = publish_rates_](Loop& loop) {

@@ -21,6 +21,7 @@
 namespace leveret::server {
 
 class Alarms;
+class CertificateRenewal;
 class History;
 class Registry;
 class Services;
@@ -107,6 +108,7 @@ class Broker {
   Credentials credentials_;
   std::atomic<int> exit_code_{0};
   bool hands_over_ = false;
+  std::string announced_cluster_name_;  // in connection.start
   // The loops are destroyed last, because the threads of the others post to them.
   Loops loops_;
   std::unique_ptr<RunningStore> store_;
@@ -117,7 +119,8 @@ class Broker {
   std::unique_ptr<Node> node_;
   std::unique_ptr<History> history_;
   std::unique_ptr<Shovels> shovels_;
-  std::unique_ptr<Sockets> sockets_;  // null: the process has them
+  std::unique_ptr<Sockets> sockets_;             // null: the process has them
+  std::unique_ptr<CertificateRenewal> renewal_;  // null: sockets_ renews the certificates
   std::unique_ptr<Services> services_;
 };
 

@@ -10,6 +10,7 @@
 #include "config/password.h"
 #include "config/words.h"
 #include "config/yaml_environment.h"
+#include "config/yaml_users.h"
 #include "protocol/limits.h"
 
 namespace leveret::server {
@@ -109,7 +110,7 @@ void note_without_effect(const config::Configuration& configuration,
     for (const char* what : kDefaults) {
       for (const char* suffix : {"", "_FILE"}) {
         const std::string name = std::string(prefix) + what + suffix;
-        if (!has_text(std::getenv(name.c_str()))) continue;
+        if (!has_text(std::getenv(name.c_str())) || config::has_word(followed, name)) continue;
         notices->push_back(name + " has no effect, because the configuration names users");
       }
     }
@@ -123,7 +124,12 @@ void set_vhost(const std::string& name, config::Definitions* definitions) {
   }
   definitions->vhosts.push_back(
       {.name = name, .description = "", .tags = {}, .limits = {}, .built_in = true});
-  definitions->permissions.push_back({"guest", name, ".*", ".*", ".*", true});
+  // The default user has the same permissions there as in the vhost that the file gives it.
+  config::PermissionDefinition permission{definitions->users.front().name, name, ".*", ".*", ".*"};
+  if (!definitions->users.front().built_in) permission = definitions->permissions.front();
+  permission.vhost = name;
+  permission.built_in = true;
+  definitions->permissions.push_back(std::move(permission));
 }
 
 void set_user(const std::string& name, config::Definitions* definitions) {
@@ -134,9 +140,18 @@ void set_user(const std::string& name, config::Definitions* definitions) {
 
 void set_password(const std::string& password, config::Definitions* definitions) {
   for (config::UserDefinition& user : definitions->users) {
-    user.password_hash = config::hash_password(password);
+    user.password_hash = config::hash_configured_password(user.name, password);
     user.hashing_algorithm = "rabbit_password_hashing_sha256";
   }
+}
+
+// True: the variable is set, and nothing has given it an effect.
+bool is_ignored(const char* name, const std::vector<std::string>& followed) {
+  return has_text(std::getenv(name)) && !config::has_word(followed, name);
+}
+
+bool has_tls_listener(const std::vector<config::Listener>& listeners) {
+  return std::any_of(listeners.begin(), listeners.end(), [](const auto& it) { return it.tls; });
 }
 
 }  // namespace
@@ -145,7 +160,7 @@ void apply_environment(config::Configuration* configuration,
                        const std::vector<std::string>& followed) {
   std::vector<std::string>& notices = configuration->notices;
   note_without_effect(*configuration, followed, &notices);
-  if (configuration->users_configured) return;
+  if (configuration->users_configured || configuration->definitions.users.empty()) return;
   const Given user = read_default("USER");
   const Given password = read_default("PASS");
   const Given vhost = read_default("VHOST");
@@ -163,13 +178,55 @@ void apply_environment(config::Configuration* configuration,
       notices.push_back(name.variable + " is empty and has no effect");
     }
   }
-  if (!user.value.empty() && password.variable.empty()) {
+  config::Definitions& definitions = configuration->definitions;
+  if (password.value.empty() && definitions.users.front().password_hash.empty()) {
+    notices.emplace_back(
+        "the loaded definitions have no users, and no default user is created: add users to them, "
+        "set default_user and default_pass, or use `leveretctl add_user`");
+    definitions.users.clear();
+    definitions.permissions.clear();
+    definitions.topic_permissions.clear();
+    return;
+  }
+  if (!user.value.empty() && password.variable.empty() &&
+      config::verify_password(definitions.users.front(), "guest")) {
     notices.push_back(user.variable + " is set without a password, which is guest then: set " +
                       user.variable.substr(0, user.variable.find("USER")) + "PASS, too");
   }
-  if (!vhost.value.empty()) set_vhost(vhost.value, &configuration->definitions);
-  if (!password.value.empty()) set_password(password.value, &configuration->definitions);
-  if (!user.value.empty()) set_user(user.value, &configuration->definitions);
+  if (!vhost.value.empty()) set_vhost(vhost.value, &definitions);
+  if (!password.value.empty()) set_password(password.value, &definitions);
+  if (!user.value.empty()) set_user(user.value, &definitions);
+}
+
+void refuse_ignored_variables(const config::Configuration& configuration,
+                              const std::vector<std::string>& followed) {
+  const config::Settings& settings = configuration.settings;
+  for (const auto& [name, cure] : kWithoutEffect) {
+    const std::string_view variable = name;
+    const bool lacks_tls = variable.starts_with("RABBITMQ_SSL_")
+                               ? !has_tls_listener(settings.listeners)
+                               : variable.starts_with("RABBITMQ_MANAGEMENT_SSL_") &&
+                                     !has_tls_listener(settings.management.listeners);
+    if (lacks_tls && variable.ends_with("FILE") && is_ignored(name, followed)) {
+      throw EnvironmentError(std::string(name) +
+                             " has no effect, so connections would not be encrypted: " + cure +
+                             ", or unset the variable");
+    }
+  }
+  const std::vector<config::UserDefinition>& users = configuration.definitions.users;
+  if (configuration.users_configured || users.empty() ||
+      !config::verify_password(users.front(), "guest")) {
+    return;
+  }
+  for (const char* name : {"RABBITMQ_PASSWORD", "RABBITMQ_PASSWORD_FILE"}) {
+    const char* value = std::getenv(name);
+    if (value != nullptr && is_ignored(name, followed) && std::string_view(value) != "guest") {
+      throw EnvironmentError(
+          std::string(name) +
+          " has no effect, so the password would be guest: set "
+          "RABBITMQ_DEFAULT_USER and RABBITMQ_DEFAULT_PASS, or unset the variable");
+    }
+  }
 }
 
 }  // namespace leveret::server

@@ -12,6 +12,7 @@
 #include "config/rabbitmq_conf.h"
 #include "config/yaml_environment.h"
 #include "server/environment.h"
+#include "server/rabbitmq_files.h"
 
 namespace leveret::server {
 namespace {
@@ -91,6 +92,12 @@ void set_option(Options* options, const std::string& name, const std::string& va
 }
 
 constexpr const char* kContainerFile = "/etc/leveret/leveret.yaml";
+constexpr const char* kRabbitmqFile = "/etc/rabbitmq/rabbitmq.conf";
+
+std::string container_rabbitmq_conf() {
+  const std::string named = config::named_rabbitmq_conf();
+  return named.empty() ? kRabbitmqFile : named;
+}
 
 // The file that LEVERET_CONFIG_FILE names; null: it names none.
 const char* named_config_file() {
@@ -106,11 +113,11 @@ bool is_there(const std::string& path) {
 
 // Empty: there is none.
 std::string find_container_file() {
-  if (const char* named = named_config_file()) return is_there(named) ? named : "";
+  const char* named = named_config_file();
+  if (named != nullptr && std::string_view(named) != kContainerFile)
+    return is_there(named) ? named : "";
   if (is_there(kContainerFile)) return kContainerFile;
-  const char* named = std::getenv("RABBITMQ_CONFIG_FILE");
-  std::string path = named == nullptr || *named == '\0' ? "/etc/rabbitmq/rabbitmq" : named;
-  if (!path.ends_with(".conf")) path += ".conf";
+  const std::string path = container_rabbitmq_conf();
   return is_there(path) || !config::rabbitmq_drop_ins(path).empty() ? path : "";
 }
 
@@ -138,28 +145,57 @@ void override_http(config::HttpSettings& http, std::optional<std::uint16_t> port
   if (!http.listeners.empty()) override_listeners(http.listeners, port, std::nullopt);
 }
 
-// The clients of a container are outside of it. Returns the variables of RabbitMQ that it follows.
-std::vector<std::string> apply_container_defaults(const Options& options,
-                                                  config::Configuration* configuration) {
-  std::vector<std::string> followed;
-  const char* file = std::getenv("RABBITMQ_CONFIG_FILE");
-  if (file != nullptr && options.config_file.starts_with(file))
-    followed.emplace_back("RABBITMQ_CONFIG_FILE");
+// Both IPv4 and, where the container has it, IPv6.
+config::Listener container_listener(std::vector<std::string>* followed) {
+  config::Listener listener{"*"};
+  const char* address = std::getenv("RABBITMQ_NODE_IP_ADDRESS");
+  if (address != nullptr && *address != '\0') {
+    listener.address = address;
+    followed->emplace_back("RABBITMQ_NODE_IP_ADDRESS");
+  }
+  const char* port = std::getenv("RABBITMQ_NODE_PORT");
+  if (port != nullptr && std::isdigit(*port) != 0)
+    listener.port = parse_number(followed->emplace_back("RABBITMQ_NODE_PORT"), port, UINT16_MAX);
+  return listener;
+}
+
+// For a container without a file: which variable names one in vain. Empty: none does. An image may
+// set a variable to its usual value, which says nothing about a file being expected.
+std::string missing_file_text() {
+  const char* own = named_config_file();
+  if (own != nullptr && std::string_view(own) != kContainerFile)
+    return std::string("LEVERET_CONFIG_FILE names ") + own;
+  const std::string other = container_rabbitmq_conf();
+  return other == kRabbitmqFile ? "" : "RABBITMQ_CONFIG_FILE names " + other;
+}
+
+// The clients of a container are outside of it. Adds the variables of RabbitMQ that it follows.
+void apply_container_defaults(const Options& options, config::Configuration* configuration,
+                              std::vector<std::string>* followed) {
   config::Settings& settings = configuration->settings;
-  if (!configuration->listeners_configured && settings.listeners.empty()) {
-    settings.listeners.push_back({"0.0.0.0", config::Listener{}.port});
-    const char* port = std::getenv("RABBITMQ_NODE_PORT");
-    if (port != nullptr && std::isdigit(*port) != 0)
-      settings.listeners.back().port =
-          parse_number(followed.emplace_back("RABBITMQ_NODE_PORT"), port, UINT16_MAX);
+  if (!configuration->listeners_configured && settings.listeners.empty())
+    settings.listeners.push_back(container_listener(followed));
+  const std::string missing = options.config_file.empty() ? missing_file_text() : "";
+  if (!missing.empty()) {
+    configuration->notices.push_back(
+        missing +
+        ", which is not there: the built-in configuration holds, and guest can connect only from "
+        "inside the container");
+  } else if (!configuration->loopback_users_configured) {
+    settings.loopback_users.clear();
   }
-  if (!configuration->loopback_users_configured) settings.loopback_users.clear();
-  if (options.config_file.empty() && named_config_file() != nullptr) {
-    configuration->notices.push_back(std::string("LEVERET_CONFIG_FILE names ") +
-                                     named_config_file() +
-                                     ", which is not there: the built-in configuration holds");
-  }
-  return followed;
+}
+
+// What a RabbitMQ in this place would also read must not be ignored if it restricts access.
+void apply_surroundings(const Options& options, config::Configuration* configuration,
+                        const std::vector<std::string>& followed) {
+  apply_environment(configuration, followed);
+  std::string main_file = configuration->from_rabbitmq_conf ? options.config_file : "";
+  if (options.container && options.config_file.empty()) main_file = container_rabbitmq_conf();
+  check_enabled_plugins(main_file, configuration);
+  if (main_file.empty()) return;
+  check_rabbitmq_files(main_file, configuration);
+  if (options.container) refuse_ignored_variables(*configuration, followed);
 }
 
 void apply_secret(const Options& options, config::Settings* settings) {
@@ -243,7 +279,7 @@ const char* help_text() {
        leveret cluster recover --from-this-node
                                   with the node stopped, when a majority is lost for good
 
-  --config FILE        read FILE (YAML); SIGHUP reads it again
+  --config FILE        read FILE (YAML or rabbitmq.conf); SIGHUP reads it again
   --check-config       read the configuration, say what is wrong with it, and exit
   --data-dir DIR       keep data in DIR, which is created if missing; default: /var/lib/leveret if
                        this user may write there, else leveret in $XDG_DATA_HOME or ~/.local/share
@@ -280,8 +316,10 @@ any of them it names a file that holds the value.
 
 void apply_overrides(const Options& options, config::Configuration* configuration) {
   config::Settings& settings = configuration->settings;
-  std::vector<std::string> followed;
-  if (options.container) followed = apply_container_defaults(options, configuration);
+  std::vector<std::string> followed = configuration->variables_used;
+  if (!options.config_file.empty() && options.config_file == config::named_rabbitmq_conf())
+    followed.emplace_back("RABBITMQ_CONFIG_FILE");
+  if (options.container) apply_container_defaults(options, configuration, &followed);
   if (options.port || options.bind) {
     if (settings.listeners.empty()) settings.listeners.emplace_back();
     override_listeners(settings.listeners, options.port, options.bind);
@@ -300,7 +338,7 @@ void apply_overrides(const Options& options, config::Configuration* configuratio
   // Whoever asks a broker or looks at its data needs no user, and may not read secrets.
   if (options.action == Options::Action::kServe ||
       options.action == Options::Action::kCheckConfig) {
-    apply_environment(configuration, followed);
+    apply_surroundings(options, configuration, followed);
   }
 }
 

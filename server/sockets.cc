@@ -28,14 +28,31 @@ std::vector<config::Listener> beside_amqp(const config::Settings& settings, std:
   return all;
 }
 
+std::vector<config::Listener> http_listeners(const config::Settings& settings,
+                                             const config::HttpSettings& http,
+                                             std::uint16_t usual_port) {
+  if (http.listeners.empty()) return beside_amqp(settings, http.port.value_or(usual_port));
+  std::vector<config::Listener> all;
+  for (const config::Listener& wanted : http.listeners) {
+    if (!wanted.beside_amqp) {
+      all.push_back(wanted);
+      continue;
+    }
+    for (const config::Listener& one : beside_amqp(settings, wanted.port))
+      all.push_back({one.address, one.port, wanted.tls});
+  }
+  return all;
+}
+
 }  // namespace
 
-Sockets::Sockets(Loop& loop, config::Settings settings, const Credentials& credentials,
-                 Accept accept)
+Sockets::Sockets(Loop& loop, config::Settings settings, Credentials& credentials, Accept accept,
+                 std::function<void()> on_renewed)
     : loop_(loop),
       settings_(std::move(settings)),
       credentials_(credentials),
-      accept_(std::move(accept)) {}
+      accept_(std::move(accept)),
+      renewal_(loop, credentials, std::move(on_renewed), /*logs=*/true) {}
 
 Sockets::~Sockets() {
   if (!local_key_.empty()) remove_control_file(settings_.data_dir);
@@ -84,11 +101,7 @@ void Sockets::open_http(Service service, const config::HttpSettings& http, std::
   if (!http.enabled) return;
   const char* purpose = service == Service::kMetrics ? "metrics" : "management API";
   try {
-    for (auto& listener :
-         listen(service,
-                http.listeners.empty() ? beside_amqp(settings_, http.port.value_or(usual_port))
-                                       : http.listeners,
-                tls)) {
+    for (auto& listener : listen(service, http_listeners(settings_, http, usual_port), tls)) {
       const std::string scheme = listener->where().tls ? "https" : "http";
       ports_.push_back(
           {service == Service::kMetrics ? scheme + "/prometheus" : scheme, listener->where()});
@@ -116,6 +129,7 @@ void Sockets::open_local() {
 }
 
 void Sockets::start() {
+  renewal_.start();
   for (Open& one : open_) {
     if (std::exchange(one.started, true)) continue;
     one.listener->start();

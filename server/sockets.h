@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "server/certificate_renewal.h"
 #include "server/credentials.h"
 #include "server/peers/tunnel.h"
 #include "server/stats/node.h"
@@ -19,8 +20,10 @@ class Sockets {
  public:
   using Accept = std::function<void(Service, std::unique_ptr<Transport>)>;
 
-  // `credentials`: always those in force.
-  Sockets(Loop& loop, config::Settings settings, const Credentials& credentials, Accept accept);
+  // `credentials`: always those in force. From start() on, their TLS contexts are replaced when the
+  // files change, and `on_renewed` is called then.
+  Sockets(Loop& loop, config::Settings settings, Credentials& credentials, Accept accept,
+          std::function<void()> on_renewed = {});
   ~Sockets();
 
   // A usual port of HTTP that is taken is a warning, and so is a local socket that cannot be made;
@@ -58,6 +61,7 @@ class Sockets {
   const config::Settings settings_;
   const Credentials& credentials_;
   const Accept accept_;
+  CertificateRenewal renewal_;
   std::string local_key_;
   std::vector<Node::Port> ports_;
   std::vector<Open> open_;

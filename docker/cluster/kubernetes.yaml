@@ -13,7 +13,7 @@ data:
         leveret-0: leveret-0.leveret-nodes
         leveret-1: leveret-1.leveret-nodes
         leveret-2: leveret-2.leveret-nodes
-      listen: 0.0.0.0:5680
+      listen: "*:5680"
       secret: ${CLUSTER_SECRET}
 ---
 # For clients: any node will do.

@@ -3,7 +3,7 @@ cluster:
   name: leveret
   node: ${NODE}
   nodes: {a: "a:5680", b: "b:5680", c: "c:5680"}
-  listen: 0.0.0.0:5680
+  listen: "*:5680"
   secret: ${CLUSTER_SECRET}
 
 users:

@@ -1,10 +1,10 @@
 # An example configuration for the container; config/leveret.example.yaml has every setting.
 # compose.yaml mounts its directory as /etc/leveret.
 
-# Without this section the broker listens on 0.0.0.0:5672 in a container. Port 5672 is also what
-# compose.yaml publishes.
+# Without this section the broker listens on port 5672 of all IPv4 and IPv6 addresses in a
+# container. Port 5672 is also what compose.yaml publishes.
 listeners:
-  - {address: 0.0.0.0, port: 5672}
+  - {address: "*", port: 5672}
 
 logging:
   level: info

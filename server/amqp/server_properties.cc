@@ -4,7 +4,14 @@
 
 namespace leveret::server {
 
-std::string server_properties() {
+std::string reported_version(const config::Compatibility& compatibility) {
+  return compatibility.rabbitmq_version.empty() ? kRabbitmqVersion : compatibility.rabbitmq_version;
+}
+
+std::string server_properties(std::string_view cluster_name, std::string_view rabbitmq_version) {
+  // The name can be set at run time to any text, and connection.start must fit a frame of 4 KiB.
+  constexpr std::size_t kClusterNameMax = 1024;
+  if (cluster_name.size() > kClusterNameMax) cluster_name = "leveret";
   protocol::FieldTableBuilder capabilities;
   for (const char* capability :
        {"publisher_confirms", "exchange_exchange_bindings", "basic.nack", "consumer_cancel_notify",
@@ -18,12 +25,12 @@ std::string server_properties() {
   // itself in the keys that are read by people.
   protocol::FieldTableBuilder properties;
   properties.table("capabilities", capabilities.bytes())
-      .string("cluster_name", "leveret")
+      .string("cluster_name", cluster_name)
       .string("copyright", "Licensed under the Apache License 2.0")
       .string("information", "Leveret " LEVERET_VERSION ", an AMQP 0-9-1 broker")
       .string("platform", "Leveret " LEVERET_VERSION)
       .string("product", "RabbitMQ")
-      .string("version", kRabbitmqVersion)
+      .string("version", rabbitmq_version)
       .string("broker", "Leveret")
       .string("broker_version", LEVERET_VERSION);
   return properties.take();

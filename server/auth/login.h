@@ -32,6 +32,11 @@ struct Users {
   bool has_slow_hashes = false;
   std::shared_ptr<TokenIssuer> issuer = {};         // null: none
   std::shared_ptr<const AuthService> service = {};  // null: none
+  config::LoginMethods methods = {};
+  bool logs_in_by_subject = false;  // a certificate's whole subject is the user's name
+
+  // Whether the back end that such users come from is in use.
+  bool admits(Identity::Source source) const;
 };
 
 // What a client says about itself.
@@ -45,8 +50,8 @@ struct Login {
   std::string reason = {};  // why; for the log alone, since it tells which users exist
 };
 
-// Tries the broker's own users, the password as a token, and the service, in this order. An unknown
-// user takes as long as a wrong password. May block.
+// Tries the back ends in their configured order. An unknown user takes as long as a wrong password.
+// A certificate's subject is tried as OpenSSL spells it, and then as RabbitMQ does. May block.
 Login log_in(const Users& users, const Claim& claim, const Peer& peer);
 // False: log_in() returns at once, so a loop may call it.
 bool login_blocks(const Users& users, const Claim& claim);

@@ -8,7 +8,11 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
+#include <spdlog/spdlog.h>
+#include <sys/stat.h>
 #include <system_error>
+
+#include "server/net/tls_names.h"
 
 namespace leveret::server {
 namespace {
@@ -25,25 +29,9 @@ std::time_t seconds_of(const ASN1_TIME* time) {
   return timegm(&parts);
 }
 
-std::string name_text(const X509_NAME* name) {
-  const std::unique_ptr<BIO, decltype(&BIO_free)> out(BIO_new(BIO_s_mem()), BIO_free);
-  X509_NAME_print_ex(out.get(), name, 0, XN_FLAG_RFC2253 & ~ASN1_STRFLGS_ESC_MSB);
-  char* text = nullptr;
-  const long size = BIO_get_mem_data(out.get(), &text);
-  return {text, text + size};
-}
-
-std::string utf8_of(const ASN1_STRING* string) {
-  unsigned char* bytes = nullptr;
-  const int size = std::max(ASN1_STRING_to_UTF8(&bytes, string), 0);
-  std::string text(bytes, bytes + size);
-  OPENSSL_free(bytes);
-  return text;
-}
-
 std::string login_name_of(const X509* certificate, LoginFrom from) {
   const X509_NAME* subject = X509_get_subject_name(certificate);
-  if (from == LoginFrom::kSubject) return name_text(subject);
+  if (from == LoginFrom::kSubject) return openssl_name_text(subject);
   if (from == LoginFrom::kCommonName) {
     const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
     // Of several common names the authority may have checked only one.
@@ -73,6 +61,27 @@ void ask_for_certificates(SSL_CTX* context, const config::TlsSettings& settings)
   const bool required = settings.client_certificates == Clients::kRequired;
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER | (required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
                      nullptr);
+  if (settings.verify_depth) SSL_CTX_set_verify_depth(context, *settings.verify_depth);
+}
+
+// A certificate file without a chain gets its intermediates from `ca_file`, as in RabbitMQ. That
+// file may well be about clients only, so it is no error if the issuer is not in it.
+void complete_chain(SSL_CTX* context, const std::string& ca_file) {
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(context, &chain);
+  if (ca_file.empty() || sk_X509_num(chain) > 0) return;
+  const std::unique_ptr<X509_STORE, decltype(&X509_STORE_free)> store(X509_STORE_new(),
+                                                                      X509_STORE_free);
+  require_tls(store != nullptr, "OpenSSL");
+  if (X509_STORE_load_file(store.get(), ca_file.c_str()) != 1) {
+    spdlog::warn("TLS: cannot read intermediate certificates from {}: {}", ca_file,
+                 take_tls_error());
+    return;
+  }
+  SSL_CTX_set1_chain_cert_store(context, store.get());
+  SSL_CTX_build_cert_chain(context,
+                           SSL_BUILD_CHAIN_FLAG_IGNORE_ERROR | SSL_BUILD_CHAIN_FLAG_NO_ROOT);
+  ERR_clear_error();
 }
 
 }  // namespace
@@ -83,6 +92,20 @@ std::string take_tls_error() {
   if (ERR_SYSTEM_ERROR(error)) return std::generic_category().message(ERR_GET_REASON(error));
   const char* reason = ERR_reason_error_string(error);
   return reason == nullptr ? "" : reason;
+}
+
+std::string stamp_of_files(const config::TlsSettings& settings) {
+  std::vector<std::string> files{settings.ca_file};
+  for (const auto& certificate : settings.certificates)
+    files.insert(files.end(), {certificate.file, certificate.key_file});
+  std::string stamp;
+  for (const std::string& file : files) {
+    struct stat facts {};
+    if (::stat(file.c_str(), &facts) == 0 && !S_ISREG(facts.st_mode)) return "";
+    stamp += fmt::format("{}:{}:{}:{}.{};", facts.st_dev, facts.st_ino, facts.st_size,
+                         facts.st_ctim.tv_sec, facts.st_ctim.tv_nsec);
+  }
+  return stamp;
 }
 
 SSL_CTX* TlsContext::add_context(const config::TlsSettings::Certificate& certificate) {
@@ -109,12 +132,14 @@ SSL_CTX* TlsContext::add_context(const config::TlsSettings::Certificate& certifi
   return context;
 }
 
-TlsContext::TlsContext(const config::TlsSettings& settings) : login_from_(settings.login_from) {
+TlsContext::TlsContext(const config::TlsSettings& settings)
+    : settings_(settings), stamp_(stamp_of_files(settings)) {
   for (const auto& certificate : settings.certificates) {
     SSL_CTX* context = add_context(certificate);
     require_tls(!certificate.file.empty(), "a certificate without a file");
     expiries_[certificate.file] = seconds_of(X509_get0_notAfter(SSL_CTX_get0_certificate(context)));
     if (settings.only_1_3) SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
+    if (settings.only_1_2) SSL_CTX_set_max_proto_version(context, TLS1_2_VERSION);
     if (settings.kernel) SSL_CTX_set_options(context, SSL_OP_ENABLE_KTLS);
     SSL_CTX_set_dh_auto(context, 1);
     require_tls(SSL_CTX_set_cipher_list(context, settings.ciphers.c_str()),
@@ -124,6 +149,7 @@ TlsContext::TlsContext(const config::TlsSettings& settings) : login_from_(settin
                   "the cipher suites " + settings.cipher_suites);
     }
     ask_for_certificates(context, settings);
+    complete_chain(context, settings.ca_file);
   }
   SSL_CTX_set_tlsext_servername_callback(native(), choose_by_name);
   SSL_CTX_set_tlsext_servername_arg(native(), this);
@@ -194,12 +220,12 @@ TlsFacts TlsContext::facts_of(const SSL* connection) const {
   facts.cipher = SSL_get_cipher_name(connection);
   const X509* certificate = SSL_get0_peer_certificate(connection);
   if (certificate == nullptr || SSL_get_verify_result(connection) != X509_V_OK) return facts;
-  facts.subject = name_text(X509_get_subject_name(certificate));
-  facts.issuer = name_text(X509_get_issuer_name(certificate));
+  facts.subject = rabbitmq_name_text(X509_get_subject_name(certificate));
+  facts.issuer = rabbitmq_name_text(X509_get_issuer_name(certificate));
   facts.validity = fmt::format("{:%FT%TZ} - {:%FT%TZ}",
                                fmt::gmtime(seconds_of(X509_get0_notBefore(certificate))),
                                fmt::gmtime(seconds_of(X509_get0_notAfter(certificate))));
-  facts.login_name = login_name_of(certificate, login_from_);
+  facts.login_name = login_name_of(certificate, settings_.login_from);
   return facts;
 }
 

@@ -41,6 +41,9 @@ class TlsContext {
   TlsFacts facts_of(const SSL* connection) const;
   // The files of a server's certificates, and when each ends, in seconds since 1970.
   const std::map<std::string, std::int64_t>& expiries() const { return expiries_; }
+  // Of a server: what it was made from, and stamp_of_files() just before the files were read.
+  const config::TlsSettings& settings() const { return settings_; }
+  const std::string& stamp() const { return stamp_; }
 
  private:
   SSL_CTX* add_context(const config::TlsSettings::Certificate& certificate);
@@ -49,9 +52,14 @@ class TlsContext {
 
   std::vector<std::shared_ptr<SSL_CTX>> contexts_;  // one a certificate
   std::map<std::string, std::int64_t> expiries_;
-  config::TlsSettings::LoginFrom login_from_ = {};
+  config::TlsSettings settings_;
+  std::string stamp_;
   std::array<unsigned char, 32> shared_key_{};
 };
+
+// A text that changes whenever one of the files does, also behind a symbolic link. Empty if one is
+// not a regular file: a pipe cannot be read a second time.
+std::string stamp_of_files(const config::TlsSettings& settings);
 
 // Takes this thread's errors from OpenSSL, and returns the first in words.
 std::string take_tls_error();

@@ -105,7 +105,7 @@ TEST(RabbitMqFiles, KeysOfRabbitMqConfAreTakenOrListed) {
     for (const char* line :
          {"# ours", "listeners.tcp.default = 5673", "heartbeat = 30 # seconds",
           "vm_memory_high_watermark.absolute = 2GB", "default_user = app", "default_pass = 'a#b'",
-          "loopback_users.guest = false", "cluster_name = north"}) {
+          "loopback_users.guest = false", "net_ticktime = 60"}) {
       text.append(line).append(line_end);
     }
     const Configuration loaded = load_yaml(text, "f");
@@ -115,7 +115,7 @@ TEST(RabbitMqFiles, KeysOfRabbitMqConfAreTakenOrListed) {
     EXPECT_TRUE(loaded.settings.loopback_users.empty());
     EXPECT_EQ(loaded.definitions.users.at(0).name, "app");
     EXPECT_EQ(loaded.notices,
-              std::vector<std::string>{"f:8:1: 'cluster_name' has no meaning here"});
+              std::vector<std::string>{"f:8:1: 'net_ticktime' has no meaning here"});
   }
 }
 

@@ -10,11 +10,12 @@ namespace leveret::server {
 namespace {
 
 TEST(ServerProperties, AreAValidTable) {
-  EXPECT_EQ(protocol::validate_table(server_properties()), protocol::TableError::kNone);
+  EXPECT_EQ(protocol::validate_table(server_properties("north", reported_version({}))),
+            protocol::TableError::kNone);
 }
 
 TEST(ServerProperties, OfferRabbitsNineCapabilities) {
-  const std::string bytes = server_properties();
+  const std::string bytes = server_properties("north", reported_version({}));
   const auto value = protocol::FieldTable(bytes).find("capabilities");
   const auto capabilities = value ? value->table() : std::nullopt;
   ASSERT_TRUE(capabilities.has_value());
@@ -32,7 +33,7 @@ TEST(ServerProperties, OfferRabbitsNineCapabilities) {
 }
 
 TEST(ServerProperties, NameTheBrokerAndWhatClientsBranchOn) {
-  const std::string bytes = server_properties();
+  const std::string bytes = server_properties("north", reported_version({}));
   const protocol::FieldTable table(bytes);
   EXPECT_EQ(table.find("product")->string(), "RabbitMQ");
   EXPECT_TRUE(table.find("version")->string()->starts_with("3."));

@@ -1,0 +1,30 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+// RabbitMQ's settings as Erlang terms. Leveret does not apply them. It finds their names, so that
+// it can refuse to start without one that restricts access.
+namespace leveret::config {
+
+struct ErlangSetting {
+  std::string application;
+  std::string key;
+  bool is_empty_list = false;  // its value is []
+
+  bool operator==(const ErlangSetting&) const = default;
+};
+
+// The settings of an advanced.config or rabbitmq.config: [{application, [{key, value}]}]. Any text
+// is accepted; a malformed one gives the settings that can be recognised.
+std::vector<ErlangSetting> settings_of_erlang_file(std::string_view text);
+
+// The settings on a command line of Erlang: -application key value.
+std::vector<ErlangSetting> settings_of_erlang_arguments(std::string_view text);
+
+// Whether the setting is about users, logins, TLS or listeners, and may allow less than the
+// default.
+bool may_restrict_access(const ErlangSetting& setting);
+
+}  // namespace leveret::config
