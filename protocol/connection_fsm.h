@@ -92,7 +92,9 @@ class ConnectionFsm {
   }
 
   // Before the first input.
-  void offer_mechanism(std::string_view name) { offer_.mechanisms.append(" ").append(name); }
+  void offer_mechanism(std::string_view name) {
+    offer_.mechanisms.append(offer_.mechanisms.empty() ? "" : " ").append(name);
+  }
   // Writes connection.tune.
   void login_accepted(Buffer& out);
   // Writes connection.open-ok.

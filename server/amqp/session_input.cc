@@ -71,7 +71,8 @@ bool Session::read_once(bool may_wait) {
   last_read_ = loop_->now();
   loop_->traffic().bytes += read.bytes;
   if (received_.times == 0 && transport_->peer().tls &&
-      !transport_->peer().tls->login_name.empty()) {
+      !transport_->peer().tls->login_name.empty() &&
+      config::has_word(loop_->part<Users>().methods.mechanisms, "EXTERNAL")) {
     fsm_.offer_mechanism("EXTERNAL");
   }
   received_ = {received_.bytes + read.bytes, received_.times + 1};

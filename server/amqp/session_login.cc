@@ -55,12 +55,13 @@ void Session::authenticate(const protocol::ConnectionStep& step) {
                                   protocol::ConnectionStartOk::method_id));
   };
   const TlsFacts* tls = transport_->peer().tls.get();
-  if (mechanism == "EXTERNAL" && tls != nullptr) {
+  const bool allowed = config::has_word(loop_->part<Users>().methods.mechanisms, mechanism);
+  if (allowed && mechanism == "EXTERNAL" && tls != nullptr) {
     if (tls->login_name.empty())
       return answer_login({.reason = "no certificate, or none with a name"});
     return check_claim({tls->login_name, std::nullopt});
   }
-  if (mechanism != "PLAIN" && mechanism != "AMQPLAIN") {
+  if (!allowed || (mechanism != "PLAIN" && mechanism != "AMQPLAIN")) {
     return refuse(ReplyCode::kCommandInvalid,
                   "unknown authentication mechanism '" + mechanism + "'");
   }
