@@ -42,7 +42,10 @@ Peer believed_peer(const HttpRequest& request) {
 
 HttpLogins::Verdict HttpLogins::check(const HttpRequest& request, const Claim& claim) {
   const auto users = node_.users.get();
-  const Login login = log_in(*users, claim, believed_peer(request));
+  // A token comes without a user's name.
+  const bool allowed = claim.user.empty() || node_.settings.get()->management.basic_auth;
+  const Login login = allowed ? log_in(*users, claim, believed_peer(request))
+                              : Login{.reason = "management.basic_auth is false"};
   if (!login.identity)
     log_of(LogArea::kAuth).warn("HTTP login from {} refused: {}", request.peer.host, login.reason);
   return {login.identity,
@@ -64,7 +67,9 @@ HttpLogins::Verdict HttpLogins::identify(const HttpRequest& request) {
 
 std::string HttpLogins::open_session(const HttpRequest& request, const Identity& user) {
   constexpr std::size_t kSessionsMax = 10'000;
-  Session session{user, "", node_.clock().wall_ms() / 1000 + 8 * 3600};
+  Session session{
+      user, "",
+      (node_.clock().wall_ms() + node_.settings.get()->management.session_timeout_ms) / 1000};
   if (user.expires_at_s != 0) session.ends_at_s = std::min(session.ends_at_s, user.expires_at_s);
   const auto users = node_.users.get();
   if (const auto* own = users->table->find_user(user.name))
@@ -95,6 +100,9 @@ std::optional<Identity> HttpLogins::resume_session(const HttpRequest& request) {
   if (at == sessions_.end() || at->second.ends_at_s <= node_.clock().wall_ms() / 1000)
     return std::nullopt;
   Identity user = at->second.user;
+  if (!users->admits(user.source) ||
+      (user.source != Identity::Source::kToken && !node_.settings.get()->management.basic_auth))
+    return std::nullopt;
   if (!request.peer.is_loopback && config::has_word(users->loopback_only, user.name))
     return std::nullopt;
   if (user.source != Identity::Source::kOwn) return user;

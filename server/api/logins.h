@@ -24,8 +24,8 @@ class HttpLogins {
 
   Verdict identify(const HttpRequest& request);
   Verdict check(const HttpRequest& request, const Claim& claim);
-  // Both return a Set-Cookie. A session ends after eight hours, with its token, and when its user
-  // goes or gets another password.
+  // Both return a Set-Cookie. A session ends after management.session_timeout, with its token, and
+  // when its user goes or gets another password.
   std::string open_session(const HttpRequest& request, const Identity& user);
   std::string close_session(const HttpRequest& request);
 
