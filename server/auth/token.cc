@@ -87,6 +87,9 @@ bool Token::is_signed_by(const std::vector<SigningKey>& keys) const {
 Identity Token::identity(const config::OAuthSettings& settings, std::int64_t now_s) const {
   constexpr std::int64_t kClockSkewS = 60;
   Identity holder{"", Identity::Source::kToken};
+  if (!settings.algorithms.empty() &&
+      !config::has_word(settings.algorithms, header_.text_or("alg")))
+    throw std::invalid_argument("its signature algorithm is not in auth.oauth2.algorithms");
   if (claims_.has("exp")) {
     holder.expires_at_s = claimed_time(claims_, "exp");
     if (holder.expires_at_s <= now_s) throw std::invalid_argument("it has expired");
