@@ -32,6 +32,7 @@ std::string overdue_text(ChannelId channel, const AckTimeouts::Overdue& overdue)
 void Channel::set_ack_timeout(ChannelConsumer& consumer, const std::string& queue,
                               std::int64_t ms) {
   session_.loop().assert_home();
+  if (ms < 0) ms = session_.default_ack_timeout_ms();
   if (consumer.terms.no_ack || consumer.ack_timeout_ms == ms) return;
   consumer.ack_timeout_ms = ms;
   if (!ack_timeouts_) ack_timeouts_ = std::make_unique<AckTimeouts>();
@@ -49,6 +50,7 @@ void Channel::queue_ack_timeout_changed(ConsumerKey key, const std::string& queu
 
 void Channel::set_get_ack_timeout(const QueueId& id, const std::string& queue, std::int64_t ms) {
   session_.loop().assert_home();
+  if (ms < 0) ms = session_.default_ack_timeout_ms();
   if (!ack_timeouts_) {
     if (ms == 0) return;
     ack_timeouts_ = std::make_unique<AckTimeouts>();

@@ -45,6 +45,10 @@ class Session : public std::enable_shared_from_this<Session> {
   std::uint32_t frame_max() const { return fsm_.frame_max(); }
   bool client_capability(std::string_view name) const { return fsm_.client_capability(name); }
   const std::string& user() const { return client_.identity.name; }
+  // Shovels and API requests have none: a timeout would count against the delivery limit.
+  std::int64_t default_ack_timeout_ms() const {
+    return client_.kind == SessionKind::kClient ? settings_->limits.consumer_timeout_ms : 0;
+  }
   bool is_own_user() const { return client_.identity.source == Identity::Source::kOwn; }
   bool user_may_impersonate() const { return client_.may_impersonate; }
   // Null before connection.open.

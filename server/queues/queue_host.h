@@ -73,8 +73,8 @@ class QueueHost final : public queue::store::StoredQueue {
   const config::QueueSettings& settings() const { return core_.settings(); }
   // Also adds what has happened since the last call to the totals of its loop.
   QueueState report();
-  // How long a delivery may stay unacknowledged; 0: as long as it likes.
-  std::int64_t ack_timeout_ms() const { return settings().consumer_timeout_ms.value_or(0); }
+  // How long a delivery may stay unacknowledged; 0: no limit; -1: the broker's default.
+  std::int64_t ack_timeout_ms() const { return settings().consumer_timeout_ms.value_or(-1); }
 
   // False: the queue refused it (overflow).
   bool publish(const queue::MessageRef& message);
@@ -100,7 +100,7 @@ class QueueHost final : public queue::store::StoredQueue {
   struct ConsumeResult {
     std::optional<protocol::AmqpError> error;
     ConsumerId id;
-    std::int64_t ack_timeout_ms = 0;  // the queue's; 0: none
+    std::int64_t ack_timeout_ms = 0;  // see ack_timeout_ms()
   };
   // Deliveries begin with the next pump, so that consume-ok comes first. `local`: null for a
   // consumer of another loop, which gets mail; else it must live until it is cancelled.
