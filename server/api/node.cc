@@ -26,8 +26,8 @@ namespace {
 constexpr std::array kFeatureFlags{"implicit_default_bindings", "quorum_queue", "stream_queue",
                                    "user_limits", "virtual_host_metadata"};
 
-void write_common(JsonWriter& out) {
-  out.field("rabbitmq_version", kRabbitmqVersion)
+void write_common(JsonWriter& out, const Node& node) {
+  out.field("rabbitmq_version", reported_version(node.settings.get()->compatibility))
       .field("erlang_version", "0")
       .field("erlang_full_version", "none");
   out.field("rates_mode", "basic").field("contexts", kEmptyArray);
@@ -62,7 +62,7 @@ HttpResponse get_overview(Call& call) {
   const Trend trend = call.has(Role::kMonitoring) ? call.history.of_total(census.total())
                                                   : call.history.of_vhosts(vhosts);
   return call.object([&](JsonWriter& out) {
-    write_common(out);
+    write_common(out, call.node);
     out.field("node", call.node.name).field("cluster_name", call.node.cluster_name());
     out.field("product_name", "Leveret")
         .field("product_version", LEVERET_VERSION)
@@ -112,7 +112,7 @@ void write_node(JsonWriter& out, const Call& call, const NodeState& state) {
   const Node& node = call.node;
   const auto settings = node.settings.get();
   const auto as_list = [](const std::string& file) { return config::split_words(file, ""); };
-  write_common(out);
+  write_common(out, call.node);
   out.field("name", node.name)
       .field("type", "disc")
       .field("running", true)
@@ -146,7 +146,9 @@ void write_node(JsonWriter& out, const Call& call, const NodeState& state) {
   });
   out.objects("auth_mechanisms", std::array{"PLAIN", "AMQPLAIN", "EXTERNAL"},
               [&](const char* name) {
-                out.field("name", name).field("description", name).field("enabled", true);
+                out.field("name", name)
+                    .field("description", name)
+                    .field("enabled", config::has_word(settings->auth.methods.mechanisms, name));
               });
   const Rates rates(call);
   rates.resources(out, call.history.of(state));

@@ -27,12 +27,13 @@ void write_identity(Exposition& out, const Node& node, const std::string& endpoi
                                  {"rabbitmq_cluster_permanent_id", node.name},
                                  {"rabbitmq_endpoint", endpoint}}));
   out.single("rabbitmq_build_info", "Versions", 1,
-             Exposition::labels({{"rabbitmq_version", kRabbitmqVersion},
-                                 {"erlang_version", "none"},
-                                 {"prometheus_plugin_version", kRabbitmqVersion},
-                                 {"prometheus_client_version", LEVERET_VERSION},
-                                 {"product_name", "Leveret"},
-                                 {"product_version", LEVERET_VERSION}}));
+             Exposition::labels(
+                 {{"rabbitmq_version", reported_version(node.settings.get()->compatibility)},
+                  {"erlang_version", "none"},
+                  {"prometheus_plugin_version", kRabbitmqVersion},
+                  {"prometheus_client_version", LEVERET_VERSION},
+                  {"product_name", "Leveret"},
+                  {"product_version", LEVERET_VERSION}}));
 }
 
 void write_process(Exposition& out, const Node& node, const NodeState& state) {
