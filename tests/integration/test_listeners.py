@@ -139,3 +139,31 @@ def test_the_wildcards_of_both_families_can_be_configured_together(tmp_path, in_
             check_all_answer(broker, "--config", str(config))
 
     in_own_network(check)
+
+
+@IPV6
+def test_a_container_listens_on_both_families(tmp_path, in_own_network):
+    (tmp_path / "leveret.yaml").write_text("")
+    options = ["--container", "--config", str(tmp_path / "leveret.yaml")]
+
+    def check():
+        with running(tmp_path, *options) as broker:
+            assert broker.wait_start() == [("0.0.0.0", 5672), ("::", 5672)]
+            check_all_answer(broker, *options)
+
+    in_own_network(check)
+
+
+def test_a_container_starts_without_ipv6(tmp_path, in_own_network):
+    library = tmp_path / "no_ipv6.so"
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, Path(__file__).with_name("no_ipv6.c"), "-ldl"], check=True)
+    (tmp_path / "leveret.yaml").write_text("")
+
+    def check():
+        with running(tmp_path, "--container", "--config", str(tmp_path / "leveret.yaml"),
+                     before=["env", f"LD_PRELOAD={library}"]) as broker:
+            assert broker.wait_start() == [("0.0.0.0", 5672)]
+            assert "management API on http://0.0.0.0" in "".join(broker.lines)
+            connect(("127.0.0.1", 5672)).close()
+
+    in_own_network(check)
