@@ -6,6 +6,7 @@
 
 #include "config/rabbitmq_conf_leftovers.h"
 #include "config/rabbitmq_conf_settings.h"
+#include "config/words.h"
 #include "config/yaml_scalar.h"
 #include "config/yaml_spelling.h"
 
@@ -97,7 +98,15 @@ YamlNode switched_names(ConfSettings& conf, std::string_view prefix) {
 void convert_loopback_users(ConfSettings& conf, YamlNode* root) {
   YamlNode names = switched_names(conf, "loopback_users.");
   if (names.kind != YamlNode::Kind::kNull) conf_set(root, "loopback_users", std::move(names));
-  conf_copy(root, "loopback_users", conf.take("loopback_users"));
+  const ConfSetting* list = conf.take("loopback_users");
+  // RabbitMQ only knows none. Any other word, such as true, would be taken as a user's name, and
+  // lift the restriction from guest.
+  if (list != nullptr && !same_spelling(list->value, "none") &&
+      !has_word(split_words(list->value, ", "), "guest")) {
+    conf.fail(*list,
+              "has a value that is not understood. Use none, or loopback_users.NAME = true.");
+  }
+  conf_copy(root, "loopback_users", list);
 }
 
 void convert_default_user(ConfSettings& conf, RabbitmqConf* out) {

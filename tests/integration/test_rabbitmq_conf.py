@@ -32,6 +32,7 @@ def test_variables_other_keys_and_files_are_put_into_values(tmp_path, monkeypatc
     ("defualt_pass = x", "Did you mean default_pass?"),
     ("managment.tcp.ip = 127.0.0.1", "Did you mean management.tcp.ip?"),
     ("default_user_tags.administrator = flase", "Use true or false"),
+    ("loopback_users = true", "Use none"),
     ("auth_backends.1 = ldap", "other users could log in"),
     ("auth_backends.10 = internal\nauth_backends.2 = ldap", "'auth_backends.2' cannot be honoured"),
     ("auth_backends.1.authn = internal\nauth_backends.1.authz = http", "cannot be honoured"),
