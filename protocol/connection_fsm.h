@@ -93,7 +93,9 @@ class ConnectionFsm {
   }
 
   // Before the first input.
-  void offer_mechanism(std::string_view name) { offer_.mechanisms.append(" ").append(name); }
+  void offer_mechanism(std::string_view name) {
+    offer_.mechanisms.append(offer_.mechanisms.empty() ? "" : " ").append(name);
+  }
   // Before the first input. Lets start-ok and update-secret carry a secret of this size, whatever
   // frame_max is negotiated.
   void allow_secret_bytes(std::uint32_t bytes);

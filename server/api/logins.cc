@@ -72,7 +72,10 @@ std::size_t HttpLogins::Session::bytes() const {
 
 HttpLogins::Verdict HttpLogins::check(const HttpRequest& request, const Claim& claim) {
   const auto users = node_.users.get();
-  const LoginResult login = log_in_request(*users, request, claim);
+  // A token comes without a user's name.
+  const bool allowed = claim.user.empty() || node_.settings.get()->management.basic_auth;
+  const LoginResult login = allowed ? log_in_request(*users, request, claim)
+                                    : LoginResult{{.reason = "management.basic_auth is false"}};
   if (!login.identity)
     log_of(LogArea::kAuth).warn("HTTP login from {} refused: {}", request.peer.host, login.reason);
   const MonotonicMs delay = users->desk->attempts.note(
@@ -95,7 +98,7 @@ HttpLogins::Verdict HttpLogins::identify(const HttpRequest& request) {
 }
 
 std::string HttpLogins::open_session(const HttpRequest& request, const Verdict& login) {
-  constexpr std::int64_t kLifetimeS = std::int64_t{8} * 3600;
+  const std::int64_t lifetime_ms = node_.settings.get()->management.session_timeout_ms;
   const std::string cookie =
       cookie_start(request) + config::encode_base64url(config::random_bytes(32));
   Session session{login.user.value(),
@@ -103,7 +106,7 @@ std::string HttpLogins::open_session(const HttpRequest& request, const Verdict& 
                   cipher_of_session(cookie, login.claim.password.value_or("")),
                   login.backend_state,
                   node_.clock().now_ms(),
-                  node_.clock().wall_ms() / 1000 + kLifetimeS};
+                  (node_.clock().wall_ms() + lifetime_ms) / 1000};
   if (session.user.expires_at_s != 0)
     session.ends_at_s = std::min(session.ends_at_s, session.user.expires_at_s);
   const Lock lock(mutex_);
@@ -152,6 +155,7 @@ HttpLogins::Verdict HttpLogins::resume_session(const HttpRequest& request) {
   if (at == sessions_.end()) return {};
   Identity user = at->second.user;
   if (at->second.ends_at_s <= node_.clock().wall_ms() / 1000 ||
+      (user.source != Identity::Source::kToken && !node_.settings.get()->management.basic_auth) ||
       !why_login_ended(*users, user, request.peer.is_loopback).empty()) {
     end_session(key);
     return {};

@@ -29,9 +29,9 @@ class HttpLogins {
 
   Verdict identify(const HttpRequest& request);
   Verdict check(const HttpRequest& request, const Claim& claim);
-  // Both return a Set-Cookie. A session ends after eight hours, and when its login would no longer
-  // succeed. That is checked once a minute, and when the password or the back end has changed.
-  // REQUIRES: `login` is a success of check().
+  // Both return a Set-Cookie. A session ends after management.session_timeout, and when its login
+  // would no longer succeed. That is checked once a minute, and when the password or the back end
+  // has changed. REQUIRES: `login` is a success of check().
   std::string open_session(const HttpRequest& request, const Verdict& login);
   std::string close_session(const HttpRequest& request);
 
