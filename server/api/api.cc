@@ -77,7 +77,7 @@ bool login_may_wait(const Users& users, const HttpRequest& request) {
     return !authorization.empty() || request.headers.contains("cookie");
   const std::string pair = config::decode_base64(secret).value_or("");
   const auto [name, password] = config::split_at(pair, ':');
-  return login_blocks(users, {std::string(name), std::string(password)});
+  return login_blocks(users, {std::string(name), std::string(password), {request.peer.host}});
 }
 
 // A request may have waited for its body or for a worker since its login. False: the user is gone,
@@ -163,7 +163,7 @@ HttpCheck Api::login_check(const HttpRequest& request, const Match& match) {
           [this, match](const HttpRequest& head) -> HttpDecision {
             const HttpLogins::Verdict verdict = logins_.identify(head);
             if (verdict.user) return task_of(match, verdict, "user " + verdict.user->name);
-            HttpResponse response = login_failed(head);
+            HttpResponse response = refuse_login(head, verdict);
             response.delay_ms = verdict.delay_ms;
             return with_api_headers(head, std::move(response));
           }};

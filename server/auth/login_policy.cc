@@ -50,6 +50,7 @@ std::string why_login_ended(const Users& users, const Identity& user, bool from_
   if (user.source == Source::kToken && !users.issuer) return "tokens are no longer accepted";
   if (user.source == Source::kService && !users.service)
     return "the auth service is no longer configured";
+  if (!users.admits(user.source)) return "auth.backends no longer lists the user's back end";
   if (!from_loopback && config::has_word(users.loopback_only, user.name))
     return "user '" + user.name + "' can only connect via localhost";
   return "";
