@@ -96,8 +96,9 @@ AccessTable::AccessTable(const Catalog& catalog, const AccessTable* before) {
                     if (is != nullptr && is->hashing_algorithm == kPbkdf2) ++slow_hashes_;
                   });
   std::set<CatalogKey> changed;
-  const auto note = [&changed](const CatalogKey& key, const auto*, const auto*) {
-    changed.insert(CatalogKey{key[0], key[1]});
+  const auto note = [&changed](CatalogKey key, const void*, const void*) {
+    key[2].clear();
+    changed.insert(std::move(key));
   };
   each_difference(old.permissions, catalog.permissions, note);
   each_difference(old.topic_permissions, catalog.topic_permissions, note);
