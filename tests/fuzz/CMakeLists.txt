@@ -20,8 +20,9 @@ if(LEVERET_FUZZ)
   target_link_libraries(fuzz_json_table PRIVATE leveret_boost_json)
   leveret_fuzzer(proxy_header leveret_net)
   leveret_fuzzer(token leveret_auth)
-  # These sources need none of the rooms that the rest of the API would have built.
+  # These sources need few of the rooms that the rest of the API would have built.
   leveret_fuzzer(definitions leveret_json)
+  target_link_libraries(fuzz_definitions PRIVATE leveret_shovels)
   target_sources(fuzz_definitions PRIVATE ../../server/api/import.cc ../../server/api/shapes.cc
                                           ../../server/api/import_values.cc)
   add_library(leveret_fuzz_disk STATIC ../unit/store/fake_disk.cc ../unit/store/fake_inode.cc)

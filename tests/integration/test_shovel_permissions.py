@@ -118,6 +118,14 @@ def test_an_export_and_its_import_keep_the_maker(api, maker, start_daemon):
         await_state(broker, "terminated", "user 'maker', who made this shovel")
 
 
+def test_an_export_in_the_configuration_keeps_the_maker(api, maker, start_daemon, tmp_path):
+    put_shovel(maker, **MOVE)
+    exported = api("GET", "definitions")
+    exported["permissions"] = [it for it in exported["permissions"] if it["user"] != "maker"]
+    (tmp_path / "export.json").write_text(json.dumps(exported))
+    await_state(Api(start_daemon(f"definitions: {tmp_path / 'export.json'}\n")), "terminated", "'maker'")
+
+
 def test_an_imported_shovel_without_a_maker_belongs_to_the_importer(api):
     boss = api.add_user("boss", "administrator")
     row = {"vhost": "/", "component": "shovel", "name": "s"} | definition(**MOVE)
