@@ -33,12 +33,11 @@ offered_version() { LC_ALL=C apt-cache policy "$1" 2>/dev/null | sed -n 's/^  Ca
 
 # choose_package REQUIREMENT VERSION_FUNCTION: prints the first alternative whose version is high enough.
 choose_package() {
-  local alternative version wanted
+  local alternative version
   for alternative in ${1//|/ }; do
     version=$("$2" "${alternative%%>=*}")
-    wanted=0
-    [[ $alternative != *'>='* ]] || wanted=${alternative##*>=}
-    if [ -n "$version" ] && dpkg --compare-versions "$version" ge "$wanted"; then
+    [ -n "$version" ] || continue
+    if [[ $alternative != *'>='* ]] || dpkg --compare-versions "$version" ge "${alternative##*>=}"; then
       echo "${alternative%%>=*}"
       return 0
     fi

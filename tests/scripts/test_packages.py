@@ -55,6 +55,12 @@ def test_the_package_is_chosen_by_what_the_system_offers(system, offered, chosen
     assert code == 0 and said.endswith(f"--no-install-recommends {chosen}\n")
 
 
+def test_a_package_without_a_minimum_version_may_have_any(system):
+    system.add_apt({"librapidcheck-dev": "0~1048"})
+    system.add("dpkg", "exit 1")
+    assert system.run("install_missing librapidcheck-dev")[1].endswith("--no-install-recommends librapidcheck-dev\n")
+
+
 def test_apt_is_not_asked_for_what_is_installed(system):
     system.add_apt({}, installed={"libboost1.81-dev": "1.81.0-5"})
     assert system.run(f"install_missing {BOOST}") == (0, "")
