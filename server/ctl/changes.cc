@@ -78,11 +78,12 @@ void set_permissions(Call call) {
   });
 }
 
-// As with rabbitmqctl, it is no error if the user has no such permission.
+// For rabbitmqctl it is no error if the user has no such permission.
 void clear_permissions(Call call) {
   std::string path = "permissions/{v}/{1}";
   if (call.words[0] == "clear_topic_permissions")
     path = "topic-" + path + (call.words.size() > 2 ? "/{2}" : "");
+  if (!call.as_rabbitmqctl) return deleter(path.c_str())(call);
   call.get("users/{1}");
   call.get("vhosts/{v}?disable_stats=true");
   if (call.send("GET", path).status != 404) call.ask("DELETE", path);

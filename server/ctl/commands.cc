@@ -60,9 +60,10 @@ std::map<std::string_view, Command> all_commands() {
 int run_command_line(std::string_view program, const std::vector<std::string>& arguments) {
   if (program.ends_with("rabbitmqadmin")) return run_rabbitmqadmin(arguments);
   try {
-    run_command(Invocation(arguments), program.ends_with("rabbitmq-plugins")
-                                           ? by_name({plugin_commands})
-                                           : all_commands());
+    Invocation call(arguments);
+    call.as_rabbitmqctl = program.ends_with("rabbitmqctl");
+    run_command(
+        call, program.ends_with("rabbitmq-plugins") ? by_name({plugin_commands}) : all_commands());
     return std::fflush(stdout) == 0 ? 0 : EX_IOERR;
   } catch (const std::exception& error) {
     std::fflush(stdout);

@@ -76,6 +76,9 @@ class Invocation {
   void poll_until(const std::function<bool()>& condition) const;
 
   std::vector<std::string> words;  // the command, and its arguments
+  // The program was called as rabbitmqctl, whose output Ansible and Puppet parse. A few commands
+  // then print another format than they do for leveretctl.
+  bool as_rabbitmqctl = false;
 
  private:
   std::string placeholder(char letter) const;

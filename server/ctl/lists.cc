@@ -42,10 +42,10 @@ std::function<void(const Invocation&)> lister(const char* path, const char* usua
   };
 }
 
-// The limits of one vhost or user are one line of JSON, which Ansible parses.
+// For rabbitmqctl, the limits of one vhost or user are one line of JSON, which Ansible parses.
 void list_vhost_limits(const Invocation& call) {
   const Rows rows = call.list(call.has("global") ? "vhost-limits" : "vhost-limits/{v}");
-  if (call.has("global") || call.option("formatter", "table") != "table")
+  if (!call.as_rabbitmqctl || call.has("global") || call.option("formatter", "table") != "table")
     return print_table(call, {"vhost", "limits=value"}, rows);
   fmt::print("{}\n", rows.empty() ? "" : cell_json(rows.front(), "value"));
 }

@@ -64,7 +64,7 @@ std::string erlang_term(const protocol::FieldValue& value) {
   return fmt::format("[{}]", fmt::join(items, ","));
 }
 
-std::string table_cell(const JsonFields& row, std::string_view column) {
+std::string rabbitmqctl_cell(const JsonFields& row, std::string_view column) {
   const protocol::FieldValue value = field_at(row, column);
   if (column == "arguments" && value.table()) return printable(erlang_term(value));
   return column == "value" ? printable(cell_json(row, column)) : cell_text(row, column);
@@ -188,7 +188,8 @@ void print_table(const Invocation& call, const Columns& columns, const Rows& row
   }
   for (const JsonFields& row : rows) {
     print_line([&](const std::string& column) {
-      return csv ? csv_cell(field_at(row, column)) : table_cell(row, column);
+      if (csv) return csv_cell(field_at(row, column));
+      return call.as_rabbitmqctl ? rabbitmqctl_cell(row, column) : cell_text(row, column);
     });
   }
 }

@@ -11,11 +11,13 @@ from management import QUICK_HASHES, Api
 @pytest.fixture
 def ctl(start_daemon):
     def run(*words, code=0):
-        done = subprocess.run([binary().with_name("leveretctl"), "-q", "--data-dir", run.daemon.data, *words],
-                              capture_output=True, text=True, check=False)
+        done = subprocess.run([run.program, "-q", "--data-dir", run.daemon.data, *words],
+                              executable=binary().with_name("leveretctl"), capture_output=True, text=True,
+                              check=False)
         assert done.returncode == code, done.stderr
         return done.stderr if code else done.stdout
 
+    run.program = "leveretctl"
     run.daemon = start_daemon(QUICK_HASHES)
     return run
 
@@ -98,6 +100,7 @@ def test_only_built_in_plugins_can_be_enabled_and_that_needs_no_broker(plugin, c
 
 
 def test_users_and_limits_are_listed_as_ansible_reads_them(ctl):
+    ctl.program = "rabbitmqctl"
     ctl("add_user", "app", "pw")
     for exchange in "ab":
         ctl("set_topic_permissions", "app", exchange, "^w", "^r")
@@ -121,6 +124,7 @@ def test_users_and_limits_are_listed_as_ansible_reads_them(ctl):
 
 
 def test_arguments_and_vhosts_are_listed_as_puppet_reads_them(ctl):
+    ctl.program = "rabbitmqctl"
     Api(ctl.daemon)("PUT", "queues/%2F/q", {"arguments": {"a": 'x"y', "b": 7, "c": [True, {"d": ""}]}})
     assert ctl("-s", "list_queues", "arguments") == '[{"a","x\\"y"},{"b",7},{"c",[true,[{"d",[]}]]}]\n'
     assert "amq.topic\t[]\n" in ctl("list_exchanges", "name", "arguments")
@@ -128,6 +132,15 @@ def test_arguments_and_vhosts_are_listed_as_puppet_reads_them(ctl):
     ctl("add_vhost", "shop", "--description", "d")
     ctl("update_vhost_metadata", "shop", "--tags", "a,b", "--default-queue-type", "quorum")
     assert "shop\td\tquorum\t[a, b]\n" in ctl("list_vhosts", "name,description,default_queue_type,tags", "-s")
+
+
+def test_leveretctl_keeps_its_own_formats(ctl):
+    Api(ctl.daemon)("PUT", "queues/%2F/q", {"arguments": {"b": 7}})
+    ctl("set_vhost_limits", '{"max-queues": 50}')
+    ctl("set_global_parameter", "site", '"north"')
+    assert ctl("-s", "list_queues", "arguments") == '{"b":7}\n'
+    assert ctl("list_vhost_limits") == 'vhost\tlimits\n/\t{"max-queues":50}\n'
+    assert "site\tnorth\n" in ctl("list_global_parameters")
 
 
 def test_eval_checks_a_password_and_nothing_else(ctl):
