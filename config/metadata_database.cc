@@ -18,6 +18,7 @@ constexpr std::chrono::milliseconds kMirrorLag{50};
 constexpr std::chrono::seconds kMirrorRetry{1};
 // With this many changes behind, the mirror is no mirror any more.
 constexpr std::size_t kUnmirroredMax = 100'000;
+constexpr std::size_t kLargeChange = 2000;  // rows
 
 std::unique_ptr<MetadataFile> open_copy(const MetadataOptions& options, const char* name,
                                         const Meta& meta) {
@@ -132,11 +133,19 @@ void MetadataDatabase::store_together(std::span<Item> items) {
     refusal_ =
         attempt(kPrimaryFile, [&] { primary_->apply(changes, primary_->meta().generation + 1); });
   }
-  for (const Item& item : items) item.done(refusal_);
-  if (refusal_ || changes.empty()) return;
+  const auto report = [items, result = refusal_] {
+    for (const Item& item : items) item.done(result);
+  };
+  if (refusal_ || changes.empty()) return report();
+  // An import waits for its own mirror, or the next small change would have to.
+  const bool is_large = changes.size() >= kLargeChange;
+  if (!is_large) report();
   if (unmirrored_.empty()) unmirrored_since_ = Clock::now();
   move_changes(changes, &unmirrored_);
   attempt(kPrimaryFile, [this] { primary_->tidy(); });
+  if (!is_large) return;
+  if (Clock::now() >= unmirrored_since_) write_mirror();
+  report();
 }
 
 void MetadataDatabase::write_mirror() {
