@@ -15,6 +15,7 @@
 #include "server/api/catalog_calls.h"
 #include "server/api/endpoints.h"
 #include "server/api/import.h"
+#include "server/api/limits.h"
 #include "server/loop/call.h"
 #include "server/process/log_area.h"
 #include "server/shovels/maker.h"
@@ -180,9 +181,24 @@ void write_report(JsonWriter& out, std::vector<Import::Item>& items) {
   });
 }
 
+JsonFields uploaded_definitions(const HttpRequest& request) {
+  JsonFields json = JsonFields::parse(uploaded_text(request));
+  std::size_t objects = 0;
+  for (const auto& section : json.all()) {
+    for ([[maybe_unused]] const auto& item : section.value.array().value_or(protocol::FieldArray()))
+      ++objects;
+  }
+  if (objects > import_objects_max()) {
+    throw std::invalid_argument(
+        fmt::format("the file has {} objects, and one import may have {}; import it in parts",
+                    objects, import_objects_max()));
+  }
+  return json;
+}
+
 HttpResponse import_definitions(Call& call) {
   Registry& registry = call.node.registry;
-  Import plan(JsonFields::parse(uploaded_text(call.request)), call.part("vhost"),
+  Import plan(uploaded_definitions(call.request), call.part("vhost"),
               {*registry.declared(), call.node.config_file,
                std::string(call.node.settings.get()->auth.password_hashing),
                call.user.source == Identity::Source::kOwn ? call.user.name : "", read_parameter});
@@ -201,14 +217,13 @@ HttpResponse import_definitions(Call& call) {
   if (dry_run) return call.object([&](JsonWriter& out) { write_report(out, plan.items); });
   declare_items(call.node, plan.items);
   registry.change([&](config::Catalog& catalog) {
-    each_difference(before.parameters, wanted.parameters,
-                    [&](const auto&, const auto*, const auto* parameter) {
-                      if (parameter == nullptr) return;
-                      catalog.parameters.put(
-                          has_maker(*parameter)
-                              ? *parameter
-                              : with_maker(*parameter, call.user, call.request.peer));
-                    });
+    each_difference(
+        before.parameters, wanted.parameters, [&](const auto&, const auto*, const auto* parameter) {
+          if (parameter == nullptr) return;
+          catalog.parameters.put(has_maker(*parameter)
+                                     ? *parameter
+                                     : with_maker(*parameter, call.user, call.request.peer));
+        });
   });
   std::string refused;
   std::string remarks;

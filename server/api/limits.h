@@ -18,6 +18,8 @@ inline constexpr MonotonicMs kRelocationTimeMs = 600'000;
 std::size_t list_bytes_max();
 // An answer takes no further message once it has so many bytes.
 std::size_t messages_bytes_max();
+// Objects in one import of definitions.
+std::size_t import_objects_max();
 // Threads for a kind of request of which each may take tens of MiB.
 std::size_t threads_for_large_requests();
 

@@ -138,6 +138,11 @@ def test_filters_and_json_of_tiny_values_are_refused(api):
         assert status == 400 and "too many small values" in answer["reason"]
 
 
+def test_an_import_of_too_many_objects_is_refused(api):
+    status, answer = api.send("POST", "definitions", {"queues": ["x" * 5] * 500_001})
+    assert status == 400 and "import it in parts" in answer["reason"]
+
+
 @pytest.mark.memory
 def test_a_hundred_large_requests_at_once_take_little_memory(api):
     text = b'{"unknown":"' + b"." * (4 << 20) + b'"}'
