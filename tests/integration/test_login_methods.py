@@ -92,13 +92,12 @@ def test_removing_a_back_end_affects_sessions_and_open_connections(tmp_path):
     with conf_broker(tmp_path, YAML_LISTENER, "leveret.yaml") as one:
         cookie = one.request("login", None, "POST", "username=guest&password=guest").headers["set-cookie"].split(";")[0]
         connection = one.open().handshake()
-        channel = connection.channel()
         oauth = f"{{resource_server_id: mq, key_files: [{signer.file}]}}"
         (tmp_path / "leveret.yaml").write_text(YAML_LISTENER + f"auth: {{backends: [oauth2], oauth2: {oauth}}}")
         one.process.process.send_signal(signal.SIGHUP)
         one.process.wait_line("configuration reloaded")
         assert one.request(login=None, Cookie=cookie).status == 401
-        channel.refused("queue.declare", 403, queue="q")
+        connection.closed_with(320, "CONNECTION_FORCED - auth.backends no longer lists the user's back end")
         connection.drop()
 
 
