@@ -118,7 +118,7 @@ build_memory_mib() {
 
 # build_broker DIRECTORY OPTIONS TARGET...: a release build in the least CPU time. OPTIONS are for CMake.
 build_broker() {
-  local memory batches=few job_mib=3000 jobs log options
+  local memory batches=few job_mib=4000 jobs log options
   memory=$(build_memory_mib)
   ((memory >= job_mib)) || batches=library
   # Available memory changes, and another kind of batch would compile everything again.

@@ -1,7 +1,7 @@
 # LEVERET_BATCHES=few, the shortest way to a first binary: all libraries become two translation
 # units in the archive leveret_all, and the libraries themselves are empty. The compiler then
 # instantiates each template twice instead of forty times. The batch with the message path gets -O2,
-# and the other one -O1.
+# and the other one -Og.
 
 # Sources that a message passes through: these folders and files, less the exceptions.
 set(message_path
@@ -44,7 +44,7 @@ function(compile_few_batches)
          CONTENT "#include \"server/toolchain/fmt_instance.h\"\n${includes}")
     target_sources(leveret_all PRIVATE ${CMAKE_BINARY_DIR}/batch_${batch}.cc)
   endforeach()
-  set_source_files_properties(${CMAKE_BINARY_DIR}/batch_others.cc PROPERTIES COMPILE_OPTIONS -O1)
+  set_source_files_properties(${CMAKE_BINARY_DIR}/batch_others.cc PROPERTIES COMPILE_OPTIONS -Og)
   target_compile_options(leveret_all PRIVATE
                          $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=2000000 -Wno-subobject-linkage>)
   # Strict builds check format strings while compiling. Once is enough.
