@@ -11,6 +11,19 @@ build_packages=(
 # The same as rust-version in server/cluster/engine/Cargo.toml.
 rust_version=1.85
 
+# Sets LEVERET_CLUSTER and LEVERET_STRICT to ON or OFF, or says that one of them has a typo.
+read_switches() {
+  local name value
+  for name in LEVERET_CLUSTER LEVERET_STRICT; do
+    value=${!name:-}
+    case ${value^^} in
+      ON | 1 | TRUE | YES) export "$name=ON" ;;
+      OFF | 0 | FALSE | NO | "") export "$name=OFF" ;;
+      *) echo "$name is '$value'. Set it to ON or OFF." >&2; return 1 ;;
+    esac
+  done
+}
+
 # is_at_least VERSION WANTED
 is_at_least() { [ -n "$1" ] && printf '%s\n' "$2" "$1" | sort -C -V; }
 
@@ -86,13 +99,18 @@ install_missing() {
   [ ${#chosen[@]} -gt 0 ] || return 0
   echo "installing: ${chosen[*]}" >&2
   "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=300 -o Dpkg::Use-Pty=0 \
-    install -y -qq --no-install-recommends "${chosen[@]}" >/dev/null
+    install -y -qq --no-install-recommends "${chosen[@]}" >/dev/null ||
+    list_packages "apt could not install these packages:" "${chosen[@]}"
 }
 
-# CMake checks the compiler and the libraries, also before it compiles anything.
+# CMake checks the compiler's version and the libraries, also before it compiles anything.
 install_build_packages() {
+  local compiler=${CXX:-c++}
   install_missing "${build_packages[@]}" && need_program cmake 3.25 && need_program ninja 1.10 &&
-    need_program pkg-config 0.29
+    need_program pkg-config 0.29 || return 1
+  command -v "${compiler%% *}" >/dev/null && return 0
+  echo "Leveret needs GCC 12, Clang 14 or later, but found no $compiler. Install one, or set CXX to it." >&2
+  return 1
 }
 
 # For -DLEVERET_CLUSTER=ON. A Rust that is new enough may come from elsewhere, such as rustup.
@@ -129,6 +147,11 @@ build_broker() {
   ((jobs >= 1)) || jobs=1
   read -ra options <<<"$2"
   log=$(cmake --preset release -B "$1" -DLEVERET_BATCHES=$batches -DLEVERET_STRICT="${LEVERET_STRICT:-OFF}" \
-    "${options[@]}" 2>&1) || { echo "$log"; return 1; }
+    "${options[@]}" 2>&1) || {
+    echo "$log"
+    # CMake would remember the compiler and the libraries that it has just refused.
+    rm -rf "$1/CMakeCache.txt" "$1"/CMakeFiles/[0-9]*
+    return 1
+  }
   cmake --build "$1" -j "$jobs" --target "${@:3}" -- -k 0
 }

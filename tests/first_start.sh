@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # server/run.sh builds a broker without Rust that says so, and starts it for a stock client.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$(readlink -f "$0")")/.."
 export LEVERET_CLUSTER=OFF
 work=$(mktemp -d)
 broker=

@@ -11,7 +11,7 @@
 #
 # A stage that fails does not stop the next. The exit code is 0 if tests passed and none failed.
 set -uo pipefail
-root=$(cd "$(dirname "$0")/.." && pwd)
+root=$(dirname "$(dirname "$(readlink -f "$0")")")
 cd "$root" || exit 1
 # shellcheck source=server/packages.sh
 . server/packages.sh
@@ -33,7 +33,7 @@ stage_file=${LEVERET_STAGE_FILE:-tests/stages.sh}
 # shellcheck source=tests/stages.sh
 . "$stage_file"
 
-usage() { sed -n '2,12s/^# \{0,1\}//p' "$0"; }
+usage() { sed -n '2,12s/^# \{0,1\}//p' tests/run.sh; }
 
 list_stages() {
   local name
@@ -73,6 +73,7 @@ fi
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/leveret-tests.XXXXXX")
 trap 'rm -rf "$work"' EXIT
+unset CDPATH
 export root work mode stage_file LC_ALL=C.UTF-8
 
 # Ends the stage, with all that it has started, and then this script.
@@ -179,7 +180,7 @@ say_what_is_left() {
   [ ${#left[@]} -eq 0 ] || echo "Left to tests/run.sh --$next (--list explains them): ${left[*]}" | fold -s -w 100
 }
 
-install_for_stages "${!selected[@]}" || exit 1
+read_switches && install_for_stages "${!selected[@]}" || exit 1
 tests_expected=0
 for name in "${stages[@]}"; do
   [ -n "${selected[$name]:-}" ] || continue

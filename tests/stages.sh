@@ -1,6 +1,6 @@
 # The stages of tests/run.sh in their order, and what they need installed. run.sh explains the columns,
 # and sets root, work (a temporary directory) and mode.
-# shellcheck disable=SC2154
+# shellcheck shell=bash disable=SC2154
 
 stage build quick build 400 "" "the broker and its tools"
 stage build-tests quick build 400 build "the unit tests and simulators"
@@ -76,7 +76,9 @@ install_for_stages() {
   ! is_full_run || packages+=(libbenchmark-dev)
   mapfile -t packages < <(printf '%s\n' "${packages[@]}" | sort -u)
   install_build_packages && install_missing "${packages[@]}" && need_program /usr/bin/python3 3.11 || return 1
-  if is_full_run || [ "${LEVERET_CLUSTER:-OFF}" != OFF ]; then install_cluster_packages || return 1; fi
+  if [[ " $* " = *" build"* ]] && { is_full_run || [ "$LEVERET_CLUSTER" = ON ]; }; then
+    install_cluster_packages || return 1
+  fi
   if [[ " $* " =~ \ (other-clients|cluster|operations|ui|lint)\  ]]; then need_program node 18.18; fi
 }
 

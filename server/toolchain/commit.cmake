@@ -14,7 +14,7 @@ endif()
 cmake_minimum_required(VERSION 3.25)
 # `git archive` replaces this text with the commit; see .gitattributes.
 set(archived "$Format:%h$")
-if(commit STREQUAL "" AND archived MATCHES "^[0-9a-f]+$")
+if(commit STREQUAL "" AND NOT EXISTS ${root}/.git AND archived MATCHES "^[0-9a-f]+$")
   set(commit ${archived})
 elseif(commit STREQUAL "" AND EXISTS ${root}/.git)
   execute_process(COMMAND git -C ${root} describe --always --exclude=* --dirty=-modified

@@ -3,7 +3,7 @@
 if((CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 12) OR
    (CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 14))
   message(FATAL_ERROR "Leveret needs GCC 12, Clang 14 or later, but ${CMAKE_CXX_COMPILER} is version "
-                      "${CMAKE_CXX_COMPILER_VERSION}. Delete ${CMAKE_BINARY_DIR} and set CXX to a newer compiler.")
+                      "${CMAKE_CXX_COMPILER_VERSION}. Set CXX to a newer compiler.")
 endif()
 
 find_program(CCACHE ccache)

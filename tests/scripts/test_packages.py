@@ -82,7 +82,23 @@ def test_without_apt_the_needs_are_listed_and_the_tools_are_checked(system):
     assert code == 1 and "libboost-dev >= 1.81, or libboost1.81-dev" in said
     assert "needs cmake 3.25 or later, but found 3.9.6" in said
     system.add("cmake", "echo cmake version 4.0.1")
+    assert "found no c++" in system.run("install_build_packages")[1]
+    system.add("c++", "true")
     assert system.run("install_build_packages")[0] == 0
+
+
+def test_a_failed_installation_is_listed_and_the_script_continues(system):
+    system.add_apt({"ccache": "4.7"})
+    system.add("apt-get", "exit 100")
+    code, said = system.run("install_missing ccache")
+    assert code == 0 and "could not install these packages:\n  ccache\n" in said
+
+
+@pytest.mark.parametrize(("value", "result"), [
+    ("on", (0, "ON\n")), ("off", (0, "OFF\n")), ("0", (0, "OFF\n")), ("", (0, "OFF\n")),
+    ("OM", (1, "LEVERET_CLUSTER is 'OM'. Set it to ON or OFF.\n"))])
+def test_a_switch_takes_the_usual_spellings_and_no_typo(system, value, result):
+    assert system.run(f'LEVERET_CLUSTER={value}; read_switches; echo "$LEVERET_CLUSTER" >&2') == result
 
 
 def test_an_old_rust_is_refused_before_the_build(system):
