@@ -329,7 +329,7 @@ class Relocation {
   Call& call_;
   const JsonFields& json_ = call_.body();
   const std::string verb_ = call_.request.path.back();
-  const bool dry_run_ = json_.flag("dry_run") || call_.asks("dry_run");
+  const bool dry_run_ = json_.flag("dry_run") || call_.switch_or("dry_run", false);
   const QueueId source_;
   QueueBrowser browser_;
   std::string named_;

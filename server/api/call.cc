@@ -4,6 +4,8 @@
 #include <fmt/format.h>
 #include <utility>
 
+#include "config/yaml_scalar.h"
+#include "config/yaml_spelling.h"
 #include "server/client/inner_stream.h"
 
 namespace leveret::server {
@@ -26,6 +28,16 @@ std::optional<std::string> Call::part(const std::string& name) const {
 const JsonFields& Call::body() {
   if (!body_) body_ = JsonFields::parse(request.body);
   return *body_;
+}
+
+bool Call::switch_or(const std::string& key, bool otherwise) const {
+  for (const auto& [name, value] : request.query) {
+    if (!config::same_spelling(name, key)) continue;
+    if (value == "1" || value == "0") return value == "1";
+    if (const auto truth = config::parse_boolean(value)) return *truth;
+    throw std::invalid_argument(fmt::format("the parameter {} should be true or false", key));
+  }
+  return otherwise;
 }
 
 bool Call::has(Role role) const {

@@ -59,6 +59,9 @@ class Call {
   }
   std::string query(std::string_view key) const { return config::value_or(request.query, key); }
   bool asks(std::string_view key) const { return query(key) == "true"; }
+  // For a switch whose misreading would do harm, such as dry_run. Throws std::invalid_argument for
+  // a value that is neither true nor false.
+  bool switch_or(const std::string& key, bool otherwise) const;
   const JsonFields& body();
 
   bool has(Role role) const;

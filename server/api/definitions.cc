@@ -41,7 +41,7 @@ void export_catalog(JsonWriter& out, const Call& call) {
   config::Definitions all = config::definitions_of(catalog);
   if (!call.part("vhost")) {
     const auto write = [&](const auto& it) { write_fields(out, it); };
-    const bool with_passwords = call.query("password_hashes") != "false";
+    const bool with_passwords = call.switch_or("password_hashes", true);
     std::erase_if(all.parameters, [](const auto& it) { return !it.vhost.empty(); });
     out.objects("users", all.users, [&](const auto& it) { write_fields(out, it, with_passwords); })
         .objects("vhosts", all.vhosts, write)
@@ -202,7 +202,7 @@ HttpResponse import_definitions(Call& call) {
               {*registry.declared(), call.node.config_file,
                std::string(call.node.settings.get()->auth.password_hashing),
                call.user.source == Identity::Source::kOwn ? call.user.name : "", read_parameter});
-  const bool dry_run = call.asks("dry_run");
+  const bool dry_run = call.switch_or("dry_run", false);
   config::Catalog before;
   config::Catalog wanted;
   registry.change([&](config::Catalog& catalog) {

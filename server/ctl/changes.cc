@@ -162,11 +162,19 @@ void export_definitions(Call call) {
 
 void import_definitions(Call call) {
   const std::string text = read_file(call.words.size() > 1 ? call.words[1] : "-");
-  const JsonFields report =
-      JsonFields::parse(call.ask("POST", "definitions?report=true", text).body);
+  const bool dry_run = call.has("dry-run");
+  const char* path = dry_run ? "definitions?dry_run=true" : "definitions?report=true";
+  const JsonFields report = JsonFields::parse(call.ask("POST", path, text).body);
   for (const JsonFields& item : report.objects("objects")) {
     if (!item.text("remark").empty())
       fmt::print(stderr, "{}: {}\n", cell_text(item, "object"), cell_text(item, "remark"));
+  }
+  if (dry_run) {
+    fmt::print("This was a dry run: {} new, {} changed, {} in conflict, {} refused.\n",
+               report.integer("new"), report.integer("changed"), report.integer("conflict"),
+               report.integer("refused"));
+    if (report.integer("refused") > 0) throw Failure(EX_DATAERR, "not all could be imported");
+    return;
   }
   if (report.integer("refused") > 0)
     throw Failure(EX_DATAERR, "not all could be imported; the rest is");

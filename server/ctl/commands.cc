@@ -39,6 +39,9 @@ void run_command(const Invocation& call, const std::map<std::string_view, Comman
       usage.ends_with("...]") ? SIZE_MAX : config::split_words(usage, " ").size();
   if (call.words.size() < least || call.words.size() > most)
     throw Failure(EX_USAGE, fmt::format("Usage: {}", usage));
+  constexpr std::array kWithDryRun{"copy", "import_definitions", "move", "redrive", "remove"};
+  if (call.has("dry-run") && !config::has_word(kWithDryRun, call.words[0]))
+    throw Failure(EX_USAGE, call.words[0] + " has no --dry-run, so nothing was done");
   // A command that is meant for another broker must not be carried out on this one.
   if (call.has("node") && call.words[0] != "wait" && call.words[0] != "await_startup") {
     const std::string node = call.get("process").text("node");

@@ -151,3 +151,11 @@ def test_eval_checks_a_password_and_nothing_else(ctl):
         assert ctl("eval", check(user, password)).startswith("{refused,")
     for other in ("node().", check("a/b", "s3cret")[:-4], check("a/b", "s3cret") + " halt()."):
         assert "s3cret" not in ctl("eval", other, code=64)
+
+
+def test_a_dry_run_is_honoured_or_refused(ctl, tmp_path):
+    (tmp_path / "one.json").write_text('{"queues": [{"name": "new", "vhost": "/"}]}')
+    Api(ctl.daemon)("PUT", "queues/%2F/q")
+    assert "dry run: 1 new" in ctl("import_definitions", "--dry-run", tmp_path / "one.json")
+    assert "has no --dry-run" in ctl("delete_queue", "q", "--dry-run", code=64)
+    assert ctl("-s", "list_queues", "name") == "q\n"

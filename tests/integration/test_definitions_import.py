@@ -160,3 +160,10 @@ def test_the_cluster_id_lasts_and_is_not_imported(api):
     api.kill_and_start()
     assert api("GET", "definitions")["global_parameters"] == [{"name": "internal_cluster_id", "value": own}]
     assert any(f'rabbitmq_cluster_permanent_id="{own}"' in series for series in api.metrics())
+
+
+def test_switches_that_protect_are_never_misread(api):
+    for query, status in (("dry_run=True", 200), ("dry_run=1", 200), ("dry-run=yes", 200), ("dry_run=ture", 400)):
+        assert api.send("POST", "definitions?" + query, {"queues": [{"name": "q", "vhost": "/"}]})[0] == status
+    assert api("GET", "queues") == []
+    assert "password_hash" not in api("GET", "definitions?password_hashes=False")["users"][0]
