@@ -406,7 +406,8 @@ bool RabbitmqItems::adopt_queue(YamlNode* queue) {
   const bool names_type = arguments != nullptr && find(arguments, "x-queue-type") != nullptr;
   const bool takes_type = arguments == nullptr || arguments->kind == YamlNode::Kind::kMap;
   const std::string listed(queue_type(text_of(queue, "type")));
-  if (!names_type && takes_type && (listed == "quorum" || listed == "stream")) {
+  // Any other word is passed on as well, so that a typo is refused and makes no classic queue.
+  if (!names_type && takes_type && !listed.empty() && listed != "classic") {
     YamlNode all = take(queue, "arguments");
     all.kind = YamlNode::Kind::kMap;
     put_text(&all, "x-queue-type", listed);

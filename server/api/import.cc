@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <fmt/format.h>
+#include <iterator>
 #include <set>
 #include <utility>
 
 #include "config/words.h"
 #include "config/yaml_arguments.h"
 #include "config/yaml_loader.h"
+#include "config/yaml_spelling.h"
 #include "config/yaml_users.h"
 #include "server/api/import_values.h"
 
@@ -120,14 +122,28 @@ Import::Import(const JsonFields& json, std::optional<std::string> vhost, Context
       format_([this](config::YamlPlace, RabbitmqItems::Loss loss, const std::string& text) {
         note(loss, text);
       }) {
-  for (const char* section : kVhostSections) sections_[section] = json.objects(section);
+  // As in the configuration, topic-permissions is topic_permissions.
+  const auto objects_of = [&json](const char* section) {
+    std::vector<JsonFields> all;
+    for (const auto& entry : json.all()) {
+      if (!config::same_spelling(entry.name, section)) continue;
+      std::vector<JsonFields> some = json.objects(entry.name);
+      std::move(some.begin(), some.end(), std::back_inserter(all));
+    }
+    return all;
+  };
+  for (const char* section : kVhostSections) sections_[section] = objects_of(section);
   for (const char* section : kBrokerSections) {
-    sections_[section] = json.objects(section);
+    sections_[section] = objects_of(section);
     if (!vhost_ || std::exchange(sections_[section], {}).empty()) continue;
     items.push_back({section, Outcome::kConflict, "an import into one vhost leaves them out"});
   }
+  const auto is_section = [this](std::string_view key) {
+    return std::any_of(sections_.begin(), sections_.end(),
+                       [key](const auto& it) { return config::same_spelling(it.first, key); });
+  };
   for (const auto& [key, value] : json.all()) {
-    if (value.array() && !value.payload.empty() && !sections_.contains(std::string(key)))
+    if (value.array() && !value.payload.empty() && !is_section(key))
       items.push_back({fmt::format("'{}'", key), Outcome::kConflict, "there is no such section"});
   }
 }

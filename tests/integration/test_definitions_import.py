@@ -167,3 +167,11 @@ def test_switches_that_protect_are_never_misread(api):
         assert api.send("POST", "definitions?" + query, {"queues": [{"name": "q", "vhost": "/"}]})[0] == status
     assert api("GET", "queues") == []
     assert "password_hash" not in api("GET", "definitions?password_hashes=False")["users"][0]
+
+
+def test_a_misspelt_type_is_refused_and_a_respelt_section_is_read(api):
+    report = api("POST", "definitions?report=true", {
+        "queues": [{"name": "q", "vhost": "/", "type": "qourum"}],
+        "topic-permissions": [{"user": "guest", "vhost": "/", "exchange": "x", "write": "^a", "read": ""}]})
+    assert (report["refused"], api("GET", "queues")) == (1, [])
+    assert [it["write"] for it in api("GET", "topic-permissions")] == ["^a"]
