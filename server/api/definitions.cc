@@ -49,7 +49,10 @@ void export_catalog(JsonWriter& out, const Call& call) {
     in_vhosts("permissions", all.permissions);
     in_vhosts("topic_permissions", all.topic_permissions);
   }
-  in_vhosts("parameters", all_parameters(catalog));
+  // The shovel of a former administrator must not get its rights back by a restore.
+  std::vector<config::ParameterDefinition> parameters = all_parameters(catalog);
+  for (auto& parameter : parameters) parameter = with_present_tags(parameter, catalog.users);
+  in_vhosts("parameters", parameters);
   in_vhosts("policies", all.policies);
 }
 

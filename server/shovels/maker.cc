@@ -105,6 +105,19 @@ std::optional<FieldTable> exported_maker(const ParameterDefinition& parameter) {
   return table;
 }
 
+ParameterDefinition with_present_tags(const ParameterDefinition& parameter,
+                                      const config::Keyed<config::UserDefinition>& users) {
+  const auto table = maker_table(parameter);
+  if (!table) return parameter;
+  Identity maker = decode_maker(*table);
+  if (maker.source != Identity::Source::kOwn) return parameter;
+  const config::UserDefinition* user = users.get({maker.name});
+  maker.tags = user == nullptr ? std::vector<std::string>() : user->tags;
+  Peer peer;
+  peer.is_loopback = maker_entry(*table, "loopback").boolean().value_or(false);
+  return with_maker(parameter, maker, peer);
+}
+
 bool uses_external_login(const config::Url& uri) {
   return boost::iequals(config::value_or(uri.query, "auth_mechanism"), "external");
 }

@@ -4,6 +4,7 @@
 #include <stdexcept>
 #include <string>
 
+#include "config/catalog.h"
 #include "config/shovel_settings.h"
 #include "protocol/field_table.h"
 #include "server/auth/login.h"
@@ -26,6 +27,10 @@ config::ParameterDefinition with_imported_maker(const config::ParameterDefinitio
 // A view of the maker, unless that was an administrator. An export includes it, so that a restore
 // does not give the shovel the rights of the administrator who imports it.
 std::optional<protocol::FieldTable> exported_maker(const config::ParameterDefinition& parameter);
+
+// The parameter with the tags that its maker has now, if that is one of the broker's own users.
+config::ParameterDefinition with_present_tags(const config::ParameterDefinition& parameter,
+                                              const config::Keyed<config::UserDefinition>& users);
 
 // what() names the user and the missing permission.
 struct ShovelNotAllowed : std::runtime_error {

@@ -128,7 +128,9 @@ void ShovelOutbox::settle(std::uint64_t tag, bool multiple, bool accepted) {
     window_ = std::min(window_ + 1, kMessagesMax);
     if (!accepted) {
       paused_ = true;
-      schedule_retry("the destination refuses messages (basic.nack); check whether it is full");
+      schedule_retry(
+          "the destination refuses messages (basic.nack); check whether it is full, or "
+          "its content rules exceed the work limit");
     } else if (at->second.returned) {
       if (queue_is_gone_) continue;
       const protocol::BasicPublish method = method_for(held->second);

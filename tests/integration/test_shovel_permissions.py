@@ -89,6 +89,7 @@ def test_an_administrator_who_loses_the_tag_keeps_only_the_own_permissions(api):
     await_state(api, "running")
     api("PUT", "users/boss", {"password": "s3cret", "tags": "policymaker"})
     await_state(api, "terminated", "may not read from queue 'secret'")
+    assert api("GET", "definitions")["parameters"][0]["maker"]["user"] == "boss"
 
 
 def test_the_rate_limit_of_the_maker_applies(start_daemon, connect):
