@@ -58,6 +58,10 @@ MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, Mon
     expire(now, effects);
     held_back_ = !ready_.empty();
   }
+  // Dead letters whose rules are too costly wait in memory. Dropping the head would only add more.
+  constexpr std::uint64_t kKeptBytesMax = std::uint64_t{8} << 20;
+  if (dead_.body_bytes() > kKeptBytesMax && settings_.overflow == config::Overflow::kDropHead)
+    return PublishResult::kRejected;
   // RabbitMQ looks at the limit before it looks for a consumer when publishes are refused, and
   // after when the head is dropped.
   if (settings_.overflow != config::Overflow::kDropHead && !(past_limits && refuses_for_good()) &&

@@ -156,3 +156,13 @@ def test_a_rejected_transient_message_waits_in_its_queue(daemon, channel):
     assert (channel.ready("source"), channel.ready("all")) == (0, 0)
     unbind_rules(channel)
     assert channel.get_soon("all", timeout=60).properties["headers"]["x-first-death-reason"] == "rejected"
+
+
+def test_a_queue_that_holds_many_waiting_dead_letters_refuses_publishes(channel):
+    channel.queue("short", arguments={"x-max-length": 1, "x-dead-letter-exchange": "r"})
+    channel.call("confirm.select")
+    outcomes = [outcome(channel, "", LARGE, "short") for _ in range(12)]
+    assert outcomes == ["basic.ack"] * 10 + ["basic.nack"] * 2
+    unbind_rules(channel)
+    channel.await_ready("all", 9, timeout=60)
+    assert outcome(channel, "", LARGE, "short") == "basic.ack"
