@@ -220,6 +220,17 @@ class Relocation {
   // A permission may be withdrawn while the request runs.
   void check_source() {
     call_.forget_rights();
+    if (call_.user.source == Identity::Source::kOwn) {
+      const auto users = call_.node.users.get();
+      const config::UserDefinition* own = users->table->find_user(call_.user.name);
+      const bool is_manager =
+          own != nullptr &&
+          std::any_of(own->tags.begin(), own->tags.end(), [](const std::string& tag) {
+            return config::has_word(
+                std::array{"management", "policymaker", "monitoring", "administrator"}, tag);
+          });
+      if (!is_manager) throw ApiError::not_authorised();
+    }
     const std::int64_t expires_at_s = call_.user.expires_at_s;
     if (!call_.may(call_["vhost"], config::Access::kRead, "queue", call_["name"]) ||
         (expires_at_s != 0 && expires_at_s <= call_.node.clock().wall_ms() / 1000))

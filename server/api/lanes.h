@@ -12,6 +12,8 @@ namespace leveret::server {
 // The worker threads of the management port, by kind of request. Work that waits has many threads,
 // and work that takes much memory has few.
 struct ApiLanes {
+  ApiLanes() { bulk.answers_with_messages = true; }
+
   HttpLane& of(const Match& match);
   // Waits for the requests that have begun.
   void stop();

@@ -288,6 +288,15 @@ void HttpServer::start_waiting(FairQueue& queue) {
     Connection& connection = connections_.at(*id);
     Exchange& exchange = connection.exchange;
     Place slot = std::exchange(exchange.waits, std::nullopt).value();
+    connection.carries_messages =
+        exchange.whole && exchange.task && exchange.task->lane->answers_with_messages;
+    if (connection.carries_messages && !make_room_for_answer(budget_)) {
+      queue.release(slot.owner);
+      respond(connection, http_busy(503,
+                                    "other clients are still reading large answers, so nothing was "
+                                    "done; try again"));
+      continue;
+    }
     if (exchange.check || exchange.whole) {
       run(connection, slot);
       continue;
@@ -416,7 +425,8 @@ bool HttpServer::make_room_for_answer(std::size_t bytes) {
   std::vector<ConnectionId> stalled;
   for (auto at = by_held_.rbegin(); at != by_held_.rend() && at->first > kAlwaysSent; ++at) {
     const Connection& other = connections_.at(at->second);
-    if (other.phase == Connection::Phase::kWriting && loop_.now() - other.written_at > kStalledMs)
+    if (other.phase == Connection::Phase::kWriting && !other.carries_messages &&
+        loop_.now() - other.written_at > kStalledMs)
       stalled.push_back(other.id);
   }
   for (const ConnectionId id : stalled) {
@@ -439,9 +449,18 @@ void HttpServer::account(Connection& connection) {
   if (held > 0) by_held_.emplace(held, connection.id);
   // The largest does not count, so that one large answer can always be given.
   while (!by_held_.empty() && held_ - by_held_.rbegin()->first > budget_) {
+    // Answers with messages are few, and bounded by start_waiting().
+    std::size_t spared = 0;
+    auto largest = by_held_.rbegin();
+    for (; largest != by_held_.rend(); ++largest) {
+      const Connection& other = connections_.at(largest->second);
+      if (!other.carries_messages || other.phase != Connection::Phase::kWriting) break;
+      spared += largest->first;
+    }
+    if (largest == by_held_.rend() || held_ - spared - largest->first <= budget_) return;
     log_of(LogArea::kHttp)
         .warn("HTTP clients hold {} MiB; the one with most is cut off", held_ >> 20);
-    close(by_held_.rbegin()->second);
+    close(largest->second);
   }
 }
 

@@ -62,7 +62,8 @@ class HttpServer {
     Buffer input;
     Exchange exchange;
     bool keeps_alive = false;
-    bool served_again = false;  // in the next iteration of the loop
+    bool carries_messages = false;  // the answer that is being made or sent
+    bool served_again = false;      // in the next iteration of the loop
     bool hung_up = false;
     std::optional<MonotonicMs> probe_at;
     bool probed = false;  // the first bytes of the next answer have been sent

@@ -31,6 +31,9 @@ struct HttpLane {
 
   FairQueue queue;
   Workers workers;
+  // Its requests may take messages from a queue, and answer with them. Such an answer must not be
+  // cut off, so a request gets 503 instead while other answers fill the memory budget.
+  bool answers_with_messages = false;
 };
 
 // Answers a complete request on a worker, and may block.

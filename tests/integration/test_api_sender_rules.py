@@ -72,13 +72,17 @@ def test_copies_count_against_the_rate_limit(start_daemon, connect):
     assert time.monotonic() - begin > 0.5
 
 
-def test_a_move_stops_when_its_permission_is_withdrawn(start_daemon, connect):
+@pytest.mark.parametrize("withdrawn", ["permission", "tag"])
+def test_a_move_stops_when_its_permission_is_withdrawn(start_daemon, connect, withdrawn):
     api, channel = limited(start_daemon, connect, 200)
     with ThreadPoolExecutor(1) as pool:
         user = Api(api.daemon, "crawling", "pw")
         move = pool.submit(user.send, "POST", "queues/%2F/from/move", {"destination": "to"})
         eventually(lambda: channel.ready("to") > 0)
-        api("DELETE", "permissions/%2F/crawling")
+        if withdrawn == "tag":
+            api.daemon.reload(LIMITED.replace("[management]", "[]"), "configuration reloaded")
+        else:
+            api("DELETE", "permissions/%2F/crawling")
         assert move.result()[0] == 401
     assert channel.ready("from") == 200 - channel.ready("to") > 0
 

@@ -195,3 +195,18 @@ def test_a_star_allows_every_origin_but_no_post_without_a_preflight(start_daemon
     for kind, status in (("application/json", 200), ("text/plain", 403)):
         assert send_text(api, "POST", "queues/%2F/q/peek", b"{}", Origin="http://tool.test",
                          Content_Type=kind).status == status
+
+
+@pytest.mark.memory
+def test_messages_are_not_taken_for_answers_that_would_be_cut_off(api, connect):
+    channel, count = connect(api.daemon.address).channel(), 14
+    channel.queue("q")
+    for _ in range(count):
+        channel.publish("", "q", b"m" * 12_000_000)
+    channel.await_ready("q", count, timeout=60)
+    links = []
+    for _ in range(count):
+        links.append(posted(api, "queues/%2F/q/get", {"count": 1, "ackmode": "ack_requeue_false", "encoding": "auto"}))
+        links[-1].recv(1, socket.MSG_PEEK)
+    statuses = [answer_on(link).status for link in links]
+    assert set(statuses) == {200, 503} and channel.ready("q") == statuses.count(503)
