@@ -72,13 +72,16 @@ void convert_log(ConfSettings& conf, YamlNode* root) {
 
 // True: the file loads definitions.
 bool convert_definitions(ConfSettings& conf, YamlNode* root) {
-  if (const ConfSetting* source = conf.take("definitions.import_backend")) {
+  const ConfSetting* source = conf.take("definitions.import_backend");
+  if (source != nullptr) {
     conf.choice(*source,
                 {"local_filesystem", "local", "rabbit_definitions_import_local_filesystem"});
   }
   conf.take("definitions.skip_if_unchanged");
   const ConfSetting* path =
       conf.take_last({"load_definitions", "management.load_definitions", "definitions.local.path"});
+  if (source != nullptr && path == nullptr)
+    conf.fail(*source, "names no definitions. Set definitions.local.path, or remove the key.");
   conf_copy(root, "definitions", path);
   return path != nullptr;
 }

@@ -106,6 +106,8 @@ constexpr auto kGuardedPrefixes = std::to_array<LeftoverRule>({
     {"prometheus.auth", kMayRestrict},
     {"prometheus.ssl", kMayRestrict},
     {"prometheus.tcp", kMayRestrict},
+    {"rabbit.", kMayRestrict},
+    {"rabbitmq_default_", kMayRestrict},
     {"ssl", kMayRestrict},
     {"tls", kMayRestrict},
 });

@@ -88,7 +88,17 @@ OAuthSettings read_oauth(const YamlValue& value) {
     read_https_url(fields.require("issuer"));
   }
   result.ca_file = file_beside(fields.find("ca"));
-  if (const auto algorithms = fields.find("algorithms")) result.algorithms = algorithms->names();
+  if (const auto algorithms = fields.find("algorithms")) {
+    constexpr auto kKnown = std::to_array<std::string_view>(
+        {"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "HS256",
+         "HS384", "HS512", "EdDSA"});
+    result.algorithms = algorithms->names();
+    for (const std::string& name : result.algorithms) {
+      if (std::find(kKnown.begin(), kKnown.end(), name) == kKnown.end())
+        algorithms->fail("has the unknown name '" + name +
+                         "'; expected names such as RS256 or EdDSA");
+    }
+  }
   result.scope_prefix = text_or(fields.find("scope_prefix"), result.resource_server_id + ".");
   result.additional_scopes_key = text_or(fields.find("additional_scopes_key"));
   if (const auto claims = fields.find("preferred_username_claims"))

@@ -218,7 +218,8 @@ void refuse_ignored_variables(const config::Configuration& configuration,
       !config::verify_password(users.front(), "guest")) {
     return;
   }
-  for (const char* name : {"RABBITMQ_PASSWORD", "RABBITMQ_PASSWORD_FILE"}) {
+  for (const char* name :
+       {"RABBITMQ_PASSWORD", "RABBITMQ_PASSWORD_FILE", "RABBITMQ_DEFINITIONS_FILE"}) {
     const char* value = std::getenv(name);
     if (value != nullptr && is_ignored(name, followed) && std::string_view(value) != "guest") {
       throw EnvironmentError(

@@ -22,7 +22,7 @@ class EnvironmentError : public std::runtime_error {
 void apply_environment(config::Configuration* configuration,
                        const std::vector<std::string>& followed);
 
-// For a container without a configuration of Leveret's own, after apply_environment(). Throws
+// For a rabbitmq.conf, or a container without any configuration, after apply_environment(). Throws
 // EnvironmentError for a variable of a RabbitMQ image that asks for TLS or a password in vain.
 void refuse_ignored_variables(const config::Configuration& configuration,
                               const std::vector<std::string>& followed);

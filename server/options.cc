@@ -195,7 +195,7 @@ void apply_surroundings(const Options& options, config::Configuration* configura
   check_enabled_plugins(main_file, configuration);
   if (main_file.empty()) return;
   check_rabbitmq_files(main_file, configuration);
-  if (options.container) refuse_ignored_variables(*configuration, followed);
+  refuse_ignored_variables(*configuration, followed);
 }
 
 void apply_secret(const Options& options, config::Settings* settings) {

@@ -58,6 +58,10 @@ def test_variables_other_keys_and_files_are_put_into_values(tmp_path, monkeypatc
     ("trust_store.directory = /x", "allowed client certificates"),
     ("definitions.import_backend = https", "local_filesystem"),
     ("listeners.tcp = none", "no listener is left"),
+    ("definitions.import_backend = local_filesystem", "Set definitions.local.path"),
+    ("RABBITMQ_DEFAULT_PASS = x", "could allow more access"),
+    ("auth_backends.1 = oauth2\nauth_oauth2.resource_server_id = mq\nauth_oauth2.jwks_url = https://localhost/k\n"
+     "auth_oauth2.algorithms.1 = RS265", "unknown name 'RS265'"),
 ])
 def test_what_cannot_be_honoured_stops_the_start(tmp_path, lines, reason):
     code, output = check_config(tmp_path, PLAIN_LISTENER + lines, EMPTY="")
@@ -122,9 +126,10 @@ def test_files_beside_it_are_not_ignored_silently(tmp_path, name, text, code, wo
 @pytest.mark.parametrize(("variable", "value"), [
     ("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", '+S 2 -rabbitmq_management load_definitions "/d.json"'),
     ("RABBITMQ_SSL_CERTFILE", "/server.pem"), ("RABBITMQ_MANAGEMENT_SSL_KEYFILE", "/server.key"),
-    ("RABBITMQ_PASSWORD", "chosen")])
-def test_a_restricting_variable_without_effect_stops_a_container(tmp_path, variable, value):
-    code, output = check_config(tmp_path, PLAIN_LISTENER, "--container", **{variable: value})
+    ("RABBITMQ_PASSWORD", "chosen"), ("RABBITMQ_PASSWORD_FILE", "/secret"), ("RABBITMQ_DEFINITIONS_FILE", "/d.json")])
+@pytest.mark.parametrize("options", [[], ["--container"]])
+def test_a_restricting_variable_without_effect_stops_the_start(tmp_path, variable, value, options):
+    code, output = check_config(tmp_path, PLAIN_LISTENER, *options, **{variable: value})
     assert (code, variable in output) == (1, True), output
 
 
