@@ -12,7 +12,7 @@ set(message_path_exceptions
     protocol/connection_handshake.cc protocol/erlang_text.cc
     exchange/binding_index.cc exchange/content/index_paths.cc exchange/content/rule_register.cc
     exchange/content/subscription.cc exchange/explanation.cc exchange/route_builder.cc
-    queue/store/file_check.cc queue/store/format_file.cc queue/store/recovery.cc queue/store/repair.cc
+    queue/store/file_check.cc queue/store/format_file.cc queue/store/repair.cc
     queue/store/salvage.cc queue/store/verify.cc queue/stream/check.cc queue/stream/survey.cc
     server/amqp/methods/exchange.cc server/amqp/methods/queue.cc server/amqp/server_properties.cc
     server/amqp/session_login.cc server/amqp/session_rights.cc server/cluster/catch_up.cc

@@ -21,7 +21,8 @@ function(simulation program test)
   compile_in_batches(${program} 8)
   use_precompiled_headers(${program})
   add_test(NAME ${test} COMMAND ${program})
-  set_tests_properties(${test} PROPERTIES LABELS unit TIMEOUT 1800)
+  # The cost makes ctest start it first, beside the short tests.
+  set_tests_properties(${test} PROPERTIES LABELS unit TIMEOUT 1800 COST 100)
 endfunction()
 
 simulation(test_sim Simulation.OfTheStoreLosesNothing sim_test.cc simulation.cc stream_simulation.cc)
