@@ -56,6 +56,7 @@ class Recovery {
   void read_alive();
   void sort_pages(ReplayedQueue* queue);
   DiskFailure make_durable(const std::vector<FileName>& files);
+  bool write_state_again(const std::vector<FileName>& files);
   DiskFailure clean_up(const std::vector<FileName>& files);
   void note(const Damage& damage) { result_.damages.push_back(damage); }
   static void take_from_page(Page* page, std::uint64_t seq);
@@ -475,6 +476,18 @@ DiskFailure Recovery::make_durable(const std::vector<FileName>& files) {
   return disk_.sync_directory();
 }
 
+// A state whose write or sync was refused may be whole in the kernel's cache and nowhere else, and
+// another sync does not change that. Returns whether the state is known to be on the disk.
+bool Recovery::write_state_again(const std::vector<FileName>& files) {
+  if (state_number_ <= notes_.saved) return true;
+  return std::all_of(files.begin(), files.end(), [this](const FileName& name) {
+    if (name.kind != FileKind::kState || name.number != state_number_) return true;
+    const auto file = disk_.open(name.text(), Disk::OpenMode::kReadWrite);
+    const auto size = file ? (*file)->size() : file.error();
+    return size && !write_over(**file, 0, *size) && !(*file)->sync();
+  });
+}
+
 DiskFailure Recovery::clean_up(const std::vector<FileName>& files) {
   // Without the whole state nobody knows which segments are needed. A journal that is there from
   // its beginning has all that they have.
@@ -505,6 +518,8 @@ DiskResult<Recovered> Recovery::run() {
   tell_flaws(result_.damages);
   if (options_.clean_up) {
     if (auto error = make_durable(files)) return *error;
+    // Otherwise the older state and its journal files are all that a power cut would leave.
+    if (!write_state_again(files)) return std::move(result_);
     // What could not be removed will be removed another time.
     if (const auto error = clean_up(files)) note({"", 0, 0, error->what});
   }

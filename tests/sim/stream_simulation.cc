@@ -173,8 +173,9 @@ class StreamSimulation {
                              {kPlain, kTwin, kLimited, kCompacted, kDying})] = one;
       });
     } else if (dice < 15) {
-      consume(1 + pick(kOfTheDead), std::array{"first", "resume", "resume", "last", "2s"}[pick(5)],
-              1 + pick(20));
+      const std::size_t prefetch = 1 + pick(20);
+      const char* from = std::array{"first", "resume", "resume", "last", "2s"}[pick(5)];
+      consume(1 + pick(kOfTheDead), from, prefetch);
     } else if (dice < 28 && !clients_.empty()) {
       StreamClient& client = *clients_[pick(clients_.size())];
       life_->turn(client.loop(),

@@ -409,6 +409,36 @@ TEST_F(RecoveryTest, StateThatWasNotFinishedDoesNotTakeTheWholeOneWithIt) {
   EXPECT_EQ(restart(disk_).recovered.state_number, 1u);
 }
 
+TEST_F(RecoveryTest, StateWhoseSyncWasRefusedSurvivesAKillAndAPowerCut) {
+  using Operation = FakeDisk::Operation;
+  Random random(1);
+  for (std::uint32_t round = 0; round < 20; ++round) {
+    for (const std::string& name : *disk_.list()) ASSERT_FALSE(disk_.remove(name));
+    save(1, 1, {});
+    Records records(FileKind::kJournal);
+    records.publish("p1", {to(1, 1)});
+    put(1, records);
+    QueueState queue;
+    queue.queue = 1;
+    queue.pages = {page(1, {1})};
+    std::string payload;
+    append_queue_state(queue, &payload);
+    disk_.fail({.operation = Operation::kSync, .code = ENOSPC});
+    disk_.fail({.operation = Operation::kRemove, .code = ENOSPC});
+    ASSERT_TRUE(
+        save_state(disk_, {2, 2, next_segment_, {}, {}}, {payload}, [this] { return ++salt_; }));
+    disk_.kill();
+    const bool is_still_full = round % 2 == 1;
+    if (is_still_full)
+      disk_.fail({.operation = Operation::kWrite, .code = ENOSPC, .lasting = true});
+    EXPECT_EQ(restart(disk_).queue(1), "1:p1") << round;
+    disk_.clear_faults();
+    ASSERT_FALSE(disk_.sync_directory());
+    disk_.crash(random, {FakeDisk::Unsynced::kNothing, false});
+    EXPECT_EQ(restart(disk_).queue(1), "1:p1") << round;
+  }
+}
+
 TEST_F(RecoveryTest, JournalGoesOnBehindWhatTheStateHasReplaced) {
   save(1, 9, {});
   EXPECT_EQ(restart(disk_).recovered.next_journal_file, 9u);
