@@ -79,7 +79,11 @@ def test_promtool_accepts_the_metrics_whatever_a_queue_is_called(api, path):
     channel.sync()
     text = scrape(api, path)
     assert "rabbitmq_identity_info{" in text and ('queue="a\\"b\\\\ é"' in text) == bool(path)
-    subprocess.run(["promtool", "check", "metrics"], input=text, text=True, check=True)
+    checked = subprocess.run(["promtool", "check", "metrics"], input=text, text=True, capture_output=True, check=False)
+    # RabbitMQ's dashboards need this gauge under RabbitMQ's name, whose suffix promtool objects to.
+    known = ("rabbitmq_unreachable_cluster_peers_count "
+             'non-histogram and non-summary metrics should not have "_count" suffix')
+    assert (checked.returncode, checked.stderr.strip()) in ((0, ""), (3, known))
 
 
 @pytest.mark.ours
