@@ -150,10 +150,8 @@ Catalog merged(const Catalog& file, const Catalog& made) {
       [](const auto& entry) { return entry.second.component.starts_with(kDeletedPrefix); });
   const auto add = [&made](const char* kind, auto, const auto& declared, auto& keyed) {
     for (const auto& [key, definition] : declared) {
-      if (declared.declares(key)) {
-        keyed.put(definition);
-      } else if (!keyed.contains(key) &&
-                 !made.parameters.contains(catalog_key(deletion_note(kind, key)))) {
+      if (declared.declares(key) || (!keyed.contains(key) && !made.parameters.contains(catalog_key(
+                                                                 deletion_note(kind, key))))) {
         keyed.put(definition);
       }
     }

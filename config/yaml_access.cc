@@ -135,10 +135,10 @@ void read_backend_list(const YamlValue& value, AuthSettings* auth) {
     const bool is_listed = std::find(listed.begin(), listed.end(), i) != listed.end();
     if (is_listed == has_section[i]) continue;
     const std::string name(kAuthBackends[i]);
-    value.fail(is_listed
-                   ? "lists " + name + ", which is not configured; expected a section auth." + name
-                   : "does not list " + name + "; expected it in the list, or no section auth." +
-                         name);
+    std::string problem = (is_listed ? "lists " : "does not list ") + name;
+    problem += is_listed ? ", which is not configured; expected a section auth."
+                         : "; expected it in the list, or no section auth.";
+    value.fail(problem + name);
   }
   auth->methods.backends.clear();
   for (const std::size_t i : listed) auth->methods.backends.push_back(static_cast<AuthBackend>(i));

@@ -113,6 +113,7 @@ Paths alternatives(const Expression& rule) {
 
 Paths conjunction(const Expression& rule) {
   std::vector<Paths> parts;
+  parts.reserve(rule.operands.size());
   for (const Expression& operand : rule.operands) parts.push_back(paths_of(operand));
   // A long list comes last, so that it is not copied for each of the other conditions.
   std::stable_sort(parts.begin(), parts.end(),

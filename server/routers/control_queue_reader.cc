@@ -38,6 +38,7 @@ Receiver::Taken ControlQueueReader::deliver(const queue::Effect& delivery) {
 std::vector<MessageSeq> ControlQueueReader::unacknowledged() const {
   loop_.assert_home();
   std::vector<MessageSeq> seqs;
+  seqs.reserve(deliveries_.size());
   for (const Delivery& delivery : deliveries_) seqs.push_back(delivery.seq);
   return seqs;
 }

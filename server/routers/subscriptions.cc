@@ -60,8 +60,8 @@ std::optional<Refusal> Routers::provide_recipient(Vhost& vhost,
                                                   const exchange::ExchangeSpec& router,
                                                   const ControlRequest& request) {
   const std::string& name = request.message.queue;
-  const Refusal forbidden{"access-refused",
-                          config::refused_error("queue", name, vhost.name, request.user).text};
+  Refusal forbidden{"access-refused",
+                    config::refused_error("queue", name, vhost.name, request.user).text};
   if (const auto at = vhost.queues.find(name); at != vhost.queues.end()) {
     const QueueRecord& queue = at->second;
     if (queue.from_arguments.delays || readers_.contains(queue.id)) return forbidden;
