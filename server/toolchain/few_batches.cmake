@@ -45,6 +45,10 @@ function(compile_few_batches)
     target_sources(leveret_all PRIVATE ${CMAKE_BINARY_DIR}/batch_${batch}.cc)
   endforeach()
   set_source_files_properties(${CMAKE_BINARY_DIR}/batch_others.cc PROPERTIES COMPILE_OPTIONS -Og)
+  # GCC stops inlining when a unit has grown by 40 %. In a batch this large, that leaves calls to
+  # trivial functions on the message path and costs a seventh more instructions per message.
+  set_source_files_properties(${CMAKE_BINARY_DIR}/batch_messages.cc PROPERTIES
+                              COMPILE_OPTIONS $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=100>)
   target_compile_options(leveret_all PRIVATE
                          $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=2000000 -Wno-subobject-linkage>)
   # Strict builds check format strings while compiling. Once is enough.
