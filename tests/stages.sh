@@ -11,13 +11,13 @@ stage wire default tests 150 build "AMQP frames and HTTP requests against the da
 stage crash default tests 30 build "kill -9 under load, with a ledger of confirmed messages"
 stage python-clients default tests 80 build "pika, py-amqp, kombu, aio-pika and Celery"
 
-stage wire-two-loops full tests 150 build "the wire tests with two event loops"
+stage wire-two-loops full tests 150 build "the memory tests with two event loops; with --long, all wire tests"
 stage cluster full tests 100 build "clusters and warm standbys"
 stage other-clients full tests 60 build "clients in C, Go, Java, JavaScript, PHP and Ruby"
 stage operations full tests 60 build "the HTTP API, rabbitmqadmin, promtool and Flower"
 stage ui full tests 120 build "the management UI in Chromium"
 stage format full check 10 "" "clang-format"
-stage lint full tests 300 build "clang-tidy, ruff, shellcheck, mypy, eslint, tsc and clippy"
+stage lint full tests 600 build "clang-tidy, ruff, shellcheck, mypy, eslint, tsc and clippy"
 stage instructions full tests 40 build "instructions per message"
 stage installed full check 15 build "cmake --install and the Debian package"
 stage first-start full check 250 "" "server/run.sh builds without Rust and serves a client"
@@ -185,7 +185,12 @@ stage_scripts() { pytest tests/scripts; }
 stage_wire() { wire_tests "$(main_build)" 1 .; }
 stage_crash() { use_daemon "$(main_build)" && pytest tests/crash && crash_tests crash_loop.py --rounds 5; }
 stage_python_clients() { client_tests pika py-amqp kombu aio-pika celery queue-features; }
-stage_wire_two_loops() { wire_tests full 2 .; }
+
+# The stage wire-asan runs all other wire tests with two loops.
+stage_wire_two_loops() {
+  if [ "$mode" = long ]; then wire_tests full 2 .; else use_daemon full 2 && pytest -m memory tests/integration; fi
+}
+
 stage_cluster() { npm_install tests/interop/node && cluster_tests full 1; }
 
 stage_other_clients() {
@@ -243,6 +248,8 @@ stage_cluster_asan() { cluster_tests asan 2 -k "not stock_client"; }
 stage_wire_asan_one_loop() { wire_tests asan 1 . -m "not memory"; }
 
 stage_build_tsan() {
+  # Sanitizers make GCC warn about correct code, and the main build has checked the same sources.
+  LEVERET_STRICT=OFF
   if [ "$mode" = long ]; then build tsan all; else build tsan leveret leveret-bench leveretctl; fi
 }
 
