@@ -272,9 +272,9 @@ async def header_types():
                        message_id="m", timestamp=1700000000, type="t", user_id="guest", app_id="a")
         await channel.default_exchange.publish(sent, queue.name)
         got = await queue.get(timeout=WAIT, no_ack=True)
-        # Timestamps come back without their time zone.
-        wanted = {**fields, "time": fields["time"].replace(tzinfo=None)}
-        same("headers", dict(got.headers), wanted)
+        # Older versions of the client return timestamps without their time zone.
+        time = got.headers["time"]
+        same("headers", {**got.headers, "time": time.replace(tzinfo=time.tzinfo or datetime.timezone.utc)}, fields)
         for key in ("content_type", "content_encoding", "priority", "correlation_id", "reply_to",
                     "expiration", "message_id", "timestamp", "type", "user_id", "app_id"):
             same(key, getattr(got, key), getattr(sent, key))
