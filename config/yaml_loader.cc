@@ -47,7 +47,7 @@ void note_users_without_password(const YamlFields& top, std::vector<std::string>
   }
 }
 
-// The document in our own words, whoever it was written for. *conf gets the rest of a
+// The document as Leveret configuration, from any format. *conf gets the rest of a
 // rabbitmq.conf.
 YamlNode read_document(const std::string& text, const std::string& name,
                        std::deque<std::string>* files, std::optional<RabbitmqConf>* conf,

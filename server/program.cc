@@ -77,7 +77,7 @@ int serve_alone(leveret::config::Configuration configuration,
 }
 
 int serve(const Options& options) {
-  // Whoever reads the log may end.
+  // The reader of the log may exit.
   std::signal(SIGPIPE, SIG_IGN);
   // A limit on the size of files is an error of the write that meets it, like a full disk.
   std::signal(SIGXFSZ, SIG_IGN);

@@ -36,7 +36,7 @@ std::vector<QueueId> targets_of(Loop& loop, const VhostView& vhost,
 }  // namespace
 
 void MessageHistory::add(const queue::MessageRef& message, std::uint64_t routes) {
-  // Whoever binds later decides where the message goes, not its sender.
+  // A later binding decides where the message goes, not its sender.
   queue::MessageRef replayed = queue::without_verified_sender(message);
   const Lock lock(mutex_);
   messages_.emplace_back(std::move(replayed), routes);
