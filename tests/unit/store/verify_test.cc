@@ -96,6 +96,17 @@ TEST_F(Verify, ProgressEndsAtItsTotal) {
   EXPECT_EQ(last, of);
 }
 
+TEST_F(Verify, TornRecordThatBeginsWithZerosIsReportedFromItsBeginning) {
+  const std::string name = files_of(FileKind::kJournal).back();
+  const std::uint64_t end = borders(name).back();
+  flip(disk, name, end + 1);
+  const Verification result = verified(disk);
+  const auto& found = result.damages.empty() ? result.harmless : result.damages;
+  ASSERT_EQ(found.size(), 1u) << text_of(found);
+  EXPECT_EQ(found.front().offset, end);
+  EXPECT_EQ(found.front().bytes, 2u);
+}
+
 // Every kind of file, at bytes all over it.
 TEST_F(Verify, FlippedBitIsFoundInItsRecord) {
   for (const std::string& name : store_files(disk)) {
@@ -117,6 +128,8 @@ TEST_F(Verify, FlippedBitIsFoundInItsRecord) {
         const auto next = std::upper_bound(offsets.begin(), offsets.end(), at);
         ASSERT_GE(damage.offset, *std::prev(next)) << name << " " << at;
         ASSERT_LT(damage.offset, *next) << name << " " << at;
+      } else if (at < end + kRecordHeaderBytes) {
+        ASSERT_EQ(damage.offset, end) << name;
       } else {
         ASSERT_EQ(damage.offset, at) << name;
         ASSERT_EQ(damage.bytes, 1u) << name;
