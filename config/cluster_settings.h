@@ -45,6 +45,7 @@ struct ClusterSettings {
   PeerAddress listen;
   std::string secret;
   std::int64_t election_timeout_ms = 300;
+  std::string preferred = {};   // the node that should lead; empty: any
   bool proxies_clients = true;  // else only the leader has its ports open
 };
 

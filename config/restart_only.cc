@@ -20,7 +20,10 @@ std::vector<std::string> changed_for_restart(const Settings& running, const Sett
   if (fixed(running.management) != fixed(fresh.management)) names.emplace_back("management");
   if (fixed(running.metrics) != fixed(fresh.metrics)) names.emplace_back("metrics");
   if (running.replication != fresh.replication) names.emplace_back("replication");
-  if (running.cluster != fresh.cluster) names.emplace_back("cluster");
+  // A reload applies cluster.prefer.
+  std::optional<ClusterSettings> cluster = fresh.cluster;
+  if (cluster && running.cluster) cluster->preferred = running.cluster->preferred;
+  if (running.cluster != cluster) names.emplace_back("cluster");
   return names;
 }
 

@@ -70,7 +70,7 @@ ReplicationSettings read_replication(const YamlValue& value) {
 
 ClusterSettings read_cluster(const YamlValue& value) {
   const YamlFields fields(value, {"name", "node", "nodes", "listen", "secret", "secret_file",
-                                  "election_timeout", "clients"});
+                                  "election_timeout", "clients", "prefer"});
   ClusterSettings result;
   const YamlValue name = fields.require("name");
   result.name = name.text();
@@ -85,6 +85,11 @@ ClusterSettings read_cluster(const YamlValue& value) {
   if (const auto timeout = fields.find("election_timeout")) {
     result.election_timeout_ms = timeout->duration_ms(60'000, /*bare_unit_ms=*/0);
     if (result.election_timeout_ms < 100) timeout->fail_expected("a duration from 100ms to 60s");
+  }
+  if (const auto preferred = fields.find("prefer")) {
+    result.preferred = preferred->text();
+    if (!result.nodes.contains(result.preferred))
+      preferred->fail_expected("one of the names under nodes");
   }
   if (const auto clients = fields.find("clients")) {
     result.proxies_clients =

@@ -124,6 +124,8 @@ void note_cluster(const YamlFields& top, Configuration* result) {
                           "limits", "compatibility", "loopback_users"}) {
     if (const auto section = top.find(key)) result->digests[key] = digest_of(section->node());
   }
+  if (const std::string& name = result->settings.cluster->preferred; !name.empty())
+    result->digests["cluster.prefer"] = digest_of(YamlNode(), name);
   if (result->settings.cluster->nodes.size() % 2 == 0) {
     result->notices.push_back(top.require("cluster").located(
         "has an even number of nodes, which outlives no more failures than one node fewer"));

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
+#include <future>
 #include <thread>
 #include <unistd.h>
 #include <utility>
@@ -91,7 +92,8 @@ ClusterProcess::ClusterProcess(config::Configuration configuration, Configuratio
                disk_ = std::move(disk);
                elected_.notify_one();
              },
-             std::bind_front(&ClusterProcess::on_deposed, this)}),
+             std::bind_front(&ClusterProcess::on_deposed, this), nullptr,
+             [](const cluster::Member&) {}, std::bind_front(&ClusterProcess::hand_over_to, this)}),
       sockets_(loops_.ports_loop(), settings_, credentials_,
                std::bind_front(&ClusterProcess::accept, this)),
       desk_(
@@ -161,7 +163,8 @@ void ClusterProcess::lead(const std::shared_ptr<cluster::ClusterDisk>& disk) {
       {disk.get(),
        [disk](const queue::store::Damage& damage) { disk->report_damage(damage.file); }},
       &database_.emplace(*disk),
-      {[this] { return status(); }, std::bind_front(&ClusterProcess::command, this)},
+      {[this] { return status(); }, std::bind_front(&ClusterProcess::command, this),
+       std::bind_front(&ClusterProcess::ask_files, this), &node_.lease_until()},
       ports};
   Broker& broker = own_broker_.emplace(std::move(configuration), source_, clock_, replication);
   broker.start();
@@ -243,10 +246,14 @@ void ClusterProcess::reload() {
   try {
     config::Configuration fresh = source_.read_again(&credentials_, clock_);
     fresh.settings.data_dir = settings_.data_dir;
+    const std::string preferred = fresh.settings.cluster ? fresh.settings.cluster->preferred : "";
     fresh.settings.cluster = settings_.cluster;
     fresh.settings.durability = settings_.durability;
     set_log_levels(fresh.settings.log);
-    loops_.around().post([this, digests = digests_of(fresh)] { node_.set_digests(digests); });
+    loops_.around().post([this, digests = digests_of(fresh), preferred] {
+      node_.set_digests(digests);
+      node_.set_preferred(preferred);
+    });
     const Lock lock(mutex_);
     configuration_ = std::move(fresh);
     if (logs) spdlog::info("configuration reloaded from {}", source_.file);
@@ -291,9 +298,25 @@ std::string ClusterProcess::command(const replication::Command& command) {
   std::string refusal;
   loops_.call([&] { refusal = node_.command(command); });
   if (!refusal.empty() || command.type != replication::Command::Type::kHandover) return refusal;
-  const Lock lock(mutex_);
-  if (stop_broker()) successor_ = command.name;
+  hand_over_to(command.name);
   return "";
+}
+
+std::optional<std::string> ClusterProcess::ask_files(const std::string& request) {
+  const auto answer = std::make_shared<std::promise<std::optional<std::string>>>();
+  loops_.call([&] {
+    const auto reply = [answer](std::optional<std::string> bytes) {
+      answer->set_value(std::move(bytes));
+    };
+    if (!node_.answer("(local)", request, reply)) reply(std::nullopt);
+  });
+  // After a failure of the replica no answer comes, and the process ends.
+  return answer->get_future().get();
+}
+
+void ClusterProcess::hand_over_to(const std::string& name) {
+  const Lock lock(mutex_);
+  if (stop_broker()) successor_ = name;
 }
 
 bool ClusterProcess::stop_broker() {

@@ -122,7 +122,8 @@ bool trim_zeros(File& file, std::uint64_t* begin, std::uint64_t* end) {
     }
   }
   if (first >= last) return false;
-  // The header of a torn record can begin with zeros. A start reports that record from its beginning.
+  // The header of a torn record can begin with zeros. A start reports that record from its
+  // beginning.
   if (first - *begin >= kRecordHeaderBytes) *begin = first;
   *end = last;
   return true;

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "server/json/writer.h"
-#include "server/replication/status.h"
+#include "server/replication/controls.h"
 
 namespace leveret::server {
 

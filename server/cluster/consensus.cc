@@ -110,17 +110,18 @@ void Consensus::store_and_send(const Engine::Ready& ready) {
     ++unstored_ballots_;
   }
   const bool stores = votes_anew || !ready.entries.empty() || unstored_readies_ > 0;
-  std::vector<std::pair<std::uint64_t, std::string>> held;
+  std::vector<Outbound> held;
   for (const Engine::Outgoing& outgoing : ready.messages) {
     const RaftHeader& header = outgoing.header;
     if (header.asks_for_vote() && !calls_.may_campaign()) continue;
     // The answer to a heartbeat speaks of no entry, and a slow disk must not pass for a dead node.
     // A lone voter leads before its term is stored, and must not show entries of it to a learner.
     const bool waits = outgoing.waits_for_disk && header.type != RaftHeader::Type::kHeartbeatAnswer;
+    Outbound message{header, replica_.log().run(header.index, header.index + outgoing.entries)};
     if (unstored_ballots_ > 0 || (waits && stores)) {
-      held.emplace_back(header.to, encode(outgoing));
+      held.push_back(std::move(message));
     } else {
-      calls_.send(header.to, encode(outgoing));
+      send(std::move(message));
     }
   }
   if (!stores) return engine_->persisted(ready.number);
@@ -131,29 +132,44 @@ void Consensus::store_and_send(const Engine::Ready& ready) {
     if (alive.expired()) return;
     --unstored_readies_;
     unstored_ballots_ -= votes_anew ? 1 : 0;
-    for (const auto& [to, message] : held) calls_.send(to, message);
+    for (const Outbound& message : held) send(message);
     engine_->persisted(number);
     take_ready();
     calls_.changed();
   });
 }
 
-std::string Consensus::encode(const Engine::Outgoing& outgoing) const {
-  RaftMessage message{replica_.applied().origin, outgoing.header, {}};
+void Consensus::send(Outbound message) {
+  const RaftHeader header = message.header;
+  const replication::EntryLog& log = replica_.log();
+  // A follower refuses entries that overtake earlier ones.
+  const bool must_queue = header.type == RaftHeader::Type::kAppend && reads_[header.to] > 0;
+  if (!must_queue && replication::EntryLog::is_in_memory(message.entries))
+    return send_loaded(header, replication::load_entries(around_.disk, message.entries));
+  // A message that was held may name entries that a new leader has replaced since.
+  if (!message.entries.empty() && !log.has(message.entries.back().entry.place)) return;
+  ++reads_[header.to];
+  log.read(std::move(message.entries), [this, header, alive = std::weak_ptr(alive_)](auto loaded) {
+    if (alive.expired()) return;
+    --reads_[header.to];
+    if (loaded) send_loaded(header, std::move(*loaded));
+  });
+}
+
+void Consensus::send_loaded(const RaftHeader& header, std::vector<Entry> entries) const {
   constexpr std::size_t kHeadBytes = 64;
   std::size_t bytes = kHeadBytes;
-  for (std::uint64_t i = 1; i <= outgoing.entries; ++i) {
-    message.entries.push_back(replica_.log().at(outgoing.header.index + i).load(around_.disk));
-    bytes += kHeadBytes + message.entries.back().payload->size();
-  }
-  return replication::encode(message, bytes);
+  for (const Entry& entry : entries) bytes += kHeadBytes + entry.payload->size();
+  const RaftMessage message{replica_.applied().origin, header, std::move(entries)};
+  calls_.send(header.to, replication::encode(message, bytes),
+              /*is_urgent=*/header.type != RaftHeader::Type::kAppend);
 }
 
 void Consensus::apply(std::uint64_t up_to) {
   while (applied_ < up_to) {
     const replication::LoggedEntry& logged = replica_.log().at(++applied_);
     if (logged.entry.type != Entry::Type::kMembers) continue;
-    const Members before = std::exchange(members_, members_in(*logged.load(around_.disk).payload));
+    const Members before = std::exchange(members_, members_in(*logged.entry.payload));
     for (const Member& member : before.all) {
       if (members_.find(member.id) == nullptr) engine_->change(member, /*removes=*/true);
     }

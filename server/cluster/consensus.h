@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -18,7 +19,8 @@ namespace leveret::cluster {
 class Consensus {
  public:
   struct Calls {
-    std::function<void(std::uint64_t to, const std::string& message)> send;
+    // An urgent message has no entries, and may overtake the others.
+    std::function<void(std::uint64_t to, const std::string& message, bool is_urgent)> send;
     std::function<bool()> may_campaign;
     // The state has moved after a sync, outside of any call.
     std::function<void()> changed;
@@ -43,11 +45,18 @@ class Consensus {
   const Members& members() const { return members_; }
 
  private:
+  // A message whose entries may still have to be read from the disk.
+  struct Outbound {
+    RaftHeader header;
+    std::vector<replication::LoggedEntry> entries;
+  };
+
   // `offered`: the entries that the engine has just been shown.
   void take_ready(const std::vector<replication::Entry>& offered = {});
   void append(const Engine::Ready& ready, const std::vector<replication::Entry>& offered);
   void store_and_send(const Engine::Ready& ready);
-  std::string encode(const Engine::Outgoing& outgoing) const;
+  void send(Outbound message);
+  void send_loaded(const RaftHeader& header, std::vector<replication::Entry> entries) const;
   void apply(std::uint64_t up_to);
   bool is_wanted(const RaftMessage& message) const;
 
@@ -59,6 +68,7 @@ class Consensus {
   std::uint64_t applied_;
   std::unique_ptr<Engine> engine_;
   Engine::State state_;
+  std::map<std::uint64_t, int> reads_;  // messages that wait for the read worker, by receiver
   int unstored_ballots_ = 0;
   int unstored_readies_ = 0;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();

@@ -62,6 +62,14 @@ struct Lag {
   std::uint64_t id = 0, bytes = 0, ms = 0;
 };
 
+// The last committed entry that a member has reported as applied.
+struct Reached {
+  static void fields(auto& self, auto& visit) { visit(self.id, self.place); }
+
+  std::uint64_t id = 0;
+  replication::Place place;
+};
+
 // What a node says of itself, several times an election timeout. Once the cluster is founded, no
 // promise rests on it.
 struct Beacon {
@@ -71,6 +79,8 @@ struct Beacon {
           self.is_answer, self.has_data, self.members, self.term, self.leads, self.serves,
           self.is_fit, self.fetches_files, self.base, self.needs_from, self.applied,
           self.free_bytes, self.digests, self.lags);
+    visit.added(self.sent_at, self.echo, self.applied_term, self.reached, self.damage,
+                self.is_leaving, self.preferred);
   }
 
   std::uint64_t protocol = kProtocol;
@@ -93,6 +103,15 @@ struct Beacon {
   std::uint64_t free_bytes = 0;
   std::vector<Digest> digests;
   std::vector<Lag> lags;  // the leader's
+
+  // Version 0.1.0 sends none of the following.
+  std::uint64_t sent_at = 0;  // milliseconds on the sender's clock, never 0
+  std::uint64_t echo = 0;     // `sent_at` of the last beacon of the leader of `term`
+  std::uint64_t applied_term = 0;
+  std::vector<Reached> reached;  // of the others, so that a restored node learns what it has lost
+  std::string damage;            // see PeerStatus
+  bool is_leaving = false;       // its process is about to end
+  std::string preferred;         // its cluster.prefer
 };
 
 }  // namespace leveret::cluster

@@ -20,7 +20,8 @@ Node::Node(const replication::Surroundings& around, config::ClusterSettings sett
       catch_up_(
           around, replica_, ballot_,
           {[this](const auto& image) { return will_do(image); }, [this] { start_consensus(); }}),
-      feed_(around.clock) {
+      feed_(around.clock),
+      preferred_(settings_.preferred) {
   open_ballot();
   if (const auto& lost = replica_.log().lost()) {
     server::log_of(config::LogArea::kCluster)
@@ -92,48 +93,66 @@ void Node::tick() {
 }
 
 void Node::receive(const std::string& route, std::string_view message) {
+  const auto reply = [this, route](const std::optional<std::string>& bytes) {
+    if (bytes) around_.send(route, *bytes);
+  };
   if (const auto raft = decode<RaftMessage>(message)) {
+    if (raft->origin == replica_.applied().origin) peers_.note_message(raft->header.from);
     if (consensus_) consensus_->receive(*raft);
   } else if (auto heard = decode<Beacon>(message)) {
     take_beacon(route, std::move(*heard));
-  } else if (const auto pull = decode<replication::Pull>(message)) {
-    answer_pull(route, *pull);
-  } else if (!replica_.serve(route, message)) {
+  } else if (!answer(route, message, reply)) {
     catch_up_.receive(message);
   }
   review();
 }
 
-void Node::send_to(std::uint64_t id, const std::string& message) const {
+bool Node::answer(const std::string& route, std::string_view message,
+                  replication::Replica::Reply reply) {
+  if (const auto pull = decode<replication::Pull>(message)) {
+    answer_pull(route, *pull, std::move(reply));
+    return true;
+  }
+  if (!replication::ImageSource::is_request(message)) return false;
+  replica_.serve(message, std::move(reply));
+  return true;
+}
+
+void Node::send_to(std::uint64_t id, const std::string& message, bool is_urgent) const {
+  const auto& send = is_urgent ? around_.send_urgent : around_.send;
   // The first messages are sent while the consensus is being made, and a node that was added while
   // this one was away is known only by its beacons.
   if (const Member* member = consensus_ ? consensus_->members().find(id) : nullptr) {
-    around_.send(member->address, message);
+    send(member->address, message);
   } else if (const Peer* peer = peers_.find(id)) {
-    around_.send(peer->route, message);
+    send(peer->route, message);
   }
 }
 
 // A warm copy gets only what has been applied, which is never taken back.
-void Node::answer_pull(const std::string& route, const replication::Pull& pull) {
-  if (!replica_.exists()) return;
+void Node::answer_pull(const std::string& route, const replication::Pull& pull,
+                       replication::Replica::Reply reply) {
+  if (!replica_.exists()) return reply(std::nullopt);
   const replication::EntryLog& log = replica_.log();
   const std::uint64_t last = replica_.applied().place.index;
   const bool is_ahead = pull.after.index > last;
-  replication::Pulled answer{
+  replication::Pulled pulled{
       pull.after,
       pull.origin != replica_.applied().origin || !(is_ahead || log.has(pull.after)),
       {},
       0};
-  if (!answer.needs_image && !is_ahead) {
-    std::uint64_t index = pull.after.index;
-    for (std::uint64_t bytes = 0; index < last && bytes < 4 * around_.sizes.entry;)
-      bytes += replication::logged_bytes(
-          answer.entries.emplace_back(log.at(++index).load(around_.disk)).payload->size());
-    answer.bytes_left = log.bytes_after(index) - log.bytes_after(last);
+  std::vector<replication::LoggedEntry> run;
+  if (!pulled.needs_image && !is_ahead) {
+    run = log.run(pull.after.index, last, 4 * around_.sizes.entry);
+    pulled.bytes_left = log.bytes_after(pull.after.index + run.size()) - log.bytes_after(last);
   }
-  feed_.note(route, pull, answer);
-  around_.send(route, replication::encode(answer));
+  feed_.note(route, pull, pulled);
+  auto send = [pulled, reply = std::move(reply)](auto loaded) mutable {
+    pulled.needs_image = pulled.needs_image || !loaded;
+    if (loaded) pulled.entries = std::move(*loaded);
+    reply(replication::encode(pulled));
+  };
+  log.read(std::move(run), std::move(send));
 }
 
 void Node::found() {
@@ -185,7 +204,7 @@ void Node::on_damage(const std::string& file) {
 
 bool Node::is_fit() const {
   return !reign_ && !stops_ && ballot_.damaged.empty() && !replica_.log().lost() &&
-         !catch_up_.is_active();
+         !catch_up_.is_active() && !replica_.is_replaying();
 }
 
 void Node::review() {
@@ -213,6 +232,7 @@ void Node::review() {
 
 void Node::stop(std::function<void()> then) {
   stops_ = true;
+  send_beacons();
   consensus_.reset();
   starts_consensus_ = true;
   replica_.settle(std::move(then));

@@ -1,8 +1,10 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -15,6 +17,7 @@
 #include "server/cluster/cluster_disk.h"
 #include "server/cluster/consensus.h"
 #include "server/cluster/peers.h"
+#include "server/replication/controls.h"
 #include "server/replication/feed.h"
 
 namespace leveret::cluster {
@@ -34,6 +37,11 @@ class Node {
     // That broker will never be heard again: the process is to send its clients away, and end.
     std::function<void(const std::string& why)> deposed;
     std::function<void()> pass_time = nullptr;  // see ClusterDisk::Calls
+    // The leader does not hear that follower, which has closed the clients that it relayed.
+    // Repeated while the silence lasts.
+    std::function<void(const Member&)> follower_lost = [](const Member&) {};
+    // The node of cluster.prefer is ready to lead: the process is to stop its broker and hand over.
+    std::function<void(const std::string& name)> prefers = [](const std::string&) {};
   };
 
   // Blocks. `around` must outlive it.
@@ -41,8 +49,12 @@ class Node {
 
   void tick();
   void receive(const std::string& route, std::string_view message);
+  // Answers a ListRequest, BlockRequest or Pull. False: the message is none of these.
+  bool answer(const std::string& route, std::string_view message,
+              replication::Replica::Reply reply);
   // The broker takes clients, or not any more.
   void set_serving(bool serving);
+  void set_preferred(std::string name) { preferred_ = std::move(name); }
   void set_digests(std::vector<Digest> digests) { digests_ = std::move(digests); }
   // Closes the broker's disk, and has that node lead, or else the one that is furthest.
   void hand_over(const std::string& name, const std::string& why);
@@ -55,6 +67,8 @@ class Node {
   replication::Status status() const;
   // Where clients go; empty: no leader serves.
   std::string serving_address() const;
+  // See Controls::lease_until. Any thread may read the value.
+  const std::atomic<MonotonicMs>& lease_until() const { return lease_until_; }
   const replication::Replica& replica() const { return replica_; }
   // Null: this node is in no cluster yet.
   const Consensus* consensus() const { return consensus_.get(); }
@@ -72,13 +86,20 @@ class Node {
     std::string why_ends = {};
     MonotonicMs ends_at = INT64_MAX;
     bool is_over = false;
+    // By member: the latest time at which it is known to have followed this leader.
+    std::map<std::uint64_t, MonotonicMs> followed_at = {};
+    MonotonicMs report_lost_at = 0;
+    // Since when the node of cluster.prefer has been ready to lead, and in which of its lives.
+    std::optional<MonotonicMs> preferred_since = {};
+    std::uint64_t preferred_life = 0;
   };
 
   // node.cc
   void open_ballot();
   void start_consensus();
-  void send_to(std::uint64_t id, const std::string& message) const;
-  void answer_pull(const std::string& route, const replication::Pull& pull);
+  void send_to(std::uint64_t id, const std::string& message, bool is_urgent) const;
+  void answer_pull(const std::string& route, const replication::Pull& pull,
+                   replication::Replica::Reply reply);
   void found();
   std::vector<std::string> image_sources() const;
   bool will_do(const replication::Checkpoint& image) const;
@@ -91,9 +112,14 @@ class Node {
   Beacon beacon() const;
   void send_beacons();
   void take_beacon(const std::string& route, Beacon heard);
+  void complain_about(const Beacon& heard, bool is_stranger);
+  void notice_restore(const Beacon& heard);
   const Peer* leader() const;
   std::vector<Lag> lags() const;
+
+  // node_status.cc
   bool is_removed() const;
+  replication::PeerStatus status_of(const Member& member, const Beacon& own) const;
 
   // node_leading.cc
   void begin_reign();
@@ -101,6 +127,9 @@ class Node {
   void end_reign(const std::string& why);
   void tick_as_leader();
   void share_free_space();
+  void extend_lease(const Beacon* heard);
+  void report_lost_followers();
+  void consider_preferred();
   bool is_ready(const Member& member) const;
   // Null: no other node could lead now.
   const Member* successor(const std::string& name) const;
@@ -122,6 +151,8 @@ class Node {
   bool starts_consensus_ = false;  // it waits for the disk, and does nothing meanwhile
   bool stops_ = false;
   std::vector<Digest> digests_;
+  std::string preferred_;  // cluster.prefer
+  std::atomic<MonotonicMs> lease_until_{0};
   MonotonicMs beacons_at_ = 0;
   MonotonicMs upkeep_at_ = 0;
   // As the log was last told.

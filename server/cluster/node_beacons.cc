@@ -1,26 +1,13 @@
 #include <algorithm>
 #include <fmt/format.h>
-#include <iterator>
 #include <set>
 
 #include "server/cluster/node.h"
+#include "server/process/log_area.h"
 
-// What a node tells the others and its operator, and what it makes of theirs.
+// What a node tells the others, and what it makes of their beacons.
 
 namespace leveret::cluster {
-namespace {
-
-std::set<std::string> differing_keys(const std::vector<Digest>& own,
-                                     const std::vector<Digest>& other) {
-  std::vector<Digest> differing;
-  std::set_symmetric_difference(own.begin(), own.end(), other.begin(), other.end(),
-                                std::back_inserter(differing));
-  std::set<std::string> keys;
-  for (const Digest& digest : differing) keys.insert(digest.key);
-  return keys;
-}
-
-}  // namespace
 
 Beacon Node::beacon() const {
   Beacon own;
@@ -36,9 +23,13 @@ Beacon Node::beacon() const {
   own.needs_from =
       catch_up_.fetches_at().value_or(consensus_ ? consensus_->state().commit : UINT64_MAX);
   own.applied = replica_.applied().place.index;
-  const auto space = around_.disk.space();
-  own.free_bytes = space ? space->free : UINT64_MAX;
+  own.applied_term = replica_.applied().place.term;
+  own.free_bytes = replica_.free_bytes();
   own.digests = digests_;
+  own.sent_at = static_cast<std::uint64_t>(std::max<MonotonicMs>(around_.clock.now_ms(), 1));
+  own.is_leaving = stops_;
+  own.preferred = preferred_;
+  if (!ballot_.damaged.empty()) own.damage = ballot_.damaged + " is corrupt";
   if (!consensus_) {
     for (const auto& [name, address] : settings_.nodes)
       own.members.all.push_back({0, name, address.text()});
@@ -49,12 +40,19 @@ Beacon Node::beacon() const {
   own.leads = consensus_->leads();
   own.serves = reign_ && reign_->serves;
   if (own.leads) own.lags = lags();
+  if (const Peer* leading = leader(); leading != nullptr && leading->beacon.term == own.term)
+    own.echo = leading->beacon.sent_at;
+  for (const Member& member : own.members.all) {
+    if (const Peer* peer = peers_.last_of(member.id))
+      own.reached.push_back({member.id, peer->reached});
+  }
   return own;
 }
 
 void Node::send_beacons() {
   beacons_at_ =
       around_.clock.now_ms() + std::min<MonotonicMs>(settings_.election_timeout_ms / 3, 200);
+  replica_.measure_free_space();
   if (starts_consensus_) return;
   const Beacon own = beacon();
   const std::string message = replication::encode(own);
@@ -69,7 +67,7 @@ void Node::send_beacons() {
   for (const Peer* peer : peers_.all()) {
     if (own.origin == 0 && peer->beacon.origin != 0) add_others(peer->beacon.members);
   }
-  for (const std::string& address : addresses) around_.send(address, message);
+  for (const std::string& address : addresses) around_.send_urgent(address, message);
   std::uint64_t wanted_from = feed_.wanted_from();
   for (const Member& member : own.members.all) {
     // One that is silent may be starting anew.
@@ -92,16 +90,46 @@ void Node::take_beacon(const std::string& route, Beacon heard) {
         "node {} has the data of another cluster of this name, as after a recovery, and is ignored",
         other.name));
   }
-  const bool is_stranger = consensus_ && consensus_->members().find(other.id) == nullptr;
-  if (is_stranger && !heard.is_answer) {
-    Beacon answer = beacon();
-    answer.is_answer = true;
-    around_.send(route, replication::encode(answer));
+  const Member* member = consensus_ ? consensus_->members().find(other.id) : nullptr;
+  const bool is_stranger = consensus_ && member == nullptr;
+  if (member != nullptr) around_.heard(member->address, route);
+  complain_about(heard, is_stranger);
+  notice_restore(heard);
+  extend_lease(&heard);
+  // The leader needs the echo at once, for its lease.
+  const bool wants_answer = !heard.is_answer && (is_stranger || (heard.leads && consensus_));
+  // It may have all that was trimmed here, and only its answer was lost.
+  if (consensus_ && !heard.fetches_files) consensus_->offer_log(other.id);
+  const std::string answer_to = member == nullptr ? route : member->address;
+  if (peers_.note(route, std::move(heard)) && consensus_) consensus_->probe(other.id);
+  if (!wants_answer) return;
+  Beacon answer = beacon();
+  answer.is_answer = true;
+  around_.send_urgent(answer_to, replication::encode(answer));
+}
+
+void Node::notice_restore(const Beacon& heard) {
+  if (!consensus_ || heard.origin == 0 || catch_up_.is_active()) return;
+  replication::EntryLog& log = replica_.log();
+  for (const Reached& reached : heard.reached) {
+    if (reached.id != ballot_.id || reached.place <= log.lost().value_or(log.last())) continue;
+    server::log_of(config::LogArea::kCluster)
+        .error(
+            "the log of this node ends at entry {}, but node {} knows that it once had entry {}. "
+            "The data directory may have been restored from a snapshot. This node does not lead "
+            "until it has caught up",
+            log.last().index, heard.self.name, reached.place.index);
+    log.note_lost(reached.place);
   }
+}
+
+void Node::complain_about(const Beacon& heard, bool is_stranger) {
+  const Member& other = heard.self;
+  const std::uint64_t origin = replica_.applied().origin;
   if (is_stranger && heard.origin == 0 && consensus_->members().find(other.name) != nullptr) {
     peers_.complain(
-        fmt::format("node {0} has come back without its data, and is refused: `leveret cluster "
-                    "remove {0}`, then `leveret cluster add {0}`",
+        fmt::format("node {0} has come back without its data, and is refused. On another node, run "
+                    "`leveret cluster remove {0} --yes`, then `leveret cluster add {0}`",
                     other.name));
   }
   if (origin == 0 && heard.origin != 0 && has_data_) {
@@ -118,9 +146,6 @@ void Node::take_beacon(const std::string& route, Beacon heard) {
         "the configuration of the leader, {}, is in force, and differs from this node's in: {}",
         other.name, fmt::join(differing_keys(digests_, heard.digests), ", ")));
   }
-  // It may have all that was trimmed here, and only its answer was lost.
-  if (consensus_ && !heard.fetches_files) consensus_->offer_log(other.id);
-  if (peers_.note(route, std::move(heard)) && consensus_) consensus_->probe(other.id);
 }
 
 const Peer* Node::leader() const {
@@ -146,58 +171,6 @@ std::vector<Lag> Node::lags() const {
     all.push_back({member.id, log.bytes_after(has), static_cast<std::uint64_t>(ms)});
   }
   return all;
-}
-
-// The leader need not tell a node that it has removed.
-bool Node::is_removed() const {
-  const Members* newest = &consensus_->members();
-  for (const Peer* peer : peers_.all()) {
-    if (peer->beacon.origin != 0 && peer->beacon.members.index > newest->index)
-      newest = &peer->beacon.members;
-  }
-  return newest->find(ballot_.id) == nullptr;
-}
-
-replication::Status Node::status() const {
-  const Beacon own = beacon();
-  replication::Status status{settings_.name,
-                             settings_.node,
-                             "joining",
-                             "",
-                             !serving_address().empty(),
-                             own.term,
-                             0,
-                             leader_changes_,
-                             replica_.log().bytes_after(0),
-                             {}};
-  const Peer* leading = leader();
-  const std::vector<Lag>& known_lags = leading == nullptr ? own.lags : leading->beacon.lags;
-  for (const Member& member : own.members.all) {
-    const bool is_self = member.name == settings_.node && (member.id == ballot_.id || !consensus_);
-    const Peer* peer = consensus_ ? peers_.find(member.id) : peers_.find_blank(member.name);
-    const Beacon* heard = is_self ? &own : peer == nullptr ? nullptr : &peer->beacon;
-    const bool leads = consensus_ && consensus_->state().leader == member.id;
-    const char* role = !consensus_    ? "joining"
-                       : leads        ? "leader"
-                       : member.votes ? "follower"
-                                      : "learner";
-    if (is_self && consensus_ && consensus_->state().is_candidate) role = "candidate";
-    auto& row = status.peers.emplace_back(
-        replication::PeerStatus{member.name, member.address, role, member.votes, heard != nullptr,
-                                heard != nullptr && heard->fetches_files});
-    if (heard != nullptr) row.version = heard->version;
-    for (const Lag& lag : known_lags) {
-      if (lag.id != member.id) continue;
-      row.bytes_behind = lag.bytes;
-      row.ms_behind = static_cast<std::int64_t>(lag.ms);
-    }
-    if (leads) status.leader = member.name;
-    if (is_self) status.role = role;
-  }
-  if (consensus_) status.commit = consensus_->state().commit;
-  if (consensus_ && is_removed()) status.role = "removed";
-  feed_.add_status(&status.peers);
-  return status;
 }
 
 }  // namespace leveret::cluster

@@ -15,6 +15,7 @@ void Node::begin_reign() {
   reign_ = {consensus_->state().term,
             std::make_shared<ClusterDisk>(around_.disk, around_.sizes, ballot_.beyond_repair,
                                           ClusterDisk::Calls{wake, events_.pass_time})};
+  beacons_at_ = 0;
   share_free_space();
   events_.leads(reign_->disk);
 }
@@ -115,6 +116,9 @@ void Node::tick_as_leader() {
   }
   if (is_slow) return hand_over("", "its disk hangs");
   share_free_space();
+  extend_lease(nullptr);
+  report_lost_followers();
+  consider_preferred();
   if (consensus_->state().changes_members || !reign_->unproposed.empty()) return;
   std::vector<Member> all = consensus_->members().all;
   for (Member& member : all) {
@@ -122,6 +126,63 @@ void Node::tick_as_leader() {
     member.votes = true;
     return propose_members(all);
   }
+}
+
+// A follower votes for no other node within an election timeout after it has heard the leader. The
+// echo dates that moment by the leader's own clock, so answers that have waited in a socket while
+// this process was paused extend nothing.
+void Node::extend_lease(const Beacon* heard) {
+  if (!reign_ || !consensus_ || !consensus_->leads()) return;
+  const MonotonicMs now = around_.clock.now_ms();
+  if (heard != nullptr && heard->term == reign_->term) {
+    // An older release sends no echo.
+    const MonotonicMs at = heard->sent_at == 0 ? now : static_cast<MonotonicMs>(heard->echo);
+    MonotonicMs& known = reign_->followed_at[heard->self.id];
+    known = std::max(known, std::min(at, now));
+  }
+  std::vector<MonotonicMs> times;
+  for (const Member& member : consensus_->members().all) {
+    if (member.votes)
+      times.push_back(member.id == ballot_.id ? now : reign_->followed_at[member.id]);
+  }
+  std::sort(times.begin(), times.end(), std::greater());
+  lease_until_ = times.at(majority_of(times.size()) - 1) + settings_.election_timeout_ms;
+}
+
+// A follower closes its clients 300 ms after two election timeouts of silence. The leader waits a
+// little longer, so that it drops no client that is still connected.
+void Node::report_lost_followers() {
+  constexpr MonotonicMs kMarginMs = 700;
+  constexpr MonotonicMs kEveryMs = 100;
+  const MonotonicMs now = around_.clock.now_ms();
+  if (now < reign_->report_lost_at) return;
+  // After a pause of this process, the followers' messages have yet to be read.
+  const bool was_paused = now > reign_->report_lost_at + 2 * kEveryMs;
+  reign_->report_lost_at = now + kEveryMs;
+  if (was_paused) return;
+  for (const Member& member : consensus_->members().all) {
+    const Peer* peer = peers_.last_of(member.id);
+    if (peer != nullptr && now - peer->heard_at > 2 * settings_.election_timeout_ms + kMarginMs)
+      events_.follower_lost(member);
+  }
+}
+
+void Node::consider_preferred() {
+  constexpr MonotonicMs kHealthyMs = 60'000;
+  const Member* member = consensus_->members().find(preferred_);
+  const Peer* peer = member == nullptr ? nullptr : peers_.find(member->id);
+  // Nodes whose files name each other would hand over back and forth.
+  if (peer == nullptr || !member->votes || !is_ready(*member) ||
+      peer->beacon.preferred != preferred_ ||
+      std::exchange(reign_->preferred_life, peer->beacon.life) != peer->beacon.life)
+    return reign_->preferred_since.reset();
+  const MonotonicMs now = around_.clock.now_ms();
+  if (!reign_->preferred_since) reign_->preferred_since = now;
+  if (!reign_->serves || now - *reign_->preferred_since < kHealthyMs) return;
+  reign_->preferred_since.reset();
+  server::log_of(config::LogArea::kCluster)
+      .info("handing over to node {}, which cluster.prefer names", preferred_);
+  events_.prefers(preferred_);
 }
 
 // As in RabbitMQ, one node that is short of space blocks all publishers.
@@ -194,7 +255,8 @@ std::string Node::remove(const Command& command) {
       [this](const Member& it) { return it.votes && (it.id == ballot_.id || is_ready(it)); }));
   if (alive < majority_of(rest.voters())) return "the rest would have no majority";
   if (leaving->votes && alive == majority_of(rest.voters()) && !command.forced)
-    return "the rest could not lose another node; add one first, or say --yes";
+    return "the remaining nodes could not survive another failure. Add a node first, or repeat the "
+           "command with --yes, as is needed to replace a node under the same name";
   if (leaving->id == ballot_.id) return "node " + command.name + " leads; hand over first";
   propose_members(std::move(rest.all));
   return "";

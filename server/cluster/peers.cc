@@ -1,10 +1,23 @@
 #include "server/cluster/peers.h"
 
+#include <algorithm>
+#include <iterator>
+#include <set>
 #include <utility>
 
 #include "server/process/log_area.h"
 
 namespace leveret::cluster {
+
+std::vector<std::string> differing_keys(const std::vector<Digest>& own,
+                                        const std::vector<Digest>& other) {
+  std::vector<Digest> differing;
+  std::set_symmetric_difference(own.begin(), own.end(), other.begin(), other.end(),
+                                std::back_inserter(differing));
+  std::set<std::string> keys;
+  for (const Digest& digest : differing) keys.insert(digest.key);
+  return {keys.begin(), keys.end()};
+}
 
 bool Peers::note(const std::string& route, Beacon beacon) {
   std::erase_if(peers_, [&](const auto& other) {
@@ -13,8 +26,15 @@ bool Peers::note(const std::string& route, Beacon beacon) {
   });
   Peer& peer = peers_[beacon.self.id];
   const bool is_new = peer.beacon.life != beacon.life;
-  peer = {std::move(beacon), route, clock_.now_ms()};
+  const replication::Place applied{beacon.applied_term, beacon.applied};
+  const replication::Place reached =
+      applied.term == 0 ? peer.reached : std::max(peer.reached, applied);
+  peer = {std::move(beacon), route, clock_.now_ms(), reached};
   return is_new;
+}
+
+void Peers::note_message(std::uint64_t id) {
+  if (const auto at = peers_.find(id); at != peers_.end()) at->second.heard_at = clock_.now_ms();
 }
 
 const Peer* Peers::last_of(std::uint64_t id) const {

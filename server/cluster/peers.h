@@ -11,10 +11,16 @@
 
 namespace leveret::cluster {
 
+// Both lists are sorted.
+std::vector<std::string> differing_keys(const std::vector<Digest>& own,
+                                        const std::vector<Digest>& other);
+
 struct Peer {
   Beacon beacon;
-  std::string route;  // by which it has come
-  MonotonicMs heard_at = 0;
+  std::string route;         // by which it has come
+  MonotonicMs heard_at = 0;  // of any message
+  // The last entry that it has ever reported as applied.
+  replication::Place reached = {};
 };
 
 // The last beacons of other nodes, members or not. Used by one thread.
@@ -24,6 +30,8 @@ class Peers {
 
   // True: that node is new, or has started anew, or has other files.
   bool note(const std::string& route, Beacon beacon);
+  // Another kind of message has come from that node.
+  void note_message(std::uint64_t id);
   // Also if it has gone silent. Null: it is not known.
   const Peer* last_of(std::uint64_t id) const;
   // These know only those that are not silent.

@@ -41,6 +41,7 @@ PeerLoops::PeerLoops(const Clock& clock, const std::string& data_dir, const std:
           *log_worker_,
           *apply_worker_,
           *sync_worker_,
+          *read_worker_,
           sizes_for(*disk_),
           [this](std::function<void()> task) {
             home().post([this, task = std::move(task)](Loop&) { guarded(task); });
@@ -77,7 +78,7 @@ void PeerLoops::stop() {
     loops_.at(i).join();
   }
   loops_.note_ended();
-  for (auto* worker : {&log_worker_, &apply_worker_, &sync_worker_}) worker->reset();
+  for (auto* worker : {&log_worker_, &apply_worker_, &sync_worker_, &read_worker_}) worker->reset();
 }
 
 // A process that has stood still makes up for no ticks, or it would depose a sound leader.

@@ -61,7 +61,7 @@ class PeerLoops {
   Relay relay_;
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::optional<queue::store::ThreadWorker> log_worker_{"replica-log"},
-      apply_worker_{"replica-apply"}, sync_worker_{"replica-sync"};
+      apply_worker_{"replica-apply"}, sync_worker_{"replica-sync"}, read_worker_{"replica-read"};
   const replication::Surroundings around_;
   bool failed_ = false;
 };

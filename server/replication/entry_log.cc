@@ -32,6 +32,11 @@ std::uint64_t EntryLog::bytes_after(std::uint64_t index) const {
   return entries_.back().bytes_up_to - next.bytes_up_to + next.size;
 }
 
+std::size_t EntryLog::files_after(std::uint64_t index) const {
+  const auto is_later = [index](const LogFile& file) { return file.before.index >= index; };
+  return static_cast<std::size_t>(std::count_if(files_.begin(), files_.end(), is_later));
+}
+
 void EntryLog::append(const Entry& entry, std::uint64_t commit) {
   const std::uint64_t index = entry.place.index;
   LEVERET_ASSERT(index > base_.index && index <= last().index + 1);
@@ -127,8 +132,47 @@ void EntryLog::start_jobs() {
 void EntryLog::note_durable(const Place& written) {
   durable_ = written.index;
   if (lost_ && written >= *lost_) lost_.reset();
-  while (uncached_ < durable_ && bytes_after(uncached_ + 1) > around_.sizes.cache)
-    entries_[uncached_++ - base_.index].entry.payload = nullptr;
+  while (uncached_ < durable_ && bytes_after(uncached_ + 1) > around_.sizes.cache) {
+    Entry& entry = entries_[uncached_++ - base_.index].entry;
+    if (entry.type != Entry::Type::kMembers) entry.payload = nullptr;
+  }
+}
+
+void EntryLog::note_lost(const Place& place) {
+  if (place > to_note()) lost_ = place;
+}
+
+std::vector<LoggedEntry> EntryLog::run(std::uint64_t after, std::uint64_t up_to,
+                                       std::uint64_t bytes_max) const {
+  std::vector<LoggedEntry> entries;
+  for (std::uint64_t bytes = 0; after < up_to && bytes < bytes_max;)
+    bytes += logged_bytes(entries.emplace_back(at(++after)).size);
+  return entries;
+}
+
+bool EntryLog::is_in_memory(const std::vector<LoggedEntry>& run) {
+  return std::all_of(run.begin(), run.end(),
+                     [](const LoggedEntry& logged) { return logged.entry.payload != nullptr; });
+}
+
+void EntryLog::read(std::vector<LoggedEntry> run, std::function<void(Loaded)> then) const {
+  const auto loaded = std::make_shared<Loaded>();
+  const auto problem = std::make_shared<std::string>();
+  const auto wanted = std::make_shared<const std::vector<LoggedEntry>>(std::move(run));
+  const auto load = [&disk = around_.disk, wanted, loaded, problem] {
+    try {
+      *loaded = load_entries(disk, *wanted);
+    } catch (const ReplicaError& error) {
+      *problem = error.what();
+    }
+  };
+  around_.run(around_.read_worker, load,
+              [this, wanted, loaded, problem, cuts = cuts_, then = std::move(then)] {
+                // A cut or a trim may have removed the file meanwhile, which is not damage.
+                if (!*loaded && cuts == cuts_ && wanted->front().entry.place.index > base_.index)
+                  throw ReplicaError(*problem);
+                then(std::move(*loaded));
+              });
 }
 
 }  // namespace leveret::replication

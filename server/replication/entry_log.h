@@ -36,6 +36,20 @@ class EntryLog {
   // How long the disk has been at its present work.
   MonotonicMs busy_for() const { return busy_since_ ? around_.clock.now_ms() - *busy_since_ : 0; }
 
+  // How many files have been begun behind that entry.
+  std::size_t files_after(std::uint64_t index) const;
+
+  // The entries behind `after`, up to `up_to` or until they have `bytes_max`.
+  std::vector<LoggedEntry> run(std::uint64_t after, std::uint64_t up_to,
+                               std::uint64_t bytes_max = UINT64_MAX) const;
+  static bool is_in_memory(const std::vector<LoggedEntry>& run);
+  // Empty: the entries have left the log meanwhile.
+  using Loaded = std::optional<std::vector<Entry>>;
+  // Loads the payloads on the read worker. The callbacks run in the order of the calls.
+  void read(std::vector<LoggedEntry> run, std::function<void(Loaded)> then) const;
+
+  // Another node knows that this log once had that committed entry.
+  void note_lost(const Place& place);
   // In place of the one with its index and all behind that, if there are any.
   void append(const Entry& entry, std::uint64_t commit);
   void reset(const Place& base);

@@ -34,6 +34,10 @@ std::optional<Head> head_of(const std::optional<store::RecordReader::Record>& re
               static_cast<Entry::Type>(at[24])};
 }
 
+Payload payload_of(const store::RecordReader::Record& record) {
+  return make_payload(std::string(record.payload.substr(kHeadBytes)));
+}
+
 void write_record(File& file, const store::FileName& salt, std::uint64_t offset, const Head& head,
                   std::string_view payload) {
   std::array<char, store::kRecordHeaderBytes + kHeadBytes> front{};
@@ -79,8 +83,7 @@ bool read_before(Disk& disk, LogFile* log) {
 }
 
 void read_entries(Disk& disk, const LogFile& log, FoundLog* found) {
-  const auto file = must(disk.open(log.name(), Disk::OpenMode::kReadWrite));
-  must(file->sync());
+  const auto file = must(disk.open(log.name(), Disk::OpenMode::kRead));
   std::uint64_t offset = logged_bytes(0);
   auto records = read_records(*file, log.salt, offset, must(file->size()));
   for (std::uint64_t index = log.before.index + 1;; ++index) {
@@ -89,8 +92,9 @@ void read_entries(Disk& disk, const LogFile& log, FoundLog* found) {
     if (!head || head->place.index != index) return;
     const std::uint64_t size = record->payload.size() - kHeadBytes;
     const std::uint64_t before = found->entries.empty() ? 0 : found->entries.back().bytes_up_to;
+    const Payload payload = head->type == Entry::Type::kMembers ? payload_of(*record) : nullptr;
     found->entries.push_back(
-        {{head->place, head->type, nullptr}, size, log.salt, offset, before + size});
+        {{head->place, head->type, payload}, size, log.salt, offset, before + size});
     found->commit = std::max(found->commit, head->commit);
     offset += logged_bytes(size);
   }
@@ -132,18 +136,32 @@ std::uint64_t logged_bytes(std::uint64_t payload) {
   return store::record_bytes(kHeadBytes + payload);
 }
 
-Entry LoggedEntry::load(Disk& disk) const {
-  if (entry.payload) return entry;
-  const std::string name = LogFile{file, {}}.name();
-  const auto opened = must(disk.open(name, Disk::OpenMode::kRead));
-  auto records = read_records(*opened, file, offset, offset + logged_bytes(size));
-  const auto record = records.next();
-  if (!head_of(record, offset))
-    throw ReplicaError("damage in " + name + " at offset " + std::to_string(offset));
-  return {entry.place, entry.type, make_payload(std::string(record->payload.substr(kHeadBytes)))};
+std::vector<Entry> load_entries(Disk& disk, std::span<const LoggedEntry> run) {
+  std::vector<Entry> entries;
+  entries.reserve(run.size());
+  for (auto at = run.begin(); at != run.end();) {
+    if (at->entry.payload) {
+      entries.push_back((at++)->entry);
+      continue;
+    }
+    const auto end = std::find_if(at, run.end(), [&first = *at](const LoggedEntry& logged) {
+      return logged.entry.payload || logged.file != first.file;
+    });
+    const std::string name = LogFile{at->file, {}}.name();
+    const auto file = must(disk.open(name, Disk::OpenMode::kRead));
+    const LoggedEntry& last = *std::prev(end);
+    auto records = read_records(*file, at->file, at->offset, last.offset + logged_bytes(last.size));
+    for (; at != end; ++at) {
+      const auto record = records.next();
+      if (!head_of(record, at->offset))
+        throw ReplicaError("damage in " + name + " at offset " + std::to_string(at->offset));
+      entries.push_back({at->entry.place, at->entry.type, payload_of(*record)});
+    }
+  }
+  return entries;
 }
 
-FoundLog open_log(Disk& disk, const Place& checkpoint) {
+FoundLog read_log(Disk& disk, const Place& checkpoint) {
   const std::vector<LogFile> all = list_log_files(disk);
   const std::uint32_t next_number = all.empty() ? 1 : all.back().salt.number + 1;
   std::vector<LogFile> wanted;
@@ -161,18 +179,31 @@ FoundLog open_log(Disk& disk, const Place& checkpoint) {
   if (!has_place(found, checkpoint))
     found = {.base = checkpoint, .entries = {}, .files = {}, .synced = {}};
   found.synced = std::max(read_note(disk, kSyncedFile), read_note(disk, kSecuredFile));
-  if (found.synced > found.last()) {
-    // After a power cut the note may be older than the log was.
-    found.synced = std::max(found.synced, greatest_place(disk, all));
-    LogWriter(disk, 0).note_synced(found.synced, /*durably=*/true);
+  // After a power cut the note may be older than the log was.
+  if (found.synced > found.last()) found.synced = std::max(found.synced, greatest_place(disk, all));
+  found.next_number = next_number;
+  found.commit = std::max(found.commit, checkpoint.index);
+  return found;
+}
+
+FoundLog open_log(Disk& disk, const Place& checkpoint) {
+  FoundLog found = read_log(disk, checkpoint);
+  if (found.synced > found.last()) LogWriter(disk, 0).note_synced(found.synced, /*durably=*/true);
+  for (const LogFile& log : found.files) {
+    const auto file = must(disk.open(log.name(), Disk::OpenMode::kReadWrite));
+    // The next entry begins a new file, so the space that this one has reserved is given back.
+    if (&log == &found.files.back()) {
+      const LoggedEntry* last = found.last() == log.before ? nullptr : &found.entries.back();
+      must(file->truncate(last == nullptr ? logged_bytes(0)
+                                          : last->offset + logged_bytes(last->size)));
+    }
+    must(file->sync());
   }
-  for (const LogFile& file : all) {
+  for (const LogFile& file : list_log_files(disk)) {
     const auto same = [&file](const LogFile& kept) { return kept.salt == file.salt; };
     if (std::none_of(found.files.begin(), found.files.end(), same)) must(disk.remove(file.name()));
   }
   must(disk.sync_directory());
-  found.next_number = next_number;
-  found.commit = std::max(found.commit, checkpoint.index);
   return found;
 }
 
@@ -180,12 +211,12 @@ void LogWriter::begin(const LogFile& file) {
   sync();
   if (spares_.empty()) {
     file_ = must(disk_.open(file.name(), Disk::OpenMode::kCreate));
-    must(file_->allocate(file_bytes_));
   } else {
     must(disk_.rename(spares_.back().name(), file.name()));
     spares_.pop_back();
     file_ = must(disk_.open(file.name(), Disk::OpenMode::kReadWrite));
   }
+  must(file_->allocate(file_bytes_));
   write_record(*file_, file.salt, 0, {file.before}, "");
   unsynced_ = true;
   must(disk_.sync_directory());

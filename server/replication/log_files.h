@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <span>
 #include <vector>
 
 #include "protocol/base/clock.h"
@@ -27,16 +28,17 @@ struct LogFile {
 };
 
 struct LoggedEntry {
-  // Reads the payload, unless it is at hand. Any thread.
-  Entry load(Disk& disk) const;
-
-  Entry entry;  // its payload may be null once it is durable
+  Entry entry;  // its payload may be null once it is durable, but not that of kMembers
   std::uint64_t size = 0;
   queue::store::FileName file;
   std::uint64_t offset = 0;
   std::uint64_t bytes_up_to = 0;  // of all payloads since the start, with this one
   MonotonicMs came_at = 0;
 };
+
+// Reads the payloads that are not in memory, with one pass over each file. The entries are
+// consecutive. Any thread.
+std::vector<Entry> load_entries(Disk& disk, std::span<const LoggedEntry> run);
 
 // Of the record of an entry with such a payload. A file begins with an empty one.
 std::uint64_t logged_bytes(std::uint64_t payload);
@@ -52,8 +54,9 @@ struct FoundLog {
   Place synced;  // the log has been durable up to there, at least
 };
 
-// Reads the log from the file with the checkpoint on, as far as it is sound, and makes that
-// durable. All other files of it are removed.
+// Reads the log from the file with the checkpoint on, as far as it is valid. Changes nothing.
+FoundLog read_log(Disk& disk, const Place& checkpoint);
+// Also makes that part durable, and removes all other files of the log.
 FoundLog open_log(Disk& disk, const Place& checkpoint);
 
 // Used by one thread at a time.

@@ -34,6 +34,11 @@ Checkpoint open_checkpoint(Disk& disk) {
   return *checkpoint;
 }
 
+std::uint64_t free_bytes_of(Disk& disk) {
+  const auto space = disk.space();
+  return space ? space->free : UINT64_MAX;
+}
+
 }  // namespace
 
 Replica::Replica(const Surroundings& around, Events events)
@@ -54,7 +59,19 @@ Replica::Replica(const Surroundings& around, Events events)
                }}),
       maybe_applied_(log_.lost().value_or(log_.last()).index),
       given_(applied_.place.index),
-      saved_(given_) {}
+      saved_(given_),
+      free_bytes_(free_bytes_of(around.disk)) {}
+
+void Replica::measure_free_space() {
+  if (std::exchange(measuring_, true)) return;
+  const auto bytes = std::make_shared<std::uint64_t>();
+  around_.run(
+      around_.read_worker, [this, bytes] { *bytes = free_bytes_of(around_.disk); },
+      [this, bytes] {
+        measuring_ = false;
+        free_bytes_ = *bytes;
+      });
+}
 
 std::uint64_t Replica::whole_from() const {
   // Entries that were cut from the log have never been applied.
@@ -103,15 +120,14 @@ void Replica::proceed() {
 }
 
 void Replica::apply_some() {
-  std::vector<LoggedEntry> entries;
-  for (std::uint64_t bytes = 0; given_ < target_ && bytes < 4 * around_.sizes.entry;)
-    bytes += logged_bytes(entries.emplace_back(log_.at(++given_)).size);
+  std::vector<LoggedEntry> entries = log_.run(given_, target_, 4 * around_.sizes.entry);
+  given_ += entries.size();
   applying_since_ = around_.clock.now_ms();
   const auto reached = std::make_shared<Checkpoint>();
   around_.run(
       around_.apply_worker,
       [this, reached, entries = std::move(entries)] {
-        for (const LoggedEntry& logged : entries) applier_->apply(logged.load(around_.disk));
+        for (const Entry& entry : load_entries(around_.disk, entries)) applier_->apply(entry);
         *reached = applier_->position();
       },
       [this, reached] {
@@ -142,17 +158,15 @@ void Replica::save_checkpoint() {
 }
 
 void Replica::trim_log() {
-  const auto space = around_.disk.space();
-  const std::uint64_t kept = std::min(around_.sizes.kept, space ? space->free / 4 : 0);
+  const std::uint64_t kept = std::min(around_.sizes.kept, free_bytes_ / 4);
   const bool fits = log_.bytes_after(wanted_from_) <= log_.bytes_after(saved_) + kept &&
                     saved_ - std::min(saved_, wanted_from_) <= kept / 1024;
   // Who is too far behind for the log fetches an image, and then needs only what is newer.
   log_.trim(fits && wanted_from_ >= log_.base().index ? std::min(saved_, wanted_from_) : saved_);
 }
 
-bool Replica::serve(const std::string& from, std::string_view message) {
-  if (!ImageSource::is_request(message)) return false;
-  if (!exists()) return true;
+void Replica::serve(std::string_view message, Reply reply) {
+  if (!exists()) return reply(std::nullopt);
   const auto answer = std::make_shared<std::optional<std::string>>();
   around_.run(
       around_.apply_worker,
@@ -160,10 +174,7 @@ bool Replica::serve(const std::string& from, std::string_view message) {
         served_whole_from_ = std::max(whole_from, applier_->position().whole_from);
         *answer = source_.answer(request);
       },
-      [this, answer, from] {
-        if (*answer) around_.send(from, **answer);
-      });
-  return true;
+      [answer, reply = std::move(reply)] { reply(std::move(*answer)); });
 }
 
 void Replica::install(const Staging& staging, const Checkpoint& checkpoint,
@@ -235,7 +246,7 @@ WholeLog apply_whole_log(Disk& disk) {
     throw ReplicaError("was still fetching its first files, and has none");
   const FoundLog log = open_log(disk, applier.position().place);
   for (const LoggedEntry& logged : log.entries) {
-    if (logged.entry.place.index > from) applier.apply(logged.load(disk));
+    if (logged.entry.place.index > from) applier.apply(load_entries(disk, {&logged, 1})[0]);
   }
   if (applier.position().place.index < applier.position().whole_from)
     throw ReplicaError("was still catching up, and its files are not whole");

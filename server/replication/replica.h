@@ -1,6 +1,6 @@
 #pragma once
 
-#include <atomic>
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -26,6 +26,9 @@ class Replica {
     std::function<void(const std::string& name)> damaged;  // a file that somebody has asked for
   };
 
+  // Gets the encoded answer, or nothing if there is none.
+  using Reply = std::function<void(std::optional<std::string>)>;
+
   // Blocks, and throws ReplicaError. `around` must outlive it.
   Replica(const Surroundings& around, Events events);
 
@@ -40,6 +43,14 @@ class Replica {
   // Entries wait for the log's disk, or for the files, in such number that more had better not
   // come.
   bool is_congested() const;
+  // It is still applying entries that an earlier process has committed.
+  bool is_replaying() const {
+    return applied_.place.index < std::min(maybe_applied_, target_) && (applying_since_ || paused_);
+  }
+  // As last measured; UINT64_MAX: unknown.
+  std::uint64_t free_bytes() const { return free_bytes_; }
+  // Measures it again, on a worker.
+  void measure_free_space();
   bool is_busy() const { return applying_since_ || saving_; }
   // How long the files have been busy with the same entries.
   MonotonicMs busy_for() const {
@@ -52,8 +63,8 @@ class Replica {
   void keep_log_from(std::uint64_t index) { wanted_from_ = index; }
   // then() runs when all that may be applied is, and a checkpoint says so.
   void settle(std::function<void()> then);
-  // Sends the answer, if ImageSource::is_request().
-  bool serve(const std::string& from, std::string_view message);
+  // REQUIRES: ImageSource::is_request().
+  void serve(std::string_view message, Reply reply);
 
   // REQUIRES: !exists(). job() calls begin_replica(), on a worker.
   void begin_with(std::function<void()> job, std::function<void()> then);
@@ -86,6 +97,8 @@ class Replica {
   std::uint64_t saved_;  // the index of the checkpoint on the disk
   std::uint64_t wanted_from_ = UINT64_MAX;
   std::optional<MonotonicMs> applying_since_;
+  std::uint64_t free_bytes_;
+  bool measuring_ = false;
   bool saving_ = false;
   bool paused_ = false;
   std::vector<std::function<void()>> settling_;
@@ -101,6 +114,8 @@ void begin_replica(Disk& disk, const Checkpoint& checkpoint);
 struct WholeLog {
   Checkpoint reached;
   bool had_lost_entries = false;  // to damage
+  // How the files differ from what the log has written, as a sentence; empty: they do not.
+  std::string difference = {};
 };
 // Applies all that the log has, final or not, and makes it durable.
 WholeLog apply_whole_log(Disk& disk);

@@ -2,7 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,6 +20,13 @@ struct PeerStatus {
   std::uint64_t bytes_behind = 0;
   std::int64_t ms_behind = 0;
   std::string version = {};
+  // The remaining fields describe members of a cluster.
+  // It answers, has nearly all of the log, and has valid files.
+  bool is_current = false;
+  std::optional<std::uint64_t> free_bytes = {};  // on its disk; empty: it is not reachable
+  // The top-level keys in which its configuration file differs from the leader's.
+  std::vector<std::string> differing_keys = {};
+  std::string damage = {};  // what is wrong with its files, as a sentence; empty: nothing
 };
 
 // As it stands it is that of a single broker.
@@ -27,12 +34,12 @@ struct Status {
   // The death of one more voter would stop the cluster.
   bool is_critical() const {
     std::size_t voters = 0;
-    std::size_t heard = 0;
+    std::size_t current = 0;
     for (const PeerStatus& peer : peers) {
       voters += peer.votes ? 1 : 0;
-      heard += peer.votes && peer.reachable && !peer.fetches_files ? 1 : 0;
+      current += peer.votes && peer.is_current ? 1 : 0;
     }
-    return voters > 1 && heard <= voters / 2 + 1;
+    return voters > 1 && current <= voters / 2 + 1;
   }
 
   std::string cluster;  // empty: there is none
@@ -45,22 +52,7 @@ struct Status {
   std::uint64_t leader_changes = 0;  // that this process has seen
   std::uint64_t log_bytes = 0;
   std::vector<PeerStatus> peers;  // in a cluster with this node
-};
-
-struct Command {
-  enum class Type : std::uint8_t { kAdd, kRemove, kHandover };
-
-  Type type = Type::kAdd;
-  std::string name;  // kHandover: may be empty
-  std::string address = {};
-  bool forced = false;
-};
-
-// What the management API sees of replication. Any thread that may block.
-struct Controls {
-  std::function<Status()> status;
-  // Begins to carry it out. Returns why it is refused, or nothing. Null: there is no cluster.
-  std::function<std::string(const Command&)> command;
+  std::string preferred = {};     // cluster.prefer of this node
 };
 
 }  // namespace leveret::replication

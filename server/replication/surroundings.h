@@ -53,6 +53,7 @@ struct Surroundings {
   queue::store::Worker& log_worker;    // writes and syncs the log
   queue::store::Worker& apply_worker;  // changes, reads and fetches the data files
   queue::store::Worker& sync_worker;   // syncs them for a checkpoint
+  queue::store::Worker& read_worker;   // reads the log for other nodes, and measures free space
   Sizes sizes;
   std::function<void(std::function<void()>)> post;  // to the home; any thread
   std::function<std::uint64_t()> random;
@@ -60,6 +61,12 @@ struct Surroundings {
   std::function<void(const std::string& to, const std::string& message)> send;
   // The replica is of no use any more, until the next start.
   std::function<void(const std::string& what)> fail;
+  // Like send, for a small message that must not wait behind log entries or file blocks. It may
+  // overtake them.
+  std::function<void(const std::string& to, const std::string& message)> send_urgent = send;
+  // Tells the network that the member with this address has just sent a message on this route.
+  std::function<void(const std::string& address, const std::string& route)> heard =
+      [](const std::string&, const std::string&) {};
 };
 
 }  // namespace leveret::replication

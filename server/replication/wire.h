@@ -31,6 +31,7 @@ class Encoder {
  public:
   explicit Encoder(std::string& into) : into_(into) {}
   void operator()(const auto&... values) { (put(values), ...); }
+  void added(const auto&... values) { (put(values), ...); }
 
  private:
   template <WireNumber Number>
@@ -62,6 +63,11 @@ class Decoder {
  public:
   explicit Decoder(std::string_view bytes) : rest_(bytes) {}
   void operator()(auto&... values) { (get(values), ...); }
+  // Fields that an earlier release does not send. They keep their defaults then. Only the outermost
+  // struct of a message can have such fields.
+  void added(auto&... values) {
+    if (!at_end()) (get(values), ...);
+  }
   // False: the bytes have ended too early, or a number was too large for its field.
   bool ok() const { return ok_; }
   bool at_end() const { return rest_.empty(); }
@@ -128,6 +134,8 @@ enum class Kind : std::uint8_t {
   kCheckpoint = 11,
   kBallot = 12,
   kOrigin = 13,
+  kManifest = 14,
+  kHello = 15,
 };
 
 template <typename Message>

@@ -9,7 +9,7 @@
 #include "server/alarms/alarms.h"
 #include "server/auth/login.h"
 #include "server/durability/running_store.h"
-#include "server/replication/status.h"
+#include "server/replication/controls.h"
 #include "server/vhosts/registry.h"
 
 namespace leveret::server {

@@ -21,7 +21,7 @@ void Machine::start() {
   process_ = std::make_unique<Process>();
   Process& own = *process_;
   own.around.emplace(replication::Surroundings{
-      *disk, shared_.clock, own.log, own.apply, own.sync, shared_.sizes,
+      *disk, shared_.clock, own.log, own.apply, own.sync, own.read, shared_.sizes,
       [&own](std::function<void()> task) { own.tasks.push_back(std::move(task)); },
       [this] { return shared_.random(); },
       [this, from = address()](const std::string& to, const std::string& message) {
@@ -79,7 +79,7 @@ void Machine::run(bool ticks) {
   for (int round = 0; round < 3; ++round) {
     for (; !own.tasks.empty(); own.tasks.pop_front()) own.tasks.front()();
     if (shared_.clock.now_ms() < disk_hangs_until) return;
-    for (ManualWorker* worker : {&own.log, &own.apply, &own.sync}) {
+    for (ManualWorker* worker : {&own.log, &own.apply, &own.sync, &own.read}) {
       if (!worker->idle() && chance(shared_.random, disk_speed)) worker->run_one();
     }
   }

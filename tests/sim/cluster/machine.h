@@ -55,7 +55,7 @@ class Machine {
 
  private:
   struct Process {
-    ManualWorker log, apply, sync;
+    ManualWorker log, apply, sync, read;
     std::deque<std::function<void()>> tasks;
     std::optional<replication::Surroundings> around;
     std::optional<cluster::Node> node;

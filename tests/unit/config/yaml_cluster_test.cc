@@ -32,6 +32,7 @@ TEST(TheSectionCluster, IsRefusedWithTheCureWhereItCouldNotKeepItsPromise) {
       {cluster_with("", "{a: h1, x: h2, c: h3}"), "one of the names under nodes"},
       {cluster_with("", "{a b: h1, b: h2, c: h3}"), "letters, digits"},
       {cluster_with(", election_timeout: 5ms"), "from 100ms"},
+      {cluster_with(", prefer: x"), "one of the names under nodes"},
       {cluster_with("") + "durability: os", "a majority has on its disks"},
       {cluster_with("") + "replication: {secret: 0123456789abcdef}", "one of the two"},
       {"replication: {listen: h}", "has no secret"},

@@ -18,7 +18,7 @@ using Naive = std::vector<std::pair<std::uint64_t, std::string>>;  // term and p
 Naive read_all(const EntryLog& log, Disk& disk) {
   Naive all;
   for (std::uint64_t index = 1; index <= log.last().index; ++index) {
-    const Entry entry = log.at(index).load(disk);
+    const Entry entry = load_entries(disk, log.run(index - 1, index)).front();
     all.emplace_back(entry.place.term, *entry.payload);
   }
   return all;

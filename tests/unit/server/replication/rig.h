@@ -23,6 +23,7 @@ struct Rig {
                workers[0],
                workers[1],
                workers[2],
+               workers[3],
                kSmall,
                [this](std::function<void()> task) { tasks.push_back(std::move(task)); },
                [&random] { return random(); },
@@ -45,7 +46,7 @@ struct Rig {
   }
 
   sim::SimClock clock;
-  sim::ManualWorker workers[3];
+  sim::ManualWorker workers[4];
   std::deque<std::function<void()>> tasks;
   std::deque<std::string> sent;
   const Surroundings around;

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "protocol/base/clock.h"
+#include "server/replication/status.h"
+
+namespace leveret::replication {
+
+struct Command {
+  enum class Type : std::uint8_t { kAdd, kRemove, kHandover };
+
+  Type type = Type::kAdd;
+  std::string name;  // kHandover: may be empty
+  std::string address = {};
+  bool forced = false;
+};
+
+// What the broker and its API see of replication. The functions may block, and run on any thread.
+struct Controls {
+  std::function<Status()> status;
+  // Begins to carry it out. Returns why it is refused, or nothing. Null: there is no cluster.
+  std::function<std::string(const Command&)> command;
+  // Answers an encoded ListRequest, BlockRequest or Pull as a warm standby would be answered.
+  // Returns nothing if the request is malformed or the files are not valid.
+  std::function<std::optional<std::string>(const std::string& request)> ask_files = nullptr;
+  // After this time another node may lead, unless a majority extends it. The broker holds its
+  // deliveries meanwhile. Null: there is no cluster. The value outlives the broker.
+  const std::atomic<MonotonicMs>* lease_until = nullptr;
+};
+
+}  // namespace leveret::replication
