@@ -60,6 +60,8 @@ StoreReport look(const std::string& directory, store::Disk& disk, const Clock& c
   StoreReport report;
   const store::FormatCheck format = store::inspect_format_file(disk);
   if (!format.refusal.empty()) throw CheckError(format.refusal);
+  std::vector<replication::Difference> differences;
+  if (replication::is_replica(disk)) differences = replication::compare_with_log(disk);
   report.definitions = check_definitions(directory);
   if (!report.definitions.refusal.empty()) throw CheckError(report.definitions.refusal);
   if (!format.notice.empty()) {
@@ -69,6 +71,8 @@ StoreReport look(const std::string& directory, store::Disk& disk, const Clock& c
   report.store = value_of(store::verify(disk, progress("checking the store", clock)));
   if (report.store.refusal) throw CheckError(*report.store.refusal);
   check(queue::stream::verify_streams(disk, &report.store));
+  for (const replication::Difference& difference : differences)
+    report.store.damages.push_back({difference.file, 0, 0, difference.what});
   return report;
 }
 

@@ -82,7 +82,7 @@ void CatchUp::abandon() {
 
 void CatchUp::install() {
   installs_ = true;
-  replica_.install(fetch_->staging(), fetch_->checkpoint(), [this] {
+  replica_.install(fetch_->staging(), fetch_->listing(), [this] {
     server::log_of(config::LogArea::kCluster)
         .info("the files are those of {}; {} bytes were fetched", fetch_->source(),
               fetch_->bytes_fetched());

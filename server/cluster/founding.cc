@@ -71,6 +71,8 @@ std::string recover_from(replication::Disk& disk,
       "Messages that were never confirmed, and some that were acknowledged, may be there.\n",
       log.reached.place.index, log.reached.place.term,
       log.had_lost_entries ? ", and damage had taken later ones" : "");
+  if (!log.difference.empty())
+    report += "Warning: its files are damaged, and data may be missing: " + log.difference + ".\n";
   if (!settings) return report + "The directory is now that of a single broker.\n";
   const Ballot ballot{random() | 1, settings->node};
   ballot.write(disk);

@@ -80,7 +80,7 @@ struct Beacon {
           self.is_fit, self.fetches_files, self.base, self.needs_from, self.applied,
           self.free_bytes, self.digests, self.lags);
     visit.added(self.sent_at, self.echo, self.applied_term, self.reached, self.damage,
-                self.is_leaving, self.preferred);
+                self.is_leaving, self.preferred, self.files_differ);
   }
 
   std::uint64_t protocol = kProtocol;
@@ -112,6 +112,7 @@ struct Beacon {
   std::string damage;            // see PeerStatus
   bool is_leaving = false;       // its process is about to end
   std::string preferred;         // its cluster.prefer
+  bool files_differ = false;     // from what the log has written, so it serves none
 };
 
 }  // namespace leveret::cluster

@@ -20,7 +20,9 @@ Node::Node(const replication::Surroundings& around, config::ClusterSettings sett
       catch_up_(
           around, replica_, ballot_,
           {[this](const auto& image) { return will_do(image); }, [this] { start_consensus(); }}),
+      audit_(around, replica_, [this] { return witnesses(); }),
       feed_(around.clock),
+      has_sources_at_(around.clock.now_ms()),
       preferred_(settings_.preferred) {
   open_ballot();
   if (const auto& lost = replica_.log().lost()) {
@@ -60,6 +62,7 @@ void Node::start_consensus() {
   consensus_.reset();
   has_data_ = false;
   beacons_at_ = 0;
+  checking_term_ = checked_term_ = 0;
   // A new engine takes all of the log for durable.
   starts_consensus_ = true;
   replica_.log().flush([this, commit] {
@@ -83,10 +86,12 @@ void Node::tick() {
   if (starts_consensus_) return;
   if (consensus_) consensus_->tick();
   if (!replica_.exists() && !catch_up_.is_active()) found();
-  if (consensus_ && !ballot_.damaged.empty() && consensus_->members().all.size() == 1)
-    catch_up_.give_up_repair();
-  catch_up_.tick(image_sources(),
+  const std::vector<std::string> sources = image_sources();
+  catch_up_.tick(sources,
                  (consensus_ ? consensus_->members().all.size() : settings_.nodes.size()) - 1);
+  repair_files(!sources.empty());
+  replica_.tick();
+  if (!catch_up_.is_active()) audit_.tick();
   if (consensus_ && consensus_->leads()) tick_as_leader();
   review();
   if (now >= beacons_at_) send_beacons();
@@ -101,7 +106,7 @@ void Node::receive(const std::string& route, std::string_view message) {
     if (consensus_) consensus_->receive(*raft);
   } else if (auto heard = decode<Beacon>(message)) {
     take_beacon(route, std::move(*heard));
-  } else if (!answer(route, message, reply)) {
+  } else if (!answer(route, message, reply) && !audit_.receive(message)) {
     catch_up_.receive(message);
   }
   review();
@@ -173,13 +178,13 @@ std::vector<std::string> Node::image_sources() const {
                          !log.has(leading->beacon.base);
   // A broker reads these files, and its process is about to end.
   if (reign_ || stops_ || has_data_) return {};
-  if (replica_.exists() && !is_behind && ballot_.damaged.empty() && !catch_up_.fetches_at())
-    return {};
+  if (replica_.exists() && !is_behind && !has_bad_files() && !catch_up_.fetches_at()) return {};
   std::vector<std::string> routes;
   for (const Peer* peer : peers_.all()) {
     const Beacon& heard = peer->beacon;
     const Member* member = heard.members.find(heard.self.id);
-    if (heard.origin == 0 || member == nullptr || heard.members.find(ballot_.id) == nullptr)
+    if (heard.origin == 0 || heard.files_differ || member == nullptr ||
+        heard.members.find(ballot_.id) == nullptr)
       continue;
     // Followers come first, since the leader has other work.
     routes.insert(heard.leads ? routes.end() : routes.begin(), member->address);
@@ -194,7 +199,7 @@ bool Node::will_do(const replication::Checkpoint& image) const {
   if (image.origin != replica_.applied().origin || image.place.index < replica_.log().base().index)
     return false;
   // For one that is behind, an image is of use only if it is newer than what it has.
-  return !ballot_.damaged.empty() || !replica_.log().has(image.place);
+  return has_bad_files() || !replica_.log().has(image.place);
 }
 
 void Node::on_damage(const std::string& file) {
@@ -202,8 +207,44 @@ void Node::on_damage(const std::string& file) {
   catch_up_.note_damage(file, [] {});
 }
 
+replication::Audit::Witnesses Node::witnesses() const {
+  if (!consensus_) return {};
+  const Members& members = consensus_->members();
+  replication::Audit::Witnesses found{{}, majority_of(members.voters())};
+  for (const Member& member : members.all) {
+    const Peer* peer = peers_.find(member.id);
+    if (member.votes && peer != nullptr && !peer->beacon.files_differ &&
+        !peer->beacon.fetches_files)
+      found.addresses.push_back(member.address);
+  }
+  return found;
+}
+
+// CatchUp fetches the files if any node has them. This handles the other cases.
+void Node::repair_files(bool has_sources) {
+  constexpr MonotonicMs kExplainAfterMs = 5000;
+  const MonotonicMs now = around_.clock.now_ms();
+  const bool differs = !replica_.difference().empty();
+  if (!differs || has_sources) has_sources_at_ = now;
+  if (!consensus_) return;
+  if (consensus_->members().all.size() == 1) {
+    if (!ballot_.damaged.empty()) catch_up_.give_up_repair();
+    if (!differs || reign_) return;
+    peers_.complain("this node is the only member, so it continues with its files as they are");
+    return replica_.accept_files();
+  }
+  if (now - has_sources_at_ < kExplainAfterMs) return;
+  peers_.complain(
+      "no reachable node has valid files, so this node waits. If no such node will return, stop "
+      "this node and run `leveret cluster recover --from-this-node` to accept its files");
+}
+
+bool Node::has_bad_files() const {
+  return !ballot_.damaged.empty() || !replica_.difference().empty();
+}
+
 bool Node::is_fit() const {
-  return !reign_ && !stops_ && ballot_.damaged.empty() && !replica_.log().lost() &&
+  return !reign_ && !stops_ && !has_bad_files() && !replica_.log().lost() &&
          !catch_up_.is_active() && !replica_.is_replaying();
 }
 
@@ -226,7 +267,13 @@ void Node::review() {
     log.info("node {} leads in term {}", member == nullptr ? "?" : member->name, state.term);
   }
   // The first entry of its own term has committed all before it.
-  if (consensus_->leads() && is_fit() && replica_.applied().place.term == state.term) begin_reign();
+  if (consensus_->leads() && is_fit() && replica_.applied().place.term == state.term) {
+    if (checked_term_ == state.term) {
+      begin_reign();
+    } else if (std::exchange(checking_term_, state.term) != state.term) {
+      replica_.check_files([this, term = state.term] { checked_term_ = term; });
+    }
+  }
   advance_reign(/*proposes_all=*/false);
 }
 

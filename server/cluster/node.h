@@ -17,6 +17,7 @@
 #include "server/cluster/cluster_disk.h"
 #include "server/cluster/consensus.h"
 #include "server/cluster/peers.h"
+#include "server/replication/audit.h"
 #include "server/replication/controls.h"
 #include "server/replication/feed.h"
 
@@ -104,6 +105,9 @@ class Node {
   std::vector<std::string> image_sources() const;
   bool will_do(const replication::Checkpoint& image) const;
   void on_damage(const std::string& file);
+  replication::Audit::Witnesses witnesses() const;
+  void repair_files(bool has_sources);
+  bool has_bad_files() const;
   bool is_fit() const;
   // After every event.
   void review();
@@ -145,11 +149,15 @@ class Node {
   bool has_data_ = false;  // of a single broker, before the cluster is founded
   Peers peers_;
   CatchUp catch_up_;
+  replication::Audit audit_;
   replication::Feed feed_;
   std::unique_ptr<Consensus> consensus_;
   std::optional<Reign> reign_;
   bool starts_consensus_ = false;  // it waits for the disk, and does nothing meanwhile
   bool stops_ = false;
+  // The terms for which a check of the files has been asked for, and has ended.
+  std::uint64_t checking_term_ = 0, checked_term_ = 0;
+  MonotonicMs has_sources_at_;  // the last time that the files were valid, or could be fetched
   std::vector<Digest> digests_;
   std::string preferred_;  // cluster.prefer
   std::atomic<MonotonicMs> lease_until_{0};

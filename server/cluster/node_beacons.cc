@@ -29,7 +29,8 @@ Beacon Node::beacon() const {
   own.sent_at = static_cast<std::uint64_t>(std::max<MonotonicMs>(around_.clock.now_ms(), 1));
   own.is_leaving = stops_;
   own.preferred = preferred_;
-  if (!ballot_.damaged.empty()) own.damage = ballot_.damaged + " is corrupt";
+  own.files_differ = !replica_.difference().empty();
+  own.damage = ballot_.damaged.empty() ? replica_.difference() : ballot_.damaged + " is corrupt";
   if (!consensus_) {
     for (const auto& [name, address] : settings_.nodes)
       own.members.all.push_back({0, name, address.text()});
@@ -72,6 +73,7 @@ void Node::send_beacons() {
   for (const Member& member : own.members.all) {
     // One that is silent may be starting anew.
     const Peer* peer = peers_.last_of(member.id);
+    if (peer == nullptr && member.id != ballot_.id) wanted_from = own.base.index;
     if (peer != nullptr && peer->beacon.needs_from >= own.base.index)
       wanted_from = std::min(wanted_from, peer->beacon.needs_from);
   }

@@ -38,6 +38,12 @@ void Node::advance_reign(bool proposes_all) {
     reign.why_ends = "it has a damaged file";
     catch_up_.note_damage(*file, [this] { hand_over("", ""); });
   }
+  if (!replica_.difference().empty() && reign.why_ends.empty()) {
+    reign.why_ends = "its files differ from those of the cluster";
+    reign.disk->close();
+    // The next process must find the difference recorded.
+    replica_.settle([this] { around_.post([this] { hand_over("", ""); }); });
+  }
   // A large batch goes in portions, so that the work on it does not pass for a disk that hangs.
   const replication::EntryLog& log = replica_.log();
   while (consensus_->may_propose() && log.bytes_after(log.durable()) <= around_.sizes.window) {

@@ -4,24 +4,39 @@
 
 namespace leveret::replication {
 
-void Applier::apply(const Entry& entry) {
+std::optional<std::vector<Operation>> BatchReader::read(const Entry& entry) {
   if (std::exchange(term_of_pieces_, entry.place.term) != entry.place.term) pieces_ = {};
   if (entry.type == Entry::Type::kPiece) {
     pieces_ += *entry.payload;
-    return;
+    return std::nullopt;
   }
-  if (entry.type == Entry::Type::kMembers) {
-    position_.members = *entry.payload;
-  } else {
-    std::string joined = std::exchange(pieces_, {});
-    if (!joined.empty()) joined += *entry.payload;
-    const auto operations = parse_batch(joined.empty() ? *entry.payload : joined);
-    if (!operations || entry.type != Entry::Type::kBatch)
-      throw ReplicaError("entry " + std::to_string(entry.place.index) +
-                         " is of a later release of Leveret");
-    for (const Operation& operation : *operations) carry_out(operation);
+  if (entry.type == Entry::Type::kMembers) return std::vector<Operation>();
+  std::exchange(pieces_, {}).swap(joined_);
+  if (!joined_.empty()) joined_ += *entry.payload;
+  auto operations = parse_batch(joined_.empty() ? *entry.payload : joined_);
+  if (!operations || entry.type != Entry::Type::kBatch)
+    throw ReplicaError("entry " + std::to_string(entry.place.index) +
+                       " is of a later release of Leveret");
+  return operations;
+}
+
+void Applier::apply(const Entry& entry) {
+  const auto operations = batches_.read(entry);
+  if (!operations) return;
+  if (entry.type == Entry::Type::kMembers) position_.members = *entry.payload;
+  for (const Operation& operation : *operations) {
+    carry_out(operation);
+    if (manifest_ && !manifest_->record(operation, entry.place.index)) manifest_.reset();
   }
+  batches_.release();
   position_.place = entry.place;
+}
+
+void Applier::adopt_files() {
+  // Another program may have replaced a file that is open here.
+  open_.clear();
+  manifest_ = Manifest::adopt(disk_, position_.place.index);
+  for (std::string& name : manifest_->names()) unsynced_.insert(std::move(name));
 }
 
 File* Applier::file_to_change(const std::string& name) {
@@ -30,6 +45,7 @@ File* Applier::file_to_change(const std::string& name) {
   if (const auto at = open_.find(name); at != open_.end()) return at->second.get();
   if (open_.size() >= kOpenMax) open_.clear();
   auto file = open_if_there(disk_, name);
+  missed_file_ = missed_file_ || !file;
   return file ? (open_[name] = std::move(file)).get() : nullptr;
 }
 

@@ -23,6 +23,7 @@ class EntryLog {
   const Place& last() const { return entries_.empty() ? base_ : entries_.back().entry.place; }
   // REQUIRES: base < index <= last.
   const LoggedEntry& at(std::uint64_t index) const { return entries_[index - base_.index - 1]; }
+  const std::deque<LoggedEntry>& entries() const { return entries_; }
   // Empty: outside of base to last.
   std::optional<std::uint64_t> term_of(std::uint64_t index) const;
   bool has(const Place& place) const { return term_of(place.index) == place.term; }

@@ -25,12 +25,14 @@ bool is_unique(std::string_view name) {
   return queue::store::FileName::parse(name) || queue::stream::Segment::named(name);
 }
 
+bool is_listed(std::string_view name) {
+  return is_replicated(name) && name.find(".damaged") == name.npos &&
+         name.find(".version-") == name.npos;
+}
+
 std::vector<std::string> list_replicated(Disk& disk) {
   std::vector<std::string> names = must(disk.list());
-  std::erase_if(names, [](const std::string& name) {
-    return !is_replicated(name) || name.find(".damaged") != name.npos ||
-           name.find(".version-") != name.npos;
-  });
+  std::erase_if(names, [](const std::string& name) { return !is_listed(name); });
   return names;
 }
 

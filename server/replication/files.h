@@ -27,6 +27,7 @@ bool is_replicated(std::string_view name);
 // The name has a salt in it, so that no other file ever gets it.
 bool is_unique(std::string_view name);
 // Those that an image holds: all but what was set aside.
+bool is_listed(std::string_view name);
 std::vector<std::string> list_replicated(Disk& disk);
 
 class ReplicaError : public std::runtime_error {

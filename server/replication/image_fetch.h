@@ -36,6 +36,7 @@ class ImageFetch {
 
   Stage stage() const { return stage_; }
   const std::string& source() const { return source_; }
+  const Listing& listing() const { return listing_; }
   const Checkpoint& checkpoint() const { return listing_.checkpoint; }
   // REQUIRES: kComplete.
   const Staging& staging() const { return **staging_; }

@@ -2,7 +2,6 @@
 
 #include <cerrno>
 #include <openssl/sha.h>
-#include <set>
 
 #include "queue/store/record_reader.h"
 #include "queue/stream/segment.h"
@@ -14,6 +13,21 @@ std::string digest_of_block(std::string_view bytes) {
   SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(),
          reinterpret_cast<unsigned char*>(digest.data()));
   return digest;
+}
+
+std::optional<bool> passes_checksums(const std::string& name, File& file) {
+  auto salt = queue::store::FileName::parse(name);
+  if (const auto segment = queue::stream::Segment::named(name);
+      segment && !name.ends_with(".index"))
+    salt = segment->record_salt();
+  const auto size = file.size();
+  if (!salt || !size) return std::nullopt;
+  bool sound = true;
+  queue::store::RecordReader records(file, *salt, 0, *size,
+                                     [&sound](const auto&) { sound = false; });
+  while (records.next()) {
+  }
+  return sound && records.tail_bytes() == 0;
 }
 
 bool ImageSource::is_request(std::string_view message) {
@@ -39,8 +53,11 @@ Listing ImageSource::list(const ListRequest& request) {
   for (int i = 0; i < 2; ++i) {
     for (std::string& name : list_replicated(disk_)) names.insert(std::move(name));
   }
+  Listing listing{request.serial, life_, position, {names.begin(), names.end()}};
+  if (request.names_only) return listing;
   checked_.clear();
-  return {request.serial, life_, position, {names.begin(), names.end()}};
+  if (calls_.manifest) listing.manifest = calls_.manifest();
+  return listing;
 }
 
 Block ImageSource::read(const BlockRequest& request) {
@@ -65,22 +82,11 @@ Block ImageSource::read(const BlockRequest& request) {
   return {0, kBytes, size, std::move(*bytes), 0};
 }
 
-// The other files have a second copy, or can be made anew.
+// The files without checksums have a second copy, or can be made anew.
 bool ImageSource::is_sound(const std::string& name, File& file) {
-  if (!calls_.on_damage || name == checked_) return true;
-  auto salt = queue::store::FileName::parse(name);
-  if (const auto segment = queue::stream::Segment::named(name);
-      segment && !name.ends_with(".index"))
-    salt = segment->record_salt();
-  const auto size = file.size();
-  if (!salt || !size) return true;
-  bool sound = true;
-  queue::store::RecordReader records(file, *salt, 0, *size,
-                                     [&sound](const auto&) { sound = false; });
-  while (records.next()) {
-  }
-  if (!sound || records.tail_bytes() > 0) return false;
-  checked_ = name;
+  if (!calls_.on_damage || checked_.contains(name)) return true;
+  if (!passes_checksums(name, file).value_or(true)) return false;
+  checked_.insert(name);
   return true;
 }
 

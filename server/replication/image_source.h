@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -13,6 +14,9 @@ namespace leveret::replication {
 
 // SHA-256.
 std::string digest_of_block(std::string_view bytes);
+
+// Reads the whole file. Empty: files of its kind have no checksums.
+std::optional<bool> passes_checksums(const std::string& name, File& file);
 
 // Answers who fetches an image of a data directory that is in use. It keeps nothing for the asker,
 // so one that is slow or gone costs nothing.
@@ -26,6 +30,8 @@ class ImageSource {
     // Hears of a file that fails its checksums, which is not sent then. Null: files are not
     // checked, since another thread writes to them.
     std::function<void(const std::string& name)> on_damage;
+    // For Listing::manifest. Null: the source keeps none.
+    std::function<std::string()> manifest = nullptr;
   };
 
   ImageSource(Disk& disk, std::uint64_t life, Calls calls)
@@ -45,7 +51,7 @@ class ImageSource {
   Disk& disk_;
   std::uint64_t life_;
   const Calls calls_;
-  std::string checked_;  // the last file that was found sound
+  std::set<std::string> checked_;  // files that were found valid since the last image began
 };
 
 }  // namespace leveret::replication

@@ -161,6 +161,18 @@ std::vector<Entry> load_entries(Disk& disk, std::span<const LoggedEntry> run) {
   return entries;
 }
 
+void for_each_entry(Disk& disk, const std::deque<LoggedEntry>& log, std::uint64_t after,
+                    const std::function<void(const Entry&)>& visit) {
+  constexpr std::uint64_t kRunBytes = 4U << 20;
+  for (auto at = log.begin(); at != log.end();) {
+    std::vector<LoggedEntry> run;
+    for (std::uint64_t bytes = 0; at != log.end() && bytes < kRunBytes; ++at) {
+      if (at->entry.place.index > after) bytes += logged_bytes(run.emplace_back(*at).size);
+    }
+    for (const Entry& entry : load_entries(disk, run)) visit(entry);
+  }
+}
+
 FoundLog read_log(Disk& disk, const Place& checkpoint) {
   const std::vector<LogFile> all = list_log_files(disk);
   const std::uint32_t next_number = all.empty() ? 1 : all.back().salt.number + 1;

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <span>
 #include <vector>
@@ -39,6 +40,10 @@ struct LoggedEntry {
 // Reads the payloads that are not in memory, with one pass over each file. The entries are
 // consecutive. Any thread.
 std::vector<Entry> load_entries(Disk& disk, std::span<const LoggedEntry> run);
+
+// Loads the entries behind `after` a few megabytes at a time.
+void for_each_entry(Disk& disk, const std::deque<LoggedEntry>& log, std::uint64_t after,
+                    const std::function<void(const Entry&)>& visit);
 
 // Of the record of an entry with such a payload. A file begins with an empty one.
 std::uint64_t logged_bytes(std::uint64_t payload);

@@ -13,9 +13,13 @@ namespace leveret::replication {
 
 struct ListRequest {
   static constexpr Kind kKind = Kind::kListRequest;
-  static void fields(auto& self, auto& visit) { visit(self.serial); }
+  static void fields(auto& self, auto& visit) {
+    visit(self.serial);
+    visit.added(self.names_only);
+  }
 
   std::uint64_t serial = 0;
+  bool names_only = false;  // the asker compares files, and fetches no image
 };
 
 // An image: these files, each as it is at any later time, and all entries behind the checkpoint.
@@ -23,12 +27,14 @@ struct Listing {
   static constexpr Kind kKind = Kind::kListing;
   static void fields(auto& self, auto& visit) {
     visit(self.serial, self.life, self.checkpoint, self.names);
+    visit.added(self.manifest);
   }
 
   std::uint64_t serial = 0;
   std::uint64_t life = 0;  // changes whenever the source's files may have gone back in time
   Checkpoint checkpoint;
   std::vector<std::string> names;
+  std::string manifest = {};  // Manifest::bytes() at the checkpoint; empty: none
 };
 
 // Which files that fail their checksums the asker takes all the same.

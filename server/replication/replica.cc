@@ -4,35 +4,10 @@
 #include <set>
 #include <utility>
 
-#include "queue/store/format_file.h"
-#include "server/replication/twin_file.h"
+#include "server/process/log_area.h"
 
 namespace leveret::replication {
 namespace {
-
-constexpr const char* kCheckpointTwin = "replica.checkpoint";
-
-void write_checkpoint(Disk& disk, const Checkpoint& checkpoint,
-                      const std::set<std::string>& unsynced) {
-  for (const std::string& name : unsynced) sync_if_there(disk, name);
-  must(disk.sync_directory());
-  write_twin(disk, kCheckpointTwin, encode(checkpoint));
-}
-
-void finish_install(Disk& disk, Checkpoint* checkpoint) {
-  swap_in(disk, std::exchange(checkpoint->image, {}));
-  checkpoint->installs = false;
-  write_checkpoint(disk, *checkpoint, {});
-}
-
-Checkpoint open_checkpoint(Disk& disk) {
-  const auto bytes = read_twin(disk, kCheckpointTwin);
-  auto checkpoint = bytes ? decode<Checkpoint>(*bytes) : Checkpoint();
-  if (!checkpoint) throw ReplicaError(std::string(kCheckpointTwin) + " cannot be understood");
-  if (checkpoint->installs) finish_install(disk, &*checkpoint);
-  remove_staged(disk);
-  return *checkpoint;
-}
 
 std::uint64_t free_bytes_of(Disk& disk) {
   const auto space = disk.space();
@@ -42,12 +17,15 @@ std::uint64_t free_bytes_of(Disk& disk) {
 }  // namespace
 
 Replica::Replica(const Surroundings& around, Events events)
+    : Replica(around, std::move(events), open_checkpoint(around.disk)) {}
+
+Replica::Replica(const Surroundings& around, Events events, const StoredCheckpoint& stored)
     : around_(around),
       events_(std::move(events)),
-      applied_(open_checkpoint(around.disk)),
+      applied_(stored.position),
       log_(around, applied_.place),
       life_(around.random()),
-      applier_(std::in_place, around.disk, applied_),
+      applier_(std::in_place, around.disk, applied_, Manifest::parse(stored.manifest)),
       source_(around.disk, life_,
               {[this] {
                  Checkpoint position = applier_->position();
@@ -56,11 +34,88 @@ Replica::Replica(const Surroundings& around, Events events)
                },
                [this](const std::string& name) {
                  around_.post([this, name] { events_.damaged(name); });
-               }}),
+               },
+               [this] { return applier_->manifest() ? applier_->manifest()->bytes() : ""; }}),
       maybe_applied_(log_.lost().value_or(log_.last()).index),
       given_(applied_.place.index),
       saved_(given_),
-      free_bytes_(free_bytes_of(around.disk)) {}
+      saved_at_(around.clock.now_ms()),
+      free_bytes_(free_bytes_of(around.disk)) {
+  // Only now can an old copy of a file be recognized: the log is about to write its newest part.
+  const auto expected =
+      expected_files(around.disk, stored, log_.entries(), log_.lost().value_or(Place()));
+  set_difference(stored.difference);
+  if (expected && difference_.empty()) set_difference(check_and_set_aside(around.disk, *expected));
+}
+
+void Replica::tick() {
+  // A start applies the log from the checkpoint, and the node cannot lead meanwhile.
+  constexpr MonotonicMs kCheckpointEveryMs = 10'000;
+  if (must_save_ || applied_.place.index <= saved_ ||
+      around_.clock.now_ms() - saved_at_ < kCheckpointEveryMs)
+    return;
+  must_save_ = true;
+  proceed();
+}
+
+void Replica::set_difference(const std::string& what) {
+  if (what.empty() || !difference_.empty()) return;
+  server::log_of(config::LogArea::kCluster)
+      .error(
+          "damage in the data directory: {}. The files will be fetched again, and are not used "
+          "until then",
+          what);
+  difference_ = what;
+  must_save_ = true;
+}
+
+void Replica::note_difference(const std::string& what) {
+  set_difference(what);
+  proceed();
+}
+
+void Replica::check_files(std::function<void()> then) {
+  wants_check_ = true;
+  checking_.push_back(std::move(then));
+  proceed();
+}
+
+void Replica::accept_files() {
+  wants_check_ = accepts_files_ = true;
+  proceed();
+}
+
+void Replica::run_check() {
+  struct Result {
+    std::string difference;
+    bool has_adopted = false;
+  };
+  const auto result = std::make_shared<Result>();
+  const bool accepts = std::exchange(accepts_files_, false);
+  wants_check_ = false;
+  applying_since_ = around_.clock.now_ms();
+  around_.run(
+      around_.apply_worker,
+      [this, result, accepts] {
+        result->has_adopted = accepts || !applier_->manifest();
+        if (result->has_adopted) return applier_->adopt_files();
+        result->difference = check_and_set_aside(around_.disk, *applier_->manifest());
+      },
+      [this, result, accepts, waiting = std::exchange(checking_, {})] {
+        applying_since_.reset();
+        if (accepts) difference_.clear();
+        must_save_ = must_save_ || result->has_adopted;
+        set_difference(result->difference);
+        for (const auto& then : waiting) then();
+        proceed();
+        events_.applied();
+      });
+}
+
+void Replica::inspect(std::function<void(const Applier&)> job, std::function<void()> then) {
+  around_.run(
+      around_.apply_worker, [this, job = std::move(job)] { job(*applier_); }, std::move(then));
+}
 
 void Replica::measure_free_space() {
   if (std::exchange(measuring_, true)) return;
@@ -101,19 +156,25 @@ void Replica::set_paused(bool paused) {
   proceed();
 }
 
+bool Replica::wants_checkpoint(bool idle) const {
+  const std::uint64_t applied = applied_.place.index;
+  if (must_save_ || applied <= saved_) return must_save_;
+  // Small entries take more of the log, and of memory, than their payloads.
+  constexpr std::uint64_t kBytesOfAnEntry = 1024;
+  const std::uint64_t unsaved =
+      log_.bytes_after(saved_) - log_.bytes_after(applied) + (applied - saved_) * kBytesOfAnEntry;
+  // Each start begins a log file, however little the last one holds.
+  const std::uint64_t files = log_.files_after(saved_) - log_.files_after(applied);
+  return std::max(unsaved, files * around_.sizes.log_file) >= around_.sizes.checkpoint ||
+         (idle && !settling_.empty());
+}
+
 void Replica::proceed() {
   if (applying_since_) return;
   if (install_ && !saving_) return std::exchange(install_, nullptr)();
+  if (wants_check_ && !paused_ && exists() && is_whole()) return run_check();
   const bool idle = paused_ || given_ >= target_;
-  const std::uint64_t applied = applied_.place.index;
-  if (!saving_ && applied > saved_ && !paused_) {
-    const std::uint64_t unsaved = log_.bytes_after(saved_) - log_.bytes_after(applied);
-    // Small entries take more of the log, and of memory, than their payloads.
-    constexpr std::uint64_t kBytesOfAnEntry = 1024;
-    if (unsaved + (applied - saved_) * kBytesOfAnEntry >= around_.sizes.checkpoint ||
-        (idle && !settling_.empty()))
-      save_checkpoint();
-  }
+  if (!saving_ && !paused_ && wants_checkpoint(idle)) save_checkpoint();
   if (!idle) return apply_some();
   if (saving_) return;
   for (const auto& then : std::exchange(settling_, {})) then();
@@ -123,16 +184,17 @@ void Replica::apply_some() {
   std::vector<LoggedEntry> entries = log_.run(given_, target_, 4 * around_.sizes.entry);
   given_ += entries.size();
   applying_since_ = around_.clock.now_ms();
-  const auto reached = std::make_shared<Checkpoint>();
+  const auto reached = std::make_shared<std::pair<Checkpoint, bool>>();
   around_.run(
       around_.apply_worker,
       [this, reached, entries = std::move(entries)] {
         for (const Entry& entry : load_entries(around_.disk, entries)) applier_->apply(entry);
-        *reached = applier_->position();
+        *reached = {applier_->position(), applier_->take_missed_file() || !applier_->manifest()};
       },
       [this, reached] {
         applying_since_.reset();
-        applied_ = *reached;
+        applied_ = reached->first;
+        wants_check_ = wants_check_ || (reached->second && difference_.empty());
         proceed();
         events_.applied();
       });
@@ -141,19 +203,28 @@ void Replica::apply_some() {
 // The syncs may take long, and the applier goes on meanwhile.
 void Replica::save_checkpoint() {
   saving_ = true;
+  must_save_ = false;
+  measure_free_space();
+  const auto stored =
+      std::make_shared<StoredCheckpoint>(StoredCheckpoint{applied_, "", difference_});
   const auto unsynced = std::make_shared<std::set<std::string>>();
   const auto saved = [this, index = applied_.place.index] {
     saving_ = false;
     saved_ = index;
+    saved_at_ = around_.clock.now_ms();
     trim_log();
     proceed();
   };
   around_.run(
-      around_.apply_worker, [this, unsynced] { *unsynced = applier_->take_unsynced(); },
-      [this, unsynced, saved, checkpoint = applied_] {
+      around_.apply_worker,
+      [this, stored, unsynced] {
+        *unsynced = applier_->take_unsynced();
+        if (applier_->manifest()) stored->manifest = applier_->manifest()->bytes();
+      },
+      [this, stored, unsynced, saved] {
         around_.run(
-            around_.sync_worker,
-            [=, this] { write_checkpoint(around_.disk, checkpoint, *unsynced); }, saved);
+            around_.sync_worker, [=, this] { write_checkpoint(around_.disk, *stored, *unsynced); },
+            saved);
       });
 }
 
@@ -166,7 +237,16 @@ void Replica::trim_log() {
 }
 
 void Replica::serve(std::string_view message, Reply reply) {
-  if (!exists()) return reply(std::nullopt);
+  const auto list = decode<ListRequest>(message);
+  if (!list || list->names_only || !exists() || !is_whole() || paused_)
+    return answer(message, std::move(reply));
+  // An image must not carry the damage of these files to another node.
+  check_files(
+      [this, request = std::string(message), reply = std::move(reply)] { answer(request, reply); });
+}
+
+void Replica::answer(std::string_view message, Reply reply) {
+  if (!exists() || !difference_.empty()) return reply(std::nullopt);
   const auto answer = std::make_shared<std::optional<std::string>>();
   around_.run(
       around_.apply_worker,
@@ -177,18 +257,14 @@ void Replica::serve(std::string_view message, Reply reply) {
       [answer, reply = std::move(reply)] { reply(std::move(*answer)); });
 }
 
-void Replica::install(const Staging& staging, const Checkpoint& checkpoint,
-                      std::function<void()> then) {
+void Replica::install(const Staging& staging, const Listing& image, std::function<void()> then) {
   const std::uint64_t life = around_.random();
-  const auto swap = [this, checkpoint, life, names = staging.names()] {
-    applier_.emplace(around_.disk, checkpoint);
+  const Checkpoint& checkpoint = image.checkpoint;
+  const auto swap = [this, stored = StoredCheckpoint{checkpoint, image.manifest}, life,
+                     names = staging.names()] {
+    applier_.emplace(around_.disk, stored.position, Manifest::parse(stored.manifest));
     source_.begin_life(life);
-    Checkpoint under_way = checkpoint;
-    under_way.installs = true;
-    under_way.image = names;
-    must(queue::store::write_format_file(around_.disk, queue::store::kReplicaFormat));
-    write_checkpoint(around_.disk, under_way, {});
-    finish_install(around_.disk, &under_way);
+    install_image(around_.disk, stored, names);
   };
   const auto swapped = [this, checkpoint, life, then = std::move(then)] {
     applying_since_.reset();
@@ -209,7 +285,7 @@ void Replica::begin_with(std::function<void()> job, std::function<void()> then) 
       around_.apply_worker,
       [this, first, job = std::move(job)] {
         job();
-        *first = open_checkpoint(around_.disk);
+        *first = open_checkpoint(around_.disk).position;
         applier_.emplace(around_.disk, *first);
       },
       [this, first, then = std::move(then)] {
@@ -222,48 +298,10 @@ void Replica::begin_at(const Checkpoint& checkpoint) {
   applied_ = checkpoint;
   target_ = given_ = saved_ = checkpoint.place.index;
   maybe_applied_ = 0;
+  difference_.clear();
+  must_save_ = false;
+  wants_check_ = true;
   if (!log_.has(checkpoint.place)) log_.reset(checkpoint.place);
-}
-
-bool is_replica(Disk& disk) {
-  const std::vector<std::string> names = must(disk.list());
-  return std::any_of(names.begin(), names.end(), [](const std::string& name) {
-    return name.starts_with(kCheckpointTwin) ||
-           (name.starts_with(kOwnPrefix) && name.ends_with(".log"));
-  });
-}
-
-void begin_replica(Disk& disk, const Checkpoint& checkpoint) {
-  const std::vector<std::string> names = list_replicated(disk);
-  must(queue::store::write_format_file(disk, queue::store::kReplicaFormat));
-  write_checkpoint(disk, checkpoint, {names.begin(), names.end()});
-}
-
-WholeLog apply_whole_log(Disk& disk) {
-  Applier applier(disk, open_checkpoint(disk));
-  const std::uint64_t from = applier.position().place.index;
-  if (applier.position().origin == 0)
-    throw ReplicaError("was still fetching its first files, and has none");
-  const FoundLog log = open_log(disk, applier.position().place);
-  for (const LoggedEntry& logged : log.entries) {
-    if (logged.entry.place.index > from) applier.apply(load_entries(disk, {&logged, 1})[0]);
-  }
-  if (applier.position().place.index < applier.position().whole_from)
-    throw ReplicaError("was still catching up, and its files are not whole");
-  write_checkpoint(disk, applier.position(), applier.take_unsynced());
-  return {applier.position(), log.synced > log.last()};
-}
-
-void end_replica(Disk& disk) {
-  // Without its other files the checkpoint still says what the directory is, so it goes last.
-  for (const bool last : {false, true}) {
-    for (const std::string& name : must(disk.list())) {
-      if (name.starts_with(kOwnPrefix) && name.starts_with(kCheckpointTwin) == last)
-        must(disk.remove(name));
-    }
-    must(queue::store::write_format_file(disk, queue::store::kDirectoryFormat));
-    must(disk.sync_directory());
-  }
 }
 
 }  // namespace leveret::replication

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "server/replication/applier.h"
+#include "server/replication/checkpoint_file.h"
 #include "server/replication/entry_log.h"
 #include "server/replication/image_source.h"
 #include "server/replication/staging.h"
@@ -57,6 +58,20 @@ class Replica {
     return applying_since_ ? around_.clock.now_ms() - *applying_since_ : 0;
   }
 
+  // Now and then.
+  void tick();
+
+  // Why the files are not what the log has made them; empty: no such thing is known. It lasts, also
+  // over a restart, until an image is installed. No files are served meanwhile.
+  const std::string& difference() const { return difference_; }
+  void note_difference(const std::string& what);
+  // Compares the files with the manifest as soon as they are whole. then() can ask difference().
+  void check_files(std::function<void()> then);
+  // Takes the files as they are to be correct, because no other node has them.
+  void accept_files();
+  // Runs job() on the apply worker, between two entries, and then() at home.
+  void inspect(std::function<void(const Applier&)> job, std::function<void()> then);
+
   // REQUIRES: they are durable, and final.
   void apply_up_to(std::uint64_t index);
   // Others may still want the entries behind this one.
@@ -71,11 +86,17 @@ class Replica {
   // Nothing is applied while an image is fetched.
   void set_paused(bool paused);
   // REQUIRES: paused, and the staging is complete. The log stays if it has the checkpoint's entry.
-  void install(const Staging& staging, const Checkpoint& checkpoint, std::function<void()> then);
+  void install(const Staging& staging, const Listing& image, std::function<void()> then);
 
  private:
+  Replica(const Surroundings& around, Events events, const StoredCheckpoint& stored);
+
   std::uint64_t whole_from() const;
   void begin_at(const Checkpoint& checkpoint);
+  void set_difference(const std::string& what);
+  void run_check();
+  void answer(std::string_view message, Reply reply);
+  bool wants_checkpoint(bool idle) const;
   void proceed();
   void apply_some();
   void save_checkpoint();
@@ -95,12 +116,18 @@ class Replica {
   std::uint64_t target_ = 0;
   std::uint64_t given_;  // to the applier
   std::uint64_t saved_;  // the index of the checkpoint on the disk
+  MonotonicMs saved_at_;
   std::uint64_t wanted_from_ = UINT64_MAX;
   std::optional<MonotonicMs> applying_since_;
   std::uint64_t free_bytes_;
   bool measuring_ = false;
   bool saving_ = false;
+  bool must_save_ = false;
   bool paused_ = false;
+  std::string difference_;
+  bool wants_check_ = true;
+  bool accepts_files_ = false;
+  std::vector<std::function<void()>> checking_;
   std::vector<std::function<void()>> settling_;
   std::function<void()> install_;  // waits for the workers
 };
@@ -119,6 +146,8 @@ struct WholeLog {
 };
 // Applies all that the log has, final or not, and makes it durable.
 WholeLog apply_whole_log(Disk& disk);
+// How the files differ from what the log has written. Changes nothing.
+std::vector<Difference> compare_with_log(Disk& disk);
 // Leaves the directory of a single broker. REQUIRES: apply_whole_log().
 void end_replica(Disk& disk);
 

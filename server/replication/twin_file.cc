@@ -68,6 +68,11 @@ std::optional<std::string> read_twin(Disk& disk, const std::string& name) {
   return first ? std::move(first) : std::move(second);
 }
 
+std::optional<std::string> peek_twin(Disk& disk, const std::string& name) {
+  auto first = read_copy(disk, name + ".a");
+  return first ? std::move(first) : read_copy(disk, name + ".b");
+}
+
 bool has_twin(Disk& disk, const std::string& name) {
   return open_if_there(disk, name + ".a", Disk::OpenMode::kRead) ||
          open_if_there(disk, name + ".b", Disk::OpenMode::kRead);

@@ -16,6 +16,8 @@ void write_twin(Disk& disk, const std::string& name, std::string_view value);
 // Empty: it was never written whole. Throws if both files are there and neither is sound. Leaves
 // both sound and durable.
 std::optional<std::string> read_twin(Disk& disk, const std::string& name);
+// Reads without repairing. Empty: neither copy is valid.
+std::optional<std::string> peek_twin(Disk& disk, const std::string& name);
 bool has_twin(Disk& disk, const std::string& name);
 
 // A value behind its size and checksum, and back. Empty: the bytes are not sound.

@@ -21,6 +21,10 @@ WarmCopy::WarmCopy(const Surroundings& around, std::string name, std::string sou
       source_(std::move(source)),
       events_(std::move(events)),
       replica_(around, {[this] { check_when_whole(); }, nullptr}),
+      audit_(around, replica_,
+             [this] {
+               return Audit::Witnesses{{source_}, /*needed=*/1, /*is_source=*/true};
+             }),
       current_at_(around.clock.now_ms()) {
   if (!replica_.exists() && !list_replicated(around.disk).empty())
     throw ReplicaError("has a broker's own data, which a copy would overwrite; empty it first");
@@ -36,6 +40,9 @@ bool WarmCopy::has_log() const {
 
 void WarmCopy::tick() {
   if (stopped_) return;
+  replica_.tick();
+  if (!needs_image_) audit_.tick();
+  if (!needs_image_ && !replica_.difference().empty()) need_image();
   if (fetch_) fetch_->tick();
   advance_fetch();
   if (around_.clock.now_ms() >= pull_at_) pull();
@@ -52,6 +59,7 @@ void WarmCopy::receive(std::string_view message) {
   if (stopped_) return;
   heard_at_ = around_.clock.now_ms();
   if (const auto pulled = decode<Pulled>(message)) return take(*pulled);
+  if (audit_.receive(message)) return;
   if (fetch_) fetch_->receive(message);
   advance_fetch();
 }
@@ -130,7 +138,7 @@ void WarmCopy::install() {
   waits_for_workers_ = true;
   // The log of the old files must be gone for good, even if the image's has no entry yet.
   replica_.log().flush([this] {
-    replica_.install(fetch_->staging(), fetch_->checkpoint(), [this] {
+    replica_.install(fetch_->staging(), fetch_->listing(), [this] {
       copy_log().info("the copy is whole and follows {}; {} bytes were fetched", source_,
                       fetch_->bytes_fetched());
       fetch_.reset();
@@ -167,6 +175,7 @@ Status WarmCopy::status() const {
   status.peers = {{source_, source_, "source", false, reachable},
                   {name_, "", "copy", false, true, needs_image_,
                    bytes_behind_ + replica_.log().bytes_after(status.commit), now - current_at_}};
+  status.peers.back().damage = replica_.difference();
   return status;
 }
 

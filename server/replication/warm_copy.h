@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "server/replication/audit.h"
 #include "server/replication/image_fetch.h"
 #include "server/replication/replica.h"
 #include "server/replication/status.h"
@@ -49,6 +50,7 @@ class WarmCopy {
   const std::string source_;
   const Events events_;
   Replica replica_;
+  Audit audit_;
   std::optional<ImageFetch> fetch_;
   bool needs_image_ = false;
   bool waits_for_workers_ = false;

@@ -134,7 +134,6 @@ enum class Kind : std::uint8_t {
   kCheckpoint = 11,
   kBallot = 12,
   kOrigin = 13,
-  kManifest = 14,
   kHello = 15,
 };
 

@@ -7,6 +7,7 @@
 #include "server/cluster/ballot.h"
 #include "server/cluster/messages.h"
 #include "server/peers/tunnel.h"
+#include "server/replication/checkpoint_file.h"
 #include "server/replication/messages.h"
 #include "server/replication/operation.h"
 
@@ -19,7 +20,8 @@ void check_as(std::string_view fields) {
   const auto message = decode<Message>(static_cast<char>(Message::kKind) + std::string(fields));
   if (!message) return;
   const std::string again = encode(*message);
-  LEVERET_ASSERT(again.size() <= fields.size() + 1 &&
+  // A message of an earlier release gains the fields that were added since.
+  LEVERET_ASSERT(again.size() <= fields.size() + encode(Message()).size() &&
                  encode(decode<Message>(again).value()) == again);
 }
 
@@ -35,9 +37,13 @@ void check_as_each(std::string_view fields) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   namespace cluster = leveret::cluster;
   const std::string_view input(reinterpret_cast<const char*>(data), size);
-  check_as_each<ListRequest, Listing, BlockRequest, Block, Pull, Pulled, Checkpoint,
+  check_as_each<ListRequest, Listing, BlockRequest, Block, Pull, Pulled, StoredCheckpoint,
                 cluster::Beacon, cluster::RaftMessage, cluster::Members, cluster::Ballot,
                 leveret::server::TunnelRequest>(input);
+  if (const auto manifest = Manifest::parse(input)) {
+    LEVERET_ASSERT(Manifest::parse(manifest->bytes()).value().bytes() == manifest->bytes());
+    for (const std::string& name : manifest->names()) LEVERET_ASSERT(name.find('/') == name.npos);
+  }
   if (const auto value = unseal(input)) LEVERET_ASSERT(input.starts_with(seal(*value)));
   for (const Operation& operation : parse_batch(input).value_or(std::vector<Operation>()))
     LEVERET_ASSERT(operation.name.find('/') == input.npos);

@@ -234,7 +234,8 @@ void Workload::check_disk_is_released(Disk& disk) {
   std::uint64_t states = 0;
   const auto names = disk.list();
   for (const std::string& text : *names) {
-    if (text == Reserve::kFileName || text == kFormatFileName || text.starts_with("replica."))
+    if (text == Reserve::kFileName || text == kFormatFileName || text.starts_with("replica.") ||
+        text.starts_with("extra."))
       continue;
     const auto name = FileName::parse(text);
     if (!name) {

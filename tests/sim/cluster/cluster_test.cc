@@ -11,8 +11,9 @@ TEST(Simulation, OfAClusterLosesNothing) {
   World::Tally tally;
   run_seeds("LEVERET_SIM_CLUSTER_SEEDS", 1000,
             [&tally](std::uint64_t seed) { World(seed).run(&tally); });
-  std::printf("%lu faults, %lu takeovers, %lu changes of members, %lu messages confirmed\n",
-              tally.faults, tally.takeovers, tally.changes_of_members, tally.confirmed);
+  std::printf(
+      "%lu faults, %lu takeovers, %lu changes of members, %lu repairs, %lu messages confirmed\n",
+      tally.faults, tally.takeovers, tally.changes_of_members, tally.differences, tally.confirmed);
   EXPECT_GT(tally.takeovers, 0U);
 }
 

@@ -77,11 +77,20 @@ Machine& World::add_machine(const std::string& name, const std::string& follows)
 }
 
 void World::run(Tally* tally) {
+  run_until_equal();
+  if (victim_ != nullptr && may_lose_data_ && chance(50)) {
+    restore_old_directory();
+    run_until_equal();
+  }
+  *tally = {tally->confirmed + brokers_.confirmed(), tally->takeovers + brokers_.takeovers(),
+            tally->faults + faults_, tally->changes_of_members + changes_of_members_,
+            tally->differences + (has_found_difference_ ? 1 : 0)};
+}
+
+void World::run_until_equal() {
   while (!healed_ || !brokers_.is_drained() || wiped_ != nullptr || clock_.now_ms() % 500 != 0 ||
          !difference().empty())
     step();
-  *tally = {tally->confirmed + brokers_.confirmed(), tally->takeovers + brokers_.takeovers(),
-            tally->faults + faults_, tally->changes_of_members + changes_of_members_};
 }
 
 void World::step() {
@@ -113,7 +122,7 @@ void World::inject_fault() {
   ++faults_;
   Machine& machine = any_machine();
   const MonotonicMs now = clock_.now_ms();
-  const std::uint64_t kind = below(24);
+  const std::uint64_t kind = below(27);
   trace("%ld: fault %lu of %s", now, kind, machine.name().c_str());
   if (kind < 3) {
     machine.kill(some_ms(2000));
@@ -135,6 +144,8 @@ void World::inject_fault() {
     machine.disk_may_fail = true;
     machine.disk->fail({chance(50) ? FakeDisk::Operation::kWrite : FakeDisk::Operation::kSync,
                         1 + below(20), EIO});
+  } else if (kind < 25) {
+    tamper_with_files();
   } else if (&machine != &machines_.front() && may_lose_data_) {
     rot(machine);
   }
@@ -178,6 +189,42 @@ void World::rot(Machine& machine) {
         place->offset);
   rotten_file_ = place->name;
   machine.has_rotted = brokers_.expects_damage = true;
+  awaits_audit_ = chance(30);
+}
+
+// The first call takes a snapshot of one machine, and the second changes its files. No broker may
+// ever notice.
+void World::tamper_with_files() {
+  Machine& machine = victim_ == nullptr ? any_machine() : *victim_;
+  if (!may_lose_data_ || machine.disk_may_fail) return;
+  machine.disk->crash_after(0);
+  if (std::exchange(victim_, &machine) == nullptr) {
+    old_files_ = snapshot_of(*machine.disk);
+    return;
+  }
+  // Files that a node has never recorded are taken as they are.
+  const auto stored = replication::decode<replication::StoredCheckpoint>(
+      replication::peek_twin(*machine.disk, replication::kCheckpointTwin).value_or(""));
+  if (!stored || stored->manifest.empty()) return;
+  const cluster::Node* node = machine.node();
+  const bool keeps_running = chance(30) && node != nullptr && node->consensus() != nullptr &&
+                             node->status().role == "follower" && node->status().serving &&
+                             &machine != brokers_.leader();
+  if (!keeps_running) machine.kill(some_ms(1000));
+  const std::string what = tamper(*machine.disk, old_files_, keeps_running, random_);
+  trace("on %s, somebody %s", machine.name().c_str(), what.c_str());
+  may_lose_data_ = false;
+  has_tampered_ = true;
+}
+
+// Raft cannot survive a node that forgets what only a bare majority had, so the others are current.
+void World::restore_old_directory() {
+  if (victim_ == &machines_.front() || !old_files_.contains("replica.checkpoint.b")) return;
+  trace("%s is restored from a snapshot", victim_->name().c_str());
+  victim_->kill(some_ms(1000));
+  restore_all(*victim_->disk, old_files_);
+  has_tampered_ = true;
+  step();
 }
 
 const cluster::Members* World::members() const {
@@ -237,6 +284,11 @@ void World::check_logs() {
     const cluster::Consensus* consensus =
         machine.node() == nullptr ? nullptr : machine.node()->consensus();
     if (consensus == nullptr) continue;
+    if (const std::string& found = machine.node()->replica().difference(); !found.empty()) {
+      if (!has_tampered_ && rotten_file_.empty())
+        throw std::logic_error(machine.name() + " wrongly finds that " + found);
+      has_found_difference_ = true;
+    }
     const std::uint64_t term = consensus->state().term;
     if (consensus->leads() &&
         leaders_.try_emplace(term, machine.name()).first->second != machine.name())
@@ -265,7 +317,11 @@ void World::check_copy_is_usable() {
   for (const std::string& name : must(copy.disk->list()))
     clone.put(name, must(replication::read_whole(*copy.disk, name)));
   try {
-    replication::apply_whole_log(clone);
+    const bool verifies = replication::compare_with_log(clone).empty();
+    const std::string found = replication::apply_whole_log(clone).difference;
+    if (!has_tampered_ && (!verifies || !found.empty()))
+      throw std::logic_error("the copy wrongly finds a difference: " + found);
+    if (!found.empty()) return;
   } catch (const replication::ReplicaError& error) {
     if (copy_was_usable_) throw std::logic_error(std::string("the copy ") + error.what());
     return;
@@ -278,12 +334,13 @@ std::string World::difference() {
   if (members() == nullptr) return "there is no leader";
   if (members()->voters() < members()->all.size()) return "a learner does not get to vote";
   auto wanted = files_of(*brokers_.leader()->disk);
-  // Rot that nobody has come across stays.
-  wanted.erase(rotten_file_);
+  // To wait for the audit takes long, so most runs leave rot that no broker has come across.
+  const std::string ignored = awaits_audit_ ? "" : rotten_file_;
+  wanted.erase(ignored);
   for (Machine& machine : machines_) {
     if (&machine != &machines_.front() && members()->find(machine.name()) == nullptr) continue;
     auto files = files_of(*machine.disk);
-    files.erase(rotten_file_);
+    files.erase(ignored);
     const auto [own, leaders] =
         std::mismatch(files.begin(), files.end(), wanted.begin(), wanted.end());
     if (own != files.end())

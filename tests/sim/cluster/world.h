@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "tests/sim/cluster/brokers.h"
+#include "tests/sim/cluster/tampering.h"
 
 namespace leveret::sim {
 
@@ -17,6 +18,7 @@ class World {
  public:
   struct Tally {
     std::uint64_t confirmed = 0, takeovers = 0, faults = 0, changes_of_members = 0;
+    std::uint64_t differences = 0;  // runs in which a node has found that its files differ
   };
 
   explicit World(std::uint64_t seed);
@@ -29,6 +31,9 @@ class World {
   void inject_fault();
   void cut_network(const Machine& machine);
   void rot(Machine& machine);
+  void tamper_with_files();
+  void restore_old_directory();
+  void run_until_equal();
   void operate();
   void heal();
   void check_logs();
@@ -57,6 +62,11 @@ class World {
   // At most one disk rots or is lost.
   bool may_lose_data_ = true;
   std::string rotten_file_;
+  bool awaits_audit_ = false;  // the rotten file must be repaired even if no broker reads it
+  Machine* victim_ = nullptr;  // of tampering
+  Snapshot old_files_;         // of the victim
+  bool has_tampered_ = false;
+  bool has_found_difference_ = false;
   Machine* wiped_ = nullptr;
   std::uint64_t wiped_id_ = 0;
   bool copy_was_usable_ = false;

@@ -1,0 +1,113 @@
+"""Another program or an operator changes the files of one node or of a warm standby."""
+import json
+import shutil
+import sqlite3
+
+from nodes import await_same_files, eventually, publish, read
+
+STREAM = {"x-queue-type": "stream", "x-stream-max-segment-size-bytes": 100000}
+FROM_FIRST = {"x-stream-offset": "first"}
+
+
+def read_with_sqlite(node):
+    """When it closes, SQLite merges the -wal file into the database and removes it."""
+    for path in node.data.glob("definitions*.db"):
+        database = sqlite3.connect(path)
+        database.execute("select count(*) from sqlite_master").fetchall()
+        database.close()
+
+
+def damages(node):
+    return {damage["file"]: damage["what"] for damage in json.loads(node.run("--verify", "--json", code=1))["damages"]}
+
+
+def hand_over(cluster, node):
+    if cluster.settle().leader() is not node:
+        eventually(lambda: node.run("cluster", "handover", node.name, code=None) is not None
+                   and node.is_healthy("leader"), "the handover")
+
+
+def test_a_follower_with_changed_files_fetches_them_before_it_leads(cluster):
+    leader, victim = cluster.leader(), cluster.followers()[0]
+    publish(leader, "log", range(300), size=1000, arguments=STREAM)
+    await_same_files(*cluster.nodes)
+    journal = min(victim.data.glob("journal-*"))
+    old_journal = journal.read_bytes()
+    publish(leader, "q", range(100))
+    await_same_files(*cluster.nodes)
+    victim.stop()
+    assert json.loads(victim.run("--verify", "--json"))["damages"] == []
+
+    read_with_sqlite(victim)
+    first, *_, last = sorted(victim.data.glob("stream-*.log"))
+    first.write_bytes(first.read_bytes()[:4096])
+    last.unlink()
+    changed = journal.read_bytes() != old_journal
+    journal.write_bytes(old_journal)
+    found = damages(victim)
+    assert found["definitions.db-wal"] == found[last.name] == "is missing"
+    assert "has 4096 bytes" in found[first.name]
+    assert (journal.name in found) == changed
+
+    victim.start().wait_log("damage in the data directory").wait_log("bytes were fetched")
+    hand_over(cluster, victim)
+    assert read(victim, "q") == list(range(100))
+    assert read(victim, "log", 300, arguments=FROM_FIRST) == list(range(300))
+
+
+def test_an_extra_file_is_set_aside_and_a_restored_directory_catches_up(cluster, tmp_path):
+    leader, victim = cluster.leader(), cluster.followers()[0]
+    publish(leader, "q", range(10))
+    await_same_files(*cluster.nodes)
+    victim.stop()
+    shutil.copy(victim.data / "definitions.db", victim.data / "definitions.db.bak")
+    shutil.copytree(victim.data, tmp_path / "snapshot", ignore=shutil.ignore_patterns("*.sock"))
+    assert list(damages(victim)) == ["definitions.db.bak"]
+    victim.start().wait_log("renamed to extra.definitions.db.bak")
+    publish(leader, "q", range(10, 20))
+    await_same_files(*cluster.nodes)
+    victim.stop()
+    shutil.rmtree(victim.data)
+    shutil.copytree(tmp_path / "snapshot", victim.data)
+    hand_over(cluster, victim.start().wait_log("listening on"))
+    assert read(victim, "q") == list(range(20))
+
+
+def test_a_leader_that_the_majority_outvotes_steps_down(unstarted):
+    cluster = unstarted.start()
+    leader = cluster.leader()
+    publish(leader, "log", range(300), size=1000, arguments=STREAM)
+    await_same_files(*cluster.nodes)
+    leader.flip_bit(min(leader.data.glob("stream-*.log")).name)
+    leader.wait_log("differs from that of the majority").wait_log("does not lead any more")
+    await_same_files(*cluster.nodes)
+    assert read(cluster.settle().leader(), "log", 300, arguments=FROM_FIRST) == list(range(300))
+
+
+def test_a_standby_with_changed_files_does_not_take_over_and_fetches_them(daemon):
+    source, standby = daemon("source").start().wait_log("Server startup complete"), daemon("standby")
+    standby.start("--follow", source.peer_address).wait_log("the copy is checked and sound")
+    publish(source, "q", range(100))
+    source.stop()
+    standby.stop()
+    (standby.data / "definitions.db").unlink()
+    assert damages(standby)["definitions.db"] == "is missing"
+    assert "definitions.db is missing" in standby.run(code=1)
+    source.start().wait_log("Server startup complete")
+    standby.start("--follow", source.peer_address).wait_log("the copy is checked and sound")
+    await_same_files(source, standby)
+    source.kill()
+    standby.stop()
+    assert read(standby.start().wait_log("Server startup complete"), "q") == list(range(100))
+
+
+def test_kills_do_not_pile_up_log_files(cluster):
+    leader, victim = cluster.leader(), cluster.followers()[0]
+    for number in range(8):
+        victim.kill()
+        victim.start()
+        publish(leader, "q", [number])
+        eventually(lambda: victim.status().get("commit", 0) >= leader.status()["commit"], "the entry")
+    sizes = [path.stat().st_size for path in victim.data.glob("replica.journal-*")]
+    assert len([size for size in sizes if size > 1 << 20]) <= 1
+    eventually(lambda: len(list(victim.data.glob("replica.journal-*"))) <= 8, "a trimmed log")
