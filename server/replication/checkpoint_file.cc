@@ -47,8 +47,11 @@ std::optional<Manifest> expected_files(Disk& disk, const StoredCheckpoint& store
                                        const std::deque<LoggedEntry>& log, const Place& synced) {
   const Checkpoint& position = stored.position;
   const Place last = log.empty() ? position.place : log.back().entry.place;
-  // The files may have parts of entries that the log lacks.
-  if (position.installs || last.index < position.whole_from || synced > last) return std::nullopt;
+  // The files may have parts of entries that the log lacks. A log that ends at the checkpoint is
+  // different: a standby leaves one behind when it is stopped while it fetches an image.
+  const bool has_lost_entries = synced > last && last != position.place;
+  if (position.installs || last.index < position.whole_from || has_lost_entries)
+    return std::nullopt;
   std::optional<Manifest> manifest = Manifest::parse(stored.manifest);
   if (!manifest) return std::nullopt;
   BatchReader batches;

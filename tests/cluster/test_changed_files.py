@@ -17,14 +17,17 @@ def read_with_sqlite(node):
         database.close()
 
 
-def damages(node):
-    return {damage["file"]: damage["what"] for damage in json.loads(node.run("--verify", "--json", code=1))["damages"]}
+def damages(node, code=1):
+    report = json.loads(node.run("--verify", "--json", code=code).splitlines()[0])
+    return {damage["file"]: damage["what"] for damage in report["damages"]}
 
 
 def hand_over(cluster, node):
     if cluster.settle().leader() is not node:
-        eventually(lambda: node.run("cluster", "handover", node.name, code=None) is not None
-                   and node.is_healthy("leader"), "the handover")
+        def leads():
+            node.run("cluster", "handover", node.name, code=None)
+            return node.is_healthy("leader")
+        eventually(leads, "the handover")
 
 
 def test_a_follower_with_changed_files_fetches_them_before_it_leads(cluster):
@@ -36,7 +39,7 @@ def test_a_follower_with_changed_files_fetches_them_before_it_leads(cluster):
     publish(leader, "q", range(100))
     await_same_files(*cluster.nodes)
     victim.stop()
-    assert json.loads(victim.run("--verify", "--json"))["damages"] == []
+    assert damages(victim, code=0) == {}
 
     read_with_sqlite(victim)
     first, *_, last = sorted(victim.data.glob("stream-*.log"))
