@@ -1,1 +1,2 @@
 leveret_tests(bench leveret_bench_parts)
+test_batch(histogram options)
