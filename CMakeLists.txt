@@ -53,6 +53,10 @@ if(LEVERET_SANITIZE)
 endif()
 if(LEVERET_FUZZ)
   target_compile_options(leveret_flags INTERFACE -fsanitize=fuzzer-no-link)
+  if(LEVERET_TESTS)
+    # The tests share these libraries, and would run at half speed with the finer feedback.
+    target_compile_options(leveret_flags INTERFACE -fno-sanitize-coverage=trace-cmp,indirect-calls,stack-depth)
+  endif()
 endif()
 # What is compiled does not depend on where the checkout lies, so ccache serves all of them.
 target_compile_options(leveret_flags INTERFACE -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
@@ -62,6 +66,7 @@ target_compile_definitions(leveret_flags INTERFACE LEVERET_VERSION="${PROJECT_VE
                                                    BOOST_ERROR_CODE_HEADER_ONLY
                                                    $<$<CONFIG:Debug>:LEVERET_CHECK_LOOPS>)
 # GCC collects its garbage from 128 MiB on, and each collection walks all headers again.
+# The two large batches raise the limit further.
 target_compile_options(leveret_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=786432>)
 
 add_library(leveret_fmt STATIC server/toolchain/fmt_instance.cc)

@@ -72,7 +72,8 @@ if [ ${#named[@]} -eq 0 ]; then
 fi
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/leveret-tests.XXXXXX")
-trap 'rm -rf "$work"' EXIT
+# A stage may leave a process group running, and names it in background.pid.
+trap '[ ! -s "$work/background.pid" ] || kill -- "-$(cat "$work/background.pid")" 2>/dev/null; rm -rf "$work"' EXIT
 unset CDPATH
 export root work mode stage_file LC_ALL=C.UTF-8
 

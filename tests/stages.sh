@@ -4,6 +4,7 @@
 
 stage build quick build 400 "" "the broker and its tools"
 stage build-tests quick build 400 build "the unit tests and simulators"
+stage build-ahead full build 5 "" "starts the sanitizer builds, which use idle CPU time"
 stage unit quick tests 200 build-tests "unit and property tests, simulated crashes"
 stage style default check 10 "" "includes, line lengths and thread rules"
 stage scripts default tests 20 "" "the run scripts themselves"
@@ -108,9 +109,13 @@ build() {
       ;;
     full) build_broker build/full -DLEVERET_CLUSTER=ON "${@:2}" ;;
     *)
-      cmake --preset "$1" -DLEVERET_CLUSTER=ON -DLEVERET_STRICT="${LEVERET_STRICT:-OFF}" >"$work/configure.log" 2>&1 ||
-        { cat "$work/configure.log"; return 1; }
-      cmake --build --preset "$1" --target "${@:2}" -- -k 0
+      # The stage build-ahead may still be working there.
+      {
+        flock 9
+        cmake --preset "$1" -DLEVERET_CLUSTER=ON -DLEVERET_STRICT="${LEVERET_STRICT:-OFF}" >"$work/$1.log" 2>&1 ||
+          { cat "$work/$1.log"; return 1; }
+        cmake --build --preset "$1" --target "${@:2}" -- -k 0
+      } 9>"$work/$1.lock"
       ;;
   esac
 }
@@ -179,6 +184,20 @@ python_tool() {
 
 stage_build() { build "$(main_build)" leveret leveretctl leveret-bench; }
 stage_build_tests() { build "$(main_build)" all; }
+
+# Most tests wait more than they work. The stages of these builds finish them, and report their errors.
+stage_build_ahead() {
+  if (($(build_memory_mib) < 8000)); then
+    echo "With less than 8 GB of free memory, nothing is built beside the tests."
+    return
+  fi
+  # A new session gets a scheduler group of its own, and that group needs the low priority too.
+  # shellcheck disable=SC2016
+  setsid nice -n 19 ionice -c 3 bash -c 'echo 19 >/proc/self/autogroup; stage() { :; }; . server/packages.sh
+    . "$stage_file"; stage_build_asan; stage_build_tsan' </dev/null >/dev/null 2>&1 &
+  echo $! >"$work/background.pid"
+}
+
 stage_unit() { LEVERET_SIM_CLUSTER_SEEDS=$(by_length 2000 10000) unit_tests "$(main_build)"; }
 stage_style() { /usr/bin/python3 tests/tidy.py; }
 stage_scripts() { pytest tests/scripts; }
@@ -266,12 +285,14 @@ stage_cluster_tsan() {
   cluster_tests tsan 2 -k "$(by_length 'in_turn or same_bytes or shows or rots' 'not stock_client')"
 }
 
-stage_build_fuzz() { build fuzz tests/fuzz/all; }
+# The preset fuzz gives the fuzzers finer feedback, at the price of another build.
+fuzz_build() { by_length asan fuzz; }
+stage_build_fuzz() { build "$(fuzz_build)" tests/fuzz/all; }
 
 fuzz_one() {
   local code=0
   cp -r "tests/fuzz/corpus/$1" "$work/corpus-$1" || return 1
-  "build/fuzz/tests/fuzz/fuzz_$1" -max_total_time="$fuzz_seconds" -max_len=8192 -timeout=60 -rss_limit_mb=2048 \
+  "build/$fuzz_folder/tests/fuzz/fuzz_$1" -max_total_time="$fuzz_seconds" -max_len=8192 -timeout=60 -rss_limit_mb=2048 \
     -verbosity=0 -print_final_stats=1 -artifact_prefix="$work/" "$work/corpus-$1" >"$work/fuzz-$1" 2>&1 || code=1
   echo "fuzz: $((1 - code)) passed, $code failed ($1, $fuzz_seconds s, $(grep executed_units "$work/fuzz-$1"))"
   [ $code = 0 ] || tail -n 80 "$work/fuzz-$1"
@@ -279,9 +300,10 @@ fuzz_one() {
 }
 
 stage_fuzz() {
-  use_daemon fuzz
+  fuzz_folder=$(fuzz_build)
+  use_daemon "$fuzz_folder"
   fuzz_seconds=${FUZZ_SECONDS:-$(by_length 8 60)}
-  export fuzz_seconds
+  export fuzz_folder fuzz_seconds
   export -f fuzz_one
   # shellcheck disable=SC2016
   find tests/fuzz -name 'fuzz_*.cc' | sed 's/.*fuzz_//; s/.cc$//' | sort | xargs -P 2 -n 1 bash -c 'fuzz_one "$1"' fuzz

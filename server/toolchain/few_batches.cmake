@@ -44,13 +44,20 @@ function(compile_few_batches)
          CONTENT "#include \"server/toolchain/fmt_instance.h\"\n${includes}")
     target_sources(leveret_all PRIVATE ${CMAKE_BINARY_DIR}/batch_${batch}.cc)
   endforeach()
-  set_source_files_properties(${CMAKE_BINARY_DIR}/batch_others.cc PROPERTIES COMPILE_OPTIONS -Og)
-  # GCC stops inlining when a unit has grown by 40 %. In a batch this large, that leaves calls to
-  # trivial functions on the message path and costs a seventh more instructions per message.
-  set_source_files_properties(${CMAKE_BINARY_DIR}/batch_messages.cc PROPERTIES
-                              COMPILE_OPTIONS $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=100>)
-  target_compile_options(leveret_all PRIVATE
-                         $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=2000000 -Wno-subobject-linkage>)
+  set(message_options "")
+  set(other_options -Og)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    target_compile_options(leveret_all PRIVATE -Wno-subobject-linkage)
+    set(late_collection --param=ggc-min-heapsize=2000000)
+    list(APPEND other_options ${late_collection})
+    # GCC stops inlining when a unit has grown by 40 %. In a batch this large, that leaves calls to
+    # trivial functions on the message path and costs a seventh more instructions per message.
+    # The three passes that are turned off take time and save no instructions there.
+    set(message_options ${late_collection} --param=inline-unit-growth=70
+                        -fno-schedule-insns2 -fno-ipa-icf -fno-gcse)
+  endif()
+  set_source_files_properties(${CMAKE_BINARY_DIR}/batch_others.cc PROPERTIES COMPILE_OPTIONS "${other_options}")
+  set_source_files_properties(${CMAKE_BINARY_DIR}/batch_messages.cc PROPERTIES COMPILE_OPTIONS "${message_options}")
   # Strict builds check format strings while compiling. Once is enough.
   target_compile_definitions(leveret_all PRIVATE $<$<NOT:$<BOOL:${LEVERET_STRICT}>>:FMT_CONSTEVAL=>)
   target_link_libraries(leveret_all PUBLIC leveret_flags leveret_fmt leveret_boost_json leveret_commit

@@ -5,6 +5,13 @@ set(with_session_headers
     leveret_amqp leveret_api leveret_client leveret_diagnosis leveret_metrics leveret_server
     leveret_shovels leveret_stats)
 
+# With ASan, optimizing these takes longer than the tests would gain from it. The message path stays
+# optimized, so the session's own library does not share their precompiled header there.
+if(LEVERET_SANITIZE MATCHES "address")
+  list(REMOVE_ITEM with_session_headers leveret_amqp)
+  set(session_headers_options -O0)
+endif()
+
 # Without this, ccache takes each new copy of a precompiled header for a different one.
 target_compile_options(leveret_flags INTERFACE "$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>")
 
@@ -18,6 +25,7 @@ endfunction()
 
 precompiled_headers(libraries)
 precompiled_headers(session <server/amqp/sessions.h> <server/amqp/session.h> <server/vhosts/control.h>)
+target_compile_options(precompiled_session PRIVATE ${session_headers_options})
 
 function(use_precompiled_headers target)
   if(NOT LEVERET_BATCHES STREQUAL "library")
@@ -27,6 +35,7 @@ function(use_precompiled_headers target)
   target_link_libraries(${target} PRIVATE leveret_fmt)
   if(target IN_LIST with_session_headers)
     target_precompile_headers(${target} REUSE_FROM precompiled_session)
+    target_compile_options(${target} PRIVATE ${session_headers_options})
   else()
     target_precompile_headers(${target} REUSE_FROM precompiled_libraries)
   endif()
