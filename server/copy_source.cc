@@ -7,7 +7,8 @@
 
 namespace leveret::server {
 
-CopySource::CopySource(const config::Settings& settings, const Clock& clock)
+CopySource::CopySource(const config::Settings& settings, const Clock& clock,
+                       queue::store::Disk& disk)
     : loops_(clock, settings.data_dir, settings.replication->secret, 0,
              {{std::bind_front(&CopySource::receive, this)},
               nullptr,
@@ -16,7 +17,7 @@ CopySource::CopySource(const config::Settings& settings, const Clock& clock)
               }}),
       backlog_(replication::origin_of(loops_.around().disk, queue::store::draw_random),
                loops_.around().sizes, queue::store::draw_random),
-      disk_(loops_.around().disk, backlog_),
+      disk_(disk, backlog_),
       database_(disk_),
       images_(loops_.around().disk, queue::store::draw_random(),
               {[this] { return backlog_.position(); }, nullptr}),

@@ -16,8 +16,8 @@ namespace leveret::server {
 // It is made before the broker, and outlives it.
 class CopySource {
  public:
-  // Throws std::runtime_error.
-  CopySource(const config::Settings& settings, const Clock& clock);
+  // `disk`: of the data directory; it must outlive this object. Throws std::runtime_error.
+  CopySource(const config::Settings& settings, const Clock& clock, queue::store::Disk& disk);
   // Gives the copies a moment to get the broker's last changes.
   ~CopySource();
 

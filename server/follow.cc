@@ -7,13 +7,12 @@
 #include <utility>
 
 #include "config/words.h"
-#include "queue/store/posix_disk.h"
 #include "queue/stream/check.h"
-#include "server/cluster/ballot.h"
 #include "server/front_desk.h"
 #include "server/peers/peer_loops.h"
 #include "server/process/log_area.h"
 #include "server/process/service_notice.h"
+#include "server/promotion.h"
 #include "server/replication/warm_copy.h"
 #include "server/sockets.h"
 
@@ -117,32 +116,15 @@ class Follower {
   bool ended_ = false;
 };
 
-void refuse_a_node(const std::string& data_dir, queue::store::Disk& disk) {
-  if (!replication::is_replica(disk) || !replication::has_twin(disk, cluster::Ballot::kFileName))
-    return;
-  throw std::runtime_error(
-      "data directory " + data_dir +
-      ": is that of a node of a cluster; start it with its section cluster, or make it a single "
-      "broker's with `leveret cluster recover --from-this-node`");
-}
-
 }  // namespace
 
 int follow(const config::Settings& settings, const config::PeerAddress& source, const Clock& clock,
            Signals& signals) {
-  refuse_a_node(settings.data_dir, *must(queue::store::open_posix_disk(settings.data_dir)));
-  return Follower(settings, source, clock).run(signals);
-}
-
-void take_over_copy(const std::string& data_dir) {
-  const auto disk = must(queue::store::open_posix_disk(data_dir));
-  if (!replication::is_replica(*disk)) return;
-  refuse_a_node(data_dir, *disk);
-  if (replication::apply_whole_log(*disk).had_lost_entries)
-    log_of(LogArea::kCluster).error("damage in the copy's log has taken its newest changes");
-  replication::end_replica(*disk);
-  log_of(LogArea::kCluster)
-      .info("the data directory was a warm copy, and is this broker's own from now on");
+  refuse_cluster_node(settings.data_dir);
+  // This refuses a broker's own directory, which must not get the record of a source.
+  Follower follower(settings, source, clock);
+  remember_source(settings.data_dir, source);
+  return follower.run(signals);
 }
 
 }  // namespace leveret::server

@@ -51,7 +51,8 @@ std::vector<std::string> parse_list(const std::string& text) {
 constexpr std::string_view kValueOptions[] = {
     "--config",       "--data-dir",   "--port",           "--bind",
     "--log-level",    "--loops",      "--loopback-users", "--management-port",
-    "--metrics-port", "--log-format", "--follow",         "--secret-file"};
+    "--metrics-port", "--log-format", "--follow",         "--secret-file",
+    "--restore"};
 
 bool takes_value(const std::string& name) {
   return std::find(std::begin(kValueOptions), std::end(kValueOptions), name) !=
@@ -68,6 +69,9 @@ void set_option(Options* options, const std::string& name, const std::string& va
     if (!options->follow) throw OptionError(name + ": '" + value + "' is not HOST or HOST:PORT");
   } else if (name == "--secret-file") {
     options->secret_file = value;
+  } else if (name == "--restore") {
+    if (value.empty()) throw OptionError(name + " needs the file that `leveretctl backup` wrote");
+    options->archive = value;
   } else if (name == "--port") {
     options->port = parse_number(name, value, UINT16_MAX);
   } else if (name == "--management-port") {
@@ -211,6 +215,26 @@ void apply_secret(const Options& options, config::Settings* settings) {
         "--follow needs that broker's secret: --secret-file, or the section replication");
 }
 
+void choose_restore(Options* options) {
+  using enum Options::Action;
+  if (options->archive.empty() || options->action == kHelp) return;
+  if (options->action != kServe || options->follow || options->force_promote)
+    throw OptionError("--restore only fills the data directory; run other actions after it");
+  options->action = kRestore;
+}
+
+void choose_promotion(Options* options) {
+  if (options->force_promote && options->follow)
+    throw OptionError("--force-promote ends a warm standby, so leave out --follow");
+  const char* variable = std::getenv("LEVERET_FORCE_PROMOTE");
+  const std::string value = variable == nullptr ? "" : variable;
+  if (value == "true" || value == "1") {
+    options->force_promote = true;
+  } else if (!value.empty() && value != "false" && value != "0") {
+    throw OptionError("LEVERET_FORCE_PROMOTE: '" + value + "' is neither true nor false");
+  }
+}
+
 }  // namespace
 
 Options parse_options(int argc, const char* const* argv) {
@@ -238,6 +262,8 @@ Options parse_options(int argc, const char* const* argv) {
       options.action = Options::Action::kRepair;
     } else if (name == "--json") {
       options.json = true;
+    } else if (name == "--force-promote") {
+      options.force_promote = true;
     } else if (name == "--container") {
       options.container = true;
     } else if (name.starts_with("--")) {
@@ -255,6 +281,8 @@ Options parse_options(int argc, const char* const* argv) {
       throw OptionError("unknown argument '" + name + "'");
     }
   }
+  choose_restore(&options);
+  choose_promotion(&options);
   if (options.json && options.action != Options::Action::kVerify &&
       options.action != Options::Action::kRepair) {
     throw OptionError("--json goes with --verify or --repair");
@@ -288,8 +316,12 @@ const char* help_text() {
   --repair             the same, then set aside what is damaged, in DIR/damaged, and keep the rest;
                        exit code 0: sound now
   --json               with --verify and --repair: print JSON
+  --restore FILE       check an archive of `leveretctl backup`, fill the data directory with it,
+                       and exit; the directory must be empty; FILE - is standard input
   --follow HOST[:PORT] run no broker, but keep the data directory a copy of that broker's; to take
                        over, start without this option
+  --force-promote      take over even if the warm standby has never synchronised, its source still
+                       runs, or its files were changed; or set LEVERET_FORCE_PROMOTE=true
   --secret-file FILE   with --follow: the secret, in place of the configuration's
   --port N             listen on port N in place of the configured ones; 0: any free port, printed
   --bind ADDR          listen on ADDR in place of the configured addresses

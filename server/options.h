@@ -19,6 +19,7 @@ struct Options {
     kVerify,
     kRepair,
     kRecover,
+    kRestore,
     kVersion,
     kHelp
   };
@@ -30,6 +31,9 @@ struct Options {
   // /etc/leveret/leveret.yaml, or RabbitMQ's file, if it is there.
   std::string config_file;
   std::optional<config::PeerAddress> follow;  // kServe: as a warm copy of that broker
+  // kServe: take over from a warm standby even if that is unsafe; see promote_standby().
+  bool force_promote = false;
+  std::string archive;  // kRestore
   std::optional<std::string> secret_file;
   std::optional<std::string> data_dir;
   std::optional<std::uint16_t> port;

@@ -11,6 +11,8 @@
 
 #include "config/yaml_loader.h"
 #include "queue/store/posix_disk.h"
+#include "server/backup/restore.h"
+#include "server/backup/watched_database.h"
 #include "server/broker.h"
 #include "server/check/check_store.h"
 #include "server/cluster/founding.h"
@@ -28,6 +30,7 @@
 #include "server/process/service_notice.h"
 #include "server/process/signals.h"
 #include "server/process/standard_files.h"
+#include "server/promotion.h"
 #include "server/toolchain/commit.h"
 
 namespace leveret::program {
@@ -61,13 +64,18 @@ void require_engine(const leveret::config::Settings& settings) {
 
 int serve_alone(leveret::config::Configuration configuration,
                 leveret::server::ConfigurationSource source, const leveret::Clock& clock,
-                leveret::server::Signals& signals) {
+                leveret::server::Signals& signals, bool forces_promotion) {
   const leveret::config::Settings& settings = configuration.settings;
-  leveret::server::take_over_copy(settings.data_dir);
+  leveret::server::promote_standby(settings.data_dir, forces_promotion);
+  leveret::backup::SnapshotDisk disk(
+      leveret::replication::must(leveret::queue::store::open_posix_disk(settings.data_dir)));
+  leveret::backup::WatchedDatabase database(disk);
+  leveret::server::Replication files{{&disk, nullptr}, &database};
   std::optional<leveret::server::CopySource> copies;
-  if (settings.replication && settings.replication->listen) copies.emplace(settings, clock);
-  leveret::server::Broker broker(std::move(configuration), std::move(source), clock,
-                                 copies ? copies->for_broker() : leveret::server::Replication());
+  if (settings.replication && settings.replication->listen)
+    files = copies.emplace(settings, clock, disk).for_broker();
+  files.controls.take_snapshot = [&disk] { return disk.take_snapshot(); };
+  leveret::server::Broker broker(std::move(configuration), std::move(source), clock, files);
   broker.start();
   const leveret::server::Signals::Receiver receiver(
       signals, [&broker](int signal) { broker.take_signal(signal); });
@@ -98,6 +106,7 @@ int serve(const Options& options) {
   // All files from here on are data: messages, and hashes of passwords.
   umask(S_IRWXG | S_IRWXO);
   const leveret::server::DataDirectory data_directory(data_dir);
+  leveret::backup::refuse_incomplete_restore(data_directory.path());
   data_dir = data_directory.path();
   raise_descriptor_limit();
   const leveret::server::SystemClock clock;
@@ -111,7 +120,7 @@ int serve(const Options& options) {
     if (options.follow)
       return leveret::server::follow(configuration.settings, *options.follow, clock, signals);
     if (!configuration.settings.cluster)
-      return serve_alone(std::move(configuration), source, clock, signals);
+      return serve_alone(std::move(configuration), source, clock, signals, options.force_promote);
     leveret::server::ClusterProcess(std::move(configuration), source, options.arguments, clock,
                                     signals)
         .run();
@@ -137,6 +146,17 @@ int recover(const Options& options) {
   } catch (const leveret::replication::ReplicaError& error) {
     throw std::runtime_error("data directory " + directory.path() + ": " + error.what());
   }
+}
+
+int restore_backup(const Options& options) {
+  const std::string directory = load(options).settings.data_dir;
+  // A limit on the size of files must be an error of the write, so that the restore cleans up.
+  std::signal(SIGXFSZ, SIG_IGN);
+  umask(S_IRWXG | S_IRWXO);
+  const std::string report = leveret::backup::restore(
+      options.archive, directory.empty() ? leveret::server::default_data_directory() : directory);
+  std::fputs(report.c_str(), stdout);
+  return 0;
 }
 
 // These ask the running node, as leveretctl does, which finds it by its data directory.
@@ -183,6 +203,12 @@ int check_store(const Options& options) {
     return kUsageError;  // and not 1, which says that the store is damaged
   }
   if (directory.empty()) directory = leveret::server::default_data_directory();
+  try {
+    leveret::backup::refuse_incomplete_restore(directory);
+  } catch (const std::runtime_error& error) {
+    std::fprintf(stderr, "%s\n", error.what());
+    return kUsageError;
+  }
   umask(S_IRWXG | S_IRWXO);
   return leveret::server::check_store(
       {directory, options.action == Options::Action::kRepair, options.json});
@@ -214,6 +240,8 @@ int run(const Options& options) {
       return check_store(options);
     case Options::Action::kRecover:
       return recover(options);
+    case Options::Action::kRestore:
+      return restore_backup(options);
     case Options::Action::kServe:
       return serve(options);
   }

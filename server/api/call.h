@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "server/api/limits.h"
+#include "server/backup/downloads.h"
 #include "server/http/message.h"
 #include "server/json/fields.h"
 #include "server/json/writer.h"
@@ -24,6 +25,7 @@ struct Management {
   History& history;
   Shovels& shovels;
   std::function<void()> shut_down;
+  std::shared_ptr<backup::Downloads> backups = std::make_shared<backup::Downloads>();
 };
 
 // Thrown by endpoints. std::invalid_argument stands for 400, and an AmqpRefusal for its like.

@@ -26,6 +26,7 @@ using Endpoints = std::vector<Endpoint>;
 
 // Each is the table at the end of the file of that name.
 Endpoints attention_endpoints();
+Endpoints backup_endpoints();
 Endpoints binding_endpoints();
 Endpoints browsing_endpoints();
 Endpoints cluster_endpoints();

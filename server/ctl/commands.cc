@@ -56,8 +56,9 @@ void run_command(const Invocation& call, const std::map<std::string_view, Comman
 }  // namespace
 
 std::map<std::string_view, Command> all_commands() {
-  return by_name({change_commands, cluster_commands, completion_commands, eval_commands,
-                  list_commands, message_commands, node_commands, status_commands, top_commands});
+  return by_name({backup_commands, change_commands, cluster_commands, completion_commands,
+                  eval_commands, list_commands, message_commands, node_commands, status_commands,
+                  top_commands});
 }
 
 int run_command_line(std::string_view program, const std::vector<std::string>& arguments) {

@@ -19,6 +19,7 @@ struct Command {
 using Commands = std::vector<Command>;
 
 // Each is the table at the end of the file of that name.
+Commands backup_commands();
 Commands change_commands();
 Commands cluster_commands();
 Commands eval_commands();

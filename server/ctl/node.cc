@@ -108,6 +108,20 @@ void check_certificates(const Invocation& call) {
   report_success(call, "No certificate of node {n} expires in that time");
 }
 
+void check_standby(const Invocation& call) {
+  const JsonFields status = call.get("cluster");
+  if (status.text("role") != "copy") throw Failure(EX_UNAVAILABLE, "this is not a warm standby");
+  for (const JsonFields& node : status.objects("nodes")) {
+    if (node.text("role") == "source" && !node.flag("reachable")) {
+      throw Failure(EX_UNAVAILABLE, "the source " + node.text("address") +
+                                        " does not answer; the standby's log says why");
+    }
+    if (node.flag("fetches_files"))
+      throw Failure(EX_UNAVAILABLE, "the standby is still fetching the files of its source");
+  }
+  report_success(call, "The standby is synchronised and follows its source");
+}
+
 // Whether its application runs. Empty: no broker answers.
 std::optional<bool> probe_broker(const Invocation& call) {
   try {
@@ -156,6 +170,7 @@ Commands node_commands() {
       {"check_port_connectivity", "", check_port_connectivity},
       {"check_certificate_expiration", "", check_certificates},
       {"check_running", "", check_running},
+      {"check_standby", "", check_standby},
       {"check_local_alarms", "", check_alarms},
       {"check_virtual_hosts", "",
        checker("health/checks/virtual-hosts", "Node {n} reported all vhosts as running")},

@@ -3,11 +3,16 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 
 #include "protocol/base/clock.h"
 #include "server/replication/status.h"
+
+namespace leveret::backup {
+class Snapshot;
+}
 
 namespace leveret::replication {
 
@@ -31,6 +36,9 @@ struct Controls {
   // After this time another node may lead, unless a majority extends it. The broker holds its
   // deliveries meanwhile. Null: there is no cluster. The value outlives the broker.
   const std::atomic<MonotonicMs>* lease_until = nullptr;
+  // The data files of this machine as they are now, for a backup. In a cluster they have the
+  // entries that are applied.
+  std::function<std::shared_ptr<backup::Snapshot>()> take_snapshot = nullptr;
 };
 
 }  // namespace leveret::replication

@@ -92,7 +92,7 @@ def test_a_copy_is_not_overwritten_by_a_source_that_has_lost_its_data(daemon):
     source.start()
     assert copy.process.wait(90) == 1
     assert "is a copy of other data" in copy.output()
-    assert read(copy.start().wait_log(STARTED), "q") == list(range(10))
+    assert read(copy.start("--force-promote").wait_log(STARTED), "q") == list(range(10))
 
 
 def test_a_brokers_own_data_and_other_files_are_left_alone(daemon):
@@ -129,4 +129,52 @@ def test_a_copy_follows_a_node_of_a_cluster_through_a_change_of_leader(cluster, 
     publish(node, "q", range(100, 200))
     await_same_files(node, copy)
     copy.kill()
-    assert read(copy.start().wait_log(STARTED), "q") == list(range(200))
+    assert "is still running" in copy.run(code=1)
+    assert read(copy.start("--force-promote").wait_log(STARTED), "q") == list(range(200))
+
+
+def all_files(node):
+    return {path.name: path.read_bytes() for path in node.data.iterdir() if path.name != "leveret.lock"}
+
+
+def test_a_standby_does_not_take_over_while_its_source_runs(daemon, monkeypatch):
+    source, copy = daemon("source").start().wait_log(STARTED), daemon("copy")
+    publish(source, "q", range(10))
+    follow(copy, source)
+    copy.ctl("check_standby")
+    assert "not a warm standby" in source.ctl("check_standby", code=69)
+    copy.stop()
+    before, with_secret = all_files(copy), copy.config.read_text()
+    refusal = copy.configure("").run(code=1)
+    assert f"{source.peer_address}, is still running" in refusal and "--force-promote" in refusal
+    assert all_files(copy) == before
+    copy.config.write_text(with_secret)
+    publish(source, "q", range(10, 20))
+    copy.start("--follow", source.peer_address)
+    await_same_files(source, copy)
+    copy.stop()
+    monkeypatch.setenv("LEVERET_FORCE_PROMOTE", "true")
+    assert read(copy.start().wait_log(STARTED), "q") == list(range(20))
+    assert not list(copy.data.glob("replica.[cjs]*"))
+
+
+def test_a_standby_that_never_synchronised_is_unhealthy_and_does_not_take_over(daemon):
+    source, copy = daemon("source"), daemon("copy")
+    copy.start("--follow", source.peer_address)
+    eventually(copy.status)
+    assert "does not answer" in copy.ctl("check_standby", code=69)
+    copy.stop()
+    before = all_files(copy)
+    assert "has never synchronised" in copy.run(code=1)
+    assert all_files(copy) == before
+    copy.start("--force-promote").wait_log(STARTED).stop()
+    copy.start().wait_log(STARTED)
+
+
+def test_a_standby_of_an_older_release_takes_over_without_a_record_of_its_source(daemon):
+    source, copy = daemon("source").start().wait_log(STARTED), daemon("copy")
+    publish(source, "q", range(10))
+    follow(copy, source).stop()
+    source.stop()
+    (copy.data / "replica.source").unlink()
+    assert read(copy.start().wait_log("has no record of its source").wait_log(STARTED), "q") == list(range(10))

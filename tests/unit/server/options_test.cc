@@ -131,6 +131,15 @@ TEST(Options, UnknownOptionWithoutValueIsUnknownNotIncomplete) {
   EXPECT_EQ(complaint({"--verison"}), "unknown option --verison");
 }
 
+TEST(Options, RestoreAndPromotionExcludeOtherActions) {
+  EXPECT_EQ(parse({"--restore", "file"}).action, Options::Action::kRestore);
+  EXPECT_EQ(complaint({"--restore"}), "--restore needs a value");
+  EXPECT_THROW(parse({"--restore="}), OptionError);
+  EXPECT_THROW(parse({"--restore", "file", "--verify"}), OptionError);
+  EXPECT_THROW(parse({"--restore", "file", "--follow", "host"}), OptionError);
+  EXPECT_THROW(parse({"--force-promote", "--follow", "host"}), OptionError);
+}
+
 TEST(Options, HelpNamesEveryOption) {
   const std::string help = help_text();
   for (const char* option : {"--config ", "--check-config", "--data-dir", "--port", "--bind",

@@ -1,0 +1,64 @@
+#include <algorithm>
+#include <fmt/format.h>
+
+#include "server/backup/archive.h"
+#include "server/ctl/archive_file.h"
+#include "server/ctl/commands.h"
+
+// `leveretctl backup`.
+
+namespace leveret::ctl {
+namespace {
+
+// The broker ends a download by itself after the idle timeout, so a failure here does no harm.
+void end_download(const Invocation& call, const std::string& path) {
+  try {
+    call.send("DELETE", path);
+  } catch (const Failure&) {
+  }
+}
+
+// Every byte is checked before it is written, so a complete file is a valid archive.
+void download_archive(const Invocation& call, backup::ArchiveReader& reader, ArchiveFile& file) {
+  const std::int64_t idle_seconds = std::clamp<std::int64_t>(call.timeout().count(), 1, 3600);
+  const std::string request =
+      server::json_object([&](JsonWriter& out) { out.field("idle_timeout", idle_seconds); });
+  const std::string id = JsonFields::parse(call.ask("POST", "backups", request).body).text("id");
+  const std::string path = "backups/" + config::percent_encode(id);
+  try {
+    for (std::uint64_t part = 0; !reader.is_complete(); ++part) {
+      const std::string bytes = call.ask("GET", fmt::format("{}/{}", path, part)).body;
+      if (bytes.empty()) reader.finish();
+      reader.feed(bytes);
+      file.append(bytes);
+    }
+  } catch (const std::exception&) {
+    end_download(call, path);
+    throw;
+  }
+  end_download(call, path);
+}
+
+void take_backup(const Invocation& call) {
+  ArchiveFile file(call.words[1]);
+  backup::ArchiveReader reader;
+  download_archive(call, reader, file);
+  file.commit();
+  if (file.is_standard_output()) return;
+  if (call.wants_json()) {
+    fmt::print("{}\n", server::json_object([&](JsonWriter& out) {
+                 out.field("result", "ok").field("file", call.words[1]);
+                 out.field("bytes", reader.bytes());
+               }));
+  } else if (call.is_verbose()) {
+    fmt::print("Wrote the backup to {} ({} bytes).\n", call.words[1], reader.bytes());
+  }
+}
+
+}  // namespace
+
+Commands backup_commands() {
+  return {{"backup FILE", "", take_backup}};
+}
+
+}  // namespace leveret::ctl

@@ -1,0 +1,23 @@
+#pragma once
+
+#include <string>
+
+#include "config/cluster_settings.h"
+
+// How the data directory of a warm standby becomes that of a single broker. The directory must be
+// locked. The functions throw std::runtime_error.
+
+namespace leveret::server {
+
+// Records which broker the standby follows, so that promote_standby() can look for it.
+void remember_source(const std::string& data_dir, const config::PeerAddress& source);
+
+// Before a single broker starts. It does nothing to a broker's own directory, and refuses that of a
+// cluster node. Without `forced` it also refuses a standby that has never synchronised, whose
+// source still runs, or whose files are not what it has written; the standby can then follow again.
+void promote_standby(const std::string& data_dir, bool forced);
+
+// Throws if the directory belongs to a node of a cluster.
+void refuse_cluster_node(const std::string& data_dir);
+
+}  // namespace leveret::server
