@@ -121,6 +121,7 @@ int serve(const Options& options) {
       return leveret::server::follow(configuration.settings, *options.follow, clock, signals);
     if (!configuration.settings.cluster)
       return serve_alone(std::move(configuration), source, clock, signals, options.force_promote);
+    if (options.force_promote) spdlog::warn("--force-promote has no effect on a node of a cluster");
     leveret::server::ClusterProcess(std::move(configuration), source, options.arguments, clock,
                                     signals)
         .run();

@@ -63,7 +63,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     for (const char byte : input) place = (place * 31 + static_cast<unsigned char>(byte)) % 65521;
     place %= archive.size();
     LEVERET_ASSERT(!read_in_pieces(archive.substr(0, place), archive.size()));
-    archive[place] ^= 1;
+    archive[place] = static_cast<char>(archive[place] ^ 1);
     LEVERET_ASSERT(!read_in_pieces(archive, archive.size()));
   }
   return 0;
