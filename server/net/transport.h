@@ -45,6 +45,10 @@ class Transport {
   virtual bool buffers_input() const { return peer().tls != nullptr; }
   // Why it is kLost, if that is the fault of what the peer has sent; else empty.
   virtual std::string problem() const { return ""; }
+  // True if the client came through another cluster node, and the stream ended because that node
+  // was lost, killed or stopped. The client is then not to blame for the end. Valid once read() or
+  // write() has reported the end, and also after close().
+  virtual bool lost_with_its_node() const { return false; }
 };
 
 }  // namespace leveret::server
