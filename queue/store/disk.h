@@ -64,6 +64,9 @@ class File {
   virtual DiskFailure allocate(std::uint64_t size) = 0;
   virtual DiskFailure truncate(std::uint64_t size) = 0;
   virtual DiskResult<std::uint64_t> size() = 0;
+  // The file system knows that nothing was ever written from this offset on, so those bytes are
+  // zeros. UINT64_MAX: it does not tell. Ask before reading, since cached zeros count as written.
+  virtual std::uint64_t unwritten_from() { return UINT64_MAX; }
 };
 
 // One flat directory. Names have no slashes. Blocking; any thread.

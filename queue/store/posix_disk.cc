@@ -148,6 +148,15 @@ class PosixFile final : public File {
     return static_cast<std::uint64_t>(now.st_size);
   }
 
+  std::uint64_t unwritten_from() override {
+    for (off_t hole = 0;;) {
+      const off_t data = ::lseek(fd(), hole, SEEK_DATA);
+      if (data < 0) return errno == ENXIO ? static_cast<std::uint64_t>(hole) : UINT64_MAX;
+      hole = ::lseek(fd(), data, SEEK_HOLE);
+      if (hole <= data) return UINT64_MAX;
+    }
+  }
+
  private:
   int fd() const { return descriptor_.get(); }
 

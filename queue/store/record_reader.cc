@@ -85,6 +85,8 @@ std::uint64_t RecordReader::find_header(std::uint64_t from, bool* all_zero) {
   *all_zero = true;
   RecordHeader header;
   for (std::uint64_t offset = from; offset + kRecordHeaderBytes <= end_;) {
+    // A file system that has called a record unwritten is not believed.
+    if (offset >= unwritten_from_ && sound_end_ <= unwritten_from_ && *all_zero) break;
     if (!fill(offset, kRecordHeaderBytes)) break;
     const std::uint64_t here = window_begin_ + window_bytes_ - offset;
     if (here >= sizeof(kZeros) && std::memcmp(at(offset), kZeros, sizeof(kZeros)) == 0) {

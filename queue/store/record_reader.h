@@ -29,6 +29,9 @@ class RecordReader {
   RecordReader(File& file, const FileName& name, std::uint64_t begin, std::uint64_t end,
                std::function<void(const Damage&)> on_damage);
 
+  // The search for a record behind a gap ends at this offset; see File::unwritten_from().
+  void set_unwritten_from(std::uint64_t offset) { unwritten_from_ = offset; }
+
   struct Record {
     RecordType type;
     std::uint64_t offset;
@@ -66,6 +69,7 @@ class RecordReader {
   std::uint64_t window_bytes_ = 0;
   std::uint64_t offset_;
   std::uint64_t sound_end_;
+  std::uint64_t unwritten_from_ = UINT64_MAX;
   // Damage that is only reported once a sound record follows.
   std::uint64_t damage_begin_ = 0;
   std::uint64_t damage_bytes_ = 0;

@@ -308,6 +308,8 @@ void Recovery::replay_file(const FileName& name) {
     replayed.damages.push_back(damage);
     hole_ = {name.number, damage.offset};
   });
+  // Most of the newest two files is space that was only allocated.
+  reader.set_unwritten_from((*file)->unwritten_from());
   std::uint64_t reported = 0;
   while (const auto record = reader.next()) {
     apply(*record, name.number);
