@@ -51,7 +51,10 @@ void DeduplicationMatcher::match(const RouteRequest& request, MatchContext& cont
       if (cache_->contains(*value)) return;
     } else {
       const auto ttl = request.headers.find(kTtlHeader);
-      if (!cache_->enter(*value, ttl ? ttl->integer() : std::nullopt)) return;
+      if (!cache_->enter(*value, ttl ? ttl->integer() : std::nullopt)) {
+        context.duplicate = true;
+        return;
+      }
       context.deduplications.push_back(cache_.get());
     }
   }

@@ -36,6 +36,7 @@ struct MatchContext {
   } costliest;
   // The caches that the message has entered.
   std::vector<DeduplicationCache*> deduplications;
+  bool duplicate = false;  // a cache had its value already
 
   void begin(std::vector<QueueId>* queues, std::uint64_t work_max = config::rule::kMessageWorkMax) {
     found.begin(queues);
@@ -43,6 +44,7 @@ struct MatchContext {
     fields.forget(work_max);
     costliest.work = 0;
     deduplications.clear();
+    duplicate = false;
     histories.clear();
   }
 };

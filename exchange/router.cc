@@ -147,6 +147,7 @@ RouteOutcome Router::route(const RouteSnapshot& snapshot, const RouteRequest& re
   }
   RouteOutcome outcome = ask_exchanges(tables, request, Alternates::kFollowed, context);
   if (context.fields.budget().exceeded()) return give_up(request, context, queues);
+  outcome.duplicate = context.duplicate;
   outcome.to_control_queue =
       tables.control_queues && std::any_of(queues->begin(), queues->end(), [&](const QueueId& id) {
         return tables.is_control_queue(id);

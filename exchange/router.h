@@ -65,6 +65,8 @@ struct RouteOutcome {
   bool delayed = false;
   // One of the queues is a router's control queue.
   bool to_control_queue = false;
+  // An x-message-deduplication exchange on its way has seen its value before.
+  bool duplicate = false;
 };
 
 // Finds the queues a message goes to: bindings, exchange-to-exchange bindings, alternate exchanges.

@@ -95,6 +95,7 @@ class MessageQueue {
   }
   // Its record is in the journal. pump() then delivers.
   void written(MessageSeq seq) { unwritten_.erase(seq.value); }
+  bool has_unwritten() const { return !unwritten_.empty(); }
 
   // Does not deliver yet: call pump() once the consumer knows (basic.consume-ok comes first).
   ConsumerId add_consumer(const ConsumerSpec& spec, MonotonicMs now);
@@ -144,6 +145,8 @@ class MessageQueue {
   // limit. As in RabbitMQ, what is beyond the queue's length is dropped before a consumer may have
   // any.
   void requeue(std::span<const MessageSeq> seqs, Effects* effects);
+  // As requeue(), but the delivery count stays: the broker has interrupted the consumer.
+  void release(std::span<const MessageSeq> seqs, Effects* effects);
   // A delivery that never left the broker: back to its place, flags as before.
   void undeliver(MessageSeq seq);
   // basic.reject or nack without requeue: dead-lettered or dropped.

@@ -65,6 +65,16 @@ void MessageQueue::requeue(std::span<const MessageSeq> seqs, Effects* effects) {
   enforce_limits(effects);
 }
 
+void MessageQueue::release(std::span<const MessageSeq> seqs, Effects* effects) {
+  for (MessageSeq seq : seqs) {
+    const auto at = unacked_.find(seq.value);
+    if (at == unacked_.end()) continue;
+    at->second.entry.redelivered = true;
+    undeliver(seq);
+  }
+  enforce_limits(effects);
+}
+
 void MessageQueue::undeliver(MessageSeq seq) {
   auto unacked = take_unacked(seq);
   if (!unacked) return;

@@ -101,7 +101,11 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
       .failed = [this] { on_store_failed(); }};
   store_ = std::make_unique<RunningStore>(loops_, settings.data_dir, settings.durability,
                                           memory.journal, events, replication_.store);
-  for (std::uint16_t i = 0; i < loops_.count(); ++i) add_parts(loops_.at(i), *store_);
+  for (std::uint16_t i = 0; i < loops_.count(); ++i) {
+    add_parts(loops_.at(i), *store_);
+    if (const auto* lease = replication_.controls.lease_until)
+      queues_of(loops_.at(i)).set_lease(*lease);
+  }
   alarms_ = std::make_unique<Alarms>(control_loop(), settings.limits, store_->disk(),
                                      std::bind_front(&Broker::publish_alarm, this));
 }
@@ -215,9 +219,7 @@ void Broker::send_clients_away() {
   const auto error = protocol::make_error(protocol::ReplyCode::kConnectionForced,
                                           "this node does not lead the cluster any more");
   for (std::uint16_t i = 0; i < loops_.count(); ++i) {
-    loops_.at(i).post([error](Loop& loop) {
-      sessions_of(loop).close_if([](const Session&) { return true; }, error);
-    });
+    loops_.at(i).post([error](Loop& loop) { sessions_of(loop).interrupt_all(error); });
   }
 }
 
@@ -364,9 +366,8 @@ void Broker::wait_for_shovels(int polls_left) {
     return control_loop().call_at(control_loop().now() + kStopPollMs,
                                   [this, polls_left](Loop&) { wait_for_shovels(polls_left - 1); });
   }
-  loops_.send_to_all(control_loop(), [](Loop& loop) {
-    sessions_of(loop).close_if([](const Session&) { return true; }, shutdown_error());
-  });
+  loops_.send_to_all(control_loop(),
+                     [](Loop& loop) { sessions_of(loop).interrupt_all(shutdown_error()); });
   wait_for_connections(hands_over_ ? kHandoverPolls : kStopPolls);
 }
 

@@ -343,7 +343,8 @@ void Channel::return_messages(std::set<std::uint16_t>* loops) {
     if (entry.queue.loop != here) loops->insert(entry.queue.loop);
   }
   // Stopping a shovel is not a failed delivery, so it does not count toward a delivery limit.
-  apply_settle(session_.is_shovel() ? SettleMail::Kind::kUndeliver : SettleMail::Kind::kRequeue,
+  if (session_.is_shovel()) return apply_settle(SettleMail::Kind::kUndeliver, entries);
+  apply_settle(session_.is_interrupted() ? SettleMail::Kind::kRelease : SettleMail::Kind::kRequeue,
                entries);
 }
 

@@ -80,7 +80,7 @@ void Publisher::on_content_header(const protocol::ContentHeader& header, bool co
   incoming_.properties.clear();
   incoming_.repeatable = true;
   incoming_.require_all = incoming_.to_control_queue = incoming_.delayed = false;
-  incoming_.too_costly = false;
+  incoming_.too_costly = incoming_.duplicate = false;
   incoming_.rule_work = 0;
   queue::Message::Parts parts{incoming_.exchange, incoming_.routing_key, header.properties,
                               header.body_size};
@@ -273,6 +273,7 @@ const std::vector<QueueId>& Publisher::find_route(const queue::Message& message)
   incoming_.rule_work = routes_of(loop).router().rule_work();
   incoming_.to_control_queue = outcome.to_control_queue;
   incoming_.delayed = outcome.delayed;
+  incoming_.duplicate = outcome.duplicate;
   if (!routes_of(loop).router().histories().empty())
     incoming_.histories = routes_of(loop).router().histories();
   if (outcome.delayed && (incoming_.mandatory || routes.tables().routers > 0)) {
@@ -355,14 +356,15 @@ void Publisher::accept_publish(queue::MessageRef message, const std::vector<Queu
                              replied,
                              std::exchange(incoming_.histories, {}),
                              routes,
-                             {}});
+                             {},
+                             incoming_.duplicate});
     if (incoming_.exchange.empty() && !replied) note_missing(&tx_publishes_.back().missing);
     return;
   }
   if (!incoming_.histories.empty()) remember(incoming_.histories, message, routes->version());
   if (unroutable && incoming_.mandatory) return_unroutable(message);
   if (!replied && incoming_.repeatable) remember_publish(*message, queues);
-  hand_out(message, queues);
+  hand_out(message, queues, incoming_.duplicate);
 }
 
 void Publisher::remember_publish(const queue::Message& message,
@@ -374,7 +376,8 @@ void Publisher::remember_publish(const queue::Message& message,
   memo_.put(message, incoming_.mandatory, versions, queues);
 }
 
-void Publisher::hand_out(const queue::MessageRef& message, const std::vector<QueueId>& queues) {
+void Publisher::hand_out(const queue::MessageRef& message, const std::vector<QueueId>& queues,
+                         bool duplicate) {
   follow_route(queues);
   if (queues.size() > 1) session_.note_fan_out(queues.size());
   if (mode_ == Mode::kPlain) {
@@ -386,7 +389,9 @@ void Publisher::hand_out(const queue::MessageRef& message, const std::vector<Que
   // is not told before all of them were asked.
   const std::uint64_t tag = confirms_.add(1);
   bool refused = false;
-  const std::uint32_t pending = publish_to(message, tag, queues, &refused);
+  std::uint32_t pending = publish_to(message, tag, queues, &refused);
+  if (duplicate) [[unlikely]]
+    pending += await_original(tag, &refused);
   if (pending > 0) confirms_.expect_more(tag, pending);
   settle_publish(tag, !refused);
 }

@@ -76,6 +76,7 @@ class Publisher {
     exchange::RouteSnapshotRef routes;
     // Names that the default exchange was given and that no queue had.
     std::vector<std::string> missing;
+    bool duplicate = false;
   };
   // A publish whose content is coming in.
   struct Incoming {
@@ -90,6 +91,7 @@ class Publisher {
     bool require_all = false;
     bool to_control_queue = false;
     bool delayed = false;
+    bool duplicate = false;       // for an x-message-deduplication exchange
     bool too_costly = false;      // its rules have exceeded the work limit
     std::uint64_t rule_work = 0;  // what they have spent
     std::string headers;
@@ -120,7 +122,11 @@ class Publisher {
   // `replied`: a requester has it.
   void route_publish(queue::MessageRef message, bool replied);
   void accept_publish(queue::MessageRef message, const std::vector<QueueId>& queues, bool replied);
-  void hand_out(const queue::MessageRef& message, const std::vector<QueueId>& queues);
+  void hand_out(const queue::MessageRef& message, const std::vector<QueueId>& queues,
+                bool duplicate = false);
+  // Makes the outcome of a duplicate wait until its original is durable. Returns how many outcomes
+  // are still to come.
+  std::uint32_t await_original(std::uint64_t publish_seq, bool* refused);
   void remember_publish(const queue::Message& message, const std::vector<QueueId>& queues);
   void return_unroutable(const queue::MessageRef& message);
   void follow_route(const std::vector<QueueId>& queues);

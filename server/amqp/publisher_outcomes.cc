@@ -10,6 +10,7 @@
 #include "server/amqp/publisher.h"
 #include "server/amqp/session.h"
 #include "server/amqp/sessions.h"
+#include "server/durability/turn_journal.h"
 #include "server/queues/home_queues.h"
 
 // What a publisher learns of its messages: confirms, and the commit of a transaction.
@@ -32,6 +33,17 @@ void Publisher::settle_publish(std::uint64_t tag, bool accepted) {
   session_.loop().assert_home();
   confirms_.settle(tag, accepted);
   mark_confirms();
+}
+
+std::uint32_t Publisher::await_original(std::uint64_t publish_seq, bool* refused) {
+  Loop& loop = session_.loop();
+  if (store_of(loop).failed()) {
+    *refused = true;
+    return 0;
+  }
+  queues_of(loop).duplicate_confirms().send_after_originals(
+      {channel_.address(), publish_seq, true, 0});
+  return 1;
 }
 
 void Publisher::mark_confirms() {
@@ -131,6 +143,7 @@ std::uint32_t Publisher::commit(bool* refused) {
     if (pending.mandatory && unroutable) return_unroutable(pending.message);
     remember(pending.histories, pending.message, pending.routes->version());
     outcomes += publish_to(pending.message, 1, pending.queues, refused);
+    if (pending.duplicate) outcomes += await_original(1, refused);
   }
   return outcomes;
 }

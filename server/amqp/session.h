@@ -51,6 +51,10 @@ class Session : public std::enable_shared_from_this<Session> {
   }
   bool is_own_user() const { return client_.identity.source == Identity::Source::kOwn; }
   bool is_shovel() const { return client_.kind == SessionKind::kShovel; }
+  // The session ends because the broker stops, or because the client's cluster node is lost.
+  bool is_interrupted() const {
+    return interrupted_ || loop_->loops().stopping() || transport_->lost_with_its_node();
+  }
   bool user_may_impersonate() const { return client_.may_impersonate; }
   // Null before connection.open.
   const VhostView* vhost() const { return vhost_.get(); }
@@ -79,6 +83,11 @@ class Session : public std::enable_shared_from_this<Session> {
   void excuse(MonotonicMs time);
   // Writes connection.close and ends once the peer has answered or a few seconds have passed.
   void close_by_server(const protocol::AmqpError& error);
+  // As close_by_server(), but unacknowledged messages do not count against a delivery limit.
+  void interrupt(const protocol::AmqpError& error) {
+    interrupted_ = true;
+    close_by_server(error);
+  }
   void on_alarm_changed();
   // The loop has other users, permissions or publish accounts now.
   void refresh_rights();
@@ -312,6 +321,7 @@ class Session : public std::enable_shared_from_this<Session> {
   Life life_ = Life::kHandshake;
   Pause pause_ = Pause::kNone;
   bool dirty_ = false;  // flush() is to come
+  bool interrupted_ = false;
   Client client_;
   std::shared_ptr<const VhostView> vhost_;
 

@@ -58,6 +58,8 @@ bool Session::try_write() {
 void Session::write_early() {
   try_write();
   output_.review_limit();
+  // One queue may go on delivering for a long time, and the process may be paused meanwhile.
+  queues_of(*loop_).check_lease();
 }
 
 void Session::write_output() {

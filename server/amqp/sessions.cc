@@ -6,6 +6,7 @@
 #include "server/amqp/session.h"
 #include "server/auth/login_policy.h"
 #include "server/durability/turn_journal.h"
+#include "server/queues/home_queues.h"
 #include "server/queues/loop_routes.h"
 #include "server/queues/paging.h"
 
@@ -149,6 +150,7 @@ std::vector<std::shared_ptr<Session>> Sessions::all() const {
 void Sessions::read() {
   Traffic& traffic = loop_.traffic();
   const TurnJournal& journal = journal_of(loop_);
+  HomeQueues& queues = queues_of(loop_);
   while (traffic.sockets < kHandledPerTurn ||
          (traffic.sockets < kSmallHandledPerTurn && traffic.is_small())) {
     const SocketEvents::Event* event = events_.next();
@@ -164,6 +166,7 @@ void Sessions::read() {
     const std::size_t waiting = journal.confirms_of_turn();
     const std::size_t read = traffic.bytes;
     const bool writes = session->waits_to_write();
+    queues.check_lease();
     session->on_event(*event);
     // The kernel also tells of what a session has found already.
     const bool nothing_new = traffic.bytes == read && !writes;
@@ -239,6 +242,11 @@ void Sessions::close_if(const std::function<bool(const Session&)>& which,
   for (const auto& session : all()) {
     if (which(*session)) session->close_by_server(error);
   }
+}
+
+void Sessions::interrupt_all(const protocol::AmqpError& error) {
+  loop_.assert_home();
+  for (const auto& session : all()) session->interrupt(error);
 }
 
 protocol::AmqpError shutdown_error() {

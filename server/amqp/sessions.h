@@ -42,6 +42,8 @@ class Sessions {
   std::vector<ConnectionId> ids() const;
   // Closes those for which which(session) is true.
   void close_if(const std::function<bool(const Session&)>& which, const protocol::AmqpError& error);
+  // Closes all sessions, because this broker serves no longer; see Session::interrupt().
+  void interrupt_all(const protocol::AmqpError& error);
   SessionTally& tally() { return tally_; }
 
   // From the control loop.

@@ -215,6 +215,8 @@ class Relocation {
       }
       for (const auto& [name, entries] : by_target) carry_out(name, entries);
     }
+    // An earlier request may have taken the messages, and that may not be durable yet.
+    if (matched_ == 0 && !dry_run_) browser_.remove({});
   }
 
   // A permission may be withdrawn while the request runs.

@@ -11,10 +11,12 @@
 #include "config/exchange_types.h"
 #include "config/plugins.h"
 #include "server/amqp/server_properties.h"
+#include "server/amqp/sessions.h"
 #include "server/api/catalog_calls.h"
 #include "server/api/connections.h"
 #include "server/api/endpoints.h"
 #include "server/api/rates.h"
+#include "server/loop/call.h"
 #include "server/process/processors.h"
 
 // The broker as a whole: overview, node, features, and the process.
@@ -254,6 +256,16 @@ HttpResponse get_process(Call& call) {
   });
 }
 
+void send_clients_away(Node& node) {
+  for (std::uint16_t i = 0; i < node.loops.count(); ++i)
+    call_on(node.loops.at(i),
+            [](Loop& loop) { sessions_of(loop).interrupt_all(shutdown_error()); });
+  // This finds the sessions that were moving between loops. They hold no messages.
+  close_sessions(
+      node, [](const Session&) { return true; },
+      "broker forced connection closure with reason 'shutdown'");
+}
+
 HttpResponse steer_process(Call& call) {
   // No password is to be worth every message at one stroke.
   if (call.user.source != Identity::Source::kLocal)
@@ -269,10 +281,7 @@ HttpResponse steer_process(Call& call) {
     require_found(action == "start_app" || action == "stop_app");
     call.node.serving = action == "start_app";
     call.management.shovels.set_running(call.node.serving);
-    if (!call.node.serving)
-      close_sessions(
-          call.node, [](const Session&) { return true; },
-          "broker forced connection closure with reason 'shutdown'");
+    if (!call.node.serving) send_clients_away(call.node);
   }
   return HttpResponse();
 }

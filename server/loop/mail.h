@@ -67,6 +67,7 @@ struct SettleMail {
     kNack,       // the same with requeue; only a stream tells it from kRequeue
     kRequeue,    // basic.recover, or the channel has closed
     kUndeliver,  // the client never got it
+    kRelease,    // as kRequeue, but the client is not to blame, so no delivery limit counts it
   };
   Kind kind = Kind::kAck;
   QueueId queue;

@@ -14,6 +14,7 @@ namespace {
 constexpr std::size_t kPumpBudget = 32768;
 // About 8 ms. One message may reach many streams, each of which has costly filters.
 constexpr std::uint64_t kFilterWorkPerTurn = 8'000'000;
+constexpr MonotonicMs kLeasePollMs = 2;
 
 }  // namespace
 
@@ -47,6 +48,34 @@ void HomeQueues::remove(const QueueId& id) {
   queues_[id.index].reset();
 }
 
+void HomeQueues::set_lease(const std::atomic<MonotonicMs>& until) {
+  loop_.assert_home();
+  lease_until_ = &until;
+  // This runs after the sockets are read, and before the mail and the timers.
+  loop_.at(Step::kRead, [this] { check_lease(); });
+}
+
+// Loop::now() may be from before a pause.
+bool HomeQueues::has_lease() const {
+  return loop_.clock().now_ms() < lease_until_->load(std::memory_order_relaxed);
+}
+
+void HomeQueues::hold_for_lease() {
+  lease_expired_ = true;
+  for_each([](QueueHost& host) { host.follow_lease(); });
+  loop_.call_at(loop_.now() + kLeasePollMs, [this](Loop&) { await_lease(); });
+}
+
+void HomeQueues::await_lease() {
+  // The clients of a broker that stops are gone, and a basic.get without ack would lose a message.
+  if (loop_.loops().stopping()) return;
+  if (!has_lease())
+    return loop_.call_at(loop_.now() + kLeasePollMs, [this](Loop&) { await_lease(); });
+  lease_expired_ = false;
+  for_each([](QueueHost& host) { host.follow_lease(); });
+  for_each([](QueueHost& host) { host.serve_getters(); });
+}
+
 // A delivery is not given out before its record can be written.
 bool HomeQueues::may_deliver() const {
   return !dirty_.empty() && !journal_of(loop_).is_stuck();
@@ -54,6 +83,7 @@ bool HomeQueues::may_deliver() const {
 
 void HomeQueues::deliver() {
   if (!may_deliver()) return;
+  check_lease();
   delivering_.swap(dirty_);
   filter_work_ = 0;
   for (auto at = delivering_.begin(); at != delivering_.end(); ++at) {

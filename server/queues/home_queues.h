@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -7,6 +8,7 @@
 
 #include "server/loop/loop.h"
 #include "server/queues/dead_letter.h"
+#include "server/queues/duplicate_confirms.h"
 #include "server/queues/queue_host.h"
 
 namespace leveret::server {
@@ -51,6 +53,18 @@ class HomeQueues {
   // Of all queues that have ever lived here, as far as they have reported.
   TotalsByType& totals() { return totals_; }
   DeadLetters& dead_letters() { return dead_letters_; }
+  DuplicateConfirms& duplicate_confirms() { return duplicate_confirms_; }
+
+  // For the leader of a cluster, before the loop runs. `until` is the time after which another node
+  // may lead. Another thread extends it, and it outlives the loop.
+  void set_lease(const std::atomic<MonotonicMs>& until);
+  // While this is true, no queue hands a message to a client. The messages stay in their queues.
+  bool lease_expired() const { return lease_expired_; }
+  // Updates lease_expired(). The process may be paused at any point of a loop iteration, so this is
+  // called before each batch of work. It may be called in the middle of a queue's command.
+  void check_lease() {
+    if (lease_until_ != nullptr && !lease_expired_ && !has_lease()) hold_for_lease();
+  }
 
   // For the hosts.
 
@@ -69,11 +83,17 @@ class HomeQueues {
  private:
   bool may_deliver() const;
   void deliver();
+  bool has_lease() const;
+  void hold_for_lease();
+  void await_lease();
 
   Loop& loop_;
   const OnIdle on_idle_;
   QueueWatcher* const watcher_;
   DeadLetters dead_letters_;
+  DuplicateConfirms duplicate_confirms_{loop_};
+  const std::atomic<MonotonicMs>* lease_until_ = nullptr;  // null: there is no cluster
+  bool lease_expired_ = false;
   TotalsByType totals_;
   std::vector<std::unique_ptr<queue::Effects>> idle_effects_;
   std::vector<QueueId> dirty_;

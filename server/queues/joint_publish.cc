@@ -10,6 +10,7 @@
 #include "server/loop/ask.h"
 #include "server/loop/loop.h"
 #include "server/queues/home_queues.h"
+#include "server/queues/publishing.h"
 #include "server/queues/queue_host.h"
 
 namespace leveret::server {
@@ -35,6 +36,7 @@ struct Joint {
   bool taken = false;  // by any queue, be it one that stores nothing
   // Some queue has it in a record of its own, or has its duplicate in an earlier one.
   bool stored_apart = false;
+  bool awaits_original = false;
 
   Targets all() const {
     Targets targets;
@@ -47,6 +49,7 @@ struct Part {
   bool refused = false;
   bool taken = false;
   bool stored_apart = false;
+  bool awaits_original = false;
   Targets targets;
 };
 
@@ -56,6 +59,7 @@ Part publish_here(Loop& loop, const Joint& joint, const std::vector<QueueId>& qu
   for (const QueueId& id : queues) {
     QueueHost* host = queues_of(loop).find(id);
     if (host == nullptr || (joint.takes && !joint.takes(*host))) continue;
+    part.awaits_original |= host->has_unwritten_original();
     (host->publish_unwritten(joint.message, joint.past_limits) ? part.taken : part.refused) = true;
     part.stored_apart |= host->settings().delays || host->settings().deduplicates;
   }
@@ -80,6 +84,7 @@ void take(Loop& loop, const std::shared_ptr<Joint>& joint, std::uint16_t index, 
   joint->accepted &= !part.refused;
   joint->taken |= part.taken;
   joint->stored_apart |= part.stored_apart;
+  joint->awaits_original |= part.awaits_original;
   if (!part.targets.empty()) joint->held[index] = std::move(part.targets);
   if (--joint->loops_left > 0) return;
   const auto complete = [&loop, joint] {
@@ -157,7 +162,7 @@ void publish_jointly(Loop& loop, const JointPublish& publish, const std::vector<
     store_of(home).write_held(done.message, all);
     PublishedMail answer{from, seq, done.accepted, bytes};
     if ((!all.empty() || done.stored_apart) && seq != 0) {
-      journal_of(home).send_when_durable(std::move(answer));
+      confirm_when_durable(home, answer, done.awaits_original);
     } else {
       home.tell(from.loop, answer);
     }

@@ -22,6 +22,7 @@ Published publish_to_queues(Loop& loop, const ChannelAddress& from, std::uint64_
     return {.bytes_under_way = message->footprint(), .outcomes = outcome};
   }
   Published published;
+  bool awaits_original = false;
   queue::store::OpenRecord record(store_of(loop), message);
   for (const QueueId& id : queues) {
     if (is_remote(id)) {
@@ -33,6 +34,7 @@ Published publish_to_queues(Loop& loop, const ChannelAddress& from, std::uint64_
     // A queue that is gone counts as done, as in RabbitMQ.
     QueueHost* host = queues_of(loop).find(id);
     if (host == nullptr) continue;
+    awaits_original |= host->has_unwritten_original();
     if (!host->publish(message)) published.refused = true;
     if (host->lags()) published.lag = host->delivers(loop.now()) ? Lag::kQuick : Lag::kSlow;
   }
@@ -40,19 +42,26 @@ Published publish_to_queues(Loop& loop, const ChannelAddress& from, std::uint64_
   if (store_of(loop).failed()) {
     published.refused = true;
   } else {
-    journal_of(loop).send_when_durable({from, seq, true, 0});
+    confirm_when_durable(loop, {from, seq, true, 0}, awaits_original);
     ++published.outcomes;
   }
   return published;
+}
+
+void confirm_when_durable(Loop& loop, const PublishedMail& mail, bool awaits_original) {
+  if (awaits_original) [[unlikely]]
+    return queues_of(loop).duplicate_confirms().send_after_originals(mail);
+  journal_of(loop).send_when_durable(mail);
 }
 
 void publish_from_mail(Loop& home, const PublishMail& mail) {
   PublishedMail answer{mail.from, mail.publish_seq, true, mail.message->footprint()};
   if (QueueHost* host = queues_of(home).find(mail.queue)) {
     queue::store::OpenRecord record(store_of(home), mail.message);
+    const bool awaits_original = host->has_unwritten_original();
     answer.accepted = host->publish(mail.message);
     if (record.close() && mail.publish_seq != 0) {
-      return journal_of(home).send_when_durable(answer);
+      return confirm_when_durable(home, answer, awaits_original);
     }
   }
   home.send(mail.from.loop, answer);

@@ -36,6 +36,10 @@ Published publish_to_queues(Loop& loop, const ChannelAddress& from, std::uint64_
                             const queue::MessageRef& message, const std::vector<QueueId>& queues,
                             const exchange::RouteTables* routes = nullptr);
 
+// Sends the outcome of a publish when it is durable. `awaits_original`: the message may be a
+// duplicate of one that is not in the journal yet.
+void confirm_when_durable(Loop& loop, const PublishedMail& mail, bool awaits_original);
+
 // The other end, on the queue's loop.
 void publish_from_mail(Loop& home, const PublishMail& mail);
 

@@ -37,6 +37,7 @@ QueueHost::QueueHost(Loop& loop, QueueIdentity identity, const config::QueueSett
     persistent_ = static_cast<std::int64_t>(counts().ready + counts().dead);
     if (stream_) stream_->start();
   }
+  follow_lease();
   reschedule();
 }
 
@@ -174,6 +175,7 @@ void QueueHost::get(Getter getter) {
 }
 
 bool QueueHost::try_get(const Getter& getter) {
+  if (queues_of(loop_).lease_expired()) return false;
   EffectsLease effects(loop_);
   const bool ready = core_.ready_to_get(loop_.now(), effects.get());
   std::optional<queue::MessageQueue::Got> got;
@@ -195,6 +197,11 @@ bool QueueHost::try_get(const Getter& getter) {
 void QueueHost::store_answered(Effects& effects) {
   loop_.assert_home();
   execute(effects);
+  serve_getters();
+}
+
+void QueueHost::serve_getters() {
+  loop_.assert_home();
   while (!getters_.empty()) {
     const Getter first = getters_.front();
     if (!try_get(first)) break;
@@ -242,6 +249,9 @@ void QueueHost::settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) 
     case SettleMail::Kind::kRequeue:
       core_.requeue(seqs, effects.get());
       break;
+    case SettleMail::Kind::kRelease:
+      core_.release(seqs, effects.get());
+      break;
     case SettleMail::Kind::kUndeliver:
       for (MessageSeq seq : seqs) core_.undeliver(seq);
       break;
@@ -268,7 +278,8 @@ void QueueHost::purge(std::function<void(std::uint64_t)> answer) {
   EffectsLease effects(loop_);
   const std::uint64_t count = core_.purge(effects.get());
   execute(*effects);
-  if (identity_.store_id == 0 || count == 0) return answer(count);
+  // An empty queue waits as well, because what has emptied it may not be durable yet.
+  if (identity_.store_id == 0) return answer(count);
   queue::store::QueueStore& store = store_of(loop_);
   // A message whose record another loop writes is settled behind that.
   store.when_settled(store_key_, [&store, answer = std::move(answer), count] {

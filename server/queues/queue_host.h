@@ -77,6 +77,8 @@ class QueueHost final : public queue::store::StoredQueue {
   // How long a delivery may stay unacknowledged; 0: no limit; -1: the broker's default.
   std::int64_t ack_timeout_ms() const { return settings().consumer_timeout_ms.value_or(-1); }
 
+  // A message that comes now may be a duplicate of one whose record another loop has yet to write.
+  bool has_unwritten_original() const { return settings().deduplicates && core_.has_unwritten(); }
   // False: the queue refused it (overflow).
   bool publish(const queue::MessageRef& message);
   bool would_refuse(const queue::Message& message) const { return core_.would_refuse(message); }
@@ -131,6 +133,10 @@ class QueueHost final : public queue::store::StoredQueue {
 
   void pause(ConsumerId id, PauseReason reason);
   void resume(ConsumerId id, PauseReason reason);
+  // HomeQueues::lease_expired() has changed. This may be called in the middle of a command.
+  void follow_lease();
+  // Answers the basic.get requests that wait, as far as that is possible.
+  void serve_getters();
   // Resumes consumers that were paused for want of memory: all if that is over, else those that
   // have acknowledged enough.
   void feed_starved();
@@ -238,13 +244,14 @@ class QueueHost final : public queue::store::StoredQueue {
   std::unique_ptr<StreamHost> stream_;
   boost::unordered_flat_map<ConsumerId, std::unique_ptr<Link>, std::hash<ConsumerId>> links_;
   std::shared_ptr<InnerConsumer> inner_;  // then it has the only link
-  std::deque<Getter> getters_;            // wait for the store
+  std::deque<Getter> getters_;            // wait for the store or the lease
   std::unique_ptr<Deletion> deletion_;
   queue::store::QueueStore::Key store_key_ = 0;
   TimerId timer_;  // for the next deadline of the core
   MonotonicMs delivered_at_ = 0;
   std::size_t starved_ = 0;              // consumers paused for want of memory
   std::uint64_t waits_for_returns_ = 0;  // the number of the last one
+  bool awaits_returns_ = false;
   bool dirty_ = false;
 
   Counts unreported_;

@@ -66,7 +66,9 @@ std::optional<protocol::AmqpError> QueueHost::check_terms(const Consumer& consum
 }
 
 bool QueueHost::feed_readers(std::size_t budget) {
-  for (queue::Effect delivery; stream_->readers().next(&budget, &delivery);) {
+  const HomeQueues& home = queues_of(loop_);
+  for (queue::Effect delivery;
+       !home.lease_expired() && stream_->readers().next(&budget, &delivery);) {
     if (delivery.kind == queue::Effect::Kind::kDeliver) {
       deliver(delivery);
       continue;
@@ -136,6 +138,7 @@ void QueueHost::cancel_inner() {
 
 // The consumer's loop gives back what has missed it, and answers behind that.
 void QueueHost::wait_for_returns(std::uint16_t loop) {
+  awaits_returns_ = true;
   core_.hold_deliveries(true);
   const auto came = [id = identity_.id, wait = ++waits_for_returns_](Loop& home) {
     if (QueueHost* host = queues_of(home).find(id)) host->returns_came(wait);
@@ -147,8 +150,15 @@ void QueueHost::wait_for_returns(std::uint16_t loop) {
 
 void QueueHost::returns_came(std::uint64_t wait) {
   if (wait != waits_for_returns_) return;
-  core_.hold_deliveries(false);
+  awaits_returns_ = false;
+  follow_lease();
   queues_of(loop_).mark_dirty(*this);
+}
+
+void QueueHost::follow_lease() {
+  loop_.assert_home();
+  // The core of a stream delivers to its log only; feed_readers() holds the clients.
+  core_.hold_deliveries(awaits_returns_ || (!stream_ && queues_of(loop_).lease_expired()));
 }
 
 void QueueHost::pause(ConsumerId id, PauseReason reason) {
