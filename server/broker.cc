@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <csignal>
+#include <filesystem>
 #include <spdlog/spdlog.h>
 #include <utility>
 
@@ -25,6 +26,7 @@
 #include "server/routers/routers.h"
 #include "server/services.h"
 #include "server/sockets.h"
+#include "server/stats/low_disks.h"
 #include "server/vhosts/control.h"
 #include "server/vhosts/load.h"
 #include "server/vhosts/queue_deletion.h"
@@ -107,7 +109,8 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
       queues_of(loops_.at(i)).set_lease(*lease);
   }
   alarms_ = std::make_unique<Alarms>(control_loop(), settings.limits, store_->disk(),
-                                     std::bind_front(&Broker::publish_alarm, this));
+                                     std::bind_front(&Broker::publish_alarm, this),
+                                     std::bind_front(&Broker::low_disks, this));
 }
 
 Broker::~Broker() = default;
@@ -258,6 +261,18 @@ void Broker::on_store_space_changed() {
   spdlog::info("there is space for the journal");
   // A turn lets each loop write what it has kept.
   loops_.send_to_all(control_loop(), [](Loop&) {});
+}
+
+std::vector<LowDisk> Broker::low_disks(std::uint64_t free, std::uint64_t limit) const {
+  if (replication_.controls.lease_until == nullptr) return {};
+  replication::Status status = replication_.controls.status();
+  // The alarm sees this node's disk fill up a moment before the node's own figure does.
+  std::error_code error;
+  const auto space = std::filesystem::space(configuration_.settings.data_dir, error);
+  for (replication::PeerStatus& peer : status.peers) {
+    if (!error && peer.name == status.node) peer.free_bytes = space.available;
+  }
+  return find_low_disks(status, free, limit);
 }
 
 void Broker::publish_alarm(const std::string& reason, bool memory_low) {

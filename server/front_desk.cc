@@ -11,6 +11,31 @@
 #include "server/process/memory.h"
 
 namespace leveret::server {
+namespace {
+
+// Why the process fails `leveretctl ping` although it answers. Empty: it does not.
+std::string ping_problem(const replication::Status& status) {
+  if (status.role != "copy" || status.commit != 0 || status.peers.empty() ||
+      !status.peers.back().fetches_files)
+    return "";
+  const replication::PeerStatus& source = status.peers.front();
+  return "this warm standby has never synchronised with " + source.address +
+         (source.reachable ? ": it is still fetching the files"
+                           : ": the source does not answer. Check its address and the secret");
+}
+
+// A node that is not a member has no leader to wait for.
+std::optional<HttpResponse> refuse_as_outsider(const replication::Status& status) {
+  if (status.serving || (status.role != "joining" && status.role != "removed")) return std::nullopt;
+  std::string reason = "node " + status.node +
+                       " is not a member of the cluster, so it cannot change the cluster. Run "
+                       "this command on a member";
+  if (!status.leader.empty() && status.leader != status.node)
+    reason += ", such as node " + status.leader;
+  return error_response({503, "no_broker", reason});
+}
+
+}  // namespace
 
 FrontDesk::FrontDesk(const config::Settings& settings, const Clock& clock,
                      const std::string& local_key, Calls calls)
@@ -77,12 +102,18 @@ HttpResponse FrontDesk::answer_locally(const HttpRequest& request) const {
   if (path == Path{"api", "cluster"})
     return HttpResponse(
         200, json_object([&](JsonWriter& out) { write_cluster_status(out, calls_.status()); }));
+  if (path.size() > 2 && path[1] == "cluster") {
+    if (auto refusal = refuse_as_outsider(calls_.status())) return std::move(*refusal);
+  }
   if (path.size() < 2 || path[1] != "process") return answer_of_broker(request);
   if (path.size() == 2) {
+    // This stays a success, because `leveretctl shutdown` asks it, too.
+    const replication::Status status = calls_.status();
     return HttpResponse(200, json_object([&](JsonWriter& out) {
                           out.field("node", node_name_)
                               .field("pid", ::getpid())
-                              .field("serving", calls_.status().serving);
+                              .field("serving", status.serving)
+                              .field("problem", ping_problem(status));
                         }));
   }
   if (path[2] != "stop" || request.method != "POST")
@@ -96,7 +127,7 @@ HttpResponse FrontDesk::answer_of_broker(const HttpRequest& request) const {
   if (auto answer = calls_.ask_broker(Service::kLocal, request)) return std::move(*answer);
   return error_response(
       {503, "no_broker",
-       "this is a copy, or a node that knows of no leader; see `leveret cluster status`"});
+       "this is a warm standby, or a node that knows of no leader; see `leveret cluster status`"});
 }
 
 }  // namespace leveret::server

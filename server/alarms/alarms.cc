@@ -21,11 +21,19 @@ constexpr std::chrono::milliseconds kInterval{250};
 
 constexpr std::uint64_t kMegabyte = 1'000'000;
 
+bool same_nodes(const std::vector<LowDisk>& a, const std::vector<LowDisk>& b) {
+  return std::is_permutation(a.begin(), a.end(), b.begin(), b.end(),
+                             [](const LowDisk& x, const LowDisk& y) { return x.node == y.node; });
+}
+
 }  // namespace
 
 Alarms::Alarms(Loop& loop, const config::Limits& limits, queue::store::Disk& disk,
-               OnChange on_change)
-    : loop_(loop), disk_(disk), on_change_(std::move(on_change)) {
+               OnChange on_change, FindLowDisks find_low_disks)
+    : loop_(loop),
+      disk_(disk),
+      on_change_(std::move(on_change)),
+      find_low_disks_(std::move(find_low_disks)) {
   set_limits(limits);
 }
 
@@ -107,8 +115,14 @@ std::chrono::milliseconds Alarms::check_disk() {
   disk_unknown_ = false;
   const bool was_low = disk_space_.low();
   const auto again = disk_space_.note(space->free, now());
-  if (disk_space_.low() == was_low) return again;
-  if (disk_space_.low()) {
+  const bool other_nodes = name_low_disks(space->free);
+  if (disk_space_.low() == was_low && !(was_low && other_nodes)) return again;
+  if (disk_space_.low() && !low_disks_.empty()) {
+    for (const LowDisk& disk : low_disks_) {
+      spdlog::warn("disk alarm: {} MB free on node {}, limit {} MB; publishers are blocked",
+                   disk.free / kMegabyte, disk.node, disk_space_.limit() / kMegabyte);
+    }
+  } else if (disk_space_.low()) {
     spdlog::warn("disk alarm: {} MB free, limit {} MB; publishers are blocked",
                  space->free / kMegabyte, disk_space_.limit() / kMegabyte);
   } else {
@@ -116,6 +130,16 @@ std::chrono::milliseconds Alarms::check_disk() {
   }
   publish();
   return again;
+}
+
+bool Alarms::name_low_disks(std::uint64_t free) {
+  std::vector<LowDisk> found;
+  if (disk_space_.low()) found = find_low_disks_(free, disk_space_.limit());
+  const std::vector<LowDisk> found_before = std::exchange(last_found_, found);
+  // When a node reports new space, `free` follows a moment later. Until then other nodes seem to be
+  // the full ones, so a change during an alarm has to be seen twice.
+  if (!found.empty() && !low_disks_.empty() && !same_nodes(found, found_before)) return false;
+  return !same_nodes(std::exchange(low_disks_, found), found);
 }
 
 bool Alarms::set_store_full(bool full) {

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "config/settings.h"
 #include "queue/store/disk.h"
@@ -13,6 +14,12 @@ namespace leveret::server {
 
 class Loop;
 
+// A node of a cluster whose disk is short of space.
+struct LowDisk {
+  std::string node;        // as under cluster.nodes
+  std::uint64_t free = 0;  // bytes, without the space that is reserved for the replication log
+};
+
 // Watches memory and the space on the disk. While either is low, publishers are blocked, with
 // RabbitMQ's words for the reason.
 //
@@ -22,8 +29,13 @@ class Alarms {
   // `reason`: why publishers are blocked; empty: they are not.
   using OnChange = std::function<void(const std::string& reason, bool memory_low)>;
 
+  // Returns the nodes that cause a disk alarm, given the bytes that `disk` reports as free and the
+  // limit. Without a cluster the result is empty.
+  using FindLowDisks = std::function<std::vector<LowDisk>(std::uint64_t free, std::uint64_t limit)>;
+
   // `disk` must outlive it.
-  Alarms(Loop& loop, const config::Limits& limits, queue::store::Disk& disk, OnChange on_change);
+  Alarms(Loop& loop, const config::Limits& limits, queue::store::Disk& disk, OnChange on_change,
+         FindLowDisks find_low_disks);
 
   void start();
   void set_limits(const config::Limits& limits);
@@ -38,9 +50,12 @@ class Alarms {
     std::uint64_t disk_limit = 0;
     bool memory_low = false;
     bool disk_low = false;
+    // The nodes of a cluster that cause the disk alarm. Empty: any alarm concerns this node.
+    std::vector<LowDisk> low_disks = {};
   };
   State state() const {
-    return {memory_limit_, disk_space_.limit(), memory_low_, disk_space_.low() || store_full_};
+    return {memory_limit_, disk_space_.limit(), memory_low_, disk_space_.low() || store_full_,
+            low_disks_};
   }
 
  private:
@@ -50,6 +65,8 @@ class Alarms {
   void give_back_memory(std::uint64_t used, std::uint64_t messages);
   // When to look again.
   std::chrono::milliseconds check_disk();
+  // Updates low_disks_. True: they are other nodes than before.
+  bool name_low_disks(std::uint64_t free);
   // Calls on_change() if the reason to block publishers is another one than before.
   void publish();
   std::chrono::steady_clock::time_point now() const;
@@ -57,6 +74,9 @@ class Alarms {
   Loop& loop_;
   queue::store::Disk& disk_;
   const OnChange on_change_;
+  const FindLowDisks find_low_disks_;
+  std::vector<LowDisk> low_disks_;
+  std::vector<LowDisk> last_found_;  // by the last check
   std::uint64_t memory_limit_ = 0;
   IdleMemory idle_memory_;
   DiskSpaceWatch disk_space_;

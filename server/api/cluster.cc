@@ -26,6 +26,7 @@ void write_cluster_status(JsonWriter& out, const replication::Status& status) {
   out.field("name", status.cluster).field("node", status.node).field("role", status.role);
   out.field("leader", status.leader).field("serving", status.serving).field("term", status.term);
   out.field("commit", status.commit).field("log_bytes", status.log_bytes);
+  out.field("preferred", status.preferred);
   out.objects("nodes", status.peers, [&](const replication::PeerStatus& peer) {
     out.field("name", peer.name).field("address", peer.address).field("role", peer.role);
     out.field("votes", peer.votes)
@@ -34,6 +35,9 @@ void write_cluster_status(JsonWriter& out, const replication::Status& status) {
     out.field("bytes_behind", peer.bytes_behind)
         .field("ms_behind", peer.ms_behind)
         .field("version", peer.version);
+    if (status.cluster.empty() || peer.role == "copy") return;
+    out.field("is_current", peer.is_current).field("free_bytes", peer.free_bytes);
+    out.field("differing_keys", peer.differing_keys).field("damage", peer.damage);
   });
 }
 

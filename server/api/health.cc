@@ -1,9 +1,11 @@
 #include <cstddef>
 #include <cstdint>
+#include <fmt/format.h>
 #include <map>
 #include <set>
 #include <stdexcept>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "server/api/endpoints.h"
@@ -29,20 +31,40 @@ HttpResponse check_loops(Call& call) {
   return health_verdict(loops.stopping() ? "The broker is shutting down" : nullptr);
 }
 
+std::string why_not_current(const replication::PeerStatus& peer) {
+  if (!peer.reachable) return "is not reachable";
+  if (!peer.damage.empty()) return "has damaged files: " + peer.damage;
+  if (peer.fetches_files) return "is fetching the data files";
+  if (peer.bytes_behind == 0) return "is starting, is stopping or does not answer";
+  return fmt::format("is {} bytes and {} ms behind", peer.bytes_behind, peer.ms_behind);
+}
+
 HttpResponse check_quorum(Call& call) {
-  if (!call.node.replication_status().is_critical()) return check_loops(call);
-  return health_verdict("The cluster would lose its majority if another node was stopped");
+  const replication::Status status = call.node.replication_status();
+  if (!status.is_critical()) return check_loops(call);
+  std::string reason = "The cluster would lose its majority if another node was stopped";
+  std::vector<std::string> names;
+  for (const replication::PeerStatus& peer : status.peers) {
+    if (!peer.votes || peer.is_current) continue;
+    names.push_back(peer.name);
+    reason += fmt::format(". Node {} {}", peer.name, why_not_current(peer));
+  }
+  if (names.empty()) reason += ". It has only two voting nodes";
+  return health_verdict(reason.c_str(), [&](JsonWriter& out) { out.field("nodes", names); });
 }
 
 HttpResponse check_alarms(Call& call) {
   const Alarms::State alarms = alarm_state(call.node);
-  std::vector<const char*> low;
-  if (alarms.memory_low) low.push_back("memory");
-  if (alarms.disk_low) low.push_back("disk");
+  std::vector<std::pair<std::string, const char*>> low;  // node and resource
+  if (alarms.memory_low) low.emplace_back(call.node.name, "memory");
+  if (alarms.disk_low && alarms.low_disks.empty()) low.emplace_back(call.node.name, "disk");
+  for (const LowDisk& disk : alarms.low_disks) low.emplace_back("rabbit@" + disk.node, "disk");
   if (low.empty()) return check_loops(call);
-  return health_verdict("There are alarms in effect on the node", [&](JsonWriter& out) {
-    out.objects("alarms", low, [&](const char* resource) {
-      out.field("node", call.node.name).field("resource", resource);
+  const char* reason = alarms.low_disks.empty() ? "There are alarms in effect on the node"
+                                                : "There are alarms in effect in the cluster";
+  return health_verdict(reason, [&](JsonWriter& out) {
+    out.objects("alarms", low, [&](const auto& alarm) {
+      out.field("node", alarm.first).field("resource", alarm.second);
     });
   });
 }

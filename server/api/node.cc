@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -134,6 +135,13 @@ void write_memory(JsonWriter& out, const NodeState& state) {
   });
 }
 
+// `name`: with "rabbit@".
+bool has_disk_alarm(const Node& node, const Alarms::State& alarms, const std::string& name) {
+  if (alarms.low_disks.empty()) return alarms.disk_low && name == node.name;
+  return std::any_of(alarms.low_disks.begin(), alarms.low_disks.end(),
+                     [&name](const LowDisk& disk) { return "rabbit@" + disk.node == name; });
+}
+
 void write_node(JsonWriter& out, const Call& call, const NodeState& state) {
   const Node& node = call.node;
   const auto settings = node.settings.get();
@@ -155,7 +163,7 @@ void write_node(JsonWriter& out, const Call& call, const NodeState& state) {
       .field("mem_alarm", state.alarms.memory_low)
       .field("mem_calculation_strategy", "rss");
   out.field("disk_free_limit", state.alarms.disk_limit)
-      .field("disk_free_alarm", state.alarms.disk_low);
+      .field("disk_free_alarm", has_disk_alarm(node, state.alarms, node.name));
   out.field("fd_total", state.descriptors_max)
       .field("sockets_total", state.descriptors_max)
       .field("sockets_used", state.connections());
@@ -194,10 +202,12 @@ HttpResponse get_nodes(Call& call) {
     if (peer.role == "copy" || peer.name == cluster.node ||
         !selects(call, "node", "rabbit@" + peer.name))
       continue;
-    list.add([peer](JsonWriter& out) {
+    const bool is_full = has_disk_alarm(call.node, state.alarms, "rabbit@" + peer.name);
+    list.add([peer, is_full](JsonWriter& out) {
       out.field("name", "rabbit@" + peer.name)
           .field("type", "disc")
-          .field("running", peer.reachable);
+          .field("running", peer.reachable)
+          .field("disk_free_alarm", is_full);
       out.field("partitions", kEmptyArray).field("cluster_links", kEmptyArray);
     });
   }

@@ -42,10 +42,14 @@ void show_cluster(const Invocation& call) {
     fmt::print("No cluster; this is {}\n",
                cluster.text("role") == "copy" ? "a warm copy" : "a single broker");
   }
-  print_table(call,
-              {"name", "address", "role", "votes", "reachable", "fetches_files", "bytes_behind",
-               "ms_behind", "version"},
-              cluster.objects("nodes"));
+  if (call.is_verbose() && !cluster.text_or("preferred").empty())
+    fmt::print("The preferred leader is node {}\n", cell_text(cluster, "preferred"));
+  Columns columns{"name",          "address",      "role",      "votes",  "reachable",
+                  "fetches_files", "bytes_behind", "ms_behind", "version"};
+  // Scripts count columns, so new ones go to the end.
+  if (!cluster.text("name").empty())
+    columns.insert(columns.end(), {"is_current", "free_bytes", "differing_keys", "damage"});
+  print_table(call, columns, cluster.objects("nodes"));
 }
 
 void hand_over_to(const Invocation& call, const std::string& name) {
@@ -99,6 +103,10 @@ void run_cluster(const Invocation& call) {
     return hand_over_to(call, count == 3 ? call.words[2] : "");
   if (action == "add" && count >= 3) return add_node(call, call.words[2]);
   if (action == "remove" && count == 3) return remove_node(call, call.words[2]);
+  if (action == "recover")
+    throw Failure(EX_USAGE,
+                  "leveretctl cannot recover a cluster, because it only talks to running nodes. "
+                  "Stop this node, then run `leveret cluster recover --from-this-node`");
   throw Failure(
       EX_USAGE,
       "Usage: cluster status | add NODE [ADDRESS] | remove NODE [--yes] | handover [NODE]");

@@ -21,8 +21,10 @@ class NodeStatus {
         overview_(call.get("overview")),
         vhosts_(call.list("vhosts?disable_stats=true").size()),
         flags_(call.list("feature-flags")) {
-    if (node_.flag("mem_alarm")) alarms_.emplace_back("memory");
-    if (node_.flag("disk_free_alarm")) alarms_.emplace_back("disk");
+    if (node_.flag("mem_alarm")) alarms_.emplace_back(name_, "memory");
+    for (const JsonFields& node : nodes_) {
+      if (node.flag("disk_free_alarm")) alarms_.emplace_back(node.text("name"), "disk");
+    }
   }
 
   void write_node(JsonWriter& out) const {
@@ -80,7 +82,7 @@ class NodeStatus {
     section("Data directory", {"Node data directory: " + node_.text("db_dir")});
     section("Config files", node_.words("config_files"));
     section("Log file(s)", node_.words("log_files"));
-    section("Alarms", alarms_);
+    section("Alarms", alarm_lines());
     section("Memory", {"Total memory used: " + gigabytes("mem_used"),
                        "Memory high watermark: " + gigabytes("mem_limit")});
     section("File Descriptors", {fmt::format("Total: {}, limit: {}", node_.integer("fd_used"),
@@ -98,7 +100,7 @@ class NodeStatus {
     section("Disk Nodes", members(/*only_running=*/false));
     section("Running Nodes", members(/*only_running=*/true));
     section("Versions", {name_ + ": " + product()});
-    section("Alarms", alarms_);
+    section("Alarms", alarm_lines());
     section("Network Partitions", {});
     print_listeners();
   }
@@ -129,6 +131,14 @@ class NodeStatus {
     return protocol.ends_with("prometheus") ? "metrics" : "HTTP API";
   }
 
+  std::vector<std::string> alarm_lines() const {
+    std::vector<std::string> lines;
+    lines.reserve(alarms_.size());
+    for (const auto& [node, resource] : alarms_)
+      lines.push_back(node == name_ ? resource : fmt::format("{} on node {}", resource, node));
+    return lines;
+  }
+
   std::vector<std::string> members(bool only_running) const {
     std::vector<std::string> names;
     for (const JsonFields& node : nodes_) {
@@ -150,8 +160,10 @@ class NodeStatus {
   }
 
   void write_alarms(JsonWriter& out) const {
-    out.objects("alarms", alarms_, [&](const std::string& resource) {
-      out.field("type", "resource_limit").field("resource", resource).field("node", name_);
+    out.objects("alarms", alarms_, [&](const auto& alarm) {
+      out.field("type", "resource_limit")
+          .field("resource", alarm.second)
+          .field("node", alarm.first);
     });
   }
 
@@ -168,7 +180,7 @@ class NodeStatus {
   const std::size_t vhosts_;
   const Rows flags_;
   const std::string name_ = node_.text("name");
-  std::vector<std::string> alarms_;
+  std::vector<std::pair<std::string, std::string>> alarms_;  // node and resource
 };
 
 template <auto print, auto write>

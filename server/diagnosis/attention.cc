@@ -12,6 +12,7 @@
 
 #include "server/diagnosis/queue_diagnosis.h"
 #include "server/page/texts.h"
+#include "server/stats/low_disks.h"
 
 namespace leveret::server {
 namespace {
@@ -30,7 +31,15 @@ Finding of_node(const Node& node, Severity severity, std::string_view trouble,
           INT64_MAX};
 }
 
-void add_near_limits(Findings& all, const Node& node, const NodeState& state) {
+// `member`: the name of a node of the cluster, which need not be this one.
+Finding of_member(const std::string& member, Severity severity, std::string_view trouble,
+                  std::string_view text, std::map<std::string_view, TextValue> values) {
+  values.emplace("name", member);
+  return {severity, trouble, "node", "", "rabbit@" + member, said(text, values), INT64_MAX};
+}
+
+void add_near_limits(Findings& all, const Node& node, const NodeState& state,
+                     const replication::Status& status) {
   const auto warn = [&](std::string_view trouble, const TextValue& now, const TextValue& limit) {
     all.push_back(of_node(node, Severity::kWarning, trouble, {{"now", now}, {"limit", limit}}));
   };
@@ -39,8 +48,14 @@ void add_near_limits(Findings& all, const Node& node, const NodeState& state) {
   const std::uint64_t disk = state.counts[NodeCount::kDiskFree];
   if (!alarms.memory_low && memory > alarms.memory_limit / 10 * 9)
     warn("memory_near", say_bytes(memory), say_bytes(alarms.memory_limit));
-  if (!alarms.disk_low && disk / 2 < alarms.disk_limit)
-    warn("disk_near", say_bytes(disk), say_bytes(alarms.disk_limit));
+  if (!alarms.disk_low && disk / 2 < alarms.disk_limit) {
+    const std::vector<LowDisk> disks = find_low_disks(status, disk, 2 * alarms.disk_limit);
+    if (disks.empty()) warn("disk_near", say_bytes(disk), say_bytes(alarms.disk_limit));
+    for (const LowDisk& low : disks)
+      all.push_back(
+          of_member(low.node, Severity::kWarning, "disk_near", "attention.peer_disk_near",
+                    {{"now", say_bytes(low.free)}, {"limit", say_bytes(alarms.disk_limit)}}));
+  }
   if (state.counts[NodeCount::kDescriptors] > state.descriptors_max / 10 * 9)
     warn("files_near", state.counts[NodeCount::kDescriptors], state.descriptors_max);
   const auto expiries = node.certificate_expiries.get();
@@ -54,18 +69,29 @@ void add_near_limits(Findings& all, const Node& node, const NodeState& state) {
   }
 }
 
-void add_peers(Findings& all, const Node& node) {
+// Null: it answers and keeps up.
+const char* trouble_of(const replication::PeerStatus& peer, const replication::Status& status) {
   constexpr std::int64_t kLagMs = 5000;
-  const replication::Status status = node.replication_status();
+  const bool is_needed = peer.votes && status.is_critical();
+  if (!peer.reachable)
+    return peer.role == "copy" ? "copy_silent" : is_needed ? "peer_last" : "peer_silent";
+  if (!peer.damage.empty()) return "peer_damaged";
+  if (peer.ms_behind >= kLagMs) return "peer_behind";
+  return is_needed && !peer.is_current ? "peer_not_current" : nullptr;
+}
+
+void add_peers(Findings& all, const Node& node, const replication::Status& status) {
   for (const replication::PeerStatus& peer : status.peers) {
-    if (peer.reachable && peer.ms_behind < kLagMs) continue;
-    const bool is_last = peer.votes && status.is_critical();
-    const char* trouble = peer.reachable        ? "peer_behind"
-                          : peer.role == "copy" ? "copy_silent"
-                          : is_last             ? "peer_last"
-                                                : "peer_silent";
-    all.push_back(of_node(node, Severity::kWarning, trouble,
-                          {{"name", peer.name}, {"time", say_duration(peer.ms_behind)}}));
+    const auto warn = [&](std::string_view trouble) {
+      all.push_back(of_node(node, Severity::kWarning, trouble,
+                            {{"name", peer.name},
+                             {"time", say_duration(peer.ms_behind)},
+                             {"damage", peer.damage},
+                             {"keys", fmt::to_string(fmt::join(peer.differing_keys, ", "))}}));
+      if (!status.cluster.empty() && peer.role != "copy") all.back().name = "rabbit@" + peer.name;
+    };
+    if (const char* trouble = trouble_of(peer, status)) warn(trouble);
+    if (!peer.differing_keys.empty()) warn("configuration_differs");
   }
 }
 
@@ -150,7 +176,12 @@ std::vector<Finding> alarm_findings(const Node& node, const NodeState& state) {
     all.push_back(of_node(node, Severity::kAlarm, trouble,
                           {{"now", say_bytes(state.counts[now])}, {"limit", say_bytes(limit)}}));
   };
-  if (state.alarms.disk_low) raise("disk", NodeCount::kDiskFree, state.alarms.disk_limit);
+  if (state.alarms.disk_low && state.alarms.low_disks.empty())
+    raise("disk", NodeCount::kDiskFree, state.alarms.disk_limit);
+  for (const LowDisk& low : state.alarms.low_disks)
+    all.push_back(
+        of_member(low.node, Severity::kAlarm, "disk", "attention.peer_disk",
+                  {{"now", say_bytes(low.free)}, {"limit", say_bytes(state.alarms.disk_limit)}}));
   if (state.alarms.memory_low) raise("memory", NodeCount::kMemory, state.alarms.memory_limit);
   return all;
 }
@@ -159,8 +190,9 @@ std::vector<Finding> all_findings(const Node& node, const Census& census, const 
                                   Shovels& shovels,
                                   const std::function<bool(const std::string&)>& sees) {
   Findings all = alarm_findings(node, census.node);
-  add_near_limits(all, node, census.node);
-  add_peers(all, node);
+  const replication::Status status = node.replication_status();
+  add_near_limits(all, node, census.node, status);
+  add_peers(all, node, status);
   add_queues(all, census, history);
   add_exchanges(all, census, history);
   add_costly_rules(all, node, census);

@@ -1,8 +1,38 @@
 #include "server/metrics/cluster.h"
 
 #include <algorithm>
+#include <optional>
 
 namespace leveret::server {
+namespace {
+
+void write_members(Exposition& out, const replication::Status& status) {
+  using replication::PeerStatus;
+  using Value = std::optional<double>;
+  const auto of_members = [&](const char* name, const char* help, const auto& value_of) {
+    out.begin(name, help);
+    for (const PeerStatus& peer : status.peers) {
+      const Value value = value_of(peer);
+      if (value && peer.role != "copy")
+        out.sample(Exposition::labels({{"peer", peer.name}}), *value);
+    }
+  };
+  of_members("leveret_replication_current", "1 if the node answers, keeps up and has valid files",
+             [](const PeerStatus& it) { return it.is_current ? 1.0 : 0.0; });
+  of_members("leveret_replication_damaged", "1 if the node has found damage in its files",
+             [](const PeerStatus& it) { return it.damage.empty() ? 0.0 : 1.0; });
+  of_members("leveret_replication_differing_keys",
+             "Top-level keys in which the node's configuration file differs from the leader's",
+             [](const PeerStatus& it) { return static_cast<double>(it.differing_keys.size()); });
+  of_members("leveret_replication_disk_free_bytes", "Free space on the node's disk",
+             [](const PeerStatus& it) {
+               return it.free_bytes ? Value(static_cast<double>(*it.free_bytes)) : Value();
+             });
+  of_members("leveret_replication_preferred", "1 if cluster.prefer names the node",
+             [&status](const PeerStatus& it) { return it.name == status.preferred ? 1.0 : 0.0; });
+}
+
+}  // namespace
 
 void write_cluster_metrics(Exposition& out, const replication::Status& status) {
   using replication::PeerStatus;
@@ -36,6 +66,7 @@ void write_cluster_metrics(Exposition& out, const replication::Status& status) {
           [](const PeerStatus& it) { return static_cast<double>(it.bytes_behind); });
   of_each("leveret_replication_lag_seconds", "Age of the oldest change that it lacks",
           [](const PeerStatus& it) { return static_cast<double>(it.ms_behind) / 1000; });
+  if (!status.cluster.empty()) write_members(out, status);
 }
 
 }  // namespace leveret::server

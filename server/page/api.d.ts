@@ -29,8 +29,9 @@ type BrokerNode = Texts<'name' | 'os_pid' | 'db_dir'> &
 
 type ClusterNode = Texts<'name' | 'address' | 'role' | 'version'> &
   Numbers<'bytes_behind' | 'ms_behind'> &
-  Flags<'reachable' | 'fetches_files'>;
-type Cluster = { name: string; term: number; nodes: ClusterNode[] };
+  Flags<'reachable' | 'fetches_files'> &
+  Partial<{ is_current: boolean; free_bytes: number | null; differing_keys: string[]; damage: string }>;
+type Cluster = { name: string; preferred: string; term: number; nodes: ClusterNode[] };
 
 type Setting = {
   key: string;

@@ -1,4 +1,8 @@
 """Three small disks that fill up."""
+import json
+import os
+import shutil
+
 import pytest
 from nodes import connect, eventually, publish, read
 
@@ -39,6 +43,27 @@ def test_publishers_are_blocked_before_any_node_is_full_and_go_on_when_there_is_
     connection.abort()
     assert sent > 200 and read(node, "q")[:sent - 1] == list(range(sent - 1))
     connect(node.address).channel().call("queue.purge", queue="q")
-    eventually(lambda: not node.api("nodes")[0]["disk_free_alarm"])
+    eventually(lambda: not any(row["disk_free_alarm"] for row in node.api("nodes")))
     publish(node, "q", [1])
     assert not any("[critical]" in each.output() for each in on_small_disks.nodes)
+
+
+def fill_up_to(path, free):
+    """Writes a file that leaves so many bytes free on its file system."""
+    with path.open("wb") as file:
+        os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(path.parent).free - free)
+
+
+def test_the_alarm_names_the_node_whose_disk_is_full(on_small_disks):
+    leader, (follower, other) = on_small_disks.leader(), on_small_disks.followers()
+    for full in (follower, leader):
+        name, filler = f"rabbit@{full.name}", full.data / "filler"
+        fill_up_to(filler, 25_000_000)
+        leader.wait_log(f"MB free on node {full.name}, limit 20 MB")
+        assert other.ctl("check_alarms", code=69).splitlines()[1:] == [f"Free disk space alarm on node {name}"]
+        assert [(it["name"], it["trouble"]) for it in other.api("alarms")] == [(name, "disk")]
+        assert [row["name"] for row in other.api("nodes") if row["disk_free_alarm"]] == [name]
+        assert [it["node"] for it in json.loads(other.ctl("cluster_status", "--formatter", "json"))["alarms"]] == [name]
+        filler.unlink()
+        eventually(lambda: not other.api("alarms"))
+    assert f"free on node {other.name}" not in leader.output()

@@ -102,7 +102,7 @@ def test_a_node_that_has_lost_its_disk_is_refused_until_it_is_added_anew(cluster
     assert wiped.status()["role"] == "joining" and not wiped.files()
     assert "is a member already" in leader.run("cluster", "add", wiped.name, code=65)
     eventually(lambda: "no majority" in leader.run("cluster", "remove", other.name, code=65))
-    assert "could not lose another node" in leader.run("cluster", "remove", wiped.name, code=65)
+    assert "could not survive another failure" in leader.run("cluster", "remove", wiped.name, code=65)
     other.run("cluster", "remove", wiped.name, "--yes")
     other.run("cluster", "add", wiped.name)
     cluster.settle()

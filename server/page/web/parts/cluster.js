@@ -12,8 +12,16 @@ import { table, textColumn } from './table.js';
 function lag(node) {
   if (!node.reachable) return badge(t('cluster.silent'), 'warning');
   if (node.fetches_files) return badge(t('cluster.fetches'));
-  return node.bytes_behind ? `${sayBytes(node.bytes_behind)}, ${sayDuration(node.ms_behind)}` : t('cluster.current');
+  const behind = node.bytes_behind ? `${sayBytes(node.bytes_behind)}, ${sayDuration(node.ms_behind)}` : '';
+  if (node.is_current === false) return [badge(t('cluster.not_current'), 'warning'), ' ', behind];
+  return behind || t('cluster.current');
 }
+
+/** @param {ClusterNode} node */
+const problems = ({ damage, differing_keys: keys = [] }) => [
+  damage && h('div', {}, badge(t('cluster.damaged'), 'warning'), ' ', damage),
+  keys.length > 0 && h('div', {}, t('cluster.differs', { keys: keys.join(', ') })),
+];
 
 /** @param {ClusterNode} node */
 function handOver({ name }) {
@@ -38,7 +46,9 @@ const COLUMNS = [
   textColumn('address', 'address'),
   { head: 'cluster.role', cell: role },
   { head: 'cluster.behind', cell: lag },
+  { head: 'cluster.free', cell: (it) => (typeof it.free_bytes === 'number' ? sayBytes(it.free_bytes) : '') },
   textColumn('node.version', 'version'),
+  { head: 'cluster.problems', cell: problems },
 ];
 
 export const clusterNodes = () =>
@@ -47,6 +57,7 @@ export const clusterNodes = () =>
       facts([
         ['node.cluster', it.name],
         ['cluster.term', it.term],
+        ['cluster.preferred', it.preferred],
       ]),
     it.nodes.length ? table(COLUMNS, it.nodes) : h('p', {}, t('cluster.alone')),
   ]);
