@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -11,10 +12,12 @@
 #include "config/exchange_types.h"
 #include "config/plugins.h"
 #include "server/amqp/server_properties.h"
+#include "server/amqp/sessions.h"
 #include "server/api/catalog_calls.h"
 #include "server/api/connections.h"
 #include "server/api/endpoints.h"
 #include "server/api/rates.h"
+#include "server/loop/call.h"
 #include "server/process/processors.h"
 
 // The broker as a whole: overview, node, features, and the process.
@@ -132,6 +135,13 @@ void write_memory(JsonWriter& out, const NodeState& state) {
   });
 }
 
+// `name`: with "rabbit@".
+bool has_disk_alarm(const Node& node, const Alarms::State& alarms, const std::string& name) {
+  if (alarms.low_disks.empty()) return alarms.disk_low && name == node.name;
+  return std::any_of(alarms.low_disks.begin(), alarms.low_disks.end(),
+                     [&name](const LowDisk& disk) { return "rabbit@" + disk.node == name; });
+}
+
 void write_node(JsonWriter& out, const Call& call, const NodeState& state) {
   const Node& node = call.node;
   const auto settings = node.settings.get();
@@ -153,7 +163,7 @@ void write_node(JsonWriter& out, const Call& call, const NodeState& state) {
       .field("mem_alarm", state.alarms.memory_low)
       .field("mem_calculation_strategy", "rss");
   out.field("disk_free_limit", state.alarms.disk_limit)
-      .field("disk_free_alarm", state.alarms.disk_low);
+      .field("disk_free_alarm", has_disk_alarm(node, state.alarms, node.name));
   out.field("fd_total", state.descriptors_max)
       .field("sockets_total", state.descriptors_max)
       .field("sockets_used", state.connections());
@@ -192,10 +202,12 @@ HttpResponse get_nodes(Call& call) {
     if (peer.role == "copy" || peer.name == cluster.node ||
         !selects(call, "node", "rabbit@" + peer.name))
       continue;
-    list.add([peer](JsonWriter& out) {
+    const bool is_full = has_disk_alarm(call.node, state.alarms, "rabbit@" + peer.name);
+    list.add([peer, is_full](JsonWriter& out) {
       out.field("name", "rabbit@" + peer.name)
           .field("type", "disc")
-          .field("running", peer.reachable);
+          .field("running", peer.reachable)
+          .field("disk_free_alarm", is_full);
       out.field("partitions", kEmptyArray).field("cluster_links", kEmptyArray);
     });
   }
@@ -254,6 +266,16 @@ HttpResponse get_process(Call& call) {
   });
 }
 
+void send_clients_away(Node& node) {
+  for (std::uint16_t i = 0; i < node.loops.count(); ++i)
+    call_on(node.loops.at(i),
+            [](Loop& loop) { sessions_of(loop).interrupt_all(shutdown_error()); });
+  // This finds the sessions that were moving between loops. They hold no messages.
+  close_sessions(
+      node, [](const Session&) { return true; },
+      "broker forced connection closure with reason 'shutdown'");
+}
+
 HttpResponse steer_process(Call& call) {
   // No password is to be worth every message at one stroke.
   if (call.user.source != Identity::Source::kLocal)
@@ -269,10 +291,7 @@ HttpResponse steer_process(Call& call) {
     require_found(action == "start_app" || action == "stop_app");
     call.node.serving = action == "start_app";
     call.management.shovels.set_running(call.node.serving);
-    if (!call.node.serving)
-      close_sessions(
-          call.node, [](const Session&) { return true; },
-          "broker forced connection closure with reason 'shutdown'");
+    if (!call.node.serving) send_clients_away(call.node);
   }
   return HttpResponse();
 }
