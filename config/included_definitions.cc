@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <filesystem>
 #include <iterator>
+#include <sstream>
 #include <utility>
 
+#include "config/input_files.h"
 #include "config/rabbitmq_definitions.h"
 #include "config/yaml_loader.h"
 #include "config/yaml_reader.h"
@@ -63,6 +65,17 @@ std::vector<std::string> files_at(const std::filesystem::path& path) {
   return found;
 }
 
+std::vector<std::string> remembered_files_at(const std::filesystem::path& path) {
+  std::istringstream names(remember_input("list " + path.string(), [&path] {
+    std::string joined;
+    for (const std::string& file : files_at(path)) joined += file + '\0';
+    return joined;
+  }));
+  std::vector<std::string> found;
+  for (std::string file; std::getline(names, file, '\0');) found.push_back(file);
+  return found;
+}
+
 }  // namespace
 
 void include_definitions(YamlNode* root, const std::string& name, std::deque<std::string>* files,
@@ -80,7 +93,7 @@ void include_definitions(YamlNode* root, const std::string& name, std::deque<std
       value.kind == YamlNode::Kind::kSequence ? named.items() : std::vector{named};
   for (const YamlValue& one : all) {
     for (const std::string& file :
-         files_at(std::filesystem::path(name).parent_path() / one.path())) {
+         remembered_files_at(std::filesystem::path(name).parent_path() / one.path())) {
       YamlNode found = read_definitions_file(files->emplace_back(file), notices);
       for (YamlEntry& section : found.entries) append(std::move(section), root);
     }

@@ -13,6 +13,7 @@
 #include <system_error>
 #include <unistd.h>
 
+#include "config/input_files.h"
 #include "config/yaml_loader.h"
 #include "config/yaml_spelling.h"
 
@@ -158,8 +159,10 @@ std::string expand_home(const std::string& path) {
   return home.empty() ? home : home + path.substr(end);
 }
 
-std::string read_secret_file(const std::string& path, const std::string& configuration,
-                             std::string* error) {
+namespace {
+
+std::string read_secret_from_disk(const std::string& path, const std::string& configuration,
+                                  std::string* error) {
   // Longer than any password, and short enough for a wrong file to do no harm.
   constexpr std::size_t kBytesMax = 4096;
   const std::filesystem::path file = std::filesystem::path(configuration).parent_path() / path;
@@ -193,6 +196,16 @@ std::string read_secret_file(const std::string& path, const std::string& configu
   }
   if (text.empty()) *error = "it is empty";
   return text;
+}
+
+}  // namespace
+
+std::string read_secret_file(const std::string& path, const std::string& configuration,
+                             std::string* error) {
+  const auto read = [&] { return read_secret_from_disk(path, configuration, error); };
+  const std::string text = remember_input("secret " + configuration + " " + path, read);
+  // A recorded failure has no reason, so the file is tried again.
+  return text.empty() ? read() : text;
 }
 
 }  // namespace leveret::config

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "config/included_definitions.h"
+#include "config/input_files.h"
 #include "config/rabbitmq_conf.h"
 #include "config/rabbitmq_definitions.h"
 #include "config/yaml_arguments.h"
@@ -166,7 +167,11 @@ Configuration load_yaml(const std::string& text, const std::string& name) {
 
 Configuration load_yaml_file(const std::string& path) {
   const bool only_drop_ins = !rabbitmq_drop_ins(path).empty() && !std::filesystem::exists(path);
-  return load_yaml(only_drop_ins ? "" : read_text_file(path), path);
+  InputFiles inputs = take_inherited_inputs();
+  const InputRecorder recorder(&inputs);
+  Configuration result = load_yaml(only_drop_ins ? "" : read_text_file(path), path);
+  if (result.settings.cluster) result.inputs = std::move(inputs);
+  return result;
 }
 
 }  // namespace leveret::config

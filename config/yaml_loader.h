@@ -28,6 +28,8 @@ struct Configuration {
   std::vector<std::string> notices;
   // In a cluster: of each key of the top level that should say the same on all nodes.
   std::map<std::string, std::uint64_t> digests;
+  // In a cluster: what was read from the disk, for the restart of a node. See input_files.h.
+  std::map<std::string, std::string> inputs;
 };
 
 // what(): "FILE:LINE:COLUMN: KEY: what was wrong and what was expected".
@@ -37,6 +39,7 @@ class ConfigError : public std::runtime_error {
 
 // Reads leveret.yaml. Unknown keys, bad values, bad regular expressions, duplicate names and
 // references to things that are not declared are errors, each with its place. Throws ConfigError.
+// In a cluster node that has restarted itself, the first call reads the inherited contents instead.
 Configuration load_yaml_file(const std::string& path);
 // The same from memory; `name` stands for the file in messages.
 Configuration load_yaml(const std::string& text, const std::string& name);

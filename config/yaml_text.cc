@@ -10,6 +10,7 @@
 
 #include <boost/nowide/utf/convert.hpp>
 
+#include "config/input_files.h"
 #include "config/yaml_loader.h"
 #include "protocol/utf8.h"
 
@@ -76,9 +77,7 @@ struct CloseFile {
   void operator()(std::FILE* file) const { std::fclose(file); }
 };
 
-}  // namespace
-
-std::string read_text_file(const std::string& path) {
+std::string read_text_from_disk(const std::string& path) {
   const std::unique_ptr<std::FILE, CloseFile> file(std::fopen(path.c_str(), "rb"));
   if (!file) {
     throw ConfigError(path + ": cannot be opened: " + std::strerror(errno) +
@@ -95,6 +94,12 @@ std::string read_text_file(const std::string& path) {
                       "; expected a readable YAML file");
   }
   return text;
+}
+
+}  // namespace
+
+std::string read_text_file(const std::string& path) {
+  return remember_input("text " + path, [&path] { return read_text_from_disk(path); });
 }
 
 YamlText decode_yaml(const std::string& bytes, const std::string& name) {

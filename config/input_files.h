@@ -1,0 +1,36 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+
+// Records what loading a configuration reads from the disk, so that a process that executes itself
+// again can load the same configuration, whatever has happened to the files since.
+
+namespace leveret::config {
+
+// Contents by a key that names the file. They include passwords and the cluster's secret.
+using InputFiles = std::map<std::string, std::string>;
+
+// While this exists, remember_input() on the same thread uses and extends `files`.
+class InputRecorder {
+ public:
+  explicit InputRecorder(InputFiles* files);
+  ~InputRecorder();
+  InputRecorder(const InputRecorder&) = delete;
+  InputRecorder& operator=(const InputRecorder&) = delete;
+};
+
+// Returns the recorded contents for `key`. If there are none, calls read() and records its result.
+std::string remember_input(const std::string& key, const std::function<std::string()>& read);
+
+// The environment variable that has the descriptor of store_inputs() in the next run.
+inline constexpr const char* kInputsVariable = "LEVERET_INHERITED_CONFIG_FD";
+
+// Copies the files into a sealed anonymous memory file. Returns its descriptor, or -1 with errno.
+int store_inputs(const InputFiles& files);
+// Returns what the previous run of this process has stored, and closes the descriptor. Empty in a
+// first run, and on every call after the first. Any thread.
+InputFiles take_inherited_inputs();
+
+}  // namespace leveret::config
