@@ -134,10 +134,26 @@ SSL_CTX* TlsContext::add_context(const config::TlsSettings::Certificate& certifi
 
 TlsContext::TlsContext(const config::TlsSettings& settings)
     : settings_(settings), stamp_(stamp_of_files(settings)) {
+  try {
+    load(settings);
+    if (!stamp_.empty()) files_ = read_tls_files(settings);
+  } catch (const std::runtime_error& error) {
+    TlsFallback* fallback = TlsFallback::current();
+    const auto kept = fallback == nullptr ? std::nullopt : fallback->redirect(settings);
+    if (!kept) throw;
+    spdlog::warn("{}; the last valid TLS files stay in use", error.what());
+    contexts_.clear();
+    load(*kept);
+    files_ = fallback->files();
+  }
+}
+
+void TlsContext::load(const config::TlsSettings& settings) {
   for (const auto& certificate : settings.certificates) {
+    const std::string& name = settings_.certificates.at(contexts_.size()).file;
     SSL_CTX* context = add_context(certificate);
     require_tls(!certificate.file.empty(), "a certificate without a file");
-    expiries_[certificate.file] = seconds_of(X509_get0_notAfter(SSL_CTX_get0_certificate(context)));
+    expiries_[name] = seconds_of(X509_get0_notAfter(SSL_CTX_get0_certificate(context)));
     if (settings.only_1_3) SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
     if (settings.only_1_2) SSL_CTX_set_max_proto_version(context, TLS1_2_VERSION);
     if (settings.kernel) SSL_CTX_set_options(context, SSL_OP_ENABLE_KTLS);
@@ -178,6 +194,12 @@ TlsContext::TlsContext(const SharedSecret& secret) {
   require_tls(
       SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256"),
       "the cipher suites");
+  // Each client of a follower costs a handshake, and X25519 needs a tenth of the CPU time of P-384,
+  // which a system may prefer. The other groups are for peers that offer only those. Where X25519
+  // is not allowed, the system's list stays.
+  if (SSL_CTX_set1_groups_list(context, "X25519:P-256:P-384:P-521:X448") != 1) ERR_clear_error();
+  // The end of a tunnel means something different with and without close_notify.
+  SSL_CTX_clear_options(context, SSL_OP_IGNORE_UNEXPECTED_EOF);
   SSL_CTX_set_app_data(context, this);
   SSL_CTX_set_psk_server_callback(
       context, [](SSL* connection, const char*, unsigned char* key, unsigned room) {

@@ -11,6 +11,7 @@
 
 #include "config/access_settings.h"
 #include "server/net/peer.h"
+#include "server/net/tls_files.h"
 
 namespace leveret::server {
 
@@ -44,8 +45,12 @@ class TlsContext {
   // Of a server: what it was made from, and stamp_of_files() just before the files were read.
   const config::TlsSettings& settings() const { return settings_; }
   const std::string& stamp() const { return stamp_; }
+  // Of a server: the contents that it was made from. Empty if one of the files is a pipe.
+  const TlsFiles& files() const { return files_; }
 
  private:
+  // `settings` differs from settings_ in its paths at most.
+  void load(const config::TlsSettings& settings);
   SSL_CTX* add_context(const config::TlsSettings::Certificate& certificate);
   static int choose_by_name(SSL* connection, int* alert, void* self);
   static unsigned copy_shared_key(SSL* connection, unsigned char* into, unsigned room);
@@ -54,6 +59,7 @@ class TlsContext {
   std::map<std::string, std::int64_t> expiries_;
   config::TlsSettings settings_;
   std::string stamp_;
+  TlsFiles files_;
   std::array<unsigned char, 32> shared_key_{};
 };
 

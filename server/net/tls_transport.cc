@@ -4,6 +4,7 @@
 #include <array>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <sys/socket.h>
 #include <utility>
 
 #include "protocol/base/assert.h"
@@ -59,6 +60,9 @@ TlsTransport::~TlsTransport() {
 Transport::Status TlsTransport::status_after(int result) {
   const int error = SSL_get_error(ssl_, result);
   if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) return Status::kWait;
+  const unsigned long code = ERR_peek_error();
+  is_protocol_error_ = error == SSL_ERROR_SSL && !ERR_SYSTEM_ERROR(code) &&
+                       ERR_GET_REASON(code) != SSL_R_UNEXPECTED_EOF_WHILE_READING;
   if (const std::string reason = take_tls_error(); !reason.empty()) problem_ = "TLS: " + reason;
   if (const long verdict = SSL_get_verify_result(ssl_); verdict != X509_V_OK && !peer().tls) {
     problem_.append(": ").append(X509_verify_cert_error_string(verdict));
@@ -142,6 +146,19 @@ void TlsTransport::close() {
   // OpenSSL must not touch the descriptor again, whose number another connection may get.
   end_ = Status::kLost;
   socket_->close();
+}
+
+void TlsTransport::abort() {
+  end_ = Status::kLost;
+  socket_->close();
+}
+
+Transport::Status TlsTransport::end_output() {
+  if (end_ == Status::kLost) return Status::kLost;
+  if ((SSL_get_shutdown(ssl_) & SSL_SENT_SHUTDOWN) == 0) SSL_shutdown(ssl_);
+  const Status status = socket_->write(records_).status;
+  if (status == Status::kMore) ::shutdown(socket_->descriptor(), SHUT_WR);
+  return status;
 }
 
 std::unique_ptr<Transport> accepted_transport(int descriptor, bool proxy_protocol,

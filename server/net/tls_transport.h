@@ -28,6 +28,13 @@ class TlsTransport final : public Transport {
   Result write(OutputQueue& output) override;
   void acknowledge() override { socket_->acknowledge(); }
   void close() override;
+  // Closes the socket without close_notify, so the peer sees a lost connection.
+  void abort();
+  // Sends close_notify and ends this direction; reading goes on. kWait: call it again when the
+  // socket is writable. REQUIRES: write() has taken all output.
+  Status end_output();
+  // The handshake has failed because of what one side sent, and not because the connection ended.
+  bool handshake_was_refused() const { return !peer().tls && is_protocol_error_; }
   int descriptor() const override { return socket_->descriptor(); }
   const Peer& peer() const override { return socket_->peer(); }
   std::string problem() const override { return problem_.empty() ? socket_->problem() : problem_; }
@@ -46,6 +53,7 @@ class TlsTransport final : public Transport {
   // or the caller would not call again.
   std::size_t sealed_ = 0;
   bool kernel_encrypts_ = false;
+  bool is_protocol_error_ = false;
   std::optional<Status> end_;
   std::string problem_;
 };
