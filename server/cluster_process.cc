@@ -1,13 +1,17 @@
 #include "server/cluster_process.h"
 
+#include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
 #include <future>
+#include <string_view>
+#include <system_error>
 #include <thread>
 #include <unistd.h>
 #include <utility>
 
+#include "config/input_files.h"
 #include "server/http/client.h"
 #include "server/loop/call.h"
 #include "server/net/local_socket.h"
@@ -30,14 +34,35 @@ std::vector<cluster::Digest> digests_of(const config::Configuration& configurati
   return digests;
 }
 
+// Marks the TLS files among the inputs of the configuration, which a restart passes on.
+constexpr std::string_view kTlsInput = "tls ";
+
+TlsFiles tls_files_of(const Credentials& credentials) {
+  TlsFiles files;
+  for (const auto& context : {credentials.amqp, credentials.management, credentials.metrics}) {
+    if (context) files.insert(context->files().begin(), context->files().end());
+  }
+  return files;
+}
+
+Credentials first_credentials(const config::Configuration& configuration, const Clock& clock) {
+  TlsFiles inherited;
+  for (const auto& [key, contents] : configuration.inputs) {
+    if (key.starts_with(kTlsInput)) inherited[key.substr(kTlsInput.size())] = contents;
+  }
+  const TlsFallback fallback(std::move(inherited));
+  return {configuration.settings, clock};
+}
+
 // Throws std::runtime_error. Empty: that node does not take it, and has seen nothing of it.
 std::optional<HttpResponse> ask_leader(const config::PeerAddress& leader,
                                        const std::shared_ptr<const TlsContext>& tls,
-                                       const HttpRequest& request) {
+                                       const std::string& own_name, const HttpRequest& request) {
   std::optional<ClientStream> stream;
   try {
     stream.emplace(leader.host, leader.port, tls, Patience{std::chrono::seconds(1)});
-    append_framed(replication::encode(TunnelRequest{Service::kLocal, {}, {}}), stream->output());
+    append_framed(replication::encode(TunnelRequest{Service::kLocal, {}, {}, own_name}),
+                  stream->output());
     stream->receive(stream->deadline());
   } catch (const std::runtime_error&) {
     return std::nullopt;
@@ -69,7 +94,7 @@ ClusterProcess::ClusterProcess(config::Configuration configuration, Configuratio
       settings_(configuration.settings),
       clock_(clock),
       signals_(signals),
-      credentials_(settings_, clock),
+      credentials_(first_credentials(configuration, clock)),
       loops_(
           clock, settings_.data_dir, settings_.cluster->secret, cluster::Node::kTickMs,
           {{[this](const std::string& route, std::string_view message) {
@@ -93,7 +118,8 @@ ClusterProcess::ClusterProcess(config::Configuration configuration, Configuratio
                elected_.notify_one();
              },
              std::bind_front(&ClusterProcess::on_deposed, this), nullptr,
-             [](const cluster::Member&) {}, std::bind_front(&ClusterProcess::hand_over_to, this)}),
+             [this](const cluster::Member& lost) { loops_.drop_tunnels(lost.name, lost.address); },
+             std::bind_front(&ClusterProcess::hand_over_to, this)}),
       sockets_(loops_.ports_loop(), settings_, credentials_,
                std::bind_front(&ClusterProcess::accept, this)),
       desk_(
@@ -102,6 +128,7 @@ ClusterProcess::ClusterProcess(config::Configuration configuration, Configuratio
            std::bind_front(&ClusterProcess::ask_broker, this)}),
       configuration_(std::move(configuration)) {
   node_.set_digests(digests_of(configuration_));
+  loops_.set_node_name(settings_.cluster->node);
 }
 
 ClusterProcess::~ClusterProcess() {
@@ -146,6 +173,7 @@ void ClusterProcess::run() {
 void ClusterProcess::lead(const std::shared_ptr<cluster::ClusterDisk>& disk) {
   std::vector<Node::Port> ports;
   std::string problem;
+  TlsFiles tls_files;
   call_on(loops_.ports_loop(), [&](Loop&) {
     try {
       if (!settings_.cluster->proxies_clients)
@@ -154,6 +182,7 @@ void ClusterProcess::lead(const std::shared_ptr<cluster::ClusterDisk>& disk) {
       problem = error.what();
     }
     ports = sockets_.ports();
+    tls_files = tls_files_of(credentials_);
   });
   if (!problem.empty()) throw std::runtime_error(problem);
   Lock lock(mutex_);
@@ -166,7 +195,11 @@ void ClusterProcess::lead(const std::shared_ptr<cluster::ClusterDisk>& disk) {
       {[this] { return status(); }, std::bind_front(&ClusterProcess::command, this),
        std::bind_front(&ClusterProcess::ask_files, this), &node_.lease_until()},
       ports};
-  Broker& broker = own_broker_.emplace(std::move(configuration), source_, clock_, replication);
+  {
+    const TlsFallback fallback(std::move(tls_files));
+    own_broker_.emplace(std::move(configuration), source_, clock_, replication);
+  }
+  Broker& broker = *own_broker_;
   broker.start();
   broker_ = &broker;
   on_ports_loop([this] {
@@ -278,14 +311,32 @@ void ClusterProcess::end() {
   sockets_.stop();
   signals_.leave_pending();
   if (!stops_) {
-    flush_log();
-    spdlog::critical("cannot start anew: {}", execute_anew(arguments_));
+    spdlog::critical("cannot start anew: {}", restart());
     exit_code_ = 1;
   }
   remove_control_file(settings_.data_dir);
   if (broker_ == nullptr) spdlog::info("shutdown complete");
   flush_log();
   std::_Exit(exit_code_);
+}
+
+// The files may be invalid by now, or half edited. The next run gets the contents that this one has
+// last accepted, so the configuration changes only with SIGHUP or a new process.
+std::string ClusterProcess::restart() {
+  Lock lock(mutex_);
+  config::InputFiles files = configuration_.inputs;
+  lock.unlock();
+  for (const auto& [path, contents] : tls_files_of(credentials_))
+    files[std::string(kTlsInput) + path] = contents;
+  const int inputs = config::store_inputs(files);
+  const int error = errno;
+  if (inputs < 0) {
+    log_of(LogArea::kCluster)
+        .warn("the configuration cannot be kept for the restart, and is read from {} again: {}",
+              source_.file, std::generic_category().message(error));
+  }
+  flush_log();
+  return execute_anew(arguments_, {config::kInputsVariable, inputs});
 }
 
 replication::Status ClusterProcess::status() {
@@ -333,7 +384,8 @@ std::optional<HttpResponse> ClusterProcess::ask_broker(Service service,
     if (serves_) return broker_.load()->answer(service, request);
     if (service == Service::kMetrics || clock_.now_ms() >= until) return std::nullopt;
     const auto leader = config::PeerAddress::parse(*leader_.get());
-    if (auto answer = leader ? ask_leader(*leader, loops_.tls(), request) : std::nullopt)
+    if (auto answer = leader ? ask_leader(*leader, loops_.tls(), settings_.cluster->node, request)
+                             : std::nullopt)
       return answer;
   }
 }

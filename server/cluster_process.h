@@ -51,6 +51,8 @@ class ClusterProcess {
   void reload();
   void end_soon(MonotonicMs delay_ms);
   [[noreturn]] void end();
+  // Returns only if it fails, with the reason.
+  std::string restart();
 
   // Any thread that may block.
   replication::Status status();

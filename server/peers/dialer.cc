@@ -1,13 +1,13 @@
 #include "server/peers/dialer.h"
 
 #include <cerrno>
-#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <system_error>
 
 #include <boost/asio/ip/tcp.hpp>
 
 #include "server/net/listen_address.h"
+#include "server/peers/tcp_state.h"
 
 namespace leveret::server {
 
@@ -55,16 +55,6 @@ void Dialer::look_up(const std::string& name) {
       known = {found.address ? found.address : known.address, found.problem, loop.now() + 1000};
     });
   });
-}
-
-void probe_when_idle(int descriptor) {
-  const auto set = [descriptor](int level, int option, int value) {
-    ::setsockopt(descriptor, level, option, &value, sizeof value);
-  };
-  set(SOL_SOCKET, SO_KEEPALIVE, 1);
-  set(IPPROTO_TCP, TCP_KEEPIDLE, 3);
-  set(IPPROTO_TCP, TCP_KEEPINTVL, 1);
-  set(IPPROTO_TCP, TCP_KEEPCNT, 3);
 }
 
 }  // namespace leveret::server

@@ -41,7 +41,4 @@ class Dialer {
   Workers resolvers_{"resolver", 4};
 };
 
-// Has the kernel end an idle connection within seconds when the other machine is gone.
-void probe_when_idle(int descriptor);
-
 }  // namespace leveret::server

@@ -7,6 +7,7 @@
 #include "server/loop/asio_events.h"
 #include "server/loop/call.h"
 #include "server/net/listener.h"
+#include "server/process/log_area.h"
 #include "server/process/memory.h"
 
 namespace leveret::server {
@@ -28,27 +29,39 @@ PeerLoops::PeerLoops(const Clock& clock, const std::string& data_dir, const std:
       tick_ms_(tick_ms),
       tls_(std::make_shared<TlsContext>(SharedSecret{secret})),
       disk_(replication::must(queue::store::open_posix_disk(data_dir))),
-      loops_(2, clock),
-      links_(home(), tls_, sizes_for(*disk_).window,
-             {[this](const std::string& route, std::string_view message) {
-                guarded([&] { calls_.links.receive(route, message); });
+      loops_(3, clock),
+      handshakes_(handshakes_loop(), tls_,
+                  {[this](std::shared_ptr<OpenedLink> opened) { links_.accept(std::move(opened)); },
+                   calls_.links.takes_tunnels,
+                   [this](const TunnelRequest& request, std::unique_ptr<Transport> link) {
+                     calls_.links.tunnel(request.service, tunnels_->open(std::move(link), request));
+                   }}),
+      links_(home(), handshakes_, sizes_for(*disk_).window,
+             [this](const std::string& route, std::string_view message) {
+               guarded([&] { calls_.links.receive(route, message); });
+             }),
+      relay_(relay_loop(), tls_),
+      around_{*disk_,
+              clock,
+              *log_worker_,
+              *apply_worker_,
+              *sync_worker_,
+              *read_worker_,
+              sizes_for(*disk_),
+              [this](std::function<void()> task) {
+                home().post([this, task = std::move(task)](Loop&) { guarded(task); });
               },
-              calls_.links.takes_tunnels, calls_.links.tunnel}),
-      relay_(loops_.at(1), tls_),
-      around_{
-          *disk_,
-          clock,
-          *log_worker_,
-          *apply_worker_,
-          *sync_worker_,
-          *read_worker_,
-          sizes_for(*disk_),
-          [this](std::function<void()> task) {
-            home().post([this, task = std::move(task)](Loop&) { guarded(task); });
-          },
-          queue::store::draw_random,
-          [this](const std::string& to, const std::string& message) { links_.send(to, message); },
-          [this](const std::string& what) { fail(what); }} {
+              queue::store::draw_random,
+              [this](const std::string& to, const std::string& message) {
+                links_.send(to, Links::Lane::kBulk, message);
+              },
+              [this](const std::string& what) { fail(what); },
+              [this](const std::string& to, const std::string& message) {
+                links_.send(to, Links::Lane::kUrgent, message);
+              },
+              [this](const std::string& address, const std::string& route) {
+                links_.heard(address, route);
+              }} {
   ports_loop().add_part<AsioEvents>(ports_loop());
 }
 
@@ -58,7 +71,7 @@ PeerLoops::~PeerLoops() {
 
 std::string PeerLoops::listen(const config::PeerAddress& where) {
   const auto accept = [this](int descriptor, const config::Listener&) {
-    home().post([this, descriptor](Loop&) { links_.accept(descriptor); });
+    handshakes_.accept(descriptor);
   };
   listeners_ = open_listeners(ports_loop(), accept, {{where.host, where.port}});
   for (const auto& listener : listeners_) listener->start();
@@ -69,7 +82,8 @@ void PeerLoops::start(bool with_relay) {
   if (calls_.tick) home().post([this](Loop&) { tick(); });
   home().start("peers");
   ports_loop().start("ports");
-  if (with_relay) loops_.at(1).start("relay");
+  handshakes_loop().start("handshakes");
+  if (with_relay) relay_loop().start("relay");
 }
 
 void PeerLoops::stop() {
@@ -99,8 +113,19 @@ void PeerLoops::fail(const std::string& what) {
   if (!std::exchange(failed_, true)) calls_.failed(what);
 }
 
+// Thousands of sockets may have to be shut down, which is no work for the consensus thread.
+void PeerLoops::drop_tunnels(const std::string& node, const std::string& address) {
+  handshakes_loop().post([this, node, host = links_.source_host_of(address)](Loop&) {
+    if (const std::size_t count = tunnels_->drop(node, host); count > 0) {
+      log_of(LogArea::kCluster)
+          .warn("node {} does not answer; connections closed that came through it: {}", node,
+                count);
+    }
+  });
+}
+
 void PeerLoops::post_to_relay(const std::function<void(Relay&)>& task) {
-  loops_.at(1).post([this, task](Loop&) { task(relay_); });
+  relay_loop().post([this, task](Loop&) { task(relay_); });
 }
 
 void PeerLoops::call(const std::function<void()>& task) {

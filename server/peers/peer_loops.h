@@ -8,6 +8,7 @@
 
 #include "server/peers/links.h"
 #include "server/peers/relay.h"
+#include "server/peers/tunnel_ends.h"
 #include "server/replication/surroundings.h"
 
 namespace leveret::server {
@@ -15,12 +16,21 @@ namespace leveret::server {
 class Listener;
 
 // The threads and sockets that replication runs on, apart from any broker's: a loop for the links,
-// which is the replica's home, one for listening ports, one for the relay, and the workers.
+// which is the replica's home, one for TLS handshakes, one for listening ports, one for the relay,
+// and the workers.
 class PeerLoops {
  public:
-  // All run at home, and may throw replication::ReplicaError. After failed() none runs any more.
+  struct LinkCalls {
+    Links::Receive receive;
+    // Whether tunnels are taken now, and where they go. These two run on the handshakes' loop, and
+    // must not throw.
+    std::function<bool()> takes_tunnels = [] { return false; };
+    std::function<void(Service, std::unique_ptr<Transport>)> tunnel = nullptr;
+  };
+  // The others run at home, and may throw replication::ReplicaError. After failed() none of them
+  // runs any more.
   struct Calls {
-    Links::Calls links;
+    LinkCalls links;
     std::function<void()> tick;
     std::function<void(const std::string& what)> failed;
   };
@@ -36,9 +46,13 @@ class PeerLoops {
 
   // Before start(). Returns the address with its port; throws std::runtime_error.
   std::string listen(const config::PeerAddress& where);
+  void set_node_name(const std::string& name) { relay_.set_node_name(name); }
   void start(bool with_relay);
   // Before whatever the calls and the workers' jobs refer to ends.
   void stop();
+
+  // At home. Disconnects the clients that this follower relays.
+  void drop_tunnels(const std::string& node, const std::string& address);
 
   // Any thread.
   void post_to_relay(const std::function<void(Relay&)>& task);
@@ -48,6 +62,8 @@ class PeerLoops {
 
  private:
   Loop& home() const { return loops_.at(0); }
+  Loop& relay_loop() const { return loops_.at(1); }
+  Loop& handshakes_loop() const { return loops_.at(2); }
   void guarded(const std::function<void()>& task);
   void fail(const std::string& what);
   void tick();
@@ -57,6 +73,8 @@ class PeerLoops {
   const std::shared_ptr<const TlsContext> tls_;
   const std::unique_ptr<queue::store::Disk> disk_;
   Loops loops_;
+  const std::shared_ptr<TunnelEnds> tunnels_ = std::make_shared<TunnelEnds>();
+  Handshakes handshakes_;
   Links links_;
   Relay relay_;
   std::vector<std::unique_ptr<Listener>> listeners_;
