@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
 """Loads three nodes, does harm to them, and checks with the ledger of tests/crash that every promise was kept. As root.
 
-    tests/cluster/fault_loop.py --faults 1000
+    tests/cluster/fault_loop.py --faults 1000 --quick
 
-Each node has a network namespace and a file system of its own. Every client picks a node at random, anew after each
-fault. The exit code is 1 if anything was violated; then the logs are kept.
+Each node has a network namespace and a file system of its own. Every client picks a node at random, again after each
+fault. The summary gives the time from a fault until a message is confirmed again. The exit code is 1 if anything was
+violated; then the logs are kept.
 """
 import argparse
-import http.client
 import random
 import shutil
 import signal
@@ -18,44 +18,26 @@ import time
 from collections import Counter, defaultdict
 from pathlib import Path
 
-from nodes import BROKEN, Cluster, await_same_files, await_service, connect, eventually
+from nodes import BROKEN, Cluster, await_service, connect, eventually
 
-import topology
 from broker import end_in_order
-from bulk import BulkConnection
-from definitions import Definitions
+from checked_cluster import CheckedCluster
 from disks import LoopDisk, NotPossible, run
-from drain import drain_all
 from hosts import keep_mounts_private, make_hosts
-from ledger import KINDS, Ledger
-from load import Load
+from ledger import KINDS
 
-CHECK_EVERY = 5         # faults
-FRESH_EVERY = 50
-GRACE = 0.5             # seconds before a fault in which a plain acknowledgement may not have reached a majority
+FRESH_EVERY = 50        # faults
 FAULTS = ("kill", "stop", "cut", "cut inward", "cut outward", "cut from one", "hang", "power of one", "power of two",
           "power of all", "kill of all", "handover", "term")
+SILENCING = ("stop", "cut", "cut inward", "cut outward")    # The node's sockets stay open, and nothing arrives.
 
 
-class MovingLoad(Load):
-    def __init__(self, nodes, *rest):
-        super().__init__(None, *rest)
-        self.nodes = nodes
-        # Any node may be the one that goes.
-        self.crashing.set()
-
-    def connect(self):
-        self.connections.append(BulkConnection(random.choice(self.nodes).address))
-        return self.connections[-1]
-
-
-class Life:
-    """One cluster from fresh to given up, with the ledger of all that went into it."""
+class Life(CheckedCluster):
+    """One cluster from its first start until it is given up."""
 
     def __init__(self, options, directory, hosts, disks, rng):
-        self.options, self.rng = options, rng
-        self.cluster = Cluster(directory, hosts=hosts, election_timeout=options.election_timeout)
-        self.nodes = self.cluster.nodes
+        super().__init__(Cluster(directory, hosts=hosts, election_timeout=options.election_timeout), rng)
+        self.options = options
         self.hosts = dict(zip(self.nodes, hosts, strict=True))
         self.disks = dict(zip(self.nodes, disks, strict=True))
         for node, disk in self.disks.items():
@@ -63,44 +45,59 @@ class Life:
             disk.settle()
             node.data = disk.data
             node.log.write_text("")
-        self.ledger = Ledger(topology.queues(), drops_clients=True)
-        self.definitions = Definitions(self.ledger.violations)
-
-    def start(self):
-        self.cluster.configure("limits: {paging_budget: 4MiB}").start()
-        connection = connect(self.nodes[0].address)
-        topology.declare(self.definitions, connection.channel().call)
-        connection.close()
+        self.outage_begin = None
 
     def round(self, number, fault):
-        """Returns whether the leader was hit, and the seconds until the rest served again."""
+        """Returns whether the leader was hit, the seconds until the rest served again, and the seconds until the
+        client of a silent follower was dropped, or None."""
         leader = self.cluster.leader()
         hits_leader = self.rng.random() < 0.75 or fault in ("handover", "power of all", "kill of all")
         victim = leader if hits_leader else self.rng.choice([node for node in self.nodes if node is not leader])
-        load = MovingLoad(self.nodes, self.ledger, self.definitions, f"{self.options.seed}.{number}")
-        load.start()
-        time.sleep(self.rng.uniform(0.3, 1.0))
-        self.ledger.ending = True
-        begin = time.monotonic()
         others = [node for node in self.nodes if node is not victim]
+        orphan = self.connect_orphan(victim) if fault in SILENCING and not hits_leader else None
+        scale = 0.25 if self.options.quick else 1
+        load = self.begin_load(f"{self.options.seed}.{number}", scale * self.rng.uniform(0.3, 1.0))
+        begin = self.outage_begin = time.monotonic()
         mend = self.harm(fault, victim, others)
-        if hits_leader and fault in ("stop", "cut", "cut inward", "cut outward", "hang"):
+        if hits_leader and fault in (*SILENCING, "hang"):
             self.cluster.leader(without=victim)
         await_service([victim] if fault == "cut from one" and hits_leader else others)
-        seconds = time.monotonic() - begin
+        seconds, dropped_after = time.monotonic() - self.outage_begin, None
+        if orphan:
+            self.await_drop(others[0])
+            dropped_after = time.monotonic() - self.outage_begin
+            orphan.drop()
         mend()
         # A leader that was away has its chance to confirm what it must not.
-        time.sleep(self.rng.uniform(0.05, 0.3))
-        load.stopping.set()
-        load.break_off()
-        load.stop()
-        load.break_off()
-        self.ledger.crashed(begin, begin, GRACE)
-        eventually(self.is_left_alone, "the end of all connections")
-        return hits_leader, seconds
+        time.sleep(scale * self.rng.uniform(0.05, 0.3))
+        self.end_load(load, begin)
+        return hits_leader, seconds, dropped_after
+
+    @staticmethod
+    def connect_orphan(follower):
+        """A consumer of an exclusive queue, which never closes its socket by itself."""
+        connection = connect(follower.address)
+        channel = connection.channel()
+        channel.queue("orphan", exclusive=True)
+        channel.consume("orphan")
+        return connection
+
+    @staticmethod
+    def await_drop(node):
+        """The leader has to drop the orphan while its follower is still away."""
+        def is_dropped():
+            try:
+                # TCP sends no keep-alive probes while a delivery is unacknowledged, so they cannot hide a failure.
+                connection = connect(node.address)
+                connection.channel().publish("", "orphan", "?")
+                connection.close()
+                return node.http("management", "/api/queues/%2F/orphan")[0] == 404
+            except BROKEN:
+                return False
+        eventually(is_dropped, "the end of a lost follower's client", 30)
 
     def harm(self, fault, victim, others):
-        """Returns what mends it."""
+        """Returns what repairs it. Moves outage_begin behind the time in which no service can be expected."""
         host, other_hosts = self.hosts[victim], [self.hosts[node] for node in others]
         if fault.startswith("cut"):
             far = other_hosts[:1] if fault == "cut from one" else other_hosts
@@ -108,6 +105,7 @@ class Life:
                 host.drop_from(far)
             for other in far if fault != "cut inward" else []:
                 other.drop_from([host])
+            self.outage_begin = time.monotonic()
             time.sleep(0.5 if fault == "cut from one" else 0)
             return lambda: [each.heal() for each in self.hosts.values()]
         if fault == "stop":
@@ -130,40 +128,32 @@ class Life:
         # With two or three away, one stays so until the others serve.
         for node in hit[1:]:
             node.start()
+            self.outage_begin = time.monotonic()
         return victim.start
 
-    def is_left_alone(self):
-        """All nodes serve, and the leader has given back what the last clients held."""
-        try:
-            return all(node.is_healthy("serving") for node in self.nodes) and not self.nodes[0].api("connections")
-        except (OSError, http.client.HTTPException):
-            return False
 
-    def check(self):
-        address = self.rng.choice(self.nodes).address
-        self.definitions.check(address, self.ledger.crashed_at)
-        self.definitions.forget_away()
-        for group in sorted(topology.GROUPS, key=lambda names: "delayed" in names):
-            if "delayed" in group:
-                channel = connect(address).channel()
-                eventually(lambda: not channel.ready(topology.WAITING), "the end of all delays")  # noqa: B023
-                channel.connection.close()
-            for name in group:
-                drain_all(address, self.ledger, name)
-            self.ledger.judge(group)
+def describe(seconds):
+    return f"{statistics.median(seconds):.2f} s median, {max(seconds):.2f} s at most"
 
-    def check_nodes(self):
-        await_same_files(*self.nodes)
-        for node in self.nodes:
-            for line in node.log.read_text(errors="replace").splitlines():
-                if ("[error]" in line or "[critical]" in line) and "[error] connection " not in line:
-                    self.ledger.violations.add("errors", f"the log of {node.name} says: {line[:300]}")
+
+def print_times(times, drops):
+    for (fault, hits_leader), seconds in sorted(times.items()):
+        print(f"{fault:>14} of {'the leader' if hits_leader else 'a follower'}, {len(seconds)} times: "
+              f"confirms again after {describe(seconds)}")
+    for which, wanted in (("faults of the leader", {True}), ("all faults", {True, False})):
+        seconds = [one for (fault, hits_leader), some in times.items() if fault != "hang" and hits_leader in wanted
+                   for one in some]
+        if seconds:
+            print(f"{which} except hanging disks, {len(seconds)} times: confirms again after {describe(seconds)}")
+    if drops:
+        print(f"client of a silent follower, {len(drops)} times: dropped after {describe(drops)}")
 
 
 def fault_rounds(options, directory, hosts, disks):
     """Returns how many rounds have failed."""
     rng = random.Random(options.seed)
     life, bad, facts, violated, times, order = None, 0, Counter(), Counter(), defaultdict(list), []
+    drops, check_every = [], 25 if options.quick else 5
     try:
         for number in range(1, options.faults + 1):
             order = order or rng.sample(options.only, len(options.only))
@@ -173,9 +163,10 @@ def fault_rounds(options, directory, hosts, disks):
             try:
                 if fresh:
                     life.start()
-                hits_leader, seconds = life.round(number, fault)
+                hits_leader, seconds, dropped_after = life.round(number, fault)
                 times[fault, hits_leader].append(seconds)
-                if last or number % CHECK_EVERY == 0:
+                drops += [dropped_after] if dropped_after else []
+                if last or number % check_every == 0:
                     life.check()
                 if last:
                     life.check_nodes()
@@ -195,10 +186,7 @@ def fault_rounds(options, directory, hosts, disks):
     finally:
         if life:
             end(life)
-    for (fault, hits_leader), seconds in sorted(times.items()):
-        if hits_leader:
-            print(f"{fault:>14} of the leader, {len(seconds)} times: confirms again after "
-                  f"{statistics.median(seconds):.2f} s median, {max(seconds):.2f} s at most")
+    print_times(times, drops)
     print(f"total: {facts['confirmed']} confirmed, " + ", ".join(f"{violated[kind]} {kind}" for kind in KINDS))
     print(f"crash: {options.faults - bad} passed, {bad} failed")
     return bad
@@ -218,7 +206,8 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--faults", type=int, default=len(FAULTS))
     parser.add_argument("--only", nargs="+", choices=FAULTS, default=FAULTS, metavar="FAULT")
-    parser.add_argument("--election-timeout", default="300ms")
+    parser.add_argument("--election-timeout", help="default: that of the nodes")
+    parser.add_argument("--quick", action="store_true", help="shorten the time between faults, and check less often")
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, end_in_order)

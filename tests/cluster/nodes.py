@@ -56,6 +56,7 @@ class Node:
         self.address = (self.host, self.ports["amqp"])
         self.peer_address = f"{self.host}:{self.ports['peers']}"
         self.process = None
+        self.binary = binary()
         self.log.touch()
 
     def configure(self, text, listener=""):
@@ -68,7 +69,7 @@ class Node:
     def start(self, *options):
         self.log_begin = self.log.stat().st_size
         with self.log.open("ab") as log:
-            self.process = subprocess.Popen([*self.prefix, binary(), "--config", self.config, *options],
+            self.process = subprocess.Popen([*self.prefix, self.binary, "--config", self.config, *options],
                                             stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT)
         return self
 
@@ -110,15 +111,16 @@ class Node:
 
     def run(self, *words, code=0):
         """`leveret WORDS` with this node's configuration; returns what it has printed."""
-        done = subprocess.run([*self.prefix, binary(), *words, "--config", self.config], capture_output=True, text=True,
-                              timeout=2 * PATIENCE, check=False)
+        done = subprocess.run([*self.prefix, self.binary, *words, "--config", self.config], capture_output=True,
+                              text=True, timeout=2 * PATIENCE, check=False)
         assert code is None or done.returncode == code, done
         return done.stdout + done.stderr
 
     def ctl(self, *words, code=0):
-        done = subprocess.run([*self.prefix, binary().with_name("leveretctl"), "-q", "--data-dir", self.data, *words],
+        program = self.binary.with_name("leveretctl")
+        done = subprocess.run([*self.prefix, program, "-q", "--data-dir", self.data, *words],
                               capture_output=True, text=True, timeout=2 * PATIENCE, check=False)
-        assert done.returncode == code, done
+        assert code is None or done.returncode == code, done
         return done.stdout + done.stderr
 
     def status(self):
@@ -169,6 +171,8 @@ class Node:
 
 
 class Cluster:
+    """`election_timeout`: None for the nodes' default."""
+
     def __init__(self, directory, names="abc", hosts=None, election_timeout="1s"):
         self.directory, self.election_timeout = directory, election_timeout
         self.nodes = [Node(directory, name, hosts[i] if hosts else None) for i, name in enumerate(names)]
@@ -176,9 +180,10 @@ class Cluster:
 
     def configure(self, more="", section="", listener="", nodes=None):
         addresses = ", ".join(f"{node.name}: '{node.peer_address}'" for node in self.nodes)
+        timeout = f", election_timeout: {self.election_timeout}" if self.election_timeout else ""
         for node in nodes or self.nodes:
-            node.configure(f"cluster: {{name: shop, node: {node.name}, nodes: {{{addresses}}}, secret: {SECRET}, "
-                           f"election_timeout: {self.election_timeout}{section}}}\n{more}", listener)
+            node.configure(f"cluster: {{name: shop, node: {node.name}, nodes: {{{addresses}}}, secret: {SECRET}"
+                           f"{timeout}{section}}}\n{more}", listener)
         return self
 
     def new_node(self, name):
