@@ -4,7 +4,6 @@
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
-#include <future>
 #include <string_view>
 #include <system_error>
 #include <thread>
@@ -193,7 +192,7 @@ void ClusterProcess::lead(const std::shared_ptr<cluster::ClusterDisk>& disk) {
        [disk](const queue::store::Damage& damage) { disk->report_damage(damage.file); }},
       &database_.emplace(*disk),
       {[this] { return status(); }, std::bind_front(&ClusterProcess::command, this),
-       std::bind_front(&ClusterProcess::ask_files, this), &node_.lease_until()},
+       &node_.lease_until(), [this] { return loops_.take_snapshot(); }},
       ports};
   {
     const TlsFallback fallback(std::move(tls_files));
@@ -351,18 +350,6 @@ std::string ClusterProcess::command(const replication::Command& command) {
   if (!refusal.empty() || command.type != replication::Command::Type::kHandover) return refusal;
   hand_over_to(command.name);
   return "";
-}
-
-std::optional<std::string> ClusterProcess::ask_files(const std::string& request) {
-  const auto answer = std::make_shared<std::promise<std::optional<std::string>>>();
-  loops_.call([&] {
-    const auto reply = [answer](std::optional<std::string> bytes) {
-      answer->set_value(std::move(bytes));
-    };
-    if (!node_.answer("(local)", request, reply)) reply(std::nullopt);
-  });
-  // After a failure of the replica no answer comes, and the process ends.
-  return answer->get_future().get();
 }
 
 void ClusterProcess::hand_over_to(const std::string& name) {

@@ -58,7 +58,6 @@ class ClusterProcess {
   replication::Status status();
   std::string command(const replication::Command& command);
   std::optional<HttpResponse> ask_broker(Service service, const HttpRequest& request);
-  std::optional<std::string> ask_files(const std::string& request);
   void hand_over_to(const std::string& name);
   // False: none serves.
   bool stop_broker();

@@ -19,9 +19,10 @@ std::string ping_problem(const replication::Status& status) {
       !status.peers.back().fetches_files)
     return "";
   const replication::PeerStatus& source = status.peers.front();
+  // A liveness probe must not restart a standby in the middle of its first fetch.
+  if (source.reachable) return "";
   return "this warm standby has never synchronised with " + source.address +
-         (source.reachable ? ": it is still fetching the files"
-                           : ": the source does not answer. Check its address and the secret");
+         ": the source does not answer. Check its address and the secret";
 }
 
 // A node that is not a member has no leader to wait for.

@@ -82,7 +82,7 @@ void promote_standby(const std::string& data_dir, bool forced) {
         fmt::format("data directory {}: {}. To keep it a standby, start with --follow {}. {}",
                     data_dir, problem, address, advice));
   };
-  if (!replication::has_twin(*disk, "replica.checkpoint")) {
+  if (!replication::has_twin(*disk, replication::kCheckpointTwin)) {
     object("this warm standby has never synchronised with its source, and has no data",
            "To start an empty broker instead, add --force-promote");
   } else {

@@ -27,8 +27,7 @@ std::string without_trailing_zeros(const std::string& block) {
 }  // namespace
 
 bool is_data_file(std::string_view name) {
-  return replication::is_replicated(name) && name.find(".damaged") == name.npos &&
-         name.find(".version-") == name.npos;
+  return replication::is_listed(name);
 }
 
 void Snapshot::before(const FileChange& change) {

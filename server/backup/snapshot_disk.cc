@@ -33,6 +33,7 @@ class WatchedFile final : public File {
   }
   DiskFailure sync() override { return local_->sync(); }
   DiskResult<std::uint64_t> size() override { return local_->size(); }
+  std::uint64_t unwritten_from() override { return local_->unwritten_from(); }
 
  private:
   SnapshotDisk& disk_;

@@ -42,6 +42,10 @@ class ClusterDisk::OpenFile final : public File {
   DiskResult<std::uint64_t> size() override {
     return look<std::uint64_t>([](File& file) { return file.size(); });
   }
+  std::uint64_t unwritten_from() override {
+    const auto from = look<std::uint64_t>([](File& file) { return file.unwritten_from(); });
+    return from ? *from : UINT64_MAX;
+  }
 
  private:
   template <typename Result>

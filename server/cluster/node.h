@@ -50,9 +50,6 @@ class Node {
 
   void tick();
   void receive(const std::string& route, std::string_view message);
-  // Answers a ListRequest, BlockRequest or Pull. False: the message is none of these.
-  bool answer(const std::string& route, std::string_view message,
-              replication::Replica::Reply reply);
   // The broker takes clients, or not any more.
   void set_serving(bool serving);
   void set_preferred(std::string name) { preferred_ = std::move(name); }
@@ -99,6 +96,9 @@ class Node {
   void open_ballot();
   void start_consensus();
   void send_to(std::uint64_t id, const std::string& message, bool is_urgent) const;
+  // Answers a ListRequest, BlockRequest or Pull. False: the message is none of these.
+  bool answer(const std::string& route, std::string_view message,
+              replication::Replica::Reply reply);
   void answer_pull(const std::string& route, const replication::Pull& pull,
                    replication::Replica::Reply reply);
   void found();

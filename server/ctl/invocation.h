@@ -29,10 +29,10 @@ struct Failure : std::runtime_error {
 // One command line, and the way to its broker. All of it throws Failure.
 class Invocation {
  public:
-  static constexpr std::array kFlags{"quiet",   "silent",   "help",      "no-table-headers",
-                                     "offline", "online",   "if-empty",  "if-unused",
-                                     "dry-run", "insecure", "longnames", "global",
-                                     "version", "minimal",  "enabled",   "yes"};
+  static constexpr std::array kFlags{
+      "quiet",     "silent",  "help",          "no-table-headers", "offline", "online",  "if-empty",
+      "if-unused", "dry-run", "insecure",      "longnames",        "global",  "version", "minimal",
+      "enabled",   "yes",     "from-this-node"};
   static constexpr std::array kValued{
       "vhost",    "node",          "timeout",     "formatter", "apply-to",
       "priority", "pid",           "url",         "ca",        "cert",

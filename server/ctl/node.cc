@@ -38,7 +38,8 @@ void check_running(const Invocation& call) {
 }
 
 void ping(const Invocation& call) {
-  call.get("process");
+  const std::string problem = call.get("process").text_or("problem");
+  if (!problem.empty()) throw Failure(EX_UNAVAILABLE, problem);
   fmt::print("{}\n", call.wants_json() ? R"({"message":"Ping succeeded"})" : "Ping succeeded");
 }
 

@@ -28,7 +28,8 @@ PeerLoops::PeerLoops(const Clock& clock, const std::string& data_dir, const std:
     : calls_(std::move(calls)),
       tick_ms_(tick_ms),
       tls_(std::make_shared<TlsContext>(SharedSecret{secret})),
-      disk_(replication::must(queue::store::open_posix_disk(data_dir))),
+      disk_(std::make_unique<backup::SnapshotDisk>(
+          replication::must(queue::store::open_posix_disk(data_dir)))),
       loops_(3, clock),
       handshakes_(handshakes_loop(), tls_,
                   {[this](std::shared_ptr<OpenedLink> opened) { links_.accept(std::move(opened)); },

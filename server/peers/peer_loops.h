@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "server/backup/snapshot_disk.h"
 #include "server/peers/links.h"
 #include "server/peers/relay.h"
 #include "server/peers/tunnel_ends.h"
@@ -59,6 +60,10 @@ class PeerLoops {
   // Runs the task at home, and waits for that; not on a loop. Throws std::runtime_error if it does
   // not run.
   void call(const std::function<void()>& task);
+  // The replica's files between two runs of entries, for a backup. Blocks; not on a loop.
+  std::shared_ptr<backup::Snapshot> take_snapshot() {
+    return disk_->take_snapshot_on(around_.apply_worker);
+  }
 
  private:
   Loop& home() const { return loops_.at(0); }
@@ -71,7 +76,7 @@ class PeerLoops {
   const Calls calls_;
   const MonotonicMs tick_ms_;
   const std::shared_ptr<const TlsContext> tls_;
-  const std::unique_ptr<queue::store::Disk> disk_;
+  const std::unique_ptr<backup::SnapshotDisk> disk_;
   Loops loops_;
   const std::shared_ptr<TunnelEnds> tunnels_ = std::make_shared<TunnelEnds>();
   Handshakes handshakes_;

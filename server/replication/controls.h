@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 
 #include "protocol/base/clock.h"
@@ -30,9 +29,6 @@ struct Controls {
   std::function<Status()> status;
   // Begins to carry it out. Returns why it is refused, or nothing. Null: there is no cluster.
   std::function<std::string(const Command&)> command;
-  // Answers an encoded ListRequest, BlockRequest or Pull as a warm standby would be answered.
-  // Returns nothing if the request is malformed or the files are not valid.
-  std::function<std::optional<std::string>(const std::string& request)> ask_files = nullptr;
   // After this time another node may lead, unless a majority extends it. The broker holds its
   // deliveries meanwhile. Null: there is no cluster. The value outlives the broker.
   const std::atomic<MonotonicMs>* lease_until = nullptr;

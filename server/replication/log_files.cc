@@ -86,6 +86,7 @@ void read_entries(Disk& disk, const LogFile& log, FoundLog* found) {
   const auto file = must(disk.open(log.name(), Disk::OpenMode::kRead));
   std::uint64_t offset = logged_bytes(0);
   auto records = read_records(*file, log.salt, offset, must(file->size()));
+  records.set_unwritten_from(file->unwritten_from());
   for (std::uint64_t index = log.before.index + 1;; ++index) {
     const auto record = records.next();
     const auto head = head_of(record, offset);
