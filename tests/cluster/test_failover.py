@@ -2,6 +2,7 @@
 import signal
 import ssl
 import subprocess
+from contextlib import suppress
 from pathlib import Path
 
 import pika
@@ -189,8 +190,10 @@ def test_a_page_that_rots_under_the_leader_is_read_from_another_node(unstarted):
     await_same_files(*cluster.settle().nodes)
     for segment in follower.data.glob("segment-*"):
         follower.flip_bit(segment.name)
-    with pytest.raises(BROKEN):
+    # The background comparison may find the damage before this client does.
+    with suppress(*BROKEN):
         read(leader, "q")
+    follower.wait_log("damage in")
     await_service([leader])
     assert read(leader, "q") == list(range(4000))
     await_same_files(*cluster.nodes)
