@@ -7,8 +7,10 @@ import pytest
 pytest.register_assert_rewrite("amqp_codec", "amqp_wire", "daemon")
 
 import amqp_wire  # noqa: E402
+import through_follower  # noqa: E402
 from daemon import CONFIG, Daemon  # noqa: E402
 from standstill import pytest_runtest_protocol  # noqa: E402, F401
+from through_follower import pytest_collection_modifyitems, pytest_terminal_summary  # noqa: E402, F401
 
 os.environ.update(LEVERET_MANAGEMENT_PORT="0", LEVERET_METRICS_PORT="0")
 _counter = itertools.count(1)
@@ -18,7 +20,7 @@ NEEDS_DAEMON = "needs a daemon with a configuration file of its own, but LEVERET
 
 @dataclass
 class Broker:
-    """The broker under test; `daemon` is None when it was started by someone else."""
+    """The broker under test; `daemon` is None when it was started by someone else, or is a cluster."""
     address: tuple
     daemon: Daemon | None
 
@@ -29,6 +31,10 @@ def broker(tmp_path_factory):
     if EXTERNAL:
         host, _, port = EXTERNAL.rpartition(":")
         yield Broker((host, int(port)), None)
+        return
+    if through_follower.ENABLED:
+        with through_follower.follower_address(tmp_path_factory.mktemp("cluster")) as address:
+            yield Broker(address, None)
         return
     daemon = Daemon(tmp_path_factory.mktemp("broker")).start()
     yield Broker(daemon.address, daemon)
