@@ -13,6 +13,8 @@ namespace {
 // The list of a million files fits.
 constexpr std::size_t kLinkMessageMax = 64U << 20;
 constexpr std::size_t kLinkReadBytes = 256 * 1024;
+// Smaller messages cost little if they are sent twice.
+constexpr std::size_t kRepeatedMessageMin = 4096;
 constexpr MonotonicMs kDialAgainMs = 50;
 constexpr MonotonicMs kStallCheckMs = 20;
 // Nodes send a status heartbeat at least five times in this time.
@@ -27,6 +29,8 @@ constexpr char kLinkHello = static_cast<char>(replication::Kind::kHello);
 // After an overflow, messages are dropped until the outbox is empty. A follower rejects all entries
 // behind a gap, so sending some of them would only keep a slow network busy.
 void Links::Outbox::add(std::string_view message, std::size_t most) {
+  // A leader repeats its probe with every heartbeat. One copy that has yet to leave is enough.
+  if (message.size() >= kRepeatedMessageMin && bytes.buffer().view().ends_with(message)) return;
   overflows = bytes.size() > most || (overflows && !bytes.empty());
   if (!overflows) append_framed(message, bytes.buffer());
 }
@@ -103,7 +107,7 @@ void Links::enqueue(ConnectionId id, Lane lane, std::string_view message) {
   if (lane == Lane::kBulk) {
     output.add(message, output_max_);
     write_next_.insert(id);
-  } else if (output.bytes.size() <= 2 * output_max_) {
+  } else if (output.bytes.size() <= output_max_ + output_max_ / 2) {
     // Where the lanes share a connection, entries that fill it must not displace heartbeats.
     append_framed(message, output.bytes.buffer());
     write_first_.insert(id);
@@ -119,7 +123,10 @@ void Links::heard(const std::string& address, const std::string& route) {
   if (std::exchange(destination.way_back, at->second) == at->second) return;
   destination.source_host = links_.at(at->second).transport->peer().host;
   // A new connection from that node shows that it has started, or that the network has recovered.
-  for (Outlet& outlet : destination.outlets) outlet.dial_at = 0;
+  for (Outlet& outlet : destination.outlets) {
+    outlet.dial_at = 0;
+    outlet.has_failed = false;
+  }
   if (!works(destination.outlet(Lane::kUrgent).link)) dial(address, Lane::kUrgent);
 }
 
@@ -203,7 +210,7 @@ void Links::write(ConnectionId id) {
   OutputQueue& output = at->second.output.bytes;
   if (at->second.transport->write(output).status == Transport::Status::kLost) {
     close(id, "the connection is lost");
-  } else if (output.empty() && output.buffer().capacity() > output_max_ / 4) {
+  } else if (output.empty() && output.buffer().capacity() > output_max_ / 8) {
     output.release();
   }
 }

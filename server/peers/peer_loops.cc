@@ -36,7 +36,8 @@ PeerLoops::PeerLoops(const Clock& clock, const std::string& data_dir, const std:
                    [this](const TunnelRequest& request, std::unique_ptr<Transport> link) {
                      calls_.links.tunnel(request.service, tunnels_->open(std::move(link), request));
                    }}),
-      links_(home(), handshakes_, sizes_for(*disk_).window,
+      // A leader may send a full window at once, which has to fit with its headers.
+      links_(home(), handshakes_, 2 * sizes_for(*disk_).window,
              [this](const std::string& route, std::string_view message) {
                guarded([&] { calls_.links.receive(route, message); });
              }),
