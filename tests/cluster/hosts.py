@@ -32,6 +32,11 @@ class Host:
         self._filter(f"table inet cuts {{\n chain input {{\n type filter hook input priority 0;\n"
                      f"ip saddr {{ {addresses} }} drop\n }}\n }}\n")
 
+    def limit_output(self, rate):
+        """`rate`: as tc takes it, such as 100mbit. heal() does not undo this."""
+        run(*self.prefix, "tc", "qdisc", "replace", "dev", "eth0", "root", "tbf", "rate", rate, "burst", "256k",
+            "latency", "20ms")
+
     def heal(self):
         self._filter("flush ruleset\n")
 
