@@ -9,6 +9,7 @@
 //! time. Pointers are valid for the call, and those in `Log` for as long as the node lives.
 #![allow(clippy::missing_safety_doc)]
 
+use std::collections::BTreeMap;
 use std::ffi::c_void;
 use std::panic::{catch_unwind, AssertUnwindSafe};
 
@@ -213,6 +214,28 @@ pub struct Node {
     raw: RawNode<CallersLog>,
     election_ticks: u64,
     seed: u64,
+    /// By follower: heartbeat answers in a row that found its window of entries full.
+    answers_while_full: BTreeMap<u64, u64>,
+}
+
+impl Node {
+    /// The crate takes a heartbeat answer as a sign that entries were lost, and sends one message
+    /// beyond the window. Heartbeats overtake entries, so that would flood a slow network. Most
+    /// such answers therefore only count as a sign of life. True: this one has been handled so.
+    fn absorb_heartbeat_answer(&mut self, message: &Message) -> bool {
+        const ANSWERS_PER_MESSAGE: u64 = 6;
+        let raft = &mut self.raw.raft;
+        if raft.state != StateRole::Leader || message.term != raft.term {
+            return false;
+        }
+        let Some(progress) = raft.mut_prs().get_mut(message.from) else {
+            return false;
+        };
+        let count = self.answers_while_full.entry(message.from).or_default();
+        *count = if progress.ins.full() { (*count + 1) % ANSWERS_PER_MESSAGE } else { 0 };
+        progress.recent_active = true;
+        *count != 0
+    }
 }
 
 /// False: the engine has panicked or refused, and must not be used any more.
@@ -261,7 +284,12 @@ pub unsafe extern "C" fn lr_new(
     let logger = slog::Logger::root(slog::Discard, slog::o!());
     let make = || RawNode::new(&config, CallersLog { log: *log, initial }, &logger);
     let raw = catch_unwind(AssertUnwindSafe(make)).ok()?.ok()?;
-    Some(Box::new(Node { raw, election_ticks: start.election_ticks, seed: start.seed }))
+    Some(Box::new(Node {
+        raw,
+        election_ticks: start.election_ticks,
+        seed: start.seed,
+        answers_while_full: BTreeMap::new(),
+    }))
 }
 
 #[no_mangle]
@@ -302,6 +330,9 @@ pub unsafe extern "C" fn lr_step(
     let Some(kind) = between_nodes.into_iter().find(|kind| *kind as u64 == message.kind) else {
         return true;
     };
+    if kind == MsgHeartbeatResponse && node.absorb_heartbeat_answer(message) {
+        return true;
+    }
     let mut full = eraftpb::Message {
         msg_type: kind as i32,
         from: message.from,
