@@ -13,7 +13,8 @@ stage crash default tests 30 build "kill -9 under load, with a ledger of confirm
 stage python-clients default tests 80 build "pika, py-amqp, kombu, aio-pika and Celery"
 
 stage wire-two-loops full tests 150 build "the memory tests with two event loops; with --long, all wire tests"
-stage cluster full tests 100 build "clusters and warm standbys"
+stage cluster full tests 130 build "clusters and warm standbys"
+stage wire-follower full tests 100 build "wire tests through a follower; with --long, all that can use one"
 stage other-clients full tests 60 build "clients in C, Go, Java, JavaScript, PHP and Ruby"
 stage operations full tests 60 build "the HTTP API, rabbitmqadmin, promtool and Flower"
 stage ui full tests 120 build "the management UI in Chromium"
@@ -149,15 +150,20 @@ wire_tests() {
   return $code
 }
 
-# cluster_tests BUILD LOOPS OPTION...: in two parts side by side.
+# cluster_tests BUILD LOOPS OPTION...: in three parts side by side.
 cluster_tests() {
-  local first code=0
+  local part code=0 pids=() files
   use_daemon "$1" "$2"
-  pytest "${@:3}" tests/cluster/test_failover.py >"$work/cluster.1" 2>&1 &
-  first=$!
-  pytest "${@:3}" tests/cluster --ignore tests/cluster/test_failover.py || code=1
-  wait $first || code=1
-  cat "$work/cluster.1"
+  for part in 0 1 2; do
+    mapfile -t files < <(find tests/cluster -name 'test_*.py' -printf '%s %p\n' | sort -rn | awk "NR % 3 == $part {print \$2}")
+    pytest -m "$(by_length 'not long' '')" "${@:3}" "${files[@]}" >"$work/cluster.$part" 2>&1 &
+    pids+=($!)
+  done
+  for part in 0 1 2; do
+    # Exit code 5 says that the options select no test of this part.
+    wait "${pids[$part]}" || [ $? = 5 ] || code=1
+    cat "$work/cluster.$part"
+  done
   return $code
 }
 
@@ -212,6 +218,14 @@ stage_wire_two_loops() {
 
 stage_cluster() { npm_install tests/interop/node && cluster_tests full 1; }
 
+stage_wire_follower() {
+  local names='confirms|tx|get|large_messages|frame_max|framing_errors|exclusive|qos|direct_reply_to|permissions'
+  local files
+  names+='|recover|mandatory|negotiation|stream_clients'
+  mapfile -t files < <(find tests/integration -name 'test_*.py' | grep -E "$(by_length "test_($names)[.]py" .)" | sort)
+  use_daemon full && LEVERET_TEST_THROUGH_FOLLOWER=1 pytest "${files[@]}"
+}
+
 stage_other_clients() {
   # Without its package that one client fails, and the others still run.
   npm_install tests/interop/node
@@ -263,7 +277,7 @@ stage_build_debug() { build debug leveret leveret-bench; }
 stage_build_asan() { build asan all; }
 stage_unit_asan() { sanitized_unit_tests asan; }
 stage_wire_asan() { wire_tests asan 2 . -m "not memory"; }
-stage_cluster_asan() { cluster_tests asan 2 -k "not stock_client"; }
+stage_cluster_asan() { cluster_tests asan 2 -k "not stock_client$(by_length ' and not outvotes and not pile_up' '')"; }
 stage_wire_asan_one_loop() { wire_tests asan 1 . -m "not memory"; }
 
 stage_build_tsan() {
@@ -282,7 +296,7 @@ stage_wire_tsan() {
 }
 
 stage_cluster_tsan() {
-  cluster_tests tsan 2 -k "$(by_length 'in_turn or same_bytes or shows or rots' 'not stock_client')"
+  cluster_tests tsan 2 -k "$(by_length 'in_turn or same_bytes or shows or rots or backup or silent_follower or before_it_leads or repeated_request' 'not stock_client')"
 }
 
 # The preset fuzz gives the fuzzers finer feedback, at the price of another build.
