@@ -80,6 +80,9 @@ class ErlangCompiler {
     // Each costs an attempt; nobody has so many.
     constexpr std::ptrdiff_t kHyphensMax = 100;
     // [\w-.]: a hyphen behind a class of characters is just that.
+    // PCRE2 reports the offset of the hyphen, and since version 10.45 the one behind it.
+    if (error == PCRE2_ERROR_CLASS_INVALID_RANGE && offset > 0 && pattern_[offset - 1] == '-')
+      --offset;
     if (error == PCRE2_ERROR_CLASS_INVALID_RANGE && offset < pattern_.size() &&
         pattern_[offset] == '-' && added_ < kHyphensMax) {
       pattern_.insert(offset, 1, '\\');

@@ -84,12 +84,13 @@ TEST(YamlErrors, AliasesNeedTheirAnchorAndTagsAreRefused) {
   expect_errors({
       {"data_dir: &a x\nloops: *a", "f:1:11: loops: got 'x'; expected an integer from 0 to 1024"},
       {"listeners: &a [*a]", "f:1:16: repeats the value that it stands in"},
-      {"data_dir: *nobody",
-       "f:1:11: not valid YAML: the referenced anchor is not defined; put text that begins with * "
-       "in quotes"},
       {"data_dir: !x y", "f:1:11: unknown tag; put text that begins with ! in quotes"},
       {"listeners: !!set []", "f:1:12: unknown tag; put text that begins with ! in quotes"},
   });
+  // Newer versions of yaml-cpp add the anchor's name in the middle.
+  const std::string error = error_of("data_dir: *nobody");
+  EXPECT_TRUE(error.starts_with("f:1:11: not valid YAML: the referenced anchor is not defined"));
+  EXPECT_TRUE(error.ends_with("; put text that begins with * in quotes")) << error;
 }
 
 TEST(YamlErrors, ListenersAreChecked) {
