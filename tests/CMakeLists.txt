@@ -22,7 +22,7 @@ if(LEVERET_TESTS)
     gtest_discover_tests(test_${name} DISCOVERY_TIMEOUT 120 PROPERTIES LABELS unit)
   endfunction()
   # test_batch(NAME...): compiles the files NAME_test.cc together, so that templates are instantiated once.
-  # These files must not define the same names. A file that no batch lists is compiled by itself.
+  # These files must not define or shadow the same names. A file that no batch lists is compiled by itself.
   function(test_batch first)
     list(TRANSFORM ARGV APPEND _test.cc OUTPUT_VARIABLE sources)
     string(MAKE_C_IDENTIFIER ${first} group)
