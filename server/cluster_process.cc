@@ -4,6 +4,7 @@
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
+#include <future>
 #include <string_view>
 #include <system_error>
 #include <thread>
@@ -192,7 +193,7 @@ void ClusterProcess::lead(const std::shared_ptr<cluster::ClusterDisk>& disk) {
        [disk](const queue::store::Damage& damage) { disk->report_damage(damage.file); }},
       &database_.emplace(*disk),
       {[this] { return status(); }, std::bind_front(&ClusterProcess::command, this),
-       &node_.lease_until(), [this] { return loops_.take_snapshot(); }},
+       &node_.lease_until(), std::bind_front(&ClusterProcess::take_snapshot, this)},
       ports};
   {
     const TlsFallback fallback(std::move(tls_files));
@@ -350,6 +351,20 @@ std::string ClusterProcess::command(const replication::Command& command) {
   if (!refusal.empty() || command.type != replication::Command::Type::kHandover) return refusal;
   hand_over_to(command.name);
   return "";
+}
+
+std::shared_ptr<backup::Snapshot> ClusterProcess::take_snapshot() {
+  const auto checked = std::make_shared<std::promise<std::string>>();
+  std::future<std::string> result = checked->get_future();
+  loops_.call([&] {
+    node_.check_files([checked](const std::string& found) { checked->set_value(found); });
+  });
+  // After a failure of the replica no answer comes, and the process ends.
+  if (const std::string difference = result.get(); !difference.empty()) {
+    throw backup::BackupError("the leader's files are damaged: " + difference +
+                              ". Another node takes over; run the backup again");
+  }
+  return loops_.take_snapshot();
 }
 
 void ClusterProcess::hand_over_to(const std::string& name) {

@@ -58,6 +58,8 @@ class ClusterProcess {
   replication::Status status();
   std::string command(const replication::Command& command);
   std::optional<HttpResponse> ask_broker(Service service, const HttpRequest& request);
+  // Throws BackupError if the files are not what the log has written.
+  std::shared_ptr<backup::Snapshot> take_snapshot();
   void hand_over_to(const std::string& name);
   // False: none serves.
   bool stop_broker();

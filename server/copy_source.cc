@@ -1,5 +1,6 @@
 #include "server/copy_source.h"
 
+#include <algorithm>
 #include <chrono>
 #include <thread>
 
@@ -22,6 +23,13 @@ CopySource::CopySource(const config::Settings& settings, const Clock& clock,
       images_(loops_.around().disk, queue::store::draw_random(),
               {[this] { return backlog_.position(); }, nullptr}),
       feed_(clock) {
+  const std::vector<std::string> names = replication::list_replicated(disk);
+  const auto is_definitions = [](const std::string& name) { return name.ends_with(".db"); };
+  const auto is_store = [](const std::string& name) { return name.starts_with("journal-"); };
+  // A copy that knows this directory has seen it with both kinds of files.
+  if (std::none_of(names.begin(), names.end(), is_definitions) ||
+      std::none_of(names.begin(), names.end(), is_store))
+    backlog_.set_origin(replication::renew_origin(loops_.around().disk, queue::store::draw_random));
   log_of(LogArea::kCluster)
       .info("copies may follow on {}", loops_.listen(*settings.replication->listen));
   loops_.start(/*with_relay=*/false);
@@ -39,10 +47,28 @@ CopySource::~CopySource() {
 }
 
 Replication CopySource::for_broker() {
-  return {{&disk_, nullptr}, &database_, {[this] { return status(); }, nullptr}};
+  return {{&disk_, nullptr, [this] { note_loss(); }},
+          &database_,
+          {[this] { return status(); }, nullptr}};
+}
+
+// After a restart of the broker its copies fetch its files, and would lose what it has lost.
+void CopySource::note_loss() {
+  if (serves_ || has_lost_data_.exchange(true)) return;
+  try {
+    backlog_.set_origin(replication::renew_origin(loops_.around().disk, queue::store::draw_random));
+  } catch (const replication::ReplicaError&) {
+    // The disk is full or failing. The copies are then protected until the next start.
+    backlog_.set_origin(queue::store::draw_random() | 1);
+  }
+  log_of(LogArea::kCluster)
+      .error(
+          "this broker has lost data, so its warm standbys stop and keep their files. Take over "
+          "with one of them, or empty them so that they follow again");
 }
 
 void CopySource::receive(const std::string& route, std::string_view message) {
+  if (!serves_) return;
   const replication::Surroundings& around = loops_.around();
   if (const auto pull = replication::decode<replication::Pull>(message)) {
     const replication::Pulled answer = backlog_.answer(*pull);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <string>
 #include <string_view>
 
@@ -22,8 +23,11 @@ class CopySource {
   ~CopySource();
 
   Replication for_broker();
+  // The broker has started. Copies get no answer before, because the start may find lost data.
+  void begin_serving() { serves_ = true; }
 
  private:
+  void note_loss();
   void receive(const std::string& route, std::string_view message);
   replication::Status status();
 
@@ -33,6 +37,8 @@ class CopySource {
   replication::DatabaseOnDisk database_;
   replication::ImageSource images_;
   replication::Feed feed_;
+  std::atomic<bool> serves_{false};
+  std::atomic<bool> has_lost_data_{false};
 };
 
 }  // namespace leveret::server

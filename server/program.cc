@@ -77,6 +77,7 @@ int serve_alone(leveret::config::Configuration configuration,
   files.controls.take_snapshot = [&disk] { return disk.take_snapshot(); };
   leveret::server::Broker broker(std::move(configuration), std::move(source), clock, files);
   broker.start();
+  if (copies) copies->begin_serving();
   const leveret::server::Signals::Receiver receiver(
       signals, [&broker](int signal) { broker.take_signal(signal); });
   spdlog::info("Server startup complete");

@@ -277,7 +277,7 @@ stage_build_debug() { build debug leveret leveret-bench; }
 stage_build_asan() { build asan all; }
 stage_unit_asan() { sanitized_unit_tests asan; }
 stage_wire_asan() { wire_tests asan 2 . -m "not memory"; }
-stage_cluster_asan() { cluster_tests asan 2 -k "not stock_client$(by_length ' and not outvotes and not pile_up' '')"; }
+stage_cluster_asan() { cluster_tests asan 2 -k "not stock_client$(by_length ' and not outvote and not pile_up' '')"; }
 stage_wire_asan_one_loop() { wire_tests asan 1 . -m "not memory"; }
 
 stage_build_tsan() {

@@ -94,6 +94,8 @@ void ArchiveReader::finish() const {
 }
 
 std::size_t ArchiveReader::read_preamble(std::string_view bytes) {
+  if (bytes.starts_with("\x1f\x8b"))
+    throw BackupError("the archive is compressed; use `gunzip -c FILE | leveret --restore -`");
   if (!kArchiveMagic.starts_with(bytes.substr(0, kArchiveMagic.size())))
     throw BackupError("this is not an archive that `leveretctl backup` has written");
   if (bytes.size() < kPreambleBytes) return 0;

@@ -16,6 +16,7 @@ struct Ballot {
   static constexpr const char* kFileName = "replica.ballot";
   static void fields(auto& self, auto& visit) {
     visit(self.id, self.name, self.term, self.vote, self.damaged, self.beyond_repair);
+    visit.added(self.has_diverged);
   }
 
   // Both block, and throw replication::ReplicaError. Empty: the directory was never a node's.
@@ -32,6 +33,7 @@ struct Ballot {
   std::uint64_t vote = 0;
   std::string damaged = {};  // a file that is to be fetched from another node; empty: none
   std::vector<std::string> beyond_repair = {};  // no other node had them better
+  bool has_diverged = false;  // it has committed other entries than the cluster has
 };
 
 }  // namespace leveret::cluster

@@ -19,7 +19,8 @@ void CatchUp::tick(const std::vector<std::string>& sources, std::size_t others) 
       (!fetches_at() || fetch_->waited_ms() > kPatienceMs))
     abandon();
   if (!fetch_ && !sources.empty() && around_.clock.now_ms() >= next_attempt_at_) {
-    fetch_.emplace(around_, sources[attempts_++ % sources.size()], tolerance(others));
+    fetch_.emplace(around_, sources[attempts_++ % sources.size()], tolerance(others),
+                   ballot_.damaged);
     repairs_ = ballot_.damaged;
   }
   if (fetch_) fetch_->tick();
@@ -86,9 +87,7 @@ void CatchUp::install() {
     server::log_of(config::LogArea::kCluster)
         .info("the files are those of {}; {} bytes were fetched", fetch_->source(),
               fetch_->bytes_fetched());
-    if (!repairs_.empty())
-      end_repair(fetch_->tolerance() != Tolerance::kDamaged &&
-                 fetch_->staging().replaces(repairs_));
+    if (!repairs_.empty()) end_repair(fetch_->staging().replaces(repairs_));
     installs_ = false;
     attempts_ = 0;
     torn_sources_ = 0;

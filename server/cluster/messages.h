@@ -80,7 +80,8 @@ struct Beacon {
           self.is_fit, self.fetches_files, self.base, self.needs_from, self.applied,
           self.free_bytes, self.digests, self.lags);
     visit.added(self.sent_at, self.echo, self.applied_term, self.reached, self.damage,
-                self.is_leaving, self.preferred, self.files_differ);
+                self.is_leaving, self.preferred, self.files_differ, self.applied_fingerprint,
+                self.diverged);
   }
 
   std::uint64_t protocol = kProtocol;
@@ -113,6 +114,8 @@ struct Beacon {
   bool is_leaving = false;       // its process is about to end
   std::string preferred;         // its cluster.prefer
   bool files_differ = false;     // from what the log has written, so it serves none
+  std::uint32_t applied_fingerprint = 0;  // of that entry; 0: unknown
+  std::vector<std::uint64_t> diverged;    // the lives of members that have applied other entries
 };
 
 }  // namespace leveret::cluster

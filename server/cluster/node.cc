@@ -43,9 +43,11 @@ void Node::open_ballot() {
   const std::optional<Ballot> stored = Ballot::read(around_.disk);
   if (!stored && replica_.exists()) {
     throw ReplicaError(
-        "is a warm copy, or a node that has lost its votes; empty it, or start it once without the "
-        "section cluster");
+        "has no files replica.ballot.*, so it is a warm standby or a node whose votes were "
+        "deleted. To make it a node, empty it; a former member must then be removed and added. To "
+        "found a new cluster with a standby's data, first start it without the section cluster");
   }
+  if (stored && stored->has_diverged) throw ReplicaError(kDiverged);
   ballot_ = stored.value_or(Ballot{around_.random() | 1, settings_.node});
   if (replica_.exists() && ballot_.name != settings_.node)
     throw ReplicaError(
@@ -103,7 +105,7 @@ void Node::receive(const std::string& route, std::string_view message) {
   };
   if (const auto raft = decode<RaftMessage>(message)) {
     if (raft->origin == replica_.applied().origin) peers_.note_message(raft->header.from);
-    if (consensus_) consensus_->receive(*raft);
+    if (consensus_ && !diverged_.contains(raft->header.from)) consensus_->receive(*raft);
   } else if (auto heard = decode<Beacon>(message)) {
     take_beacon(route, std::move(*heard));
   } else if (!answer(route, message, reply) && !audit_.receive(message)) {
@@ -177,7 +179,7 @@ std::vector<std::string> Node::image_sources() const {
   const bool is_behind = leading != nullptr && leading->beacon.base.index > log.base().index &&
                          !log.has(leading->beacon.base);
   // A broker reads these files, and its process is about to end.
-  if (reign_ || stops_ || has_data_) return {};
+  if (reign_ || stops_ || has_own_data()) return {};
   if (replica_.exists() && !is_behind && !has_bad_files() && !catch_up_.fetches_at()) return {};
   std::vector<std::string> routes;
   for (const Peer* peer : peers_.all()) {

@@ -31,6 +31,10 @@ namespace leveret::cluster {
 class Node {
  public:
   static constexpr MonotonicMs kTickMs = 10;
+  static constexpr const char* kDiverged =
+      "has committed other changes than the rest of the cluster, as happens after another node was "
+      "restored from a snapshot. To keep this node's data, run `leveret cluster recover "
+      "--from-this-node`. To keep the cluster's, empty this directory, and remove and add the node";
 
   struct Events {
     // The files have all that was ever committed, and a broker is to start on this disk.
@@ -50,6 +54,10 @@ class Node {
 
   void tick();
   void receive(const std::string& route, std::string_view message);
+  // Compares the files with the log. then() gets Replica::difference().
+  void check_files(std::function<void(const std::string&)> then) {
+    replica_.check_files([this, then = std::move(then)] { then(replica_.difference()); });
+  }
   // The broker takes clients, or not any more.
   void set_serving(bool serving);
   void set_preferred(std::string name) { preferred_ = std::move(name); }
@@ -108,6 +116,8 @@ class Node {
   replication::Audit::Witnesses witnesses() const;
   void repair_files(bool has_sources);
   bool has_bad_files() const;
+  // False for a member whose checkpoint was deleted: its log shows that the files were fetched.
+  bool has_own_data() const { return has_data_ && !replica_.log().lost(); }
   bool is_fit() const;
   // After every event.
   void review();
@@ -117,6 +127,8 @@ class Node {
   void send_beacons();
   void take_beacon(const std::string& route, Beacon heard);
   void complain_about(const Beacon& heard, bool is_stranger);
+  bool contradicts(const Beacon& heard) const;
+  void notice_divergence(const Beacon& heard);
   void notice_restore(const Beacon& heard);
   const Peer* leader() const;
   std::vector<Lag> lags() const;
@@ -159,6 +171,8 @@ class Node {
   std::uint64_t checking_term_ = 0, checked_term_ = 0;
   MonotonicMs has_sources_at_;  // the last time that the files were valid, or could be fetched
   std::vector<Digest> digests_;
+  // The lives of the members that have applied other entries than this node, by their id.
+  std::map<std::uint64_t, std::uint64_t> diverged_;
   std::string preferred_;  // cluster.prefer
   std::atomic<MonotonicMs> lease_until_{0};
   MonotonicMs beacons_at_ = 0;

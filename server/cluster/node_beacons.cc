@@ -24,6 +24,9 @@ Beacon Node::beacon() const {
       catch_up_.fetches_at().value_or(consensus_ ? consensus_->state().commit : UINT64_MAX);
   own.applied = replica_.applied().place.index;
   own.applied_term = replica_.applied().place.term;
+  if (own.applied > own.base.index && own.applied <= replica_.log().last().index)
+    own.applied_fingerprint = replica_.log().at(own.applied).fingerprint;
+  for (const auto& [id, life] : diverged_) own.diverged.push_back(life);
   own.free_bytes = replica_.free_bytes();
   own.digests = digests_;
   own.sent_at = static_cast<std::uint64_t>(std::max<MonotonicMs>(around_.clock.now_ms(), 1));
@@ -88,26 +91,63 @@ void Node::take_beacon(const std::string& route, Beacon heard) {
     return peers_.complain(fmt::format("node {} at {} is of the cluster {}, and is ignored",
                                        other.name, other.address, heard.cluster));
   if (origin != 0 && heard.origin != 0 && heard.origin != origin) {
-    return peers_.complain(fmt::format(
-        "node {} has the data of another cluster of this name, as after a recovery, and is ignored",
-        other.name));
+    return peers_.complain(
+        fmt::format("node {} has the data of another cluster of this name, as after a recovery, "
+                    "and is ignored. To add it, empty its data directory",
+                    other.name));
   }
   const Member* member = consensus_ ? consensus_->members().find(other.id) : nullptr;
   const bool is_stranger = consensus_ && member == nullptr;
-  if (member != nullptr) around_.heard(member->address, route);
+  const std::string answer_to = member == nullptr ? route : member->address;
+  if (member != nullptr) around_.heard(answer_to, route);
   complain_about(heard, is_stranger);
+  notice_divergence(heard);
+  if (ballot_.has_diverged) return;
   notice_restore(heard);
   extend_lease(&heard);
   // The leader needs the echo at once, for its lease.
   const bool wants_answer = !heard.is_answer && (is_stranger || (heard.leads && consensus_));
   // It may have all that was trimmed here, and only its answer was lost.
   if (consensus_ && !heard.fetches_files) consensus_->offer_log(other.id);
-  const std::string answer_to = member == nullptr ? route : member->address;
   if (peers_.note(route, std::move(heard)) && consensus_) consensus_->probe(other.id);
   if (!wants_answer) return;
   Beacon answer = beacon();
   answer.is_answer = true;
   around_.send_urgent(answer_to, replication::encode(answer));
+}
+
+// Both nodes have applied an entry with that index, and it is not the same.
+bool Node::contradicts(const Beacon& heard) const {
+  const replication::EntryLog& log = replica_.log();
+  if (heard.applied_fingerprint == 0 || heard.applied <= log.base().index ||
+      heard.applied > std::min(replica_.applied().place.index, log.last().index))
+    return false;
+  const replication::LoggedEntry& own = log.at(heard.applied);
+  return own.entry.place.term != heard.applied_term || own.fingerprint != heard.applied_fingerprint;
+}
+
+// Raft rules this out, unless a node forgets what it has stored. This node may then be the only one
+// with some confirmed messages, so it leaves the choice to the operator.
+void Node::notice_divergence(const Beacon& heard) {
+  if (!consensus_ || heard.origin == 0) return;
+  const auto known = diverged_.find(heard.self.id);
+  if (known != diverged_.end() && known->second != heard.life) diverged_.erase(known);
+  // Only the node that is further can compare the entries, so it tells the other.
+  if (!contradicts(heard) &&
+      std::count(heard.diverged.begin(), heard.diverged.end(), replica_.life()) == 0)
+    return;
+  diverged_[heard.self.id] = heard.life;
+  peers_.complain(fmt::format("node {} has committed other changes than this node, and is ignored",
+                              heard.self.name));
+  const Members& members = consensus_->members();
+  const auto outvotes = [this](const Member& it) { return it.votes && diverged_.contains(it.id); };
+  if (static_cast<std::size_t>(std::count_if(members.all.begin(), members.all.end(), outvotes)) <
+      majority_of(members.voters()))
+    return;
+  ballot_.has_diverged = true;
+  stop([] {});
+  replica_.log().add_job([&disk = around_.disk, ballot = ballot_] { ballot.write(disk); });
+  replica_.log().flush([this] { around_.fail(std::string("the data directory ") + kDiverged); });
 }
 
 void Node::notice_restore(const Beacon& heard) {
@@ -131,10 +171,11 @@ void Node::complain_about(const Beacon& heard, bool is_stranger) {
   if (is_stranger && heard.origin == 0 && consensus_->members().find(other.name) != nullptr) {
     peers_.complain(
         fmt::format("node {0} has come back without its data, and is refused. On another node, run "
-                    "`leveret cluster remove {0} --yes`, then `leveret cluster add {0}`",
+                    "`leveret cluster remove {0} --yes`, then `leveret cluster add {0}`. Without a "
+                    "majority, use `leveret cluster recover`",
                     other.name));
   }
-  if (origin == 0 && heard.origin != 0 && has_data_) {
+  if (origin == 0 && heard.origin != 0 && has_own_data()) {
     peers_.complain(
         "this node has a single broker's data, and cannot join a cluster that has other data; "
         "empty its data directory");

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "queue/store/posix_disk.h"
+#include "server/backup/snapshot.h"
 #include "server/ctl/invocation.h"
 
 namespace leveret::ctl {
@@ -40,6 +41,14 @@ ArchiveFile::ArchiveFile(std::string path) : path_(std::move(path)) {
   struct stat status {};
   if (path_.empty() || (::lstat(path_.c_str(), &status) == 0 && !S_ISREG(status.st_mode)))
     throw Failure(EX_USAGE, "'" + path_ + "' is not a regular file; name one, or - for a pipe");
+  const std::filesystem::path target = std::filesystem::absolute(path_);
+  const std::string name = target.filename();
+  std::error_code unreadable;
+  if (std::filesystem::exists(target.parent_path() / "leveret.lock", unreadable) &&
+      (backup::is_data_file(name) || name.starts_with("replica.") || name.starts_with("leveret.") ||
+       name == "FORMAT") &&
+      !name.ends_with(".lvb"))
+    throw Failure(EX_USAGE, "'" + path_ + "' belongs to a broker's data; choose another name");
   temporary_ = path_ + ".partial-XXXXXX";
   descriptor_ = ::mkstemp(temporary_.data());
   if (descriptor_ < 0) fail();

@@ -18,6 +18,15 @@ void end_download(const Invocation& call, const std::string& path) {
   }
 }
 
+std::string download_part(const Invocation& call, const std::string& path) {
+  try {
+    return call.ask("GET", path).body;
+  } catch (const Failure& failure) {
+    throw Failure(failure.code,
+                  fmt::format("the backup was interrupted; run it again: {}", failure.what()));
+  }
+}
+
 // Every byte is checked before it is written, so a complete file is a valid archive.
 void download_archive(const Invocation& call, backup::ArchiveReader& reader, ArchiveFile& file) {
   const std::int64_t idle_seconds = std::clamp<std::int64_t>(call.timeout().count(), 1, 3600);
@@ -27,7 +36,7 @@ void download_archive(const Invocation& call, backup::ArchiveReader& reader, Arc
   const std::string path = "backups/" + config::percent_encode(id);
   try {
     for (std::uint64_t part = 0; !reader.is_complete(); ++part) {
-      const std::string bytes = call.ask("GET", fmt::format("{}/{}", path, part)).body;
+      const std::string bytes = download_part(call, fmt::format("{}/{}", path, part));
       if (bytes.empty()) reader.finish();
       reader.feed(bytes);
       file.append(bytes);

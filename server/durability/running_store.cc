@@ -70,8 +70,9 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
       in_cluster ? 0 : std::bit_floor(std::min(options.journal_file_bytes, kReserveBytesMax));
   options.random = queue::store::draw_random;
   options.on_failed = [this](const std::string& what) { commit_point_->fail(what); };
-  options.on_damage = [first = replicated.on_damage](const Damage& damage) {
-    if (first) first(damage);
+  options.on_damage = [replicated](const Damage& damage) {
+    if (replicated.on_damage) replicated.on_damage(damage);
+    replicated.on_loss();
     report(damage);
   };
   options.recovery.on_flaw = replicated.on_damage;
@@ -97,6 +98,7 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
                                                 durability.mode == config::Durability::Mode::kFsync,
                                                 calls(events, in_cluster));
   const queue::store::Recovered& found = store_->recovered();
+  if (!found.damages.empty()) replicated.on_loss();
   for (const Damage& damage : found.damages) report(damage);
   for (const Damage& cut : found.cuts) {
     log_of(LogArea::kStore)

@@ -33,6 +33,8 @@ class RunningStore {
     // Not null: the disk is a cluster's, which is never torn and whose syncs wait for a majority.
     // It hears of damage first, for another node may have the file whole. Any thread.
     std::function<void(const queue::store::Damage&)> on_damage;
+    // Hears of damage that the store has had to accept. Any thread.
+    std::function<void()> on_loss = [] {};
   };
 
   // Reads the store, before the loops run. `journal_most`: bytes that the journal may grow to,

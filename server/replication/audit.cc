@@ -134,18 +134,24 @@ void Audit::read_block() {
            offset = offset_](const Applier& applier) { *own = read_own(applier, name, offset); },
           [this, own] {
             own_ = *own;
-            for (Witness& witness : witnesses_) witness = {witness.address, witness.life};
-            ask(witnesses_.front());
+            begin_vote(/*is_strict=*/false);
           });
 }
 
+void Audit::begin_vote(bool is_strict) {
+  is_strict_ = is_strict;
+  for (Witness& witness : witnesses_) witness = {witness.address, witness.life};
+  ask(witnesses_.front());
+}
+
 void Audit::ask(Witness& witness) {
-  enter(Stage::kAsking, kWitnessPatienceMs);
+  enter(Stage::kAsking, (is_strict_ ? 10 : 1) * kWitnessPatienceMs);
   witness.was_asked = true;
   witness.awaited = ++serial_;
-  around_.send(witness.address,
-               encode(BlockRequest{serial_, *witness.life, *names_.begin(), offset_,
-                                   around_.sizes.block, own_.digest, Tolerance::kDamaged}));
+  around_.send(
+      witness.address,
+      encode(BlockRequest{serial_, *witness.life, *names_.begin(), offset_, around_.sizes.block,
+                          own_.digest, is_strict_ ? Tolerance::kNone : Tolerance::kDamaged}));
 }
 
 bool Audit::receive(std::string_view message) {
@@ -194,7 +200,7 @@ void Audit::take(Witness& witness, const Block& block) {
 void Audit::count_votes() {
   if (witnesses_.size() < rules_.needed) return end_pass(/*is_complete=*/false);
   if (!witnesses_.front().was_asked) return ask(witnesses_.front());
-  if (witnesses_.front().content.empty()) return advance(/*skips_file=*/false);
+  if (witnesses_.front().content.empty() && !is_strict_) return advance(/*skips_file=*/false);
   if (!witnesses_.back().was_asked) {
     for (Witness& witness : witnesses_) {
       if (!witness.was_asked) ask(witness);
@@ -228,10 +234,9 @@ void Audit::confirm() {
   const auto result = std::make_shared<Result>();
   const std::string name = *names_.begin();
   inspect(
-      [this, result, name, offset = offset_, own = own_,
-       checks = rules_.is_source](const Applier& applier) {
+      [this, result, name, offset = offset_, own = own_](const Applier& applier) {
         result->differs = read_own(applier, name, offset) == own;
-        if (!result->differs || !checks || !own.exists) return;
+        if (!result->differs || !own.exists) return;
         const auto file = open_if_there(around_.disk, name, Disk::OpenMode::kRead);
         result->is_valid = file && passes_checksums(name, *file).value_or(false);
       },
@@ -243,6 +248,9 @@ void Audit::confirm() {
                      accuser_.address);
           return advance(/*skips_file=*/true);
         }
+        // The majority may have the same corrupt bytes. A witness that checks its file finds that
+        // out, abstains, and repairs itself.
+        if (result->is_valid && !is_strict_) return begin_vote(/*is_strict=*/true);
         const char* others = rules_.is_source ? "the source" : "the majority of the nodes";
         replica_.note_difference(
             !own_.exists

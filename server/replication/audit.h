@@ -67,6 +67,8 @@ class Audit {
   void inspect(std::function<void(const Applier&)> job, std::function<void()> then);
   OwnBlock read_own(const Applier& applier, const std::string& name, std::uint64_t offset) const;
   void read_block();
+  // `is_strict`: the witnesses verify the checksums of the whole file before they answer.
+  void begin_vote(bool is_strict);
   void ask(Witness& witness);
   void take(Witness& witness, const Block& block);
   void count_votes();
@@ -91,6 +93,7 @@ class Audit {
   std::set<std::string> names_;  // the first is being compared
   std::uint64_t offset_ = 0;
   OwnBlock own_;
+  bool is_strict_ = false;
   MonotonicMs confirm_at_ = 0;
   Witness accuser_;  // stands for those that outvote this replica, with their latest position
 };

@@ -8,6 +8,8 @@
 namespace leveret::replication {
 namespace {
 
+constexpr const char* kOriginTwin = "replica.origin";
+
 struct StoredOrigin {
   static constexpr Kind kKind = Kind::kOrigin;
   static void fields(auto& self, auto& visit) { visit(self.number); }
@@ -73,11 +75,13 @@ Pulled Backlog::answer(const Pull& pull) {
 }
 
 std::uint64_t origin_of(Disk& disk, const std::function<std::uint64_t()>& random) {
-  const std::string name = "replica.origin";
-  if (const auto stored = decode<StoredOrigin>(read_twin(disk, name).value_or("")))
-    return stored->number;
+  const auto stored = decode<StoredOrigin>(read_twin(disk, kOriginTwin).value_or(""));
+  return stored ? stored->number : renew_origin(disk, random);
+}
+
+std::uint64_t renew_origin(Disk& disk, const std::function<std::uint64_t()>& random) {
   const StoredOrigin drawn{random() | 1};
-  write_twin(disk, name, encode(drawn));
+  write_twin(disk, kOriginTwin, encode(drawn));
   return drawn.number;
 }
 

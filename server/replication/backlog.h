@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -19,6 +20,8 @@ class Backlog {
   Backlog(std::uint64_t origin, const Sizes& sizes, std::function<std::uint64_t()> random)
       : origin_(origin), sizes_(sizes), random_(std::move(random)) {}
 
+  // REQUIRES: no copy has asked yet.
+  void set_origin(std::uint64_t origin) { origin_ = origin; }
   // add() appends operations that have been carried out, if anybody wants them.
   void record(const std::function<void(std::string* batch)>& add);
   // For an ImageSource. Operations are kept from now on.
@@ -35,7 +38,7 @@ class Backlog {
   void close_batch() LV_REQUIRES(mutex_);
   std::uint64_t last() const LV_REQUIRES(mutex_) { return base_.index + entries_.size(); }
 
-  const std::uint64_t origin_;
+  std::atomic<std::uint64_t> origin_;
   const Sizes sizes_;
   const std::function<std::uint64_t()> random_;
   Mutex mutex_;
@@ -48,5 +51,7 @@ class Backlog {
 
 // The number by which copies know this directory. Throws ReplicaError.
 std::uint64_t origin_of(Disk& disk, const std::function<std::uint64_t()>& random);
+// Draws and stores another number, so that copies refuse to replace their files with these.
+std::uint64_t renew_origin(Disk& disk, const std::function<std::uint64_t()>& random);
 
 }  // namespace leveret::replication

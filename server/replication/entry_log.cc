@@ -44,8 +44,8 @@ void EntryLog::append(const Entry& entry, std::uint64_t commit) {
   const std::uint64_t size = entry.payload->size();
   if (file_end_ == 0 || file_end_ + logged_bytes(size) > around_.sizes.log_file) begin_file();
   const std::uint64_t before = entries_.empty() ? 0 : entries_.back().bytes_up_to;
-  entries_.push_back(
-      {entry, size, files_.back().salt, file_end_, before + size, around_.clock.now_ms()});
+  entries_.push_back({entry, size, files_.back().salt, file_end_, before + size,
+                      around_.clock.now_ms(), fingerprint_of(*entry.payload)});
   file_end_ += logged_bytes(size);
   add_job([this, logged = entries_.back(), known = std::min(commit, index)] {
     writer_.append(logged, known);

@@ -26,6 +26,10 @@ inline constexpr std::string_view kOwnPrefix = "replica.";
 bool is_replicated(std::string_view name);
 // The name has a salt in it, so that no other file ever gets it.
 bool is_unique(std::string_view name);
+// Segments of queues and streams, which are only appended to.
+inline bool only_grows(std::string_view name) {
+  return name.starts_with("segment-") || name.starts_with("stream-");
+}
 // Those that an image holds: all but what was set aside.
 bool is_listed(std::string_view name);
 std::vector<std::string> list_replicated(Disk& disk);

@@ -5,8 +5,13 @@
 
 namespace leveret::replication {
 
-ImageFetch::ImageFetch(const Surroundings& around, std::string source, Tolerance tolerance)
-    : around_(around), source_(std::move(source)), tolerance_(tolerance), serial_(around.random()) {
+ImageFetch::ImageFetch(const Surroundings& around, std::string source, Tolerance tolerance,
+                       std::string corrupt)
+    : around_(around),
+      source_(std::move(source)),
+      tolerance_(tolerance),
+      corrupt_(std::move(corrupt)),
+      serial_(around.random()) {
   ask(encode(ListRequest{serial_}));
 }
 
@@ -56,8 +61,8 @@ void ImageFetch::receive(std::string_view message) {
 
 void ImageFetch::begin() {
   stage_ = Stage::kFetching;
-  advance([&around = around_, names = listing_.names](auto& staging) {
-    staging.emplace(around.disk, around.sizes.block, names);
+  advance([&around = around_, names = listing_.names, corrupt = corrupt_](auto& staging) {
+    staging.emplace(around.disk, around.sizes.block, names, corrupt);
   });
 }
 

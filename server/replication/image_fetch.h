@@ -28,7 +28,9 @@ class ImageFetch {
     kLost,     // the source is silent, or has started anew
   };
 
-  ImageFetch(const Surroundings& around, std::string source, Tolerance tolerance);
+  // `corrupt`: see Staging.
+  ImageFetch(const Surroundings& around, std::string source, Tolerance tolerance,
+             std::string corrupt = "");
 
   void begin();
   void receive(std::string_view message);
@@ -43,7 +45,6 @@ class ImageFetch {
   MonotonicMs waited_ms() const {
     return request_.empty() ? 0 : around_.clock.now_ms() - asked_at_;
   }
-  Tolerance tolerance() const { return tolerance_; }
   std::uint64_t bytes_fetched() const { return bytes_fetched_; }
 
  private:
@@ -54,6 +55,7 @@ class ImageFetch {
   const Surroundings& around_;
   const std::string source_;
   const Tolerance tolerance_;
+  const std::string corrupt_;
   Stage stage_ = Stage::kAsking;
   Listing listing_;
   const std::shared_ptr<std::optional<Staging>> staging_ =

@@ -54,9 +54,8 @@ Listing ImageSource::list(const ListRequest& request) {
     for (std::string& name : list_replicated(disk_)) names.insert(std::move(name));
   }
   Listing listing{request.serial, life_, position, {names.begin(), names.end()}};
-  if (request.names_only) return listing;
   checked_.clear();
-  if (calls_.manifest) listing.manifest = calls_.manifest();
+  if (calls_.manifest && !request.names_only) listing.manifest = calls_.manifest();
   return listing;
 }
 

@@ -51,7 +51,7 @@ class ImageSource {
   Disk& disk_;
   std::uint64_t life_;
   const Calls calls_;
-  std::set<std::string> checked_;  // files that were found valid since the last image began
+  std::set<std::string> checked_;  // files that were found valid since the last listing
 };
 
 }  // namespace leveret::replication

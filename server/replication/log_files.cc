@@ -94,8 +94,13 @@ void read_entries(Disk& disk, const LogFile& log, FoundLog* found) {
     const std::uint64_t size = record->payload.size() - kHeadBytes;
     const std::uint64_t before = found->entries.empty() ? 0 : found->entries.back().bytes_up_to;
     const Payload payload = head->type == Entry::Type::kMembers ? payload_of(*record) : nullptr;
-    found->entries.push_back(
-        {{head->place, head->type, payload}, size, log.salt, offset, before + size});
+    found->entries.push_back({{head->place, head->type, payload},
+                              size,
+                              log.salt,
+                              offset,
+                              before + size,
+                              0,
+                              fingerprint_of(record->payload.substr(kHeadBytes))});
     found->commit = std::max(found->commit, head->commit);
     offset += logged_bytes(size);
   }
@@ -131,6 +136,13 @@ Place read_note(Disk& disk, const char* name) {
 
 std::string LogFile::name() const {
   return std::string(kOwnPrefix) + salt.text();
+}
+
+std::uint32_t fingerprint_of(std::string_view payload) {
+  const std::size_t part = std::min<std::size_t>(payload.size(), 128);
+  return store::payload_crc(payload.substr(payload.size() - part),
+                            store::payload_crc(payload.substr(0, part))) |
+         1U;
 }
 
 std::uint64_t logged_bytes(std::uint64_t payload) {

@@ -35,7 +35,11 @@ struct LoggedEntry {
   std::uint64_t offset = 0;
   std::uint64_t bytes_up_to = 0;  // of all payloads since the start, with this one
   MonotonicMs came_at = 0;
+  std::uint32_t fingerprint = 0;  // see fingerprint_of()
 };
+
+// A checksum of the beginning and the end of a payload. Never 0.
+std::uint32_t fingerprint_of(std::string_view payload);
 
 // Reads the payloads that are not in memory, with one pass over each file. The entries are
 // consecutive. Any thread.

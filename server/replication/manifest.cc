@@ -156,10 +156,9 @@ std::vector<Difference> Manifest::compare(Disk& disk, Depth depth) const {
   std::vector<Difference> differences;
   const std::uint64_t sampled_from = depth == Depth::kAll ? 0 : recent_from();
   for (const auto& [name, record] : files_) {
-    // Segments only grow, so an old copy of one has another size. The other files are few.
-    const bool only_grows = name.starts_with("segment-") || name.starts_with("stream-");
+    // An old copy of a segment has another size. The other files are few.
     std::string what =
-        record.mismatch(disk, name, !only_grows || record.changed_at >= sampled_from);
+        record.mismatch(disk, name, !only_grows(name) || record.changed_at >= sampled_from);
     if (!what.empty()) differences.push_back({name, std::move(what)});
   }
   for (const std::string& name : list_replicated(disk)) {

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "queue/store/format_file.h"
 #include "server/process/log_area.h"
 
 namespace leveret::replication {
@@ -41,6 +42,9 @@ Replica::Replica(const Surroundings& around, Events events, const StoredCheckpoi
       saved_(given_),
       saved_at_(around.clock.now_ms()),
       free_bytes_(free_bytes_of(around.disk)) {
+  // A broker would write format 1, which lets earlier releases in.
+  if (exists() && !open_if_there(around.disk, queue::store::kFormatFileName, Disk::OpenMode::kRead))
+    must(queue::store::write_format_file(around.disk, queue::store::kReplicaFormat));
   // Only now can an old copy of a file be recognized: the log is about to write its newest part.
   const auto expected =
       expected_files(around.disk, stored, log_.entries(), log_.lost().value_or(Place()));

@@ -1,8 +1,10 @@
 #include "server/replication/staging.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "queue/stream/segment.h"
+#include "server/process/log_area.h"
 #include "server/replication/image_source.h"
 
 namespace leveret::replication {
@@ -16,8 +18,12 @@ std::string staged_name(const std::string& name) {
 
 }  // namespace
 
-Staging::Staging(Disk& disk, std::uint64_t block_bytes, const std::vector<std::string>& names)
-    : disk_(disk), block_bytes_(block_bytes), wanted_(names.begin(), names.end()) {
+Staging::Staging(Disk& disk, std::uint64_t block_bytes, const std::vector<std::string>& names,
+                 std::string corrupt)
+    : disk_(disk),
+      block_bytes_(block_bytes),
+      corrupt_(std::move(corrupt)),
+      wanted_(names.begin(), names.end()) {
   std::erase_if(wanted_, [](const std::string& name) { return !is_replicated(name); });
   remove_staged(disk_);
 }
@@ -30,7 +36,7 @@ std::optional<BlockRequest> Staging::next() {
   if (offset_ == 0) old_ = open_if_there(disk_, wanted_.front());
   BlockRequest request{
       .name = wanted_.front(), .offset = offset_, .size = block_bytes_, .digest = ""};
-  if (!old_) return request;
+  if (!old_ || request.name == corrupt_) return request;
   // What the disk does not give is fetched.
   if (auto own = read_bytes(*old_, offset_, block_bytes_)) {
     own_block_ = std::move(*own);
@@ -56,11 +62,25 @@ void Staging::take(const Block& block) {
   if (block.size == block_bytes_) return;
   if (staged_) {
     must(staged_->allocate(offset_));
-    replaced_.insert(name);
+    if (old_is_better()) {
+      server::log_of(config::LogArea::kCluster)
+          .error("{} is corrupt on the machine that sends it, so the local copy is kept", name);
+      staged_.reset();
+      must(disk_.remove(staged_name(name)));
+    }
   }
+  if (staged_ && (name != corrupt_ || passes_checksums(name, *staged_).value_or(true)))
+    replaced_.insert(name);
   must((staged_ ? staged_ : old_)->sync());
   done_.insert(name);
   end_file();
+}
+
+// Two versions of a file that only grows are the same version if they have the same size.
+bool Staging::old_is_better() {
+  const std::string& name = wanted_.front();
+  return old_ && only_grows(name) && must(old_->size()) == offset_ &&
+         passes_checksums(name, *staged_) == false && passes_checksums(name, *old_) == true;
 }
 
 // All before this block was the same.

@@ -20,7 +20,10 @@ namespace leveret::replication {
 // ReplicaError.
 class Staging {
  public:
-  Staging(Disk& disk, std::uint64_t block_bytes, const std::vector<std::string>& names);
+  // `corrupt`: a file that is fetched without a comparison, so that a source with the same damage
+  // has to check its own.
+  Staging(Disk& disk, std::uint64_t block_bytes, const std::vector<std::string>& names,
+          std::string corrupt = "");
 
   // Empty: all files are there, and durable.
   std::optional<BlockRequest> next();
@@ -29,14 +32,17 @@ class Staging {
 
   // Of the image, sorted.
   std::vector<std::string> names() const { return {done_.begin(), done_.end()}; }
+  // A corrupt file counts only if its replacement passes the checksums.
   bool replaces(const std::string& name) const { return replaced_.contains(name); }
 
  private:
   void stage();
+  bool old_is_better();
   void end_file();
 
   Disk& disk_;
   const std::uint64_t block_bytes_;
+  const std::string corrupt_;
   std::deque<std::string> wanted_;
   std::set<std::string> done_, replaced_;
   // Of the first that is wanted:

@@ -48,8 +48,10 @@ WholeLog apply_whole_log(Disk& disk) {
 std::vector<Difference> compare_with_log(Disk& disk) {
   const auto stored = decode<StoredCheckpoint>(peek_twin(disk, kCheckpointTwin).value_or(""));
   if (!stored) {
-    if (!has_twin(disk, kCheckpointTwin)) return {};
-    return {{kCheckpointTwin, "is corrupt in both copies"}};
+    if (has_twin(disk, kCheckpointTwin)) return {{kCheckpointTwin, "is corrupt in both copies"}};
+    // The first image is not installed yet.
+    if (list_replicated(disk).empty()) return {};
+    return {{kCheckpointTwin, "is missing"}};
   }
   const FoundLog log = read_log(disk, stored->position.place);
   const auto expected = expected_files(disk, *stored, log.entries, log.synced);

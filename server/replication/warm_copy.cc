@@ -112,7 +112,8 @@ void WarmCopy::advance_fetch() {
       if (replica_.exists() && image.origin != replica_.applied().origin) {
         stopped_ = true;
         return events_.refused("is a copy of other data than " + source_ +
-                               " has now; empty it to follow that");
+                               " has now; empty it to follow that. If that broker has lost data, "
+                               "stop it and take over with this copy instead");
       }
       copy_log().info("comparing files with {}, and fetching those that differ", source_);
       replica_.log().reset(image.place);

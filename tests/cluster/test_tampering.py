@@ -3,7 +3,8 @@ import json
 import shutil
 import sqlite3
 
-from nodes import await_same_files, eventually, publish, read
+import pytest
+from nodes import PATIENCE, Node, await_same_files, eventually, publish, read
 
 STREAM = {"x-queue-type": "stream", "x-stream-max-segment-size-bytes": 100000}
 FROM_FIRST = {"x-stream-offset": "first"}
@@ -114,3 +115,75 @@ def test_kills_do_not_pile_up_log_files(cluster):
     sizes = [path.stat().st_size for path in victim.data.glob("replica.journal-*")]
     assert len([size for size in sizes if size > 1 << 20]) <= 1
     eventually(lambda: len(list(victim.data.glob("replica.journal-*"))) <= 8, "a trimmed log")
+
+
+def stream_files(node):
+    return sorted(node.data.glob("stream-*.log"))
+
+
+def test_two_nodes_with_the_same_corrupt_file_do_not_outvote_the_third(cluster):
+    leader, followers = cluster.leader(), cluster.followers()
+    publish(leader, "log", range(300), size=1000, arguments=STREAM)
+    await_same_files(*cluster.nodes)
+    valid = stream_files(leader)[0].read_bytes()
+    for node in followers:
+        node.flip_bit(stream_files(node)[0].name)
+    eventually(lambda: all(stream_files(node)[0].read_bytes() == valid for node in cluster.nodes), "the repair")
+    assert "damage" not in leader.output()
+
+
+def test_a_node_that_has_committed_another_history_refuses_to_run(cluster, tmp_path):
+    behind, restored, complete = cluster.nodes
+    await_same_files(*cluster.nodes)
+    for node in cluster.nodes:
+        node.kill()
+    shutil.copytree(restored.data, tmp_path / "snapshot", ignore=shutil.ignore_patterns("*.sock"))
+    for queue, pair in (("forgotten", (restored, complete)), ("later", (restored, behind))):
+        for node in pair:
+            node.start()
+        publish(cluster.settle().leader(), queue, range(10))
+        if queue == "forgotten":
+            await_same_files(*pair)
+            for node in pair:
+                node.stop()
+            shutil.rmtree(restored.data)
+            shutil.copytree(tmp_path / "snapshot", restored.data)
+    assert complete.start().process.wait(PATIENCE) == 1
+    assert "has committed other changes than the rest of the cluster" in complete.output()
+    assert read(cluster.settle().leader(), "later") == list(range(10))
+
+
+def test_a_node_without_its_checkpoint_fetches_the_files_and_a_damaged_leader_gives_no_backup(cluster, tmp_path):
+    leader, victim = cluster.leader(), cluster.followers()[0]
+    publish(leader, "log", range(300), size=1000, arguments=STREAM)
+    await_same_files(*cluster.nodes)
+    victim.stop()
+    for path in victim.data.glob("replica.checkpoint.*"):
+        path.unlink()
+    assert damages(victim) == {"replica.checkpoint": "is missing"}
+    victim.start().wait_log("bytes were fetched")
+    assert "belongs to a broker's data" in leader.ctl("backup", leader.data / "definitions.db", code=64)
+
+    stream_files(cluster.settle().leader())[0].unlink()
+    archive = tmp_path / "archive"
+    for _ in range(100):
+        victim.ctl("backup", archive, code=None)
+        if archive.exists():
+            break
+    restored = Node(tmp_path, "restored").configure("")
+    assert "It has 300 stored messages" in restored.run("--restore", archive)
+
+
+@pytest.mark.parametrize("pattern", ["definitions*", "*.log"])
+def test_a_standby_keeps_its_files_when_its_source_starts_without_some(daemon, pattern):
+    source, standby = daemon("source", "limits: {paging_budget: 1MiB}"), daemon("standby")
+    source.start().wait_log("Server startup complete")
+    standby.start("--follow", source.peer_address).wait_log("the copy is checked and sound")
+    publish(source, "q", range(2000), size=2000)
+    source.stop()
+    for path in source.data.glob(pattern):
+        path.unlink()
+    source.start()
+    assert standby.process.wait(PATIENCE) == 1
+    source.kill()
+    assert read(standby.start().wait_log("Server startup complete"), "q") == list(range(2000))
