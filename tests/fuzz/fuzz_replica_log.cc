@@ -30,8 +30,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const FoundLog log = open_log(disk, checkpoint);
   LEVERET_ASSERT(log.base.index <= checkpoint.index && checkpoint.index <= log.last().index);
   for (const LoggedEntry& logged : log.entries)
-    LEVERET_ASSERT(replication::load_entries(disk, {&logged, 1}).front().payload->size() ==
-                   logged.size);
+    LEVERET_ASSERT(load_entries(disk, {&logged, 1}).front().payload->size() == logged.size);
   LEVERET_ASSERT(open_log(disk, checkpoint).last() == log.last());
   return 0;
 }
