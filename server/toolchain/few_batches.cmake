@@ -53,7 +53,7 @@ function(compile_few_batches)
     # GCC stops inlining when a unit has grown by 40 %. In a batch this large, that leaves calls to
     # trivial functions on the message path and costs a seventh more instructions per message.
     # The three passes that are turned off take time and save no instructions there.
-    set(message_options ${late_collection} --param=inline-unit-growth=70
+    set(message_options ${late_collection} --param=inline-unit-growth=100
                         -fno-schedule-insns2 -fno-ipa-icf -fno-gcse)
   endif()
   set_source_files_properties(${CMAKE_BINARY_DIR}/batch_others.cc PROPERTIES COMPILE_OPTIONS "${other_options}")
