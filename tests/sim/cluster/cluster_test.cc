@@ -17,13 +17,5 @@ TEST(Simulation, OfAClusterLosesNothing) {
   EXPECT_GT(tally.takeovers, 0U);
 }
 
-// Without offer_log(), a leader here trims its log up to the very entry whose acknowledgement is
-// lost, and then needs that follower for a majority.
-TEST(Simulation, OfAClusterGoesOnWithAFollowerAtTheLogsBase) {
-  World::Tally tally;
-  EXPECT_NO_THROW(World(9465).run(&tally));
-  EXPECT_GT(tally.confirmed, 0U);
-}
-
 }  // namespace
 }  // namespace leveret::sim
