@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -34,6 +35,10 @@ class EntryLog {
   std::uint64_t stored_commit() const { return stored_commit_; }
   // Not empty: damage has taken entries up to there that had been durable, and they are not back.
   const std::optional<Place>& lost() const { return lost_; }
+  // The highest index that this log has, or has lost.
+  std::uint64_t highest_index() const {
+    return std::max(last().index, lost_.value_or(Place()).index);
+  }
   // How long the disk has been at its present work.
   MonotonicMs busy_for() const { return busy_since_ ? around_.clock.now_ms() - *busy_since_ : 0; }
 
@@ -51,6 +56,12 @@ class EntryLog {
 
   // Another node knows that this log once had that committed entry.
   void note_lost(const Place& place);
+  // For a warm standby, whose log begins again with each image. Terms of a single broker are
+  // random, so a note from an earlier log would otherwise count as lost entries for ever.
+  void forget_lost() {
+    lost_.reset();
+    secures_ = true;
+  }
   // In place of the one with its index and all behind that, if there are any.
   void append(const Entry& entry, std::uint64_t commit);
   void reset(const Place& base);

@@ -37,7 +37,7 @@ Replica::Replica(const Surroundings& around, Events events, const StoredCheckpoi
                  around_.post([this, name] { events_.damaged(name); });
                },
                [this] { return applier_->manifest() ? applier_->manifest()->bytes() : ""; }}),
-      maybe_applied_(log_.lost().value_or(log_.last()).index),
+      maybe_applied_(log_.highest_index()),
       given_(applied_.place.index),
       saved_(given_),
       saved_at_(around.clock.now_ms()),
@@ -134,8 +134,7 @@ void Replica::measure_free_space() {
 
 std::uint64_t Replica::whole_from() const {
   // Entries that were cut from the log have never been applied.
-  const std::uint64_t end = log_.lost().value_or(log_.last()).index;
-  return std::max(applied_.whole_from, std::min(maybe_applied_, end));
+  return std::max(applied_.whole_from, std::min(maybe_applied_, log_.highest_index()));
 }
 
 bool Replica::is_congested() const {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "queue/store/record.h"
 #include "queue/stream/segment.h"
 #include "server/process/log_area.h"
 #include "server/replication/image_source.h"
@@ -79,7 +80,13 @@ void Staging::take(const Block& block) {
 // Two versions of a file that only grows are the same version if they have the same size.
 bool Staging::old_is_better() {
   const std::string& name = wanted_.front();
-  return old_ && only_grows(name) && must(old_->size()) == offset_ &&
+  // Zeros pass the checksums too, since they hold no record.
+  const auto has_records = [this] {
+    const auto header = read_bytes(*old_, 0, queue::store::kRecordHeaderBytes);
+    return header && header->size() == queue::store::kRecordHeaderBytes &&
+           header->find_first_not_of('\0') != std::string::npos;
+  };
+  return old_ && only_grows(name) && must(old_->size()) == offset_ && has_records() &&
          passes_checksums(name, *staged_) == false && passes_checksums(name, *old_) == true;
 }
 

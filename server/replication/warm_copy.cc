@@ -117,6 +117,7 @@ void WarmCopy::advance_fetch() {
       }
       copy_log().info("comparing files with {}, and fetching those that differ", source_);
       replica_.log().reset(image.place);
+      replica_.log().forget_lost();
       pull_at_ = 0;
       return fetch_->begin();
     case kComplete:

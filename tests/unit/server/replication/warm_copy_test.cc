@@ -73,7 +73,8 @@ std::optional<Files> after_takeover(FakeDisk& disk) {
   FakeDisk clone;
   for (const std::string& name : must(disk.list())) clone.put(name, must(read_whole(disk, name)));
   try {
-    apply_whole_log(clone);
+    // Nothing but the log has changed these files.
+    RC_ASSERT(apply_whole_log(clone).difference == "");
   } catch (const ReplicaError&) {
     return std::nullopt;
   }
