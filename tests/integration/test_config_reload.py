@@ -177,7 +177,8 @@ def test_what_takes_a_restart_is_said(daemon):
 
 def test_the_log_level_changes_with_a_reload(daemon, connect):
     daemon.reload("durability: os\nlogging: {level: warning}\n" + CONFIG, "durability has changed")
-    connect(daemon.address).close()
+    # It stays open, because the end of a connection may be logged after the client has seen it.
+    connect(daemon.address).check()
     assert "[info] connection" not in daemon.reload(CONFIG, RELOADED)
     before = len(daemon.output())
     connect(daemon.address).close()
