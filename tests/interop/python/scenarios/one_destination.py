@@ -128,9 +128,12 @@ def load_follows_the_weights(broker):
 
 @scenario(HASH, plugin=HASH)
 def a_new_queue_takes_keys_from_all_and_moves_no_others(broker):
-    exchange, queues = bound(broker, HASH, ("2", "2", "2"))
+    # Fixed names, because about one random name in a hundred would share a group with an old queue, and move more keys.
+    exchange, queues = broker.exchange(HASH), [broker.queue(f"hashed-{number}") for number in range(3)]
+    for queue in queues:
+        broker.bind(queue, exchange, "2")
     before = owners(broker, exchange, queues, by_keys(600))
-    queues.append(broker.queue())
+    queues.append(broker.queue("hashed-3"))
     broker.bind(queues[-1], exchange, "2")
     after = owners(broker, exchange, queues, by_keys(600))
     moved = [was for was, now in zip(before, after) if now != was]
