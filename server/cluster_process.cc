@@ -311,7 +311,7 @@ void ClusterProcess::end() {
   sockets_.stop();
   signals_.leave_pending();
   if (!stops_) {
-    spdlog::critical("cannot start anew: {}", restart());
+    spdlog::critical("cannot restart: {}", restart());
     exit_code_ = 1;
   }
   remove_control_file(settings_.data_dir);

@@ -81,7 +81,7 @@ Block ImageSource::read(const BlockRequest& request) {
   return {0, kBytes, size, std::move(*bytes), 0};
 }
 
-// The files without checksums have a second copy, or can be made anew.
+// The files without checksums have a second copy, or can be rebuilt.
 bool ImageSource::is_sound(const std::string& name, File& file) {
   if (!calls_.on_damage || checked_.contains(name)) return true;
   if (!passes_checksums(name, file).value_or(true)) return false;
