@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "config/password.h"
+#include "config/model/password.h"
 
 // How clients prove who they are: the sections `tls` and `auth`. Files are PEM unless said.
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
-#include "config/words.h"
+#include "protocol/base/words.h"
 
 namespace leveret::config {
 namespace {

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "config/access_settings.h"
-#include "config/arguments.h"
 #include "config/cluster_settings.h"
+#include "config/model/arguments.h"
 
 namespace leveret::config {
 
@@ -113,7 +113,8 @@ struct Compatibility {
   OverflowDrops overflow_drops = OverflowDrops::kLowestPriority;
   // 406 as from RabbitMQ 4; else the connection is closed with 503, as by RabbitMQ 3.
   bool unknown_exchange_type_closes_channel = false;
-  std::string rabbitmq_version;  // to report; empty: that of server/amqp/server_properties.h
+  std::string
+      rabbitmq_version;  // to report; empty: that of server/frontends/amqp/server_properties.h
 };
 
 // Everything about this process, as opposed to what it serves (Definitions).

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <tuple>
 
-#include "config/router_settings.h"
+#include "config/model/router_settings.h"
 #include "exchange/content/router_counters.h"
 #include "exchange/exchange_type.h"
 #include "exchange/history.h"

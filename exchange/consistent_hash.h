@@ -5,7 +5,7 @@
 #include <optional>
 #include <string_view>
 
-#include "config/exchange_rules.h"
+#include "config/model/exchange_rules.h"
 #include "exchange/binding.h"
 #include "exchange/matcher.h"
 #include "exchange/persistent/map.h"

@@ -9,7 +9,7 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
-#include "config/exchange_rules.h"
+#include "config/model/exchange_rules.h"
 #include "exchange/persistent/hash.h"
 #include "protocol/base/clock.h"
 #include "protocol/base/mutex.h"

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string_view>
 
-#include "config/exchange_types.h"
+#include "config/model/exchange_types.h"
 
 namespace leveret::exchange {
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <utility>
 
-#include "config/words.h"
 #include "exchange/delayed.h"
 #include "exchange/route_builder.h"
+#include "protocol/base/words.h"
 
 namespace leveret::exchange {
 namespace {
@@ -43,8 +43,8 @@ std::size_t miss_distance(ExchangeType type, const Binding& binding, const Route
     return differing;
   }
   if (!has_topics(type)) return edit_distance(binding.routing_key, request.routing_key);
-  std::vector<std::string> pattern = config::split_words(binding.routing_key, "./");
-  std::vector<std::string> key = config::split_words(request.routing_key, "./");
+  std::vector<std::string> pattern = split_words(binding.routing_key, "./");
+  std::vector<std::string> key = split_words(request.routing_key, "./");
   pattern.resize(std::max(pattern.size(), key.size()));
   key.resize(pattern.size());
   std::size_t letters = 0;

@@ -1,6 +1,6 @@
 #include "exchange/extra_keys.h"
 
-#include "config/refusals.h"
+#include "config/model/refusals.h"
 
 namespace leveret::exchange {
 

@@ -48,7 +48,7 @@ class Matcher {
   virtual void note_unroutable() const {}
 };
 
-// What the file of an exchange type defines for its line in config/exchange_types.h.
+// What the file of an exchange type defines for its line in config/model/exchange_types.h.
 struct TypeDefinition {
   std::unique_ptr<Matcher> (*make_matcher)(const ExchangeSpec&) = nullptr;
   // Why the type refuses a binding. Null: it takes all.

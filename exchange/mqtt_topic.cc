@@ -1,6 +1,6 @@
 #include "exchange/mqtt_topic.h"
 
-#include "config/exchange_rules.h"
+#include "config/model/exchange_rules.h"
 #include "exchange/match_context.h"
 
 namespace leveret::exchange {

@@ -4,8 +4,8 @@
 #include <memory>
 #include <utility>
 
-#include "config/exchange_rules.h"
-#include "config/router_binding.h"
+#include "config/model/exchange_rules.h"
+#include "config/model/router_binding.h"
 #include "exchange/binding_index.h"
 #include "exchange/content/rule_register.h"
 #include "exchange/delayed.h"

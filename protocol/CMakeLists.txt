@@ -1,2 +1,2 @@
-leveret_library(protocol .)
+leveret_library(protocol . base)
 target_link_libraries(leveret_protocol PUBLIC leveret_flags Boost::headers)

@@ -3,7 +3,7 @@
 #include <charconv>
 #include <string>
 
-#include "config/refusals.h"
+#include "config/model/refusals.h"
 
 namespace leveret::queue {
 namespace {

@@ -12,7 +12,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <boost/unordered/unordered_flat_set.hpp>
 
-#include "config/arguments.h"
+#include "config/model/arguments.h"
 #include "protocol/base/clock.h"
 #include "protocol/base/ids.h"
 #include "queue/consumer_set.h"

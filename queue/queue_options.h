@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "config/arguments.h"
+#include "config/model/arguments.h"
 #include "queue/page.h"
 
 namespace leveret::queue {

@@ -8,15 +8,15 @@
 #include <string>
 #include <vector>
 
-#include "config/metadata_database.h"
-#include "config/yaml_loader.h"
+#include "config/metadata/metadata_database.h"
+#include "config/yaml/yaml_loader.h"
 #include "protocol/base/clock.h"
-#include "server/auth/login.h"
-#include "server/credentials.h"
-#include "server/loop/loop.h"
-#include "server/peers/tunnel.h"
-#include "server/rates/publish_rates.h"
-#include "server/stats/node.h"
+#include "server/core/auth/login.h"
+#include "server/core/credentials/credentials.h"
+#include "server/core/rate_limits/publish_rates.h"
+#include "server/ha/network/tunnel.h"
+#include "server/management/statistics/node.h"
+#include "server/runtime/loop/loop.h"
 
 namespace leveret::server {
 

@@ -8,7 +8,7 @@ build_packages=(
   'libboost-dev>=1.81|libboost1.81-dev' libspdlog-dev libyaml-cpp-dev libssl-dev libpcre2-dev
   libsqlite3-dev libsimdjson-dev zlib1g-dev libjs-dygraphs
 )
-# The same as rust-version in server/cluster/engine/Cargo.toml.
+# The same as rust-version in server/ha/cluster/engine/Cargo.toml.
 rust_version=1.85
 
 # Sets LEVERET_CLUSTER and LEVERET_STRICT to ON or OFF, or says that one of them has a typo.

@@ -3,10 +3,10 @@
 #include <functional>
 #include <utility>
 
-#include "server/amqp/sessions.h"
-#include "server/metrics/metrics.h"
-#include "server/page/page.h"
-#include "server/process/memory.h"
+#include "server/frontends/amqp/sessions.h"
+#include "server/management/prometheus/metrics.h"
+#include "server/management/ui/page.h"
+#include "server/runtime/process/memory.h"
 
 namespace leveret::server {
 

@@ -4,9 +4,9 @@
 #include <memory>
 #include <string>
 
-#include "server/api/api.h"
-#include "server/http/server.h"
-#include "server/peers/tunnel.h"
+#include "server/ha/network/tunnel.h"
+#include "server/management/api/api.h"
+#include "server/runtime/http/server.h"
 
 namespace leveret::server {
 

@@ -4,9 +4,9 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
-#include "server/net/listener.h"
-#include "server/net/local_socket.h"
-#include "server/net/tls_transport.h"
+#include "server/runtime/net/listener.h"
+#include "server/runtime/net/local_socket.h"
+#include "server/runtime/net/tls_transport.h"
 
 namespace leveret::server {
 namespace {

@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "server/certificate_renewal.h"
-#include "server/credentials.h"
-#include "server/peers/tunnel.h"
-#include "server/stats/node.h"
+#include "server/core/credentials/certificate_renewal.h"
+#include "server/core/credentials/credentials.h"
+#include "server/ha/network/tunnel.h"
+#include "server/management/statistics/node.h"
 
 namespace leveret::server {
 

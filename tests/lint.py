@@ -20,7 +20,7 @@ def git(*arguments):
 
 
 def new_files():
-    added = git("diff", "--name-only", "--diff-filter=A", "--find-renames=30%", FIRST_RELEASE)
+    added = git("diff", "--name-only", "--diff-filter=A", "--find-renames=30%", "-l0", FIRST_RELEASE)
     return sorted({*added, *git("ls-files", "--others", "--exclude-standard")})
 
 
@@ -33,7 +33,7 @@ def batch_of(name):
     parts = Path(name).parts
     if parts[:2] in (("tests", "fuzz"), ("tests", "bench")) or parts[-2] == "engine":
         return name
-    return parts[:-1][:{"server": 2, "tests": 3}.get(parts[0], 1)]
+    return parts[:-1][:{"server": 3, "tests": 3}.get(parts[0], 1)]
 
 
 def clang_tidy_commands(names, build, folder, analyzer):
@@ -60,12 +60,12 @@ def other_commands(names, folder):
              [name for name in python if not name.startswith("tests/")])):
         if files:
             yield command + files
-    if scripts := [name for name in names if name.endswith(".js") and "/page/" in name]:
-        yield ["tests/page/node_modules/.bin/eslint", "--config", "tests/page/eslint.config.js", *scripts]
-        yield ["tests/page/node_modules/.bin/tsc", "--project", "server/page"]
+    if scripts := [name for name in names if name.endswith(".js") and "/ui/" in name]:
+        yield ["tests/ui/node_modules/.bin/eslint", "--config", "tests/ui/eslint.config.js", *scripts]
+        yield ["tests/ui/node_modules/.bin/tsc", "--project", "server/management/ui"]
     if any(name.endswith(".rs") for name in names):
         yield ["cargo", "clippy", "--quiet", "--release", "--locked", "--target-dir", "build/cargo", "--manifest-path",
-               "server/cluster/engine/Cargo.toml", "--", "--deny", "warnings"]
+               "server/ha/cluster/engine/Cargo.toml", "--", "--deny", "warnings"]
 
 
 def passes(command):

@@ -236,7 +236,7 @@ stage_operations() { use_daemon full && bash tests/operations/run.sh; }
 
 stage_ui() {
   use_daemon full
-  npm_install tests/page && node --test --test-reporter=tap tests/page/*.test.js
+  npm_install tests/ui && node --test --test-reporter=tap tests/ui/*.test.js
 }
 
 # Other versions of clang-format lay out some lines differently.
@@ -251,7 +251,7 @@ stage_format() {
 stage_lint() {
   local options=()
   [ "$mode" != long ] || options=(--analyzer)
-  python_tool ruff 0.17.8 && npm_install tests/page || return 1
+  python_tool ruff 0.17.8 && npm_install tests/ui || return 1
   if ! cargo clippy --version >/dev/null 2>&1; then
     if [ -n "$(installed_version cargo-web)" ]; then install_missing rust-web-clippy; else install_missing rust-clippy; fi
   fi

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Rules of the code base that no compiler checks: arrows between folders and rooms, home loops, lengths, words."""
+"""Rules of the code base that no compiler checks: includes between modules, owning event loops, lengths, words."""
 import re
 import sys
 from collections import defaultdict
@@ -30,15 +30,16 @@ def read_sources():
             for path in sorted((ROOT / folder).rglob("*")) if path.suffix in (".h", ".cc")}
 
 
-def read_rooms(cmake):
-    """The rooms of server/ in their order, each with those that it may use."""
-    return {"tools": [], "toolchain": [], **{name: used.split() for name, used in re.findall(r"^room\((\w+)(.*)\)", cmake, re.M)}}
+def read_modules(cmake):
+    """The modules of server/ in their order, each with those that it may use."""
+    declared = {name: used.split() for name, used in re.findall(r"^module\(\w+/(\w+)(.*)\)", cmake, re.M)}
+    return {"bench": [], **declared}
 
 
-def room_of(name):
-    """None for a file that is in no room."""
+def module_of(name):
+    """None for the wiring, which may use every module, and for files outside server/GROUP/MODULE."""
     parts = name.split("/")
-    return parts[1] if parts[0] == "server" and len(parts) > 2 else None
+    return parts[2] if parts[0] == "server" and len(parts) > 3 and parts[2] != "roles" else None
 
 
 def text_problems(name, text):
@@ -54,20 +55,20 @@ def text_problems(name, text):
             yield f"{name}:{number}: unfinished work is not noted in the code"
 
 
-def arrow_problems(sources, rooms):
-    for place, (room, used) in enumerate(rooms.items()):
-        for other in sorted(set(used) - set(list(rooms)[:place])):
-            yield f"server/CMakeLists.txt: {room} uses {other}, which does not stand before it"
+def arrow_problems(sources, modules):
+    for place, (module, used) in enumerate(modules.items()):
+        for other in sorted(set(used) - set(list(modules)[:place])):
+            yield f"server/CMakeLists.txt: {module} uses {other}, which does not stand before it"
     for name, text in sources.items():
-        folder, room = name.split("/")[0], room_of(name)
-        if (own := room_of(name.removeprefix("tests/unit/"))) and own not in rooms:
-            yield f"{name}: {own} is no room of server/CMakeLists.txt"
+        folder, module = name.split("/")[0], module_of(name)
+        if (own := module_of(name.removeprefix("tests/unit/"))) and own not in modules:
+            yield f"{name}: {own} is no module of server/CMakeLists.txt"
             continue
         for header in INCLUDE.findall(text) if folder in MAY_INCLUDE else []:
             if header.split("/")[0] not in MAY_INCLUDE[folder]:
                 yield f"{name}: {folder}/ may not include {header}"
-            elif room and header.startswith("server/") and room_of(header) not in [room, *rooms[room]]:
-                yield f"{name}: the room {room} may not include {header}"
+            elif module and header.startswith("server/") and module_of(header) not in [module, *modules[module]]:
+                yield f"{name}: the module {module} may not include {header}"
 
 
 def unchecked_functions(sources):
@@ -111,9 +112,9 @@ def name_problems(sources):
 
 def main():
     sources = read_sources()
-    rooms = read_rooms((ROOT / "server/CMakeLists.txt").read_text(encoding="utf-8"))
+    modules = read_modules((ROOT / "server/CMakeLists.txt").read_text(encoding="utf-8"))
     found = [problem for name, text in sources.items() for problem in text_problems(name, text)]
-    found += [*arrow_problems(sources, rooms), *thread_problems(sources), *name_problems(sources)]
+    found += [*arrow_problems(sources, modules), *thread_problems(sources), *name_problems(sources)]
     print("\n".join(found) if found else f"{len(sources)} files, no problem")
     return 1 if found else 0
 

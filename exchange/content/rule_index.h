@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "config/router_binding.h"
+#include "config/model/router_binding.h"
 #include "exchange/content/message_fields.h"
 #include "exchange/destination_set.h"
 #include "exchange/persistent/epoch_set.h"

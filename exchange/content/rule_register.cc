@@ -1,6 +1,6 @@
 #include "exchange/content/rule_register.h"
 
-#include "config/router_binding.h"
+#include "config/model/router_binding.h"
 
 namespace leveret::exchange {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "config/router_binding.h"
+#include "config/model/router_binding.h"
 
 namespace leveret::exchange {
 namespace {

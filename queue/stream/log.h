@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "config/arguments.h"
+#include "config/model/arguments.h"
 #include "protocol/base/clock.h"
 #include "queue/stream/chunk_cache.h"
 #include "queue/stream/compaction.h"

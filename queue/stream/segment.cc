@@ -7,7 +7,7 @@
 #include <memory>
 #include <utility>
 
-#include "config/words.h"
+#include "protocol/base/words.h"
 #include "queue/store/record.h"
 
 namespace leveret::queue::stream {
@@ -39,10 +39,10 @@ IndexEntry choose_stretch(Index index, const Segment& segment, const Wanted& wan
 }  // namespace
 
 std::optional<Segment> Segment::named(std::string_view name) {
-  const std::vector<std::string> parts = config::split_words(name, "-.");
+  const std::vector<std::string> parts = split_words(name, "-.");
   if (parts.size() != 6) return std::nullopt;
   const auto number = [&parts](std::size_t i, int base) {
-    return config::whole_number<std::uint64_t>(parts[i], base).value_or(0);
+    return whole_number<std::uint64_t>(parts[i], base).value_or(0);
   };
   Segment segment{number(1, 10), number(2, 10), static_cast<std::uint32_t>(number(3, 10)),
                   number(4, 16)};

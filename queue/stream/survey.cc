@@ -7,7 +7,7 @@
 #include <tuple>
 #include <utility>
 
-#include "config/words.h"
+#include "protocol/base/words.h"
 #include "queue/store/record.h"
 
 namespace leveret::queue::stream {
@@ -49,9 +49,8 @@ class Surveyor {
  private:
   DiskFailure read_positions(const std::string& name) {
     constexpr std::uint64_t kBytesMax = 16U << 20;
-    const std::uint64_t id = config::whole_number<std::uint64_t>(
-                                 config::split_at(config::split_at(name, '-').second, '.').first)
-                                 .value_or(0);
+    const std::uint64_t id =
+        whole_number<std::uint64_t>(split_at(split_at(name, '-').second, '.').first).value_or(0);
     if (name == positions_file(id) + ".new") left_over_.push_back(name);
     if (name != positions_file(id)) return std::nullopt;
     const auto file = disk_.open(name, Disk::OpenMode::kRead);

@@ -5,21 +5,23 @@
 
 # Sources that a message passes through: these folders and files, less the exceptions.
 set(message_path
-    protocol/ exchange/ queue/ config/rule/ config/access.cc config/pattern.cc
-    server/amqp/ server/client/ server/cluster/ server/counts/ server/durability/ server/loop/ server/net/
-    server/peers/ server/queues/ server/rates/ server/replication/ server/shovels/transfer.cc)
+    protocol/ exchange/ queue/ config/rule/ config/model/access.cc config/model/pattern.cc
+    server/frontends/amqp/ server/links/amqp_client/ server/ha/cluster/ server/core/counters/
+    server/core/durability/ server/runtime/loop/ server/runtime/net/ server/ha/network/ server/core/queues/
+    server/core/rate_limits/ server/ha/replication/ server/links/shovels/transfer.cc)
 set(message_path_exceptions
-    protocol/connection_handshake.cc protocol/erlang_text.cc
-    exchange/binding_index.cc exchange/content/index_paths.cc exchange/content/rule_register.cc
-    exchange/content/subscription.cc exchange/explanation.cc exchange/route_builder.cc
-    queue/store/file_check.cc queue/store/format_file.cc queue/store/repair.cc
-    queue/store/salvage.cc queue/store/verify.cc queue/stream/check.cc queue/stream/survey.cc
-    server/amqp/methods/exchange.cc server/amqp/methods/queue.cc server/amqp/server_properties.cc
-    server/amqp/session_login.cc server/amqp/session_rights.cc server/cluster/catch_up.cc
-    server/cluster/founding.cc server/cluster/node_beacons.cc server/durability/data_directory.cc
-    server/durability/running_store.cc server/loop/asio_events.cc server/net/listen
-    server/net/local_socket.cc server/net/tls_context.cc server/peers/dialer.cc
-    server/replication/database_on_disk.cc server/replication/image_)
+    protocol/base/
+    protocol/connection_handshake.cc protocol/erlang_text.cc exchange/binding_index.cc
+    exchange/content/index_paths.cc exchange/content/rule_register.cc exchange/content/subscription.cc
+    exchange/explanation.cc exchange/route_builder.cc queue/store/file_check.cc queue/store/format_file.cc
+    queue/store/repair.cc queue/store/salvage.cc queue/store/verify.cc queue/stream/check.cc
+    queue/stream/survey.cc server/frontends/amqp/methods/exchange.cc server/frontends/amqp/methods/queue.cc
+    server/frontends/amqp/server_properties.cc server/frontends/amqp/session_login.cc
+    server/frontends/amqp/session_rights.cc server/ha/cluster/catch_up.cc server/ha/cluster/founding.cc
+    server/ha/cluster/node_beacons.cc server/core/durability/data_directory.cc
+    server/core/durability/running_store.cc server/runtime/loop/asio_events.cc server/runtime/net/listen
+    server/runtime/net/local_socket.cc server/runtime/net/tls_context.cc server/ha/network/dialer.cc
+    server/ha/replication/database_on_disk.cc server/ha/replication/image_)
 
 function(add_to_few_batches)
   list(JOIN message_path "|" included)

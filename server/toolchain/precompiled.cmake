@@ -2,8 +2,8 @@
 
 # Targets that include the AMQP session, and with it most headers of the project.
 set(with_session_headers
-    leveret_amqp leveret_api leveret_client leveret_diagnosis leveret_metrics leveret_server
-    leveret_shovels leveret_stats)
+    leveret_amqp leveret_amqp_client leveret_api leveret_diagnosis leveret_prometheus leveret_server
+    leveret_shovels leveret_statistics)
 
 # With ASan, optimizing these takes longer than the tests would gain from it. The message path stays
 # optimized, so the session's own library does not share their precompiled header there.
@@ -24,7 +24,7 @@ function(precompiled_headers name)
 endfunction()
 
 precompiled_headers(libraries)
-precompiled_headers(session <server/amqp/sessions.h> <server/amqp/session.h> <server/vhosts/control.h>)
+precompiled_headers(session <server/frontends/amqp/sessions.h> <server/frontends/amqp/session.h> <server/core/control/control.h>)
 target_compile_options(precompiled_session PRIVATE ${session_headers_options})
 
 function(use_precompiled_headers target)

@@ -23,8 +23,8 @@ if(LEVERET_FUZZ)
   # These sources need few of the rooms that the rest of the API would have built.
   leveret_fuzzer(definitions leveret_json)
   target_link_libraries(fuzz_definitions PRIVATE leveret_shovels)
-  target_sources(fuzz_definitions PRIVATE ../../server/api/import.cc ../../server/api/shapes.cc
-                                          ../../server/api/import_values.cc)
+  target_sources(fuzz_definitions PRIVATE ../../server/management/api/import.cc ../../server/management/api/shapes.cc
+                                          ../../server/management/api/import_values.cc)
   add_library(leveret_fuzz_disk STATIC ../unit/store/fake_disk.cc ../unit/store/fake_inode.cc)
   target_link_libraries(leveret_fuzz_disk PUBLIC leveret_queue)
   leveret_fuzzer(message_record leveret_queue)

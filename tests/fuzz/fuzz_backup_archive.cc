@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "protocol/base/assert.h"
-#include "server/backup/archive.h"
+#include "server/ha/backup/archive.h"
 
 namespace {
 

@@ -3,9 +3,9 @@
 #include <string>
 #include <string_view>
 
-#include "config/password.h"
+#include "config/model/password.h"
 #include "protocol/base/assert.h"
-#include "server/api/import.h"
+#include "server/management/api/import.h"
 
 // A file is refused or planned, and what it brings has no orphan and can be exported as JSON.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -2,7 +2,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "config/erlang_config.h"
+#include "config/rabbitmq/erlang_config.h"
 
 // Any bytes give a list of settings.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -3,7 +3,7 @@
 #include <string_view>
 
 #include "protocol/base/assert.h"
-#include "server/http/codec.h"
+#include "server/runtime/http/codec.h"
 
 // A request keeps to the limit, and is the same however its bytes are cut up.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -9,7 +9,7 @@
 
 #include "protocol/base/assert.h"
 #include "protocol/field_table.h"
-#include "server/json/parser.h"
+#include "server/runtime/json/parser.h"
 
 namespace {
 

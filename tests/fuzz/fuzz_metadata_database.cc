@@ -9,9 +9,9 @@
 #include <string>
 #include <string_view>
 
-#include "config/metadata_database.h"
-#include "config/metadata_recovery.h"
-#include "config/metadata_salvage.h"
+#include "config/metadata/metadata_database.h"
+#include "config/metadata/metadata_recovery.h"
+#include "config/metadata/metadata_salvage.h"
 
 namespace {
 

@@ -4,12 +4,12 @@
 #include <string_view>
 
 #include "protocol/base/assert.h"
-#include "server/cluster/ballot.h"
-#include "server/cluster/messages.h"
-#include "server/peers/tunnel.h"
-#include "server/replication/checkpoint_file.h"
-#include "server/replication/messages.h"
-#include "server/replication/operation.h"
+#include "server/ha/cluster/ballot.h"
+#include "server/ha/cluster/messages.h"
+#include "server/ha/network/tunnel.h"
+#include "server/ha/replication/checkpoint_file.h"
+#include "server/ha/replication/messages.h"
+#include "server/ha/replication/operation.h"
 
 namespace {
 

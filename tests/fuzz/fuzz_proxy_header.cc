@@ -3,7 +3,7 @@
 #include <string_view>
 
 #include "protocol/base/assert.h"
-#include "server/net/proxy_header.h"
+#include "server/runtime/net/proxy_header.h"
 
 // A whole header needs exactly the bytes that it claims.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

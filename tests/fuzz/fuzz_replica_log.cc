@@ -5,7 +5,7 @@
 
 #include "protocol/base/assert.h"
 #include "queue/store/record_batch.h"
-#include "server/replication/log_files.h"
+#include "server/ha/replication/log_files.h"
 #include "tests/unit/store/fake_disk.h"
 
 // Each line of the input is a record behind a sound checksum, and an empty one begins the next

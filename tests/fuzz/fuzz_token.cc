@@ -2,11 +2,11 @@
 #include <cstdint>
 #include <string_view>
 
-#include "config/base64.h"
-#include "config/words.h"
 #include "protocol/base/assert.h"
-#include "server/auth/scopes.h"
-#include "server/auth/token.h"
+#include "protocol/base/base64.h"
+#include "protocol/base/words.h"
+#include "server/core/auth/scopes.h"
+#include "server/core/auth/token.h"
 
 // A set of keys, a token, or the header and claims of one on two lines: each is read or refused,
 // and no signature is guessed.
@@ -17,12 +17,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   settings.resource_server_id = "mq";
   settings.scope_prefix = "mq.";
   settings.additional_scopes_key = "realm.roles";
-  const auto [header, claims] = config::split_at(input, '\n');
+  const auto [header, claims] = split_at(input, '\n');
   try {
     if (input.starts_with("{\"keys\"")) LEVERET_ASSERT(!server::read_signing_keys(input).empty());
     const server::Token token(claims.empty() ? std::string(input)
-                                             : config::encode_base64url(header) + "." +
-                                                   config::encode_base64url(claims) + ".AAAA");
+                                             : encode_base64url(header) + "." +
+                                                   encode_base64url(claims) + ".AAAA");
     LEVERET_ASSERT(!token.is_signed_by({{.secret = "unknown to the fuzzer"}}));
     const server::ScopeRights rights(token.identity(settings, 1000).scopes, "/");
     LEVERET_ASSERT(!rights.allows_topic(config::Access::kRead, "app-1", "key") || !rights.empty());

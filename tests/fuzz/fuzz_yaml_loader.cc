@@ -2,7 +2,7 @@
 #include <cstdint>
 #include <string>
 
-#include "config/yaml_loader.h"
+#include "config/yaml/yaml_loader.h"
 
 // Any bytes either load or throw ConfigError.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

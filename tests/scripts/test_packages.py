@@ -110,4 +110,4 @@ def test_an_old_rust_is_refused_before_the_build(system):
 
 def test_the_version_of_rust_is_the_one_that_the_engine_names(system):
     version = system.run('echo "$rust_version" >&2')[1].strip()
-    assert f'rust-version = "{version}"' in (ROOT / "server/cluster/engine/Cargo.toml").read_text()
+    assert f'rust-version = "{version}"' in (ROOT / "server/ha/cluster/engine/Cargo.toml").read_text()

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/queues/home_queues.h"
+#include "server/core/queues/home_queues.h"
 #include "tests/sim/ledger.h"
 
 namespace leveret::sim {

@@ -3,7 +3,7 @@
 #include <optional>
 #include <string>
 
-#include "server/durability/turn_journal.h"
+#include "server/core/durability/turn_journal.h"
 #include "tests/sim/life.h"
 #include "tests/sim/trace.h"
 

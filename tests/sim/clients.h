@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "server/queues/queue_host.h"
+#include "server/core/queues/queue_host.h"
 #include "tests/sim/ledger.h"
 
 namespace leveret::sim {

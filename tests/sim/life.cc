@@ -4,11 +4,11 @@
 #include <utility>
 
 #include "exchange/route_builder.h"
-#include "server/durability/turn_journal.h"
-#include "server/queues/loop_routes.h"
-#include "server/queues/paging.h"
-#include "server/queues/publishing.h"
-#include "server/queues/stream_host.h"
+#include "server/core/durability/turn_journal.h"
+#include "server/core/queues/loop_routes.h"
+#include "server/core/queues/paging.h"
+#include "server/core/queues/publishing.h"
+#include "server/core/queues/stream_host.h"
 #include "tests/sim/trace.h"
 
 namespace leveret::sim {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "queue/stream/stream_store.h"
-#include "server/durability/commit_point.h"
+#include "server/core/durability/commit_point.h"
 #include "tests/sim/bookkeeper.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/manual_worker.h"

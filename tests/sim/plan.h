@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "config/arguments.h"
+#include "config/model/arguments.h"
 #include "queue/page.h"
 #include "tests/unit/store/fake_inode.h"
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "queue/stream/check.h"
-#include "server/queues/stream_host.h"
+#include "server/core/queues/stream_host.h"
 #include "tests/sim/bodies.h"
 #include "tests/sim/life.h"
 #include "tests/sim/trace.h"

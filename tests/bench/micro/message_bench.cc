@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "protocol/limits.h"
-#include "server/amqp/message_frames.h"
+#include "server/frontends/amqp/message_frames.h"
 
 // A message from its parts into memory, and from memory into the bytes of a delivery.
 namespace leveret::server {

@@ -6,8 +6,8 @@
 #include <optional>
 #include <string>
 
-#include "server/cluster/node.h"
-#include "server/replication/warm_copy.h"
+#include "server/ha/cluster/node.h"
+#include "server/ha/replication/warm_copy.h"
 #include "tests/sim/cluster/network.h"
 #include "tests/sim/manual_worker.h"
 #include "tests/unit/store/fake_disk.h"

@@ -1,6 +1,6 @@
 #include "tests/sim/cluster/tampering.h"
 
-#include "server/replication/files.h"
+#include "server/ha/replication/files.h"
 
 namespace leveret::sim {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "server/replication/twin_file.h"
+#include "server/ha/replication/twin_file.h"
 #include "tests/sim/inspect.h"
 #include "tests/sim/trace.h"
 

@@ -1,11 +1,16 @@
 leveret_tests(server leveret_server leveret_fake_disk SQLite::SQLite3)
-test_batch(alarms/disk_space alarms/idle_memory amqp/ack_timeouts amqp/client_output amqp/confirms amqp/message_frames
-           amqp/names amqp/publish_gate amqp/publish_memo amqp/read_pace)
-test_batch(amqp/route_cache amqp/server_properties amqp/sessions amqp/socket_input amqp/unacked_deliveries auth/login
-           broker check/check_store counts/series diagnosis/flow_map)
-test_batch(diagnosis/queue_diagnosis durability/data_directory durability/solo_sync loop/loop loop/mailbox
-           loop/outboxes loop/socket_events loop/timers net/listen_address net/output_queue)
-test_batch(options peers/tunnel process/cgroup process/memory_plan process/printable_text queues/death_history
-           queues/delayed_message queues/delivery_count queues/message_history queues/queue_deletion)
-test_batch(process/log_sink queues/under_way rates/token_bucket replication/database_on_disk replication/entry_log
-           replication/manifest replication/operation replication/warm_copy vhosts/control vhosts/vhosts)
+test_batch(core/alarms/disk_space core/alarms/idle_memory frontends/amqp/ack_timeouts frontends/amqp/client_output
+           frontends/amqp/confirms frontends/amqp/message_frames frontends/amqp/names frontends/amqp/publish_gate
+           frontends/amqp/publish_memo frontends/amqp/read_pace)
+test_batch(frontends/amqp/route_cache frontends/amqp/server_properties frontends/amqp/sessions
+           frontends/amqp/socket_input frontends/amqp/unacked_deliveries core/auth/login broker
+           tools/store_check/check_store core/counters/series management/diagnosis/flow_map)
+test_batch(management/diagnosis/queue_diagnosis core/durability/data_directory core/durability/solo_sync
+           runtime/loop/loop runtime/loop/mailbox runtime/loop/outboxes runtime/loop/socket_events runtime/loop/timers
+           runtime/net/listen_address runtime/net/output_queue)
+test_batch(runtime/options/options ha/network/tunnel runtime/process/cgroup runtime/process/memory_plan
+           runtime/process/printable_text core/queues/death_history core/queues/delayed_message
+           core/queues/delivery_count core/queues/message_history core/queues/queue_deletion)
+test_batch(runtime/process/log_sink core/queues/under_way core/rate_limits/token_bucket
+           ha/replication/database_on_disk ha/replication/entry_log ha/replication/manifest ha/replication/operation
+           ha/replication/warm_copy core/control/control core/control/vhosts)

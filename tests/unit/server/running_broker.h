@@ -15,11 +15,11 @@
 #include <vector>
 
 #include "server/broker.h"
-#include "server/loop/loop.h"
-#include "server/loop/system_clock.h"
-#include "server/queues/home_queues.h"
-#include "server/queues/queue_host.h"
-#include "server/vhosts/control.h"
+#include "server/core/control/control.h"
+#include "server/core/queues/home_queues.h"
+#include "server/core/queues/queue_host.h"
+#include "server/runtime/loop/loop.h"
+#include "server/runtime/loop/system_clock.h"
 
 namespace leveret::server {
 

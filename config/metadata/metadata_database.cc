@@ -1,0 +1,185 @@
+#include "config/metadata/metadata_database.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <sqlite3.h>
+#include <utility>
+
+#include "config/metadata/metadata_recovery.h"
+#include "protocol/base/thread.h"
+
+namespace leveret::config {
+namespace {
+
+// The mirror waits for a pause of this length, in which no client waits for the disk ...
+constexpr std::chrono::milliseconds kMirrorPause{2};
+// ... but is at most this far behind.
+constexpr std::chrono::milliseconds kMirrorLag{50};
+constexpr std::chrono::seconds kMirrorRetry{1};
+// With this many changes behind, the mirror is no mirror any more.
+constexpr std::size_t kUnmirroredMax = 100'000;
+constexpr std::size_t kLargeChange = 2000;  // rows
+
+std::unique_ptr<MetadataFile> open_copy(const MetadataOptions& options, const char* name,
+                                        const Meta& meta) {
+  const std::string path = (std::filesystem::path(options.directory) / name).string();
+  try {
+    return std::make_unique<MetadataFile>(path, meta, options.pages_max, *options.files);
+  } catch (const sqlite::Error& error) {
+    throw DatabaseError(path + ": cannot be opened: " + error.what());
+  }
+}
+
+void move_changes(std::vector<Change>& from, std::vector<Change>* to) {
+  to->insert(to->end(), std::make_move_iterator(from.begin()), std::make_move_iterator(from.end()));
+}
+
+}  // namespace
+
+MetadataDatabase::MetadataDatabase(const MetadataOptions& options) : directory_(options.directory) {
+  Recovered recovered = recover_copies(options.directory, options.migrations, *options.files);
+  notices_ = std::move(recovered.notices);
+  stored_ = decode(recovered.contents, &notices_);
+  next_store_id_ = static_cast<std::uint64_t>(recovered.meta.next_store_id);
+  primary_ = open_copy(options, kPrimaryFile, recovered.meta);
+  mirror_ = open_copy(options, kMirrorFile, recovered.meta);
+}
+
+MetadataDatabase::~MetadataDatabase() {
+  stop();
+}
+
+void MetadataDatabase::commit(const std::vector<Change>& changes) {
+  if (changes.empty()) return;
+  try {
+    primary_->apply(changes, primary_->meta().generation + 1);
+    mirror_->apply(changes, primary_->meta().generation);
+  } catch (const sqlite::Error& error) {
+    throw DatabaseError("definitions cannot be stored in " + directory_ + ": " + error.what());
+  }
+}
+
+void MetadataDatabase::start(OnFailure on_failure) {
+  on_failure_ = std::move(on_failure);
+  thread_ = start_thread("definitions", [this] { run(); });
+}
+
+void MetadataDatabase::submit(std::vector<Change> changes, Done done) {
+  {
+    const Lock lock(mutex_);
+    items_.push_back({std::move(changes), std::move(done)});
+  }
+  wake_.notify_one();
+}
+
+void MetadataDatabase::resume() {
+  submit({}, nullptr);
+}
+
+void MetadataDatabase::stop() {
+  if (!thread_.joinable()) return;
+  {
+    const Lock lock(mutex_);
+    stopping_ = true;
+  }
+  wake_.notify_one();
+  thread_.join();
+}
+
+void MetadataDatabase::run() {
+  for (;;) {
+    std::vector<Item> items = wait_for_items();
+    const bool idle = items.empty();
+    store(std::move(items));
+    const auto now = Clock::now();
+    if (!unmirrored_.empty() && (idle || now - unmirrored_since_ >= kMirrorLag) &&
+        now >= unmirrored_since_) {
+      write_mirror();
+    }
+    if (!idle) continue;
+    const Lock lock(mutex_);
+    if (stopping_ && items_.empty()) break;
+  }
+  if (!unmirrored_.empty()) write_mirror();
+}
+
+std::vector<MetadataDatabase::Item> MetadataDatabase::wait_for_items() {
+  Lock lock(mutex_);
+  const auto ready = [this]() LV_REQUIRES(mutex_) { return !items_.empty() || stopping_; };
+  if (unmirrored_.empty()) {
+    wake_.wait(lock.native(), ready);
+  } else {
+    wake_.wait_until(lock.native(), std::max(unmirrored_since_, Clock::now() + kMirrorPause),
+                     ready);
+  }
+  return std::exchange(items_, {});
+}
+
+void MetadataDatabase::store(std::vector<Item> items) {
+  const std::span<Item> all(items);
+  for (std::size_t first = 0; first < all.size();) {
+    std::size_t end = first;
+    while (end < all.size() && all[end].done) ++end;
+    store_together(all.subspan(first, end - first));
+    if (end < all.size() && !failed_) refusal_.reset();
+    first = end + 1;
+  }
+}
+
+void MetadataDatabase::store_together(std::span<Item> items) {
+  std::vector<Change> changes;
+  for (Item& item : items) move_changes(item.changes, &changes);
+  if (!refusal_ && !changes.empty()) {
+    refusal_ =
+        attempt(kPrimaryFile, [&] { primary_->apply(changes, primary_->meta().generation + 1); });
+  }
+  const auto report = [items, result = refusal_] {
+    for (const Item& item : items) item.done(result);
+  };
+  if (refusal_ || changes.empty()) return report();
+  // An import waits for its own mirror, or the next small change would have to.
+  const bool is_large = changes.size() >= kLargeChange;
+  if (!is_large) report();
+  if (unmirrored_.empty()) unmirrored_since_ = Clock::now();
+  move_changes(changes, &unmirrored_);
+  attempt(kPrimaryFile, [this] { primary_->tidy(); });
+  if (!is_large) return;
+  if (Clock::now() >= unmirrored_since_) write_mirror();
+  report();
+}
+
+void MetadataDatabase::write_mirror() {
+  if (failed_) return;
+  const auto error = attempt(kMirrorFile, [this] {
+    mirror_->apply(unmirrored_, primary_->meta().generation);
+    unmirrored_.clear();
+    mirror_->tidy();
+  });
+  if (!error) return;
+  unmirrored_since_ = Clock::now() + kMirrorRetry;
+  if (unmirrored_.size() > kUnmirroredMax && !failed_) {
+    failed_ = true;
+    refusal_ = error;
+    on_failure_(*error);
+  }
+}
+
+template <typename Work>
+std::optional<std::string> MetadataDatabase::attempt(const char* file, Work work) {
+  try {
+    work();
+    return std::nullopt;
+  } catch (const sqlite::Error& error) {
+    const std::string text =
+        (std::filesystem::path(directory_) / file).string() + ": " + error.what();
+    const bool may_pass = error.code() == SQLITE_FULL || error.code() == SQLITE_NOMEM;
+    if (!may_pass && !failed_) {
+      failed_ = true;
+      refusal_ = text;
+      on_failure_(text);
+    }
+    return text;
+  }
+}
+
+}  // namespace leveret::config

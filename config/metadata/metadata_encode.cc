@@ -1,0 +1,337 @@
+#include "config/metadata/metadata_encode.h"
+
+#include <algorithm>
+#include <charconv>
+#include <iterator>
+#include <limits>
+#include <utility>
+
+namespace leveret::config {
+namespace {
+
+constexpr std::string_view kOrigins[] = {"yaml", "client"};
+constexpr std::string_view kApplyTo[] = {"all",           "queues", "exchanges", "classic_queues",
+                                         "quorum_queues", "streams"};
+constexpr std::string_view kDestinationKinds[] = {"queue", "exchange"};
+
+template <typename Enum, std::size_t size>
+std::string name_of(const std::string_view (&names)[size], Enum value) {
+  return std::string(names[static_cast<std::size_t>(value)]);
+}
+
+// Tags as netstrings ("5:admin"), which any bytes may be in.
+std::string join(const std::vector<std::string>& items) {
+  std::string text;
+  for (const std::string& item : items) text += std::to_string(item.size()) + ":" + item;
+  return text;
+}
+
+bool split(std::string_view text, std::vector<std::string>* items) {
+  while (!text.empty()) {
+    std::size_t size = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), size);
+    if (error != std::errc{} || end == text.data() + text.size() || *end != ':') return false;
+    text.remove_prefix(static_cast<std::size_t>(end - text.data()) + 1);
+    if (text.size() < size) return false;
+    items->emplace_back(text.substr(0, size));
+    text.remove_prefix(size);
+  }
+  return true;
+}
+
+// Takes the columns of a row one by one. Once one does not fit, ok() stays false.
+class Columns {
+ public:
+  explicit Columns(const Row& row) : row_(row) {}
+
+  Columns& text(std::string* to) {
+    return take<std::string>([&](const auto& v) { *to = v; });
+  }
+  Columns& bytes(std::string* to) {
+    return take<Blob>([&](const Blob& blob) { *to = blob.bytes; });
+  }
+  Columns& tags(std::vector<std::string>* to) {
+    return take<std::string>([&](const auto& v) { ok_ = split(v, to); });
+  }
+  Columns& flag(bool* to) {
+    return take<std::int64_t>([&](std::int64_t v) {
+      *to = v != 0;
+      ok_ = v == 0 || v == 1;
+    });
+  }
+  template <typename Integer>
+  Columns& number(Integer* to) {
+    return take<std::int64_t>([&](std::int64_t v) {
+      *to = static_cast<Integer>(v);
+      ok_ = std::in_range<Integer>(v);
+    });
+  }
+  template <typename Enum, std::size_t size>
+  Columns& name(const std::string_view (&names)[size], Enum* to) {
+    return take<std::string>([&](const auto& v) {
+      const auto at = std::find(std::begin(names), std::end(names), v);
+      ok_ = at != std::end(names);
+      if (ok_) *to = static_cast<Enum>(at - std::begin(names));
+    });
+  }
+  // True: every column fitted, and none is left.
+  bool ok() const { return ok_ && next_ == row_.size(); }
+
+ private:
+  template <typename T, typename Use>
+  Columns& take(Use use) {
+    const T* value = next_ < row_.size() ? std::get_if<T>(&row_[next_]) : nullptr;
+    ++next_;
+    if (value == nullptr) {
+      ok_ = false;
+    } else if (ok_) {
+      use(*value);
+    }
+    return *this;
+  }
+
+  const Row& row_;
+  std::size_t next_ = 0;
+  bool ok_ = true;
+};
+
+Value number(std::int64_t value) {
+  return value;
+}
+
+Change policy_change(Kind kind, const PolicyDefinition& policy, Origin origin) {
+  return {kind,
+          false,
+          {policy.vhost, policy.name, policy.pattern, name_of(kApplyTo, policy.apply_to),
+           number(policy.priority), Blob{policy.definition}, number(policy.merge),
+           name_of(kOrigins, origin)}};
+}
+
+bool read(const Row& row, Stored<VhostDefinition>* to) {
+  VhostDefinition& vhost = to->definition;
+  return Columns(row)
+      .text(&vhost.name)
+      .text(&vhost.description)
+      .tags(&vhost.tags)
+      .number(&vhost.limits.max_connections)
+      .number(&vhost.limits.max_queues)
+      .name(kOrigins, &to->origin)
+      .ok();
+}
+
+bool read(const Row& row, Stored<UserDefinition>* to) {
+  UserDefinition& user = to->definition;
+  return Columns(row)
+      .text(&user.name)
+      .text(&user.password_hash)
+      .text(&user.hashing_algorithm)
+      .tags(&user.tags)
+      .number(&user.limits.max_connections)
+      .number(&user.limits.max_channels)
+      .name(kOrigins, &to->origin)
+      .ok();
+}
+
+bool read(const Row& row, Stored<PermissionDefinition>* to) {
+  PermissionDefinition& permission = to->definition;
+  return Columns(row)
+      .text(&permission.user)
+      .text(&permission.vhost)
+      .text(&permission.configure)
+      .text(&permission.write)
+      .text(&permission.read)
+      .name(kOrigins, &to->origin)
+      .ok();
+}
+
+bool read(const Row& row, Stored<TopicPermissionDefinition>* to) {
+  TopicPermissionDefinition& permission = to->definition;
+  return Columns(row)
+      .text(&permission.user)
+      .text(&permission.vhost)
+      .text(&permission.exchange)
+      .text(&permission.write)
+      .text(&permission.read)
+      .name(kOrigins, &to->origin)
+      .ok();
+}
+
+bool read(const Row& row, Stored<ExchangeDefinition>* to) {
+  ExchangeDefinition& exchange = to->definition;
+  return Columns(row)
+      .text(&exchange.vhost)
+      .text(&exchange.name)
+      .text(&exchange.type)
+      .flag(&exchange.auto_delete)
+      .flag(&exchange.internal)
+      .bytes(&exchange.arguments)
+      .name(kOrigins, &to->origin)
+      .ok();
+}
+
+bool read(const Row& row, StoredQueue* to) {
+  QueueDefinition& queue = to->definition;
+  return Columns(row)
+      .text(&queue.vhost)
+      .text(&queue.name)
+      .flag(&queue.auto_delete)
+      .bytes(&queue.arguments)
+      .number(&to->store_id)
+      .name(kOrigins, &to->origin)
+      .ok();
+}
+
+bool read(const Row& row, Stored<BindingDefinition>* to) {
+  BindingDefinition& binding = to->definition;
+  return Columns(row)
+      .text(&binding.vhost)
+      .text(&binding.source)
+      .name(kDestinationKinds, &binding.destination_kind)
+      .text(&binding.destination)
+      .text(&binding.routing_key)
+      .bytes(&binding.arguments)
+      .number(&binding.ordinal)
+      .number(&binding.expires_at_ms)
+      .name(kOrigins, &to->origin)
+      .ok();
+}
+
+bool read(const Row& row, Stored<PolicyDefinition>* to) {
+  PolicyDefinition& policy = to->definition;
+  return Columns(row)
+      .text(&policy.vhost)
+      .text(&policy.name)
+      .text(&policy.pattern)
+      .name(kApplyTo, &policy.apply_to)
+      .number(&policy.priority)
+      .bytes(&policy.definition)
+      .flag(&policy.merge)
+      .name(kOrigins, &to->origin)
+      .ok();
+}
+
+bool read(const Row& row, Stored<ParameterDefinition>* to) {
+  ParameterDefinition& parameter = to->definition;
+  return Columns(row)
+      .text(&parameter.vhost)
+      .text(&parameter.component)
+      .text(&parameter.name)
+      .bytes(&parameter.value)
+      .name(kOrigins, &to->origin)
+      .ok();
+}
+
+template <typename Item>
+void decode_table(const Contents& contents, Kind kind, std::vector<Item>* items,
+                  std::vector<std::string>* problems) {
+  const Table& table = table_of(kind);
+  const auto rows = contents.find(table.name);
+  if (rows == contents.end()) return;
+  std::size_t unknown = 0;
+  for (const auto& [key, row] : rows->second) {
+    Item item;
+    if (read(row, &item)) {
+      items->push_back(std::move(item));
+    } else {
+      ++unknown;
+    }
+  }
+  if (unknown == 0) return;
+  problems->push_back(std::to_string(unknown) + " rows of table " + table.name +
+                      " are not understood and left out");
+}
+
+}  // namespace
+
+Change put_vhost(const VhostDefinition& vhost, Origin origin) {
+  return {Kind::kVhost,
+          false,
+          {vhost.name, vhost.description, join(vhost.tags), vhost.limits.max_connections,
+           vhost.limits.max_queues, name_of(kOrigins, origin)}};
+}
+
+Change put_user(const UserDefinition& user, Origin origin) {
+  return {Kind::kUser,
+          false,
+          {user.name, user.password_hash, user.hashing_algorithm, join(user.tags),
+           user.limits.max_connections, user.limits.max_channels, name_of(kOrigins, origin)}};
+}
+
+Change put_permission(const PermissionDefinition& permission, Origin origin) {
+  return {Kind::kPermission,
+          false,
+          {permission.user, permission.vhost, permission.configure, permission.write,
+           permission.read, name_of(kOrigins, origin)}};
+}
+
+Change put_topic_permission(const TopicPermissionDefinition& permission, Origin origin) {
+  return {Kind::kTopicPermission,
+          false,
+          {permission.user, permission.vhost, permission.exchange, permission.write,
+           permission.read, name_of(kOrigins, origin)}};
+}
+
+Change put_exchange(const ExchangeDefinition& exchange, Origin origin) {
+  return {Kind::kExchange,
+          false,
+          {exchange.vhost, exchange.name, exchange.type, number(exchange.auto_delete),
+           number(exchange.internal), Blob{exchange.arguments}, name_of(kOrigins, origin)}};
+}
+
+Change put_queue(const QueueDefinition& queue, std::uint64_t store_id, Origin origin) {
+  return {Kind::kQueue,
+          false,
+          {queue.vhost, queue.name, number(queue.auto_delete), Blob{queue.arguments},
+           static_cast<std::int64_t>(store_id), name_of(kOrigins, origin)}};
+}
+
+Change put_binding(const BindingDefinition& binding, Origin origin) {
+  return {Kind::kBinding,
+          false,
+          {binding.vhost, binding.source, name_of(kDestinationKinds, binding.destination_kind),
+           binding.destination, binding.routing_key, Blob{binding.arguments}, binding.ordinal,
+           binding.expires_at_ms, name_of(kOrigins, origin)}};
+}
+
+Change put_policy(const PolicyDefinition& policy, Origin origin) {
+  return policy_change(Kind::kPolicy, policy, origin);
+}
+
+Change put_operator_policy(const PolicyDefinition& policy, Origin origin) {
+  return policy_change(Kind::kOperatorPolicy, policy, origin);
+}
+
+Change put_parameter(const ParameterDefinition& parameter, Origin origin) {
+  return {Kind::kParameter,
+          false,
+          {parameter.vhost, parameter.component, parameter.name, Blob{parameter.value},
+           name_of(kOrigins, origin)}};
+}
+
+std::int64_t store_id_of(const Row& queue) {
+  constexpr std::size_t kColumn = 4;
+  const auto* id = queue.size() > kColumn ? std::get_if<std::int64_t>(&queue[kColumn]) : nullptr;
+  return id == nullptr ? 0 : *id;
+}
+
+Change removal(Change put) {
+  put.remove = true;
+  return put;
+}
+
+StoredDefinitions decode(const Contents& contents, std::vector<std::string>* problems) {
+  StoredDefinitions all;
+  decode_table(contents, Kind::kVhost, &all.vhosts, problems);
+  decode_table(contents, Kind::kUser, &all.users, problems);
+  decode_table(contents, Kind::kPermission, &all.permissions, problems);
+  decode_table(contents, Kind::kTopicPermission, &all.topic_permissions, problems);
+  decode_table(contents, Kind::kExchange, &all.exchanges, problems);
+  decode_table(contents, Kind::kQueue, &all.queues, problems);
+  decode_table(contents, Kind::kBinding, &all.bindings, problems);
+  decode_table(contents, Kind::kPolicy, &all.policies, problems);
+  decode_table(contents, Kind::kOperatorPolicy, &all.operator_policies, problems);
+  decode_table(contents, Kind::kParameter, &all.parameters, problems);
+  return all;
+}
+
+}  // namespace leveret::config

@@ -1,0 +1,68 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "config/metadata/metadata_row.h"
+#include "config/metadata/metadata_schema.h"
+#include "config/model/definitions.h"
+
+// Definitions as rows of the metadata store and back.
+namespace leveret::config {
+
+template <typename Definition>
+struct Stored {
+  Definition definition;
+  Origin origin = Origin::kClient;
+};
+
+struct StoredQueue {
+  QueueDefinition definition;  // durable
+  // Names the queue in the message store; from 1 on, and never given to another queue.
+  std::uint64_t store_id = 0;
+  Origin origin = Origin::kClient;
+};
+
+// Everything the database holds, sorted by key. Exchanges and queues are durable.
+struct StoredDefinitions {
+  std::vector<Stored<VhostDefinition>> vhosts;
+  std::vector<Stored<UserDefinition>> users;
+  std::vector<Stored<PermissionDefinition>> permissions;
+  std::vector<Stored<TopicPermissionDefinition>> topic_permissions;
+  std::vector<Stored<ExchangeDefinition>> exchanges;
+  std::vector<StoredQueue> queues;
+  std::vector<Stored<BindingDefinition>> bindings;
+  std::vector<Stored<PolicyDefinition>> policies;
+  std::vector<Stored<PolicyDefinition>> operator_policies;
+  std::vector<Stored<ParameterDefinition>> parameters;
+};
+
+// A row to put or to remove.
+struct Change {
+  Kind kind = Kind::kVhost;
+  bool remove = false;
+  Row row;  // a removal uses its key columns only
+};
+
+Change put_vhost(const VhostDefinition& vhost, Origin origin);
+Change put_user(const UserDefinition& user, Origin origin);
+Change put_permission(const PermissionDefinition& permission, Origin origin);
+Change put_topic_permission(const TopicPermissionDefinition& permission, Origin origin);
+// REQUIRES: durable.
+Change put_exchange(const ExchangeDefinition& exchange, Origin origin);
+Change put_queue(const QueueDefinition& queue, std::uint64_t store_id, Origin origin);
+Change put_binding(const BindingDefinition& binding, Origin origin);
+Change put_policy(const PolicyDefinition& policy, Origin origin);
+Change put_operator_policy(const PolicyDefinition& policy, Origin origin);
+Change put_parameter(const ParameterDefinition& parameter, Origin origin);
+// The store_id in a row of the table of queues; 0: it has none.
+std::int64_t store_id_of(const Row& queue);
+// Turns put_X() into the removal of the same X.
+Change removal(Change put);
+
+// Rows that are sound but mean nothing to this version are left out, and named in *problems.
+StoredDefinitions decode(const Contents& contents, std::vector<std::string>* problems);
+
+}  // namespace leveret::config

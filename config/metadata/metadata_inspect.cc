@@ -1,0 +1,158 @@
+#include <cerrno>
+#include <filesystem>
+#include <set>
+#include <sqlite3.h>
+#include <system_error>
+#include <unistd.h>
+
+#include "config/metadata/metadata_file.h"
+
+// Reading and checking of a copy.
+namespace leveret::config {
+namespace {
+
+struct Damage {
+  std::string what;
+};
+
+std::optional<Row> read_row(const sqlite::Statement& statement, int columns) {
+  Row row;
+  row.reserve(static_cast<std::size_t>(columns));
+  for (int i = 0; i < columns; ++i) {
+    switch (statement.type(i)) {
+      case sqlite::Statement::Type::kInteger:
+        row.emplace_back(statement.integer(i));
+        break;
+      case sqlite::Statement::Type::kText:
+        row.emplace_back(std::string(statement.bytes(i)));
+        break;
+      case sqlite::Statement::Type::kBlob:
+        row.emplace_back(Blob{std::string(statement.bytes(i))});
+        break;
+      case sqlite::Statement::Type::kOther:
+        return std::nullopt;
+    }
+  }
+  return row;
+}
+
+// Calls use(Row) for every row, whose checksum is right.
+template <typename Use>
+void read_table(sqlite::Database& database, const std::string& name, Use use) {
+  sqlite::Statement all = database.prepare("SELECT * FROM \"" + name + "\"");
+  const int columns = all.column_count() - 1;
+  while (all.step()) {
+    std::optional<Row> row = read_row(all, columns);
+    if (!row || all.type(columns) != sqlite::Statement::Type::kInteger ||
+        all.integer(columns) != std::int64_t{row_checksum(name, *row)}) {
+      throw Damage{"a row of table " + name + " does not have its checksum"};
+    }
+    use(*std::move(row));
+  }
+}
+
+// Names and statements of everything in the file. Nothing but plain tables is ours.
+std::map<std::string, std::string> read_schema(sqlite::Database& database) {
+  std::map<std::string, std::string> schema;
+  sqlite::Statement all = database.prepare("SELECT type, name, sql FROM sqlite_schema");
+  while (all.step()) {
+    if (all.type(0) != sqlite::Statement::Type::kText || all.bytes(0) != "table" ||
+        all.type(1) != sqlite::Statement::Type::kText ||
+        all.type(2) != sqlite::Statement::Type::kText ||
+        !all.bytes(2).starts_with("CREATE TABLE ")) {
+      throw Damage{"the schema is not Leveret's"};
+    }
+    schema.emplace(all.bytes(1), all.bytes(2));
+  }
+  return schema;
+}
+
+void check_schema(const std::map<std::string, std::string>& schema) {
+  std::set<std::string> found;
+  for (const auto& [name, sql] : schema) found.insert(sql);
+  const std::vector<std::string> wanted = create_statements();
+  if (found != std::set<std::string>(wanted.begin(), wanted.end())) {
+    throw Damage{"the schema does not fit its version"};
+  }
+}
+
+void read_meta(sqlite::Database& database, Inspection* result) {
+  Meta meta;
+  std::size_t rows = 0;
+  read_table(database, std::string(kMetaTable), [&](const Row& row) {
+    if (!read_meta_row(row, &meta)) throw Damage{"table meta is wrong"};
+    ++rows;
+  });
+  if (rows != 1) throw Damage{"table meta has " + std::to_string(rows) + " rows"};
+  result->meta = meta;
+}
+
+void read_all(const std::string& path, std::int64_t version, const char* vfs, Inspection* result) {
+  // Should the file be damaged, salvage wants the log as it is.
+  sqlite::Database database(path, vfs, sqlite::Database::Log::kKept);
+  database.execute("PRAGMA locking_mode = EXCLUSIVE");
+  database.execute("PRAGMA cell_size_check = ON");
+  const auto schema = read_schema(database);
+  if (schema.empty()) throw Damage{"the file is empty"};
+  if (!schema.contains(std::string(kMetaTable))) throw Damage{"the schema is not Leveret's"};
+  if (database.read_only()) throw Damage{"the header allows nothing but reading"};
+  read_meta(database, result);
+  if (result->meta.version > version) return;
+  if (result->meta.version == version) check_schema(schema);
+  const std::string check = database.ask("PRAGMA integrity_check(1)");
+  if (check != "ok") throw Damage{check};
+  for (const auto& [table, sql] : schema) {
+    if (table == kMetaTable) continue;
+    const std::string& name = table;
+    auto& rows = result->contents[name];
+    read_table(database, name,
+               [&](Row row) { rows.insert_or_assign(key_of(name, row), std::move(row)); });
+  }
+  Meta counted = result->meta;
+  count_rows(result->contents, &counted);
+  if (!(counted == result->meta)) throw Damage{"rows are missing or old"};
+}
+
+[[noreturn]] void refuse(const std::string& path, const std::string& why) {
+  throw DatabaseError(path + ": " + why);
+}
+
+}  // namespace
+
+Inspection inspect_file(const std::string& path, std::int64_t version, const DatabaseFiles& files) {
+  Inspection result;
+  if (::access(path.c_str(), F_OK) != 0) {
+    if (errno != ENOENT) refuse(path, std::generic_category().message(errno));
+    return result;
+  }
+  result.exists = true;
+  std::error_code ignored;
+  if (!std::filesystem::is_regular_file(path, ignored)) refuse(path, "is not a file");
+  if (::access(path.c_str(), R_OK | W_OK) != 0) {
+    refuse(path, std::generic_category().message(errno));
+  }
+  try {
+    read_all(path, version, files.vfs(), &result);
+  } catch (const Damage& damage) {
+    result.damage = damage.what;
+  } catch (const sqlite::Error& error) {
+    switch (error.code()) {
+      case SQLITE_BUSY:
+      case SQLITE_LOCKED:
+        refuse(path, "is in use by another process");
+      case SQLITE_NOMEM:
+      case SQLITE_FULL:
+        refuse(path, error.what());
+      default:
+        result.damage = error.what();
+    }
+  }
+  if (!result.damage.empty()) {
+    // Several lines where SQLite has much to say.
+    for (char& c : result.damage) c = c == '\n' ? ' ' : c;
+    result.contents.clear();
+  }
+  return result;
+}
+
+}  // namespace leveret::config

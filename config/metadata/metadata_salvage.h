@@ -1,0 +1,21 @@
+#pragma once
+
+#include <string>
+
+#include "config/metadata/metadata_schema.h"
+
+namespace leveret::config {
+
+struct Salvaged {
+  Meta meta;  // the newest found; version 0: none
+  Contents contents;
+};
+
+// Every row of our tables whose checksum is right, wherever it is in a damaged SQLite file and its
+// write-ahead log, without asking SQLite: one bad page costs the rows on it and no others. Takes
+// any bytes; throws DatabaseError if the file cannot be read.
+Salvaged salvage_file(const std::string& path);
+// The same from memory. `log` is the write-ahead log; empty: none.
+Salvaged salvage(std::string_view file, std::string_view log);
+
+}  // namespace leveret::config

@@ -1,0 +1,128 @@
+#include "config/model/access.h"
+
+#include <atomic>
+#include <cctype>
+#include <set>
+#include <utility>
+
+#include "config/model/password.h"
+#include "protocol/base/assert.h"
+
+namespace leveret::config {
+
+namespace {
+
+std::atomic<std::uint64_t> last_version{0};
+
+Pattern compile_or_nothing(const std::string& pattern) {
+  std::string error;
+  return Pattern::compile(pattern, &error).value_or(Pattern());
+}
+
+// The name as a pattern for itself, inside a character class as well as outside.
+std::string quote(std::string_view name) {
+  std::string result;
+  for (const char c : name) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte < 0x80 && std::isalnum(byte) == 0) result += '\\';
+    result += c;
+  }
+  return result;
+}
+
+// RabbitMQ inserts the bare name. Quoting it keeps a user named "a.b" out of the topics of "axb".
+std::string expand(std::string pattern, const PermissionDefinition& permission) {
+  const std::pair<std::string_view, std::string> variables[] = {
+      {"{username}", quote(permission.user)}, {"{vhost}", quote(permission.vhost)}};
+  for (const auto& [variable, value] : variables) {
+    std::size_t at = 0;
+    while ((at = pattern.find(variable, at)) != std::string::npos) {
+      pattern.replace(at, variable.size(), value);
+      at += value.size();
+    }
+  }
+  return pattern;
+}
+
+}  // namespace
+
+Rights::Rights() : version_(last_version.fetch_add(1, std::memory_order_relaxed) + 1) {}
+
+VhostAccess::VhostAccess(const PermissionDefinition& permission,
+                         const std::vector<TopicPermissionDefinition>& topic_permissions)
+    : configure_(compile_or_nothing(permission.configure)),
+      write_(compile_or_nothing(permission.write)),
+      read_(compile_or_nothing(permission.read)) {
+  for (const TopicPermissionDefinition& topic : topic_permissions) {
+    if (topic.user != permission.user || topic.vhost != permission.vhost) continue;
+    topics_.try_emplace(topic.exchange,
+                        TopicPatterns{compile_or_nothing(expand(topic.write, permission)),
+                                      compile_or_nothing(expand(topic.read, permission))});
+  }
+}
+
+bool VhostAccess::allows(Access access, std::string_view name) const {
+  const std::string_view checked = name.empty() ? std::string_view("amq.default") : name;
+  switch (access) {
+    case Access::kConfigure:
+      return configure_.matches(checked);
+    case Access::kWrite:
+      return write_.matches(checked);
+    case Access::kRead:
+      return read_.matches(checked);
+  }
+  return false;
+}
+
+bool VhostAccess::allows_topic(Access access, std::string_view exchange,
+                               std::string_view routing_key) const {
+  LEVERET_ASSERT(access != Access::kConfigure);
+  const auto found = topics_.find(exchange);
+  if (found == topics_.end()) return true;
+  const TopicPatterns& patterns = found->second;
+  return (access == Access::kWrite ? patterns.write : patterns.read).matches(routing_key);
+}
+
+bool VhostAccess::has_topic_permissions() const {
+  return !topics_.empty();
+}
+
+AccessTable::AccessTable(const Catalog& catalog, const AccessTable* before) {
+  if (before != nullptr) *this = *before;
+  const Catalog old = std::exchange(catalog_, catalog);
+  each_difference(old.users, catalog.users,
+                  [this](const CatalogKey&, const UserDefinition* was, const UserDefinition* is) {
+                    if (was != nullptr && was->hashing_algorithm == kPbkdf2) --slow_hashes_;
+                    if (is != nullptr && is->hashing_algorithm == kPbkdf2) ++slow_hashes_;
+                  });
+  std::set<CatalogKey> changed;
+  const auto note = [&changed](CatalogKey key, const void*, const void*) {
+    key[2].clear();
+    changed.insert(std::move(key));
+  };
+  each_difference(old.permissions, catalog.permissions, note);
+  each_difference(old.topic_permissions, catalog.topic_permissions, note);
+  for (const CatalogKey& key : changed) {
+    const PermissionDefinition* permission = catalog.permissions.get(key);
+    if (permission == nullptr) {
+      access_.remove(key);
+      continue;
+    }
+    std::vector<TopicPermissionDefinition> topics;
+    for (const auto* topic : catalog.topic_permissions.starting_with(key, 2))
+      topics.push_back(*topic);
+    access_.set(key, std::make_shared<const VhostAccess>(*permission, topics));
+  }
+}
+
+const UserDefinition* AccessTable::find_user(std::string_view name) const {
+  return catalog_.users.get({std::string(name)});
+}
+
+std::shared_ptr<const VhostAccess> AccessTable::find(std::string_view user,
+                                                     std::string_view vhost) const {
+  const auto* access = access_.get({std::string(vhost), std::string(user)});
+  return access == nullptr || find_user(user) == nullptr ? nullptr : *access;
+}
+
+}  // namespace leveret::config

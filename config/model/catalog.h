@@ -1,0 +1,119 @@
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "config/metadata/metadata_encode.h"
+#include "protocol/base/shared_map.h"
+
+// The definitions that operators manage, in the file or at run time: all but exchanges, queues and
+// bindings.
+
+namespace leveret::config {
+
+using CatalogKey = std::array<std::string, 3>;
+
+inline CatalogKey catalog_key(const VhostDefinition& it) {
+  return {it.name};
+}
+inline CatalogKey catalog_key(const UserDefinition& it) {
+  return {it.name};
+}
+inline CatalogKey catalog_key(const PermissionDefinition& it) {
+  return {it.vhost, it.user};
+}
+inline CatalogKey catalog_key(const TopicPermissionDefinition& it) {
+  return {it.vhost, it.user, it.exchange};
+}
+inline CatalogKey catalog_key(const PolicyDefinition& it) {
+  return {it.vhost, it.name};
+}
+inline CatalogKey catalog_key(const ParameterDefinition& it) {
+  return {it.vhost, it.component, it.name};
+}
+
+template <typename Definition>
+struct Keyed : SharedMap<CatalogKey, Definition> {
+  // True: it is new.
+  bool put(const Definition& it) { return this->set(catalog_key(it), it); }
+  // Of a file's catalog: it is there, and not just built in.
+  bool declares(const CatalogKey& key) const {
+    const Definition* it = this->get(key);
+    if constexpr (requires { it->built_in; }) return it != nullptr && !it->built_in;
+    return it != nullptr;
+  }
+  // The definitions whose keys begin with the first `parts` parts of `key`, in order. The other
+  // parts of `key` must be empty.
+  std::vector<const Definition*> starting_with(const CatalogKey& key, std::size_t parts) const {
+    std::vector<const Definition*> found;
+    for (auto at = this->lower_bound(key); at != this->end(); ++at) {
+      if (!std::equal(key.data(), key.data() + parts, at->first.data())) break;
+      found.push_back(&at->second);
+    }
+    return found;
+  }
+  // Removes what starting_with() finds. False: there was nothing.
+  bool remove_starting_with(const CatalogKey& key, std::size_t parts) {
+    const std::vector<const Definition*> found = starting_with(key, parts);
+    for (const Definition* it : found) this->remove(catalog_key(*it));
+    return !found.empty();
+  }
+};
+
+// A copy takes constant time, and a change logarithmic time; see SharedMap.
+struct Catalog {
+  Keyed<VhostDefinition> vhosts;
+  Keyed<UserDefinition> users;
+  Keyed<PermissionDefinition> permissions;
+  Keyed<TopicPermissionDefinition> topic_permissions;
+  Keyed<PolicyDefinition> policies;
+  Keyed<PolicyDefinition> operator_policies;
+  Keyed<ParameterDefinition> parameters;
+
+  // Removes what names a user or a vhost that is not there.
+  void drop_orphans();
+  // The same for a changed copy of `before`, which has no orphans. Visits only the changes.
+  void drop_orphans_since(const Catalog& before);
+  bool operator==(const Catalog&) const = default;
+};
+
+Catalog catalog_of(const Definitions& definitions);
+Definitions definitions_of(const Catalog& catalog);
+// What was made at run time. Among its parameters are the notes of what built-in was deleted.
+Catalog made_at_run_time(const StoredDefinitions& stored);
+
+// What the file declares wins over what was made, and that over what is built in. Orphans stay.
+Catalog merged(const Catalog& file, const Catalog& made);
+
+// What `all` has and `in_force` lacks, because it names a user or a vhost that is not there.
+Catalog orphans_of(const Catalog& all, const Catalog& in_force);
+
+// The parts of a broker's catalog that a change at run time affects.
+struct CatalogState {
+  Catalog in_force;
+  Catalog made;     // what is stored
+  Catalog orphans;  // see orphans_of()
+};
+
+// Changes *state so that `wanted`, a changed copy of its catalog in force, is in force. If that
+// would change something which the file declares, returns its name, such as "user 'app'", and
+// *state is not to be used. Takes time in proportion to the changes.
+std::optional<std::string> adopt_changes(const Catalog& file, Catalog wanted, CatalogState* state);
+
+// Whether the publish rate limit of some user or vhost differs.
+bool publish_limits_differ(const Catalog& before, const Catalog& after);
+
+// The global parameter that identifies a broker's data. It is made at the first start.
+inline constexpr const char* kClusterIdParameter = "internal_cluster_id";
+// Empty: there is no such global parameter, or its value is not text.
+std::string global_text(const Catalog& catalog, const std::string& name);
+
+// The rows that take the database from one state of what was made to the next. The row of a vhost
+// that goes is not among them: it is removed with the vhost's last exchange.
+std::vector<Change> rows_between(const Catalog& made_before, const Catalog& made);
+
+}  // namespace leveret::config

@@ -1,0 +1,71 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "config/model/arguments.h"
+#include "config/model/definitions.h"
+#include "config/model/pattern.h"
+#include "protocol/field_table.h"
+
+namespace leveret::config {
+
+enum class PolicyTarget : std::uint8_t { kExchange, kClassicQueue, kQuorumQueue, kStream };
+
+inline PolicyTarget target_of(QueueType type) {
+  return static_cast<PolicyTarget>(static_cast<int>(type) + 1);
+}
+
+// The policies that apply to one object, strongest first: each key is set by the first that has it.
+using AppliedPolicies = std::vector<std::shared_ptr<const PolicyDefinition>>;
+
+// The policies of one broker, ready to be matched.
+class PolicySet {
+ public:
+  PolicySet() = default;
+  // REQUIRES: patterns and definitions were validated (yaml_loader does).
+  PolicySet(const std::vector<PolicyDefinition>& policies,
+            const std::vector<PolicyDefinition>& operator_policies);
+
+  // Replaces one policy. Null: there was none before, or there is none afterwards.
+  void replace(const PolicyDefinition* before, const PolicyDefinition* after, bool of_operator);
+
+  // Of the policies whose pattern and apply-to match: the one of highest priority of those without
+  // `merge`, and all with `merge`. RabbitMQ has the former only. Of equal priorities the name that
+  // sorts first is stronger, so that the choice is stable (RabbitMQ leaves it open). An empty
+  // pattern matches every name. A policy none of whose keys the queue type can follow is passed
+  // over.
+  AppliedPolicies match(std::string_view vhost, PolicyTarget target, std::string_view name) const;
+  AppliedPolicies match_operator(std::string_view vhost, PolicyTarget target,
+                                 std::string_view name) const;
+
+ private:
+  struct Compiled {
+    std::shared_ptr<const PolicyDefinition> policy;
+    Pattern pattern;
+    // Whether a queue of that type can follow any of the keys.
+    bool for_classic = false;
+    bool for_quorum = false;
+    bool for_streams = false;
+  };
+
+  static std::vector<Compiled> compile(const std::vector<PolicyDefinition>& policies);
+  static bool applies(const Compiled& compiled, PolicyTarget target);
+  static AppliedPolicies matching(const std::vector<Compiled>& policies, std::string_view vhost,
+                                  PolicyTarget target, std::string_view name);
+
+  // Strongest first.
+  std::vector<Compiled> policies_;
+  std::vector<Compiled> operator_policies_;
+};
+
+// Null if every key is known and every value fits; else RabbitMQ's reason, without the line
+// "Validation failed" that its HTTP API puts before it.
+std::optional<std::string> validate_policy_definition(protocol::FieldTable definition,
+                                                      bool operator_policy);
+
+}  // namespace leveret::config

@@ -1,0 +1,28 @@
+#include "config/model/router_binding.h"
+
+#include <string>
+
+#include "config/rule/parser.h"
+
+namespace leveret::config {
+
+std::optional<protocol::AmqpError> read_router_binding(protocol::FieldTable arguments,
+                                                       RouterBinding* binding) {
+  const auto refused = [](const std::string& text) {
+    return protocol::make_error(protocol::ReplyCode::kPreconditionFailed, text);
+  };
+  if (const auto priority = arguments.find(kRulePriorityArgument)) {
+    if (!priority->integer()) return refused("invalid x-priority: expected an integer");
+    binding->priority = *priority->integer();
+  }
+  const auto text = arguments.find(kRuleArgument);
+  if (!text) return std::nullopt;
+  if (!text->string())
+    return refused("invalid x-rule: expected text, found " + std::string(text->type_name()));
+  std::string error;
+  binding->rule = rule::parse(*text->string(), &error);
+  if (!binding->rule) return refused("invalid x-rule at " + error);
+  return std::nullopt;
+}
+
+}  // namespace leveret::config

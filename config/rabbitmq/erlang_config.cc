@@ -1,0 +1,100 @@
+#include "config/rabbitmq/erlang_config.h"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <cstddef>
+#include <cstdint>
+
+#include "protocol/base/words.h"
+
+namespace leveret::config {
+
+namespace {
+
+bool is_atom_letter(char letter) {
+  return std::isalnum(static_cast<unsigned char>(letter)) != 0 || letter == '_' || letter == '@';
+}
+
+// Takes the next token from *text: an atom or number, a string with its quotes, or one other
+// character. Empty at the end.
+std::string_view take_erlang_token(std::string_view* text) {
+  while (!text->empty() &&
+         (std::isspace(static_cast<unsigned char>(text->front())) != 0 || text->front() == '%')) {
+    text->remove_prefix(text->front() == '%' ? std::min(text->find('\n'), text->size()) : 1);
+  }
+  if (text->empty()) return {};
+  const char first = text->front();
+  std::size_t size = 1;
+  if (first == '"' || first == '\'') {
+    while (size < text->size() && (*text)[size] != first) size += (*text)[size] == '\\' ? 2U : 1U;
+    ++size;
+  } else if (first == '$') {
+    size = text->starts_with("$\\") ? 3 : 2;
+  } else if (is_atom_letter(first)) {
+    while (size < text->size() && is_atom_letter((*text)[size])) ++size;
+  }
+  const std::string_view token = text->substr(0, size);
+  text->remove_prefix(token.size());
+  return first == '\'' && token.size() > 2 ? token.substr(1, token.size() - 2) : token;
+}
+
+}  // namespace
+
+std::vector<ErlangSetting> settings_of_erlang_file(std::string_view text) {
+  constexpr std::size_t kNameMax = 255;  // of an atom
+  std::vector<ErlangSetting> settings;
+  std::string application;
+  std::size_t depth = 0;
+  bool opens_tuple = false;
+  while (!text.empty()) {
+    const std::string_view token = take_erlang_token(&text);
+    if (opens_tuple && depth == 2) application = token.substr(0, kNameMax);
+    if (opens_tuple && depth == 4) {
+      std::string_view rest = text;
+      const bool is_empty_list = take_erlang_token(&rest) == "," &&
+                                 take_erlang_token(&rest) == "[" && take_erlang_token(&rest) == "]";
+      settings.push_back({application, std::string(token), is_empty_list});
+    }
+    opens_tuple = token == "{";
+    if (token == "{" || token == "[") ++depth;
+    if ((token == "}" || token == "]") && depth > 0) --depth;
+  }
+  return settings;
+}
+
+std::vector<ErlangSetting> settings_of_erlang_arguments(std::string_view text) {
+  std::vector<ErlangSetting> settings;
+  const std::vector<std::string> words = split_words(text, " \t\r\n");
+  std::string application;
+  // A value may contain spaces, so every word that looks like a key counts as one.
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    const std::string& word = words[i];
+    if (word.starts_with('-') || word.starts_with('+')) {
+      application = word.substr(1, UINT8_MAX);
+    } else if (std::all_of(word.begin(), word.end(), is_atom_letter) && i + 1 < words.size()) {
+      settings.push_back({application, word, words[i + 1] == "[]"});
+    }
+  }
+  return settings;
+}
+
+bool may_restrict_access(const ErlangSetting& setting) {
+  constexpr auto kAboutLogins = std::to_array<std::string_view>(
+      {"rabbitmq_auth_backend_http", "rabbitmq_auth_backend_oauth2", "rabbitmq_auth_backend_cache",
+       "rabbitmq_auth_mechanism_ssl", "rabbitmq_trust_store"});
+  constexpr auto kServers = std::to_array<std::string_view>(
+      {"rabbit", "rabbitmq_management", "rabbitmq_prometheus", "rabbitmq_web_dispatch", "ssl"});
+  constexpr auto kKeyParts = std::to_array<std::string_view>(
+      {"auth", "ssl", "listener", "tcp_config", "default_user", "default_pass", "default_perm",
+       "loopback_users", "definitions", "credential_validator", "protocol_version",
+       "proxy_protocol", "restrictions", "login_session_timeout"});
+  if (has_word(kAboutLogins, setting.application)) return true;
+  if (!has_word(kServers, setting.application)) return false;
+  if (setting.key == "loopback_users" && setting.is_empty_list) return false;
+  return std::any_of(kKeyParts.begin(), kKeyParts.end(), [&setting](std::string_view part) {
+    return setting.key.find(part) != std::string::npos;
+  });
+}
+
+}  // namespace leveret::config

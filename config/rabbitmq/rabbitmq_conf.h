@@ -1,0 +1,40 @@
+#pragma once
+
+#include <deque>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "config/yaml/yaml_tree.h"
+
+namespace leveret::config {
+
+// Whether the text, as decode_yaml() gives it, is a rabbitmq.conf: lines with KEY = VALUE, or only
+// comments in a file whose name ends with .conf.
+bool is_rabbitmq_conf(const std::string& text, const std::string& name);
+
+// A rabbitmq.conf in the form of Leveret's own configuration.
+struct RabbitmqConf {
+  YamlNode root;  // without the default user
+  // The sections users, vhosts and permissions for the default_* keys. kNull: the file has none.
+  YamlNode default_user;
+  bool has_default_password = false;
+  bool loads_definitions = false;
+  std::vector<std::string> variables;  // of the environment, which have had an effect
+};
+
+// Reads the drop-ins too. *notices gets a line for each key that has no effect. Throws ConfigError
+// for a line or value that is not understood, and for a key that may restrict access and cannot be
+// honoured. Places point into *files.
+RabbitmqConf parse_rabbitmq_conf(const std::string& text, const std::string& name,
+                                 std::deque<std::string>* files, std::vector<std::string>* notices);
+
+// The file that RABBITMQ_CONFIG_FILE names, with its extension. Empty: the variable is not set.
+std::string named_rabbitmq_conf();
+
+// The further files that belong to a main file, which need not exist itself: those that
+// RABBITMQ_CONFIG_FILES names, or else conf.d/*.conf. A main file is called rabbitmq.conf or is
+// named_rabbitmq_conf(). Throws ConfigError for a directory that cannot be read.
+std::set<std::string> rabbitmq_drop_ins(const std::string& name);
+
+}  // namespace leveret::config

@@ -1,0 +1,168 @@
+#include "config/rabbitmq/rabbitmq_conf_leftovers.h"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <string>
+#include <string_view>
+
+#include "config/yaml/yaml_spelling.h"
+
+namespace leveret::config {
+
+namespace {
+
+// `prefix` is the beginning of a key, and `text` continues a sentence that begins with the key.
+struct LeftoverRule {
+  std::string_view prefix;
+  std::string_view text;
+};
+
+constexpr std::string_view kNoMeaning = "has no meaning here";
+constexpr std::string_view kQuota =
+    "is not enforced: Leveret has no such limit in rabbitmq.conf. Use vhost limits, user limits "
+    "or operator policies.";
+constexpr std::string_view kStaysOn = "has no effect: this type cannot be turned off";
+constexpr std::string_view kNoClientCertificate =
+    "has no effect: Leveret presents no certificate to the auth service";
+
+// Keys without which nobody gets more access. They win over kGuardedPrefixes.
+constexpr auto kHarmlessKeys = std::to_array<LeftoverRule>({
+    {"anonymous_login_", "has no effect: Leveret has no anonymous login"},
+    {"auth_cache.", "has no effect: a connection keeps the auth service's answers for one minute"},
+    {"auth_http.connection_timeout", "has no effect: auth_http.request_timeout covers connecting"},
+    {"auth_http.ssl_options.certfile", kNoClientCertificate},
+    {"auth_http.ssl_options.keyfile", kNoClientCertificate},
+    {"auth_http.ssl_options.password", kNoClientCertificate},
+    {"auth_ldap.", "has no effect: Leveret has no LDAP back end"},
+    {"auth_oauth2.end_session_endpoint", kNoMeaning},
+    {"auth_oauth2.resource_server_type", "has no effect: authorization_details is not read"},
+    {"channel_max_per_node", kQuota},
+    {"cluster_exchange_limit", kQuota},
+    {"cluster_name", "has no effect: use `leveretctl set_cluster_name`"},
+    {"cluster_queue_limit", kQuota},
+    {"credentials_obfuscation.", kNoMeaning},
+    {"default_limits.", kQuota},
+    {"default_policies.", kQuota},
+    {"default_queue_type", "has no effect: set the default queue type of each vhost"},
+    {"default_users.", "has no effect: this user is not created"},
+    {"definitions.hashing.", kNoMeaning},
+    {"definitions.tls.", kNoMeaning},
+    {"exchange_types.", kStaysOn},
+    {"management.listener.server.", kNoMeaning},
+    {"management.oauth_disable_basic_auth",
+     "has no effect: set management.disable_basic_auth to refuse passwords"},
+    {"management.restrictions.quorum_queue_replica_operations.", kNoMeaning},
+    {"queue_types.", kStaysOn},
+    {"ranch_connection_max", "is not enforced: set connection_max"},
+    {"runtime_parameters.limits.", kQuota},
+    {"ssl_allow_poodle_attack", kNoMeaning},
+    {"ssl_handshake_timeout", "has no effect: handshake_timeout covers the TLS handshake"},
+    {"ssl_options.crl_sources.", kNoMeaning},
+    {"vhost_max", kQuota},
+});
+
+// Tuning of RabbitMQ's HTTP server, as the last part of a key.
+constexpr auto kHttpTuning = std::to_array<std::string_view>(
+    {".backlog", ".compress", ".idle_timeout", ".inactivity_timeout", ".max_keepalive",
+     ".request_timeout", ".shutdown_timeout"});
+
+// Switches that restrict access when they are true.
+constexpr auto kRestrictingSwitches = std::to_array<LeftoverRule>({
+    {"prometheus.authentication.enabled",
+     "cannot be honoured: Leveret serves metrics without a login. Remove the key, and limit access "
+     "with prometheus.tcp.ip or with client certificates."},
+    {"management.restrictions.operator_policy_changes.disabled",
+     "cannot be honoured: administrators can always create operator policies. Remove the key if "
+     "that is acceptable."},
+});
+
+// Any key that begins like this may restrict access, also one of a future RabbitMQ.
+constexpr std::string_view kMayRestrict =
+    "is not supported, and ignoring it could allow more access than the file intends. Correct the "
+    "key, or remove it.";
+constexpr auto kGuardedPrefixes = std::to_array<LeftoverRule>({
+    {"credential_validator",
+     "cannot be honoured: Leveret does not check new passwords against rules. Remove the key if "
+     "that is acceptable."},
+    {"trust_store",
+     "cannot be honoured: Leveret has no list of allowed client certificates. Put the certificates "
+     "of the issuers in ssl_options.cacertfile, and remove the key."},
+    {"definitions.https",
+     "cannot be honoured: Leveret reads definitions from local files only. Use load_definitions."},
+    {"auth", kMayRestrict},
+    {"default_pass", kMayRestrict},
+    {"default_perm", kMayRestrict},
+    {"default_user", kMayRestrict},
+    {"definitions", kMayRestrict},
+    {"http_dispatch", kMayRestrict},
+    {"listener", kMayRestrict},
+    {"load_def", kMayRestrict},
+    {"loopback", kMayRestrict},
+    {"management.listener", kMayRestrict},
+    {"management.restrictions", kMayRestrict},
+    {"management.ssl", kMayRestrict},
+    {"management.tcp", kMayRestrict},
+    {"prometheus.auth", kMayRestrict},
+    {"prometheus.ssl", kMayRestrict},
+    {"prometheus.tcp", kMayRestrict},
+    {"rabbit.", kMayRestrict},
+    {"rabbitmq_default_", kMayRestrict},
+    {"ssl", kMayRestrict},
+    {"tls", kMayRestrict},
+});
+
+// RabbitMQ refuses a misspelt key. A typo in one of these would leave the broker open.
+constexpr auto kCriticalKeys = std::to_array<std::string_view>(
+    {"default_user", "default_pass", "load_definitions", "loopback_users", "proxy_protocol",
+     "auth_backends.1", "auth_mechanisms.1", "listeners.tcp", "listeners.tcp.1",
+     "listeners.tcp.default", "ssl_options.verify", "management.tcp.ip", "prometheus.tcp.ip",
+     "management.disable_basic_auth", "management.load_definitions"});
+
+template <typename Rules>
+const LeftoverRule* rule_for(const Rules& rules, std::string_view key) {
+  for (const LeftoverRule& rule : rules) {
+    if (key.starts_with(rule.prefix)) return &rule;
+  }
+  return nullptr;
+}
+
+bool tunes_http(std::string_view key) {
+  return (key.starts_with("management.") || key.starts_with("prometheus.")) &&
+         std::any_of(kHttpTuning.begin(), kHttpTuning.end(),
+                     [key](std::string_view end) { return key.ends_with(end); });
+}
+
+// Whether the setting asks for what Leveret does anyway.
+bool changes_nothing(const ConfSettings& conf, const ConfSetting& setting) {
+  if (rule_for(kRestrictingSwitches, setting.key) != nullptr) return !conf.boolean(setting);
+  if (setting.key == "credential_validator.validation_backend")
+    return setting.value == "rabbit_credential_validator_accept_everything";
+  return setting.value == "none" && setting.key.ends_with("ssl_options") &&
+         conf.peek(setting.key + ".") == nullptr;
+}
+
+void report_leftover(ConfSettings& conf, const ConfSetting& setting) {
+  if (changes_nothing(conf, setting)) return;
+  if (tunes_http(setting.key)) return conf.note(setting, std::string(kNoMeaning));
+  if (const LeftoverRule* rule = rule_for(kHarmlessKeys, setting.key))
+    return conf.note(setting, std::string(rule->text));
+  if (const LeftoverRule* rule = rule_for(kRestrictingSwitches, setting.key))
+    conf.fail(setting, std::string(rule->text));
+  std::string key = setting.key;
+  std::transform(key.begin(), key.end(), key.begin(),
+                 [](unsigned char letter) { return static_cast<char>(std::tolower(letter)); });
+  if (const LeftoverRule* rule = rule_for(kGuardedPrefixes, key))
+    conf.fail(setting, std::string(rule->text));
+  if (const std::string_view meant = nearest_name(key, kCriticalKeys); !meant.empty())
+    conf.fail(setting, "is not a known key. Did you mean " + std::string(meant) + "?");
+  conf.note(setting, std::string(kNoMeaning));
+}
+
+}  // namespace
+
+void report_leftovers(ConfSettings& conf) {
+  for (const ConfSetting* setting : conf.rest()) report_leftover(conf, *setting);
+}
+
+}  // namespace leveret::config

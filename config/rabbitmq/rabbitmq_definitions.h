@@ -1,0 +1,81 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <initializer_list>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "config/yaml/yaml_tree.h"
+
+// What RabbitMQ exports, with rabbitmqctl export_definitions or on its management page.
+namespace leveret::config {
+
+// Whether the document has a key that stands in such a file only.
+bool is_rabbitmq_export(const YamlNode& root);
+// Whether all its keys are sections of definitions, such as queues and users.
+bool has_only_definitions(const YamlNode& root);
+
+// The algorithm of a password hash that comes without the name of one, judged by its length.
+std::string_view algorithm_of_hash(std::string_view password_hash);
+
+// The value of a key of the item, in any spelling. Null: the key is missing, or its value is null.
+const YamlNode* value_of(const YamlNode& item, std::string_view key);
+inline bool has_key(const YamlNode& item, std::string_view key) {
+  return value_of(item, key) != nullptr;
+}
+
+// Rewrites the items of RabbitMQ's definitions, one at a time, into the form that DefinitionReader
+// and read_user() take. Every file in that format passes through it, whether the configuration
+// names the file or an operator imports it. Queues and exchanges must come before their bindings.
+class RabbitmqItems {
+ public:
+  enum class Loss : std::uint8_t {
+    kHarmless,     // the broker does not need what is left out
+    kUnsupported,  // the broker cannot do what the file asks for
+  };
+  // Is told about each item or key that is left out.
+  using Note = std::function<void(YamlPlace, Loss, const std::string&)>;
+  // Where an item belongs afterwards, if not in a section of the configuration.
+  static constexpr std::string_view kLeftOut = "left out";
+  static constexpr std::string_view kImplied = "implied";  // every broker has it, or needs none
+  static constexpr std::string_view kVhostLimits = "vhost-limits";  // keys: vhost and limits
+
+  explicit RabbitmqItems(Note note) : note_(std::move(note)) {}
+
+  // `section`: where the file has the item, which must be a mapping. Returns where it belongs:
+  // a section, or one of the constants above. A parameter becomes one of "shovels", one of
+  // "operator_policies", or kVhostLimits.
+  std::string_view adopt(std::string_view section, YamlNode* item);
+
+ private:
+  using Names = std::initializer_list<std::string_view>;
+
+  void keep_keys(YamlNode* item, std::string_view section, Names keys, Names silent = {});
+  void adopt_vhost(YamlNode* vhost);
+  void adopt_user(YamlNode* user);
+  bool adopt_topic_permission(YamlNode* permission);
+  std::string_view adopt_parameter(YamlNode* parameter);
+  bool adopt_policy(YamlNode* policy);
+  std::string_view adopt_exchange(YamlNode* exchange);
+  bool adopt_queue(YamlNode* queue);
+  std::string_view adopt_binding(YamlNode* binding);
+  void leave_out(YamlNode* item, const char* kind, Loss loss, const std::string& why);
+
+  const Note note_;
+  std::set<std::pair<std::string, std::string>> told_;                    // section and key
+  std::set<std::tuple<std::string, std::string, std::string>> left_out_;  // kind, vhost and name
+};
+
+// Turns a whole file into sections of our own configuration. What cannot be had here is left out,
+// and *notices gets a line for each of it; the rest holds. Keys among `own_keys` stay as they are.
+void adopt_rabbitmq_definitions(YamlNode* root, const std::string& file,
+                                std::span<const std::string_view> own_keys,
+                                std::vector<std::string>* notices);
+
+}  // namespace leveret::config

@@ -1,0 +1,327 @@
+#include "config/yaml/definition_reader.h"
+
+#include <algorithm>
+#include <array>
+#include <stdexcept>
+#include <string_view>
+
+#include "config/model/arguments.h"
+#include "config/model/exchange_rules.h"
+#include "config/model/policy.h"
+#include "config/model/router_binding.h"
+#include "config/model/shovel_settings.h"
+#include "config/yaml/yaml_users.h"
+
+namespace leveret::config {
+
+namespace {
+
+constexpr std::int64_t kLimitMax = 2147483647;
+constexpr std::string_view kDelayedMessage = "x-delayed-message";
+
+bool is_reserved(const std::string& name) {
+  return name.starts_with("amq.");
+}
+
+bool is_predeclared_exchange(const std::string& name) {
+  return std::any_of(kPredeclaredExchanges.begin(), kPredeclaredExchanges.end(),
+                     [&name](const PredeclaredExchange& known) { return known.name == name; });
+}
+
+bool is_exchange_type(std::string_view type) {
+  return std::find(kExchangeTypes.begin(), kExchangeTypes.end(), type) != kExchangeTypes.end();
+}
+
+ApplyTo read_apply_to(const YamlValue& value) {
+  constexpr auto kNames = std::to_array<std::string_view>(
+      {"all", "queues", "exchanges", "classic_queues", "quorum_queues", "streams"});
+  constexpr std::array kTargets = {ApplyTo::kAll,          ApplyTo::kQueues,
+                                   ApplyTo::kExchanges,    ApplyTo::kClassicQueues,
+                                   ApplyTo::kQuorumQueues, ApplyTo::kStreams};
+  return kTargets[value.choice(kNames)];
+}
+
+// The part of a reply text after "PRECONDITION_FAILED - ".
+std::string explanation(const protocol::AmqpError& error) {
+  const std::size_t dash = error.text.find(" - ");
+  return dash == std::string::npos ? error.text : error.text.substr(dash + 3);
+}
+
+// What the arguments of an exchange should be, by the error that their check gave.
+const char* expected_arguments(std::string_view error) {
+  if (error.find("x-recent-history-") != std::string_view::npos) return "how many it remembers";
+  if (error.find("x-cache-") != std::string_view::npos) {
+    return "x-cache-size: VALUES, and for an end x-cache-ttl: MILLISECONDS";
+  }
+  return "hash-header: HEADER, or hash-property: correlation_id, message_id or timestamp";
+}
+
+// Fails at the argument that the error names. The errors that name none are about the properties of
+// a quorum queue.
+[[noreturn]] void fail_argument(const YamlFields& owner, const protocol::AmqpError& error) {
+  if (const auto arguments = owner.find("arguments")) {
+    for (const auto& [name, value] : arguments->entries()) {
+      if (error.text.find("arg '" + name + "'") == std::string::npos) continue;
+      value.fail(explanation(error) + "; expected a valid argument");
+    }
+  }
+  owner.value().fail(explanation(error) + "; expected a durable queue without auto_delete");
+}
+
+// The name of a new exchange or queue.
+std::string new_name(const YamlFields& fields, const char* kind) {
+  const YamlValue value = fields.require("name");
+  std::string name = value.name();
+  if (is_reserved(name)) {
+    value.fail(std::string(kind) + " name '" + name +
+               "' contains reserved prefix 'amq.*'; expected another name");
+  }
+  return name;
+}
+
+void check_delayed(const YamlFields& fields, const ExchangeDefinition& exchange) {
+  const auto value = protocol::FieldTable(exchange.arguments).find("x-delayed-type");
+  const auto type = value ? value->string() : std::nullopt;
+  if (type && *type != kDelayedMessage && is_exchange_type(*type)) return;
+  const std::string problem =
+      "x-delayed-message needs the argument x-delayed-type; expected a type "
+      "of exchange, such as direct";
+  if (const auto arguments = fields.find("arguments")) {
+    for (const auto& [name, at] : arguments->entries()) {
+      if (name == "x-delayed-type") at.fail(problem);
+    }
+  }
+  fields.value().fail(problem);
+}
+
+// `routes_as`: the type by which the source of the binding routes.
+void check_binding_key(const YamlFields& fields, const BindingDefinition& binding,
+                       std::string_view routes_as) {
+  if (routes_as == "x-local-random") {
+    if (!binding.routing_key.empty()) {
+      fields.require("routing_key")
+          .fail("is '" + binding.routing_key + "'; expected none, for an x-local-random exchange");
+    }
+    if (binding.destination_kind == DestinationKind::kExchange) {
+      fields.require("destination_type")
+          .fail("is exchange; expected queue, for an x-local-random exchange");
+    }
+  }
+  if (routes_as == "x-router") {
+    RouterBinding ignored;
+    if (const auto error = read_router_binding(protocol::FieldTable(binding.arguments), &ignored)) {
+      fields.require("arguments").fail(explanation(*error));
+    }
+  }
+  if (routes_as == "x-mqtt-topic") {
+    if (const auto error = check_mqtt_filter(binding.routing_key)) {
+      fields.require("routing_key").fail(explanation(*error));
+    }
+  }
+  if (routes_as != "x-consistent-hash") return;
+  std::uint32_t weight = 0;
+  if (const auto error = parse_binding_weight(binding.routing_key, &weight)) {
+    fields.find("routing_key")
+        .value_or(fields.value())
+        .fail(explanation(*error) + "; expected a weight, 1 or more");
+  }
+}
+
+}  // namespace
+
+std::string DefinitionReader::vhost_of(const YamlFields& fields) const {
+  const auto value = fields.find("vhost");
+  std::string vhost = value ? value->name() : "/";
+  if (find_vhost(vhost) != nullptr) return vhost;
+  (value ? *value : fields.value())
+      .fail("vhost '" + vhost + "' does not exist; expected one of vhosts");
+}
+
+std::string DefinitionReader::user_of(const YamlFields& fields) const {
+  const YamlValue value = fields.require("user");
+  std::string user = value.name();
+  if (!has_user(user)) {
+    value.fail("user '" + user + "' does not exist; expected one of users");
+  }
+  return user;
+}
+
+VhostDefinition DefinitionReader::read_vhost(const YamlValue& item) {
+  const YamlFields fields(item, {"name", "description", "tags", "limits", "default_queue_type",
+                                 "protected_from_deletion"});
+  VhostDefinition vhost;
+  vhost.name = fields.require("name").name();
+  if (const auto description = fields.find("description")) {
+    vhost.description = description->text();
+  }
+  if (const auto tags = fields.find("tags")) vhost.tags = tags->names();
+  if (const auto value = fields.find("default_queue_type")) {
+    vhost.default_queue_type = kQueueTypes[value->choice(kQueueTypes)];
+  }
+  vhost.protected_from_deletion = fields.boolean_or("protected_from_deletion", false);
+  if (const auto value = fields.find("limits")) vhost.limits = read_vhost_limits(*value);
+  return vhost;
+}
+
+VhostLimits DefinitionReader::read_vhost_limits(const YamlValue& limits) {
+  const YamlFields fields(
+      limits, {"max_connections", "max_queues", "max_publish_rate", "max_publish_bytes_rate"});
+  return {fields.limit_or("max_connections", -1, -1, kLimitMax),
+          fields.limit_or("max_queues", -1, -1, kLimitMax), read_publish_limits(fields)};
+}
+
+PermissionDefinition DefinitionReader::read_permission(const YamlValue& item) const {
+  const YamlFields fields(item, {"user", "vhost", "configure", "write", "read"});
+  PermissionDefinition permission;
+  permission.user = user_of(fields);
+  permission.vhost = vhost_of(fields);
+  permission.configure = fields.require("configure").pattern();
+  permission.write = fields.require("write").pattern();
+  permission.read = fields.require("read").pattern();
+  return permission;
+}
+
+TopicPermissionDefinition DefinitionReader::read_topic_permission(const YamlValue& item) const {
+  const YamlFields fields(item, {"user", "vhost", "exchange", "write", "read"});
+  TopicPermissionDefinition permission;
+  permission.user = user_of(fields);
+  permission.vhost = vhost_of(fields);
+  permission.exchange = fields.require("exchange").name();
+  permission.write = fields.require("write").pattern();
+  permission.read = fields.require("read").pattern();
+  return permission;
+}
+
+PolicyDefinition DefinitionReader::read_policy(const YamlValue& item, bool of_operator) const {
+  const YamlFields fields(
+      item, {"name", "vhost", "pattern", "apply-to", "priority", "merge", "definition"});
+  PolicyDefinition policy;
+  policy.name = fields.require("name").name();
+  policy.vhost = vhost_of(fields);
+  policy.pattern = fields.require("pattern").pattern();
+  if (const auto value = fields.find("apply-to")) policy.apply_to = read_apply_to(*value);
+  policy.priority =
+      static_cast<std::int32_t>(fields.integer_or("priority", 0, -kLimitMax - 1, kLimitMax));
+  policy.merge = fields.boolean_or("merge", policy.merge);
+  const YamlValue definition = fields.require("definition");
+  for (const auto& [name, value] : definition.entries()) {
+    const std::string entry = value.table_entry(name);
+    const auto error = validate_policy_definition(protocol::FieldTable(entry), of_operator);
+    if (error) value.fail(*error + "; expected another key or value");
+    policy.definition += entry;
+  }
+  if (policy.definition.empty()) definition.fail("no policy provided; expected keys and values");
+  return policy;
+}
+
+ExchangeDefinition DefinitionReader::read_exchange(const YamlValue& item) const {
+  const YamlFields fields(
+      item, {"name", "vhost", "type", "durable", "auto_delete", "internal", "arguments"});
+  ExchangeDefinition exchange;
+  exchange.name = new_name(fields, "exchange");
+  exchange.vhost = vhost_of(fields);
+  if (const auto type = fields.find("type")) {
+    exchange.type = kExchangeTypes[type->choice(kExchangeTypes)];
+  }
+  exchange.durable = fields.boolean_or("durable", exchange.durable);
+  exchange.auto_delete = fields.boolean_or("auto_delete", exchange.auto_delete);
+  exchange.internal = fields.boolean_or("internal", exchange.internal);
+  exchange.arguments = fields.table_or_empty("arguments");
+  std::optional<std::string> alternate;
+  if (const auto error = parse_exchange_arguments(
+          {exchange.vhost, exchange.name}, protocol::FieldTable(exchange.arguments), &alternate)) {
+    fail_argument(fields, *error);
+  }
+  if (exchange.type == kDelayedMessage) check_delayed(fields, exchange);
+  const std::string_view routes_as =
+      routing_type_name(exchange.type, protocol::FieldTable(exchange.arguments));
+  if (const auto error = check_type_arguments({exchange.vhost, exchange.name}, exchange.type,
+                                              protocol::FieldTable(exchange.arguments))) {
+    const YamlValue arguments = fields.require("arguments");
+    if (routes_as == "x-router") arguments.fail(explanation(*error));
+    arguments.fail(explanation(*error) + "; expected " + expected_arguments(error->text));
+  }
+  return exchange;
+}
+
+QueueDefinition DefinitionReader::read_queue(const YamlValue& item) const {
+  const YamlFields fields(item, {"name", "vhost", "durable", "auto_delete", "arguments"});
+  QueueDefinition queue;
+  queue.name = new_name(fields, "queue");
+  queue.vhost = vhost_of(fields);
+  queue.durable = fields.boolean_or("durable", queue.durable);
+  queue.auto_delete = fields.boolean_or("auto_delete", queue.auto_delete);
+  queue.arguments = fields.table_or_empty("arguments");
+  const std::string arguments =
+      with_default_type(queue.arguments, find_vhost(queue.vhost)->default_queue_type, queue.durable,
+                        /*exclusive=*/false, queue.auto_delete);
+  QueueSettings ignored;
+  if (const auto error = parse_queue_arguments({queue.vhost, queue.name},
+                                               protocol::FieldTable(arguments), queue.durable,
+                                               /*exclusive=*/false, queue.auto_delete, &ignored)) {
+    fail_argument(fields, *error);
+  }
+  return queue;
+}
+
+ParameterDefinition DefinitionReader::read_shovel(const YamlValue& item) const {
+  const YamlFields fields(item, {"name", "vhost", "value", "maker"});
+  const YamlValue value = fields.require("value");
+  ParameterDefinition shovel{vhost_of(fields), ParameterDefinition::kShovel,
+                             fields.require("name").name(), value.table_entry("value")};
+  // An export names the user whose permissions limit the shovel. Without it there is no limit.
+  if (const auto maker = fields.find("maker"))
+    shovel.value += protocol::FieldTableBuilder().table("maker", maker->table()).bytes();
+  try {
+    config::read_shovel(shovel);
+  } catch (const std::invalid_argument& error) {
+    value.fail("shovel '" + shovel.name + "': " + error.what());
+  }
+  return shovel;
+}
+
+BindingDefinition DefinitionReader::read_binding(const YamlValue& item) const {
+  const YamlFields fields(
+      item, {"source", "vhost", "destination", "destination_type", "routing_key", "arguments"});
+  BindingDefinition binding;
+  binding.source = fields.require("source").name();
+  binding.vhost = vhost_of(fields);
+  binding.destination = fields.require("destination").name();
+  if (const auto kind = fields.find("destination_type")) {
+    constexpr auto kNames = std::to_array<std::string_view>({"queue", "exchange"});
+    constexpr std::array kKinds = {DestinationKind::kQueue, DestinationKind::kExchange};
+    binding.destination_kind = kKinds[kind->choice(kNames)];
+  }
+  if (const auto key = fields.find("routing_key")) binding.routing_key = key->short_text();
+  binding.arguments = fields.table_or_empty("arguments");
+  check_binding(fields, binding);
+  return binding;
+}
+
+void DefinitionReader::check_binding(const YamlFields& fields,
+                                     const BindingDefinition& binding) const {
+  const auto exchange_exists = [&](const std::string& name) {
+    return is_predeclared_exchange(name) || find_exchange(binding.vhost, name) != nullptr;
+  };
+  if (!exchange_exists(binding.source)) {
+    fields.require("source").fail("no exchange '" + binding.source + "' in vhost '" +
+                                  binding.vhost + "'; expected one of exchanges, or amq.*");
+  }
+  if (!is_predeclared_exchange(binding.source)) {
+    const ExchangeDefinition& source = *find_exchange(binding.vhost, binding.source);
+    check_binding_key(fields, binding,
+                      routing_type_name(source.type, protocol::FieldTable(source.arguments)));
+  }
+  if (binding.destination_kind == DestinationKind::kExchange) {
+    if (exchange_exists(binding.destination)) return;
+    fields.require("destination")
+        .fail("no exchange '" + binding.destination + "' in vhost '" + binding.vhost +
+              "'; expected one of exchanges, or amq.*");
+  }
+  if (has_queue(binding.vhost, binding.destination)) return;
+  fields.require("destination")
+      .fail("no queue '" + binding.destination + "' in vhost '" + binding.vhost +
+            "'; expected one of queues");
+}
+
+}  // namespace leveret::config

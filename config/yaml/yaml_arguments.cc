@@ -1,0 +1,292 @@
+#include "config/yaml/yaml_arguments.h"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <unordered_set>
+
+#include "config/model/argument_rules.h"
+#include "config/model/policy_keys.h"
+#include "config/yaml/yaml_loader.h"
+#include "config/yaml/yaml_reader.h"
+#include "config/yaml/yaml_scalar.h"
+#include "config/yaml/yaml_spelling.h"
+
+namespace leveret::config {
+
+namespace {
+
+enum class Form : std::uint8_t { kMilliseconds, kBytes, kCount, kSwitch, kWord, kName, kRule };
+
+struct Known {
+  std::string_view name;
+  Form form;
+};
+
+// Of policies; as arguments of queues they begin with x-.
+constexpr auto kQueueKeys = std::to_array<Known>({
+    {"expires", Form::kMilliseconds},
+    {"message-ttl", Form::kMilliseconds},
+    {"consumer-timeout", Form::kMilliseconds},
+    {"max-length", Form::kCount},
+    {"max-length-bytes", Form::kBytes},
+    {"max-in-memory-length", Form::kCount},
+    {"max-in-memory-bytes", Form::kBytes},
+    {"max-age", Form::kName},
+    {"stream-max-segment-size-bytes", Form::kBytes},
+    {"max-priority", Form::kCount},
+    {"delivery-limit", Form::kCount},
+    {"quorum-initial-group-size", Form::kCount},
+    {"queue-version", Form::kCount},
+    {"single-active-consumer", Form::kSwitch},
+    {"message-deduplication", Form::kSwitch},
+    {"overflow", Form::kWord},
+    {"queue-mode", Form::kWord},
+    {"queue-type", Form::kWord},
+    {"queue-leader-locator", Form::kWord},
+    {"dead-letter-strategy", Form::kWord},
+    {"dead-letter-exchange", Form::kName},
+    {"dead-letter-routing-key", Form::kName},
+});
+constexpr auto kExchangeKeys = std::to_array<Known>({
+    {"alternate-exchange", Form::kName},
+    {"hash-header", Form::kName},
+    {"hash-property", Form::kWord},
+    {"x-delayed-type", Form::kWord},
+    {"x-recent-history-length", Form::kCount},
+    {"x-cache-size", Form::kCount},
+    {"x-cache-ttl", Form::kMilliseconds},
+    {"x-cache-persistence", Form::kWord},
+    {"x-conflict", Form::kWord},
+    {"x-control-queue", Form::kName},
+    {"x-declare-queues", Form::kSwitch},
+    {"x-announce-exchange", Form::kName},
+    {"x-max-examined-body", Form::kBytes},
+});
+// Of bindings to headers exchanges. All other arguments there are headers to compare with.
+constexpr auto kBindingKeys = std::to_array<Known>({{"x-match", Form::kWord}});
+// Of bindings with a rule.
+constexpr auto kRuleKeys =
+    std::to_array<Known>({{"x-rule", Form::kRule}, {"x-priority", Form::kCount}});
+// All values of all keys that are words.
+constexpr auto kWords = std::to_array<std::string_view>({"drop-head",
+                                                         "reject-publish",
+                                                         "reject-publish-dlx",
+                                                         "default",
+                                                         "lazy",
+                                                         "classic",
+                                                         "quorum",
+                                                         "stream",
+                                                         "client-local",
+                                                         "balanced",
+                                                         "random",
+                                                         "least-leaders",
+                                                         "at-most-once",
+                                                         "at-least-once",
+                                                         "direct",
+                                                         "fanout",
+                                                         "topic",
+                                                         "headers",
+                                                         "correlation_id",
+                                                         "message_id",
+                                                         "timestamp",
+                                                         "memory",
+                                                         "disk",
+                                                         "all",
+                                                         "any",
+                                                         "all-with-x",
+                                                         "any-with-x",
+                                                         "first",
+                                                         "last",
+                                                         "reject"});
+
+const Known* find_known(std::string_view name, std::span<const Known> keys) {
+  const auto found =
+      std::find_if(keys.begin(), keys.end(), [&](const Known& key) { return key.name == name; });
+  return found == keys.end() ? nullptr : &*found;
+}
+
+YamlNode* find_value(YamlNode* node, std::string_view key) {
+  for (YamlEntry& entry : node->entries) {
+    if (same_spelling(entry.key, key)) return &entry.value;
+  }
+  return nullptr;
+}
+
+bool is_plain_integer(const YamlNode& node) {
+  std::string_view text = node.text;
+  if (text.starts_with('-')) text.remove_prefix(1);
+  if (text.size() > 1 && text.front() == '0') return false;
+  return node.plain && !text.empty() && text.find_first_not_of("0123456789") == text.npos;
+}
+
+// What is neither a number nor a switch is left to the checks of arguments and policies.
+void rewrite(Form form, const YamlValue& value, YamlNode* node) {
+  if (node->kind != YamlNode::Kind::kScalar) return;
+  std::optional<std::string> result;
+  const char* expected = "";
+  switch (form) {
+    case Form::kName:
+      // 404 may be a name; `false` is hardly meant as one, and is refused later.
+      if (node->text.find_first_of("0123456789") != std::string::npos) node->plain = false;
+      return;
+    case Form::kRule:
+      node->plain = false;
+      return;
+    case Form::kWord:
+      for (const std::string_view word : kWords) {
+        if (same_spelling(node->text, word)) node->text = word;
+      }
+      return;
+    case Form::kSwitch:
+      if (const auto on = parse_boolean(node->text)) result = *on ? "true" : "false";
+      expected = "true or false";
+      break;
+    case Form::kMilliseconds:
+      if (is_plain_integer(*node)) return;
+      if (const auto ms = parse_duration_ms(node->text, 1)) result = std::to_string(*ms);
+      expected = "milliseconds, or a duration such as 60s";
+      break;
+    case Form::kBytes:
+      if (is_plain_integer(*node)) return;
+      if (const auto bytes = parse_size(node->text)) result = std::to_string(*bytes);
+      expected = "bytes, or a size such as 128MiB";
+      break;
+    case Form::kCount:
+      if (is_plain_integer(*node)) return;
+      if (const auto count = parse_integer(node->text)) result = std::to_string(*count);
+      expected = "an integer";
+      break;
+  }
+  if (!result) value.fail_expected(expected);
+  node->text = *result;
+  node->plain = true;
+}
+
+class ArgumentReader {
+ public:
+  ArgumentReader(const std::string& file, std::vector<std::string>* notices)
+      : file_(file), notices_(notices) {
+    for (const ArgumentRule& rule : queue_argument_rules()) queue_names_.push_back(rule.name);
+    for (const Known& key : kExchangeKeys) exchange_names_.push_back(key.name);
+    for (const auto& keys :
+         {std::span<const Known>(kQueueKeys), std::span<const Known>(kExchangeKeys)}) {
+      for (const Known& key : keys) {
+        if (find_policy_key(key.name) != nullptr) policy_names_.push_back(key.name);
+      }
+    }
+  }
+
+  void read_queue(YamlNode* arguments, const std::string& path) {
+    for (YamlEntry& entry : arguments->entries) {
+      const std::string_view name = entry.key;
+      if (name.starts_with("x-")) apply(find_known(name.substr(2), kQueueKeys), &entry, path);
+      check_spelling(entry, path, queue_names_);
+    }
+  }
+
+  void read_exchange(YamlNode* arguments, const std::string& path) {
+    for (YamlEntry& entry : arguments->entries) {
+      apply(find_known(entry.key, kExchangeKeys), &entry, path);
+      check_spelling(entry, path, exchange_names_);
+    }
+  }
+
+  void read_binding(YamlNode* arguments, const std::string& path) {
+    const bool has_rule =
+        find_value(arguments, "x-rule") != nullptr && find_value(arguments, "x-match") == nullptr;
+    for (YamlEntry& entry : arguments->entries) {
+      apply(find_known(entry.key, kBindingKeys), &entry, path);
+      if (has_rule) apply(find_known(entry.key, kRuleKeys), &entry, path);
+    }
+  }
+
+  void read_policy(YamlNode* definition, const std::string& path) {
+    for (YamlEntry& entry : definition->entries) {
+      if (find_policy_key(entry.key) == nullptr) mend_policy_key(&entry, path);
+      // The only one that has the prefix there, too.
+      std::string_view name = entry.key;
+      if (name == kMessageDeduplication) name.remove_prefix(2);
+      const Known* known = find_known(name, kQueueKeys);
+      if (known == nullptr) known = find_known(name, kExchangeKeys);
+      // Where there is no unit to suggest, a policy's wrong value gets RabbitMQ's own refusal.
+      if (known == nullptr || known->form == Form::kName) continue;
+      if (known->form == Form::kCount && !entry.value.secret && !parse_integer(entry.value.text)) {
+        continue;
+      }
+      apply(known, &entry, path);
+    }
+  }
+
+ private:
+  void apply(const Known* known, YamlEntry* entry, const std::string& path) const {
+    if (known == nullptr) return;
+    rewrite(known->form, YamlValue(file_, entry->value, path + "." + entry->key), &entry->value);
+  }
+
+  // RabbitMQ refuses policies with keys that it does not know.
+  void mend_policy_key(YamlEntry* entry, const std::string& path) const {
+    const std::string_view nearest = nearest_name(entry->key, policy_names_);
+    if (nearest.empty()) return;
+    if (!same_spelling(entry->key, nearest)) {
+      throw ConfigError(place_text(file_, entry->place) + path + ": unknown key '" + entry->key +
+                        "'; did you mean " + std::string(nearest) + "?");
+    }
+    entry->key = nearest;
+  }
+
+  // RabbitMQ takes arguments that it does not know, and so must this broker. Each name is told
+  // once.
+  void check_spelling(const YamlEntry& entry, const std::string& path,
+                      std::span<const std::string_view> names) {
+    if (std::find(names.begin(), names.end(), entry.key) != names.end()) return;
+    if (!seen_.insert(entry.key).second) return;
+    std::string_view nearest = nearest_name(entry.key, names);
+    // x-ttl is a part of x-message-ttl, but for its prefix.
+    if (nearest.empty() && entry.key.starts_with("x-")) {
+      nearest = nearest_name(std::string_view(entry.key).substr(2), names);
+    }
+    if (nearest.empty()) return;
+    notices_->push_back(place_text(file_, entry.place) + path + ": '" + entry.key +
+                        "' has no effect; did you mean " + std::string(nearest) + "?");
+  }
+
+  const std::string& file_;
+  std::vector<std::string>* const notices_;
+  std::vector<std::string_view> queue_names_;
+  std::vector<std::string_view> exchange_names_;
+  std::vector<std::string_view> policy_names_;
+  std::unordered_set<std::string> seen_;
+};
+
+}  // namespace
+
+void read_known_arguments(YamlNode* root, const std::string& file,
+                          std::vector<std::string>* notices) {
+  struct Section {
+    std::string_view key;
+    std::string_view table;
+    void (ArgumentReader::*read)(YamlNode* table, const std::string& path);
+  };
+  constexpr auto kSections =
+      std::to_array<Section>({{"policies", "definition", &ArgumentReader::read_policy},
+                              {"operator_policies", "definition", &ArgumentReader::read_policy},
+                              {"exchanges", "arguments", &ArgumentReader::read_exchange},
+                              {"queues", "arguments", &ArgumentReader::read_queue},
+                              {"bindings", "arguments", &ArgumentReader::read_binding}});
+  ArgumentReader reader(file, notices);
+  for (const Section& section : kSections) {
+    YamlNode* list = find_value(root, section.key);
+    if (list == nullptr) continue;
+    for (std::size_t i = 0; i < list->items.size(); ++i) {
+      YamlNode* table = find_value(&list->items[i], section.table);
+      if (table == nullptr || table->entries.empty()) continue;
+      (reader.*section.read)(table, std::string(section.key) + "[" + std::to_string(i) + "]." +
+                                        std::string(section.table));
+    }
+  }
+}
+
+}  // namespace leveret::config

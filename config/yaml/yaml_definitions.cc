@@ -1,0 +1,219 @@
+#include "config/yaml/yaml_definitions.h"
+
+#include <cstddef>
+#include <map>
+#include <set>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "config/yaml/definition_reader.h"
+#include "config/yaml/yaml_loader.h"
+#include "config/yaml/yaml_users.h"
+
+namespace leveret::config {
+
+namespace {
+
+constexpr const char* kDefaultVhost = "/";
+
+// vhost and name.
+using ObjectKey = std::pair<std::string, std::string>;
+
+// Reads the sections in the order in which later ones refer to earlier ones.
+class DefinitionsReader final : private DefinitionReader {
+ public:
+  DefinitionsReader(const YamlFields& top, std::vector<std::string>* notices)
+      : top_(top), notices_(notices) {}
+
+  Definitions read() {
+    read_vhosts();
+    read_users();
+    read_permissions();
+    read_topic_permissions();
+    read_policies("policies", /*operators=*/false, &out_.policies);
+    read_policies("operator_policies", /*operators=*/true, &out_.operator_policies);
+    read_exchanges();
+    read_queues();
+    read_bindings();
+    read_shovels();
+    return std::move(out_);
+  }
+
+ private:
+  template <typename Read>
+  void each_item(std::string_view section, Read read_item) {
+    const auto value = top_.find(section);
+    if (!value) return;
+    for (const YamlValue& item : value->items()) {
+      try {
+        read_item(item);
+      } catch (const ConfigError& error) {
+        if (!item.node().foreign) throw;
+        notices_->push_back(std::string(error.what()) + "; it is left out");
+      }
+    }
+  }
+
+  const VhostDefinition* find_vhost(const std::string& name) const override {
+    const auto at = vhosts_.find(name);
+    return at == vhosts_.end() ? nullptr : &out_.vhosts[at->second];
+  }
+  bool has_user(const std::string& name) const override { return users_.contains(name); }
+  bool has_queue(const std::string& vhost, const std::string& name) const override {
+    return queues_.contains({vhost, name});
+  }
+  const ExchangeDefinition* find_exchange(const std::string& vhost,
+                                          const std::string& name) const override {
+    const auto at = exchanges_.find({vhost, name});
+    return at == exchanges_.end() ? nullptr : &out_.exchanges[at->second];
+  }
+
+  [[noreturn]] static void fail_duplicate(const YamlValue& item, const std::string& what) {
+    item.fail(what + " is there twice; expected it once");
+  }
+
+  void read_vhosts();
+  void read_users();
+  void read_permissions();
+  void read_topic_permissions();
+  void read_policies(std::string_view key, bool operators, std::vector<PolicyDefinition>* out);
+  void read_exchanges();
+  void read_queues();
+  void read_bindings();
+  void read_shovels();
+
+  const YamlFields& top_;
+  std::vector<std::string>* const notices_;
+  Definitions out_;
+  // The two maps have indexes into out_.
+  std::map<std::string, std::size_t> vhosts_;
+  std::map<ObjectKey, std::size_t> exchanges_;
+  std::set<std::string> users_;
+  std::set<ObjectKey> queues_;
+};
+
+void DefinitionsReader::read_vhosts() {
+  each_item("vhosts", [&](const YamlValue& item) {
+    VhostDefinition vhost = read_vhost(item);
+    if (!vhosts_.emplace(vhost.name, out_.vhosts.size()).second)
+      fail_duplicate(item, "vhost '" + vhost.name + "'");
+    out_.vhosts.push_back(std::move(vhost));
+  });
+  if (top_.find("vhosts")) return;
+  VhostDefinition vhost;
+  vhost.name = kDefaultVhost;
+  vhost.description = "Default virtual host";
+  vhost.built_in = true;
+  vhosts_.emplace(vhost.name, out_.vhosts.size());
+  out_.vhosts.push_back(std::move(vhost));
+}
+
+void DefinitionsReader::read_users() {
+  each_item("users", [&](const YamlValue& item) {
+    UserDefinition user = read_user(item);
+    if (!users_.insert(user.name).second) fail_duplicate(item, "user '" + user.name + "'");
+    out_.users.push_back(std::move(user));
+  });
+  if (top_.find("users")) return;
+  out_.users.push_back(default_user());
+  users_.insert(out_.users.back().name);
+}
+
+void DefinitionsReader::read_permissions() {
+  std::set<ObjectKey> seen;
+  each_item("permissions", [&](const YamlValue& item) {
+    PermissionDefinition permission = read_permission(item);
+    if (!seen.emplace(permission.user, permission.vhost).second) {
+      fail_duplicate(item, "the permission of user '" + permission.user + "' in vhost '" +
+                               permission.vhost + "'");
+    }
+    out_.permissions.push_back(std::move(permission));
+  });
+  if (top_.find("users")) return;
+  // The default user may do everything, unless the file says otherwise for a vhost.
+  for (const VhostDefinition& vhost : out_.vhosts) {
+    if (seen.contains({kDefaultUserName, vhost.name})) continue;
+    out_.permissions.push_back({kDefaultUserName, vhost.name, ".*", ".*", ".*", true});
+  }
+}
+
+void DefinitionsReader::read_topic_permissions() {
+  std::set<std::tuple<std::string, std::string, std::string>> seen;
+  each_item("topic_permissions", [&](const YamlValue& item) {
+    TopicPermissionDefinition permission = read_topic_permission(item);
+    if (!seen.emplace(permission.user, permission.vhost, permission.exchange).second) {
+      fail_duplicate(item, "the topic permission of user '" + permission.user + "' for exchange '" +
+                               permission.exchange + "' in vhost '" + permission.vhost + "'");
+    }
+    out_.topic_permissions.push_back(std::move(permission));
+  });
+}
+
+void DefinitionsReader::read_policies(std::string_view key, bool operators,
+                                      std::vector<PolicyDefinition>* out) {
+  std::set<ObjectKey> seen;
+  each_item(key, [&](const YamlValue& item) {
+    PolicyDefinition policy = read_policy(item, operators);
+    if (!seen.emplace(policy.vhost, policy.name).second) {
+      fail_duplicate(item, "policy '" + policy.name + "' in vhost '" + policy.vhost + "'");
+    }
+    out->push_back(std::move(policy));
+  });
+}
+
+void DefinitionsReader::read_exchanges() {
+  each_item("exchanges", [&](const YamlValue& item) {
+    ExchangeDefinition exchange = read_exchange(item);
+    if (!exchanges_.emplace(ObjectKey{exchange.vhost, exchange.name}, out_.exchanges.size())
+             .second) {
+      fail_duplicate(item, "exchange '" + exchange.name + "' in vhost '" + exchange.vhost + "'");
+    }
+    out_.exchanges.push_back(std::move(exchange));
+  });
+}
+
+void DefinitionsReader::read_queues() {
+  each_item("queues", [&](const YamlValue& item) {
+    QueueDefinition queue = read_queue(item);
+    if (!queues_.emplace(queue.vhost, queue.name).second) {
+      fail_duplicate(item, "queue '" + queue.name + "' in vhost '" + queue.vhost + "'");
+    }
+    out_.queues.push_back(std::move(queue));
+  });
+}
+
+void DefinitionsReader::read_shovels() {
+  std::set<ObjectKey> seen;
+  each_item("shovels", [&](const YamlValue& item) {
+    ParameterDefinition shovel = read_shovel(item);
+    if (!seen.emplace(shovel.vhost, shovel.name).second)
+      fail_duplicate(item, "shovel '" + shovel.name + "'");
+    out_.parameters.push_back(std::move(shovel));
+  });
+}
+
+void DefinitionsReader::read_bindings() {
+  std::set<
+      std::tuple<std::string, std::string, std::string, DestinationKind, std::string, std::string>>
+      seen;
+  each_item("bindings", [&](const YamlValue& item) {
+    BindingDefinition binding = read_binding(item);
+    if (!seen.emplace(binding.vhost, binding.source, binding.destination, binding.destination_kind,
+                      binding.routing_key, binding.arguments)
+             .second) {
+      fail_duplicate(item, "the binding of '" + binding.destination + "' to '" + binding.source +
+                               "' with key '" + binding.routing_key + "'");
+    }
+    out_.bindings.push_back(std::move(binding));
+  });
+}
+
+}  // namespace
+
+Definitions read_definitions(const YamlFields& top, std::vector<std::string>* notices) {
+  return DefinitionsReader(top, notices).read();
+}
+
+}  // namespace leveret::config

@@ -1,0 +1,113 @@
+#include <algorithm>
+#include <arpa/inet.h>
+#include <array>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "config/yaml/yaml_scalar.h"
+#include "config/yaml/yaml_settings.h"
+
+namespace leveret::config {
+
+namespace {
+
+constexpr const char* kExpectedAddress =
+    "an address such as 127.0.0.1 or '::', localhost, a host name, or '*' for all addresses";
+constexpr std::int64_t kPortMax = 65535;
+
+bool is_address(const std::string& text) {
+  std::array<unsigned char, sizeof(in6_addr)> ignored{};
+  return inet_pton(AF_INET, text.c_str(), ignored.data()) == 1 ||
+         inet_pton(AF_INET6, text.c_str(), ignored.data()) == 1;
+}
+
+// Labels of letters, digits, - and _ with dots between them, as DNS and /etc/hosts have them. The
+// last one is no number, or 1.2.3 would be a name.
+bool is_host_name(std::string_view text) {
+  constexpr std::size_t kNameMax = 253;
+  constexpr std::size_t kLabelMax = 63;
+  constexpr std::string_view kDigits = "0123456789";
+  constexpr std::string_view kLetters =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_";
+  if (text.empty() || text.size() > kNameMax) return false;
+  while (true) {
+    const std::size_t dot = text.find('.');
+    const std::string_view label = text.substr(0, dot);
+    if (label.empty() || label.size() > kLabelMax || label.starts_with('-') ||
+        label.ends_with('-') || label.find_first_not_of(kLetters) != label.npos) {
+      return false;
+    }
+    if (dot == text.npos) return label.find_first_not_of(kDigits) != label.npos;
+    text.remove_prefix(dot + 1);
+  }
+}
+
+// Without the brackets that IPv6 addresses have in URLs.
+std::string read_address(const YamlValue& value, std::string text) {
+  if (text.starts_with('[') && text.ends_with(']')) text = text.substr(1, text.size() - 2);
+  if (text != "*" && !is_address(text) && !is_host_name(text))
+    value.fail_expected(kExpectedAddress);
+  return text;
+}
+
+std::uint16_t read_port(const YamlValue& value, std::string_view text) {
+  const auto port = parse_integer(text);
+  if (!port || *port < 0 || *port > kPortMax) value.fail_expected("a port from 0 to 65535");
+  return static_cast<std::uint16_t>(*port);
+}
+
+// 5672, localhost, 127.0.0.1:5672, [::1]:5672 or ::1.
+Listener read_short(const YamlValue& value, std::uint16_t port) {
+  Listener result{"", port};
+  const std::string text = value.text();
+  if (!text.empty() && text.find_first_not_of("0123456789_") == text.npos) {
+    result.port = read_port(value, text);
+    return result;
+  }
+  // A URL, or a network.
+  if (text.find('/') != text.npos) value.fail_expected(kExpectedAddress);
+  const std::size_t colon = text.rfind(':');
+  const bool several = text.find(':') != colon && !text.starts_with('[');
+  if (colon == text.npos || several || text.ends_with(']')) {
+    result.address = read_address(value, text);
+    return result;
+  }
+  result.address = read_address(value, text.substr(0, colon));
+  result.port = read_port(value, std::string_view(text).substr(colon + 1));
+  return result;
+}
+
+Listener read_listener(const YamlValue& value, std::uint16_t port) {
+  if (value.node().kind == YamlNode::Kind::kScalar) return read_short(value, port);
+  const YamlFields fields(value, {"address", "port", "tls", "proxy_protocol"});
+  Listener result{"", port, fields.boolean_or("tls", false),
+                  fields.boolean_or("proxy_protocol", false)};
+  // 5671, 15671 and 15691 are the usual ports with TLS.
+  if (result.tls) --result.port;
+  if (const auto address = fields.find("address")) {
+    result.address = read_address(*address, address->text());
+  }
+  result.port = static_cast<std::uint16_t>(fields.integer_or("port", result.port, 0, kPortMax));
+  return result;
+}
+
+}  // namespace
+
+std::vector<Listener> read_listeners(const YamlValue& value, std::uint16_t port) {
+  const YamlNode::Kind kind = value.node().kind;
+  const bool single = kind == YamlNode::Kind::kScalar || kind == YamlNode::Kind::kMap;
+  std::vector<Listener> result;
+  std::set<std::pair<std::string, std::uint16_t>> seen;
+  for (const YamlValue& item : single ? std::vector{value} : value.items()) {
+    Listener listener = read_listener(item, port);
+    if (listener.port != 0 && !seen.emplace(listener.address, listener.port).second) {
+      item.fail("is there twice; expected each address and port once");
+    }
+    result.push_back(std::move(listener));
+  }
+  return result;
+}
+
+}  // namespace leveret::config

@@ -1,0 +1,177 @@
+#include "config/yaml/yaml_loader.h"
+
+#include <algorithm>
+#include <deque>
+#include <filesystem>
+#include <optional>
+#include <utility>
+
+#include "config/rabbitmq/rabbitmq_conf.h"
+#include "config/rabbitmq/rabbitmq_definitions.h"
+#include "config/yaml/included_definitions.h"
+#include "config/yaml/input_files.h"
+#include "config/yaml/yaml_arguments.h"
+#include "config/yaml/yaml_definitions.h"
+#include "config/yaml/yaml_environment.h"
+#include "config/yaml/yaml_reader.h"
+#include "config/yaml/yaml_sections.h"
+#include "config/yaml/yaml_settings.h"
+#include "config/yaml/yaml_spelling.h"
+#include "config/yaml/yaml_text.h"
+#include "config/yaml/yaml_tree.h"
+
+namespace leveret::config {
+
+namespace {
+
+const std::initializer_list<std::string_view> kTopKeys = {
+    "listeners", "data_dir",      "durability",        "loops",       "logging",
+    "limits",    "compatibility", "loopback_users",    "definitions", "vhosts",
+    "users",     "permissions",   "topic_permissions", "policies",    "operator_policies",
+    "exchanges", "queues",        "bindings",          "shovels",     "tls",
+    "auth",      "management",    "metrics",           "replication", "cluster"};
+
+// Templates for anchors, as compose files have them.
+void drop_templates(YamlNode* root) {
+  std::erase_if(root->entries, [](const YamlEntry& entry) { return entry.key.starts_with("x-"); });
+}
+
+void note_users_without_password(const YamlFields& top, std::vector<std::string>* notices) {
+  const auto users = top.find("users");
+  if (!users) return;
+  for (const YamlValue& user : users->items()) {
+    if (user.node().kind != YamlNode::Kind::kMap) continue;
+    for (const auto& [key, value] : user.entries()) {
+      if (!same_spelling(key, "password_hash") || !value.node().text.empty()) continue;
+      notices->push_back(value.located("is empty: this user cannot log in with a password"));
+    }
+  }
+}
+
+// The document as Leveret configuration, from any format. *conf gets the rest of a
+// rabbitmq.conf.
+YamlNode read_document(const std::string& text, const std::string& name,
+                       std::deque<std::string>* files, std::optional<RabbitmqConf>* conf,
+                       std::vector<std::string>* notices) {
+  const std::string decoded = decode_yaml(text, name).text;
+  if (is_rabbitmq_conf(decoded, name) || !rabbitmq_drop_ins(name).empty())
+    return std::move(conf->emplace(parse_rabbitmq_conf(decoded, name, files, notices)).root);
+  YamlNode root = parse_yaml(text, name, notices);
+  if (!is_rabbitmq_export(root)) {
+    drop_templates(&root);
+    expand_variables(&root, name, notices);
+    // Definitions that were written by hand do not say what they are.
+    if (!name.ends_with(".json") || !has_only_definitions(root)) return root;
+  }
+  adopt_rabbitmq_definitions(&root, name, kTopKeys, notices);
+  return root;
+}
+
+// As in RabbitMQ, loaded definitions replace the default user. If they have no users, a default
+// user with a configured password is kept, but guest with password guest never is.
+void settle_default_user(const RabbitmqConf& conf, const std::string& name, Configuration* result) {
+  Definitions& all = result->definitions;
+  const bool described = conf.default_user.kind != YamlNode::Kind::kNull;
+  result->users_configured =
+      std::any_of(all.users.begin(), all.users.end(), [](const auto& it) { return !it.built_in; });
+  if (result->users_configured) {
+    if (described) {
+      result->notices.push_back(
+          name + ": the default user is left out, because the loaded definitions have users");
+    }
+    return;
+  }
+  if (described || all.users.empty()) {
+    Definitions own = read_definitions(YamlFields(YamlValue(name, conf.default_user, ""), kTopKeys),
+                                       &result->notices);
+    all.users = std::move(own.users);
+    all.permissions = std::move(own.permissions);
+    if (!conf.loads_definitions) all.vhosts.clear();
+    const auto is_same = [&own](const auto& it) { return it.name == own.vhosts.front().name; };
+    if (std::none_of(all.vhosts.begin(), all.vhosts.end(), is_same))
+      all.vhosts.push_back(own.vhosts.front());
+  }
+  if (conf.loads_definitions && !conf.has_default_password) all.users.front().password_hash.clear();
+}
+
+void finish_rabbitmq_conf(const RabbitmqConf& conf, const std::string& name,
+                          Configuration* result) {
+  result->from_rabbitmq_conf = true;
+  result->variables_used = conf.variables;
+  settle_default_user(conf, name, result);
+  for (HttpSettings* http : {&result->settings.management, &result->settings.metrics}) {
+    for (Listener& listener : http->listeners) listener.beside_amqp = listener.address.empty();
+  }
+}
+
+// FNV-1a. The keys of a mapping may stand in any order.
+std::uint64_t digest_of(const YamlNode& node, std::string_view key = "") {
+  std::uint64_t digest = 0xcbf29ce484222325;
+  const auto add = [&digest](std::uint64_t part) { digest = (digest ^ part) * 0x100000001b3; };
+  for (const std::string_view text : {key, std::string_view(node.text)}) {
+    for (const char letter : text) add(static_cast<unsigned char>(letter));
+    add(text.size());
+  }
+  for (const YamlNode& item : node.items) add(digest_of(item));
+  std::uint64_t entries = 0;
+  for (const YamlEntry& entry : node.entries) entries += digest_of(entry.value, entry.key);
+  add(entries);
+  return digest;
+}
+
+void note_cluster(const YamlFields& top, Configuration* result) {
+  for (const char* key : {"vhosts", "users", "permissions", "topic_permissions", "policies",
+                          "operator_policies", "exchanges", "queues", "bindings", "shovels", "auth",
+                          "limits", "compatibility", "loopback_users"}) {
+    if (const auto section = top.find(key)) result->digests[key] = digest_of(section->node());
+  }
+  if (const std::string& name = result->settings.cluster->preferred; !name.empty())
+    result->digests["cluster.prefer"] = digest_of(YamlNode(), name);
+  if (result->settings.cluster->nodes.size() % 2 == 0) {
+    result->notices.push_back(top.require("cluster").located(
+        "has an even number of nodes, which outlives no more failures than one node fewer"));
+  }
+}
+
+// A slip in a template may stand in thousands of places.
+void shorten(std::vector<std::string>* notices) {
+  constexpr std::size_t kNoticesMax = 1000;
+  if (notices->size() <= kNoticesMax) return;
+  const std::size_t more = notices->size() - kNoticesMax;
+  notices->resize(kNoticesMax);
+  notices->push_back("and " + std::to_string(more) + " notices more about the configuration");
+}
+
+}  // namespace
+
+Configuration load_yaml(const std::string& text, const std::string& name) {
+  Configuration result;
+  std::deque<std::string> included;
+  std::optional<RabbitmqConf> conf;
+  YamlNode root = read_document(text, name, &included, &conf, &result.notices);
+  list_sections(&root, name);
+  include_definitions(&root, name, &included, &result.notices);
+  read_known_arguments(&root, name, &result.notices);
+  const YamlFields top(YamlValue(name, root, ""), kTopKeys);
+  result.settings = read_settings(top);
+  result.definitions = read_definitions(top, &result.notices);
+  result.users_configured = top.find("users").has_value();
+  result.listeners_configured = top.find("listeners").has_value();
+  result.loopback_users_configured = top.find("loopback_users").has_value();
+  if (conf) finish_rabbitmq_conf(*conf, name, &result);
+  note_users_without_password(top, &result.notices);
+  if (result.settings.cluster) note_cluster(top, &result);
+  shorten(&result.notices);
+  return result;
+}
+
+Configuration load_yaml_file(const std::string& path) {
+  const bool only_drop_ins = !rabbitmq_drop_ins(path).empty() && !std::filesystem::exists(path);
+  InputFiles inputs = take_inherited_inputs();
+  const InputRecorder recorder(&inputs);
+  Configuration result = load_yaml(only_drop_ins ? "" : read_text_file(path), path);
+  if (result.settings.cluster) result.inputs = std::move(inputs);
+  return result;
+}
+
+}  // namespace leveret::config

@@ -1,0 +1,47 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+#include "config/model/definitions.h"
+#include "config/settings.h"
+
+namespace leveret::config {
+
+struct Configuration {
+  Settings settings;
+  Definitions definitions;
+  // False: the file names no users, and there is one default user: guest, or the one that the
+  // default_* keys of a rabbitmq.conf describe. Its password hash is empty if a rabbitmq.conf loads
+  // definitions and sets no default_pass; then it is meant to exist only if it gets a password.
+  bool users_configured = false;
+  bool from_rabbitmq_conf = false;
+  std::vector<std::string> variables_used;  // of the environment, by a rabbitmq.conf
+  // Whether the file has these keys, whatever they say: defaults for containers stand in if not.
+  bool listeners_configured = false;
+  bool loopback_users_configured = false;
+  // What stands in the file and has no effect, or hardly the one that was meant, each with its
+  // place. For the log, at start and at every reload.
+  std::vector<std::string> notices;
+  // In a cluster: of each key of the top level that should say the same on all nodes.
+  std::map<std::string, std::uint64_t> digests;
+  // In a cluster: what was read from the disk, for the restart of a node. See input_files.h.
+  std::map<std::string, std::string> inputs;
+};
+
+// what(): "FILE:LINE:COLUMN: KEY: what was wrong and what was expected".
+class ConfigError : public std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+// Reads leveret.yaml. Unknown keys, bad values, bad regular expressions, duplicate names and
+// references to things that are not declared are errors, each with its place. Throws ConfigError.
+// In a cluster node that has restarted itself, the first call reads the inherited contents instead.
+Configuration load_yaml_file(const std::string& path);
+// The same from memory; `name` stands for the file in messages.
+Configuration load_yaml(const std::string& text, const std::string& name);
+
+}  // namespace leveret::config

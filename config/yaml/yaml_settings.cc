@@ -1,0 +1,278 @@
+#include "config/yaml/yaml_settings.h"
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <string_view>
+#include <tuple>
+
+#include "config/yaml/yaml_scalar.h"
+#include "config/yaml/yaml_spelling.h"
+#include "protocol/base/words.h"
+#include "protocol/limits.h"
+
+namespace leveret::config {
+
+namespace {
+
+constexpr std::int64_t kUint32Max = 4294967295;
+constexpr std::int64_t kYearMs = 31'536'000'000;
+
+LogLevel read_level(const YamlValue& value) {
+  constexpr auto kNames =
+      std::to_array<std::string_view>({"trace", "debug", "info", "warning", "error"});
+  if (same_spelling(value.node().text, "warn")) return LogLevel::kWarning;
+  return static_cast<LogLevel>(value.choice(kNames));
+}
+
+LogSettings read_logging(const YamlValue& value) {
+  const YamlFields fields(value, {"level", "file", "format", "areas", "repeats", "audit_file"});
+  LogSettings result;
+  if (const auto level = fields.find("level")) result.level = read_level(*level);
+  if (const auto file = fields.find("file")) result.file = file->path();
+  if (const auto file = fields.find("audit_file")) result.audit_file = file->path();
+  if (const auto format = fields.find("format")) {
+    result.json = format->choice(std::to_array<std::string_view>({"text", "json"})) == 1;
+  }
+  result.repeats =
+      static_cast<std::uint32_t>(fields.limit_or("repeats", result.repeats, 0, kUint32Max));
+  if (const auto given = fields.find("areas")) {
+    const auto areas =
+        std::apply([&](auto... names) { return YamlFields(*given, {names...}); }, kLogAreas);
+    for (std::size_t i = 0; i < kLogAreas.size(); ++i) {
+      if (const auto level = areas.find(kLogAreas[i]))
+        result.areas[static_cast<LogArea>(i)] = read_level(*level);
+    }
+  }
+  return result;
+}
+
+std::vector<Listener> read_listeners_with(bool has_tls, const YamlValue& value,
+                                          std::uint16_t port) {
+  std::vector<Listener> listeners = read_listeners(value, port);
+  for (const Listener& listener : listeners) {
+    if (listener.tls && !has_tls)
+      value.fail("asks for TLS; expected a section `tls` with certificate and key");
+  }
+  return listeners;
+}
+
+HttpSettings read_http(const YamlValue& value, std::uint16_t usual_port, bool has_tls) {
+  HttpSettings result;
+  if (value.node().kind == YamlNode::Kind::kScalar) {
+    result.enabled = !value.is_off() && value.boolean();
+    return result;
+  }
+  const YamlFields fields(value, {"port", "listeners", "tls", "max_body", "timeout",
+                                  "allowed_origins", "basic_auth", "session_timeout"});
+  for (const char* key : {"basic_auth", "session_timeout"}) {
+    if (usual_port == kMetricsPort && fields.find(key))
+      fields.require(key).fail(
+          "does not apply to metrics, which have no login; expected it under management");
+  }
+  result.basic_auth = fields.boolean_or("basic_auth", true);
+  if (const auto timeout = fields.find("session_timeout")) {
+    result.session_timeout_ms = timeout->duration_ms(kYearMs, /*bare_unit_ms=*/0);
+    if (result.session_timeout_ms < 1000) timeout->fail_expected("a duration of at least 1s");
+  }
+  if (const auto tls = fields.find("tls")) result.tls = read_tls(*tls);
+  if (const auto port = fields.find("port")) result.port = port->integer(0, UINT16_MAX);
+  if (const auto listeners = fields.find("listeners")) {
+    if (result.port) listeners->fail("stands beside port; expected one of the two");
+    result.listeners = read_listeners_with(has_tls || result.tls, *listeners, usual_port);
+    result.enabled = !result.listeners.empty();
+  } else if (result.tls) {
+    value.fail("has tls and no listener for it; expected listeners with `tls: true`");
+  }
+  if (const auto size = fields.find("max_body")) result.max_body = size->size(1024, 1U << 30);
+  if (const auto timeout = fields.find("timeout")) {
+    result.timeout_ms = timeout->duration_ms(3600000, /*bare_unit_ms=*/0);
+    if (result.timeout_ms == 0) timeout->fail_expected("a duration above 0");
+  }
+  if (const auto origins = fields.find("allowed_origins"))
+    result.allowed_origins = origins->names();
+  return result;
+}
+
+Durability read_durability(const YamlValue& value) {
+  constexpr const char* kExpected = "fsync, os or {interval: 200ms}";
+  // Longer ones are what the kernel does anyway.
+  constexpr std::int64_t kIntervalMaxMs = 60000;
+  Durability result;
+  if (value.node().kind == YamlNode::Kind::kMap) {
+    const YamlValue interval = YamlFields(value, {"interval"}).require("interval");
+    result.mode = Durability::Mode::kInterval;
+    result.interval_ms = interval.duration_ms(kIntervalMaxMs, /*bare_unit_ms=*/0);
+    if (result.interval_ms == 0)
+      interval.fail_expected("a duration above 0, or fsync in its place");
+    return result;
+  }
+  if (value.node().kind != YamlNode::Kind::kScalar) value.fail_expected(kExpected);
+  if (same_spelling(value.text(), "os")) {
+    result.mode = Durability::Mode::kOs;
+  } else if (!same_spelling(value.text(), "fsync")) {
+    value.fail_expected(kExpected);
+  }
+  return result;
+}
+
+// A share of the memory up to 1, or a size.
+void read_memory_watermark(const YamlValue& value, Limits* out) {
+  constexpr const char* kExpected = "a share above 0, at most 1, or a size such as 2GiB";
+  // A whole number up to here is a percentage without its sign, and no size that a broker runs in.
+  constexpr double kPercentMax = 100;
+  const std::string text = value.text();
+  const auto share = parse_share(text);
+  if (share && *share <= 1) {
+    if (*share == 0) value.fail_expected(kExpected);
+    out->memory_watermark = *share;
+    return;
+  }
+  if (share && *share <= kPercentMax && text.find_first_of(".%") == text.npos) {
+    value.fail_expected(std::string(kExpected) + "; did you mean " + text + "%?");
+  }
+  if (!parse_size(text)) value.fail_expected(kExpected);
+  out->memory_watermark_bytes = value.size(1, INT64_MAX);
+}
+
+// A size, or {relative: N}: so many times the memory.
+void read_disk_free_limit(const YamlValue& value, Limits* out) {
+  if (value.node().kind != YamlNode::Kind::kMap) {
+    out->disk_free_limit = value.size(0, INT64_MAX);
+    return;
+  }
+  const YamlValue relative = YamlFields(value, {"relative"}).require("relative");
+  const auto times = parse_share(relative.text());
+  if (!times || !(*times > 0 && *times <= 1000)) {
+    relative.fail_expected("a number above 0, at most 1000: so many times the memory");
+  }
+  out->disk_free_relative = times;
+}
+
+Limits read_limits(const YamlValue& value) {
+  const YamlFields fields(
+      value, {"frame_max", "channel_max", "heartbeat", "handshake_timeout", "max_message_size",
+              "connection_max", "consumers_per_channel", "memory_watermark", "disk_free_limit",
+              "paging_budget", "output_buffer", "read_interval", "consumer_timeout"});
+  Limits result;
+  if (const auto size = fields.find("frame_max")) {
+    result.frame_max = static_cast<std::uint32_t>(
+        size->size(protocol::kFrameMin, std::uint64_t{protocol::kFrameMaxDefault} * 16));
+  }
+  result.channel_max =
+      static_cast<std::uint16_t>(fields.integer_or("channel_max", result.channel_max, 1, 65535));
+  if (const auto heartbeat = fields.find("heartbeat")) {
+    // RabbitMQ's key of that name is in seconds.
+    const std::int64_t ms =
+        heartbeat->is_off() ? 0 : heartbeat->duration_ms(65535000, /*bare_unit_ms=*/1000);
+    if (ms % 1000 != 0) heartbeat->fail_expected("whole seconds");
+    result.heartbeat_s = static_cast<std::uint16_t>(ms / 1000);
+  }
+  if (const auto timeout = fields.find("handshake_timeout")) {
+    result.handshake_timeout_ms = timeout->duration_ms(3600000, /*bare_unit_ms=*/1);
+    if (result.handshake_timeout_ms == 0) timeout->fail_expected("a duration above 0");
+  }
+  if (const auto interval = fields.find("read_interval")) {
+    result.read_interval_ms = interval->duration_ms(10, /*bare_unit_ms=*/1);
+  }
+  if (const auto size = fields.find("max_message_size")) {
+    result.max_message_size = size->size(1, protocol::kBodySizeMax);
+  }
+  result.connection_max = static_cast<std::uint32_t>(
+      fields.limit_or("connection_max", result.connection_max, 0, kUint32Max));
+  result.consumers_per_channel = static_cast<std::uint32_t>(
+      fields.limit_or("consumers_per_channel", result.consumers_per_channel, 0, kUint32Max));
+  if (const auto timeout = fields.find("consumer_timeout");
+      timeout && !timeout->is_off() && !timeout->is_unlimited()) {
+    result.consumer_timeout_ms = timeout->duration_ms(1000 * kYearMs, /*bare_unit_ms=*/1);
+  }
+  if (const auto watermark = fields.find("memory_watermark")) {
+    read_memory_watermark(*watermark, &result);
+  }
+  if (const auto limit = fields.find("disk_free_limit")) {
+    read_disk_free_limit(*limit, &result);
+  }
+  if (const auto size = fields.find("paging_budget")) {
+    // Less than a page or two would move every message back and forth.
+    result.paging_budget_bytes = size->size(1048576, INT64_MAX);
+  }
+  if (const auto size = fields.find("output_buffer")) {
+    // Less than one small frame would stop every consumer; more than 1 GiB is no bound.
+    result.output_buffer_bytes =
+        static_cast<std::uint32_t>(size->size(protocol::kFrameMin, 1073741824));
+  }
+  return result;
+}
+
+Compatibility read_compatibility(const YamlValue& value) {
+  const YamlFields fields(value, {"overflow_drops", "unknown_exchange_type", "rabbitmq_version"});
+  Compatibility result;
+  if (const auto version = fields.find("rabbitmq_version")) {
+    const std::string text = version->name();
+    if (text.find_first_not_of("0123456789.") != text.npos ||
+        std::count(text.begin(), text.end(), '.') != 2 || split_words(text, ".").size() != 3)
+      version->fail_expected("a version such as 3.13.7");
+    result.rabbitmq_version = text;
+  }
+  if (const auto closes = fields.find("unknown_exchange_type")) {
+    constexpr auto kNames = std::to_array<std::string_view>({"close_connection", "close_channel"});
+    result.unknown_exchange_type_closes_channel = closes->choice(kNames) == 1;
+  }
+  if (const auto drops = fields.find("overflow_drops")) {
+    constexpr auto kNames =
+        std::to_array<std::string_view>({"lowest_priority", "highest_priority"});
+    constexpr std::array kDrops = {OverflowDrops::kLowestPriority, OverflowDrops::kHighestPriority};
+    result.overflow_drops = kDrops[drops->choice(kNames)];
+  }
+  return result;
+}
+
+}  // namespace
+
+Settings read_settings(const YamlFields& top) {
+  Settings result;
+  if (const auto tls = top.find("tls")) result.tls = read_tls(*tls);
+  if (const auto auth = top.find("auth")) result.auth = read_auth(*auth);
+  const bool has_tls = result.tls.has_value();
+  if (const auto listeners = top.find("listeners")) {
+    result.listeners = read_listeners_with(has_tls, *listeners, Listener{}.port);
+  }
+  if (const auto http = top.find("management")) {
+    result.management = read_http(*http, kManagementPort, has_tls);
+  }
+  if (const auto http = top.find("metrics")) {
+    result.metrics = read_http(*http, kMetricsPort, has_tls);
+  }
+  if (const auto directory = top.find("data_dir")) {
+    result.data_dir = directory->path();
+    if (result.data_dir.empty()) directory->fail("is empty; expected a directory");
+  }
+  result.loops = static_cast<std::uint16_t>(top.integer_or("loops", result.loops, 0, 1024));
+  if (const auto logging = top.find("logging")) result.log = read_logging(*logging);
+  if (const auto durability = top.find("durability")) {
+    result.durability = read_durability(*durability);
+  }
+  if (const auto section = top.find("replication")) result.replication = read_replication(*section);
+  if (const auto section = top.find("cluster")) {
+    result.cluster = read_cluster(*section);
+    if (result.replication)
+      section->fail(
+          "stands beside replication; expected one of the two, for copies can follow a node of a "
+          "cluster as it is");
+    if (result.durability != Durability())
+      top.require("durability")
+          .fail_expected("fsync, since a cluster confirms what a majority has on its disks");
+  }
+  if (const auto limits = top.find("limits")) result.limits = read_limits(*limits);
+  if (const auto compatibility = top.find("compatibility")) {
+    result.compatibility = read_compatibility(*compatibility);
+  }
+  if (const auto users = top.find("loopback_users")) {
+    // In rabbitmq.conf, and for --loopback-users, none is the word for nobody.
+    const bool nobody = same_spelling(users->node().text, "none");
+    result.loopback_users = nobody ? std::vector<std::string>() : users->names();
+  }
+  return result;
+}
+
+}  // namespace leveret::config

@@ -1,0 +1,137 @@
+#include "server/core/auth/auth_service.h"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <chrono>
+#include <cstddef>
+#include <fmt/format.h>
+#include <utility>
+
+#include "server/runtime/http/client.h"
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::server {
+namespace {
+
+const char* permission_name(config::Access access) {
+  return std::array{"configure", "write", "read"}[static_cast<std::size_t>(access)];
+}
+
+bool is_allowed(const RightUnknown& unknown) {
+  try {
+    return unknown.ask({}).value_or(false);
+  } catch (const LoginBusy& busy) {
+    log_of(LogArea::kAuth).warn("a permission check counts as denied: {}", busy.what());
+    return false;
+  }
+}
+
+}  // namespace
+
+AuthService::AuthService(config::HttpAuthSettings settings) : settings_(std::move(settings)) {
+  for (const std::string& url :
+       {settings_.user_url, settings_.vhost_url, settings_.resource_url, settings_.topic_url}) {
+    if (!tls_ && url.starts_with("https:"))
+      tls_ = std::make_shared<TlsContext>(TlsClientSettings{settings_.ca_file});
+  }
+}
+
+std::optional<std::vector<std::string>> AuthService::ask(const std::string& address,
+                                                         const Query& question,
+                                                         const Requester& requester) const {
+  Answer answer = request(address, question, requester);
+  if (answer.allowed != true) return std::nullopt;
+  return std::move(answer.words);
+}
+
+AuthService::Answer AuthService::request(const std::string& address, const Query& question,
+                                         const Requester& requester) const {
+  if (requester.has_left && requester.has_left())
+    throw LoginBusy("the client has left before the auth service was asked", false);
+  std::optional<WaitLimit::Place> place;
+  if (requester.thread != Requester::Thread::kService)
+    place.emplace(waiters_, value_or(question, "username"));
+  Url url = parse_url(address).value();
+  HttpRequest sent;
+  if (settings_.post) {
+    sent.method = "POST";
+    sent.headers["content-type"] = "application/x-www-form-urlencoded";
+    sent.body = encode_query(question);
+  } else {
+    url.query.insert(question.begin(), question.end());
+  }
+  try {
+    const HttpResponse answer =
+        fetch(url, tls_, {std::chrono::milliseconds(settings_.timeout_ms)}, sent, 64 * 1024);
+    if (answer.status != 200 && answer.status != 201)
+      throw std::runtime_error("status " + std::to_string(answer.status));
+    std::string text = answer.body;
+    std::transform(text.begin(), text.end(), text.begin(),
+                   [](unsigned char c) { return std::tolower(c); });
+    const std::vector<std::string> words = split_words(text, " \t\r\n");
+    if (!words.empty() && words.front() == "allow")
+      return {true, std::vector(words.begin() + 1, words.end())};
+    if (words.empty() || words.front() != "deny")
+      throw std::runtime_error("expected allow or deny");
+    return {false};
+  } catch (const std::runtime_error& error) {
+    log_of(LogArea::kAuth)
+        .error("no verdict from {}, which counts as deny: {}", url.shown(), error.what());
+  }
+  return {};
+}
+
+ServiceRights::ServiceRights(std::shared_ptr<const AuthService> service, const Identity& user,
+                             const std::string& vhost)
+    : service_(std::move(service)),
+      who_{{"username", user.name},
+           {"vhost", vhost},
+           {"tags", fmt::to_string(fmt::join(user.tags, " "))}} {}
+
+bool ServiceRights::answer(const std::string& address, Query question) const {
+  const std::string key = encode_query(question);
+  if (const auto known = answers_->find(key); known != answers_->end()) return known->second;
+  question.insert(who_.begin(), who_.end());
+  RightUnknown unknown;
+  unknown.ask = [service = service_, address, question](const Requester& requester) {
+    return service->request(address, question, requester).allowed;
+  };
+  unknown.learn = [answers = answers_, key](bool allowed) { answers->emplace(key, allowed); };
+  throw RightUnknown(std::move(unknown));
+}
+
+bool ServiceRights::allows_vhost(const std::string& client_host) const {
+  return answer(service_->settings().vhost_url, {{"ip", client_host}});
+}
+
+bool ServiceRights::allows_resource(config::Access access, std::string_view kind,
+                                    std::string_view name) const {
+  return may_stay() && answer(service_->settings().resource_url,
+                              {{"resource", std::string(kind)},
+                               {"name", std::string(name.empty() ? "amq.default" : name)},
+                               {"permission", permission_name(access)}});
+}
+
+bool ServiceRights::allows_topic(config::Access access, std::string_view exchange,
+                                 std::string_view routing_key) const {
+  return !has_topic_permissions() || answer(service_->settings().topic_url,
+                                            {{"resource", "topic"},
+                                             {"name", std::string(exchange)},
+                                             {"permission", permission_name(access)},
+                                             {"routing_key", std::string(routing_key)},
+                                             {"variable_map.username", value_or(who_, "username")},
+                                             {"variable_map.vhost", value_or(who_, "vhost")}});
+}
+
+bool ask_until_known(const std::function<bool()>& check) {
+  while (true) {
+    try {
+      return check();
+    } catch (const RightUnknown& unknown) {
+      unknown.learn(is_allowed(unknown));
+    }
+  }
+}
+
+}  // namespace leveret::server

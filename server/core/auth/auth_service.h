@@ -1,0 +1,98 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "config/model/access.h"
+#include "protocol/base/url.h"
+#include "server/core/auth/generation.h"
+#include "server/core/auth/identity.h"
+#include "server/core/auth/waiting.h"
+#include "server/runtime/net/tls_context.h"
+
+namespace leveret::server {
+
+// A service that speaks the protocol of RabbitMQ's HTTP auth backend. Any thread that may block.
+class AuthService {
+ public:
+  // Throws std::runtime_error.
+  explicit AuthService(config::HttpAuthSettings settings);
+
+  struct Answer {
+    std::optional<bool> allowed = {};     // empty: no valid answer came, which is logged
+    std::vector<std::string> words = {};  // behind "allow"
+  };
+
+  // For a reload, before this object is shared. Takes over the generation if the settings are the
+  // same.
+  void continue_from(const AuthService& before) {
+    if (settings_ == before.settings_) generation_ = before.generation_;
+  }
+  // Answers of one service hold for another one of the same generation.
+  std::uint64_t generation() const { return generation_; }
+
+  const config::HttpAuthSettings& settings() const { return settings_; }
+  // Throws LoginBusy if too many shared workers are waiting for the service already.
+  Answer request(const std::string& address, const Query& question,
+                 const Requester& requester) const;
+  // As request(), but gives only the words behind "allow". No answer counts as deny.
+  std::optional<std::vector<std::string>> ask(const std::string& address, const Query& question,
+                                              const Requester& requester) const;
+
+ private:
+  const config::HttpAuthSettings settings_;
+  std::uint64_t generation_ = new_backend_generation();
+  std::shared_ptr<const TlsContext> tls_;
+  // The owner of a place is the user that the question is about.
+  mutable WaitLimit waiters_{64, 48, "too many requests are waiting for the auth service", true};
+};
+
+// Thrown in place of an answer that only the service has. Whoever catches it has a worker run
+// ask(), gives the result to learn(), and tries again; so checks come before an operation's first
+// effect.
+struct RightUnknown : std::exception {
+  std::function<std::optional<bool>(const Requester&)> ask;  // see AuthService::request()
+  std::function<void(bool)> learn;
+};
+
+// What the service has said about one user in one vhost. Used by one thread at a time.
+class ServiceRights final : public config::Rights {
+ public:
+  ServiceRights(std::shared_ptr<const AuthService> service, const Identity& user,
+                const std::string& vhost);
+
+  // From now on nothing is allowed unless the service also allows the vhost to this host.
+  void require_vhost_access(const std::string& client_host) const { client_host_ = client_host; }
+
+  // These throw RightUnknown.
+  bool allows_vhost(const std::string& client_host) const;
+  bool allows_resource(config::Access access, std::string_view kind,
+                       std::string_view name) const override;
+  bool allows_topic(config::Access access, std::string_view exchange,
+                    std::string_view routing_key) const override;
+  bool has_topic_permissions() const override { return !service_->settings().topic_url.empty(); }
+
+ private:
+  using Answers = std::unordered_map<std::string, bool>;
+
+  bool may_stay() const { return !client_host_ || allows_vhost(*client_host_); }
+  bool answer(const std::string& address, Query question) const;
+
+  const std::shared_ptr<const AuthService> service_;
+  const Query who_;
+  mutable std::optional<std::string> client_host_;
+  const std::shared_ptr<Answers> answers_ = std::make_shared<Answers>();
+};
+
+// The result of check(), for a thread that may block while the service is asked. A question that
+// gets no answer, or no place to wait, counts as denied.
+bool ask_until_known(const std::function<bool()>& check);
+
+}  // namespace leveret::server

@@ -1,0 +1,40 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "config/model/access.h"
+
+namespace leveret::server {
+
+// What scopes such as "read:VHOST/NAME/KEY" allow in one vhost, as RabbitMQ reads them: the parts
+// are percent-encoded, * stands for any text, and {vhost} for the vhost. A scope without
+// KEY allows no routing key of a topic exchange. Immutable.
+class ScopeRights final : public config::Rights {
+ public:
+  ScopeRights(const std::vector<std::string>& scopes, const std::string& vhost);
+
+  // No scope names the vhost, so it may not be entered.
+  bool empty() const { return grants_.empty(); }
+  bool allows_resource(config::Access access, std::string_view kind,
+                       std::string_view name) const override;
+  bool allows_topic(config::Access access, std::string_view exchange,
+                    std::string_view routing_key) const override;
+
+ private:
+  // The texts between the stars. Empty: it matches nothing.
+  using Wildcard = std::vector<std::string>;
+  struct Grant {
+    config::Access access;
+    Wildcard name;
+    Wildcard key;
+  };
+
+  std::vector<Grant> grants_;
+};
+
+// Replaces each {name} in a scope by a pattern that stands for the value and nothing else.
+void expand_in_scope(std::string& scope, std::string_view name, std::string_view value);
+
+}  // namespace leveret::server

@@ -1,0 +1,82 @@
+#include "server/core/auth/token_issuer.h"
+
+#include <chrono>
+#include <string>
+#include <utility>
+
+#include "config/model/password.h"
+#include "config/yaml/yaml_text.h"
+#include "protocol/base/base64.h"
+#include "server/runtime/http/client.h"
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::server {
+
+TokenIssuer::TokenIssuer(config::OAuthSettings settings, const Clock& clock)
+    : settings_(std::move(settings)), clock_(clock) {
+  for (const std::string& file : settings_.key_files) {
+    try {
+      const std::string text = config::read_text_file(file);
+      files_digest_ += config::sha256(text);
+      for (SigningKey& key : read_signing_keys(text)) from_files_.push_back(std::move(key));
+    } catch (const std::invalid_argument& error) {
+      throw std::runtime_error(file + ": " + error.what());
+    }
+  }
+  if (!settings_.jwks_url.empty() || settings_.discovers_keys())
+    published_ = std::make_shared<PublishedKeys>(settings_, clock);
+  if (published_ || settings_.sign_on)
+    tls_ = std::make_shared<TlsContext>(TlsClientSettings{settings_.ca_file});
+}
+
+void TokenIssuer::continue_from(const TokenIssuer& before) {
+  if (published_ && before.published_ && published_->has_source_of(*before.published_))
+    published_ = before.published_;
+  if (settings_ == before.settings_ && files_digest_ == before.files_digest_)
+    generation_ = before.generation_;
+}
+
+Identity TokenIssuer::holder_of(std::string_view text, Workers& fetchers) const {
+  const Token token(text);
+  if (!token.is_signed_by(from_files_) &&
+      !(published_ && published_->has_signed(token, tls_, fetchers))) {
+    throw std::invalid_argument("no known key has signed it");
+  }
+  return token.identity(settings_, clock_.wall_ms() / 1000);
+}
+
+std::string TokenIssuer::sign_on_address(std::string_view verifier) const {
+  const config::SignOnSettings& client = *settings_.sign_on;
+  return client.authorization_url +
+         (client.authorization_url.find('?') == std::string::npos ? "?" : "&") +
+         encode_query({{"response_type", "code"},
+                       {"client_id", client.client_id},
+                       {"scope", client.scopes},
+                       {"code_challenge_method", "S256"},
+                       {"code_challenge", encode_base64url(config::sha256(verifier))}});
+}
+
+std::string TokenIssuer::token_for(const Query& form) const {
+  const config::SignOnSettings& client = *settings_.sign_on;
+  Query grant{{"grant_type", "authorization_code"}, {"client_id", client.client_id}};
+  if (!client.client_secret.empty()) grant.emplace("client_secret", client.client_secret);
+  for (const char* key : {"code", "code_verifier", "redirect_uri"})
+    grant.emplace(key, value_or(form, key));
+  HttpRequest request;
+  request.method = "POST";
+  request.headers["content-type"] = "application/x-www-form-urlencoded";
+  request.body = encode_query(grant);
+  const Url url = parse_url(client.token_url).value();
+  try {
+    const WaitLimit::Place place(sign_ons_);
+    const JsonFields answer =
+        JsonFields::parse(fetch(url, tls_, {std::chrono::seconds(5)}, request, 1U << 20).body);
+    if (answer.has("error")) throw std::runtime_error(answer.name("error"));
+    return answer.text("access_token");
+  } catch (const std::exception& error) {
+    log_of(LogArea::kAuth).warn("no token from {}: {}", url.shown(), error.what());
+    return "";
+  }
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,64 @@
+#pragma once
+
+#include "config/metadata/configured_names.h"
+#include "server/core/control/connections.h"
+#include "server/core/control/policies.h"
+#include "server/core/control/queue_homes.h"
+#include "server/core/control/turn.h"
+#include "server/core/control/vhost.h"
+#include "server/core/counters/router_totals.h"
+
+namespace leveret::server {
+
+// Gives exchanges what they need beyond their bindings; routers/ has the one there is.
+class ExchangeWatcher {
+ public:
+  virtual ~ExchangeWatcher() = default;
+  // The last step before an exchange is made. An error refuses it.
+  virtual ErrorResult prepare(Vhost& vhost, const ExchangeDeclaration& wanted) = 0;
+  // An exchange of any type has come, gone or changed.
+  virtual void note_changed(const Vhost& vhost, const exchange::ExchangeSpec& spec) = 0;
+  virtual void note_queue_gone(const QueueId& id) = 0;
+  // Acts on what was noted, before the changes of a turn are stored.
+  virtual void finish_turn() = 0;
+};
+
+// What is known of the things that the configuration file has made; see file_origins.h.
+struct FileOrigins {
+  config::ConfiguredNames names;
+  // False: Vhost::file_bindings may have some that a client has made, too.
+  bool noted = true;
+};
+
+// What the control loop owns, as one of its parts. The operations on it stand in the headers beside
+// this one: exchanges.h, bindings.h, queues.h and so on. Each is called on the control loop, and
+// replies, on any loop, once its change is stored and every loop has the new routes.
+struct Control {
+  // `database` must outlive the loop's last turn.
+  Control(Loop& home, config::MetadataDatabase& database)
+      : loop(home), homes(home.loops().count()), turn(home, vhosts, database) {
+    loop.at(Step::kWrite, [this] {
+      watcher->finish_turn();
+      turn.finish();
+    });
+  }
+
+  Loop& loop;
+  Vhosts vhosts{loop};
+  Connections connections{loop, vhosts};
+  QueueHomes homes;
+  Turn turn;
+  Policies policies;
+  FileOrigins origins;
+  RouterTotals router_totals;
+  Counts churn;                        // NodeCounts of queues
+  ExchangeWatcher* watcher = nullptr;  // set before the first operation
+};
+
+// Runs task(Control&) on the control loop, in the order of the calls from one loop.
+template <typename ControlTask>
+void send_to_control(Loop& from, ControlTask task) {
+  from.send(from.loops().control_index(), Task([task](Loop& home) { task(home.part<Control>()); }));
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,111 @@
+#include "server/core/control/file_origins.h"
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "server/core/control/exchanges.h"
+#include "server/core/control/rows.h"
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::server {
+namespace {
+
+// Stored once bindings say who made them: the file alone, or a client, too. A release before noted
+// the first of them only.
+config::Change origins_noted() {
+  config::ParameterDefinition parameter;
+  parameter.component = "configuration";
+  parameter.name = "binding-origins";
+  return config::put_parameter(parameter, config::Origin::kConfiguration);
+}
+
+std::string to_text(const std::string& vhost, const exchange::Binding& binding) {
+  return "the binding from exchange '" + binding.source + "' to " +
+         (binding.to_exchange ? "exchange '" : "queue '") + binding.destination + "' with key '" +
+         binding.routing_key + "' in vhost '" + vhost + "'";
+}
+
+void drop_file_binding(Control& control, Vhost& vhost, const exchange::Binding& binding) {
+  vhost.file_bindings.erase(binding);
+  // A client, or the deletion of its queue, has taken it away before.
+  const std::optional<exchange::Binding> bound = vhost.routes.find(binding);
+  if (!bound) return;
+  const std::string text = to_text(vhost.name, binding);
+  if (!control.origins.noted) {
+    log_of(LogArea::kDefinitions)
+        .warn(
+            "{} was once made from the configuration, which does not have it now; it stays, "
+            "because a "
+            "client may have made it, too",
+            text);
+    if (is_stored(vhost, binding)) control.turn.record(put_change(vhost, binding));
+    return;
+  }
+  if (is_stored(vhost, binding)) control.turn.record(config::removal(put_change(vhost, binding)));
+  // An exchange that is to go with its last binding stays: this was no client's doing.
+  vhost.routes.unbind(binding);
+  control.turn.changed(vhost);
+  control.turn.record_undo(vhost, [&control, binding = *bound](Vhost& same) {
+    same.file_bindings.insert(binding);
+    restore(control, same, {{}, {binding}});
+  });
+  const auto done = [text](Loop&) {
+    log_of(LogArea::kDefinitions)
+        .warn("{} is no longer in the configuration and has been removed", text);
+  };
+  if (!control.turn.started()) return done(control.loop);
+  control.turn.wait(done, [text](const protocol::AmqpError&) {
+    log_of(LogArea::kDefinitions)
+        .error(
+            "{} is no longer in the configuration, but stays until the next reload: its removal "
+            "could "
+            "not be stored",
+            text);
+  });
+}
+
+}  // namespace
+
+void load_origins(Control& control, const config::StoredDefinitions& stored) {
+  control.origins.names = config::ConfiguredNames(stored);
+  control.origins.noted = false;
+  for (const auto& [parameter, origin] : stored.parameters) {
+    const config::Change row = config::put_parameter(parameter, origin);
+    if (row.row == origins_noted().row) control.origins.noted = true;
+  }
+}
+
+void follow_file(Control& control, const config::Definitions& file) {
+  config::ConfiguredNames before = control.origins.names;
+  config::ConfiguredNames::Difference names = control.origins.names.follow(file);
+  for (const std::string& name : names.gone) {
+    log_of(LogArea::kDefinitions)
+        .warn("{} is no longer in the configuration and has been removed", name);
+  }
+  if (!names.changes.empty()) {
+    for (config::Change& change : names.changes) control.turn.record(std::move(change));
+    control.turn.record_undo(
+        [&control, before = std::move(before)] { control.origins.names = before; });
+  }
+  std::map<std::string_view, BindingSet> named;
+  for (const config::BindingDefinition& binding : file.bindings) {
+    named[binding.vhost].insert(to_binding(binding));
+  }
+  for (const auto& [name, vhost] : control.vhosts.all()) {
+    const BindingSet& kept = named[name];
+    std::vector<exchange::Binding> gone;
+    for (const exchange::Binding& binding : vhost->file_bindings) {
+      if (!kept.contains(binding)) gone.push_back(binding);
+    }
+    for (const exchange::Binding& binding : gone) drop_file_binding(control, *vhost, binding);
+  }
+  if (std::exchange(control.origins.noted, true)) return;
+  control.turn.record(origins_noted());
+  control.turn.record_undo([&control] { control.origins.noted = false; });
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,146 @@
+#include "server/core/control/load.h"
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "config/model/exchange_rules.h"
+#include "exchange/delayed.h"
+#include "server/core/control/delay_queues.h"
+#include "server/core/control/exchanges.h"
+#include "server/core/control/file_origins.h"
+#include "server/core/control/queues.h"
+#include "server/core/control/rows.h"
+#include "server/core/control/vhosts.h"
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::server {
+namespace {
+
+Vhost& require_vhost(Control& control, const std::string& name) {
+  if (Vhost* vhost = control.vhosts.find(name)) return *vhost;
+  log_of(LogArea::kDefinitions)
+      .error("vhost '{}' is not stored, but what it holds is; it is created anew", name);
+  config::VhostDefinition definition;
+  definition.name = name;
+  // The vhost gets the row that it lacks.
+  const Turn::Recording recording(control.turn, true);
+  put_vhost(control, definition, config::Origin::kClient);
+  return *control.vhosts.find(name);
+}
+
+void load_exchanges(Control& control, const config::StoredDefinitions& stored,
+                    std::size_t* failures) {
+  for (const auto& [definition, origin] : stored.exchanges) {
+    Vhost& vhost = require_vhost(control, definition.vhost);
+    ExchangeDeclaration wanted;
+    wanted.vhost = definition.vhost;
+    wanted.name = definition.name;
+    wanted.durable = true;
+    wanted.auto_delete = definition.auto_delete;
+    wanted.internal = definition.internal;
+    wanted.arguments = definition.arguments;
+    wanted.origin = origin;
+    const auto type = exchange::parse_exchange_type(definition.type);
+    std::optional<std::string> alternate;
+    ErrorResult error;
+    if (type) {
+      error = config::parse_exchange_arguments({vhost.name, wanted.name},
+                                               protocol::FieldTable(wanted.arguments), &alternate);
+    }
+    if (type == exchange::ExchangeType::kDelayedMessage && !error) {
+      error = exchange::validate_delayed(protocol::FieldTable(wanted.arguments));
+    }
+    if (type && !error) {
+      error = config::check_type_arguments({vhost.name, wanted.name}, definition.type,
+                                           protocol::FieldTable(wanted.arguments));
+    }
+    if (type && !error) {
+      put_exchange(control, vhost, wanted, *type, alternate);
+      continue;
+    }
+    ++*failures;
+    log_of(LogArea::kDefinitions)
+        .error("stored exchange '{}' in vhost '{}' not restored: {}", definition.name,
+               definition.vhost, error ? error->text : "unknown type " + definition.type);
+  }
+}
+
+void load_queues(Control& control, const config::StoredDefinitions& stored) {
+  for (const config::StoredQueue& queue : stored.queues) {
+    Vhost& vhost = require_vhost(control, queue.definition.vhost);
+    if (load_delay_queue(control, vhost, queue)) continue;
+    QueueDeclaration wanted;
+    wanted.vhost = queue.definition.vhost;
+    wanted.name = queue.definition.name;
+    wanted.loop = control.homes.take_home();
+    wanted.durable = true;
+    wanted.auto_delete = queue.definition.auto_delete;
+    wanted.arguments = queue.definition.arguments;
+    wanted.origin = queue.origin;
+    QueueRecord record;
+    record.store_id = queue.store_id;
+    const std::vector<std::string> left_out = config::restore_queue_arguments(
+        {wanted.vhost, wanted.name}, protocol::FieldTable(wanted.arguments),
+        &record.from_arguments);
+    for (const std::string& refusal : left_out) {
+      log_of(LogArea::kDefinitions)
+          .error("an argument of a stored queue has no effect any more: {}", refusal);
+    }
+    put_queue(control, vhost, wanted, std::move(record));
+  }
+}
+
+void load_bindings(Control& control, const config::StoredDefinitions& stored, bool drop_dangling) {
+  for (const auto& [definition, origin] : stored.bindings) {
+    Vhost& vhost = require_vhost(control, definition.vhost);
+    const exchange::Binding binding = to_binding(definition);
+    const auto source = vhost.exchanges.find(binding.source);
+    const bool complete = source != vhost.exchanges.end() &&
+                          (binding.to_exchange ? vhost.exchanges.contains(binding.destination)
+                                               : vhost.queues.contains(binding.destination));
+    if (complete &&
+        !exchange::RouteBuilder::validate(exchange::routing_type(source->second.spec), binding)) {
+      vhost.routes.bind(binding);
+      if (origin == config::Origin::kConfiguration) vhost.file_bindings.insert(binding);
+      continue;
+    }
+    if (!complete && origin == config::Origin::kConfiguration && source != vhost.exchanges.end() &&
+        is_router(source->second.spec)) {
+      vhost.earlier_file_bindings.insert(binding);
+      vhost.routes.reserve_ordinal(binding.ordinal);
+      control.turn.record_always(config::removal(config::put_binding(definition, origin)));
+      continue;
+    }
+    log_of(LogArea::kDefinitions)
+        .error("stored binding from '{}' to '{}' in vhost '{}' not restored: {}", binding.source,
+               binding.destination, vhost.name,
+               complete ? "its arguments are not valid" : "one of the two is missing");
+    // A row that stayed would come to life when something of that name is declared.
+    if (drop_dangling && !complete) {
+      control.turn.record_always(config::removal(config::put_binding(definition, origin)));
+    }
+  }
+}
+
+}  // namespace
+
+void load_definitions(Control& control, const config::StoredDefinitions& stored) {
+  const Turn::Recording recording(control.turn, false);
+  std::size_t failures = 0;
+  for (const auto& vhost : stored.vhosts) put_vhost(control, vhost.definition, vhost.origin);
+  load_exchanges(control, stored, &failures);
+  load_queues(control, stored);
+  complete_delay_queues(control);
+  load_bindings(control, stored, failures == 0);
+  load_origins(control, stored);
+  if (stored.queues.empty() && stored.exchanges.empty() && stored.bindings.empty()) return;
+  log_of(LogArea::kDefinitions)
+      .info("definitions loaded: {} exchanges, {} queues, {} bindings in {} vhosts",
+            stored.exchanges.size(), stored.queues.size(), stored.bindings.size(),
+            control.vhosts.all().size());
+}
+
+}  // namespace leveret::server

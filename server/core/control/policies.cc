@@ -1,0 +1,49 @@
+#include "server/core/control/policies.h"
+
+#include <utility>
+
+#include "exchange/delayed.h"
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::server {
+
+Policies::Policies(const config::Configuration& configuration)
+    : policies_(configuration.definitions.policies, configuration.definitions.operator_policies),
+      compatibility_(configuration.settings.compatibility) {}
+
+config::EffectiveQueue Policies::in_force(const Vhost& vhost, const std::string& name,
+                                          const config::QueueSettings& from_arguments) const {
+  if (from_arguments.delays) return {from_arguments, {}};
+  const auto target = config::target_of(from_arguments.type);
+  config::EffectiveQueue result =
+      config::effective_queue(from_arguments, policies_.match(vhost.name, target, name),
+                              policies_.match_operator(vhost.name, target, name));
+  result.settings.overflow_drops = compatibility_.overflow_drops;
+  return result;
+}
+
+bool Policies::apply_to(const Vhost& vhost, ExchangeRecord* exchange) const {
+  exchange::ExchangeSpec& spec = exchange->spec;
+  const bool is_router = exchange::is_router(spec);
+  config::EffectiveExchange now = config::effective_exchange(
+      exchange->alternate_argument,
+      policies_.match(vhost.name, config::PolicyTarget::kExchange, spec.name),
+      is_router ? protocol::FieldTable(spec.arguments) : protocol::FieldTable());
+  if (!is_router) now.router = {};
+  const bool differs =
+      now.alternate_exchange != spec.alternate_exchange || now.router != spec.router;
+  spec.alternate_exchange = std::move(now.alternate_exchange);
+  spec.router = std::move(now.router);
+  exchange->policy = std::move(now.policy);
+  return differs;
+}
+
+void log_policy(std::string_view kind, const Vhost& vhost, const std::string& name,
+                const config::EffectivePolicy& policy, bool fresh) {
+  if (!log_of(LogArea::kDefinitions).should_log(spdlog::level::debug)) return;
+  if (fresh && policy.policies.empty() && policy.operator_policies.empty()) return;
+  log_of(LogArea::kDefinitions)
+      .debug("in force on {} '{}' in vhost '{}': {}", kind, name, vhost.name, policy.to_text());
+}
+
+}  // namespace leveret::server

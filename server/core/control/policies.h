@@ -1,0 +1,37 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "config/model/policy.h"
+#include "config/yaml/yaml_loader.h"
+#include "server/core/control/vhost.h"
+
+namespace leveret::server {
+
+// The policies of now, and what they make of a queue or an exchange.
+class Policies {
+ public:
+  Policies() = default;
+  explicit Policies(const config::Configuration& configuration);
+
+  config::EffectiveQueue in_force(const Vhost& vhost, const std::string& name,
+                                  const config::QueueSettings& from_arguments) const;
+  // True: the exchange's spec has changed.
+  bool apply_to(const Vhost& vhost, ExchangeRecord* exchange) const;
+  // See config::PolicySet::replace().
+  void replace(const config::PolicyDefinition* before, const config::PolicyDefinition* after,
+               bool of_operator) {
+    policies_.replace(before, after, of_operator);
+  }
+
+ private:
+  config::PolicySet policies_;
+  config::Compatibility compatibility_;
+};
+
+// `fresh`: of an object that is new, about which nothing is said unless a policy applies.
+void log_policy(std::string_view kind, const Vhost& vhost, const std::string& name,
+                const config::EffectivePolicy& policy, bool fresh);
+
+}  // namespace leveret::server

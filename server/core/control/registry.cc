@@ -1,0 +1,204 @@
+#include "server/core/control/registry.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <tuple>
+#include <utility>
+
+#include "config/model/password.h"
+#include "protocol/base/base64.h"
+#include "server/core/control/apply.h"
+#include "server/core/control/file_origins.h"
+#include "server/core/control/vhosts.h"
+#include "server/runtime/loop/call.h"
+
+namespace leveret::server {
+namespace {
+
+config::ParameterDefinition new_cluster_id() {
+  // The prefix is RabbitMQ's, since dashboards show the value.
+  const std::string id = "rabbitmq-cluster-id-" + encode_base64url(config::random_bytes(16));
+  return {"", config::ParameterDefinition::kGlobal, config::kClusterIdParameter,
+          protocol::FieldTableBuilder().string("value", id).take()};
+}
+
+}  // namespace
+
+Registry::Registry(Control& control, const config::StoredDefinitions& stored, std::string file,
+                   OnChange on_change)
+    : control_(control), file_(std::move(file)), on_change_(std::move(on_change)) {
+  config::Catalog made = config::made_at_run_time(stored);
+  if (const auto id = new_cluster_id(); !made.parameters.contains(config::catalog_key(id))) {
+    made.parameters.put(id);
+    control_.turn.record(config::put_parameter(id, config::Origin::kClient));
+  }
+  made_.set(std::move(made));
+}
+
+void Registry::follow(const config::Configuration& configuration) {
+  configuration_ = configuration;
+  declared_.set(config::catalog_of(configuration.definitions));
+  const config::Catalog all = config::merged(*declared(), *made_.get());
+  config::Definitions merged = config::definitions_of(all);
+  config::Configuration applied = configuration;
+  applied.definitions.policies = std::move(merged.policies);
+  applied.definitions.operator_policies = std::move(merged.operator_policies);
+  std::erase_if(applied.definitions.vhosts, [&all](const config::VhostDefinition& vhost) {
+    const config::VhostDefinition* winner = all.vhosts.get({vhost.name});
+    return winner == nullptr || *winner != vhost;
+  });
+  put_made_vhosts();
+  if (!file_.empty()) follow_file(control_, configuration.definitions);
+  apply_configuration(control_, applied);
+  publish_all();
+}
+
+void Registry::put_made_vhosts() {
+  const Turn::Recording stored_already(control_.turn, false);
+  const auto made = made_.get();
+  const auto file = declared();
+  for (const auto& [key, vhost] : made->vhosts) {
+    if (!file->vhosts.declares(key)) put_vhost(control_, vhost, config::Origin::kClient);
+  }
+}
+
+void Registry::publish_all() {
+  const config::Catalog all = config::merged(*declared(), *made_.get());
+  config::Catalog catalog = all;
+  // A vhost stays when it leaves the file, so the control loop knows best.
+  catalog.vhosts = {};
+  for (const auto& [name, vhost] : control_.vhosts.all()) catalog.vhosts.put(vhost->definition);
+  catalog.drop_orphans();
+  rebuild_policies(catalog);
+  publish(catalog, config::orphans_of(all, catalog));
+}
+
+void Registry::publish(const config::Catalog& catalog, const config::Catalog& orphans) {
+  const auto before = in_force();
+  control_.connections.set_limits(configuration_.settings.limits.connection_max, catalog.users);
+  orphans_.set(orphans);
+  in_force_.set(catalog);
+  on_change_(*before, catalog);
+}
+
+void Registry::rebuild_policies(const config::Catalog& catalog) {
+  config::Configuration now;
+  now.settings = configuration_.settings;
+  for (const auto& [key, policy] : catalog.policies) now.definitions.policies.push_back(policy);
+  for (const auto& [key, policy] : catalog.operator_policies)
+    now.definitions.operator_policies.push_back(policy);
+  control_.policies = Policies(now);
+  apply_policies(control_);
+}
+
+void Registry::follow_policies(const config::Catalog& before, const config::Catalog& after) {
+  using Policy = const config::PolicyDefinition*;
+  std::vector<std::tuple<Policy, Policy, bool>> changes;
+  for (const auto kind : {&config::Catalog::policies, &config::Catalog::operator_policies}) {
+    each_difference(before.*kind, after.*kind, [&](const auto&, Policy old, Policy fresh) {
+      changes.emplace_back(old, fresh, kind == &config::Catalog::operator_policies);
+    });
+  }
+  // Each policy may have to be matched against every name. Beyond a few, one pass is shorter.
+  constexpr std::size_t kFew = 8;
+  if (changes.size() > kFew) return rebuild_policies(after);
+  for (const auto& [old, fresh, of_operator] : changes)
+    control_.policies.replace(old, fresh, of_operator);
+  for (const auto& [old, fresh, of_operator] : changes) {
+    if (old != nullptr) apply_policies_matching(control_, *old);
+    if (fresh != nullptr) apply_policies_matching(control_, *fresh);
+  }
+}
+
+void Registry::refuse(const std::string& what) const {
+  throw std::invalid_argument(what + " is declared in " + file_ + "; change it there");
+}
+
+void Registry::keep_declared_objects(const std::string& vhost) {
+  bool holds_some = false;
+  call_on(control_.loop, [&](Loop&) {
+    const auto any_in = [&](const auto& list) {
+      return std::any_of(list.begin(), list.end(),
+                         [&](const auto& it) { return it.vhost == vhost; });
+    };
+    const config::Definitions& file = configuration_.definitions;
+    holds_some = any_in(file.queues) || any_in(file.exchanges) || any_in(file.bindings);
+  });
+  if (holds_some) refuse("some of what vhost '" + vhost + "' holds");
+}
+
+void Registry::change(const Edit& edit) {
+  const Lock lock(changing_);
+  const auto now = in_force();
+  config::Catalog wanted = *now;
+  edit(wanted);
+  config::CatalogState state{*now, *made_.get(), *orphans_.get()};
+  if (const auto what = config::adopt_changes(*declared(), wanted, &state)) refuse(*what);
+  std::vector<std::string> gone;
+  each_difference(now->vhosts, wanted.vhosts, [&](const auto& key, const auto*, const auto* fresh) {
+    if (fresh == nullptr) gone.push_back(key[0]);
+  });
+  for (const std::string& vhost : gone) keep_declared_objects(vhost);
+  commit(now, state, gone);
+}
+
+void Registry::reset() {
+  const Lock lock(changing_);
+  const auto now = in_force();
+  std::vector<std::string> all;
+  all.reserve(now->vhosts.size());
+  for (const auto& [key, vhost] : now->vhosts) all.push_back(vhost.name);
+  config::CatalogState empty;
+  empty.made.parameters.put(new_cluster_id());
+  commit(nullptr, empty, all);
+  take_turn([this] { follow(configuration_); });
+}
+
+void Registry::take_turn(const std::function<void()>& work) {
+  const auto error =
+      await_reply<ErrorResult>(control_.loop, [&](Loop&, const Reply<ErrorResult>& reply) {
+        const std::size_t before = control_.turn.change_count();
+        work();
+        control_.turn.wait(before, reply, [this, reply] { reply(control_.loop, std::nullopt); });
+      });
+  if (error) throw std::runtime_error(error->text);
+}
+
+void Registry::commit(const std::shared_ptr<const config::Catalog>& before,
+                      const config::CatalogState& after,
+                      const std::vector<std::string>& vhosts_gone) {
+  const std::vector<config::Change> rows = config::rows_between(*made_.get(), after.made);
+  if (rows.empty() && vhosts_gone.empty()) return;
+  take_turn([&] {
+    for (const config::Change& row : rows) {
+      control_.origins.names.note(row);
+      control_.turn.record(row);
+    }
+  });
+  made_.set(after.made);
+  // A vhost goes after its permissions, or a crash would leave them to the next one of its name.
+  ErrorResult error;
+  for (const std::string& name : vhosts_gone) {
+    if (error) break;
+    error = await_reply<ErrorResult>(control_.loop, [this, name](Loop&, const auto& reply) {
+      remove_vhost(control_, name, reply);
+    });
+  }
+  take_turn([&] {
+    // After a reload in the meantime, or a deletion that failed, `after` is not what there is.
+    if (error || in_force() != before) {
+      put_made_vhosts();
+      return publish_all();
+    }
+    each_difference(before->vhosts, after.in_force.vhosts,
+                    [this](const auto&, const auto*, const config::VhostDefinition* fresh) {
+                      const Turn::Recording stored_already(control_.turn, false);
+                      if (fresh != nullptr) put_vhost(control_, *fresh, config::Origin::kClient);
+                    });
+    follow_policies(*before, after.in_force);
+    publish(after.in_force, after.orphans);
+  });
+  if (error) throw std::runtime_error(error->text);
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,74 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+#include "config/model/catalog.h"
+#include "config/yaml/yaml_loader.h"
+#include "protocol/base/mutex.h"
+#include "server/core/control/control.h"
+#include "server/runtime/loop/latest.h"
+
+namespace leveret::server {
+
+// Vhosts, users, permissions, policies and parameters: those of the file and those made at run
+// time, side by side. A change is stored first and comes into force afterwards, so none is ever
+// taken back.
+class Registry {
+ public:
+  // Gets what was in force before each change and what is in force after it, on the control loop.
+  using OnChange = std::function<void(const config::Catalog&, const config::Catalog&)>;
+  using Edit = std::function<void(config::Catalog&)>;
+
+  // `file`: its name, for refusals.
+  Registry(Control& control, const config::StoredDefinitions& stored, std::string file,
+           OnChange on_change);
+
+  // On the control loop, at start and on reload: brings the file into force.
+  void follow(const config::Configuration& configuration);
+
+  // Any thread.
+  std::shared_ptr<const config::Catalog> in_force() const { return in_force_.get(); }
+  // With what is built in.
+  std::shared_ptr<const config::Catalog> declared() const { return declared_.get(); }
+
+  // Any thread that may block. Has `edit` change a copy of what is in force, and returns when every
+  // loop follows the result. What names a user or vhost that goes, goes with it. Throws what `edit`
+  // throws; std::invalid_argument if the file declares something that would change; and
+  // std::runtime_error if the change cannot be stored. Takes time in proportion to what changes.
+  void change(const Edit& edit);
+  // As change(): deletes every vhost with its messages and all that was made, and applies the file.
+  void reset();
+
+ private:
+  // `before`: the catalog in force that `after` was derived from. Null: only `after.made` counts.
+  void commit(const std::shared_ptr<const config::Catalog>& before,
+              const config::CatalogState& after, const std::vector<std::string>& vhosts_gone)
+      LV_REQUIRES(changing_);
+  // Waits for a turn of the control loop that does work().
+  void take_turn(const std::function<void()>& work);
+  void keep_declared_objects(const std::string& vhost);
+  [[noreturn]] void refuse(const std::string& what) const;
+  // On the control loop.
+  void put_made_vhosts();
+  // Works out anew what is in force, from the file and what was made.
+  void publish_all();
+  void publish(const config::Catalog& catalog, const config::Catalog& orphans);
+  void rebuild_policies(const config::Catalog& catalog);
+  void follow_policies(const config::Catalog& before, const config::Catalog& after);
+
+  Control& control_;
+  const std::string file_;
+  const OnChange on_change_;
+  config::Configuration configuration_;  // of the control loop
+  Latest<config::Catalog> declared_;
+  Latest<config::Catalog> made_;
+  Latest<config::Catalog> in_force_;
+  Latest<config::Catalog> orphans_;
+  Mutex changing_;
+};
+
+}  // namespace leveret::server

@@ -1,0 +1,86 @@
+#include "server/core/control/rows.h"
+
+#include "exchange/delayed.h"
+
+namespace leveret::server {
+
+bool is_stored(const ExchangeRecord& exchange) {
+  // Every vhost has those that begin with amq. from the start.
+  return exchange.durable && !exchange.spec.name.starts_with("amq.");
+}
+
+bool is_stored(const Vhost& vhost, const exchange::Binding& binding) {
+  const auto source = vhost.exchanges.find(binding.source);
+  if (source == vhost.exchanges.end() || !source->second.durable) return false;
+  // The file makes it again at every start, and then it must be as old as it was.
+  if (is_router(source->second.spec) && vhost.file_bindings.contains(binding)) return true;
+  if (binding.to_exchange) {
+    const auto destination = vhost.exchanges.find(binding.destination);
+    return destination != vhost.exchanges.end() && destination->second.durable;
+  }
+  const auto destination = vhost.queues.find(binding.destination);
+  return destination != vhost.queues.end() && destination->second.store_id != 0;
+}
+
+config::ExchangeDefinition to_definition(const Vhost& vhost, const ExchangeRecord& exchange) {
+  config::ExchangeDefinition definition;
+  definition.vhost = vhost.name;
+  definition.name = exchange.spec.name;
+  definition.type = exchange::exchange_type_name(exchange.spec.type);
+  definition.auto_delete = exchange.auto_delete;
+  definition.internal = exchange.spec.internal;
+  definition.arguments = exchange.spec.arguments;
+  definition.durable = exchange.durable;
+  return definition;
+}
+
+config::Change put_change(const Vhost& vhost, const ExchangeRecord& exchange) {
+  return config::put_exchange(to_definition(vhost, exchange), exchange.origin);
+}
+
+config::QueueDefinition to_definition(const Vhost& vhost, const std::string& name,
+                                      const QueueRecord& queue) {
+  config::QueueDefinition definition;
+  definition.vhost = vhost.name;
+  definition.name = name;
+  definition.auto_delete = queue.auto_delete;
+  definition.arguments = queue.arguments;
+  definition.durable = queue.durable;
+  return definition;
+}
+
+config::Change put_change(const Vhost& vhost, const std::string& name, const QueueRecord& queue) {
+  return config::put_queue(to_definition(vhost, name, queue), queue.store_id, queue.origin);
+}
+
+config::Change put_change(const Vhost& vhost, const exchange::Binding& binding) {
+  config::BindingDefinition definition;
+  definition.vhost = vhost.name;
+  definition.source = binding.source;
+  definition.destination = binding.destination;
+  definition.destination_kind =
+      binding.to_exchange ? config::DestinationKind::kExchange : config::DestinationKind::kQueue;
+  definition.routing_key = binding.routing_key;
+  definition.arguments = binding.arguments;
+  if (const auto bound = vhost.routes.find(binding)) {
+    definition.ordinal = bound->ordinal;
+    definition.expires_at_ms = bound->expires_at_ms;
+  }
+  const bool of_file = vhost.file_bindings.contains(binding);
+  return config::put_binding(definition,
+                             of_file ? config::Origin::kConfiguration : config::Origin::kClient);
+}
+
+exchange::Binding to_binding(const config::BindingDefinition& definition) {
+  exchange::Binding binding;
+  binding.source = definition.source;
+  binding.destination = definition.destination;
+  binding.to_exchange = definition.destination_kind == config::DestinationKind::kExchange;
+  binding.routing_key = definition.routing_key;
+  binding.arguments = exchange::sort_arguments(definition.arguments);
+  binding.ordinal = definition.ordinal;
+  binding.expires_at_ms = definition.expires_at_ms;
+  return binding;
+}
+
+}  // namespace leveret::server

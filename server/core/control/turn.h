@@ -1,0 +1,114 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "config/metadata/metadata_database.h"
+#include "server/core/control/requests.h"
+#include "server/core/control/vhost.h"
+#include "server/runtime/loop/ask.h"
+
+namespace leveret::server {
+
+// What one turn of the control loop changes, on its way to the database and then to the loops: one
+// transaction and one set of route snapshots. Nobody but the control loop sees a change before it
+// is stored. What cannot be stored is taken back, and refused with 541.
+//
+// Home loop: control.
+class Turn {
+ public:
+  using Refused = std::function<void(const protocol::AmqpError&)>;
+
+  // Switches record() and record_undo() on or off for a scope.
+  class Recording {
+   public:
+    Recording(Turn& turn, bool on) : turn_(turn), before_(std::exchange(turn.recording_, on)) {}
+    Recording(const Recording&) = delete;
+    Recording& operator=(const Recording&) = delete;
+    ~Recording() { turn_.recording_ = before_; }
+
+   private:
+    Turn& turn_;
+    const bool before_;
+  };
+
+  Turn(Loop& loop, Vhosts& vhosts, config::MetadataDatabase& database)
+      : loop_(loop), vhosts_(vhosts), database_(database) {}
+
+  // What an operation changes.
+
+  bool is_recording() const { return recording_; }
+  void record(config::Change change);
+  // Also while recording is off.
+  void record_always(config::Change change);
+  std::size_t change_count() const { return open_.changes.size(); }
+  // Runs if this turn cannot be stored, the last first.
+  void record_undo(std::function<void()> undo);
+  void record_undo(const Vhost& vhost, std::function<void(Vhost&)> undo);
+  // For an undo: runs once everything is as it was before.
+  void after_roll_back(std::function<void()> then);
+  // The loops get the vhost's routes anew, or forget it.
+  void changed(Vhost& vhost);
+  void removed(const std::string& vhost);
+  // The queue gets these settings, behind the routes that its dead letters may need.
+  void change_settings(const QueueId& queue, config::QueueSettings settings);
+  // Names a new durable queue in the store.
+  std::uint64_t take_store_id();
+
+  // How an operation ends.
+
+  // done() runs on the loop that is the last to install this turn's routes; or else refused() runs
+  // here.
+  void wait(Task done, Refused refused);
+  // As wait(), with done() back on the control loop.
+  void wait_here(const std::function<void()>& done, Refused refused);
+  // Answers an operation that began when change_count() was `changes_before`. If it needed no
+  // storing but built on something that was refused, it runs again().
+  void wait(std::size_t changes_before, const Reply<ErrorResult>& reply,
+            const std::function<void()>& again);
+  // As wait(), whatever becomes of the changes.
+  void when_installed(const Task& then);
+
+  // Sends this turn's changes on their way.
+  void finish();
+  // Ends the start: stores on this thread what was recorded. Throws config::DatabaseError.
+  void commit_start();
+  bool started() const { return started_; }
+
+ private:
+  struct Batch {
+    struct Waiting {
+      Task done;
+      Refused refused;
+    };
+
+    std::vector<config::Change> changes;
+    std::vector<std::function<void()>> undo;
+    std::vector<std::pair<std::string, exchange::RouteSnapshotRef>> routes;  // null: removed
+    std::vector<std::pair<QueueId, config::QueueSettings>> settings;
+    std::vector<Waiting> waiting;
+  };
+
+  void distribute(Batch turn);
+  void on_stored(std::uint64_t epoch, const std::optional<std::string>& error);
+  void roll_back(const std::string& why);
+
+  Loop& loop_;
+  Vhosts& vhosts_;
+  config::MetadataDatabase& database_;
+  Batch open_;
+  std::deque<Batch> storing_;  // submitted to the database, oldest first
+  std::uint64_t epoch_ = 0;    // counts roll-backs; answers for turns of before are stale
+  std::vector<std::function<void()>> after_roll_back_;
+  bool any_changed_ = false;
+  bool recording_ = true;
+  bool started_ = false;
+};
+
+}  // namespace leveret::server

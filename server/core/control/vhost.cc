@@ -1,0 +1,53 @@
+#include "server/core/control/vhost.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace leveret::server {
+
+ExchangeRecord* Vhost::find_exchange(std::string_view exchange) {
+  const auto at = exchanges.find(exchange);
+  return at == exchanges.end() ? nullptr : &at->second;
+}
+
+QueueRecord* Vhost::find_queue(const std::string& queue) {
+  const auto at = queues.find(queue);
+  return at == queues.end() ? nullptr : &at->second;
+}
+
+QueueRecord* Vhost::find_queue(const std::string& queue, const QueueId& id) {
+  QueueRecord* record = find_queue(queue);
+  return record != nullptr && record->id == id ? record : nullptr;
+}
+
+std::size_t Vhost::queue_count() const {
+  const auto delays = [](const auto& exchange) {
+    return exchange.second.spec.delay_queue.has_value();
+  };
+  return queues.size() -
+         static_cast<std::size_t>(std::count_if(exchanges.begin(), exchanges.end(), delays));
+}
+
+Vhost* Vhosts::find(std::string_view name) const {
+  loop_.assert_home();
+  const auto at = vhosts_.find(name);
+  return at == vhosts_.end() ? nullptr : at->second.get();
+}
+
+const Vhosts::ByName& Vhosts::all() const {
+  loop_.assert_home();
+  return vhosts_;
+}
+
+Vhost& Vhosts::put(const std::shared_ptr<Vhost>& vhost) {
+  loop_.assert_home();
+  vhosts_[vhost->name] = vhost;
+  return *vhost;
+}
+
+std::shared_ptr<Vhost> Vhosts::take(const std::string& name) {
+  loop_.assert_home();
+  return std::move(vhosts_.extract(name).mapped());
+}
+
+}  // namespace leveret::server

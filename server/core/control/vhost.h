@@ -1,0 +1,106 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "config/metadata/metadata_encode.h"
+#include "config/model/effective_policy.h"
+#include "exchange/route_builder.h"
+#include "server/core/counters/counts.h"
+#include "server/runtime/loop/loop.h"
+
+namespace leveret::server {
+
+struct ExchangeRecord {
+  exchange::ExchangeSpec spec;
+  bool durable = false;
+  bool auto_delete = false;
+  // The argument's own alternate exchange; spec holds what is in force.
+  std::optional<std::string> alternate_argument;
+  config::EffectivePolicy policy;
+  config::Origin origin = config::Origin::kClient;
+  // A queue that is being deleted, and has its last binding: the database has forgotten both.
+  std::string leaving_with;
+  Counts counts;  // as far as the loops have told
+};
+
+struct QueueRecord {
+  QueueId id;
+  bool durable = false;
+  bool exclusive = false;
+  bool auto_delete = false;
+  std::string arguments;
+  config::QueueSettings from_arguments;
+  config::QueueSettings in_force;
+  config::EffectivePolicy policy;  // where they come from
+  ConnectionId owner;
+  std::uint64_t store_id = 0;  // 0: not stored
+  config::Origin origin = config::Origin::kClient;
+  bool deleting = false;
+  bool leaving = false;  // a delay queue whose exchange has gone
+  std::vector<std::function<void()>> after_delete;
+};
+
+struct BindingOrder {
+  bool operator()(const exchange::Binding& a, const exchange::Binding& b) const {
+    return a.identity() < b.identity();
+  }
+};
+using BindingSet = std::set<exchange::Binding, BindingOrder>;
+
+// What is declared in one vhost. It can be removed at any time, so a callback keeps its name, not
+// its address.
+struct Vhost {
+  std::string name;
+  config::VhostDefinition definition;
+  config::Origin origin = config::Origin::kConfiguration;
+  exchange::RouteBuilder routes;
+  // Bindings that the configuration file alone has made. Some may be gone again.
+  BindingSet file_bindings;
+  // During the start: the file's bindings of routers to what is not durable, for their ages.
+  BindingSet earlier_file_bindings;
+  std::map<std::string, ExchangeRecord, std::less<>> exchanges;
+  std::map<std::string, QueueRecord, std::less<>> queues;  // in order, for pages of lists
+  Counts default_exchange_counts;
+  bool changed = false;  // since the loops were last sent its routes
+  bool leaving = false;  // it is being removed, and takes nothing new
+
+  // Null: there is none of that name, or not with that id.
+  ExchangeRecord* find_exchange(std::string_view exchange);
+  QueueRecord* find_queue(const std::string& queue);
+  QueueRecord* find_queue(const std::string& queue, const QueueId& id);
+  // Without the queues of delayed exchanges.
+  std::size_t queue_count() const;
+};
+
+// All vhosts, by name.
+//
+// Home loop: control.
+class Vhosts {
+ public:
+  using ByName = std::map<std::string, std::shared_ptr<Vhost>, std::less<>>;
+
+  explicit Vhosts(Loop& loop) : loop_(loop) {}
+
+  // Null: there is none.
+  Vhost* find(std::string_view name) const;
+  const ByName& all() const;
+  Vhost& put(const std::shared_ptr<Vhost>& vhost);
+  // REQUIRES: it exists.
+  std::shared_ptr<Vhost> take(const std::string& name);
+
+ private:
+  Loop& loop_;
+  ByName vhosts_;
+};
+
+}  // namespace leveret::server

@@ -1,0 +1,102 @@
+#include "server/core/control/vhosts.h"
+
+#include <cstddef>
+#include <memory>
+#include <vector>
+
+#include "config/model/exchange_types.h"
+#include "server/core/control/exchanges.h"
+#include "server/core/control/queue_deletion.h"
+
+namespace leveret::server {
+namespace {
+
+// REQUIRES: the vhost has no queue.
+void erase_vhost(Control& control, const std::string& name) {
+  const std::shared_ptr<Vhost> vhost = control.vhosts.take(name);
+  Removal removal;
+  while (!vhost->exchanges.empty()) {
+    const std::string first = vhost->exchanges.begin()->first;
+    take_exchange(control, *vhost, first, &removal);
+  }
+  control.turn.record(config::removal(config::put_vhost(vhost->definition, vhost->origin)));
+  control.turn.removed(name);
+  control.turn.record_undo([&control, vhost, removal] {
+    vhost->leaving = false;
+    restore(control, control.vhosts.put(vhost), removal);
+  });
+}
+
+// A delayed exchange must not outlive its queue, which therefore goes with it.
+void delete_delayed_exchanges(Control& control, const Vhost& vhost) {
+  std::vector<std::string> names;
+  for (const auto& [name, exchange] : vhost.exchanges) {
+    if (exchange.spec.delay_queue) names.push_back(name);
+  }
+  for (const std::string& name : names) {
+    delete_exchange(control, vhost.name, name, /*if_unused=*/false,
+                    [](Loop&, const ErrorResult&) {});
+  }
+}
+
+}  // namespace
+
+void put_vhost(Control& control, const config::VhostDefinition& definition, config::Origin origin) {
+  Vhost* vhost = control.vhosts.find(definition.name);
+  const config::Change change = config::put_vhost(definition, origin);
+  if (vhost != nullptr && config::put_vhost(vhost->definition, vhost->origin).row == change.row) {
+    vhost->definition = definition;  // not all of it is in the row
+    return;
+  }
+  control.turn.record(change);
+  const bool is_new = vhost == nullptr;
+  if (is_new) {
+    const auto fresh = std::make_shared<Vhost>();
+    fresh->name = definition.name;
+    vhost = &control.vhosts.put(fresh);
+  }
+  vhost->definition = definition;
+  vhost->origin = origin;
+  if (!is_new) return;
+  // These exchanges come with the vhost, and stay even if it cannot be stored.
+  const Turn::Recording recording(control.turn, false);
+  for (const config::PredeclaredExchange& exchange : config::kPredeclaredExchanges) {
+    ExchangeDeclaration wanted;
+    wanted.vhost = definition.name;
+    wanted.name = exchange.name;
+    wanted.type = exchange.type;
+    wanted.durable = true;
+    wanted.internal = exchange.internal;
+    put_exchange(control, *vhost, wanted, *exchange::parse_exchange_type(exchange.type),
+                 std::nullopt);
+  }
+  control.turn.changed(*vhost);
+}
+
+void remove_vhost(Control& control, const std::string& name, const Reply<ErrorResult>& reply) {
+  const auto again = [&control, name, reply] { remove_vhost(control, name, reply); };
+  const std::size_t changes_before = control.turn.change_count();
+  Vhost* vhost = control.vhosts.find(name);
+  if (vhost == nullptr || vhost->queues.empty()) {
+    if (vhost != nullptr) erase_vhost(control, name);
+    return control.turn.wait(changes_before, reply, again);
+  }
+  vhost->leaving = true;
+  const auto go_on = [&control, name, reply, again](const ErrorResult& error) {
+    if (!error) return again();
+    if (Vhost* same = control.vhosts.find(name)) same->leaving = false;
+    reply(control.loop, error);
+  };
+  delete_delayed_exchanges(control, *vhost);
+  const auto delete_all_queues = [&control, name, go_on] {
+    Vhost* same = control.vhosts.find(name);
+    if (same == nullptr) return go_on(std::nullopt);
+    std::vector<std::string> queues;
+    queues.reserve(same->queues.size());
+    for (const auto& [queue, record] : same->queues) queues.push_back(queue);
+    delete_queues(control, *same, queues, go_on);
+  };
+  control.turn.wait_here(delete_all_queues, go_on);
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,203 @@
+#include "server/core/durability/running_store.h"
+
+#include <algorithm>
+#include <bit>
+#include <chrono>
+#include <stdexcept>
+#include <utility>
+
+#include "queue/store/posix_disk.h"
+#include "queue/store/store_progress.h"
+#include "server/runtime/loop/loop.h"
+#include "server/runtime/process/log_area.h"
+#include "server/runtime/process/processors.h"
+
+namespace leveret::server {
+namespace {
+
+using queue::store::Damage;
+using queue::store::JournalThread;
+using queue::store::Store;
+
+constexpr std::uint64_t kFileBytesMin = 1u << 20;
+constexpr std::uint64_t kFileBytesMax = 32u << 20;
+// A journal file is at most this part of the file system, the whole journal eight files.
+constexpr std::uint64_t kFilePart = 64;
+constexpr std::uint64_t kFiles = 8;
+// What it takes to go on on a full disk: acknowledgements, and two copies of the state of some
+// 100,000 queues.
+constexpr std::uint64_t kReserveBytesMax = 16u << 20;
+
+// Settlements that nobody waits for are on stable storage after this long at most, and a bit.
+constexpr std::chrono::milliseconds kSettleDelay{15};
+
+// How often a slow disk is told of.
+constexpr MonotonicMs kSlowSyncsEvery = 60'000;
+
+void report(const Damage& damage) {
+  log_of(LogArea::kStore)
+      .error("damage in {} at offset {}, {} bytes: {}; what stood there is lost, the rest is kept",
+             damage.file.empty() ? "the data directory" : damage.file, damage.offset, damage.bytes,
+             damage.what);
+}
+
+}  // namespace
+
+RunningStore::RunningStore(Loops& loops, const std::string& directory,
+                           const config::Durability& durability, std::uint64_t journal_most,
+                           const Events& events, const Replicated& replicated)
+    : durability_(durability),
+      clock_(loops.control().clock()),
+      disk_(replicated.disk),
+      worker_(std::make_unique<queue::store::ThreadWorker>()) {
+  if (disk_ == nullptr) {
+    auto disk = queue::store::open_posix_disk(directory);
+    if (!disk) throw std::runtime_error(disk.error().what);
+    own_disk_ = std::move(*disk);
+    disk_ = own_disk_.get();
+  }
+  const bool in_cluster = replicated.on_damage != nullptr;
+  Store::Options options;
+  if (const auto space = disk_->space()) {
+    const std::uint64_t share = std::min(space->total / kFilePart, journal_most / kFiles);
+    options.journal_file_bytes =
+        std::min(std::clamp(share, kFileBytesMin, kFileBytesMax), space->file_max);
+    options.segment_bytes = space->file_max / 2;
+  }
+  options.journal_bytes = kFiles * options.journal_file_bytes;
+  // A cluster keeps room for its log, and so learns of a full disk while it can still write.
+  options.reserve_bytes =
+      in_cluster ? 0 : std::bit_floor(std::min(options.journal_file_bytes, kReserveBytesMax));
+  options.random = queue::store::draw_random;
+  options.on_failed = [this](const std::string& what) { commit_point_->fail(what); };
+  options.on_damage = [replicated](const Damage& damage) {
+    if (replicated.on_damage) replicated.on_damage(damage);
+    replicated.on_loss();
+    report(damage);
+  };
+  options.recovery.on_flaw = replicated.on_damage;
+  options.recovery.threads = available_processors();
+  options.recovery.progress = queue::store::StoreProgress(
+      "reading the journal", clock_,
+      [](const auto& line) { log_of(LogArea::kStore).info("{}", line); });
+  options.on_disk_trouble = [](const std::string& what) {
+    log_of(LogArea::kStore).warn("{}; trying again later", what);
+  };
+  const auto begin = clock_.now_ms();
+  try {
+    store_ = std::make_unique<Store>(*disk_, clock_, *worker_, options);
+    streams_ = std::make_unique<queue::stream::StreamStore>(
+        *disk_, *stream_writer_, *stream_reader_,
+        queue::stream::StreamStore::Options{options.segment_bytes, queue::store::draw_random,
+                                            options.on_damage, options.on_disk_trouble,
+                                            options.on_failed});
+  } catch (const std::runtime_error& error) {
+    throw std::runtime_error("data directory " + directory + ": " + error.what());
+  }
+  commit_point_ = std::make_unique<CommitPoint>(loops, *store_, *disk_,
+                                                durability.mode == config::Durability::Mode::kFsync,
+                                                calls(events, in_cluster));
+  const queue::store::Recovered& found = store_->recovered();
+  if (!found.damages.empty()) replicated.on_loss();
+  for (const Damage& damage : found.damages) report(damage);
+  for (const Damage& cut : found.cuts) {
+    log_of(LogArea::kStore)
+        .warn(
+            "{}: {} bytes at offset {} were not written completely when the broker or the machine "
+            "went "
+            "down; cut off, nothing confirmed was in them",
+            cut.file, cut.bytes, cut.offset);
+  }
+  std::uint64_t paged = 0;
+  for (const auto& [id, queue] : found.queues) {
+    for (const queue::Page& page : queue.pages) paged += page.count;
+  }
+  log_of(LogArea::kStore)
+      .info("store in {}: {} messages in the journal ({} MiB read), {} in pages; took {} ms",
+            directory, found.messages, found.journal_bytes >> 20, paged, clock_.now_ms() - begin);
+}
+
+RunningStore::~RunningStore() {
+  stop();
+}
+
+CommitPoint::Calls RunningStore::calls(const Events& events, bool in_cluster) {
+  const std::function<bool()> sync_here = [this] { return journal_thread_->sync_here(); };
+  return {
+      .written =
+          [this](bool waited_for) {
+            waited_for ? journal_thread_->want_sync() : journal_thread_->note_written();
+          },
+      .sync_here = in_cluster ? nullptr : sync_here,
+      .space_changed = events.space_changed,
+      .failed =
+          [failed = events.failed](const std::string& what) {
+            log_of(LogArea::kStore)
+                .critical("{}: nothing can be made durable any more, the broker ends", what);
+            failed();
+          },
+  };
+}
+
+void RunningStore::start() {
+  JournalThread::Options options;
+  using Mode = config::Durability::Mode;
+  switch (durability_.mode) {
+    case Mode::kFsync:
+      options.mode = JournalThread::Mode::kWhenWanted;
+      options.interval = kSettleDelay;
+      break;
+    case Mode::kInterval:
+      options.mode = JournalThread::Mode::kInterval;
+      options.interval = std::chrono::milliseconds(durability_.interval_ms);
+      break;
+    case Mode::kOs:
+      options.mode = JournalThread::Mode::kNever;
+      break;
+  }
+  options.on_durable = [this] { commit_point_->wake_waiting(); };
+  options.on_failed = [this] {
+    commit_point_->fail(store_->journal().failure().value_or("the journal failed"));
+  };
+  options.on_space = [this](bool there_is_some) { commit_point_->note_full(!there_is_some); };
+  options.on_rotated = [this] { store_->save_state(false); };
+  options.on_synced = [this](std::chrono::microseconds took) {
+    {
+      const Lock lock(slow_mutex_);
+      sync_times_.add(static_cast<std::uint64_t>(took.count()));
+    }
+    const auto whole = std::chrono::duration_cast<std::chrono::milliseconds>(took);
+    if (whole > JournalThread::kSlowSync) on_slow_sync(whole);
+  };
+  journal_thread_ = std::make_unique<JournalThread>(store_->journal(), std::move(options));
+  journal_thread_->note_written();
+  if (store_->recovered().state_incomplete) store_->save_state(true);
+}
+
+void RunningStore::stop() {
+  if (journal_thread_ == nullptr) return;
+  journal_thread_.reset();
+  worker_.reset();
+  stream_reader_.reset();
+  stream_writer_.reset();
+  if (!commit_point_->failed()) store_->journal().close();
+}
+
+void RunningStore::on_slow_sync(std::chrono::milliseconds took) {
+  const Lock lock(slow_mutex_);
+  ++slow_syncs_;
+  slowest_sync_ = std::max(slowest_sync_, took);
+  const auto now = clock_.now_ms();
+  if (now < tell_slow_at_) return;
+  log_of(LogArea::kStore)
+      .warn(
+          "the disk is slow: {} syncs of the journal took more than {} ms, the slowest {} ms; "
+          "confirms "
+          "wait for them, and a power cut may undo acknowledgements of as long",
+          slow_syncs_, JournalThread::kSlowSync.count(), slowest_sync_.count());
+  tell_slow_at_ = now + kSlowSyncsEvery;
+  slow_syncs_ = 0;
+  slowest_sync_ = {};
+}
+
+}  // namespace leveret::server

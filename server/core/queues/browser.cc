@@ -1,0 +1,153 @@
+#include "server/core/queues/browser.h"
+
+#include <functional>
+#include <utility>
+
+#include "protocol/base/words.h"
+#include "protocol/properties.h"
+#include "queue/message_headers.h"
+#include "queue/store/open_record.h"
+#include "server/core/durability/turn_journal.h"
+#include "server/core/queues/home_queues.h"
+#include "server/core/queues/stream_host.h"
+#include "server/runtime/loop/call.h"
+
+namespace leveret::server {
+namespace {
+
+// Runs command(QueueHost&, done) there. done(false) says that the store has failed.
+void with_queue(Loop& home, const QueueId& id,
+                const std::function<void(QueueHost&, const std::function<void(bool)>&)>& command) {
+  const bool worked = await_reply<bool>(home, [command, id](Loop& there, const Reply<bool>& reply) {
+    QueueHost* host = queues_of(there).find(id);
+    if (host == nullptr || host->is_leaving()) return reply(there, false);
+    command(*host, [&there, reply](bool sound) { reply(there, sound); });
+  });
+  if (!worked)
+    throw std::runtime_error("the queue was deleted meanwhile, or its messages cannot be stored");
+}
+
+// A stream keeps only the image, and a copy in a queue needs what its properties mean.
+queue::MessageRef as_published(const queue::Message& message) {
+  protocol::BasicProperties properties;
+  protocol::parse_properties(message.properties(), &properties);
+  return queue::Message::restore(
+      message.image(), properties.delivery_mode == 2, properties.priority.value_or(0),
+      whole_number<std::int64_t>(properties.expiration.value_or("")).value_or(-1));
+}
+
+// A queue that is full might drop its oldest message instead of refusing this one.
+bool has_room_for(const QueueHost& host, const queue::Message& message) {
+  const queue::QueueCounts depth = host.counts();
+  return !host.would_refuse(message) &&
+         std::cmp_less(depth.ready, host.settings().max_length.value_or(INT64_MAX)) &&
+         std::cmp_less_equal(depth.ready_bytes + message.body_size(),
+                             host.settings().max_length_bytes.value_or(INT64_MAX));
+}
+
+}  // namespace
+
+std::vector<queue::Entry> QueueBrowser::next() {
+  constexpr std::size_t kBatch = 1000;
+  std::vector<queue::Entry> entries;
+  for (bool more = true; more && entries.empty();) {
+    with_queue(home_, queue_, [&](QueueHost& host, const auto& done) {
+      if (host.stream() != nullptr) {
+        if (!stream_end_) stream_end_ = host.stream()->log().frontier().end;
+        return done(true);
+      }
+      queue::MessageQueue::Look seen = host.core().look(&cursor_, kBatch);
+      entries = std::move(seen.entries);
+      more = seen.page != nullptr || !entries.empty();
+      if (seen.page == nullptr) return done(true);
+      const auto read = [&, done, page = seen.page->number, after = seen.after](
+                            std::vector<queue::LoadedMessage> loaded, const auto&) {
+        QueueHost* same = queues_of(home_).find(queue_);
+        if (same != nullptr) entries = same->core().still_ready(page, after, std::move(loaded));
+        done(same != nullptr);
+      };
+      store_of(home_).read_page(host.store_key(), seen.page->location, read);
+    });
+    if (stream_end_) return next_of_stream();
+    std::erase_if(entries, [this](const queue::Entry& entry) { return entry.seq > *cursor_.last; });
+  }
+  return entries;
+}
+
+// This thread reads the file itself, so a search through a long stream holds up no consumer.
+std::vector<queue::Entry> QueueBrowser::next_of_stream() {
+  using namespace queue::stream;
+  std::vector<queue::Entry> entries;
+  for (std::optional<std::uint64_t> failed_salt; entries.empty() && offset_ < *stream_end_;) {
+    DiskResult<ChunksRead> read = ChunksRead();
+    std::optional<Segment> segment;
+    Disk* disk = nullptr;
+    with_queue(home_, queue_, [&](QueueHost& host, const auto& done) {
+      const Log& log = host.stream()->log();
+      disk = &streams_of(home_).store.disk;
+      if (const Segment* stored = log.segment_for({offset_})) {
+        segment = *stored;
+      } else {
+        read->chunks.push_back(std::make_shared<Chunk>(*log.find(offset_)));
+      }
+      done(true);
+    });
+    if (segment) read = read_chunks(*disk, *segment, {offset_});
+    // The first failure may only mean that retention has taken the file.
+    if (!read && std::exchange(failed_salt, segment->salt) == segment->salt)
+      throw std::runtime_error(read.error().what);
+    if (!read) continue;
+    const std::int64_t shift = home_.clock().now_ms() - home_.clock().wall_ms();
+    for (const ChunkRef& chunk : read->chunks) {
+      for (std::size_t at = 0; at < chunk->items.size();) {
+        const Chunk::Item item = chunk->next(&at);
+        queue::MessageRef message =
+            item.offset >= offset_ && item.offset < *stream_end_ ? item.message() : nullptr;
+        if (message)
+          entries.push_back(
+              {MessageSeq(item.offset), as_published(*message), item.time_ms + shift});
+      }
+    }
+    offset_ = read->chunks.empty() ? read->from : read->chunks.back()->frontier.end;
+  }
+  return entries;
+}
+
+std::uint64_t QueueBrowser::remove(const std::vector<queue::Entry>& shown) {
+  std::uint64_t removed = 0;
+  with_queue(home_, queue_, [&](QueueHost& host, const auto& done) {
+    removed = host.remove(shown);
+    queue::store::QueueStore& store = store_of(home_);
+    store.when_settled(host.store_key(), [&store, done] { store.when_durable(done); });
+  });
+  return removed;
+}
+
+std::size_t put_into_queue(Loops& loops, const QueueId& queue,
+                           const std::vector<queue::MessageRef>& messages) {
+  Loop& home = loops.at(queue.loop);
+  std::size_t taken = 0;
+  with_queue(home, queue, [&](QueueHost& host, const auto& done) {
+    for (; taken < messages.size() && has_room_for(host, *messages[taken]); ++taken) {
+      const queue::MessageRef message = queue::without_verified_sender(messages[taken]);
+      queue::store::OpenRecord record(store_of(home), message);
+      const bool accepted = host.publish(message);
+      record.close();
+      if (!accepted) break;
+    }
+    store_of(home).when_durable(done);
+  });
+  return taken;
+}
+
+std::uint64_t stream_would_drop(Loops& loops, const QueueId& stream,
+                                const config::QueueSettings& settings) {
+  std::uint64_t count = 0;
+  with_queue(loops.at(stream.loop), stream, [&](QueueHost& host, const auto& done) {
+    count = host.stream()->log().would_drop(settings);
+    done(true);
+  });
+  return count;
+}
+
+}  // namespace leveret::server

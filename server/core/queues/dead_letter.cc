@@ -1,0 +1,198 @@
+#include "server/core/queues/dead_letter.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "exchange/extra_keys.h"
+#include "protocol/properties.h"
+#include "queue/message_headers.h"
+#include "queue/store/open_record.h"
+#include "server/core/durability/turn_journal.h"
+#include "server/core/queues/death_history.h"
+#include "server/core/queues/delayed_message.h"
+#include "server/core/queues/home_queues.h"
+#include "server/core/queues/joint_publish.h"
+#include "server/core/queues/loop_routes.h"
+#include "server/core/queues/queue_host.h"
+#include "server/runtime/loop/loop.h"
+
+namespace leveret::server {
+
+void DeadLetters::add(const QueueHost& source, const queue::Effect& effect) {
+  loop_.assert_home();
+  const config::QueueSettings& settings = source.settings();
+  Letter letter;
+  letter.effect = effect;
+  letter.queue_id = source.id();
+  letter.source = source.store_key();
+  letter.vhost = source.identity().vhost;
+  letter.queue = source.identity().name;
+  letter.exchange = settings.dead_letter_exchange.value_or("");
+  letter.has_routing_key = settings.dead_letter_routing_key.has_value();
+  letter.routing_key = settings.dead_letter_routing_key.value_or("");
+  letter.delayed = settings.delays;
+  letters_.push_back(std::move(letter));
+}
+
+void DeadLetters::publish_all() {
+  running_ = true;
+  while (!letters_.empty()) {
+    const Letter letter = std::move(letters_.front());
+    letters_.pop_front();
+    if (letter.effect.kept) {
+      publish_kept(letter);
+    } else if (!publish(letter)) {
+      settle(letter);
+    }
+  }
+  running_ = false;
+}
+
+void DeadLetters::settle(const Letter& letter) {
+  if (letter.effect.appended) store_of(loop_).settle(letter.source, letter.effect);
+}
+
+void DeadLetters::when_gone(queue::store::QueueStore::Key source, std::function<void()> then) {
+  loop_.assert_home();
+  const auto at = leaving_.find(source);
+  if (at == leaving_.end()) return then();
+  at->second.when_ended(std::move(then));
+}
+
+void DeadLetters::publish_across_loops(const Letter& letter, JointLetter joint,
+                                       const std::vector<QueueId>& targets) {
+  joint.source = letter.source;
+  joint.dead = letter.effect;
+  joint.durable = [this, source = letter.source, number = leaving_[letter.source].begin()] {
+    UnderWay& leaving = leaving_[source];
+    leaving.end(number);
+    if (!leaving.any()) leaving_.erase(source);
+  };
+  dead_letter_jointly(loop_, joint, targets);
+}
+
+bool DeadLetters::Route::leads_to(const QueueHost& host) const {
+  return !history.is_cycle(host.identity().name);
+}
+
+bool DeadLetters::find_targets(const Letter& letter, const VhostView& vhost,
+                               exchange::RouteRequest request) {
+  // Thousands of letters can die at once, and they are all routed in this turn. So after much work,
+  // the next ones only get a small part of the limit, and wait if that is too little.
+  constexpr MonotonicMs kCautiousMs = 500;
+  const bool cautious = loop_.now() < cautious_until_;
+  if (cautious) request.work_max /= 500;
+  const exchange::RouteOutcome outcome = routes_of(loop_).route(vhost, request, &targets_);
+  if (std::exchange(worked_at_, loop_.now()) != loop_.now()) rule_work_ = 0;
+  rule_work_ += routes_of(loop_).router().rule_work();
+  if (!cautious && rule_work_ > config::rule::kMessageWorkMax) {
+    cautious_until_ = loop_.clock().now_ms() + kCautiousMs;
+  }
+  if (outcome.status != exchange::RouteStatus::kTooCostly) return true;
+  postpone(letter, cautious ? 0 : vhost.routes->version());
+  return false;
+}
+
+void DeadLetters::postpone(const Letter& letter, std::uint64_t routes) {
+  QueueHost* source = queues_of(loop_).find(letter.queue_id);
+  // Without a seq it was never in the queue: reject-publish-dlx has refused it, with a nack.
+  if (source != nullptr && letter.effect.seq != MessageSeq()) {
+    source->postpone_dead_letter(letter.effect, routes);
+  } else {
+    settle(letter);
+  }
+}
+
+std::optional<DeadLetters::Route> DeadLetters::find_route(const Letter& letter, bool probe) {
+  const auto vhost = routes_of(loop_).find(letter.vhost);
+  if (vhost == nullptr || !vhost->routes->find_exchange(letter.exchange)) return std::nullopt;
+  const queue::Message& dead = *letter.effect.message;
+  protocol::BasicProperties properties;
+  protocol::parse_properties(dead.properties(), &properties);
+  DeathHistory history = DeathHistory::after(properties, {.queue = letter.queue,
+                                                          .reason = letter.effect.reason,
+                                                          .exchange = dead.exchange(),
+                                                          .routing_key = dead.routing_key(),
+                                                          .seconds = loop_.wall_ms() / 1000,
+                                                          .keep_cc = !letter.has_routing_key});
+  properties.headers = protocol::FieldTable(history.headers());
+  properties.expiration.reset();
+  const std::vector<std::string_view> extra = history.cc_keys();
+  std::string encoded = protocol::encode_properties(properties);
+  const bool found = find_targets(letter, *vhost,
+                                  {letter.exchange, letter.key(), extra, *properties.headers,
+                                   encoded, dead.body(), false, probe});
+  return Route{std::move(history),
+               std::move(encoded),
+               targets_,
+               routes_of(loop_).router().histories(),
+               vhost->routes->version(),
+               !found};
+}
+
+queue::MessageRef DeadLetters::copy(const Letter& letter, const Route& route) {
+  return rebuilt(*letter.effect.message, {.exchange = letter.exchange,
+                                          .routing_key = letter.key(),
+                                          .properties = route.properties,
+                                          .expiration_ms = -1});
+}
+
+bool DeadLetters::has_remote(const std::vector<QueueId>& targets) const {
+  return std::any_of(targets.begin(), targets.end(),
+                     [this](const QueueId& id) { return id.loop != loop_.index(); });
+}
+
+bool DeadLetters::publish(const Letter& letter) {
+  if (letter.delayed) return publish_delayed(letter);
+  const std::optional<Route> route = find_route(letter, false);
+  if (!route) return false;
+  if (route->postponed) return true;
+  const queue::MessageRef message = copy(letter, *route);
+  remember(route->histories, message, route->routes);
+  publish_once(letter, message,
+               [route = *route](const QueueHost& host) { return route.leads_to(host); });
+  return true;
+}
+
+bool DeadLetters::publish_delayed(const Letter& letter) {
+  const auto vhost = routes_of(loop_).find(letter.vhost);
+  if (vhost == nullptr || !vhost->routes->find_exchange(letter.exchange)) return false;
+  const Resumed resumed = resume(*letter.effect.message);
+  const std::vector<std::string_view> extra(resumed.extra_keys.begin(), resumed.extra_keys.end());
+  exchange::RouteRequest request{letter.exchange,
+                                 resumed.message->routing_key(),
+                                 extra,
+                                 protocol::FieldTable(resumed.headers),
+                                 resumed.message->properties(),
+                                 resumed.message->body()};
+  request.ignore_delay = true;
+  request.require_all = exchange::requires_all(request.headers);
+  if (!find_targets(letter, *vhost, request)) return true;
+  remember(routes_of(loop_).router().histories(), resumed.message, vhost->routes->version());
+  publish_once(letter, resumed.message, nullptr);
+  return true;
+}
+
+void DeadLetters::publish_once(const Letter& letter, const queue::MessageRef& message,
+                               const std::function<bool(const QueueHost&)>& takes) {
+  const std::vector<QueueId> targets = targets_;
+  const bool stored = letter.effect.appended && !targets.empty();
+  if (stored || has_remote(targets)) {
+    JointLetter joint;
+    joint.message = message;
+    joint.takes = takes;
+    joint.moved = [this, number = moving_.begin()] { moving_.end(number); };
+    return publish_across_loops(letter, std::move(joint), targets);
+  }
+  // The letter goes nowhere, or is not stored where it was.
+  queue::store::QueueStore& store = store_of(loop_);
+  const queue::store::OpenRecord record(store, message);
+  for (const QueueId& id : targets) {
+    QueueHost* host = queues_of(loop_).find(id);
+    if (host != nullptr && (!takes || takes(*host))) host->publish(message);
+  }
+  if (letter.effect.appended) store.settle_with_record(letter.source, letter.effect);
+}
+
+}  // namespace leveret::server

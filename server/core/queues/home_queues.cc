@@ -1,0 +1,102 @@
+#include "server/core/queues/home_queues.h"
+
+#include <cstddef>
+#include <utility>
+
+#include "server/core/durability/turn_journal.h"
+#include "server/core/queues/publishing.h"
+
+namespace leveret::server {
+namespace {
+
+// Deliveries that one queue makes before others get their turn: more than the messages of 16 bytes
+// that a turn reads, so that a backlog shrinks while its consumers keep up.
+constexpr std::size_t kPumpBudget = 32768;
+// About 8 ms. One message may reach many streams, each of which has costly filters.
+constexpr std::uint64_t kFilterWorkPerTurn = 8'000'000;
+constexpr MonotonicMs kLeasePollMs = 2;
+
+}  // namespace
+
+HomeQueues::HomeQueues(Loop& loop, OnIdle on_idle, QueueWatcher* watcher)
+    : loop_(loop), on_idle_(std::move(on_idle)), watcher_(watcher), dead_letters_(loop) {
+  loop.on_mail<PublishMail>([&loop](const PublishMail& mail) { publish_from_mail(loop, mail); });
+  loop.on_mail<SettleMail>([this](const SettleMail& mail) {
+    if (QueueHost* host = find(mail.queue)) host->settle(mail.kind, mail.seqs);
+  });
+  loop.on_mail<CreditMail>([this](const CreditMail& mail) {
+    if (QueueHost* host = find(mail.queue)) host->return_window(mail.consumer, mail.bytes);
+  });
+  loop.at(Step::kDeliver, [this] { deliver(); });
+  loop.at(Step::kCloseQueues, [this] { for_each([](QueueHost& host) { host.unmark_rest(); }); });
+  loop.busy_while([this] { return may_deliver(); });
+}
+
+void HomeQueues::add(const QueueIdentity& identity, const config::QueueSettings& settings) {
+  loop_.assert_home();
+  const std::size_t index = identity.id.index;
+  if (index >= queues_.size()) queues_.resize(index + 1);
+  queues_[index] = std::make_unique<QueueHost>(loop_, identity, settings);
+}
+
+void HomeQueues::remove(const QueueId& id) {
+  loop_.assert_home();
+  QueueHost* host = find(id);
+  if (host == nullptr) return;
+  host->end_deletion(/*stays=*/false);
+  host->report();
+  queues_[id.index].reset();
+}
+
+void HomeQueues::set_lease(const std::atomic<MonotonicMs>& until) {
+  loop_.assert_home();
+  lease_until_ = &until;
+  // This runs after the sockets are read, and before the mail and the timers.
+  loop_.at(Step::kRead, [this] { check_lease(); });
+}
+
+// Loop::now() may be from before a pause.
+bool HomeQueues::has_lease() const {
+  return loop_.clock().now_ms() < lease_until_->load(std::memory_order_relaxed);
+}
+
+void HomeQueues::hold_for_lease() {
+  lease_expired_ = true;
+  for_each([](QueueHost& host) { host.follow_lease(); });
+  loop_.call_at(loop_.now() + kLeasePollMs, [this](Loop&) { await_lease(); });
+}
+
+void HomeQueues::await_lease() {
+  // The clients of a broker that stops are gone, and a basic.get without ack would lose a message.
+  if (loop_.loops().stopping()) return;
+  if (!has_lease())
+    return loop_.call_at(loop_.now() + kLeasePollMs, [this](Loop&) { await_lease(); });
+  lease_expired_ = false;
+  for_each([](QueueHost& host) { host.follow_lease(); });
+  for_each([](QueueHost& host) { host.serve_getters(); });
+}
+
+// A delivery is not given out before its record can be written.
+bool HomeQueues::may_deliver() const {
+  return !dirty_.empty() && !journal_of(loop_).is_stuck();
+}
+
+void HomeQueues::deliver() {
+  if (!may_deliver()) return;
+  check_lease();
+  delivering_.swap(dirty_);
+  filter_work_ = 0;
+  for (auto at = delivering_.begin(); at != delivering_.end(); ++at) {
+    if (filter_work_ > kFilterWorkPerTurn) [[unlikely]] {
+      dirty_.insert(dirty_.begin(), at, delivering_.end());
+      break;
+    }
+    QueueHost* host = find(*at);
+    if (host == nullptr) continue;
+    host->clear_dirty();
+    if (host->pump(kPumpBudget)) mark_dirty(*host);
+  }
+  delivering_.clear();
+}
+
+}  // namespace leveret::server

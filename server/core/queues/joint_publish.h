@@ -1,0 +1,49 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <vector>
+
+#include "protocol/base/ids.h"
+#include "queue/effects.h"
+#include "queue/message.h"
+#include "queue/store/queue_store.h"
+#include "server/runtime/loop/mail.h"
+
+namespace leveret::server {
+
+class Loop;
+class QueueHost;
+
+struct JointPublish {
+  ChannelAddress from;
+  std::uint64_t publish_seq = 0;  // 0: nobody waits for the outcome
+  queue::MessageRef message;
+};
+
+// Publishes a stored message to queues of several loops so that a crash leaves it in all of
+// them or in none: every loop tells the places it gave the message, then the publisher's writes the
+// one record. The outcome comes as one PublishedMail, with the message's footprint.
+void publish_jointly(Loop& loop, const JointPublish& publish, const std::vector<QueueId>& queues);
+
+struct JointLetter {
+  queue::MessageRef message;
+  // Whether the queue is to have it; called on the queue's loop.
+  std::function<bool(const QueueHost&)> takes;
+  // What died, and where: a kDeadLetter of a queue of the loop that is given.
+  queue::store::QueueStore::Key source = 0;
+  queue::Effect dead;
+  std::function<void()> moved;    // its record is in what this loop writes next
+  std::function<void()> durable;  // that is on stable storage; never called if it fails
+  // For one that its queue keeps: called before the record, with whether any queue has taken it;
+  // returns its settlement, or nothing if there is none. Such a letter goes into queues past their
+  // limits.
+  std::function<std::optional<queue::Effect>(bool taken)> settle_kept;
+};
+
+// Publishes a dead letter in that way: the record that brings it into its queues takes it out of
+// the one it died in. A crash leaves it in that one, or in all the others.
+void dead_letter_jointly(Loop& loop, const JointLetter& letter, const std::vector<QueueId>& queues);
+
+}  // namespace leveret::server

@@ -1,0 +1,58 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "exchange/route_snapshot.h"
+#include "exchange/router.h"
+#include "server/runtime/loop/loop.h"
+
+namespace leveret::server {
+
+// One vhost as a loop sees it. A holder may keep it beyond the vhost's removal.
+struct VhostView {
+  std::string name;
+  exchange::RouteSnapshotRef routes;
+};
+
+// The part of a loop that has the routes of all vhosts as the control loop last published them.
+//
+// Home loop: the one given.
+class LoopRoutes {
+ public:
+  explicit LoopRoutes(Loop& loop) : loop_(loop) {}
+
+  // Null: there is no such vhost.
+  std::shared_ptr<const VhostView> find(std::string_view name) const;
+  // Null routes remove the vhost.
+  void install(const std::string& vhost, exchange::RouteSnapshotRef routes);
+  void on_removed(std::function<void(const VhostView&)> call) { on_removed_ = std::move(call); }
+
+  exchange::Router& router() { return router_; }
+  // As router().route(). If the rules exceed the full work limit, the costly one is logged and is
+  // recorded for its exchange.
+  exchange::RouteOutcome route(const VhostView& vhost, const exchange::RouteRequest& request,
+                               std::vector<QueueId>* queues);
+  // Working memory for a route, reused by every publish.
+  std::vector<QueueId>& scratch() { return scratch_; }
+
+ private:
+  void report_costly_rule(const VhostView& vhost, const exchange::RouteRequest& request);
+
+  Loop& loop_;
+  std::map<std::string, std::shared_ptr<VhostView>, std::less<>> vhosts_;
+  std::function<void(const VhostView&)> on_removed_;
+  exchange::Router router_;
+  std::vector<QueueId> scratch_;
+};
+
+inline LoopRoutes& routes_of(const Loop& loop) {
+  return loop.part<LoopRoutes>();
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,74 @@
+#include "server/core/queues/message_history.h"
+
+#include <string_view>
+#include <utility>
+
+#include "exchange/extra_keys.h"
+#include "protocol/properties.h"
+#include "queue/message_headers.h"
+#include "server/core/queues/loop_routes.h"
+#include "server/runtime/loop/loop.h"
+
+namespace leveret::server {
+namespace {
+
+std::vector<QueueId> targets_of(Loop& loop, const VhostView& vhost,
+                                const exchange::Binding& binding, const queue::Message& message) {
+  std::vector<QueueId> targets;
+  if (!binding.to_exchange) {
+    if (const auto queue = vhost.routes->find_queue(binding.destination)) targets.push_back(*queue);
+    return targets;
+  }
+  protocol::BasicProperties properties;
+  protocol::parse_properties(message.properties(), &properties);
+  const protocol::FieldTable headers = properties.headers.value_or(protocol::FieldTable());
+  std::vector<std::string> keys;
+  // The header was an array when the message came.
+  static_cast<void>(exchange::read_extra_keys(headers, exchange::kCc, &keys));
+  const std::vector<std::string_view> extra(keys.begin(), keys.end());
+  routes_of(loop).route(vhost,
+                        {binding.destination, message.routing_key(), extra, headers,
+                         message.properties(), message.body()},
+                        &targets);
+  return targets;
+}
+
+}  // namespace
+
+void MessageHistory::add(const queue::MessageRef& message, std::uint64_t routes) {
+  // A later binding decides where the message goes, not its sender.
+  queue::MessageRef replayed = queue::without_verified_sender(message);
+  const Lock lock(mutex_);
+  messages_.emplace_back(std::move(replayed), routes);
+  if (messages_.size() > length_) messages_.pop_front();
+}
+
+std::vector<queue::MessageRef> MessageHistory::before(std::uint64_t routes) const {
+  const Lock lock(mutex_);
+  std::vector<queue::MessageRef> found;
+  for (const auto& [message, version] : messages_) {
+    if (version < routes) found.push_back(message);
+  }
+  return found;
+}
+
+void remember(const Histories& histories, const queue::MessageRef& message, std::uint64_t routes) {
+  // MessageHistory is the only kind of History that exchanges are given.
+  for (const auto& history : histories) {
+    static_cast<MessageHistory&>(*history).add(message, routes);
+  }
+}
+
+void replay(Loop& loop, const std::string& vhost_name, const exchange::Binding& binding,
+            const exchange::History& history, std::uint64_t routes) {
+  const auto vhost = routes_of(loop).find(vhost_name);
+  if (vhost == nullptr) return;
+  for (const queue::MessageRef& message :
+       static_cast<const MessageHistory&>(history).before(routes)) {
+    for (const QueueId& queue : targets_of(loop, *vhost, binding, *message)) {
+      loop.send(queue.loop, PublishMail{{}, 0, message, queue});
+    }
+  }
+}
+
+}  // namespace leveret::server

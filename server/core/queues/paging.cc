@@ -1,0 +1,123 @@
+#include "server/core/queues/paging.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "queue/memory_count.h"
+#include "server/core/durability/turn_journal.h"
+#include "server/core/queues/home_queues.h"
+#include "server/core/queues/stream_host.h"
+
+namespace leveret::server {
+namespace {
+
+// How often memory is looked at, and how far below the budget it is brought.
+constexpr MonotonicMs kPageOutInterval = 2;
+constexpr std::uint64_t kBudgetPart = 8;
+// With more at a time everybody else who waits for the disk would wait for it, too.
+constexpr std::uint64_t kPageOutMost = std::uint64_t{32} * 1024 * 1024;
+// Disk space of what was consumed comes back this often.
+constexpr MonotonicMs kFreeInterval = 1000;
+// A queue with less in memory than so many times what it keeps there is left alone.
+constexpr std::uint64_t kKeptTimes = 2;
+// Queues that would keep less than this keep nothing: their first message may be large.
+constexpr std::uint64_t kKeepLeast = 4096;
+// After a look that did not find enough the next one waits for so many times what it took; if it
+// found nothing for longer, within these bounds.
+constexpr MonotonicMs kLookFactor = 2;
+constexpr MonotonicMs kInVainFactor = 20;
+constexpr MonotonicMs kInVainLeast = 20;
+constexpr MonotonicMs kInVainMost = 200;
+
+}  // namespace
+
+Paging::Paging(Loop& loop) : loop_(loop) {
+  loop.at(Step::kPageOut, [this] {
+    page_out();
+    free_space();
+  });
+}
+
+void Paging::set_plan(const MemoryPlan& plan) {
+  loop_.assert_home();
+  plan_ = plan;
+  streams_of(loop_).budget =
+      std::clamp<std::uint64_t>(plan.paging_budget / 16, 512U << 10, 8U << 20);
+}
+
+void Paging::set_alarm(bool any, bool memory_low) {
+  loop_.assert_home();
+  alarm_ = any;
+  memory_low_ = memory_low;
+}
+
+void Paging::page_out() {
+  if (loop_.now() - paged_at_ < kPageOutInterval && !holds_publishers_) return;
+  paged_at_ = loop_.now();
+  const auto held =
+      static_cast<std::uint64_t>(std::max<std::int64_t>(queue::MemoryCount::total(), 0));
+  // What else takes memory is not known, but messages can make room for it.
+  const std::uint64_t budget = memory_low_ ? plan_.paging_budget / 2 : plan_.paging_budget;
+  const bool far_over = held > budget + budget / 4;
+  thrifty_ = far_over;
+  hold_deliveries(held > plan_.delivery_budget ||
+                  (memory_low_ && held > plan_.delivery_budget / 2) ||
+                  (holds_deliveries_ && held > plan_.delivery_budget / kBudgetPart * 7));
+  const bool overflows =
+      journal_of(loop_).commit_point().store().journal_overflows() || streams_of(loop_).is_behind();
+  if (store_of(loop_).pages_being_written() > 0) return hold_publishers(overflows || far_over);
+  hold_publishers(overflows);
+  if (held <= budget / 2) smaller_pages_ = 0;
+  if (held <= budget || loop_.now() < look_again_at_) return;
+  page_out_largest(std::min(held - budget + budget / kBudgetPart, kPageOutMost));
+}
+
+void Paging::page_out_largest(std::uint64_t wanted) {
+  const MonotonicMs begin = loop_.clock().now_ms();
+  queue::PageSizes sizes = plan_.pages;
+  sizes.page_bytes >>= smaller_pages_;
+  sizes.keep_bytes >>= smaller_pages_;
+  std::uint64_t left = wanted;
+  std::vector<std::pair<std::uint64_t, QueueHost*>> largest;
+  queues_of(loop_).for_each([&](QueueHost& host) {
+    const std::uint64_t bytes = host.bytes_in_memory();
+    if (bytes >= kKeptTimes * sizes.keep_bytes) largest.emplace_back(bytes, &host);
+  });
+  std::sort(largest.begin(), largest.end(), std::greater<>{});
+  const bool may_be_smaller = sizes.keep_bytes > kKeepLeast;
+  for (const auto& [bytes, host] : largest) {
+    queue::PageSizes own = sizes;
+    own.page_bytes = std::clamp(bytes, sizes.page_bytes, plan_.pages.page_bytes);
+    if (!may_be_smaller) own.keep_bytes = 0;
+    left -= host->page_out(std::min(bytes, left), own);
+    if (left == 0) return;
+  }
+  // The rest is in smaller queues, whose turn it is next, or unacknowledged, and looking for it
+  // takes time.
+  if (may_be_smaller) ++smaller_pages_;
+  const MonotonicMs end = loop_.clock().now_ms();
+  const MonotonicMs took = end - begin;
+  look_again_at_ = end + (left < wanted || may_be_smaller
+                              ? kLookFactor * took
+                              : std::clamp(kInVainFactor * took, kInVainLeast, kInVainMost));
+}
+
+void Paging::hold_publishers(bool hold) {
+  if (std::exchange(holds_publishers_, hold) == hold || hold) return;
+  if (on_release_) on_release_();
+}
+
+void Paging::hold_deliveries(bool hold) {
+  if (std::exchange(holds_deliveries_, hold) == hold || hold) return;
+  queues_of(loop_).for_each([](QueueHost& host) { host.feed_starved(); });
+}
+
+void Paging::free_space() {
+  if ((store_of(loop_).gone_pages() == 0 && !alarm_) || loop_.now() - freed_at_ < kFreeInterval)
+    return;
+  freed_at_ = loop_.now();
+  if (alarm_) journal_of(loop_).commit_point().store().shrink_journal();
+  if (store_of(loop_).gone_pages() > 0) journal_of(loop_).commit_point().store().save_state(true);
+}
+
+}  // namespace leveret::server

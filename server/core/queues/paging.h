@@ -1,0 +1,63 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <utility>
+
+#include "server/runtime/loop/loop.h"
+#include "server/runtime/process/memory_plan.h"
+
+namespace leveret::server {
+
+// The part of a loop that keeps messages within the memory plan: it moves the largest queues to the
+// disk, and holds publishers and consumers back where that is not enough.
+//
+// Home loop: the one given.
+class Paging {
+ public:
+  explicit Paging(Loop& loop);
+
+  void set_plan(const MemoryPlan& plan);
+  // `any`: a memory or disk alarm is on.
+  void set_alarm(bool any, bool memory_low);
+  // Called when holds_publishers() ends.
+  void on_release(std::function<void()> call) { on_release_ = std::move(call); }
+
+  // Publishers send faster than the disk takes what memory cannot hold, or than the journal gets
+  // shorter: they are not read.
+  bool holds_publishers() const { return holds_publishers_; }
+  // Memory is short although queues have moved to the disk what they could: a consumer that has
+  // much unacknowledged gets nothing until it acknowledges some of it, or memory is there again.
+  bool holds_deliveries() const { return holds_deliveries_; }
+  // For QueueOptions.
+  const bool* thrifty() const { return &thrifty_; }
+  const queue::PageSizes& page_sizes() const { return plan_.pages; }
+
+ private:
+  void page_out();
+  // Takes at least so many bytes out of memory, if queues have them.
+  void page_out_largest(std::uint64_t wanted);
+  void hold_publishers(bool hold);
+  void hold_deliveries(bool hold);
+  // Has the state saved, so that the disk space of what was consumed comes back.
+  void free_space();
+
+  Loop& loop_;
+  MemoryPlan plan_;
+  std::function<void()> on_release_;
+  bool alarm_ = false;
+  bool memory_low_ = false;
+  bool holds_publishers_ = false;
+  bool holds_deliveries_ = false;
+  bool thrifty_ = false;
+  int smaller_pages_ = 0;          // times that their sizes were halved for want of large queues
+  MonotonicMs freed_at_ = 0;       // when free_space() asked last
+  MonotonicMs paged_at_ = 0;       // when page_out() looked last
+  MonotonicMs look_again_at_ = 0;  // not before that at each queue
+};
+
+inline Paging& paging_of(const Loop& loop) {
+  return loop.part<Paging>();
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,79 @@
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "exchange/content/costly_rule.h"
+#include "queue/message_queue.h"
+#include "server/core/counters/counts.h"
+
+namespace leveret::server {
+
+struct StreamState {
+  std::uint64_t first_offset = 0;
+  std::uint64_t next_offset = 0;
+  std::uint64_t segments = 0;
+  std::map<ConsumerId, std::uint64_t> places;      // the next offset of each consumer that reads
+  std::map<std::string, std::uint64_t> positions;  // of the tags that resume
+  // The last consumer that was cancelled because its rule exceeded the work limit.
+  std::optional<exchange::CostlyRuleRecord::Event> costly_rule = {};
+
+  std::uint64_t lag_of(std::uint64_t offset) const {
+    return next_offset - std::clamp(offset, first_offset, next_offset);
+  }
+  std::uint64_t greatest_lag() const {
+    std::uint64_t most = 0;
+    for (const auto& [id, offset] : places) most = std::max(most, lag_of(offset));
+    return most;
+  }
+};
+
+// A queue at one moment, for another thread.
+struct QueueState {
+  queue::QueueCounts depth;
+  Counts counts;
+  std::uint64_t persistent = 0;  // of those ready and unacknowledged
+  std::uint64_t memory = 0;      // bytes, roughly
+  MonotonicMs created_at = 0;
+  MonotonicMs delivered_at = 0;  // 0: never
+  bool could_deliver = false;    // a consumer has room
+  // Of the first message, if it is in memory.
+  std::optional<std::uint64_t> head_timestamp;
+  std::optional<MonotonicMs> head_age_ms;
+  bool head_is_dead_letter = false;
+  std::optional<std::string> exclusive_tag;
+  std::optional<std::string> active_tag;  // of a single active consumer, which is the oldest
+  std::vector<std::pair<ConsumerId, std::uint32_t>> unacked_by_consumer;  // oldest first
+  std::vector<ConnectionId> consumer_connections;  // one for each consumer, in no order
+  // Of a stream, all of whose messages count as ready, with the bytes of its files.
+  std::shared_ptr<const StreamState> stream;
+
+  std::uint64_t messages() const { return depth.ready + depth.unacked; }
+  std::uint64_t bytes() const { return depth.ready_bytes + depth.unacked_bytes; }
+  // What so many messages of the average size have.
+  std::uint64_t bytes_of(std::uint64_t count) const {
+    return count == messages() ? bytes() : bytes() / messages() * count;
+  }
+};
+
+struct QueueTotals {
+  Counts counts;
+  queue::Deaths deaths{};
+
+  void operator+=(const QueueTotals& other) {
+    counts += other.counts;
+    for (std::size_t fate = 0; fate < deaths.size(); ++fate) {
+      for (std::size_t why = 0; why < deaths[fate].size(); ++why)
+        deaths[fate][why] += other.deaths[fate][why];
+    }
+  }
+};
+using TotalsByType = std::array<QueueTotals, config::kQueueTypes.size()>;
+
+}  // namespace leveret::server

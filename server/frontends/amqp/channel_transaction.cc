@@ -1,0 +1,73 @@
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "config/model/refusals.h"
+#include "protocol/methods.h"
+#include "server/core/durability/turn_journal.h"
+#include "server/core/queues/dead_letter.h"
+#include "server/core/queues/home_queues.h"
+#include "server/frontends/amqp/channel.h"
+#include "server/frontends/amqp/methods/reply.h"
+#include "server/frontends/amqp/session.h"
+
+// Transactions: what a channel collects until tx.commit.
+namespace leveret::server {
+
+void Channel::rollback() {
+  session_.loop().assert_home();
+  publisher_.discard();
+  std::vector<UnackedDeliveries::Entry> entries;
+  for (PendingSettle& pending : tx_settles_) {
+    entries.insert(entries.end(), pending.entries.begin(), pending.entries.end());
+  }
+  tx_settles_.clear();
+  unacked_.put_back(std::move(entries));
+  if (ack_timeouts_) watch_acks();
+}
+
+void Channel::commit() {
+  session_.loop().assert_home();
+  commit_refused_ = false;
+  commit_outcomes_ = publisher_.commit(&commit_refused_);
+  std::set<std::uint16_t> settled_on;
+  for (PendingSettle& pending : std::exchange(tx_settles_, {})) {
+    note_settled(pending.entries);
+    std::set<std::uint16_t> loops;
+    for (const auto& entry : pending.entries) loops.insert(entry.queue.loop);
+    settled_on.merge(loops);
+    apply_settle(pending.kind, pending.entries);
+  }
+  // The settlements must be durable, too.
+  const auto tell = [settled = PublishedMail{address(), 1, true, 0}](Loop& home) {
+    queues_of(home).dead_letters().when_moved([&home, settled] {
+      if (!store_of(home).waits()) return journal_of(home).send_when_durable(settled);
+      // Some settlements reach the store only when a dead letter is durable, which was waited for
+      // before this.
+      store_of(home).when_durable(
+          [&home, settled](bool) { journal_of(home).send_when_durable(settled); });
+    });
+  };
+  for (std::uint16_t index : settled_on) {
+    ++commit_outcomes_;
+    session_.loop().tell(index, Task(tell));
+  }
+  update_global_pause();
+  if (commit_outcomes_ == 0) {
+    finish_commit();
+  } else {
+    session_.hold_input();
+  }
+}
+
+void Channel::finish_commit() {
+  if (commit_refused_) {
+    fail(config::precondition_error("partial tx completion"));
+  } else {
+    reply(protocol::TxCommitOk{});
+  }
+  session_.release_input();
+}
+
+}  // namespace leveret::server

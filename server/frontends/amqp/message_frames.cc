@@ -1,0 +1,133 @@
+#include "server/frontends/amqp/message_frames.h"
+
+#include <cstring>
+
+#include "protocol/frame.h"
+#include "protocol/limits.h"
+#include "protocol/methods.h"
+
+namespace leveret::server {
+namespace {
+
+using protocol::kFrameHeaderBytes;
+
+char* put16(char* at, std::uint16_t v) {
+  at[0] = static_cast<char>(v >> 8);
+  at[1] = static_cast<char>(v);
+  return at + 2;
+}
+
+char* put32(char* at, std::uint32_t v) {
+  return put16(put16(at, static_cast<std::uint16_t>(v >> 16)), static_cast<std::uint16_t>(v));
+}
+
+char* put64(char* at, std::uint64_t v) {
+  return put32(put32(at, static_cast<std::uint32_t>(v >> 32)), static_cast<std::uint32_t>(v));
+}
+
+// Of the method frame without exchange, routing key and frame end, which follow.
+std::size_t start_bytes(const DeliverStart& start) {
+  constexpr std::size_t kMethodIdBytes = 4;
+  return kFrameHeaderBytes + kMethodIdBytes + 1 + start.consumer_tag.size() + 8 + 1;
+}
+
+// `names_and_end`: bytes that follow in the frame, its end included.
+char* put_start(char* at, ChannelId channel, const DeliverStart& start, std::size_t names_and_end) {
+  const std::size_t payload = start_bytes(start) - kFrameHeaderBytes + names_and_end - 1;
+  *at++ = static_cast<char>(protocol::FrameType::kMethod);
+  at = put16(at, channel.value);
+  at = put32(at, static_cast<std::uint32_t>(payload));
+  at = put16(at, protocol::BasicDeliver::class_id);
+  at = put16(at, protocol::BasicDeliver::method_id);
+  *at++ = static_cast<char>(start.consumer_tag.size());
+  std::memcpy(at, start.consumer_tag.data(), start.consumer_tag.size());
+  at = put64(at + start.consumer_tag.size(), start.delivery_tag);
+  *at++ = start.redelivered ? 1 : 0;
+  return at;
+}
+
+bool body_fits(const queue::Message& message, std::uint32_t frame_max) {
+  return message.body_size() <= frame_max - protocol::kFrameOverhead;
+}
+
+// Body frames for a body that is larger than a frame, or that is borrowed.
+void write_body_frames(OutputQueue& output, std::uint32_t frame_max, ChannelId channel,
+                       const queue::MessageRef& message) {
+  std::string_view body = message->body();
+  const std::size_t piece_max = frame_max - protocol::kFrameOverhead;
+  while (!body.empty()) {
+    const std::string_view piece = body.substr(0, piece_max);
+    body.remove_prefix(piece.size());
+    Buffer& out = output.buffer();
+    char* at = out.prepare(kFrameHeaderBytes);
+    *at = static_cast<char>(protocol::FrameType::kBody);
+    put32(put16(at + 1, channel.value), static_cast<std::uint32_t>(piece.size()));
+    out.commit(kFrameHeaderBytes);
+    if (piece.size() >= OutputQueue::kBorrowFrom) {
+      output.borrow(message, piece);
+    } else {
+      out.append(piece);
+    }
+    out.append(&protocol::kFrameEnd, 1);
+  }
+}
+
+}  // namespace
+
+void write_message_frames(OutputQueue& output, std::uint32_t frame_max, ChannelId channel,
+                          const queue::MessageRef& message, const DeliverStart& start) {
+  const std::string_view image = message->image();
+  const std::uint32_t header_at = message->header_frame_at();
+  const std::uint32_t body_at = message->body_frame_at();
+  const bool whole =
+      message->body_size() < OutputQueue::kBorrowFrom && body_fits(*message, frame_max);
+  const std::size_t copied = whole ? image.size() : body_at;
+
+  Buffer& out = output.buffer();
+  char* at = out.prepare(start_bytes(start) + copied);
+  at = put_start(at, channel, start, header_at);
+  std::memcpy(at, image.data(), copied);
+  put16(at + header_at + 1, channel.value);
+  if (whole && body_at < image.size()) put16(at + body_at + 1, channel.value);
+  out.commit(start_bytes(start) + copied);
+  if (!whole) write_body_frames(output, frame_max, channel, message);
+}
+
+void write_relayed_frames(OutputQueue& output, ChannelId channel,
+                          const protocol::WholePublish& publish, const DeliverStart& start) {
+  const std::string_view names = publish.names();
+  const std::size_t bytes = start_bytes(start) + names.size() + 1 + publish.content.size();
+  Buffer& out = output.buffer();
+  char* at = out.prepare(bytes);
+  at = put_start(at, channel, start, names.size() + 1);
+  std::memcpy(at, names.data(), names.size());
+  at += names.size();
+  *at++ = protocol::kFrameEnd;
+  std::memcpy(at, publish.content.data(), publish.content.size());
+  put16(at + 1, channel.value);
+  if (!publish.body.empty()) put16(at + publish.header_size + 1, channel.value);
+  out.commit(bytes);
+}
+
+void write_content_frames(OutputQueue& output, std::uint32_t frame_max, ChannelId channel,
+                          const queue::MessageRef& message) {
+  const std::string_view image = message->image();
+  const std::uint32_t header_at = message->header_frame_at();
+  const std::size_t header_size = message->body_frame_at() - header_at;
+  Buffer& out = output.buffer();
+  char* at = out.prepare(header_size);
+  std::memcpy(at, image.data() + header_at, header_size);
+  put16(at + 1, channel.value);
+  out.commit(header_size);
+  write_body_frames(output, frame_max, channel, message);
+}
+
+protocol::AmqpError header_too_large_error(const queue::Message& message, std::uint32_t frame_max) {
+  return make_error(protocol::ReplyCode::kContentTooLarge,
+                    "message from exchange '" + std::string(message.exchange()) +
+                        "', routing key '" + std::string(message.routing_key()) +
+                        "': its headers take more than frame_max, " + std::to_string(frame_max) +
+                        " bytes on this connection");
+}
+
+}  // namespace leveret::server

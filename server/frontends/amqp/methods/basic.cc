@@ -1,0 +1,181 @@
+#include <optional>
+#include <string>
+
+#include "config/model/refusals.h"
+#include "server/frontends/amqp/message_frames.h"
+#include "server/frontends/amqp/methods/basic_consume.h"
+#include "server/frontends/amqp/methods/dispatch.h"
+#include "server/frontends/amqp/methods/reply.h"
+#include "server/frontends/amqp/names.h"
+#include "server/frontends/amqp/questions.h"
+
+namespace leveret::server {
+namespace {
+
+using config::Access;
+using protocol::make_error;
+using protocol::ReplyCode;
+
+void on_publish(Channel& channel, std::string_view args) {
+  protocol::BasicPublish publish;
+  if (!channel.decode(args, &publish)) return;
+  if (publish.immediate) {
+    return channel.fail(make_error(ReplyCode::kNotImplemented, "immediate=true"));
+  }
+  channel.publisher().begin_publish(publish.exchange, publish.routing_key, publish.mandatory);
+}
+
+void on_qos(Channel& channel, std::string_view args) {
+  protocol::BasicQos qos;
+  if (!channel.decode(args, &qos)) return;
+  if (qos.prefetch_size != 0) {
+    return channel.fail(make_error(ReplyCode::kNotImplemented,
+                                   "prefetch_size!=0 (" + std::to_string(qos.prefetch_size) + ")"));
+  }
+  if (qos.global) {
+    channel.set_global_prefetch(qos.prefetch_count);
+  } else {
+    channel.set_prefetch(qos.prefetch_count);
+    // As in RabbitMQ, it takes the place of one for the whole channel.
+    channel.set_global_prefetch(0);
+  }
+  channel.reply(protocol::BasicQosOk{});
+}
+
+struct GetResult {
+  std::optional<protocol::AmqpError> error;
+  std::optional<queue::MessageQueue::Got> got;
+  std::uint64_t store_key = 0;  // of the queue
+  std::int64_t ack_timeout_ms = 0;
+};
+
+void reply_got(Channel& channel, const QueueId& queue, bool no_ack, std::uint64_t store_key,
+               const queue::MessageQueue::Got& got) {
+  const std::uint64_t tag = channel.next_delivery_tag();
+  channel.counts().add_delivery(no_ack ? Count::kGetNoAck : Count::kGet, got.redelivered);
+  const bool elsewhere = got.appended && queue.loop != channel.session().loop().index();
+  if (!no_ack) {
+    channel.add_got({tag, queue, got.seq, 0, elsewhere ? store_key : 0, false}, *got.message);
+  }
+  channel.reply(protocol::BasicGetOk{.delivery_tag = tag,
+                                     .redelivered = got.redelivered,
+                                     .exchange = got.message->exchange(),
+                                     .routing_key = got.message->routing_key(),
+                                     .message_count = static_cast<std::uint32_t>(got.ready_left)});
+  Session& session = channel.session();
+  write_content_frames(session.output(), session.frame_max(), channel.id(), got.message);
+  if (got.appended) session.note_reliance();
+  session.note_output();
+}
+
+void on_get(Channel& channel, std::string_view args) {
+  protocol::BasicGet get;
+  if (!channel.decode(args, &get)) return;
+  const auto name = channel.resolve_queue_name(get.queue);
+  if (!name || !require_access(channel, Access::kRead, "queue", *name)) return;
+  Session& session = channel.session();
+  const protocol::AmqpError no_queue = config::no_queue_error(*name, session.vhost_name());
+  const auto id = session.vhost()->routes->find_queue(*name);
+  if (!id) return channel.fail(no_queue);
+  // An answer that waited for memory would keep the acknowledgements behind it from being read.
+  if (!get.no_ack && !channel.may_get()) return channel.reply(protocol::BasicGetEmpty{});
+  if (session.move_towards(id->loop, true)) return;
+  ask_queue<GetResult>(
+      session, *id,
+      [no_queue, no_ack = get.no_ack, connection = session.id(), frame_max = session.frame_max()](
+          QueueHost* host, const auto& reply) {
+        if (host == nullptr) return reply({no_queue, std::nullopt, 0, 0});
+        if (auto error = host->check_taker(connection, "basic.get")) {
+          return reply({std::move(error), std::nullopt, 0, 0});
+        }
+        host->touch();
+        host->get({no_ack, frame_max,
+                   [reply, key = host->store_key(), timeout_ms = host->ack_timeout_ms()](
+                       std::optional<queue::MessageQueue::Got> got) {
+                     reply({std::nullopt, std::move(got), key, timeout_ms});
+                   }});
+      },
+      [&channel, queue = *id, name = *name, no_ack = get.no_ack](const GetResult& result) {
+        if (result.error) return channel.fail(*result.error);
+        if (!result.got) {
+          ++channel.counts()[Count::kGetEmpty];
+          return channel.reply(protocol::BasicGetEmpty{});
+        }
+        if (result.got->withheld) {
+          return channel.fail(
+              header_too_large_error(*result.got->message, channel.session().frame_max()));
+        }
+        reply_got(channel, queue, no_ack, result.store_key, *result.got);
+        if (!no_ack) channel.set_get_ack_timeout(queue, name, result.ack_timeout_ms);
+      },
+      [queue = *id, no_ack = get.no_ack](Loop& loop, const GetResult& result) {
+        if (no_ack || !result.got || result.got->withheld) return;
+        loop.send(queue.loop, SettleMail{SettleMail::Kind::kUndeliver, queue, {result.got->seq}});
+      });
+}
+
+void on_recover(Channel& channel, bool requeue, bool async) {
+  if (!requeue) {
+    return channel.fail(make_error(ReplyCode::kNotImplemented, "requeue=false"));
+  }
+  channel.recover();
+  if (!async) channel.reply(protocol::BasicRecoverOk{});
+}
+
+template <typename Method>
+std::optional<Method> decoded(Channel& channel, std::string_view args) {
+  Method method;
+  if (!channel.decode(args, &method)) return std::nullopt;
+  return method;
+}
+
+}  // namespace
+
+void on_basic_method(Channel& channel, std::uint16_t method_id, std::string_view args) {
+  switch (method_id) {
+    case protocol::BasicPublish::method_id:
+      return on_publish(channel, args);
+    case protocol::BasicAck::method_id:
+      if (const auto ack = decoded<protocol::BasicAck>(channel, args)) {
+        channel.settle(SettleMail::Kind::kAck, ack->delivery_tag, ack->multiple);
+      }
+      return;
+    case protocol::BasicNack::method_id:
+      if (const auto nack = decoded<protocol::BasicNack>(channel, args)) {
+        channel.settle(nack->requeue ? SettleMail::Kind::kNack : SettleMail::Kind::kReject,
+                       nack->delivery_tag, nack->multiple);
+      }
+      return;
+    case protocol::BasicReject::method_id:
+      if (const auto reject = decoded<protocol::BasicReject>(channel, args)) {
+        channel.settle(reject->requeue ? SettleMail::Kind::kNack : SettleMail::Kind::kReject,
+                       reject->delivery_tag, false);
+      }
+      return;
+    case protocol::BasicGet::method_id:
+      return on_get(channel, args);
+    case protocol::BasicConsume::method_id:
+      return on_basic_consume(channel, args);
+    case protocol::BasicCancel::method_id:
+      return on_basic_cancel(channel, args);
+    case protocol::BasicQos::method_id:
+      return on_qos(channel, args);
+    case protocol::BasicRecover::method_id:
+      if (const auto recover = decoded<protocol::BasicRecover>(channel, args)) {
+        on_recover(channel, recover->requeue, false);
+      }
+      return;
+    case protocol::BasicRecoverAsync::method_id:
+      if (const auto recover = decoded<protocol::BasicRecoverAsync>(channel, args)) {
+        on_recover(channel, recover->requeue, true);
+      }
+      return;
+    case protocol::BasicCancelOk::method_id:
+      // RabbitMQ's answerless cancel notices may be answered all the same.
+      return;
+    default:
+      return refuse_unknown_method(channel);
+  }
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,183 @@
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "config/model/refusals.h"
+#include "server/core/durability/turn_journal.h"
+#include "server/core/queues/home_queues.h"
+#include "server/frontends/amqp/publisher.h"
+#include "server/frontends/amqp/session.h"
+#include "server/frontends/amqp/sessions.h"
+
+// What a publisher learns of its messages: confirms, and the commit of a transaction.
+namespace leveret::server {
+namespace {
+
+// After this long a client has noted what it has published.
+constexpr std::int64_t kPublishNotedUs = 250;
+
+// Whether all of these queues are gone. One of another loop is taken to be there.
+bool none_left(Loop& loop, const std::vector<QueueId>& queues) {
+  return !queues.empty() && std::none_of(queues.begin(), queues.end(), [&](const QueueId& id) {
+    return id.loop != loop.index() || queues_of(loop).find(id) != nullptr;
+  });
+}
+
+}  // namespace
+
+void Publisher::settle_publish(std::uint64_t tag, bool accepted) {
+  session_.loop().assert_home();
+  confirms_.settle(tag, accepted);
+  mark_confirms();
+}
+
+std::uint32_t Publisher::await_original(std::uint64_t publish_seq, bool* refused) {
+  Loop& loop = session_.loop();
+  if (store_of(loop).failed()) {
+    *refused = true;
+    return 0;
+  }
+  queues_of(loop).duplicate_confirms().send_after_originals(
+      {channel_.address(), publish_seq, true, 0});
+  return 1;
+}
+
+void Publisher::mark_confirms() {
+  session_.loop().assert_home();
+  if (confirms_.has_replies() && !std::exchange(confirms_marked_, true)) {
+    session_.mark_confirms(channel_);
+  }
+}
+
+bool Publisher::last_publish_is_noted() {
+  const auto now = session_.loop().clock().now_us();
+  if (std::exchange(last_publish_seen_, confirms_.last()) != confirms_.last()) {
+    last_publish_seen_us_ = now;
+  } else if (now - last_publish_seen_us_ >= kPublishNotedUs) {
+    return true;
+  }
+  Loop& here = session_.loop();
+  here.call_at(here.now() + 1, [to = channel_.address()](Loop& loop) {
+    Channel* channel = sessions_of(loop).find_channel(to);
+    if (channel != nullptr) channel->publisher().mark_confirms();
+  });
+  return false;
+}
+
+void Publisher::write_confirms(bool all) {
+  session_.loop().assert_home();
+  confirms_marked_ = false;
+  if (!confirms_.has_replies()) return;
+  if (!all) all = last_publish_is_noted();
+  std::vector<Confirms::Reply> replies;
+  confirms_.take_replies(&replies, all);
+  for (const Confirms::Reply& reply : replies) {
+    if (reply.nack) {
+      session_.write(channel_.id(),
+                     protocol::BasicNack{
+                         .delivery_tag = reply.tag, .multiple = reply.multiple, .requeue = true});
+    } else {
+      session_.write(channel_.id(),
+                     protocol::BasicAck{.delivery_tag = reply.tag, .multiple = reply.multiple});
+    }
+  }
+}
+
+// A transaction's messages cannot go to the disk. At the watermark the publisher would be blocked
+// before its commit, and everybody else with it, for good.
+bool Publisher::charge_transaction(const queue::Message& message, std::size_t queues) {
+  if (tx_publishes_.empty()) tx_bytes_ = 0;
+  tx_bytes_ += queue::memory_of(message) + queues * sizeof(queue::Entry);
+  const std::uint64_t most = session_.settings().memory.delivery_budget;
+  if (tx_bytes_ <= most || tx_publishes_.empty()) return true;
+  fail(config::precondition_error("transaction takes more than " + std::to_string(most >> 20) +
+                                  " MiB of memory; commit more often, or raise memory_watermark"));
+  return false;
+}
+
+void Publisher::note_missing(std::vector<std::string>* names) const {
+  const exchange::RouteSnapshot& routes = *session_.vhost()->routes;
+  const auto note = [&](const std::string& key) {
+    if (!routes.find_queue(key)) names->push_back(key);
+  };
+  note(incoming_.routing_key);
+  for (const std::string& key : incoming_.extra_keys) note(key);
+  std::sort(names->begin(), names->end());
+  names->erase(std::unique(names->begin(), names->end()), names->end());
+}
+
+// A message is routed when it is published, to names of queues. Which queues have them counts when
+// it is committed, as in RabbitMQ.
+void Publisher::find_queues_again(std::vector<PendingPublish>* publishes) const {
+  const exchange::RouteSnapshot& now = *session_.vhost()->routes;
+  std::map<std::uint64_t, exchange::RouteSnapshot::Replaced> replaced;  // by version
+  for (PendingPublish& pending : *publishes) {
+    const std::uint64_t version = pending.routes->version();
+    if (version == now.version()) continue;
+    const auto [since, fresh] = replaced.try_emplace(version);
+    if (fresh) since->second = now.replaced_since(*pending.routes);
+    std::erase_if(pending.queues, [&replaced = since->second](QueueId& queue) {
+      const auto at = replaced.find(queue);
+      if (at == replaced.end()) return false;
+      if (at->second) queue = *at->second;
+      return !at->second;
+    });
+    for (const std::string& name : pending.missing) {
+      if (const auto queue = now.find_queue(name)) pending.queues.push_back(*queue);
+    }
+  }
+}
+
+std::uint32_t Publisher::commit(bool* refused) {
+  session_.loop().assert_home();
+  std::uint32_t outcomes = 0;
+  std::vector<PendingPublish> publishes = std::exchange(tx_publishes_, {});
+  find_queues_again(&publishes);
+  for (PendingPublish& pending : publishes) {
+    const bool unroutable =
+        pending.queues.empty() ? !pending.replied : none_left(session_.loop(), pending.queues);
+    if (pending.mandatory && unroutable) return_unroutable(pending.message);
+    remember(pending.histories, pending.message, pending.routes->version());
+    outcomes += publish_to(pending.message, 1, pending.queues, refused);
+    if (pending.duplicate) outcomes += await_original(1, refused);
+  }
+  return outcomes;
+}
+
+void Publisher::discard() {
+  session_.loop().assert_home();
+  tx_publishes_.clear();
+  incoming_.message.reset();
+  pass_on_counts();
+}
+
+void Publisher::pass_on_counts() {
+  counts_[Count::kConfirm] = confirms_.take_acked();
+  if (counts_[Count::kPublish] + counts_[Count::kConfirm] == 0) return;
+  channel_.counts() += counts_;
+  sessions_of(session_.loop())
+      .tally()
+      .add_published(session_.vhost_name(), counted_exchange_, counts_, mode_ == Mode::kConfirm);
+  counts_ = {};
+}
+
+void Publisher::report(ChannelState* state) {
+  session_.loop().assert_home();
+  pass_on_counts();
+  state->confirms = mode_ == Mode::kConfirm;
+  state->transactional = mode_ == Mode::kTransaction;
+  state->unconfirmed = confirms_.unsettled();
+  state->uncommitted = tx_publishes_.size();
+  if (channel_.counts()[Count::kPublish] > 0) state->exchanges.insert(counted_exchange_);
+  for (const RouteCache::Entry& route : route_cache_.entries()) {
+    if (route.used) state->exchanges.insert(route.exchange);
+    if (route.queues.size() <= PublishMemo::kQueuesMax)
+      state->queues.insert(route.queues.begin(), route.queues.end());
+  }
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,129 @@
+#include "server/ha/cluster/catch_up.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/base/words.h"
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::cluster {
+
+using replication::Tolerance;
+using Stage = replication::ImageFetch::Stage;
+
+void CatchUp::tick(const std::vector<std::string>& sources, std::size_t others) {
+  if (installs_) return;
+  // What has been fetched is worth some patience.
+  constexpr MonotonicMs kPatienceMs = 3000;
+  if (fetch_ && !has_word(sources, fetch_->source()) &&
+      (!fetches_at() || fetch_->waited_ms() > kPatienceMs))
+    abandon();
+  if (!fetch_ && !sources.empty() && around_.clock.now_ms() >= next_attempt_at_) {
+    fetch_.emplace(around_, sources[attempts_++ % sources.size()], tolerance(others),
+                   ballot_.damaged);
+    repairs_ = ballot_.damaged;
+  }
+  if (fetch_) fetch_->tick();
+  advance();
+}
+
+// A source that has refused gets its own file mended meanwhile, if anybody has it whole. The one
+// that has may be away for a moment.
+Tolerance CatchUp::tolerance(std::size_t others) const {
+  constexpr MonotonicMs kAwayMs = 60'000;
+  // A source that is not whole may need this very node to commit what makes it so.
+  constexpr int kTornMax = 10;
+  const auto insists = [](const auto& source) { return source.second >= 3; };
+  const bool all_insist =
+      refusals_.size() >= others && std::all_of(refusals_.begin(), refusals_.end(), insists);
+  if (!refusals_.empty() && (all_insist || around_.clock.now_ms() - first_refusal_at_ > kAwayMs))
+    return Tolerance::kDamaged;
+  return torn_sources_ < kTornMax ? Tolerance::kNone : Tolerance::kTorn;
+}
+
+void CatchUp::receive(std::string_view message) {
+  if (fetch_) fetch_->receive(message);
+  advance();
+}
+
+void CatchUp::advance() {
+  if (!fetch_ || installs_) return;
+  switch (fetch_->stage()) {
+    case Stage::kListed:
+      if (!calls_.will_do(fetch_->checkpoint())) return abandon();
+      server::log_of(config::LogArea::kCluster)
+          .info("comparing files with {}, and fetching those that differ", fetch_->source());
+      replica_.set_paused(true);
+      return fetch_->begin();
+    case Stage::kComplete:
+      // A checkpoint that was under way may have trimmed the log meanwhile.
+      if (replica_.is_busy()) return;
+      return calls_.will_do(fetch_->checkpoint()) ? install() : abandon();
+    case Stage::kDamaged:
+      if (refusals_.empty()) first_refusal_at_ = around_.clock.now_ms();
+      ++refusals_[fetch_->source()];
+      return abandon();
+    case Stage::kTorn:
+      ++torn_sources_;
+      return abandon();
+    case Stage::kLost:
+      return abandon();
+    case Stage::kAsking:
+    case Stage::kFetching:
+      return;
+  }
+}
+
+void CatchUp::abandon() {
+  constexpr MonotonicMs kPauseMs = 100;
+  fetch_.reset();
+  next_attempt_at_ = around_.clock.now_ms() + kPauseMs;
+  replica_.set_paused(false);
+}
+
+void CatchUp::install() {
+  installs_ = true;
+  replica_.install(fetch_->staging(), fetch_->listing(), [this] {
+    server::log_of(config::LogArea::kCluster)
+        .info("the files are those of {}; {} bytes were fetched", fetch_->source(),
+              fetch_->bytes_fetched());
+    if (!repairs_.empty()) end_repair(fetch_->staging().replaces(repairs_));
+    installs_ = false;
+    attempts_ = 0;
+    torn_sources_ = 0;
+    refusals_.clear();
+    abandon();
+    calls_.installed();
+  });
+}
+
+void CatchUp::note_damage(const std::string& file, std::function<void()> then) {
+  if (ballot_.damaged.empty() && !has_word(ballot_.beyond_repair, file)) {
+    server::log_of(config::LogArea::kCluster)
+        .error("damage in {}: this node does not lead before it has fetched the file from another",
+               file);
+    ballot_.damaged = file;
+  }
+  store_ballot(std::move(then));
+}
+
+void CatchUp::end_repair(bool mended) {
+  constexpr std::size_t kRememberedMax = 1000;
+  std::vector<std::string>& known = ballot_.beyond_repair;
+  if (!mended) known.push_back(ballot_.damaged);
+  if (known.size() > kRememberedMax) known.erase(known.begin());
+  ballot_.damaged.clear();
+  store_ballot([] {});
+}
+
+void CatchUp::store_ballot(std::function<void()> then) {
+  replica_.log().add_job([&disk = around_.disk, ballot = ballot_] { ballot.write(disk); });
+  replica_.log().flush(std::move(then));
+}
+
+std::optional<std::uint64_t> CatchUp::fetches_at() const {
+  if (!fetch_ || fetch_->stage() == Stage::kAsking) return std::nullopt;
+  return fetch_->checkpoint().place.index;
+}
+
+}  // namespace leveret::cluster

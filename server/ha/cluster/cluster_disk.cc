@@ -1,0 +1,244 @@
+#include "server/ha/cluster/cluster_disk.h"
+
+#include <algorithm>
+#include <cerrno>
+
+#include "protocol/base/words.h"
+
+namespace leveret::cluster {
+
+using replication::Operation;
+
+class ClusterDisk::OpenFile final : public File {
+ public:
+  OpenFile(ClusterDisk& disk, std::string name, std::unique_ptr<File> local)
+      : disk_(disk), name_(std::move(name)), local_(std::move(local)) {}
+
+  DiskFailure write_at(std::uint64_t offset, std::span<const iovec> parts) override {
+    std::uint64_t bytes = 0;
+    for (const iovec& part : parts) bytes += part.iov_len;
+    if (auto error = offset + bytes > allocated_ ? disk_.check_room(name_, bytes) : std::nullopt)
+      return error;
+    const auto add = [&](std::string* batch) {
+      replication::add_write(name_, offset, parts, batch);
+    };
+    disk_.record({name_}, bytes, std::cref(add));
+    return std::nullopt;
+  }
+  DiskFailure allocate(std::uint64_t size) override {
+    if (auto error = disk_.check_room(name_, size)) return error;
+    allocated_ = size;
+    disk_.record({Operation::Type::kAllocate, name_, size});
+    return std::nullopt;
+  }
+  DiskFailure truncate(std::uint64_t size) override {
+    disk_.record({Operation::Type::kTruncate, name_, size});
+    return std::nullopt;
+  }
+  DiskFailure sync() override { return disk_.sync_directory(); }
+  DiskResult<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
+    return look<std::size_t>([&](File& file) { return file.read_at(offset, into); });
+  }
+  DiskResult<std::uint64_t> size() override {
+    return look<std::uint64_t>([](File& file) { return file.size(); });
+  }
+  std::uint64_t unwritten_from() override {
+    const auto from = look<std::uint64_t>([](File& file) { return file.unwritten_from(); });
+    return from ? *from : UINT64_MAX;
+  }
+
+ private:
+  template <typename Result>
+  DiskResult<Result> look(const auto& at) {
+    disk_.await_file(name_);
+    if (local_) return at(*local_);
+    const auto file = disk_.local_.open(name_, OpenMode::kRead);
+    if (!file) return file.error();
+    return at(**file);
+  }
+
+  ClusterDisk& disk_;
+  const std::string name_;
+  std::uint64_t allocated_ = 0;        // before the first write
+  const std::unique_ptr<File> local_;  // null: it was created with this, and was not there yet
+};
+
+DiskResult<std::unique_ptr<File>> ClusterDisk::open(const std::string& name, OpenMode mode) {
+  if (!replication::is_replicated(name)) return local_.open(name, mode);
+  await_file(name);
+  auto local = local_.open(name, OpenMode::kRead);
+  const bool creates = mode == OpenMode::kCreate;
+  if (!local && !(creates && local.error().code == ENOENT)) return local.error();
+  if (local && creates) return queue::store::disk_error("create", name, EEXIST);
+  if (creates) record({Operation::Type::kCreate, name});
+  return std::unique_ptr<File>(
+      std::make_unique<OpenFile>(*this, name, creates ? nullptr : std::move(*local)));
+}
+
+DiskFailure ClusterDisk::rename(const std::string& from, const std::string& to) {
+  if (!replication::is_replicated(from)) return local_.rename(from, to);
+  if (const auto file = open(from, OpenMode::kRead); !file) return file.error();
+  std::string operations;
+  if (auto error = replication::add_rename(local_, from, to, &operations)) return error;
+  record({from, to}, operations.size(),
+         [&operations](std::string* batch) { *batch += operations; });
+  return std::nullopt;
+}
+
+DiskFailure ClusterDisk::remove(const std::string& name) {
+  if (!replication::is_replicated(name)) return local_.remove(name);
+  if (const auto file = open(name, OpenMode::kRead); !file && file.error().code == ENOENT)
+    return file.error();
+  record({Operation::Type::kRemove, name});
+  return std::nullopt;
+}
+
+DiskFailure ClusterDisk::sync_directory() {
+  Lock lock(mutex_);
+  await(committed_, recorded_, lock);
+  return std::nullopt;
+}
+
+DiskResult<std::vector<std::string>> ClusterDisk::list() {
+  {
+    Lock lock(mutex_);
+    await(applied_, recorded_, lock);
+  }
+  return local_.list();
+}
+
+DiskResult<Disk::Space> ClusterDisk::space_without(std::uint64_t kept, std::uint64_t most) {
+  auto space = local_.space();
+  if (!space) return space;
+  space->free = std::min(space->free, most);
+  const Lock lock(mutex_);
+  // What is under way goes to the log and to its file.
+  space->free -= std::min(space->free, kept + 2 * (recorded_ - applied_));
+  return space;
+}
+
+DiskResult<Disk::Space> ClusterDisk::space() {
+  return space_without(4 * sizes_.checkpoint, free_bytes_);
+}
+
+// Once a change is in the log no node can refuse it, so a full disk has to be foreseen. The
+// journal, states and definitions get more room than the rest, since nothing is freed without them:
+// for those it is enough that this node has it.
+DiskFailure ClusterDisk::check_room(const std::string& name, std::uint64_t bytes) {
+  const bool can_wait = name.starts_with("segment-") || name.starts_with("stream-");
+  const auto room = can_wait ? space() : space_without(2 * sizes_.checkpoint, UINT64_MAX);
+  if (!room || room->free >= 2 * bytes) return std::nullopt;
+  return queue::store::disk_error("write", name, ENOSPC);
+}
+
+void ClusterDisk::record(const Operation& operation) {
+  record({operation.name}, 0,
+         [&operation](std::string* batch) { add_operation(operation, batch); });
+}
+
+void ClusterDisk::record(std::initializer_list<std::string_view> names, std::uint64_t bytes,
+                         const std::function<void(std::string*)>& add) {
+  constexpr std::uint64_t kHeadBytesMax = 128;
+  // The node must not wait for the copying of a large message, or it would miss its heartbeats.
+  Batch large;
+  if (bytes > sizes_.entry) {
+    std::string operations;
+    add(&operations);
+    large.end = operations.size();
+    large.entries = replication::cut_into_entries(std::move(operations), sizes_.entry);
+  }
+  Lock lock(mutex_);
+  // To its writers a cluster that cannot keep up is a slow disk.
+  if (recorded_ > sizes_.window) await(applied_, recorded_ - sizes_.window, lock);
+  if (!large.entries.empty()) {
+    large.end = recorded_ += large.end;
+    batches_.push_back(std::move(large));
+  } else {
+    if (batches_.empty() || !batches_.back().entries.empty() ||
+        batches_.back().operations.size() + bytes + kHeadBytesMax > sizes_.entry)
+      batches_.emplace_back().operations.reserve(expected_bytes_);
+    Batch& batch = batches_.back();
+    const std::uint64_t before = batch.operations.size();
+    add(&batch.operations);
+    batch.end = recorded_ += batch.operations.size() - before;
+  }
+  for (const std::string_view name : names) {
+    const auto known = last_change_.find(name);
+    (known == last_change_.end() ? last_change_[std::string(name)] : known->second) = recorded_;
+  }
+  if (recorded_ - taken_ >= sizes_.entry / 4) want();
+}
+
+void ClusterDisk::await_file(std::string_view name) {
+  Lock lock(mutex_);
+  if (const auto change = last_change_.find(name); change != last_change_.end())
+    await(applied_, change->second, lock);
+}
+
+void ClusterDisk::await(const Position& reached, Position wanted, Lock& lock) {
+  if (wanted > taken_) want();
+  while (reached < wanted) {
+    if (!calls_.pass_time) {
+      moved_.wait(lock.native());
+      continue;
+    }
+    lock.native().unlock();
+    calls_.pass_time();
+    lock.native().lock();
+  }
+}
+
+void ClusterDisk::want() {
+  if (!std::exchange(wanted_, true)) calls_.wake();
+}
+
+std::optional<ClusterDisk::Batch> ClusterDisk::take(bool all) {
+  const Lock lock(mutex_);
+  if (closed_ || batches_.empty() || !(all || wanted_)) return std::nullopt;
+  Batch batch = std::move(batches_.front());
+  batches_.pop_front();
+  taken_ = batch.end;
+  expected_bytes_ = std::min(batch.operations.size(), sizes_.entry);
+  wanted_ = wanted_ && !batches_.empty();
+  if (batch.entries.empty())
+    batch.entries = replication::cut_into_entries(std::move(batch.operations), sizes_.entry);
+  return batch;
+}
+
+void ClusterDisk::committed(Position up_to) {
+  {
+    const Lock lock(mutex_);
+    committed_ = up_to;
+  }
+  moved_.notify_all();
+}
+
+void ClusterDisk::applied(Position up_to) {
+  {
+    const Lock lock(mutex_);
+    applied_ = up_to;
+    std::erase_if(last_change_, [up_to](const auto& change) { return change.second <= up_to; });
+  }
+  moved_.notify_all();
+}
+
+void ClusterDisk::close() {
+  const Lock lock(mutex_);
+  closed_ = true;
+}
+
+void ClusterDisk::report_damage(const std::string& name) {
+  const std::string file = name.empty() ? "the data directory" : name;
+  if (has_word(beyond_repair_, file)) return;
+  const Lock lock(mutex_);
+  if (std::exchange(closed_, true)) return;
+  damaged_ = file;
+  calls_.wake();
+}
+
+std::optional<std::string> ClusterDisk::damaged() const {
+  const Lock lock(mutex_);
+  return damaged_;
+}
+
+}  // namespace leveret::cluster

@@ -1,0 +1,185 @@
+#include "server/ha/cluster/consensus.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace leveret::cluster {
+namespace {
+
+using replication::Entry, replication::Place;
+
+Members members_in(const std::string& payload) {
+  auto members = replication::decode<Members>(payload);
+  if (!members) throw replication::ReplicaError("the list of members cannot be understood");
+  return std::move(*members);
+}
+
+}  // namespace
+
+Consensus::Consensus(const replication::Surroundings& around, replication::Replica& replica,
+                     Ballot& ballot, std::uint64_t commit, std::uint64_t election_ticks,
+                     Calls calls)
+    : around_(around),
+      replica_(replica),
+      ballot_(ballot),
+      calls_(std::move(calls)),
+      members_(members_in(replica.applied().members)),
+      applied_(replica.applied().place.index) {
+  // An image may be of a term that this node has not heard of.
+  const Place last = replica.log().last();
+  const std::uint64_t term = std::max(ballot.term, last.term);
+  engine_ = make_engine({ballot.id, term, term == ballot.term ? ballot.vote : 0,
+                         std::clamp(commit, applied_, last.index), applied_, election_ticks,
+                         around.sizes.entry, around.random()},
+                        members_, replica.log());
+  take_ready();
+}
+
+void Consensus::tick() {
+  engine_->tick();
+  take_ready();
+}
+
+bool Consensus::is_wanted(const RaftMessage& message) const {
+  const RaftHeader& header = message.header;
+  if (message.origin != replica_.applied().origin || header.to != ballot_.id) return false;
+  if (header.type == RaftHeader::Type::kTimeoutNow) return calls_.may_campaign();
+  // This node votes as if it still had the entries that it has once answered for.
+  if (header.asks_for_vote())
+    return Place{header.log_term, header.index} >= replica_.log().lost().value_or(Place());
+  std::uint64_t index = header.index;
+  const auto follows = [&index](const Entry& entry) { return entry.place.index == ++index; };
+  return message.entries.empty() ||
+         (std::all_of(message.entries.begin(), message.entries.end(), follows) &&
+          !replica_.is_congested());
+}
+
+void Consensus::receive(const RaftMessage& message) {
+  if (!is_wanted(message)) return;
+  engine_->step(message);
+  take_ready(message.entries);
+}
+
+void Consensus::propose(Entry entry) {
+  entry.place = {state_.term, replica_.log().last().index + 1};
+  engine_->propose(entry);
+  take_ready({std::move(entry)});
+}
+
+void Consensus::transfer(std::uint64_t to) {
+  engine_->transfer(to);
+  take_ready();
+}
+
+void Consensus::probe(std::uint64_t id) {
+  if (leads() && id != ballot_.id) engine_->probe(id);
+}
+
+void Consensus::offer_log(std::uint64_t id) {
+  if (leads()) engine_->offer_log(id);
+}
+
+void Consensus::take_ready(const std::vector<Entry>& offered) {
+  for (state_ = engine_->state(); const auto ready = engine_->ready(); state_ = engine_->state()) {
+    append(*ready, offered);
+    store_and_send(*ready);
+    if (ready->apply_up_to != 0) apply(ready->apply_up_to);
+  }
+}
+
+void Consensus::append(const Engine::Ready& ready, const std::vector<Entry>& offered) {
+  for (const Place& place : ready.entries) {
+    const std::uint64_t at = offered.empty() ? 0 : place.index - offered.front().place.index;
+    const bool is_offered = at < offered.size() && offered[at].place == place;
+    // The only entry that the engine makes by itself is a new leader's first.
+    if (!is_offered && !leads())
+      throw replication::ReplicaError("the consensus engine has an entry that nobody gave it");
+    replica_.log().append(
+        is_offered ? offered[at] : Entry{place, Entry::Type::kBatch, replication::make_payload("")},
+        state_.commit);
+  }
+}
+
+void Consensus::store_and_send(const Engine::Ready& ready) {
+  const bool votes_anew =
+      std::pair(state_.term, state_.vote) != std::pair(ballot_.term, ballot_.vote);
+  if (votes_anew) {
+    ballot_.term = state_.term;
+    ballot_.vote = state_.vote;
+    replica_.log().add_job([&disk = around_.disk, ballot = ballot_] { ballot.write(disk); });
+    ++unstored_ballots_;
+  }
+  const bool stores = votes_anew || !ready.entries.empty() || unstored_readies_ > 0;
+  std::vector<Outbound> held;
+  for (const Engine::Outgoing& outgoing : ready.messages) {
+    const RaftHeader& header = outgoing.header;
+    if (header.asks_for_vote() && !calls_.may_campaign()) continue;
+    // The answer to a heartbeat speaks of no entry, and a slow disk must not pass for a dead node.
+    // A lone voter leads before its term is stored, and must not show entries of it to a learner.
+    const bool waits = outgoing.waits_for_disk && header.type != RaftHeader::Type::kHeartbeatAnswer;
+    Outbound message{header, replica_.log().run(header.index, header.index + outgoing.entries)};
+    if (unstored_ballots_ > 0 || (waits && stores)) {
+      held.push_back(std::move(message));
+    } else {
+      send(std::move(message));
+    }
+  }
+  if (!stores) return engine_->persisted(ready.number);
+  if (!votes_anew && ready.entries.empty() && held.empty()) return;
+  ++unstored_readies_;
+  replica_.log().flush([this, alive = std::weak_ptr(alive_), votes_anew, number = ready.number,
+                        held = std::move(held)] {
+    if (alive.expired()) return;
+    --unstored_readies_;
+    unstored_ballots_ -= votes_anew ? 1 : 0;
+    for (const Outbound& message : held) send(message);
+    engine_->persisted(number);
+    take_ready();
+    calls_.changed();
+  });
+}
+
+void Consensus::send(Outbound message) {
+  const RaftHeader header = message.header;
+  const replication::EntryLog& log = replica_.log();
+  // A follower refuses entries that overtake earlier ones.
+  const bool must_queue = header.type == RaftHeader::Type::kAppend && reads_[header.to] > 0;
+  if (!must_queue && replication::EntryLog::is_in_memory(message.entries))
+    return send_loaded(header, replication::load_entries(around_.disk, message.entries));
+  // A message that was held may name entries that a new leader has replaced since.
+  if (!message.entries.empty() && !log.has(message.entries.back().entry.place)) return;
+  ++reads_[header.to];
+  log.read(std::move(message.entries), [this, header, alive = std::weak_ptr(alive_)](auto loaded) {
+    if (alive.expired()) return;
+    --reads_[header.to];
+    if (loaded) send_loaded(header, std::move(*loaded));
+  });
+}
+
+void Consensus::send_loaded(const RaftHeader& header, std::vector<Entry> entries) const {
+  constexpr std::size_t kHeadBytes = 64;
+  std::size_t bytes = kHeadBytes;
+  for (const Entry& entry : entries) bytes += kHeadBytes + entry.payload->size();
+  const RaftMessage message{replica_.applied().origin, header, std::move(entries)};
+  calls_.send(header.to, replication::encode(message, bytes),
+              /*is_urgent=*/header.type != RaftHeader::Type::kAppend);
+}
+
+void Consensus::apply(std::uint64_t up_to) {
+  while (applied_ < up_to) {
+    const replication::LoggedEntry& logged = replica_.log().at(++applied_);
+    if (logged.entry.type != Entry::Type::kMembers) continue;
+    const Members before = std::exchange(members_, members_in(*logged.entry.payload));
+    for (const Member& member : before.all) {
+      if (members_.find(member.id) == nullptr) engine_->change(member, /*removes=*/true);
+    }
+    for (const Member& member : members_.all) {
+      const Member* was = before.find(member.id);
+      if (was == nullptr || was->votes != member.votes) engine_->change(member, /*removes=*/false);
+    }
+  }
+  engine_->applied(up_to);
+  replica_.apply_up_to(up_to);
+}
+
+}  // namespace leveret::cluster

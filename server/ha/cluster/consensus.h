@@ -1,0 +1,77 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "server/ha/cluster/ballot.h"
+#include "server/ha/cluster/engine.h"
+#include "server/ha/replication/replica.h"
+
+namespace leveret::cluster {
+
+// The engine on a replica's log, with the rules that Raft leaves to its user: what is stored before
+// which message leaves, and what is applied when. It lives at the replica's home, and throws
+// replication::ReplicaError.
+class Consensus {
+ public:
+  struct Calls {
+    // An urgent message has no entries, and may overtake the others.
+    std::function<void(std::uint64_t to, const std::string& message, bool is_urgent)> send;
+    std::function<bool()> may_campaign;
+    // The state has moved after a sync, outside of any call.
+    std::function<void()> changed;
+  };
+
+  // All up to `commit` is known to be committed. `ballot` is kept up to date, and stored.
+  Consensus(const replication::Surroundings& around, replication::Replica& replica, Ballot& ballot,
+            std::uint64_t commit, std::uint64_t election_ticks, Calls calls);
+
+  void tick();
+  void receive(const RaftMessage& message);
+  // It gets the next index. REQUIRES: may_propose(), and for kMembers !state().changes_members.
+  void propose(replication::Entry entry);
+  void transfer(std::uint64_t to);
+  void probe(std::uint64_t id);
+  void offer_log(std::uint64_t id);
+
+  const Engine::State& state() const { return state_; }
+  bool leads() const { return state_.leader == ballot_.id; }
+  bool may_propose() const { return leads() && !state_.transfers; }
+  std::uint64_t matched(std::uint64_t id) const { return engine_->matched(id); }
+  const Members& members() const { return members_; }
+
+ private:
+  // A message whose entries may still have to be read from the disk.
+  struct Outbound {
+    RaftHeader header;
+    std::vector<replication::LoggedEntry> entries;
+  };
+
+  // `offered`: the entries that the engine has just been shown.
+  void take_ready(const std::vector<replication::Entry>& offered = {});
+  void append(const Engine::Ready& ready, const std::vector<replication::Entry>& offered);
+  void store_and_send(const Engine::Ready& ready);
+  void send(Outbound message);
+  void send_loaded(const RaftHeader& header, std::vector<replication::Entry> entries) const;
+  void apply(std::uint64_t up_to);
+  bool is_wanted(const RaftMessage& message) const;
+
+  const replication::Surroundings& around_;
+  replication::Replica& replica_;
+  Ballot& ballot_;
+  const Calls calls_;
+  Members members_;
+  std::uint64_t applied_;
+  std::unique_ptr<Engine> engine_;
+  Engine::State state_;
+  std::map<std::uint64_t, int> reads_;  // messages that wait for the read worker, by receiver
+  int unstored_ballots_ = 0;
+  int unstored_readies_ = 0;
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
+};
+
+}  // namespace leveret::cluster

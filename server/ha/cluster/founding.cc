@@ -1,0 +1,86 @@
+#include "server/ha/cluster/founding.h"
+
+#include <algorithm>
+#include <fmt/format.h>
+#include <vector>
+
+#include "queue/store/recovery.h"
+#include "queue/stream/survey.h"
+#include "server/ha/cluster/ballot.h"
+#include "server/ha/replication/replica.h"
+
+namespace leveret::cluster {
+
+using replication::must, replication::ReplicaError;
+
+std::optional<Members> first_members(const Beacon& own, Peers& peers) {
+  for (const Peer* peer : peers.all()) {
+    if (peer->beacon.origin != 0) return std::nullopt;
+  }
+  Members members = own.members;
+  std::vector<std::string> with_data;
+  for (Member& member : members.all) {
+    const Peer* peer = peers.find_blank(member.name);
+    if (peer == nullptr && member.name != own.self.name) return std::nullopt;
+    const Beacon& beacon = member.name == own.self.name ? own : peer->beacon;
+    if (beacon.members.all != own.members.all) {
+      peers.complain(
+          fmt::format("no cluster is founded while node {} has other cluster.nodes than this one",
+                      member.name));
+      return std::nullopt;
+    }
+    member.id = beacon.self.id;
+    member.votes = true;
+    if (beacon.has_data) with_data.push_back(member.name);
+  }
+  if (with_data.size() > 1) {
+    peers.complain(
+        fmt::format("no cluster is founded while more than one node has data: {}; empty the data "
+                    "directories of all but one",
+                    fmt::join(with_data, ", ")));
+    return std::nullopt;
+  }
+  if ((with_data.empty() ? members.all.front().name : with_data.front()) != own.self.name)
+    return std::nullopt;
+  members.index = 1;
+  return members;
+}
+
+void found_cluster(replication::Disk& disk, const Members& members,
+                   const std::function<std::uint64_t()>& random) {
+  // In a cluster a torn end counts as damage, so what a single broker's crash has left is mended
+  // first.
+  queue::store::Segments segments(disk, random);
+  const auto found =
+      must(queue::store::recover(disk, segments, {.read_interleaved = false, .progress = nullptr}));
+  if (found.refusal) throw ReplicaError(*found.refusal);
+  must(queue::stream::survey_streams(disk, /*mend=*/true));
+  replication::begin_replica(disk, {random() | 1, {1, 1}, 1, replication::encode(members)});
+}
+
+std::string recover_from(replication::Disk& disk,
+                         const std::optional<config::ClusterSettings>& settings,
+                         const std::function<std::uint64_t()>& random) {
+  if (!Ballot::read(disk) || !replication::is_replica(disk))
+    throw ReplicaError("is not that of a node of a cluster");
+  const replication::WholeLog log = replication::apply_whole_log(disk);
+  replication::end_replica(disk);
+  std::string report = fmt::format(
+      "This node had the log up to entry {} of term {}{}.\n"
+      "What the others have confirmed beyond that, while it was behind or away, is lost.\n"
+      "Messages that were never confirmed, and some that were acknowledged, may be there.\n",
+      log.reached.place.index, log.reached.place.term,
+      log.had_lost_entries ? ", and damage had taken later ones" : "");
+  if (!log.difference.empty())
+    report += "Warning: its files are damaged, and data may be missing: " + log.difference + ".\n";
+  if (!settings) return report + "The directory is now that of a single broker.\n";
+  const Ballot ballot{random() | 1, settings->node};
+  ballot.write(disk);
+  found_cluster(disk, {1, {{ballot.id, ballot.name, settings->nodes.at(ballot.name).text(), true}}},
+                random);
+  return report +
+         "It is now the only member. Start it, start the others with empty data directories, "
+         "and\n`leveret cluster add` each.\n";
+}
+
+}  // namespace leveret::cluster

@@ -1,0 +1,56 @@
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/ha/replication/wire.h"
+
+namespace leveret::cluster {
+
+struct Member {
+  static void fields(auto& self, auto& visit) {
+    visit(self.id, self.name, self.address, self.votes);
+  }
+  bool operator==(const Member&) const = default;
+
+  // Drawn with the data directory. A node that has lost its disk is a stranger, whatever its name.
+  std::uint64_t id = 0;
+  std::string name;
+  std::string address;
+  bool votes = false;  // else it is a learner
+};
+
+// One entry changes one member.
+struct Members {
+  static constexpr replication::Kind kKind = replication::Kind::kMembers;
+  static void fields(auto& self, auto& visit) { visit(self.index, self.all); }
+
+  // Null: there is none.
+  const Member* find(std::uint64_t id) const {
+    const auto at =
+        std::find_if(all.begin(), all.end(), [id](const Member& it) { return it.id == id; });
+    return at == all.end() ? nullptr : &*at;
+  }
+  const Member* find(std::string_view name) const {
+    const auto at =
+        std::find_if(all.begin(), all.end(), [name](const Member& it) { return it.name == name; });
+    return at == all.end() ? nullptr : &*at;
+  }
+  std::size_t voters() const {
+    return static_cast<std::size_t>(
+        std::count_if(all.begin(), all.end(), [](const Member& it) { return it.votes; }));
+  }
+
+  std::uint64_t index = 0;  // of the entry that has made it so
+  std::vector<Member> all;
+};
+
+inline std::size_t majority_of(std::size_t voters) {
+  return voters / 2 + 1;
+}
+
+}  // namespace leveret::cluster

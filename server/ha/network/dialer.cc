@@ -1,0 +1,60 @@
+#include "server/ha/network/dialer.h"
+
+#include <cerrno>
+#include <sys/socket.h>
+#include <system_error>
+
+#include <boost/asio/ip/tcp.hpp>
+
+#include "server/ha/network/tcp_state.h"
+#include "server/runtime/net/listen_address.h"
+
+namespace leveret::server {
+
+std::unique_ptr<TlsTransport> Dialer::dial(const config::PeerAddress& to, std::string* problem) {
+  loop_.assert_home();
+  boost::system::error_code is_name;
+  auto address = boost::asio::ip::make_address(to.host, is_name);
+  if (is_name) {
+    look_up(to.host);
+    const Host& host = hosts_.at(to.host);
+    *problem = host.problem;
+    if (!host.address) return nullptr;
+    address = *host.address;
+  }
+  const boost::asio::ip::tcp::endpoint endpoint(address, to.port);
+  const int descriptor =
+      ::socket(endpoint.data()->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  const int error = descriptor >= 0 && ::connect(descriptor, endpoint.data(),
+                                                 static_cast<socklen_t>(endpoint.size())) == 0
+                        ? 0
+                        : errno;
+  auto socket = std::make_unique<TcpTransport>(descriptor);
+  if (error != 0 && error != EINPROGRESS) {
+    *problem = std::generic_category().message(error);
+    return nullptr;
+  }
+  probe_when_idle(descriptor);
+  return std::make_unique<TlsTransport>(std::move(socket), tls_, to.host);
+}
+
+void Dialer::look_up(const std::string& name) {
+  Host& host = hosts_[name];
+  if (loop_.now() < host.look_up_at) return;
+  host.look_up_at = INT64_MAX;
+  resolvers_.post([this, name] {
+    Host found;
+    try {
+      found.address = listen_addresses(name).front();
+    } catch (const std::runtime_error& error) {
+      found.problem = error.what();
+    }
+    loop_.post([this, name, found](Loop& loop) {
+      Host& known = hosts_[name];
+      // A resolver that is down must not take the cluster along.
+      known = {found.address ? found.address : known.address, found.problem, loop.now() + 1000};
+    });
+  });
+}
+
+}  // namespace leveret::server

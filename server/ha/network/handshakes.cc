@@ -1,0 +1,170 @@
+#include "server/ha/network/handshakes.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include "queue/store/record.h"
+#include "server/ha/network/tcp_state.h"
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::server {
+namespace {
+
+// Twice what the relays of eight followers can have under way, so tunnels never cause an eviction.
+constexpr std::size_t kIncomingMax = 1024;
+constexpr std::size_t kTunnelRequestMax = 256 * 1024;
+constexpr MonotonicMs kFirstMessageMs = 5000;
+constexpr MonotonicMs kLinkConnectMs = 1000;
+constexpr MonotonicMs kLinkHandshakeMs = 3000;
+constexpr MonotonicMs kRivalMs = 100;
+
+}  // namespace
+
+Handshakes::Handshakes(Loop& loop, const std::shared_ptr<const TlsContext>& tls, Calls calls)
+    : loop_(loop), tls_(tls), calls_(std::move(calls)), dialer_(loop, tls) {
+  loop.sleep_in(events_);
+  loop.at(Step::kRead, [this] {
+    while (const SocketEvents::Event* event = events_.next()) {
+      if (const auto in = incoming_.find(event->id); in != incoming_.end()) {
+        serve_incoming(in->first, in->second);
+      } else if (const auto out = outgoing_.find(event->id); out != outgoing_.end()) {
+        serve_outgoing(out->first, out->second);
+      }
+    }
+  });
+}
+
+void Handshakes::accept(int descriptor) {
+  loop_.post([this, descriptor](Loop&) { add_incoming(descriptor); });
+}
+
+void Handshakes::add_incoming(int descriptor) {
+  if (incoming_.size() >= kIncomingMax) {
+    // A host that floods this port displaces only its own connections.
+    const auto busiest = std::max_element(
+        incoming_by_host_.begin(), incoming_by_host_.end(),
+        [](const auto& one, const auto& other) { return one.second.size() < other.second.size(); });
+    take_incoming(*busiest->second.begin());
+  }
+  probe_when_idle(descriptor);
+  auto transport = std::make_unique<TlsTransport>(std::make_unique<TcpTransport>(descriptor), tls_);
+  const ConnectionId id(++last_id_);
+  if (!events_.watch(descriptor, id)) return;
+  incoming_by_host_[transport->peer().host].insert(id);
+  incoming_.emplace(id, Incoming{std::move(transport)});
+  loop_.call_at(loop_.now() + kFirstMessageMs, [this, id](Loop&) {
+    if (incoming_.contains(id)) take_incoming(id);
+  });
+}
+
+void Handshakes::serve_incoming(ConnectionId id, Incoming& incoming) {
+  constexpr std::size_t kReadBytes = 4096;
+  Buffer& input = incoming.input;
+  const Transport::Result read = incoming.transport->read(input.prepare(kReadBytes), kReadBytes);
+  input.commit(read.bytes);
+  if (read.status > Transport::Status::kWait) return report_refusal(*take_incoming(id).transport);
+  if (read.status == Transport::Status::kMore) events_.again(id);
+  if (input.size() <= 4) return;
+  if (input.view()[4] != static_cast<char>(TunnelRequest::kKind)) {
+    Incoming link = take_incoming(id);
+    return calls_.link(
+        std::make_shared<OpenedLink>(OpenedLink{std::move(link.transport), std::move(link.input)}));
+  }
+  const std::size_t size = queue::store::get_u32(input.data());
+  if (size <= kTunnelRequestMax && input.size() < 4 + size) return;
+  Incoming tunnel = take_incoming(id);
+  if (size > kTunnelRequestMax) return;
+  if (const auto request = replication::decode<TunnelRequest>(tunnel.input.view().substr(4, size)))
+    open_tunnel(*request, std::move(tunnel.transport));
+}
+
+void Handshakes::report_refusal(const TlsTransport& transport) {
+  if (!transport.handshake_was_refused() || loop_.now() < report_refusal_at_) return;
+  report_refusal_at_ = loop_.now() + 60'000;
+  log_of(LogArea::kCluster)
+      .warn("{} is refused, since it does not know the secret ({})", transport.peer().host,
+            transport.problem());
+}
+
+void Handshakes::open_tunnel(const TunnelRequest& request,
+                             std::unique_ptr<TlsTransport> transport) {
+  OutputQueue answer;
+  answer.buffer().append(&kTunnelOpen, 1);
+  if (calls_.takes_tunnels() && transport->write(answer).status == Transport::Status::kMore)
+    calls_.tunnel(request, std::move(transport));
+}
+
+Handshakes::Incoming Handshakes::take_incoming(ConnectionId id) {
+  Incoming incoming = std::move(incoming_.extract(id).mapped());
+  const auto of_host = incoming_by_host_.find(incoming.transport->peer().host);
+  of_host->second.erase(id);
+  if (of_host->second.empty()) incoming_by_host_.erase(of_host);
+  events_.forget(incoming.transport->descriptor());
+  return incoming;
+}
+
+void Handshakes::dial(const config::PeerAddress& to, OnLink done) {
+  loop_.post([this, to, done = std::move(done)](Loop&) { add_outgoing({to, done}); });
+}
+
+void Handshakes::add_outgoing(Outgoing outgoing) {
+  const ConnectionId id(++last_id_);
+  Outgoing& added = outgoing_.emplace(id, std::move(outgoing)).first->second;
+  std::string problem;
+  added.transport = dialer_.dial(added.to, &problem);
+  if (!added.transport) return fail_outgoing(id, problem);
+  added.until = loop_.now() + kLinkConnectMs;
+  // If the kernel has no room for it, the deadline ends the attempt.
+  events_.watch(added.transport->descriptor(), id);
+  check_later(id);
+}
+
+void Handshakes::check_later(ConnectionId id) {
+  loop_.call_at(loop_.now() + kRivalMs, [this, id](Loop&) {
+    const auto at = outgoing_.find(id);
+    if (at == outgoing_.end()) return;
+    Outgoing& outgoing = at->second;
+    if (loop_.now() >= outgoing.until ||
+        (outgoing.is_connected && is_retransmitting(outgoing.transport->descriptor())))
+      return fail_outgoing(id, "no answer");
+    if (!outgoing.is_connected) {
+      std::string ignored;
+      outgoing.rival = dialer_.dial(outgoing.to, &ignored);
+      if (outgoing.rival) events_.watch(outgoing.rival->descriptor(), id);
+    }
+    check_later(id);
+  });
+}
+
+void Handshakes::serve_outgoing(ConnectionId id, Outgoing& outgoing) {
+  if (!outgoing.is_connected) {
+    if (is_connecting(outgoing.transport->descriptor())) {
+      if (!outgoing.rival || is_connecting(outgoing.rival->descriptor())) return;
+      std::swap(outgoing.transport, outgoing.rival);
+    }
+    outgoing.rival.reset();
+    if (!is_established(outgoing.transport->descriptor()))
+      return fail_outgoing(id, "nothing listens there");
+    outgoing.is_connected = true;
+    outgoing.until = loop_.now() + kLinkHandshakeMs;
+  }
+  const Transport::Status status = outgoing.transport->shake_hands();
+  if (status == Transport::Status::kWait) return;
+  if (status != Transport::Status::kMore) {
+    return fail_outgoing(
+        id, outgoing.transport->handshake_was_refused()
+                ? "it has another secret, or is no Leveret (" + outgoing.transport->problem() + ")"
+                : "it closed the connection during the TLS handshake");
+  }
+  events_.forget(outgoing.transport->descriptor());
+  Outgoing opened = std::move(outgoing_.extract(id).mapped());
+  opened.done(std::make_shared<OpenedLink>(OpenedLink{std::move(opened.transport)}));
+}
+
+void Handshakes::fail_outgoing(ConnectionId id, const std::string& problem) {
+  const OnLink done = std::move(outgoing_.extract(id).mapped().done);
+  done(std::make_shared<OpenedLink>(OpenedLink{nullptr, {}, problem}));
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,103 @@
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "server/ha/network/handshakes.h"
+#include "server/runtime/loop/socket_events.h"
+
+namespace leveret::server {
+
+// Messages to and from other nodes, over connections that Handshakes has opened. A connection is
+// made when there is something to send. A message that a connection cannot take is dropped, so a
+// node that hangs costs the others a bounded amount of memory and no time.
+//
+// Home loop: the one given, which sleeps in this.
+class Links {
+ public:
+  // Each lane to an address has its own connection, so heartbeats do not wait behind log entries.
+  enum class Lane : std::uint8_t { kUrgent, kBulk };
+  // `route` can be passed to send() while that connection lasts.
+  using Receive = std::function<void(const std::string& route, std::string_view message)>;
+
+  // `output_max`: bytes that may wait for one connection.
+  Links(Loop& loop, Handshakes& handshakes, std::size_t output_max, Receive receive);
+
+  // Any thread.
+  void accept(std::shared_ptr<OpenedLink> opened);
+  // `to`: HOST:PORT, or a route. The route of an incoming connection has no lanes.
+  void send(const std::string& to, Lane lane, std::string_view message);
+  // The node at `address` has just sent a message on `route`. That route stands in while this
+  // node's own connections to the address are down.
+  void heard(const std::string& address, const std::string& route);
+  // The IP address from which that node connects. Empty if it is unknown, or if another node
+  // connects from the same one.
+  std::string source_host_of(const std::string& address) const;
+
+ private:
+  struct Outbox {
+    void add(std::string_view message, std::size_t most);
+
+    OutputQueue bytes;
+    bool overflows = false;
+  };
+  struct Link {
+    std::string route;  // of an outgoing connection: the address
+    std::unique_ptr<TlsTransport> transport;
+    Buffer input;
+    Outbox output = {};
+    bool is_stalled = false;
+    MonotonicMs check_stall_at = 0;
+  };
+  // This node's own connection for one lane.
+  struct Outlet {
+    ConnectionId link;  // may be gone
+    bool is_dialing = false;
+    bool has_failed = false;  // the last attempt to connect
+    MonotonicMs dial_at = 0;
+    Outbox waiting;  // for the attempt that is under way
+  };
+  struct Destination {
+    Outlet& outlet(Lane lane) { return outlets.at(static_cast<std::size_t>(lane)); }
+
+    std::array<Outlet, 2> outlets;
+    std::string trouble;  // as it was logged
+    // The incoming connection on which that node was last heard.
+    ConnectionId way_back;
+    MonotonicMs heard_at = 0;
+    std::string source_host;
+  };
+
+  ConnectionId add(std::string route, OpenedLink& opened);
+  // True if the link exists and its data gets through.
+  bool works(ConnectionId id);
+  void enqueue(ConnectionId id, Lane lane, std::string_view message);
+  void dial(const std::string& address, Lane lane);
+  void on_dialed(const std::string& address, Lane lane, OpenedLink& opened);
+  void serve(ConnectionId id);
+  // Returns false if the link is gone.
+  bool take_messages(ConnectionId id, Link& link);
+  void write(ConnectionId id);
+  void close(ConnectionId id, const std::string& why);
+  void note_trouble(const std::string& address, const std::string& what);
+
+  Loop& loop_;
+  Handshakes& handshakes_;
+  const std::size_t output_max_;
+  const Receive receive_;
+  SocketEvents events_;
+  std::uint64_t last_id_ = 0;
+  std::map<ConnectionId, Link> links_;
+  std::map<std::string, ConnectionId> incoming_;     // by route
+  std::map<std::string, Destination> destinations_;  // by address
+  std::set<ConnectionId> write_first_, write_next_;
+};
+
+}  // namespace leveret::server

@@ -1,0 +1,142 @@
+#include "server/ha/network/peer_loops.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "queue/store/posix_disk.h"
+#include "server/runtime/loop/asio_events.h"
+#include "server/runtime/loop/call.h"
+#include "server/runtime/net/listener.h"
+#include "server/runtime/process/log_area.h"
+#include "server/runtime/process/memory.h"
+
+namespace leveret::server {
+namespace {
+
+replication::Sizes sizes_for(queue::store::Disk& disk) {
+  replication::Sizes sizes = replication::Sizes::fitting(replication::must(disk.space()).total);
+  sizes.window = std::clamp(std::min(available_memory() / 32, sizes.checkpoint), 4 * sizes.entry,
+                            sizes.window);
+  sizes.cache = sizes.window / 4;
+  return sizes;
+}
+
+}  // namespace
+
+PeerLoops::PeerLoops(const Clock& clock, const std::string& data_dir, const std::string& secret,
+                     MonotonicMs tick_ms, Calls calls)
+    : calls_(std::move(calls)),
+      tick_ms_(tick_ms),
+      tls_(std::make_shared<TlsContext>(SharedSecret{secret})),
+      disk_(std::make_unique<backup::SnapshotDisk>(
+          replication::must(queue::store::open_posix_disk(data_dir)))),
+      loops_(3, clock),
+      handshakes_(handshakes_loop(), tls_,
+                  {[this](std::shared_ptr<OpenedLink> opened) { links_.accept(std::move(opened)); },
+                   calls_.links.takes_tunnels,
+                   [this](const TunnelRequest& request, std::unique_ptr<Transport> link) {
+                     calls_.links.tunnel(request.service, tunnels_->open(std::move(link), request));
+                   }}),
+      // A leader may send a full window at once, which has to fit with its headers.
+      links_(home(), handshakes_, 2 * sizes_for(*disk_).window,
+             [this](const std::string& route, std::string_view message) {
+               guarded([&] { calls_.links.receive(route, message); });
+             }),
+      relay_(relay_loop(), tls_),
+      around_{*disk_,
+              clock,
+              *log_worker_,
+              *apply_worker_,
+              *sync_worker_,
+              *read_worker_,
+              sizes_for(*disk_),
+              [this](std::function<void()> task) {
+                home().post([this, task = std::move(task)](Loop&) { guarded(task); });
+              },
+              queue::store::draw_random,
+              [this](const std::string& to, const std::string& message) {
+                links_.send(to, Links::Lane::kBulk, message);
+              },
+              [this](const std::string& what) { fail(what); },
+              [this](const std::string& to, const std::string& message) {
+                links_.send(to, Links::Lane::kUrgent, message);
+              },
+              [this](const std::string& address, const std::string& route) {
+                links_.heard(address, route);
+              }} {
+  ports_loop().add_part<AsioEvents>(ports_loop());
+}
+
+PeerLoops::~PeerLoops() {
+  stop();
+}
+
+std::string PeerLoops::listen(const config::PeerAddress& where) {
+  const auto accept = [this](int descriptor, const config::Listener&) {
+    handshakes_.accept(descriptor);
+  };
+  listeners_ = open_listeners(ports_loop(), accept, {{where.host, where.port}});
+  for (const auto& listener : listeners_) listener->start();
+  return listeners_.front()->address();
+}
+
+void PeerLoops::start(bool with_relay) {
+  if (calls_.tick) home().post([this](Loop&) { tick(); });
+  home().start("peers");
+  ports_loop().start("ports");
+  handshakes_loop().start("handshakes");
+  if (with_relay) relay_loop().start("relay");
+}
+
+void PeerLoops::stop() {
+  for (std::uint16_t i = 0; i <= loops_.count(); ++i) {
+    loops_.at(i).stop();
+    loops_.at(i).join();
+  }
+  loops_.note_ended();
+  for (auto* worker : {&log_worker_, &apply_worker_, &sync_worker_, &read_worker_}) worker->reset();
+}
+
+// A process that has stood still makes up for no ticks, or it would depose a sound leader.
+void PeerLoops::tick() {
+  home().call_at(home().now() + tick_ms_, [this](Loop&) { tick(); });
+  guarded(calls_.tick);
+}
+
+void PeerLoops::guarded(const std::function<void()>& task) {
+  try {
+    if (!failed_) task();
+  } catch (const replication::ReplicaError& error) {
+    fail(error.what());
+  }
+}
+
+void PeerLoops::fail(const std::string& what) {
+  if (!std::exchange(failed_, true)) calls_.failed(what);
+}
+
+// Thousands of sockets may have to be shut down, which is no work for the consensus thread.
+void PeerLoops::drop_tunnels(const std::string& node, const std::string& address) {
+  handshakes_loop().post([this, node, host = links_.source_host_of(address)](Loop&) {
+    if (const std::size_t count = tunnels_->drop(node, host); count > 0) {
+      log_of(LogArea::kCluster)
+          .warn("node {} does not answer; connections closed that came through it: {}", node,
+                count);
+    }
+  });
+}
+
+void PeerLoops::post_to_relay(const std::function<void(Relay&)>& task) {
+  relay_loop().post([this, task](Loop&) { task(relay_); });
+}
+
+void PeerLoops::call(const std::function<void()>& task) {
+  bool done = false;
+  call_on(home(), [&](Loop&) {
+    guarded(task);
+    done = !failed_;
+  });
+  if (!done) throw std::runtime_error("replication has failed on this node");
+}
+
+}  // namespace leveret::server

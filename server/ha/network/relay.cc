@@ -1,0 +1,231 @@
+#include "server/ha/network/relay.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::server {
+namespace {
+
+constexpr MonotonicMs kGreetingMs = 10'000;
+constexpr MonotonicMs kHoldMs = 5000;
+constexpr MonotonicMs kLookMs = 20;
+// A leader that hands over says good-bye to its clients meanwhile.
+constexpr MonotonicMs kFarewellMs = 300;
+// For a leader that throttles the client, and so reads the end of its stream late.
+constexpr MonotonicMs kTunnelClosingMs = 30'000;
+// Tunnels being opened at a time. The leader's other handshakes wait behind no more than these.
+constexpr std::size_t kDialingMax = 64;
+// Of one socket, before the others get their turn.
+constexpr int kRelayReadsMax = 4;
+
+// An idle pair holds no memory.
+Transport::Result read_for_relay(OutputQueue& queue, Transport& from) {
+  constexpr std::size_t kReadBytes = 64 * 1024;
+  const Transport::Result read = from.read(queue.buffer().prepare(kReadBytes), kReadBytes);
+  queue.buffer().commit(read.bytes);
+  if (queue.empty()) queue.release();
+  return read;
+}
+
+}  // namespace
+
+Relay::Relay(Loop& loop, const std::shared_ptr<const TlsContext>& tls)
+    : loop_(loop), dialer_(loop, tls) {
+  loop.sleep_in(events_);
+  loop.at(Step::kRead, [this] {
+    while (const SocketEvents::Event* event = events_.next()) serve(event->id);
+  });
+  loop.at(Step::kAnswer, [this] { dial_waiting(); });
+}
+
+void Relay::accept(Service service, std::shared_ptr<Transport> client) {
+  loop_.assert_home();
+  const ConnectionId id(++last_id_);
+  if (!events_.watch(client->descriptor(), id)) return;
+  Pair& pair = pairs_.emplace(id, Pair{service, std::move(client)}).first->second;
+  set_deadline(id, pair, loop_.now() + kGreetingMs);
+}
+
+void Relay::set_leader(const std::string& address) {
+  loop_.assert_home();
+  if (std::exchange(leader_, address) == address) return;
+  dial_at_ = 0;
+  for (auto& [id, pair] : pairs_) {
+    if (pair.phase == Pair::Phase::kDialing) wait_for_turn(id, pair);
+    if (pair.phase != Pair::Phase::kSplicing) continue;
+    set_deadline(
+        id, pair,
+        pair.dialed == leader_ ? kNoDeadline : std::min(pair.until, loop_.now() + kFarewellMs));
+  }
+}
+
+// Both sockets of a pair have its id, and an event of either lets all move that can.
+void Relay::serve(ConnectionId id) {
+  const auto at = pairs_.find(id);
+  if (at == pairs_.end()) return;
+  Pair& pair = at->second;
+  bool goes_on = true;
+  if (pair.phase == Pair::Phase::kGreeting) goes_on = greet(id, pair);
+  if (pair.phase == Pair::Phase::kDialing) await_tunnel(id, pair);
+  if (pair.phase == Pair::Phase::kSplicing) goes_on = splice(id, pair);
+  if (pair.phase == Pair::Phase::kClosing) goes_on = close_tunnel(id, pair);
+  if (!goes_on) remove(id);
+}
+
+bool Relay::greet(ConnectionId id, Pair& pair) {
+  const Transport::Result read = read_for_relay(pair.to_leader, *pair.client);
+  if (read.bytes == 0) return read.status == Transport::Status::kWait;
+  set_deadline(id, pair, loop_.now() + kHoldMs);
+  wait_for_turn(id, pair);
+  return true;
+}
+
+void Relay::wait_for_turn(ConnectionId id, Pair& pair) {
+  pair.phase = Pair::Phase::kWaiting;
+  pair.leader.reset();
+  dialing_.erase(id);
+  waiting_.insert(id);
+}
+
+void Relay::dial_waiting() {
+  if (waiting_.empty() || loop_.now() < dial_at_) return;
+  const auto address = config::PeerAddress::parse(leader_);
+  while (address && !waiting_.empty() && dialing_.size() < kDialingMax) {
+    const ConnectionId id = *waiting_.begin();
+    Pair& pair = pairs_.at(id);
+    std::string problem;
+    pair.leader = dialer_.dial(*address, &problem);
+    if (!pair.leader || !events_.watch(pair.leader->descriptor(), id)) {
+      pair.leader.reset();
+      dial_at_ = loop_.now() + kLookMs;
+      return;
+    }
+    waiting_.erase(id);
+    dialing_.insert(id);
+    pair.phase = Pair::Phase::kDialing;
+    pair.dialed = leader_;
+    pair.dialed_at = loop_.now();
+    const Peer& client = pair.client->peer();
+    const TunnelRequest request{pair.service, client, client.tls ? *client.tls : TlsFacts(),
+                                node_name_};
+    pair.request.release();
+    append_framed(replication::encode(request), pair.request.buffer());
+  }
+}
+
+// No byte of the client leaves before the leader has agreed, so another leader can be tried.
+void Relay::await_tunnel(ConnectionId id, Pair& pair) {
+  Transport::Result result{0, pair.leader->shake_hands()};
+  if (result.status == Transport::Status::kMore)
+    result.status = pair.leader->write(pair.request).status;
+  char answer = 0;
+  if (result.status == Transport::Status::kMore) result = pair.leader->read(&answer, 1);
+  if (answer == kTunnelOpen) {
+    pair.phase = Pair::Phase::kSplicing;
+    pair.request.release();
+    dialing_.erase(id);
+    opened_at_ = loop_.now();
+    set_deadline(id, pair, kNoDeadline);
+  } else if (result.status != Transport::Status::kWait) {
+    wait_for_turn(id, pair);
+    dial_at_ = loop_.now() + kLookMs;
+  }
+}
+
+bool Relay::splice(ConnectionId id, Pair& pair) {
+  const Carried down = carry(id, *pair.leader, pair.to_client, *pair.client);
+  if (down == Carried::kSourceEnded) return false;
+  if (down == Carried::kGoesOn) {
+    const Carried up = carry(id, *pair.client, pair.to_leader, *pair.leader);
+    if (up != Carried::kSourceEnded) return up == Carried::kGoesOn;
+  }
+  pair.phase = Pair::Phase::kClosing;
+  pair.client.reset();
+  set_deadline(id, pair, loop_.now() + kTunnelClosingMs);
+  return true;
+}
+
+Relay::Carried Relay::carry(ConnectionId id, Transport& from, OutputQueue& queue, Transport& to) {
+  for (int i = 0; i < kRelayReadsMax; ++i) {
+    const Transport::Status written =
+        queue.empty() ? Transport::Status::kMore : to.write(queue).status;
+    if (written != Transport::Status::kMore)
+      return written == Transport::Status::kWait ? Carried::kGoesOn : Carried::kTargetEnded;
+    const Transport::Result read = read_for_relay(queue, from);
+    if (read.bytes == 0)
+      return read.status == Transport::Status::kWait ? Carried::kGoesOn : Carried::kSourceEnded;
+  }
+  events_.again(id);
+  return Carried::kGoesOn;
+}
+
+// Closing the socket while deliveries still arrive would reset the connection, and the leader would
+// take that for the loss of this node. So the relay discards them until the leader closes.
+bool Relay::close_tunnel(ConnectionId id, Pair& pair) {
+  Transport::Status written = pair.leader->write(pair.to_leader).status;
+  if (written == Transport::Status::kMore) written = pair.leader->end_output();
+  if (written == Transport::Status::kLost) return false;
+  for (int i = 0; i < kRelayReadsMax; ++i) {
+    pair.to_client.buffer().clear();
+    const Transport::Result read = read_for_relay(pair.to_client, *pair.leader);
+    if (read.bytes == 0) return read.status == Transport::Status::kWait;
+  }
+  events_.again(id);
+  return true;
+}
+
+void Relay::remove(ConnectionId id) {
+  Pair& pair = pairs_.at(id);
+  // Only close_tunnel() sends close_notify, which tells the leader that the client has gone.
+  if (pair.leader) pair.leader->abort();
+  set_deadline(id, pair, kNoDeadline);
+  waiting_.erase(id);
+  dialing_.erase(id);
+  pairs_.erase(id);
+}
+
+void Relay::set_deadline(ConnectionId id, Pair& pair, MonotonicMs until) {
+  deadlines_.erase({std::exchange(pair.until, until), id});
+  if (until == kNoDeadline) return;
+  deadlines_.emplace(until, id);
+  check_soon();
+}
+
+// Waiting pairs have deadlines, so this timer also wakes the loop when a pause in dialing is over.
+void Relay::check_soon() {
+  if (!deadlines_.empty() && !std::exchange(checks_soon_, true))
+    loop_.call_at(loop_.now() + kLookMs, [this](Loop&) { check_deadlines(); });
+}
+
+void Relay::check_deadlines() {
+  std::size_t cut_off = 0;
+  std::size_t unserved = 0;
+  while (!deadlines_.empty() && deadlines_.begin()->first <= loop_.now()) {
+    const ConnectionId id = deadlines_.begin()->second;
+    Pair& pair = pairs_.at(id);
+    const bool waits = pair.phase == Pair::Phase::kWaiting || pair.phase == Pair::Phase::kDialing;
+    // While the leader takes other clients, this one only has to wait for its turn. An attempt
+    // that hangs although others succeed begins again.
+    if (waits && loop_.now() < opened_at_ + kHoldMs) {
+      if (pair.phase == Pair::Phase::kDialing && loop_.now() >= pair.dialed_at + kHoldMs)
+        wait_for_turn(id, pair);
+      set_deadline(id, pair, opened_at_ + kHoldMs);
+      continue;
+    }
+    unserved += waits ? 1 : 0;
+    cut_off += pair.phase == Pair::Phase::kSplicing ? 1 : 0;
+    remove(id);
+  }
+  checks_soon_ = false;
+  check_soon();
+  // Such a client gets no reason, and no leader knows of it.
+  auto& log = log_of(LogArea::kCluster);
+  if (cut_off > 0) log.warn("connections closed because their leader is not heard: {}", cut_off);
+  if (unserved > 0)
+    log.warn("connections closed after {} s without a leader: {}", kHoldMs / 1000, unserved);
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,85 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "server/ha/network/dialer.h"
+#include "server/ha/network/tunnel.h"
+#include "server/runtime/loop/socket_events.h"
+
+namespace leveret::server {
+
+// Carries the bytes of a follower's clients to the leader and back, each through a tunnel of its
+// own. A side is not read while the other has not taken what came before, so backpressure works as
+// on a direct connection. A client waits up to five seconds for a leader, and is closed when that
+// leader goes. Only a few tunnels are opened at a time, and the other clients wait in order.
+//
+// Home loop: the one given, which sleeps in this.
+class Relay {
+ public:
+  Relay(Loop& loop, const std::shared_ptr<const TlsContext>& tls);
+
+  // Before the loop runs. The leader learns this name with each tunnel.
+  void set_node_name(std::string name) { node_name_ = std::move(name); }
+  void accept(Service service, std::shared_ptr<Transport> client);
+  // HOST:PORT; empty: no leader serves.
+  void set_leader(const std::string& address);
+
+ private:
+  static constexpr MonotonicMs kNoDeadline = INT64_MAX;
+
+  struct Pair {
+    enum class Phase : std::uint8_t {
+      kGreeting,  // the client's first bytes, and its handshake, say who it is
+      kWaiting,   // for a leader, or for its turn
+      kDialing,
+      kSplicing,
+      kClosing,  // the client has gone, and the leader has yet to close the tunnel
+    };
+
+    Service service = Service::kAmqp;
+    std::shared_ptr<Transport> client;
+    Phase phase = Phase::kGreeting;
+    MonotonicMs until = kNoDeadline;  // see set_deadline()
+    std::unique_ptr<TlsTransport> leader = nullptr;
+    std::string dialed = {};
+    MonotonicMs dialed_at = 0;
+    OutputQueue request = {}, to_leader = {}, to_client = {};
+  };
+  enum class Carried : std::uint8_t { kGoesOn, kSourceEnded, kTargetEnded };
+
+  void serve(ConnectionId id);
+  // These return false if the pair is over.
+  bool greet(ConnectionId id, Pair& pair);
+  bool splice(ConnectionId id, Pair& pair);
+  bool close_tunnel(ConnectionId id, Pair& pair);
+  Carried carry(ConnectionId id, Transport& from, OutputQueue& queue, Transport& to);
+
+  void wait_for_turn(ConnectionId id, Pair& pair);
+  void dial_waiting();
+  void await_tunnel(ConnectionId id, Pair& pair);
+  void remove(ConnectionId id);
+
+  void set_deadline(ConnectionId id, Pair& pair, MonotonicMs until);
+  void check_soon();
+  void check_deadlines();
+
+  Loop& loop_;
+  SocketEvents events_;
+  Dialer dialer_;
+  std::string node_name_;
+  std::string leader_;
+  std::uint64_t last_id_ = 0;
+  std::map<ConnectionId, Pair> pairs_;
+  std::set<ConnectionId> waiting_, dialing_;  // the pairs in these phases, oldest first
+  std::set<std::pair<MonotonicMs, ConnectionId>> deadlines_;
+  MonotonicMs dial_at_ = 0;    // a failed attempt pauses all dialing until then
+  MonotonicMs opened_at_ = 0;  // the last tunnel
+  bool checks_soon_ = false;
+};
+
+}  // namespace leveret::server

@@ -1,0 +1,86 @@
+#include "server/ha/replication/applier.h"
+
+#include <cstddef>
+
+namespace leveret::replication {
+
+std::optional<std::vector<Operation>> BatchReader::read(const Entry& entry) {
+  if (std::exchange(term_of_pieces_, entry.place.term) != entry.place.term) pieces_ = {};
+  if (entry.type == Entry::Type::kPiece) {
+    pieces_ += *entry.payload;
+    return std::nullopt;
+  }
+  if (entry.type == Entry::Type::kMembers) return std::vector<Operation>();
+  std::exchange(pieces_, {}).swap(joined_);
+  if (!joined_.empty()) joined_ += *entry.payload;
+  auto operations = parse_batch(joined_.empty() ? *entry.payload : joined_);
+  if (!operations || entry.type != Entry::Type::kBatch)
+    throw ReplicaError("entry " + std::to_string(entry.place.index) +
+                       " is of a later release of Leveret");
+  return operations;
+}
+
+void Applier::apply(const Entry& entry) {
+  const auto operations = batches_.read(entry);
+  if (!operations) return;
+  if (entry.type == Entry::Type::kMembers) position_.members = *entry.payload;
+  for (const Operation& operation : *operations) {
+    carry_out(operation);
+    if (manifest_ && !manifest_->record(operation, entry.place.index)) manifest_.reset();
+  }
+  batches_.release();
+  position_.place = entry.place;
+}
+
+void Applier::adopt_files() {
+  // Another program may have replaced a file that is open here.
+  open_.clear();
+  manifest_ = Manifest::adopt(disk_, position_.place.index);
+  for (std::string& name : manifest_->names()) unsynced_.insert(std::move(name));
+}
+
+File* Applier::file_to_change(const std::string& name) {
+  constexpr std::size_t kOpenMax = 8;
+  unsynced_.insert(name);
+  if (const auto at = open_.find(name); at != open_.end()) return at->second.get();
+  if (open_.size() >= kOpenMax) open_.clear();
+  auto file = open_if_there(disk_, name);
+  missed_file_ = missed_file_ || !file;
+  return file ? (open_[name] = std::move(file)).get() : nullptr;
+}
+
+void Applier::carry_out(const Operation& operation) {
+  const std::string name(operation.name);
+  using enum Operation::Type;
+  switch (operation.type) {
+    case kCreate:
+      open_.erase(name);
+      unsynced_.insert(name);
+      create_anew(disk_, name);
+      return;
+    case kWrite:
+      if (File* file = file_to_change(name))
+        must(write_bytes(*file, operation.number, operation.bytes));
+      return;
+    case kAllocate:
+      if (File* file = file_to_change(name)) must(file->allocate(operation.number));
+      return;
+    case kTruncate:
+      if (File* file = file_to_change(name)) must(file->truncate(operation.number));
+      return;
+    case kRemove:
+      open_.erase(name);
+      unsynced_.erase(name);
+      return remove_if_there(disk_, name);
+    case kRename:
+      // Earlier entries that are applied again do not find the file under its new name.
+      if (File* file = file_to_change(name)) {
+        must(file->sync());
+        must(disk_.rename(name, std::string(operation.bytes)));
+        must(disk_.sync_directory());
+      }
+      return open_.clear();
+  }
+}
+
+}  // namespace leveret::replication

@@ -1,0 +1,66 @@
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/ha/replication/entry.h"
+#include "server/ha/replication/manifest.h"
+
+namespace leveret::replication {
+
+// Turns entries into operations, and joins the pieces of a batch for that.
+class BatchReader {
+ public:
+  // The operations are valid until the next call, and while the entry lives. Empty: the batch goes
+  // on in the next entry. Throws ReplicaError.
+  std::optional<std::vector<Operation>> read(const Entry& entry);
+  // Frees the bytes of the last operations.
+  void release() { std::string().swap(joined_); }
+
+ private:
+  std::string pieces_;
+  std::string joined_;
+  std::uint64_t term_of_pieces_ = 0;
+};
+
+// Carries out entries on a data directory, and syncs nothing that the log still has. The files may
+// have any part of later entries already: once those are applied too, the result is the same.
+//
+// Used by one thread at a time. It blocks, and throws ReplicaError.
+class Applier {
+ public:
+  Applier(Disk& disk, Checkpoint from, std::optional<Manifest> manifest = std::nullopt)
+      : disk_(disk), position_(std::move(from)), manifest_(std::move(manifest)) {}
+
+  // A batch in pieces is carried out whole with its last piece, or never.
+  void apply(const Entry& entry);
+  const Checkpoint& position() const { return position_; }
+  // The files that were written since the last call.
+  std::set<std::string> take_unsynced() { return std::exchange(unsynced_, {}); }
+  // As of position(). Empty: it is not known yet, as with the data of an earlier release.
+  const std::optional<Manifest>& manifest() const { return manifest_; }
+  // Takes the files as they are to be correct. REQUIRES: they have no part of a later entry.
+  void adopt_files();
+  // Whether an operation has found its file missing since the last call.
+  bool take_missed_file() { return std::exchange(missed_file_, false); }
+
+ private:
+  void carry_out(const Operation& operation);
+  // Null: a later entry has removed it.
+  File* file_to_change(const std::string& name);
+
+  Disk& disk_;
+  Checkpoint position_;
+  std::optional<Manifest> manifest_;
+  BatchReader batches_;
+  bool missed_file_ = false;
+  std::map<std::string, std::unique_ptr<File>> open_;
+  std::set<std::string> unsynced_;
+};
+
+}  // namespace leveret::replication

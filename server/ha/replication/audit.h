@@ -1,0 +1,101 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/ha/replication/replica.h"
+
+namespace leveret::replication {
+
+// Compares every block of a replica's files with those of other machines, slowly and in the
+// background. If enough of them agree on other content, it reports a difference to the replica.
+//
+// The machines apply the log at different times. So a block counts only if its file has not changed
+// between the positions at which the machines have read it. The requests are those of an image, and
+// every release answers them.
+//
+// It lives at the replica's home, and must live as long as the replica.
+class Audit {
+ public:
+  struct Witnesses {
+    std::vector<std::string> addresses;  // that can be asked now
+    std::size_t needed = 1;              // to outvote this replica
+    // The only witness of a warm standby is no majority. It cannot outvote a file that passes its
+    // checksums, or one that it lacks.
+    bool is_source = false;
+  };
+
+  // `witnesses` is called at the beginning of each pass.
+  Audit(const Surroundings& around, Replica& replica, std::function<Witnesses()> witnesses);
+
+  // Every few milliseconds.
+  void tick();
+  // False: the message is not for the audit.
+  bool receive(std::string_view message);
+
+ private:
+  enum class Stage : std::uint8_t { kResting, kListing, kPacing, kReading, kAsking, kConfirming };
+  struct Witness {
+    std::string address;
+    std::optional<std::uint64_t> life = {};  // empty: it has not listed whole files
+    std::uint64_t awaited = 0;               // the serial of the open request; 0: none
+    bool was_asked = false;                  // about the present block
+    std::string content = {};                // identifies its version, if that is another
+    std::uint64_t position = 0;              // at which it has read that version
+  };
+  struct OwnBlock {
+    bool operator==(const OwnBlock&) const = default;
+
+    bool exists = false;
+    std::uint64_t size = 0;
+    std::string digest = {};
+    std::uint64_t changed_at = UINT64_MAX;
+  };
+
+  void begin_pass();
+  void end_listing();
+  void end_pass(bool is_complete);
+  void enter(Stage stage, MonotonicMs limit_ms);
+  // Runs job() on the apply worker, and then() unless the pass has ended meanwhile.
+  void inspect(std::function<void(const Applier&)> job, std::function<void()> then);
+  OwnBlock read_own(const Applier& applier, const std::string& name, std::uint64_t offset) const;
+  void read_block();
+  // `is_strict`: the witnesses verify the checksums of the whole file before they answer.
+  void begin_vote(bool is_strict);
+  void ask(Witness& witness);
+  void take(Witness& witness, const Block& block);
+  void count_votes();
+  void confirm();
+  void advance(bool skips_file);
+
+  const Surroundings& around_;
+  Replica& replica_;
+  const std::function<Witnesses()> find_witnesses_;
+  Stage stage_ = Stage::kResting;
+  MonotonicMs deadline_;  // of the stage
+  MonotonicMs began_at_ = 0;
+  MonotonicMs rest_ms_;
+  std::uint64_t serial_;
+  std::uint64_t passes_ = 0;
+  std::uint64_t attempts_ = 0;
+
+  // Of the present pass.
+  std::uint64_t life_ = 0;
+  Witnesses rules_;
+  std::vector<Witness> witnesses_;
+  std::set<std::string> names_;  // the first is being compared
+  std::uint64_t offset_ = 0;
+  OwnBlock own_;
+  bool is_strict_ = false;
+  MonotonicMs confirm_at_ = 0;
+  Witness accuser_;  // stands for those that outvote this replica, with their latest position
+};
+
+}  // namespace leveret::replication

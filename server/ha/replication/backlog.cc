@@ -1,0 +1,88 @@
+#include "server/ha/replication/backlog.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/ha/replication/twin_file.h"
+
+namespace leveret::replication {
+namespace {
+
+constexpr const char* kOriginTwin = "replica.origin";
+
+struct StoredOrigin {
+  static constexpr Kind kKind = Kind::kOrigin;
+  static void fields(auto& self, auto& visit) { visit(self.number); }
+
+  std::uint64_t number = 0;
+};
+
+}  // namespace
+
+void Backlog::record(const std::function<void(std::string* batch)>& add) {
+  const Lock lock(mutex_);
+  if (base_.term == 0) return;
+  add(&batch_);
+  if (batch_.size() >= sizes_.entry / 2) close_batch();
+}
+
+void Backlog::close_batch() {
+  if (batch_.empty()) return;
+  const std::uint64_t end = bytes_ + batch_.size();
+  batch_.shrink_to_fit();
+  for (Entry& entry : cut_into_entries(std::exchange(batch_, {}), sizes_.entry)) {
+    entry.place = {base_.term, last() + 1};
+    bytes_ += entry.payload->size();
+    entries_.push_back({std::move(entry), bytes_, end});
+  }
+  // A batch that is larger than the window stays until as much has come behind it.
+  constexpr std::size_t kEntriesMax = 16384;
+  for (; bytes_ - entries_.front().batch_ends_at > sizes_.window || entries_.size() > kEntriesMax;
+       entries_.pop_front())
+    ++base_.index;
+  if (furthest_ >= base_.index) return;
+  // The index goes on, so that an image which is being fetched cannot pass for whole without what
+  // is not kept now.
+  base_ = {0, last() + 1};
+  entries_.clear();
+}
+
+Checkpoint Backlog::position() {
+  const Lock lock(mutex_);
+  close_batch();
+  if (base_.term == 0) base_.term = random_() | 1;
+  furthest_ = last();
+  return {origin_, {base_.term, last()}, last()};
+}
+
+Pulled Backlog::answer(const Pull& pull) {
+  const Lock lock(mutex_);
+  close_batch();
+  const std::uint64_t has = pull.after.index;
+  Pulled answer{
+      pull.after,
+      base_.term == 0 || pull.after.term != base_.term || has < base_.index || has > last(),
+      {},
+      0};
+  if (answer.needs_image) return answer;
+  furthest_ = std::max(furthest_, has);
+  for (std::uint64_t i = has - base_.index, bytes = 0;
+       i < entries_.size() && bytes < 4 * sizes_.entry; ++i) {
+    bytes += answer.entries.emplace_back(entries_[i].entry).payload->size();
+    answer.bytes_left = bytes_ - entries_[i].bytes_up_to;
+  }
+  return answer;
+}
+
+std::uint64_t origin_of(Disk& disk, const std::function<std::uint64_t()>& random) {
+  const auto stored = decode<StoredOrigin>(read_twin(disk, kOriginTwin).value_or(""));
+  return stored ? stored->number : renew_origin(disk, random);
+}
+
+std::uint64_t renew_origin(Disk& disk, const std::function<std::uint64_t()>& random) {
+  const StoredOrigin drawn{random() | 1};
+  write_twin(disk, kOriginTwin, encode(drawn));
+  return drawn.number;
+}
+
+}  // namespace leveret::replication

@@ -1,0 +1,178 @@
+#include "server/ha/replication/entry_log.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/base/assert.h"
+
+namespace leveret::replication {
+
+EntryLog::EntryLog(const Surroundings& around, const Place& checkpoint)
+    : around_(around), writer_(around.disk, around.sizes.log_file) {
+  FoundLog found = open_log(around.disk, checkpoint);
+  base_ = found.base;
+  entries_ = std::move(found.entries);
+  for (LoggedEntry& logged : entries_) logged.came_at = around.clock.now_ms();
+  files_ = std::move(found.files);
+  next_number_ = found.next_number;
+  durable_ = uncached_ = last().index;
+  stored_commit_ = std::min(found.commit, durable_);
+  if (found.synced > last()) lost_ = found.synced;
+}
+
+std::optional<std::uint64_t> EntryLog::term_of(std::uint64_t index) const {
+  if (index < base_.index || index > last().index) return std::nullopt;
+  return index == base_.index ? base_.term : at(index).entry.place.term;
+}
+
+std::uint64_t EntryLog::bytes_after(std::uint64_t index) const {
+  index = std::max(index, base_.index);
+  if (index >= last().index) return 0;
+  const LoggedEntry& next = at(index + 1);
+  return entries_.back().bytes_up_to - next.bytes_up_to + next.size;
+}
+
+std::size_t EntryLog::files_after(std::uint64_t index) const {
+  const auto is_later = [index](const LogFile& file) { return file.before.index >= index; };
+  return static_cast<std::size_t>(std::count_if(files_.begin(), files_.end(), is_later));
+}
+
+void EntryLog::append(const Entry& entry, std::uint64_t commit) {
+  const std::uint64_t index = entry.place.index;
+  LEVERET_ASSERT(index > base_.index && index <= last().index + 1);
+  if (index <= last().index) cut(index);
+  const std::uint64_t size = entry.payload->size();
+  if (file_end_ == 0 || file_end_ + logged_bytes(size) > around_.sizes.log_file) begin_file();
+  const std::uint64_t before = entries_.empty() ? 0 : entries_.back().bytes_up_to;
+  entries_.push_back({entry, size, files_.back().salt, file_end_, before + size,
+                      around_.clock.now_ms(), fingerprint_of(*entry.payload)});
+  file_end_ += logged_bytes(size);
+  add_job([this, logged = entries_.back(), known = std::min(commit, index)] {
+    writer_.append(logged, known);
+  });
+}
+
+void EntryLog::begin_file() {
+  files_.push_back({{queue::store::FileKind::kJournal, next_number_++, around_.random()}, last()});
+  file_end_ = logged_bytes(0);
+  add_job([this, file = files_.back()] { writer_.begin(file); });
+}
+
+void EntryLog::cut(std::uint64_t from) {
+  const LoggedEntry first = at(from);
+  std::vector<LogFile> later;
+  for (; files_.back().salt != first.file; files_.pop_back()) later.push_back(files_.back());
+  entries_.resize(from - base_.index - 1);
+  file_end_ = 0;
+  durable_ = std::min(durable_, from - 1);
+  uncached_ = std::min(uncached_, from - 1);
+  ++cuts_;
+  add_job([this, first, later, note = to_note()] {
+    writer_.sync();
+    // A start must not take the entries that are cut for lost.
+    writer_.note_synced(note, /*durably=*/true);
+    writer_.cut(first, later);
+  });
+}
+
+void EntryLog::reset(const Place& base) {
+  base_ = base;
+  entries_.clear();
+  files_.clear();
+  file_end_ = 0;
+  durable_ = uncached_ = base.index;
+  ++cuts_;
+  add_job([this] { writer_.remove_all(); });
+}
+
+void EntryLog::trim(std::uint64_t up_to) {
+  std::vector<LogFile> old;
+  for (; files_.size() > 1 && files_[1].before.index <= std::min(up_to, durable_);
+       files_.pop_front())
+    old.push_back(files_.front());
+  if (old.empty()) return;
+  const Place base = files_.front().before;
+  entries_.erase(entries_.begin(),
+                 entries_.begin() + static_cast<std::ptrdiff_t>(base.index - base_.index));
+  base_ = base;
+  uncached_ = std::max(uncached_, base.index);
+  add_job([this, old] { writer_.retire(old); });
+  flush([] {});
+}
+
+void EntryLog::secure_note() {
+  if (std::exchange(secured_, durable_) == durable_) return;
+  secures_ = true;
+  flush([] {});
+}
+
+void EntryLog::flush(std::function<void()> then) {
+  waiting_.push_back(std::move(then));
+  if (!busy_since_) start_jobs();
+}
+
+void EntryLog::start_jobs() {
+  busy_since_ = around_.clock.now_ms();
+  around_.run(
+      around_.log_worker,
+      [this, jobs = std::exchange(jobs_, {}), note = to_note(),
+       durably = std::exchange(secures_, false)] {
+        for (const auto& job : jobs) job();
+        writer_.sync();
+        writer_.note_synced(note, durably);
+      },
+      [this, written = last(), cuts = cuts_, waiting = std::exchange(waiting_, {})] {
+        if (cuts == cuts_) note_durable(written);
+        for (const auto& then : waiting) then();
+        busy_since_.reset();
+        if (!waiting_.empty()) start_jobs();
+      });
+}
+
+void EntryLog::note_durable(const Place& written) {
+  durable_ = written.index;
+  if (lost_ && written >= *lost_) lost_.reset();
+  while (uncached_ < durable_ && bytes_after(uncached_ + 1) > around_.sizes.cache) {
+    Entry& entry = entries_[uncached_++ - base_.index].entry;
+    if (entry.type != Entry::Type::kMembers) entry.payload = nullptr;
+  }
+}
+
+void EntryLog::note_lost(const Place& place) {
+  if (place > to_note()) lost_ = place;
+}
+
+std::vector<LoggedEntry> EntryLog::run(std::uint64_t after, std::uint64_t up_to,
+                                       std::uint64_t bytes_max) const {
+  std::vector<LoggedEntry> entries;
+  for (std::uint64_t bytes = 0; after < up_to && bytes < bytes_max;)
+    bytes += logged_bytes(entries.emplace_back(at(++after)).size);
+  return entries;
+}
+
+bool EntryLog::is_in_memory(const std::vector<LoggedEntry>& run) {
+  return std::all_of(run.begin(), run.end(),
+                     [](const LoggedEntry& logged) { return logged.entry.payload != nullptr; });
+}
+
+void EntryLog::read(std::vector<LoggedEntry> run, std::function<void(Loaded)> then) const {
+  const auto loaded = std::make_shared<Loaded>();
+  const auto problem = std::make_shared<std::string>();
+  const auto wanted = std::make_shared<const std::vector<LoggedEntry>>(std::move(run));
+  const auto load = [&disk = around_.disk, wanted, loaded, problem] {
+    try {
+      *loaded = load_entries(disk, *wanted);
+    } catch (const ReplicaError& error) {
+      *problem = error.what();
+    }
+  };
+  around_.run(around_.read_worker, load,
+              [this, wanted, loaded, problem, cuts = cuts_, then = std::move(then)] {
+                // A cut or a trim may have removed the file meanwhile, which is not damage.
+                if (!*loaded && cuts == cuts_ && wanted->front().entry.place.index > base_.index)
+                  throw ReplicaError(*problem);
+                then(std::move(*loaded));
+              });
+}
+
+}  // namespace leveret::replication

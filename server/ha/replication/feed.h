@@ -1,0 +1,40 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "protocol/base/clock.h"
+#include "server/ha/replication/messages.h"
+#include "server/ha/replication/status.h"
+
+namespace leveret::replication {
+
+// The warm copies that follow this process, known by their pulls. Used by one thread.
+class Feed {
+ public:
+  explicit Feed(const Clock& clock) : clock_(clock) {}
+
+  void note(const std::string& route, const Pull& pull, const Pulled& answer);
+  // The oldest entry behind which a copy goes on.
+  std::uint64_t wanted_from() const;
+  // One that is silent stays for an hour, so that somebody notices.
+  void add_status(std::vector<PeerStatus>* peers) const;
+
+ private:
+  struct Copy {
+    std::string route;
+    std::uint64_t has = 0;
+    std::uint64_t bytes_behind = 0;
+    bool fetches_files = false;
+    MonotonicMs heard_at = 0;
+    MonotonicMs current_at = 0;  // when it was last sent all there was
+  };
+
+  const Clock& clock_;
+  std::map<std::string, Copy> copies_;
+};
+
+}  // namespace leveret::replication

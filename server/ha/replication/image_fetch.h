@@ -1,0 +1,71 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "server/ha/replication/staging.h"
+#include "server/ha/replication/surroundings.h"
+
+namespace leveret::replication {
+
+// One attempt to get an image from one source, a block at a time. The owner looks at stage() after
+// each receive() and tick(), and may drop it at any time.
+//
+// REQUIRES: the replica is paused from begin() on.
+class ImageFetch {
+ public:
+  enum class Stage : std::uint8_t {
+    kAsking,
+    kListed,  // checkpoint() is known, and the owner calls begin() if it will do
+    kFetching,
+    kComplete,
+    kDamaged,  // the source has a file that is
+    kTorn,     // or that may be
+    kLost,     // the source is silent, or has started anew
+  };
+
+  // `corrupt`: see Staging.
+  ImageFetch(const Surroundings& around, std::string source, Tolerance tolerance,
+             std::string corrupt = "");
+
+  void begin();
+  void receive(std::string_view message);
+  void tick();
+
+  Stage stage() const { return stage_; }
+  const std::string& source() const { return source_; }
+  const Listing& listing() const { return listing_; }
+  const Checkpoint& checkpoint() const { return listing_.checkpoint; }
+  // REQUIRES: kComplete.
+  const Staging& staging() const { return **staging_; }
+  MonotonicMs waited_ms() const {
+    return request_.empty() ? 0 : around_.clock.now_ms() - asked_at_;
+  }
+  std::uint64_t bytes_fetched() const { return bytes_fetched_; }
+
+ private:
+  void ask(std::string request);
+  // Runs step() on the worker, and then asks for the next block.
+  void advance(const std::function<void(std::optional<Staging>&)>& step);
+
+  const Surroundings& around_;
+  const std::string source_;
+  const Tolerance tolerance_;
+  const std::string corrupt_;
+  Stage stage_ = Stage::kAsking;
+  Listing listing_;
+  const std::shared_ptr<std::optional<Staging>> staging_ =
+      std::make_shared<std::optional<Staging>>();
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
+  std::uint64_t serial_;
+  std::string request_;  // that has no answer yet
+  MonotonicMs asked_at_ = 0;
+  MonotonicMs repeat_at_ = 0;
+  std::uint64_t bytes_fetched_ = 0;
+};
+
+}  // namespace leveret::replication

@@ -1,0 +1,298 @@
+#include "server/ha/replication/log_files.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <optional>
+#include <utility>
+
+#include "queue/store/record_reader.h"
+#include "server/ha/replication/twin_file.h"
+
+namespace leveret::replication {
+namespace {
+
+namespace store = queue::store;
+
+constexpr std::size_t kHeadBytes = 32;
+constexpr std::size_t kSparesMax = 4;
+
+struct Head {
+  Place place;
+  std::uint64_t commit = 0;
+  Entry::Type type = Entry::Type::kBatch;
+};
+
+std::optional<Head> head_of(const std::optional<store::RecordReader::Record>& record,
+                            std::uint64_t offset) {
+  if (!record || record->offset != offset || record->type != store::RecordType::kEntry ||
+      record->payload.size() < kHeadBytes)
+    return std::nullopt;
+  const char* at = record->payload.data();
+  return Head{{store::get_u64(at), store::get_u64(at + 8)},
+              store::get_u64(at + 16),
+              static_cast<Entry::Type>(at[24])};
+}
+
+Payload payload_of(const store::RecordReader::Record& record) {
+  return make_payload(std::string(record.payload.substr(kHeadBytes)));
+}
+
+void write_record(File& file, const store::FileName& salt, std::uint64_t offset, const Head& head,
+                  std::string_view payload) {
+  std::array<char, store::kRecordHeaderBytes + kHeadBytes> front{};
+  std::array<char, store::kRecordAlignment> padding{};
+  char* at = &front[store::kRecordHeaderBytes];
+  store::put_u64(at, head.place.term);
+  store::put_u64(at + 8, head.place.index);
+  store::put_u64(at + 16, head.commit);
+  at[24] = static_cast<char>(head.type);
+  store::encode_record_header(
+      {store::payload_crc(payload, store::payload_crc({at, kHeadBytes})),
+       static_cast<std::uint32_t>(kHeadBytes + payload.size()), store::RecordType::kEntry},
+      salt, offset, front.data());
+  const std::array<iovec, 3> parts{
+      {{front.data(), front.size()},
+       {const_cast<char*>(payload.data()), payload.size()},
+       {padding.data(), logged_bytes(payload.size()) - front.size() - payload.size()}}};
+  must(file.write_at(offset, parts));
+}
+
+store::RecordReader read_records(File& file, const store::FileName& salt, std::uint64_t from,
+                                 std::uint64_t to) {
+  return {file, salt, from, to, [](const store::Damage&) {}};
+}
+
+// Oldest first, without `before`.
+std::vector<LogFile> list_log_files(Disk& disk) {
+  std::vector<LogFile> files;
+  for (const std::string& name : must(disk.list())) {
+    if (!name.starts_with(kOwnPrefix)) continue;
+    if (const auto salt = store::FileName::parse(name.substr(kOwnPrefix.size())))
+      files.push_back({*salt, {}});
+  }
+  return files;
+}
+
+bool read_before(Disk& disk, LogFile* log) {
+  const auto file = must(disk.open(log->name(), Disk::OpenMode::kRead));
+  auto records = read_records(*file, log->salt, 0, std::min(logged_bytes(0), must(file->size())));
+  const auto head = head_of(records.next(), 0);
+  if (head) log->before = head->place;
+  return head.has_value();
+}
+
+void read_entries(Disk& disk, const LogFile& log, FoundLog* found) {
+  const auto file = must(disk.open(log.name(), Disk::OpenMode::kRead));
+  std::uint64_t offset = logged_bytes(0);
+  auto records = read_records(*file, log.salt, offset, must(file->size()));
+  records.set_unwritten_from(file->unwritten_from());
+  for (std::uint64_t index = log.before.index + 1;; ++index) {
+    const auto record = records.next();
+    const auto head = head_of(record, offset);
+    if (!head || head->place.index != index) return;
+    const std::uint64_t size = record->payload.size() - kHeadBytes;
+    const std::uint64_t before = found->entries.empty() ? 0 : found->entries.back().bytes_up_to;
+    const Payload payload = head->type == Entry::Type::kMembers ? payload_of(*record) : nullptr;
+    found->entries.push_back({{head->place, head->type, payload},
+                              size,
+                              log.salt,
+                              offset,
+                              before + size,
+                              0,
+                              fingerprint_of(record->payload.substr(kHeadBytes))});
+    found->commit = std::max(found->commit, head->commit);
+    offset += logged_bytes(size);
+  }
+}
+
+bool has_place(const FoundLog& log, const Place& place) {
+  const std::uint64_t count = place.index - log.base.index;
+  if (count == 0) return log.base == place;
+  return count <= log.entries.size() && log.entries[count - 1].entry.place == place;
+}
+
+// Of all sound records, also those behind damage.
+Place greatest_place(Disk& disk, const std::vector<LogFile>& files) {
+  Place greatest;
+  for (const LogFile& log : files) {
+    const auto file = must(disk.open(log.name(), Disk::OpenMode::kRead));
+    auto records = read_records(*file, log.salt, 0, must(file->size()));
+    while (const auto record = records.next())
+      greatest = std::max(greatest, head_of(record, record->offset).value_or(Head()).place);
+  }
+  return greatest;
+}
+
+Place read_note(Disk& disk, const char* name) {
+  const auto bytes = read_whole(disk, name);
+  const std::string note = bytes ? unseal(*bytes).value_or("") : "";
+  Place place;
+  Decoder{note}(place);
+  return place;
+}
+
+}  // namespace
+
+std::string LogFile::name() const {
+  return std::string(kOwnPrefix) + salt.text();
+}
+
+std::uint32_t fingerprint_of(std::string_view payload) {
+  const std::size_t part = std::min<std::size_t>(payload.size(), 128);
+  return store::payload_crc(payload.substr(payload.size() - part),
+                            store::payload_crc(payload.substr(0, part))) |
+         1U;
+}
+
+std::uint64_t logged_bytes(std::uint64_t payload) {
+  return store::record_bytes(kHeadBytes + payload);
+}
+
+std::vector<Entry> load_entries(Disk& disk, std::span<const LoggedEntry> run) {
+  std::vector<Entry> entries;
+  entries.reserve(run.size());
+  for (auto at = run.begin(); at != run.end();) {
+    if (at->entry.payload) {
+      entries.push_back((at++)->entry);
+      continue;
+    }
+    const auto end = std::find_if(at, run.end(), [&first = *at](const LoggedEntry& logged) {
+      return logged.entry.payload || logged.file != first.file;
+    });
+    const std::string name = LogFile{at->file, {}}.name();
+    const auto file = must(disk.open(name, Disk::OpenMode::kRead));
+    const LoggedEntry& last = *std::prev(end);
+    auto records = read_records(*file, at->file, at->offset, last.offset + logged_bytes(last.size));
+    for (; at != end; ++at) {
+      const auto record = records.next();
+      if (!head_of(record, at->offset))
+        throw ReplicaError("damage in " + name + " at offset " + std::to_string(at->offset));
+      entries.push_back({at->entry.place, at->entry.type, payload_of(*record)});
+    }
+  }
+  return entries;
+}
+
+void for_each_entry(Disk& disk, const std::deque<LoggedEntry>& log, std::uint64_t after,
+                    const std::function<void(const Entry&)>& visit) {
+  constexpr std::uint64_t kRunBytes = 4U << 20;
+  for (auto at = log.begin(); at != log.end();) {
+    std::vector<LoggedEntry> run;
+    for (std::uint64_t bytes = 0; at != log.end() && bytes < kRunBytes; ++at) {
+      if (at->entry.place.index > after) bytes += logged_bytes(run.emplace_back(*at).size);
+    }
+    for (const Entry& entry : load_entries(disk, run)) visit(entry);
+  }
+}
+
+FoundLog read_log(Disk& disk, const Place& checkpoint) {
+  const std::vector<LogFile> all = list_log_files(disk);
+  const std::uint32_t next_number = all.empty() ? 1 : all.back().salt.number + 1;
+  std::vector<LogFile> wanted;
+  for (LogFile file : all) {
+    if (!read_before(disk, &file)) continue;
+    if (file.before.index <= checkpoint.index) wanted.clear();
+    wanted.push_back(file);
+  }
+  FoundLog found;
+  if (!wanted.empty()) found.base = wanted.front().before;
+  for (const LogFile& file : wanted) {
+    if (file.before != found.last()) break;
+    read_entries(disk, found.files.emplace_back(file), &found);
+  }
+  if (!has_place(found, checkpoint))
+    found = {.base = checkpoint, .entries = {}, .files = {}, .synced = {}};
+  found.synced = std::max(read_note(disk, kSyncedFile), read_note(disk, kSecuredFile));
+  // After a power cut the note may be older than the log was.
+  if (found.synced > found.last()) found.synced = std::max(found.synced, greatest_place(disk, all));
+  found.next_number = next_number;
+  found.commit = std::max(found.commit, checkpoint.index);
+  return found;
+}
+
+FoundLog open_log(Disk& disk, const Place& checkpoint) {
+  FoundLog found = read_log(disk, checkpoint);
+  if (found.synced > found.last()) LogWriter(disk, 0).note_synced(found.synced, /*durably=*/true);
+  for (const LogFile& log : found.files) {
+    const auto file = must(disk.open(log.name(), Disk::OpenMode::kReadWrite));
+    // The next entry begins a new file, so the space that this one has reserved is given back.
+    if (&log == &found.files.back()) {
+      const LoggedEntry* last = found.last() == log.before ? nullptr : &found.entries.back();
+      must(file->truncate(last == nullptr ? logged_bytes(0)
+                                          : last->offset + logged_bytes(last->size)));
+    }
+    must(file->sync());
+  }
+  for (const LogFile& file : list_log_files(disk)) {
+    const auto same = [&file](const LogFile& kept) { return kept.salt == file.salt; };
+    if (std::none_of(found.files.begin(), found.files.end(), same)) must(disk.remove(file.name()));
+  }
+  must(disk.sync_directory());
+  return found;
+}
+
+void LogWriter::begin(const LogFile& file) {
+  sync();
+  if (spares_.empty()) {
+    file_ = must(disk_.open(file.name(), Disk::OpenMode::kCreate));
+  } else {
+    must(disk_.rename(spares_.back().name(), file.name()));
+    spares_.pop_back();
+    file_ = must(disk_.open(file.name(), Disk::OpenMode::kReadWrite));
+  }
+  must(file_->allocate(file_bytes_));
+  write_record(*file_, file.salt, 0, {file.before}, "");
+  unsynced_ = true;
+  must(disk_.sync_directory());
+}
+
+void LogWriter::append(const LoggedEntry& logged, std::uint64_t commit) {
+  const Entry& entry = logged.entry;
+  write_record(*file_, logged.file, logged.offset, {entry.place, commit, entry.type},
+               *entry.payload);
+  unsynced_ = true;
+}
+
+void LogWriter::cut(const LoggedEntry& first, const std::vector<LogFile>& later) {
+  sync();
+  for (const LogFile& file : later) must(disk_.remove(file.name()));
+  must(disk_.sync_directory());
+  file_ = must(disk_.open(LogFile{first.file, {}}.name(), Disk::OpenMode::kReadWrite));
+  must(file_->truncate(first.offset));
+  must(file_->sync());
+}
+
+void LogWriter::retire(const std::vector<LogFile>& files) {
+  for (const LogFile& file : files) {
+    if (spares_.size() < kSparesMax) {
+      spares_.push_back(file);
+    } else {
+      must(disk_.remove(file.name()));
+    }
+  }
+}
+
+void LogWriter::remove_all() {
+  file_.reset();
+  unsynced_ = false;
+  spares_.clear();
+  for (const LogFile& file : list_log_files(disk_)) must(disk_.remove(file.name()));
+  must(disk_.sync_directory());
+}
+
+void LogWriter::sync() {
+  if (std::exchange(unsynced_, false)) must(file_->sync());
+}
+
+void LogWriter::note_synced(const Place& place, bool durably) {
+  if (!note_) note_ = open_or_create(disk_, kSyncedFile);
+  std::string note;
+  Encoder{note}(place);
+  must(write_bytes(*note_, 0, seal(note)));
+  if (!durably) return;
+  must(note_->sync());
+  write_sealed(disk_, kSecuredFile, note);
+}
+
+}  // namespace leveret::replication

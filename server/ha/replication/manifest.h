@@ -1,0 +1,87 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/ha/replication/operation.h"
+
+namespace leveret::replication {
+
+// One way in which a data directory is not what the log has made it.
+struct Difference {
+  std::string text() const { return file + " " + what; }
+
+  std::string file;
+  std::string what;  // for example "is missing"
+  bool is_extra = false;
+};
+
+// What the log says about the files of a data directory: their names, their sizes, and checksums of
+// the last bytes written to each. The manifest follows the operations and not the disk, so it shows
+// what other programs have done to the files.
+//
+// Used by one thread at a time. The functions with a Disk block, and throw ReplicaError.
+class Manifest {
+ public:
+  enum class Depth : std::uint8_t {
+    kRecent,  // all names and sizes, and the checksums of the files that were changed last
+    kAll,
+  };
+
+  // Takes the files as they are to be correct after entry `index`.
+  static Manifest adopt(Disk& disk, std::uint64_t index);
+  // Empty: the bytes are empty or malformed.
+  static std::optional<Manifest> parse(std::string_view bytes);
+  std::string bytes() const;
+
+  // The operation of entry `index` has been applied. False: the manifest cannot describe the
+  // result.
+  bool record(const Operation& operation, std::uint64_t index);
+  // The operation may have been applied, wholly or in part. The manifest then serves only
+  // compare().
+  void allow(const Operation& operation);
+  std::vector<Difference> compare(Disk& disk, Depth depth) const;
+
+  // The last entry that may have changed, created or removed the file.
+  std::uint64_t changed_at(std::string_view name) const;
+  std::vector<std::string> names() const;
+
+ private:
+  struct Sample {
+    static void fields(auto& self, auto& visit) { visit(self.offset, self.size, self.crc); }
+
+    std::uint64_t offset = 0;
+    std::uint16_t size = 0;
+    std::uint32_t crc = 0;
+  };
+  struct Record {
+    static void fields(auto& self, auto& visit) { visit(self.size, self.changed_at, self.samples); }
+    void forget_samples(std::uint64_t from, std::uint64_t to);
+    void add_sample(std::string_view name, std::uint64_t offset, std::string_view bytes);
+    // Empty: the file matches.
+    std::string mismatch(Disk& disk, const std::string& name, bool reads_samples) const;
+
+    std::uint64_t size = 0;
+    std::uint64_t changed_at = 0;
+    std::vector<Sample> samples = {};  // oldest first
+    bool may_be_longer = false;        // after allow()
+  };
+
+  std::uint64_t recent_from() const;
+
+  std::map<std::string, Record, std::less<>> files_;
+  std::uint64_t names_changed_at_ = 0;
+  std::set<std::string, std::less<>> unknown_;  // after allow(): these may or may not exist
+};
+
+// Says in one sentence what is wrong with the files; empty: nothing. If extra files are the only
+// difference, it renames them so that no broker sees them, and logs that.
+std::string check_and_set_aside(Disk& disk, const Manifest& manifest);
+
+}  // namespace leveret::replication

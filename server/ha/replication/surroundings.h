@@ -1,0 +1,72 @@
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "protocol/base/clock.h"
+#include "queue/store/worker.h"
+#include "server/ha/replication/files.h"
+
+namespace leveret::replication {
+
+// In bytes. Simulations make them small.
+struct Sizes {
+  // For a file system of that size.
+  static Sizes fitting(std::uint64_t disk_bytes) {
+    Sizes sizes;
+    sizes.checkpoint = std::clamp<std::uint64_t>(disk_bytes / 64, 1U << 20, sizes.checkpoint);
+    sizes.log_file = sizes.checkpoint / 4;
+    sizes.kept = 8 * sizes.checkpoint;
+    return sizes;
+  }
+
+  std::uint64_t entry = 1U << 20;  // at most, and so of the entries in one message
+  std::uint64_t block = 1U << 20;  // of a file, compared or fetched at a time
+  std::uint64_t log_file = 32U << 20;
+  std::uint64_t checkpoint = 128U << 20;  // applied between two
+  std::uint64_t kept = 1U << 30;          // of the log before the checkpoint, for nodes that lag
+  std::uint64_t cache = 8U << 20;         // the newest entries stay in memory
+  std::uint64_t window = 32U << 20;       // under way at any stage, before the one in front waits
+};
+
+// All that a replica needs of its process. Its parts live on one thread, their home, and leave
+// whatever blocks to the workers.
+struct Surroundings {
+  // Runs job() on the worker and then() at home. Nothing runs after a failure.
+  void run(queue::store::Worker& worker, std::function<void()> job,
+           std::function<void()> then) const {
+    worker.post([this, job = std::move(job), then = std::move(then)] {
+      try {
+        job();
+      } catch (const ReplicaError& error) {
+        return post([this, what = std::string(error.what())] { fail(what); });
+      }
+      post(then);
+    });
+  }
+
+  Disk& disk;
+  const Clock& clock;
+  queue::store::Worker& log_worker;    // writes and syncs the log
+  queue::store::Worker& apply_worker;  // changes, reads and fetches the data files
+  queue::store::Worker& sync_worker;   // syncs them for a checkpoint
+  queue::store::Worker& read_worker;   // reads the log for other nodes, and measures free space
+  Sizes sizes;
+  std::function<void(std::function<void()>)> post;  // to the home; any thread
+  std::function<std::uint64_t()> random;
+  // A message to an address, or back along the route that one has come by. It may be lost.
+  std::function<void(const std::string& to, const std::string& message)> send;
+  // The replica is of no use any more, until the next start.
+  std::function<void(const std::string& what)> fail;
+  // Like send, for a small message that must not wait behind log entries or file blocks. It may
+  // overtake them.
+  std::function<void(const std::string& to, const std::string& message)> send_urgent = send;
+  // Tells the network that the member with this address has just sent a message on this route.
+  std::function<void(const std::string& address, const std::string& route)> heard =
+      [](const std::string&, const std::string&) {};
+};
+
+}  // namespace leveret::replication

@@ -1,0 +1,118 @@
+#include "server/ha/roles/promotion.h"
+
+#include <chrono>
+#include <future>
+#include <optional>
+#include <stdexcept>
+#include <thread>
+
+#include "queue/store/posix_disk.h"
+#include "server/ha/cluster/ballot.h"
+#include "server/ha/replication/replica.h"
+#include "server/ha/replication/twin_file.h"
+#include "server/runtime/net/client_stream.h"
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::server {
+namespace {
+
+constexpr const char* kSourceRecord = "replica.source";
+
+std::unique_ptr<queue::store::Disk> open_data_disk(const std::string& data_dir) {
+  return replication::must(queue::store::open_posix_disk(data_dir));
+}
+
+// Empty: the record is damaged, or the standby is older than such records.
+std::optional<config::PeerAddress> recorded_source(queue::store::Disk& disk) {
+  const auto bytes = replication::read_whole(disk, kSourceRecord);
+  const auto text = bytes ? replication::unseal(*bytes) : std::nullopt;
+  return text ? config::PeerAddress::parse(*text) : std::nullopt;
+}
+
+// A broker accepts the connection and waits for the TLS handshake, which this process may lack the
+// secret for. A proxy whose broker is gone accepts it too, but closes it at once.
+bool holds_connection_open(const config::PeerAddress& source) {
+  using std::chrono::milliseconds;
+  std::optional<ClientStream> stream;
+  try {
+    stream.emplace(source.host, source.port, nullptr, Patience{milliseconds(700)});
+    stream->set_patience({milliseconds(200)});
+    stream->receive(stream->deadline());
+    return !stream->ended();
+  } catch (const TimedOut&) {
+    return stream.has_value();
+  } catch (const std::runtime_error&) {
+    return false;
+  }
+}
+
+// The lookup of a host name has no time limit, so the probe runs on a thread that can be left.
+bool source_is_running(const config::PeerAddress& source) {
+  std::packaged_task<bool()> probe([source] { return holds_connection_open(source); });
+  std::future<bool> result = probe.get_future();
+  std::thread thread(std::move(probe));
+  if (result.wait_for(std::chrono::milliseconds(1200)) != std::future_status::ready) {
+    thread.detach();
+    return false;
+  }
+  thread.join();
+  return result.get();
+}
+
+}  // namespace
+
+void remember_source(const std::string& data_dir, const config::PeerAddress& source) {
+  replication::write_sealed(*open_data_disk(data_dir), kSourceRecord, source.text());
+}
+
+void promote_standby(const std::string& data_dir, bool forced) {
+  const auto disk = open_data_disk(data_dir);
+  // A standby that has never reached its source has only the record. An older release ignores the
+  // record, and may have started a broker next to it.
+  const bool is_waiting_standby = replication::open_if_there(*disk, kSourceRecord) &&
+                                  replication::list_replicated(*disk).empty();
+  if (!replication::is_replica(*disk) && !is_waiting_standby) return;
+  refuse_cluster_node(data_dir);
+  spdlog::logger& log = log_of(LogArea::kCluster);
+  const std::optional<config::PeerAddress> source = recorded_source(*disk);
+  const std::string address = source ? source->text() : "SOURCE";
+  const auto object = [&](const std::string& problem, const std::string& advice) {
+    if (forced) return log.warn("--force-promote overrides this: {}", problem);
+    throw std::runtime_error(
+        fmt::format("data directory {}: {}. To keep it a standby, start with --follow {}. {}",
+                    data_dir, problem, address, advice));
+  };
+  if (!replication::has_twin(*disk, replication::kCheckpointTwin)) {
+    object("this warm standby has never synchronised with its source, and has no data",
+           "To start an empty broker instead, add --force-promote");
+  } else {
+    if (!source) {
+      log.warn("the standby has no record of its source, and cannot check that it has stopped");
+    } else if (source_is_running(*source)) {
+      object("the source of this warm standby, " + address + ", is still running",
+             "To take over, stop the source first. To run both as separate brokers, add "
+             "--force-promote");
+    }
+    const replication::WholeLog applied = replication::apply_whole_log(*disk);
+    if (!applied.difference.empty()) {
+      object("the files of this warm standby are not those of its source: " + applied.difference,
+             "To take over with these files, which may lack data, add --force-promote");
+    }
+    if (applied.had_lost_entries)
+      log.error("damage in the copy's log has taken its newest changes");
+  }
+  replication::end_replica(*disk);
+  log.info("the data directory was a warm copy, and is this broker's own from now on");
+}
+
+void refuse_cluster_node(const std::string& data_dir) {
+  const auto disk = open_data_disk(data_dir);
+  if (!replication::is_replica(*disk) || !replication::has_twin(*disk, cluster::Ballot::kFileName))
+    return;
+  throw std::runtime_error(
+      "data directory " + data_dir +
+      ": is that of a node of a cluster; start it with its section cluster, or make it a single "
+      "broker's with `leveret cluster recover --from-this-node`");
+}
+
+}  // namespace leveret::server

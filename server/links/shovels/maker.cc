@@ -1,0 +1,236 @@
+#include "server/links/shovels/maker.h"
+
+#include <ctime>
+#include <fmt/format.h>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <boost/algorithm/string/predicate.hpp>
+
+namespace leveret::server {
+namespace {
+
+using config::ParameterDefinition;
+using protocol::FieldTable;
+using protocol::FieldValue;
+
+FieldValue maker_entry(FieldTable maker, std::string_view name) {
+  return maker.find(name).value_or(FieldValue());
+}
+
+std::optional<FieldTable> maker_table(const ParameterDefinition& parameter) {
+  if (parameter.component != ParameterDefinition::kShovel) return std::nullopt;
+  return maker_entry(FieldTable(parameter.value), "maker").table();
+}
+
+std::string encode_words(const std::vector<std::string>& words) {
+  std::string array;
+  for (const std::string& word : words) protocol::append_array_string(array, word);
+  return array;
+}
+
+std::vector<std::string> decode_words(const FieldValue& array) {
+  std::vector<std::string> words;
+  for (const FieldValue& word : array.array().value_or(protocol::FieldArray()))
+    words.emplace_back(word.string().value_or(""));
+  return words;
+}
+
+Identity decode_maker(FieldTable table) {
+  Identity maker;
+  maker.name = maker_entry(table, "user").string().value_or("");
+  const auto backend = maker_entry(table, "backend").string();
+  if (backend == "oauth2") maker.source = Identity::Source::kToken;
+  if (backend == "http") maker.source = Identity::Source::kService;
+  maker.tags = decode_words(maker_entry(table, "tags"));
+  maker.scopes = decode_words(maker_entry(table, "scopes"));
+  maker.expires_at_s = maker_entry(table, "expires_at").integer().value_or(0);
+  return maker;
+}
+
+ParameterDefinition replace_maker(const ParameterDefinition& parameter, std::string_view maker) {
+  ParameterDefinition result = without_maker(parameter);
+  if (parameter.component == ParameterDefinition::kShovel)
+    result.value += protocol::FieldTableBuilder().table("maker", maker).take();
+  return result;
+}
+
+}  // namespace
+
+bool has_maker(const ParameterDefinition& parameter) {
+  return maker_table(parameter).has_value();
+}
+
+ParameterDefinition without_maker(ParameterDefinition parameter) {
+  if (!has_maker(parameter)) return parameter;
+  const FieldValue value = maker_entry(FieldTable(parameter.value), "value");
+  parameter.value = protocol::FieldTableBuilder().value("value", value).take();
+  return parameter;
+}
+
+ParameterDefinition with_maker(const ParameterDefinition& parameter, const Identity& user,
+                               const Peer& peer) {
+  if (user.source == Identity::Source::kLocal) return without_maker(parameter);
+  protocol::FieldTableBuilder maker;
+  maker.string("user", user.name).array("tags", encode_words(user.tags));
+  maker.boolean("loopback", peer.is_loopback);
+  if (user.source == Identity::Source::kToken) {
+    maker.string("backend", "oauth2");
+    if (!user.has_tag("administrator"))
+      maker.array("scopes", encode_words(user.scopes)).int64("expires_at", user.expires_at_s);
+  } else if (user.source == Identity::Source::kService) {
+    maker.string("backend", "http").string("host", peer.host);
+  } else {
+    maker.string("backend", "internal");
+  }
+  return replace_maker(parameter, maker.bytes());
+}
+
+ParameterDefinition with_imported_maker(const ParameterDefinition& parameter,
+                                        const FieldValue& maker) {
+  const FieldTable table = maker.table().value_or(FieldTable());
+  const auto backend = maker_entry(table, "backend").string();
+  if (!maker_entry(table, "user").string() ||
+      (backend != "internal" && backend != "oauth2" && backend != "http")) {
+    throw std::invalid_argument(
+        "maker should be an object with a user and the backend internal, oauth2 or http");
+  }
+  return replace_maker(parameter, table.bytes());
+}
+
+std::optional<FieldTable> exported_maker(const ParameterDefinition& parameter) {
+  const auto table = maker_table(parameter);
+  if (!table || decode_maker(*table).has_tag("administrator")) return std::nullopt;
+  return table;
+}
+
+ParameterDefinition with_present_tags(const ParameterDefinition& parameter,
+                                      const config::Keyed<config::UserDefinition>& users) {
+  const auto table = maker_table(parameter);
+  if (!table) return parameter;
+  Identity maker = decode_maker(*table);
+  if (maker.source != Identity::Source::kOwn) return parameter;
+  const config::UserDefinition* user = users.get({maker.name});
+  maker.tags = user == nullptr ? std::vector<std::string>() : user->tags;
+  Peer peer;
+  peer.is_loopback = maker_entry(*table, "loopback").boolean().value_or(false);
+  return with_maker(parameter, maker, peer);
+}
+
+bool uses_external_login(const Url& uri) {
+  return boost::iequals(value_or(uri.query, "auth_mechanism"), "external");
+}
+
+ShovelRights::ShovelRights(const ParameterDefinition& parameter, Users users)
+    : users_(std::move(users)) {
+  const auto table = maker_table(parameter);
+  if (!table) return;
+  Identity maker = decode_maker(*table);
+  if (maker.source == Identity::Source::kOwn) {
+    const config::UserDefinition* user = users_.table->find_user(maker.name);
+    maker.tags = user == nullptr ? std::vector<std::string>() : user->tags;
+  }
+  maker_ = std::move(maker);
+  if (const auto host = maker_entry(*table, "host").string()) host_ = *host;
+  made_on_loopback_ = maker_entry(*table, "loopback").boolean().value_or(false);
+}
+
+bool ShovelRights::is_unrestricted() const {
+  if (!maker_) return true;
+  const bool backend_is_gone = (maker_->source == Identity::Source::kToken && !users_.issuer) ||
+                               (maker_->source == Identity::Source::kService && !users_.service);
+  return maker_->has_tag("administrator") && !backend_is_gone;
+}
+
+bool ShovelRights::asks_auth_service() const {
+  return maker_ && maker_->source == Identity::Source::kService && !is_unrestricted();
+}
+
+Identity ShovelRights::identity_for(const Url& uri) const {
+  if (!maker_ || is_unrestricted()) {
+    // Under the administrator's name, that user's rate limits apply.
+    return uri.user ? Identity{*uri.user} : Identity::local(maker_ ? maker_->name : "shovel");
+  }
+  const Identity& maker = *maker_;
+  const auto refuse = [&maker](const std::string& problem) {
+    throw ShovelNotAllowed(fmt::format("user '{}', who made this shovel, {}", maker.name, problem));
+  };
+  const bool is_own = maker.source == Identity::Source::kOwn;
+  if (is_own && users_.table->find_user(maker.name) == nullptr)
+    refuse("does not exist; save the shovel again as another user");
+  if ((maker.source == Identity::Source::kToken && !users_.issuer) ||
+      (maker.source == Identity::Source::kService && !users_.service))
+    refuse("logged in by a method that is now turned off; save the shovel again as another user");
+  if (maker.expires_at_s != 0 && std::time(nullptr) >= maker.expires_at_s)
+    refuse("used a token that has expired; save the shovel again with a new token");
+  if (uri.user && (!is_own || *uri.user != maker.name))
+    refuse("may not act as user '" + *uri.user + "'; remove the user from the URI");
+  return maker;
+}
+
+void ShovelRights::check_loopback_login(const Url& uri) const {
+  if (is_unrestricted() || made_on_loopback_ || !uri.user ||
+      !has_word(users_.loopback_only, *uri.user))
+    return;
+  throw ShovelNotAllowed(
+      fmt::format("user '{}' can only connect via localhost, and this shovel was made from another "
+                  "host; name another user in the URI",
+                  *uri.user));
+}
+
+std::string ShovelRights::check(const config::ShovelSettings& shovel) const {
+  std::string granted;
+  for (const auto* end : {&shovel.source, &shovel.destination}) {
+    for (const Url& uri : end->uris) {
+      if (uri.host.empty()) {
+        granted += check_local_end(*end, uri, end == &shovel.source);
+      } else if (!uri.user && !uses_external_login(uri) && !is_unrestricted()) {
+        throw ShovelNotAllowed(
+            fmt::format("{} has no user, and only an administrator's shovel logs in as guest; add "
+                        "a user and a password to the URI",
+                        uri.shown()));
+      }
+    }
+  }
+  return granted;
+}
+
+std::string ShovelRights::check_local_end(const config::ShovelSettings::End& end, const Url& uri,
+                                          bool is_source) const {
+  using config::Access;
+  const Identity user = identity_for(uri);
+  if (user.source == Identity::Source::kLocal) return "everything;";
+  const std::string vhost = config::vhost_of(uri);
+  const auto rights = rights_of(users_, user, vhost);
+  const auto refuse = [&](const std::string& what) {
+    throw ShovelNotAllowed(
+        fmt::format("user '{}' may not {} vhost '{}'; grant the permission or change the shovel",
+                    user.name, what, vhost));
+  };
+  Peer peer;
+  peer.host = host_;
+  if (!ask_until_known([&] { return may_enter(rights.get(), peer); })) refuse("access");
+  const auto require = [&](Access access, const char* kind, const std::string& name) {
+    if (ask_until_known([&] { return rights->allows_resource(access, kind, name); })) return;
+    refuse(fmt::format("{} {} '{}' in", access == Access::kRead ? "read from" : "write to", kind,
+                       name.empty() ? "amq.default" : name));
+  };
+  if (!is_source) {
+    if (end.queue || end.exchange) require(Access::kWrite, "exchange", end.exchange.value_or(""));
+    return "write;";
+  }
+  if (end.queue) {
+    require(Access::kRead, "queue", *end.queue);
+    return "read;";
+  }
+  const std::string exchange = end.exchange.value_or("");
+  require(Access::kRead, "exchange", exchange);
+  // A topic permission is checked when the queue is bound, and only for a topic exchange. So a
+  // change makes the shovel bind again, and the broker decides.
+  const bool allows_key = ask_until_known(
+      [&] { return rights->allows_topic(Access::kRead, exchange, end.key.value_or("")); });
+  return allows_key ? "read topic;" : "read;";
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,74 @@
+#pragma once
+
+#include <optional>
+#include <stdexcept>
+#include <string>
+
+#include "config/model/catalog.h"
+#include "config/model/shovel_settings.h"
+#include "protocol/field_table.h"
+#include "server/core/auth/login.h"
+
+// The maker of a shovel is the user who last stored it. It is the entry "maker" in the table of the
+// parameter, beside "value", so nothing that a client puts in the value can reach it. A shovel from
+// a configuration file, from the local socket or from an older release has no maker.
+
+namespace leveret::server {
+
+bool has_maker(const config::ParameterDefinition& parameter);
+// These three return a parameter that is not a shovel unchanged.
+config::ParameterDefinition without_maker(config::ParameterDefinition parameter);
+// Replaces the maker by `user`, whose request came from `peer`.
+config::ParameterDefinition with_maker(const config::ParameterDefinition& parameter,
+                                       const Identity& user, const Peer& peer);
+// `maker` is what exported_maker() returned. Throws std::invalid_argument.
+config::ParameterDefinition with_imported_maker(const config::ParameterDefinition& parameter,
+                                                const protocol::FieldValue& maker);
+// A view of the maker, unless that was an administrator. An export includes it, so that a restore
+// does not give the shovel the rights of the administrator who imports it.
+std::optional<protocol::FieldTable> exported_maker(const config::ParameterDefinition& parameter);
+
+// The parameter with the tags that its maker has now, if that is one of the broker's own users.
+config::ParameterDefinition with_present_tags(const config::ParameterDefinition& parameter,
+                                              const config::Keyed<config::UserDefinition>& users);
+
+// what() names the user and the missing permission.
+struct ShovelNotAllowed : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+// What a shovel may do while `users` is in force. Any thread that may block, because the auth
+// service may be asked.
+class ShovelRights {
+ public:
+  ShovelRights(const config::ParameterDefinition& parameter, Users users);
+
+  // Throws ShovelNotAllowed if the URIs, the source or the destination are not allowed. The broker
+  // checks the rest on the shovel's channels. The result changes when an open connection to this
+  // broker has rights that it would not get again, and so has to be replaced.
+  std::string check(const config::ShovelSettings& shovel) const;
+  // The user of a URI without a host. Throws ShovelNotAllowed.
+  Identity identity_for(const Url& uri) const;
+  // Throws ShovelNotAllowed if the URI, whose host is a loopback address, logs in as a user that
+  // the maker could not use from its own host.
+  void check_loopback_login(const Url& uri) const;
+
+  // Where the maker's request came from, as the auth service is told.
+  const std::string& host() const { return host_; }
+  bool asks_auth_service() const;
+
+ private:
+  bool is_unrestricted() const;
+  std::string check_local_end(const config::ShovelSettings::End& end, const Url& uri,
+                              bool is_source) const;
+
+  Users users_;
+  std::optional<Identity> maker_;
+  std::string host_ = "shovel";
+  bool made_on_loopback_ = false;
+};
+
+// Whether the URI logs in with a client certificate instead of a password.
+bool uses_external_login(const Url& uri);
+
+}  // namespace leveret::server

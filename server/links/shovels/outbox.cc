@@ -1,0 +1,170 @@
+#include "server/links/shovels/outbox.h"
+
+#include <algorithm>
+#include <fmt/format.h>
+#include <stdexcept>
+
+#include "server/links/shovels/properties.h"
+
+namespace leveret::server {
+namespace {
+
+std::size_t held_bytes(const ShovelMessage& message) {
+  return message.properties.size() + message.body.size();
+}
+
+}  // namespace
+
+void ShovelOutbox::add(ShovelMessage message) {
+  bytes_ += held_bytes(message);
+  held_.emplace_hint(held_.end(), ++last_number_, std::move(message));
+}
+
+void ShovelOutbox::forget_delivery_tags() {
+  for (auto& [number, message] : held_) message.delivery_tag = 0;
+}
+
+void ShovelOutbox::clear() {
+  held_.clear();
+  bytes_ = 0;
+  in_flight_.clear();
+  refusal_.clear();
+  start_over();
+}
+
+void ShovelOutbox::forget_destination() {
+  in_flight_.clear();
+  published_ = 0;
+  refusal_.clear();
+  queue_is_gone_ = false;
+  start_over();
+}
+
+void ShovelOutbox::start_over() {
+  retry_at_.reset();
+  paused_ = false;
+  unroutable_.clear();
+  next_number_ = 0;
+  window_ = 1;
+}
+
+protocol::BasicPublish ShovelOutbox::method_for(const ShovelMessage& message) const {
+  const config::ShovelSettings::End& to = settings_.destination;
+  // Without `mandatory` the destination would confirm and drop what it cannot route.
+  if (to.queue) return {0, "", *to.queue, /*mandatory=*/true};
+  return {0, to.exchange ? *to.exchange : message.exchange, to.key ? *to.key : message.routing_key,
+          /*mandatory=*/!settings_.drop_unroutable};
+}
+
+bool ShovelOutbox::may_publish() {
+  if (queue_is_gone_) return false;
+  // Messages behind an unroutable one get their turn before it is tried again.
+  const bool round_is_over = paused_ || next_number_ > round_ends_at_;
+  if (retry_at_ && round_is_over && std::chrono::steady_clock::now() >= *retry_at_) {
+    if (!in_flight_.empty()) return false;
+    start_over();
+  }
+  return !paused_;
+}
+
+void ShovelOutbox::publish(AmqpClient& destination, const std::string& stamp) {
+  constexpr std::size_t kOutputMax = std::size_t{1} << 20;
+  if (!may_publish()) return;
+  if (in_flight_.empty()) waiting_since_ = std::chrono::steady_clock::now();
+  for (auto at = held_.lower_bound(next_number_); at != held_.end(); ++at) {
+    if (in_flight_.size() >= window_ || destination.stream().output().size() >= kOutputMax) return;
+    const ShovelMessage& message = at->second;
+    next_number_ = at->first + 1;
+    protocol::BasicPublish method = method_for(message);
+    if (!unroutable_.empty() && unroutable_.contains(Route(method.exchange, method.routing_key)))
+      continue;
+    const std::string properties = forwarded_properties(settings_, stamp, message.properties);
+    // RabbitMQ's delayed-message exchange returns every mandatory message that it delays.
+    if (!method.exchange.empty() && !destination.peer_is_leveret() &&
+        find_header(properties, "x-delay"))
+      method.mandatory = false;
+    destination.publish(method, properties, message.body);
+    in_flight_.emplace_hint(in_flight_.end(), ++published_, InFlight{at->first});
+  }
+  next_number_ = last_number_ + 1;
+}
+
+void ShovelOutbox::take_outcome(const AmqpClient::Event& event) {
+  if (const auto ack = event.as<protocol::BasicAck>())
+    return settle(ack->delivery_tag, ack->multiple, true);
+  if (const auto nack = event.as<protocol::BasicNack>())
+    return settle(nack->delivery_tag, nack->multiple, false);
+  if (const auto returned = event.as<protocol::BasicReturn>())
+    return take_return(*returned, event.body);
+  throw std::runtime_error("expected a confirm, but the broker sent another method");
+}
+
+// A return has no sequence number, and the broker may have changed the properties. So every
+// publish with that route and body counts as returned: a wrong guess could lose a message.
+void ShovelOutbox::take_return(const protocol::BasicReturn& method, const std::string& body) {
+  const auto mark_returned = [this](const auto& matches) {
+    bool found = false;
+    for (auto& [tag, publish] : in_flight_) {
+      if (!matches(held_.at(publish.number))) continue;
+      publish.returned = found = true;
+    }
+    return found;
+  };
+  const bool found = mark_returned([&](const ShovelMessage& message) {
+    const protocol::BasicPublish sent = method_for(message);
+    return sent.routing_key == method.routing_key && sent.exchange == method.exchange &&
+           message.body == body;
+  });
+  // RabbitMQ may report another routing key than it was given, for example with a CC header.
+  if (!found) mark_returned([&](const ShovelMessage& message) { return message.body == body; });
+  if (settings_.destination.queue) queue_is_gone_ = true;
+}
+
+void ShovelOutbox::settle(std::uint64_t tag, bool multiple, bool accepted) {
+  waiting_since_ = std::chrono::steady_clock::now();
+  auto at = multiple ? in_flight_.begin() : in_flight_.lower_bound(tag);
+  for (; at != in_flight_.end() && at->first <= tag; at = in_flight_.erase(at)) {
+    const auto held = held_.find(at->second.number);
+    window_ = std::min(window_ + 1, kMessagesMax);
+    if (!accepted) {
+      paused_ = true;
+      schedule_retry(
+          "the destination refuses messages (basic.nack); check whether it is full, or "
+          "its content rules exceed the work limit");
+    } else if (at->second.returned) {
+      if (queue_is_gone_) continue;
+      const protocol::BasicPublish method = method_for(held->second);
+      unroutable_.emplace(method.exchange, method.routing_key);
+      schedule_retry(fmt::format(
+          "destination exchange '{}' routes key '{}' to no queue; bind a queue, or set "
+          "dest-unroutable to drop",
+          method.exchange.empty() ? "amq.default" : method.exchange, method.routing_key));
+    } else {
+      if (!retry_at_) {
+        refusal_.clear();
+        retry_delay_ = kRetryDelayMin;
+      }
+      const bool was_oldest = held == held_.begin();
+      const auto confirmed = held_.extract(held);
+      bytes_ -= held_bytes(confirmed.mapped());
+      on_confirm_(confirmed.mapped(), was_oldest);
+    }
+  }
+}
+
+void ShovelOutbox::schedule_retry(std::string reason) {
+  if (retry_at_) return;
+  refusal_ = std::move(reason);
+  retry_at_ = std::chrono::steady_clock::now() + retry_delay_;
+  retry_delay_ = std::min(2 * retry_delay_, kRetryDelayMax);
+  round_ends_at_ = last_number_;
+}
+
+std::string ShovelOutbox::obstacle() const {
+  constexpr std::chrono::seconds kSilenceMax(30);
+  if (awaits_outcomes() && std::chrono::steady_clock::now() - waiting_since_ > kSilenceMax)
+    return fmt::format("the destination has confirmed nothing for {} s", kSilenceMax.count());
+  return refusal_;
+}
+
+}  // namespace leveret::server

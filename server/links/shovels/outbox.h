@@ -1,0 +1,104 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "config/model/shovel_settings.h"
+#include "server/links/amqp_client/amqp_client.h"
+
+namespace leveret::server {
+
+// A message as the source delivered it.
+struct ShovelMessage {
+  std::string exchange, routing_key, properties, body;
+  std::uint64_t delivery_tag = 0;  // 0: its source connection is gone
+  std::int64_t offset = -1;        // in a stream; -1: none
+};
+
+// The messages that a shovel has taken and the destination has not confirmed. They are published
+// again until it does, and are never given back to the source. Used by one thread.
+class ShovelOutbox {
+ public:
+  // Gets a message that has left the outbox, and whether it was the oldest.
+  using OnConfirm = std::function<void(const ShovelMessage&, bool was_oldest)>;
+
+  // `settings` must outlive this object.
+  ShovelOutbox(const config::ShovelSettings& settings, OnConfirm on_confirm)
+      : settings_(settings), on_confirm_(std::move(on_confirm)) {}
+
+  // An empty outbox has room for a message of any size.
+  bool has_room() const { return held_.size() < kMessagesMax && bytes_ < kBytesMax; }
+  std::size_t size() const { return held_.size(); }
+  // Null if it is empty.
+  const ShovelMessage* oldest() const { return held_.empty() ? nullptr : &held_.begin()->second; }
+  void add(ShovelMessage message);
+  // Sets all delivery tags to 0.
+  void forget_delivery_tags();
+  void clear();
+
+  // Adds the messages that are due to the destination's output. `stamp`: the entry for the header
+  // x-shovelled. Throws std::invalid_argument if a message does not fit the destination's frames.
+  void publish(AmqpClient& destination, const std::string& stamp);
+  // Takes a basic.ack, basic.nack or basic.return. Throws std::runtime_error for another method.
+  void take_outcome(const AmqpClient::Event& event);
+  // The next connection starts again with the oldest message.
+  void forget_destination();
+
+  bool awaits_outcomes() const { return !in_flight_.empty(); }
+  // The destination queue was deleted, and all outcomes have arrived.
+  bool needs_queue() const { return queue_is_gone_ && in_flight_.empty(); }
+  // Why the destination does not take messages, or empty.
+  std::string obstacle() const;
+
+ private:
+  using Time = std::chrono::steady_clock::time_point;
+  using Route = std::pair<std::string, std::string>;  // exchange and routing key
+  struct InFlight {
+    std::uint64_t number = 0;  // key of held_
+    bool returned = false;
+  };
+
+  static constexpr std::size_t kMessagesMax = 4096;
+  static constexpr std::size_t kBytesMax = std::size_t{8} << 20;
+  static constexpr std::chrono::milliseconds kRetryDelayMin{100};
+  static constexpr std::chrono::milliseconds kRetryDelayMax{2000};
+
+  // The result has views into the message and the settings.
+  protocol::BasicPublish method_for(const ShovelMessage& message) const;
+  bool may_publish();
+  void start_over();
+  void take_return(const protocol::BasicReturn& method, const std::string& body);
+  void settle(std::uint64_t tag, bool multiple, bool accepted);
+  void schedule_retry(std::string reason);
+
+  const config::ShovelSettings& settings_;
+  const OnConfirm on_confirm_;
+  std::map<std::uint64_t, ShovelMessage> held_;  // numbered in the order of their delivery
+  std::uint64_t last_number_ = 0;
+  std::size_t bytes_ = 0;
+
+  std::map<std::uint64_t, InFlight> in_flight_;  // by the channel's publish sequence number
+  std::uint64_t published_ = 0;
+  std::uint64_t next_number_ = 0;  // older messages were published or passed over in this round
+  // The most messages in flight. Each round starts with one, so that a destination that still
+  // refuses gets a single message and the order is kept.
+  std::size_t window_ = 1;
+  Time waiting_since_;
+
+  std::string refusal_;
+  std::optional<Time> retry_at_;
+  std::uint64_t round_ends_at_ = 0;  // the newest message when the retry was scheduled
+  std::chrono::milliseconds retry_delay_ = kRetryDelayMin;
+  bool paused_ = false;         // nothing is published before the retry
+  std::set<Route> unroutable_;  // these wait for the retry, while other routes go on
+  bool queue_is_gone_ = false;
+};
+
+}  // namespace leveret::server

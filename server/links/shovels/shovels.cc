@@ -1,0 +1,101 @@
+#include "server/links/shovels/shovels.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::server {
+
+Shovels::Shovels(Loops& loops, Registry& registry, const Latest<Users>& users,
+                 ShovelPositions positions)
+    : loops_(loops), registry_(registry), users_(users) {
+  for (auto& [key, position] : positions)
+    positions_[key] = std::make_shared<SavedPosition>(loops.control(), key, std::move(position));
+}
+
+void Shovels::set_running(bool running) {
+  {
+    const Lock lock(mutex_);
+    running_ = running;
+  }
+  follow();
+}
+
+void Shovels::follow() {
+  const Lock lock(mutex_);
+  const auto catalog = registry_.in_force();
+  for (auto at = shovels_.begin(); at != shovels_.end();) {
+    const config::ParameterDefinition* wanted = catalog->parameters.get(at->first);
+    const bool stays = running_ && wanted != nullptr && *wanted == at->second->definition();
+    at->second->note_rights_changed();
+    if (!stays) retire(at->second);
+    at = stays ? std::next(at) : shovels_.erase(at);
+  }
+  if (!running_) return;
+  for (auto at = positions_.begin(); at != positions_.end();) {
+    const bool stays = catalog->parameters.contains(at->first);
+    if (!stays) at->second->discard();
+    at = stays ? std::next(at) : positions_.erase(at);
+  }
+  start_missing(*catalog);
+}
+
+void Shovels::start_missing(const config::Catalog& catalog) {
+  for (const auto& [key, parameter] : catalog.parameters) {
+    if (parameter.component != config::ParameterDefinition::kShovel || shovels_.contains(key))
+      continue;
+    std::shared_ptr<SavedPosition>& position = positions_[key];
+    if (!position)
+      position = std::make_shared<SavedPosition>(loops_.control(), key, StreamPosition());
+    try {
+      shovels_.emplace(
+          key, std::make_shared<Shovel>(loops_, users_, parameter, position,
+                                        std::bind_front(&Shovels::forget, this, parameter)));
+    } catch (const std::exception& error) {
+      log_of(LogArea::kShovel).error("shovel '{}' cannot start: {}", parameter.name, error.what());
+    }
+  }
+}
+
+void Shovels::retire(const std::shared_ptr<Shovel>& shovel) {
+  std::erase_if(ending_, std::mem_fn(&Shovel::has_ended));
+  shovel->stop();
+  ending_.push_back(shovel);
+}
+
+void Shovels::forget(const config::ParameterDefinition& done) {
+  try {
+    registry_.change([&done](config::Catalog& catalog) {
+      catalog.parameters.remove_if([&done](const auto& entry) { return entry.second == done; });
+    });
+  } catch (const std::exception& error) {
+    log_of(LogArea::kShovel)
+        .warn("shovel '{}' is done, and will run again with the next start: {}", done.name,
+              error.what());
+  }
+}
+
+bool Shovels::restart(const std::string& vhost, const std::string& name) {
+  const Lock lock(mutex_);
+  const auto taken = shovels_.extract({vhost, config::ParameterDefinition::kShovel, name});
+  if (!taken) return false;
+  retire(taken.mapped());
+  start_missing(*registry_.in_force());
+  return true;
+}
+
+bool Shovels::any_ending() {
+  const Lock lock(mutex_);
+  return !std::all_of(ending_.begin(), ending_.end(), std::mem_fn(&Shovel::has_ended));
+}
+
+std::vector<std::shared_ptr<const Shovel>> Shovels::list() {
+  const Lock lock(mutex_);
+  std::vector<std::shared_ptr<const Shovel>> all;
+  all.reserve(shovels_.size());
+  for (const auto& [key, shovel] : shovels_) all.push_back(shovel);
+  return all;
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,53 @@
+#include "server/management/diagnosis/attention.h"
+
+#include <vector>
+
+#include "server/management/api/catalog_calls.h"
+#include "server/management/api/endpoints.h"
+
+namespace leveret::server {
+namespace {
+
+bool shows_finding(Call& call, const Finding& it) {
+  // An alarm concerns everybody who publishes.
+  if (it.kind == "node") return it.severity == Severity::kAlarm || call.has(Role::kMonitoring);
+  if (!selects(call, "vhost", it.vhost)) return false;
+  if (it.kind == "client") return call.sees(it.vhost);
+  if (it.kind == "shovel" && !call.has(Role::kMonitoring) && !call.has(Role::kPolicymaker))
+    return false;
+  return call.sees_into(it.vhost);
+}
+
+HttpResponse list_findings(Call& call, const std::vector<Finding>& findings) {
+  Listing list(call, Listing::Pages::kOnRequest);
+  for (const Finding& it : findings) {
+    const auto write = [&it](JsonWriter& out) {
+      out.field("severity", name_of(it.severity))
+          .field("trouble", it.trouble)
+          .field("kind", it.kind);
+      out.field("vhost", it.vhost).field("name", it.name).field("text", it.text());
+    };
+    if (shows_finding(call, it)) list.add(write, it.name);
+  }
+  return list.answer();
+}
+
+HttpResponse get_attention(Call& call) {
+  const Census census(call.node);
+  return list_findings(
+      call, all_findings(call.node, census, call.history, call.management.shovels,
+                         [&call](const std::string& user) { return call.sees_clients_of(user); }));
+}
+
+HttpResponse get_alarms(Call& call) {
+  return list_findings(call, alarm_findings(call.node, NodeState(call.node)));
+}
+
+}  // namespace
+
+Endpoints attention_endpoints() {
+  return {{"GET", "attention/:vhost?", Role::kManagement, get_attention, Role::kMonitoring},
+          {"GET", "alarms", Role::kManagement, get_alarms}};
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,144 @@
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <boost/algorithm/string/replace.hpp>
+
+#include "config/model/password.h"
+#include "protocol/base/base64.h"
+#include "server/management/api/catalog_calls.h"
+#include "server/management/api/endpoints.h"
+#include "server/runtime/loop/call.h"
+
+namespace leveret::server {
+namespace {
+
+// Names a binding between two ends.
+std::string properties_key(const exchange::Binding& binding) {
+  const std::string key = boost::replace_all_copy(percent_encode(binding.routing_key), "%20", "+");
+  if (binding.arguments.empty()) return key.empty() ? "~" : key;
+  return key + "~" + encode_base64url(config::sha256(binding.arguments).substr(0, 9));
+}
+
+// The binding without arguments that the path names by its key, found without a search.
+std::optional<ListedBinding> binding_by_key(const Call& call) {
+  const auto key = percent_decode(boost::replace_all_copy(call["key"], "+", "%20"));
+  const bool to_exchange = call.parts.contains("exchange");
+  const exchange::Binding wanted{call.exchange("source"),
+                                 to_exchange ? call.exchange("exchange") : call["queue"],
+                                 to_exchange, call["key"] == "~" ? "" : key.value_or("")};
+  std::optional<exchange::Binding> binding;
+  if (properties_key(wanted) != call["key"]) return std::nullopt;
+  call_on(call.node.loops.control(), [&](Loop& loop) {
+    if (const Vhost* vhost = loop.part<Control>().vhosts.find(call["vhost"]))
+      binding = vhost->routes.find(wanted);
+  });
+  if (!binding || properties_key(*binding) != call["key"]) return std::nullopt;
+  return ListedBinding{std::move(*binding), call["vhost"]};
+}
+
+std::vector<ListedBinding> named_bindings(Call& call) {
+  if (call.part("key")) {
+    if (auto binding = binding_by_key(call)) return {std::move(*binding)};
+  }
+  const std::optional<std::string> vhost = call.part("vhost");
+  const char* end = call.part("queue") ? "queue" : call.part("exchange") ? "exchange" : "source";
+  if (!call.part(end)) return binding_rows(call.node, {vhost});
+  const Selection which{vhost, call.exchange(end)};
+  // Terraform takes an empty list, not 404, for a binding whose queue has gone.
+  if (call.request.path[1] != "bindings")
+    require_found(call.part("queue") ? !QueueRows(call.node, which).empty()
+                                     : !exchange_rows(call.node, which).empty());
+  std::vector<ListedBinding> all = binding_rows(call.node, which,
+                                                call.part("queue")      ? BindingEnd::kQueue
+                                                : call.part("exchange") ? BindingEnd::kExchange
+                                                                        : BindingEnd::kSource);
+  std::erase_if(all, [&](const ListedBinding& it) {
+    return (call.part("source") && it.source != call.exchange("source")) ||
+           (call.part("key") && call["key"] != properties_key(it) &&
+            (call["key"] != it.routing_key || !it.arguments.empty()));
+  });
+  // People write a.# for a.%23, which holds unless it is the key of another.
+  if (call.part("key") && all.size() > 1)
+    std::erase_if(all, [&](const ListedBinding& it) { return call["key"] != properties_key(it); });
+  return all;
+}
+
+HttpResponse get_bindings(Call& call) {
+  const std::vector<ListedBinding> bindings = named_bindings(call);
+  Listing list(call);
+  for (const ListedBinding& binding : bindings) {
+    const auto write = [&](JsonWriter& out) {
+      write_fields(out.field("vhost", binding.vhost), binding);
+      out.field("properties_key", properties_key(binding));
+      if (!call.asks("explain")) return;
+      out.field("source_type", "exchange");
+      out.field("may_unbind",
+                !binding.source.empty() &&
+                    call.may(binding.vhost, config::Access::kRead, "exchange", binding.source) &&
+                    call.may(binding.vhost, config::Access::kWrite,
+                             binding.to_exchange ? "exchange" : "queue", binding.destination));
+    };
+    if (call.sees_into(binding.vhost))
+      list.add(write, binding.source + " " + binding.destination + " " + binding.routing_key);
+  }
+  return list.answer(call.parts.contains("key"));
+}
+
+void send_binding(const Call& call, const exchange::Binding& it, bool add) {
+  const protocol::FieldTable arguments(it.arguments);
+  call.with_channel([&](AmqpClient& channel) {
+    if (add && it.to_exchange)
+      channel.call(
+          protocol::ExchangeBind{0, it.destination, it.source, it.routing_key, false, arguments});
+    if (add && !it.to_exchange)
+      channel.call(
+          protocol::QueueBind{0, it.destination, it.source, it.routing_key, false, arguments});
+    if (!add && it.to_exchange)
+      channel.call(
+          protocol::ExchangeUnbind{0, it.destination, it.source, it.routing_key, false, arguments});
+    if (!add && !it.to_exchange)
+      channel.call(protocol::QueueUnbind{0, it.destination, it.source, it.routing_key, arguments});
+  });
+}
+
+HttpResponse make_binding(Call& call) {
+  const bool to_exchange = call.parts.contains("exchange");
+  const exchange::Binding binding{
+      call.exchange("source"), to_exchange ? call.exchange("exchange") : call["queue"], to_exchange,
+      call.body().name_or("routing_key"), exchange::sort_arguments(call.body().table("arguments"))};
+  send_binding(call, binding, /*add=*/true);
+  HttpResponse response(201);
+  response.headers["location"] =
+      percent_encode(binding.destination) + "/" +
+      boost::replace_all_copy(percent_encode(properties_key(binding)), "%7E", "~");
+  return response;
+}
+
+HttpResponse drop_binding(Call& call) {
+  const std::vector<ListedBinding> bindings = named_bindings(call);
+  require_found(!bindings.empty());
+  send_binding(call, bindings.front(), /*add=*/false);
+  return HttpResponse();
+}
+
+}  // namespace
+
+Endpoints binding_endpoints() {
+  using enum Role;
+  return {
+      {"GET", "bindings/:vhost?", kManagement, get_bindings},
+      {"GET", "queues/:vhost/:queue/bindings", kManagement, get_bindings},
+      {"GET", "exchanges/:vhost/:source/bindings/source", kManagement, get_bindings},
+      {"GET", "exchanges/:vhost/:exchange/bindings/destination", kManagement, get_bindings},
+      {"GET", "bindings/:vhost/e/:source/q/:queue/:key?", kManagement, get_bindings},
+      {"GET", "bindings/:vhost/e/:source/e/:exchange/:key?", kManagement, get_bindings},
+      {"POST", "bindings/:vhost/e/:source/q/:queue", kManagement, make_binding},
+      {"POST", "bindings/:vhost/e/:source/e/:exchange", kManagement, make_binding},
+      {"DELETE", "bindings/:vhost/e/:source/q/:queue/:key", kManagement, drop_binding},
+      {"DELETE", "bindings/:vhost/e/:source/e/:exchange/:key", kManagement, drop_binding},
+  };
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,375 @@
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <fmt/format.h>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "config/model/refusals.h"
+#include "protocol/base/mutex.h"
+#include "server/core/queues/browser.h"
+#include "server/core/queues/loop_routes.h"
+#include "server/management/api/endpoints.h"
+#include "server/management/api/message_filter.h"
+#include "server/management/api/messages.h"
+#include "server/management/api/sender.h"
+#include "server/runtime/loop/call.h"
+
+// Looking at waiting messages, and moving, copying, returning or deleting some of them.
+
+namespace leveret::server {
+namespace {
+
+// A mistyped dry_run or filter must not be taken for a request to move everything.
+void refuse_other_keys(const JsonFields& json, std::initializer_list<std::string_view> known) {
+  for (const auto& [key, value] : json.all()) {
+    if (!has_word(known, key))
+      throw std::invalid_argument(
+          fmt::format("'{}' is not understood; expected {}", key, fmt::join(known, ", ")));
+  }
+}
+
+QueueRows readable_queue(Call& call) {
+  if (!call.may(call["vhost"], config::Access::kRead, "queue", call["name"]))
+    throw ApiError::not_authorised();
+  QueueRows rows(call.node, {call["vhost"], call["name"]});
+  require_found(!rows.empty());
+  if (rows.front().listed.exclusive_owner != ConnectionId())
+    throw std::invalid_argument(config::locked_error(call["name"], call["vhost"]).text);
+  return rows;
+}
+
+// The messages that a look shows, each with its position from 0, and whether more would match.
+struct Sighting {
+  std::deque<std::pair<std::uint64_t, queue::Entry>> shown;
+  bool more = false;
+};
+
+// Forwards from a position, or the last ones before it.
+Sighting look_through(const Call& call, QueueBrowser browser, const MessageFilter& filter,
+                      std::uint64_t count, std::uint64_t from, bool backwards,
+                      bool by_offset = false) {
+  Sighting seen;
+  std::uint64_t position = 0;
+  std::uint64_t bytes = 0;
+  for (auto batch = browser.next(); !batch.empty(); batch = browser.next()) {
+    for (const queue::Entry& entry : batch) {
+      call.check_time();
+      if (by_offset) position = entry.seq.value;
+      const bool before = position++ < from;
+      if (backwards && !before) return seen;
+      if (backwards != before || !filter.takes(entry)) continue;
+      while (!seen.shown.empty() && (seen.shown.size() >= count || bytes >= messages_bytes_max())) {
+        seen.more = true;
+        if (!backwards) return seen;
+        bytes -= seen.shown.front().second.message->footprint();
+        seen.shown.pop_front();
+      }
+      bytes += entry.message->footprint();
+      seen.shown.emplace_back(position - 1, entry);
+      if (seen.shown.size() == filter.most()) return seen;
+    }
+  }
+  return seen;
+}
+
+// The positions of a stream are its offsets, so the look need not begin at the front.
+Sighting look_into_stream(const Call& call, QueueBrowser browser, const StreamState& stream,
+                          const MessageFilter& filter, std::uint64_t count, std::uint64_t from,
+                          bool backwards) {
+  const std::uint64_t first = std::max(stream.first_offset, filter.least_id());
+  from = std::max(first, std::min(from, stream.next_offset));
+  for (std::uint64_t span = backwards ? count + 1 : 0;; span *= 8) {
+    browser.seek(from - std::min(span, from - first));
+    Sighting seen = look_through(call, browser, filter, count, from, backwards, /*by_offset=*/true);
+    if (!backwards || seen.more || span >= from - first) return seen;
+  }
+}
+
+HttpResponse peek_messages(Call& call) {
+  const JsonFields& json = call.body();
+  refuse_other_keys(json, {"count", "position", "backwards", "filter", "encoding", "truncate"});
+  const PayloadFormat format(json);
+  const bool backwards = json.flag("backwards");
+  const QueueRows rows = readable_queue(call);
+  const QueueBrowser browser(call.node.loops, rows.front().listed.id);
+  const MessageFilter filter(json.object("filter"));
+  const std::uint64_t count = json.count_or("count", 10, 1000);
+  const std::uint64_t from = json.count_or("position", backwards ? UINT64_MAX : 0);
+  const auto& stream = rows.front().state.stream;
+  Sighting seen = stream ? look_into_stream(call, browser, *stream, filter, count, from, backwards)
+                         : look_through(call, browser, filter, count, from, backwards);
+  if (backwards) std::reverse(seen.shown.begin(), seen.shown.end());
+  return call.object([&](JsonWriter& out) {
+    const auto write = [&](std::uint64_t position, const queue::Entry& entry) {
+      out.field("id", entry.seq.value)
+          .field("position", position)
+          .field("age_ms", call.node.clock().now_ms() - entry.published_at);
+      out.field("exchange", entry.message->exchange())
+          .field("routing_key", entry.message->routing_key());
+      out.field("redelivered", entry.redelivered).field("delivery_count", entry.delivery_count);
+      format.write(out, entry.message->properties(), entry.message->body());
+    };
+    out.array("messages", [&] {
+      for (const auto& one : seen.shown) {
+        // The JSON of a message can be several times as large as the message.
+        if (out.size() > 2 * messages_bytes_max()) {
+          seen.more = true;
+          break;
+        }
+        out.object([&] { write(one.first, one.second); });
+      }
+    });
+    out.field("more", seen.more);
+  });
+}
+
+// Two moves out of one queue at once would each deliver the same messages.
+class SoleMover {
+ public:
+  explicit SoleMover(const QueueId& queue) : queue_(queue) {
+    const Lock lock(mutex_);
+    if (!busy_.insert(queue).second)
+      throw ApiError(409, "conflict", "messages are being moved out of this queue already");
+  }
+  SoleMover(const SoleMover&) = delete;
+  SoleMover& operator=(const SoleMover&) = delete;
+  ~SoleMover() {
+    const Lock lock(mutex_);
+    busy_.erase(queue_);
+  }
+
+ private:
+  static inline Mutex mutex_;
+  static inline std::set<QueueId> busy_ LV_GUARDED_BY(mutex_);
+  const QueueId queue_;
+};
+
+// One request to move, copy, redrive or remove. A message leaves its queue only when its copy is as
+// safe as a confirm would say, so a crash in between leaves one batch in both.
+class Relocation {
+ public:
+  explicit Relocation(Call& call)
+      : call_(call),
+        source_(readable_queue(call).front().listed.id),
+        browser_(call.node.loops, source_) {
+    refuse_other_keys(json_, {"destination", "count", "filter", "dry_run", "first_death"});
+    if (verb_ != "remove" && !call.may(call["vhost"], config::Access::kWrite, "exchange", ""))
+      throw ApiError::not_authorised();
+    if (verb_ != "copy" && readable_queue(call).front().state.stream)
+      throw std::invalid_argument("no message leaves a stream; it can be copied");
+    if (verb_ == "move" || verb_ == "copy") {
+      named_ = json_.name("destination");
+      const Target& to = target(named_);
+      if (to.problem != nullptr)
+        throw std::invalid_argument("queue '" + named_ + "' " + to.problem);
+    }
+    if (verb_ != "remove" && !dry_run_) require_no_alarm(call.node);
+  }
+
+  HttpResponse run() {
+    std::optional<SoleMover> alone;
+    if (!dry_run_) alone.emplace(source_);
+    if (!dry_run_) call_.time_max_ms = kRelocationTimeMs;
+    try {
+      go_through_queue();
+    } catch (const ApiError& error) {
+      if (dry_run_) throw;
+      throw ApiError(error.status, error.error,
+                     fmt::format("{} ({} messages were done before that)", error.what(), done_));
+    }
+    return call_.object([this](JsonWriter& out) { write_result(out); });
+  }
+
+ private:
+  struct Target {
+    QueueId id;
+    std::uint64_t consumers = 0;
+    std::uint64_t matched = 0;
+    std::uint64_t done = 0;
+    const char* problem = nullptr;  // then its messages stay
+  };
+
+  void go_through_queue() {
+    const MessageFilter filter(json_.object("filter"));
+    const std::uint64_t most = std::min(json_.count_or("count", UINT64_MAX), filter.most());
+    browser_.seek(filter.least_id());
+    while (matched_ < most) {
+      const std::vector<queue::Entry> batch = browser_.next();
+      if (batch.empty()) break;
+      std::map<std::string, std::vector<queue::Entry>> by_target;
+      for (const queue::Entry& entry : batch) {
+        call_.check_time();
+        if (matched_ == most || !filter.takes(entry)) continue;
+        ++matched_;
+        by_target[verb_ == "redrive" ? std::string(death_of(entry).queue) : named_].push_back(
+            entry);
+      }
+      for (const auto& [name, entries] : by_target) carry_out(name, entries);
+    }
+    // An earlier request may have taken the messages, and that may not be durable yet.
+    if (matched_ == 0 && !dry_run_) browser_.remove({});
+  }
+
+  // A permission may be withdrawn while the request runs.
+  void check_source() {
+    call_.forget_rights();
+    if (call_.user.source == Identity::Source::kOwn) {
+      const auto users = call_.node.users.get();
+      const config::UserDefinition* own = users->table->find_user(call_.user.name);
+      const bool is_manager =
+          own != nullptr &&
+          std::any_of(own->tags.begin(), own->tags.end(), [](const std::string& tag) {
+            return has_word(std::array{"management", "policymaker", "monitoring", "administrator"},
+                            tag);
+          });
+      if (!is_manager) throw ApiError::not_authorised();
+    }
+    const std::int64_t expires_at_s = call_.user.expires_at_s;
+    if (!call_.may(call_["vhost"], config::Access::kRead, "queue", call_["name"]) ||
+        (expires_at_s != 0 && expires_at_s <= call_.node.clock().wall_ms() / 1000))
+      throw ApiError::not_authorised();
+  }
+
+  RecordedDeath death_of(const queue::Entry& entry) const {
+    return find_death(*entry.message, json_.flag("first_death")).value_or(RecordedDeath());
+  }
+
+  Target& target(const std::string& name) {
+    const auto [at, is_new] = targets_.try_emplace(name);
+    Target& to = at->second;
+    if (!is_new) return to;
+    const QueueRows rows(call_.node, {call_["vhost"], name});
+    if (rows.empty() || rows.front().listed.settings.delays) {
+      // Clients can write any number of names into x-death, so the report names only some.
+      constexpr std::size_t kMissingNamed = 1000;
+      if (++missing_ > kMissingNamed) {
+        targets_.erase(at);
+        return unnamed_;
+      }
+      to.problem = "does not exist";
+      return to;
+    }
+    to = {rows.front().listed.id, rows.front().state.depth.consumers};
+    if (to.id == source_) to.problem = "is where the messages are";
+    // A router would obey these messages in the name of whoever has published them.
+    call_on(call_.node.loops.at(to.id.loop), [&](Loop& home) {
+      const auto view = routes_of(home).find(call_["vhost"]);
+      if (view && view->routes->tables().is_control_queue(to.id))
+        to.problem = "is a router's control queue";
+    });
+    return to;
+  }
+
+  void carry_out(const std::string& name, const std::vector<queue::Entry>& entries) {
+    if (verb_ == "remove") {
+      check_source();
+      done_ += dry_run_ ? entries.size() : browser_.remove(entries);
+      return;
+    }
+    Target& to = target(name);
+    to.matched += entries.size();
+    for (std::span left(entries); !left.empty() && to.problem == nullptr;) {
+      const std::size_t arrived = dry_run_ ? left.size() : send_some(name, to, left);
+      left = left.subspan(arrived);
+      to.done += arrived;
+      done_ += arrived;
+    }
+  }
+
+  // Sends the first entries, as many as may go at once. Returns how many have arrived.
+  std::size_t send_some(const std::string& name, Target& to,
+                        std::span<const queue::Entry> entries) {
+    constexpr std::size_t kBytesAtOnce = 1U << 20;
+    call_.check_time();
+    check_source();
+    sender_.refresh();
+    std::vector<queue::MessageRef> messages;
+    std::size_t footprint = 0;
+    std::size_t body_bytes = 0;
+    for (const queue::Entry& entry : entries) {
+      if (footprint >= kBytesAtOnce || sender_.is_enough(messages.size(), body_bytes)) break;
+      Sender::Origin origin{entry.message->exchange(), entry.message->routing_key()};
+      if (verb_ == "redrive") {
+        const RecordedDeath death = death_of(entry);
+        origin = {death.exchange, death.routing_key, /*is_claimed=*/true};
+      }
+      messages.push_back(sender_.prepare(entry.message, origin, name));
+      footprint += messages.back()->footprint();
+      body_bytes += messages.back()->body_size();
+    }
+    sender_.wait_for_rates(messages.size(), body_bytes);
+    if (const Alarms::State alarms = alarm_state(call_.node);
+        alarms.memory_low || alarms.disk_low) {
+      to.problem = "takes nothing during an alarm";
+      return 0;
+    }
+    const std::span arrived = entries.first(put_into_queue(call_.node.loops, to.id, messages));
+    if (arrived.size() < messages.size()) to.problem = "is full";
+    if (verb_ != "copy")
+      also_consumed_ +=
+          arrived.size() - browser_.remove(std::vector(arrived.begin(), arrived.end()));
+    return arrived.size();
+  }
+
+  void write_result(JsonWriter& out) const {
+    out.field("dry_run", dry_run_)
+        .field("matched", matched_)
+        .field("done", done_)
+        .field("also_consumed", also_consumed_);
+    const QueueRows rows(call_.node, {call_["vhost"], call_["name"]});
+    out.field("messages_ready", rows.empty() ? 0 : rows.front().state.depth.ready);
+    out.objects("destinations", targets_, [&](const auto& one) {
+      const auto& [name, to] = one;
+      out.field("queue", name)
+          .field("matched", to.matched)
+          .field("done", to.done)
+          .field("consumers", to.consumers);
+      if (to.problem != nullptr)
+        out.field("problem", name.empty() ? "these are no dead letters"
+                                          : "queue '" + name + "' " + to.problem);
+    });
+  }
+
+  Call& call_;
+  const JsonFields& json_ = call_.body();
+  const std::string verb_ = call_.request.path.back();
+  const bool dry_run_ = json_.flag("dry_run") || call_.switch_or("dry_run", false);
+  const QueueId source_;
+  QueueBrowser browser_;
+  std::string named_;
+  Sender sender_{call_};
+  std::map<std::string, Target> targets_;
+  std::size_t missing_ = 0;
+  Target unnamed_{{}, 0, 0, 0, "does not exist"};
+  std::uint64_t matched_ = 0;
+  std::uint64_t done_ = 0;
+  std::uint64_t also_consumed_ = 0;
+};
+
+HttpResponse relocate_messages(Call& call) {
+  return Relocation(call).run();
+}
+
+}  // namespace
+
+Endpoints browsing_endpoints() {
+  using enum Role;
+  return {
+      {"ASK", "queues/:vhost/:name/peek", kManagement, peek_messages},
+      {"POST", "queues/:vhost/:name/move", kManagement, relocate_messages},
+      {"POST", "queues/:vhost/:name/copy", kManagement, relocate_messages},
+      {"POST", "queues/:vhost/:name/redrive", kManagement, relocate_messages},
+      {"POST", "queues/:vhost/:name/remove", kManagement, relocate_messages},
+  };
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,81 @@
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/management/api/lists.h"
+#include "server/management/api/shapes.h"
+
+// What the endpoints for users, vhosts, policies and parameters share.
+
+namespace leveret::server {
+
+// 201 if edit() returns true, else 204.
+inline HttpResponse put_in_catalog(const Call& call,
+                                   const std::function<bool(config::Catalog&)>& edit) {
+  bool is_new = false;
+  call.node.registry.change([&](config::Catalog& catalog) { is_new = edit(catalog); });
+  return created_if(is_new);
+}
+
+// 404 unless edit() returns true.
+inline HttpResponse change_in_catalog(const Call& call,
+                                      const std::function<bool(config::Catalog&)>& edit) {
+  call.node.registry.change([&](config::Catalog& catalog) { require_found(edit(catalog)); });
+  return HttpResponse();
+}
+
+// The part of the path is missing, or is this.
+inline bool selects(const Call& call, const std::string& part, const std::string& value) {
+  return call.part(part).value_or(value) == value;
+}
+
+// The user or vhost that this part of the path names, or all of them if the path has no such part.
+template <typename Definition>
+std::vector<const Definition*> selected(const Call& call, const std::string& part,
+                                        const config::Keyed<Definition>& all) {
+  const auto name = call.part(part);
+  return all.starting_with({name.value_or("")}, name ? 1 : 0);
+}
+
+// With explain=true: "declared_in", the file that alone can change it.
+template <typename Definition>
+void write_origin(JsonWriter& out, const Call& call,
+                  config::Keyed<Definition> config::Catalog::*kind, const Definition& definition) {
+  if (!call.asks("explain")) return;
+  const auto declared = call.node.registry.declared();
+  if (((*declared).*kind).declares(config::catalog_key(definition)))
+    out.field("declared_in", call.node.config_file);
+}
+
+// For PUT and DELETE of a limit of a user or a vhost.
+template <typename Definition>
+HttpResponse change_limit(Call& call, config::Keyed<Definition> config::Catalog::*kind,
+                          const std::string& name) {
+  const auto value =
+      call.request.method == "PUT" ? std::optional(call.body().require("value")) : std::nullopt;
+  return change_in_catalog(call, [&](config::Catalog& catalog) {
+    Definition changed = found((catalog.*kind).get({name}));
+    set_limit(changed.limits, call["limit"], value);
+    return !(catalog.*kind).put(changed);
+  });
+}
+
+// `owner`: "user" or "vhost", in the path and in the rows.
+template <typename Definition>
+HttpResponse list_limits(Call& call, const config::Keyed<Definition>& all, const char* owner) {
+  if (call.part(owner)) found(all.get({call[owner]}));
+  Listing list(call);
+  for (const Definition* definition : selected(call, owner, all)) {
+    const std::string table = limits_table(definition->limits);
+    if (table.empty() || !call.sees(definition->name)) continue;
+    list.add([owner, name = definition->name, table](JsonWriter& out) {
+      out.field(owner, name).field("value", protocol::FieldTable(table));
+    });
+  }
+  return list.answer();
+}
+
+}  // namespace leveret::server

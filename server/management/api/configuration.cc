@@ -1,0 +1,81 @@
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "server/management/api/endpoints.h"
+
+// The settings in effect, by the keys of the file. None that is named here holds a secret.
+
+namespace leveret::server {
+namespace {
+
+std::string with_ms(std::int64_t ms) {
+  return std::to_string(ms) + "ms";
+}
+
+void write_limits(JsonWriter& out, const config::Limits& limits, const Alarms::State& alarms) {
+  out.field("frame_max", limits.frame_max)
+      .field("channel_max", limits.channel_max)
+      .field("heartbeat", std::to_string(limits.heartbeat_s) + "s");
+  out.field("handshake_timeout", with_ms(limits.handshake_timeout_ms))
+      .field("read_interval", with_ms(limits.read_interval_ms));
+  out.field("max_message_size", limits.max_message_size)
+      .field("connection_max", limits.connection_max)
+      .field("consumers_per_channel", limits.consumers_per_channel);
+  out.field("memory_watermark", alarms.memory_limit)
+      .field("disk_free_limit", alarms.disk_limit)
+      .field("paging_budget", limits.paging_budget_bytes)
+      .field("output_buffer", limits.output_buffer_bytes);
+}
+
+void write_access(JsonWriter& out, const config::Settings& settings) {
+  out.field("loopback_users", settings.loopback_users).object("auth", [&] {
+    out.field("password_hashing", settings.auth.password_hashing)
+        .field("http", settings.auth.http.has_value())
+        .field("oauth2", settings.auth.oauth2.has_value());
+  });
+  if (!settings.tls) return;
+  out.object("tls", [&] {
+    out.field("certificate", settings.tls->certificates.front().file)
+        .field("ca", settings.tls->ca_file)
+        .field("min_version", settings.tls->only_1_3 ? "1.3" : "1.2");
+    out.field("client_certificates",
+              std::array{"none", "optional",
+                         "required"}[static_cast<std::size_t>(settings.tls->client_certificates)]);
+  });
+}
+
+HttpResponse get_configuration(Call& call) {
+  const auto now = call.node.settings.get();
+  // A reload does not change these.
+  const config::Settings& first = call.node.started_with;
+  return call.object([&](JsonWriter& out) {
+    out.field("data_dir", first.data_dir).field("loops", call.node.loops.count());
+    out.field("durability", std::array<std::string, 3>{
+                                "fsync", "interval " + with_ms(first.durability.interval_ms),
+                                "os"}[static_cast<std::size_t>(first.durability.mode)]);
+    out.object("limits", [&] { write_limits(out, now->limits, alarm_state(call.node)); });
+    out.object("logging", [&] {
+      out.field("level", std::array{"trace", "debug", "info", "warning",
+                                    "error"}[static_cast<std::size_t>(now->log.level)]);
+      out.field("format", first.log.json ? "json" : "text")
+          .field("file", first.log.file)
+          .field("audit_file", first.log.audit_file);
+    });
+    out.object("management", [&] {
+      out.field("max_body", first.management.max_body)
+          .field("timeout", with_ms(first.management.timeout_ms))
+          .field("allowed_origins", first.management.allowed_origins);
+    });
+    write_access(out, *now);
+  });
+}
+
+}  // namespace
+
+Endpoints configuration_endpoints() {
+  return {{"GET", "configuration", Role::kAdministrator, get_configuration}};
+}
+
+}  // namespace leveret::server

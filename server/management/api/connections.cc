@@ -1,0 +1,283 @@
+#include "server/management/api/connections.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <fmt/format.h>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "server/frontends/amqp/session.h"
+#include "server/management/api/catalog_calls.h"
+#include "server/management/api/endpoints.h"
+#include "server/management/api/rate_samples.h"
+#include "server/management/diagnosis/queue_diagnosis.h"
+#include "server/runtime/loop/call.h"
+
+// Connections, channels and consumers.
+
+namespace leveret::server {
+namespace {
+
+std::string channel_name(const SessionState& session, const ChannelState& channel) {
+  return fmt::format("{} ({})", session.name, channel.number);
+}
+
+// Those that the path names. A user who may not see them gets 401 for one, and none in a list.
+std::vector<SessionState> named_sessions(Call& call) {
+  if (const auto channel = call.part("channel"))
+    call.parts["name"] = channel->substr(0, channel->rfind(" ("));
+  if (call.part("user") && !call.sees_clients_of(call["user"]))
+    throw ApiError::not_authorised("User not authorised to access object");
+  std::vector<SessionState> all =
+      call.part("name") ? session_states(call.node, connections_named(call.node, call["name"]))
+                        : session_states(call.node);
+  std::erase_if(all, [&](const SessionState& it) {
+    return !selects(call, "vhost", it.vhost) || !selects(call, "name", it.name) ||
+           !selects(call, "user", it.user);
+  });
+  if (call.part("name")) {
+    require_found(!all.empty());
+    if (!call.sees(all.front()))
+      throw ApiError::not_authorised("User not authorised to access object");
+  }
+  std::erase_if(all, [&](const SessionState& it) { return !call.sees(it); });
+  return all;
+}
+
+// The sessions on one page of the list of all connections. Sets `size`.
+std::vector<SessionState> page_of_sessions(Call& call, ListSize* size) {
+  const ListPaging paging(call);
+  const bool reverse = call.asks("sort_reverse");
+  std::vector<ConnectionId> ids;
+  call_on(call.node.loops.control(), [&](Loop& loop) {
+    const Connections::ByName& all = loop.part<Control>().connections.by_name();
+    *size = {all.size(), all.size()};
+    if (paging.first() >= all.size()) return;
+    const std::size_t count = std::min(paging.size, all.size() - paging.first());
+    auto at = iterator_at(all, reverse ? all.size() - paging.first() - count : paging.first());
+    for (; ids.size() < count; ++at) ids.push_back(at->second);
+  });
+  std::vector<SessionState> sessions = session_states(call.node, std::move(ids));
+  if (reverse) std::reverse(sessions.begin(), sessions.end());
+  return sessions;
+}
+
+QueueRows queues_consumed_by(const Call& call, const SessionState& session,
+                             const ChannelState& channel) {
+  std::vector<ObjectName> names;
+  names.reserve(channel.consumers.size());
+  for (const ConsumerState& it : channel.consumers) names.push_back({session.vhost, it.queue_name});
+  return QueueRows::named(call.node, names);
+}
+
+void write_tls(JsonWriter& out, const TlsFacts* tls) {
+  const auto fact = [tls](std::string TlsFacts::*member) {
+    return tls == nullptr ? std::nullopt : std::optional(tls->*member);
+  };
+  out.field("ssl", tls != nullptr).field("ssl_protocol", fact(&TlsFacts::protocol));
+  out.field("ssl_cipher", fact(&TlsFacts::cipher))
+      .field("ssl_hash", nullptr)
+      .field("ssl_key_exchange", nullptr);
+  out.field("peer_cert_subject", fact(&TlsFacts::subject))
+      .field("peer_cert_issuer", fact(&TlsFacts::issuer));
+  out.field("peer_cert_validity", fact(&TlsFacts::validity));
+}
+
+void write_connection(JsonWriter& out, const Call& call, const SessionState& session) {
+  write_address(out, session);
+  if (!session.client_name().empty()) out.field("user_provided_name", session.client_name());
+  out.field("user", session.user).field("user_who_performed_action", session.user);
+  out.field("vhost", session.vhost).field("node", call.node.name).field("state", session.flow);
+  out.field("type", session.kind == SessionKind::kClient ? "network" : "direct");
+  out.field("protocol", "AMQP 0-9-1").field("auth_mechanism", session.mechanism);
+  out.field("host", session.peer.own_host).field("port", session.peer.own_port);
+  out.field("channels", session.channels.size()).field("channel_max", session.channel_max);
+  out.field("frame_max", session.frame_max).field("timeout", session.heartbeat_s);
+  out.field("connected_at", call.history.wall_of(session.created_at));
+  out.field("client_properties", protocol::FieldTable(session.client_properties));
+  out.field("recv_cnt", session.reads)
+      .field("send_cnt", session.writes)
+      .field("send_pend", session.output_bytes);
+  write_tls(out, session.peer.tls.get());
+}
+
+void write_what_it_uses(JsonWriter& out, const SessionState& session) {
+  std::set<std::string> queues;
+  std::set<std::string> exchanges;
+  for (const ChannelState& channel : session.channels) {
+    for (const ConsumerState& consumer : channel.consumers) queues.insert(consumer.queue_name);
+    exchanges.insert(channel.exchanges.begin(), channel.exchanges.end());
+  }
+  constexpr std::size_t kChannelsShown = 10;
+  out.objects("first_channels",
+              std::span(session.channels).first(std::min(kChannelsShown, session.channels.size())),
+              [&](const ChannelState& it) {
+                out.field("number", it.number)
+                    .field("consumers", it.consumers.size())
+                    .field("unacked", it.counts[Count::kUnacked]);
+              });
+  out.field("consumes", std::vector(queues.begin(), queues.end()))
+      .field("publishes_to", std::vector(exchanges.begin(), exchanges.end()));
+}
+
+HttpResponse list_connections(Call& call) {
+  const bool by_name = asks_page_by_name(call) && call.parts.empty() &&
+                       call.query("name").empty() && call.has(Role::kMonitoring);
+  ListSize size;
+  const std::vector<SessionState> sessions =
+      by_name ? page_of_sessions(call, &size) : named_sessions(call);
+  const Rates rates(call);
+  Listing list(call, Listing::Pages::kOnRequest);
+  for (const SessionState& session : sessions) {
+    const auto write = [&](JsonWriter& out) {
+      write_connection(out, call, session);
+      rates.bytes(out, call.history.of(session));
+      if (call.asks("explain")) write_what_it_uses(out, session);
+    };
+    list.add(write, call.asks("explain")
+                        ? fmt::format("{} {} {}", session.client_name(), session.user, session.name)
+                        : session.name);
+  }
+  return by_name ? list.answer_page(size) : list.answer(call.parts.contains("name"));
+}
+
+HttpResponse close_connections(Call& call) {
+  std::set<ConnectionId> ids;
+  if (!call.has(Role::kAdministrator) && !selects(call, "user", call.user.name))
+    throw ApiError::not_authorised("Not administrator user");
+  for (const SessionState& session : named_sessions(call)) {
+    if (!call.has(Role::kAdministrator) && session.user != call.user.name)
+      throw ApiError::not_authorised("User not authorised to access object");
+    ids.insert(session.id);
+  }
+  std::string reason = value_or(call.request.query, "reason", call.request.header("x-reason"));
+  if (reason.empty()) reason = "Closed via management plugin";
+  close_sessions(
+      call.node, [&ids](const Session& session) { return ids.contains(session.id()); }, reason);
+  return HttpResponse();
+}
+
+void write_channel(JsonWriter& out, const Call& call, const SessionState& session,
+                   const ChannelState& channel) {
+  out.field("name", channel_name(session, channel)).field("number", channel.number);
+  out.field("user", session.user).field("vhost", session.vhost).field("node", call.node.name);
+  out.field("state", "running").object("connection_details", [&] { write_address(out, session); });
+  out.field("consumer_count", channel.consumers.size()).field("prefetch_count", channel.prefetch);
+  out.field("global_prefetch_count", channel.global_prefetch);
+  out.field("messages_unacknowledged", channel.counts[Count::kUnacked])
+      .field("oldest_unacknowledged_ms", channel.oldest_unacked_ms);
+  out.field("messages_unconfirmed", channel.unconfirmed)
+      .field("messages_uncommitted", channel.uncommitted);
+  out.field("acks_uncommitted", channel.acks_uncommitted);
+  out.field("confirm", channel.confirms).field("transactional", channel.transactional);
+}
+
+HttpResponse list_channels(Call& call) {
+  const std::vector<SessionState> sessions = named_sessions(call);
+  const bool one = call.parts.contains("channel");
+  const Rates rates(call);
+  Listing list(call, Listing::Pages::kOnRequest);
+  for (const SessionState& session : sessions) {
+    for (const ChannelState& channel : session.channels) {
+      const auto write = [&](JsonWriter& out) {
+        write_channel(out, call, session, channel);
+        const Trend trend = call.history.of(session, channel);
+        rates.message_stats(out, trend);
+        write_idle(out, trend);
+        if (!one) return;
+        const QueueRows queues = queues_consumed_by(call, session, channel);
+        std::vector<ConsumerRow> consumers = consumer_rows(sessions, queues);
+        std::erase_if(consumers, [&](const ConsumerRow& row) { return row.channel != &channel; });
+        out.objects("consumer_details", consumers,
+                    [&](const auto& row) { write_consumer(out, call, row); });
+        if (call.asks("explain"))
+          out.field("publishes_to",
+                    std::vector(channel.exchanges.begin(), channel.exchanges.end()));
+        out.field("deliveries", kEmptyArray).field("publishes", kEmptyArray);
+      };
+      const std::string name = channel_name(session, channel);
+      if (selects(call, "channel", name)) list.add(write, name);
+    }
+  }
+  return list.answer(one);
+}
+
+HttpResponse list_consumers(Call& call) {
+  const std::vector<SessionState> sessions = session_states(call.node);
+  const QueueRows queues(call.node, {call.part("vhost")});
+  Listing list(call);
+  for (const ConsumerRow& row : consumer_rows(sessions, queues)) {
+    if (call.sees(*row.session))
+      list.add([&call, row](JsonWriter& out) { write_consumer(out, call, row); },
+               row.queue->name() + " " + row.consumer->tag);
+  }
+  return list.answer();
+}
+
+}  // namespace
+
+void close_sessions(Node& node, const std::function<bool(const Session&)>& which,
+                    const std::string& reason) {
+  const protocol::AmqpError error =
+      protocol::make_error(protocol::ReplyCode::kConnectionForced, reason);
+  // A session moves to another loop twice at most, and so cannot be between two in every round.
+  constexpr int kRounds = 3;
+  for (int i = 0; i < kRounds * node.loops.count(); ++i) {
+    call_on(node.loops.at(static_cast<std::uint16_t>(i % node.loops.count())), [&](Loop& loop) {
+      sessions_of(loop).close_if(which, error);
+      loop.flush_outboxes();
+    });
+  }
+}
+
+void write_address(JsonWriter& out, const SessionState& session) {
+  out.field("name", session.name)
+      .field("peer_host", session.peer.host)
+      .field("peer_port", session.peer.port);
+}
+
+void write_consumer(JsonWriter& out, const Call& call, const ConsumerRow& row) {
+  const ConsumerState& consumer = *row.consumer;
+  const SessionState& session = *row.session;
+  out.field("consumer_tag", consumer.tag)
+      .field("arguments", protocol::FieldTable(consumer.arguments));
+  out.object("queue", [&] { out.field("name", row.queue->name()).field("vhost", session.vhost); });
+  out.field("ack_required", !consumer.terms.no_ack).field("exclusive", consumer.terms.exclusive);
+  out.field("active", row.is_active())
+      .field("activity_status", !row.is_active()              ? "waiting"
+                                : row.queue->state.active_tag ? "single_active"
+                                                              : "up");
+  if (const auto& stream = row.queue->state.stream; stream && row.is_active())
+    out.field("offset", stream->places.at(consumer.id))
+        .field("offset_lag", stream->lag_of(stream->places.at(consumer.id)));
+  out.field("prefetch_count", consumer.terms.prefetch)
+      .field("consumer_timeout", consumer.ack_timeout_ms);
+  out.field("messages_unacknowledged", row.unacked());
+  if (call.asks("explain")) out.field("ack_time_ms", ack_time_ms(row, call.history));
+  out.object("channel_details", [&] {
+    out.field("name", channel_name(session, *row.channel)).field("number", row.channel->number);
+    out.field("connection_name", session.name).field("user_provided_name", session.client_name());
+    out.field("node", call.node.name).field("user", session.user);
+    out.field("peer_host", session.peer.host).field("peer_port", session.peer.port);
+  });
+}
+
+Endpoints connection_endpoints() {
+  using enum Role;
+  return {
+      {"GET", "connections/:name?", kManagement, list_connections},
+      {"GET", "connections/username/:user", kManagement, list_connections},
+      {"GET", "vhosts/:vhost/connections", kManagement, list_connections},
+      {"DELETE", "connections/:name", kManagement, close_connections},
+      {"DELETE", "connections/username/:user", kManagement, close_connections},
+      {"DELETE", "vhosts/:vhost/connections", kAdministrator, close_connections},
+      {"GET", "channels/:channel?", kManagement, list_channels},
+      {"GET", "connections/:name/channels", kManagement, list_channels},
+      {"GET", "vhosts/:vhost/channels", kManagement, list_channels},
+      {"GET", "consumers/:vhost?", kManagement, list_consumers, kManagement},
+  };
+}
+
+}  // namespace leveret::server

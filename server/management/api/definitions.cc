@@ -1,0 +1,255 @@
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <fmt/format.h>
+#include <functional>
+#include <set>
+#include <span>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "server/core/control/bindings.h"
+#include "server/core/control/exchanges.h"
+#include "server/core/control/queues.h"
+#include "server/frontends/amqp/server_properties.h"
+#include "server/links/shovels/maker.h"
+#include "server/management/api/catalog_calls.h"
+#include "server/management/api/endpoints.h"
+#include "server/management/api/import.h"
+#include "server/management/api/limits.h"
+#include "server/runtime/loop/call.h"
+#include "server/runtime/process/log_area.h"
+
+// Export and import of definitions.
+
+namespace leveret::server {
+namespace {
+
+void export_catalog(JsonWriter& out, const Call& call) {
+  const config::Catalog& catalog = *call.catalog;
+  const auto in_vhosts = [&](const char* name, const auto& list) {
+    out.array(name, [&] {
+      for (const auto& it : list) {
+        if (!it.vhost.empty() && selects(call, "vhost", it.vhost))
+          out.object([&] { write_fields(out.field("vhost", it.vhost), it); });
+      }
+    });
+  };
+  config::Definitions all = config::definitions_of(catalog);
+  if (!call.part("vhost")) {
+    const auto write = [&](const auto& it) { write_fields(out, it); };
+    const bool with_passwords = call.switch_or("password_hashes", true);
+    std::erase_if(all.parameters, [](const auto& it) { return !it.vhost.empty(); });
+    out.objects("users", all.users, [&](const auto& it) { write_fields(out, it, with_passwords); })
+        .objects("vhosts", all.vhosts, write)
+        .objects("global_parameters", all.parameters, write);
+    in_vhosts("permissions", all.permissions);
+    in_vhosts("topic_permissions", all.topic_permissions);
+  }
+  // The shovel of a former administrator must not get its rights back by a restore.
+  std::vector<config::ParameterDefinition> parameters = all_parameters(catalog);
+  for (auto& parameter : parameters) parameter = with_present_tags(parameter, catalog.users);
+  in_vhosts("parameters", parameters);
+  in_vhosts("policies", all.policies);
+}
+
+// Without its type, a classic queue would be restored with the default type of its vhost.
+config::QueueDefinition with_explicit_type(config::QueueDefinition queue, const Call& call) {
+  const config::VhostDefinition* vhost = call.catalog->vhosts.get({queue.vhost});
+  const bool is_ambiguous = vhost != nullptr && !vhost->default_queue_type.empty() &&
+                            vhost->default_queue_type != "classic";
+  if (is_ambiguous && !protocol::FieldTable(queue.arguments).find("x-queue-type"))
+    queue.arguments += protocol::FieldTableBuilder().string("x-queue-type", "classic").bytes();
+  return queue;
+}
+
+// What lasts only as long as a client, or comes by itself, is left out.
+void export_objects(JsonWriter& out, const Call& call) {
+  const Selection which{call.part("vhost")};
+  const auto write = [&](const auto& it) {
+    out.object([&] { write_fields(which.vhost ? out : out.field("vhost", it.vhost), it); });
+  };
+  std::set<config::CatalogKey> queues;
+  out.array("queues", [&] {
+    for (const QueueRow& row : QueueRows(call.node, which)) {
+      if (row.listed.exclusive_owner != ConnectionId() || row.name().starts_with("amq.")) continue;
+      queues.insert({row.vhost(), row.name()});
+      write(with_explicit_type(row.listed.definition, call));
+    }
+  });
+  out.array("exchanges", [&] {
+    for (const ListedExchange& row : exchange_rows(call.node, which)) {
+      if (!row.definition.name.empty() && !row.definition.name.starts_with("amq."))
+        write(row.definition);
+    }
+  });
+  std::vector<ListedBinding> bindings = binding_rows(call.node, which);
+  // A router may let its oldest binding win.
+  std::stable_sort(bindings.begin(), bindings.end(), [](const auto& a, const auto& b) {
+    return std::tie(a.vhost, a.source, a.ordinal) < std::tie(b.vhost, b.source, b.ordinal);
+  });
+  out.array("bindings", [&] {
+    for (const ListedBinding& it : bindings) {
+      if (!it.source.empty() && it.expires_at_ms == 0 &&
+          (it.to_exchange || queues.contains({it.vhost, it.destination})))
+        write(it);
+    }
+  });
+}
+
+HttpResponse export_definitions(Call& call) {
+  HttpResponse response = call.object([&](JsonWriter& out) {
+    out.field("rabbit_version", kRabbitmqVersion).field("rabbitmq_version", kRabbitmqVersion);
+    out.field("product_name", "Leveret").field("product_version", LEVERET_VERSION);
+    export_catalog(out, call);
+    export_objects(out, call);
+  });
+  if (const std::string name = call.query("download"); !name.empty())
+    response.headers["content-disposition"] = "attachment; filename=" + percent_encode(name);
+  return response;
+}
+
+// The body, or the part "file" of a form.
+std::string_view uploaded_text(const HttpRequest& request) {
+  std::string_view body = request.body;
+  if (!request.header("content-type").starts_with("multipart/form-data")) return body;
+  constexpr std::size_t kBoundaryMax = 72;
+  const std::string boundary =
+      fmt::format("\r\n{}", body.substr(0, std::min(body.find("\r\n"), kBoundaryMax)));
+  const std::size_t begin = body.find("\r\n\r\n", body.find(" name=\"file\""));
+  if (begin == body.npos) throw std::invalid_argument("the form has no part \"file\"");
+  body.remove_prefix(begin + 4);
+  return body.substr(0, body.find(boundary));
+}
+
+void declare_item(Control& control, const Import::Item& item, const Reply<ErrorResult>& reply) {
+  if (const auto* exchange = std::get_if<ExchangeDeclaration>(&item.request))
+    return declare_exchange(control, *exchange, reply);
+  if (const auto* binding = std::get_if<BindingChange>(&item.request))
+    return change_binding(control, *binding, reply);
+  if (!std::holds_alternative<QueueDeclaration>(item.request))
+    return reply(control.loop, std::nullopt);
+  QueueDeclaration queue = std::get<QueueDeclaration>(item.request);
+  queue.loop = control.homes.take_home();
+  declare_queue(control, queue,
+                [reply](Loop& loop, const QueueDeclared& result) { reply(loop, result.error); });
+}
+
+// Those of a batch share one transaction of the database.
+void declare_items(Node& node, std::span<Import::Item> items) {
+  constexpr std::size_t kBatch = 500;
+  while (!items.empty()) {
+    const std::span batch = items.first(std::min(items.size(), kBatch));
+    items = items.subspan(batch.size());
+    std::size_t left = batch.size();
+    wait_for_loop(
+        node.loops.control(), [batch, &left](Loop& loop, const std::function<void()>& done) {
+          for (Import::Item& item : batch) {
+            const auto note = [&item, &left, done](Loop&, const ErrorResult& error) {
+              if (error) item = {item.object, Import::Outcome::kRefused, error->text};
+              if (--left == 0) done();
+            };
+            declare_item(loop.part<Control>(), item, reply_to<ErrorResult>(loop.index(), note));
+          }
+        });
+  }
+}
+
+Import::Objects existing_objects(const Call& call) {
+  const Selection which{call.part("vhost")};
+  Import::Objects there;
+  for (const QueueRow& row : QueueRows(call.node, which))
+    there.queues[{row.vhost(), row.name()}] = row.listed.definition;
+  for (const ListedExchange& row : exchange_rows(call.node, which))
+    there.exchanges[{row.definition.vhost, row.definition.name}] = row.definition;
+  there.bindings = binding_rows(call.node, which);
+  return there;
+}
+
+void write_report(JsonWriter& out, std::vector<Import::Item>& items) {
+  std::array<std::size_t, Import::kOutcomes.size()> counts{};
+  for (const Import::Item& item : items) ++counts[static_cast<std::size_t>(item.outcome)];
+  for (std::size_t i = 0; i < counts.size(); ++i) out.field(Import::kOutcomes[i], counts[i]);
+  std::erase_if(items, [](const Import::Item& item) {
+    return item.outcome == Import::Outcome::kSame && item.remark.empty();
+  });
+  out.objects("objects", items, [&](const Import::Item& item) {
+    out.field("object", item.object)
+        .field("outcome", Import::kOutcomes[static_cast<std::size_t>(item.outcome)])
+        .field("remark", item.remark);
+  });
+}
+
+JsonFields uploaded_definitions(const HttpRequest& request) {
+  JsonFields json = JsonFields::parse(uploaded_text(request));
+  std::size_t objects = 0;
+  for (const auto& section : json.all()) {
+    for ([[maybe_unused]] const auto& item : section.value.array().value_or(protocol::FieldArray()))
+      ++objects;
+  }
+  if (objects > import_objects_max()) {
+    throw std::invalid_argument(
+        fmt::format("the file has {} objects, and one import may have {}; import it in parts",
+                    objects, import_objects_max()));
+  }
+  return json;
+}
+
+HttpResponse import_definitions(Call& call) {
+  Registry& registry = call.node.registry;
+  Import plan(uploaded_definitions(call.request), call.part("vhost"),
+              {*registry.declared(), call.node.config_file,
+               std::string(call.node.settings.get()->auth.password_hashing),
+               call.user.source == Identity::Source::kOwn ? call.user.name : "", read_parameter});
+  const bool dry_run = call.switch_or("dry_run", false);
+  config::Catalog before;
+  config::Catalog wanted;
+  registry.change([&](config::Catalog& catalog) {
+    before = catalog;
+    wanted = plan.add_to(catalog);
+    if (dry_run) return;
+    catalog = wanted;
+    // Shovels come last, or they would declare their queues in their own way.
+    catalog.parameters = before.parameters;
+  });
+  plan.plan(existing_objects(call));
+  if (dry_run) return call.object([&](JsonWriter& out) { write_report(out, plan.items); });
+  declare_items(call.node, plan.items);
+  registry.change([&](config::Catalog& catalog) {
+    each_difference(
+        before.parameters, wanted.parameters, [&](const auto&, const auto*, const auto* parameter) {
+          if (parameter == nullptr) return;
+          catalog.parameters.put(has_maker(*parameter)
+                                     ? *parameter
+                                     : with_maker(*parameter, call.user, call.request.peer));
+        });
+  });
+  std::string refused;
+  std::string remarks;
+  for (const Import::Item& item : plan.items) {
+    if (item.remark.empty()) continue;
+    log_of(LogArea::kDefinitions).warn("import: {}: {}", item.object, item.remark);
+    (item.outcome == Import::Outcome::kRefused ? refused : remarks) +=
+        fmt::format("{}: {}; ", item.object, item.remark);
+  }
+  if (call.asks("report"))
+    return call.object([&](JsonWriter& out) { write_report(out, plan.items); });
+  if (!refused.empty()) throw std::invalid_argument(refused + remarks + "the rest is imported");
+  HttpResponse response;
+  if (!remarks.empty()) response.headers["x-import-remarks"] = remarks.substr(0, 2000);
+  return response;
+}
+
+}  // namespace
+
+Endpoints definition_endpoints() {
+  return {
+      {"GET", "definitions/:vhost?", Role::kAdministrator, export_definitions},
+      {"POST", "definitions/:vhost?", Role::kAdministrator, import_definitions},
+  };
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,91 @@
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "exchange/content/router_counters.h"
+#include "server/management/api/endpoints.h"
+#include "server/management/api/lists.h"
+#include "server/management/api/name_page.h"
+#include "server/management/api/policies.h"
+#include "server/management/api/rate_samples.h"
+#include "server/management/api/shapes.h"
+
+namespace leveret::server {
+namespace {
+
+std::vector<ListedExchange> named_exchanges(const Call& call) {
+  return exchange_rows(call.node,
+                       {call.part("vhost"),
+                        call.part("name") ? std::optional(call.exchange("name")) : std::nullopt});
+}
+
+HttpResponse get_exchanges(Call& call) {
+  const bool one = call.parts.contains("name");
+  const bool with_stats = !call.asks("disable_stats");
+  if (with_stats) collect_exchange_counts(call.node);
+  const std::optional<NamePage> page = page_of_names(call, ObjectKind::kExchange);
+  const std::vector<ListedExchange> exchanges =
+      page ? exchange_rows_named(call.node, page->names) : named_exchanges(call);
+  const Rates rates(call);
+  Listing list(call, Listing::Pages::kOnRequest);
+  for (const ListedExchange& exchange : exchanges) {
+    const config::ExchangeDefinition& definition = exchange.definition;
+    const auto write = [&](JsonWriter& out) {
+      write_fields(out.field("vhost", definition.vhost), definition);
+      out.field("user_who_performed_action", "rmq-internal")
+          .field("binding_count", exchange.bindings);
+      if (!exchange.policy.policies.empty())
+        out.field("policy", exchange.policy.policies.front()->name);
+      if (with_stats) rates.exchange_stats(out, call.history.of(exchange));
+      if (const auto& router = exchange.spec.counters) {
+        out.object("router", [&] {
+          out.field("without_recipient", router->without_recipient.load())
+              .field("bodies_too_large", router->bodies_too_large.load())
+              .field("malformed", router->malformed.load());
+        });
+      }
+      if (!one) return;
+      if (call.asks("explain")) call.write_rights(out, "exchange", definition.name);
+      out.field("incoming", kEmptyArray).field("outgoing", kEmptyArray);
+      write_settings(out, exchange.policy, protocol::FieldTable(definition.arguments));
+    };
+    if (call.sees_into(definition.vhost)) list.add(write, definition.name);
+  }
+  return page ? list.answer_page(page->size) : list.answer(one);
+}
+
+HttpResponse make_exchange(Call& call) {
+  const std::string name = call.exchange("name");
+  const std::string type = call.body().name_or("type", "direct");
+  const std::string arguments = call.body().table("arguments");
+  protocol::ExchangeDeclare declare;
+  declare.exchange = name;
+  declare.type = type;
+  declare.durable = call.body().flag("durable");
+  declare.auto_delete = call.body().flag("auto_delete");
+  declare.internal = call.body().flag("internal");
+  declare.arguments = protocol::FieldTable(arguments);
+  const bool is_new = named_exchanges(call).empty();
+  call.with_channel([&](AmqpClient& channel) { channel.call(declare); });
+  return created_if(is_new);
+}
+
+HttpResponse drop_exchange(Call& call) {
+  require_found(!named_exchanges(call).empty());
+  call.with_channel([&](AmqpClient& channel) {
+    channel.call(protocol::ExchangeDelete{0, call.exchange("name"), call.asks("if-unused")});
+  });
+  return HttpResponse();
+}
+
+}  // namespace
+
+Endpoints exchange_endpoints() {
+  return {
+      {"GET", "exchanges/:vhost?/:name?", Role::kManagement, get_exchanges},
+      {"PUT", "exchanges/:vhost/:name", Role::kManagement, make_exchange},
+      {"DELETE", "exchanges/:vhost/:name", Role::kManagement, drop_exchange},
+  };
+}
+
+}  // namespace leveret::server

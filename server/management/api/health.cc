@@ -1,0 +1,153 @@
+#include <cstddef>
+#include <cstdint>
+#include <fmt/format.h>
+#include <map>
+#include <set>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/management/api/endpoints.h"
+#include "server/runtime/loop/call.h"
+
+namespace leveret::server {
+namespace {
+
+// `failure`: null if all is well.
+HttpResponse health_verdict(
+    const char* failure, const Call::Write& more = [](JsonWriter&) {}) {
+  return HttpResponse(failure == nullptr ? 200 : 503, json_object([&](JsonWriter& out) {
+                        out.field("status", failure == nullptr ? "ok" : "failed");
+                        if (failure != nullptr) out.field("reason", failure);
+                        more(out);
+                      }));
+}
+
+// What RabbitMQ asks of the parts of a cluster holds for one broker when all of its loops turn.
+HttpResponse check_loops(Call& call) {
+  Loops& loops = call.node.loops;
+  for (std::uint16_t i = 0; i <= loops.count(); ++i) call_on(loops.at(i), [](Loop&) {});
+  return health_verdict(loops.stopping() ? "The broker is shutting down" : nullptr);
+}
+
+std::string why_not_current(const replication::PeerStatus& peer) {
+  if (!peer.reachable) return "is not reachable";
+  if (!peer.damage.empty()) return "has damaged files: " + peer.damage;
+  if (peer.fetches_files) return "is fetching the data files";
+  if (peer.bytes_behind == 0) return "is starting, is stopping or does not answer";
+  return fmt::format("is {} bytes and {} ms behind", peer.bytes_behind, peer.ms_behind);
+}
+
+HttpResponse check_quorum(Call& call) {
+  const replication::Status status = call.node.replication_status();
+  if (!status.is_critical()) return check_loops(call);
+  std::string reason = "The cluster would lose its majority if another node was stopped";
+  std::vector<std::string> names;
+  for (const replication::PeerStatus& peer : status.peers) {
+    if (!peer.votes || peer.is_current) continue;
+    names.push_back(peer.name);
+    reason += fmt::format(". Node {} {}", peer.name, why_not_current(peer));
+  }
+  if (names.empty()) reason += ". It has only two voting nodes";
+  return health_verdict(reason.c_str(), [&](JsonWriter& out) { out.field("nodes", names); });
+}
+
+HttpResponse check_alarms(Call& call) {
+  const Alarms::State alarms = alarm_state(call.node);
+  std::vector<std::pair<std::string, const char*>> low;  // node and resource
+  if (alarms.memory_low) low.emplace_back(call.node.name, "memory");
+  if (alarms.disk_low && alarms.low_disks.empty()) low.emplace_back(call.node.name, "disk");
+  for (const LowDisk& disk : alarms.low_disks) low.emplace_back("rabbit@" + disk.node, "disk");
+  if (low.empty()) return check_loops(call);
+  const char* reason = alarms.low_disks.empty() ? "There are alarms in effect on the node"
+                                                : "There are alarms in effect in the cluster";
+  return health_verdict(reason, [&](JsonWriter& out) {
+    out.objects("alarms", low, [&](const auto& alarm) {
+      out.field("node", alarm.first).field("resource", alarm.second);
+    });
+  });
+}
+
+HttpResponse check_port(Call& call) {
+  const auto wanted = whole_number<std::uint16_t>(call["port"]);
+  if (!wanted) throw std::invalid_argument("Invalid port");
+  std::set<std::uint16_t> ports;
+  for (const Node::Port& port : call.node.ports) ports.insert(port.where.port);
+  if (ports.contains(*wanted))
+    return health_verdict(nullptr, [&](JsonWriter& out) { out.field("port", wanted); });
+  return health_verdict("No active listener", [&](JsonWriter& out) {
+    out.field("missing", wanted).field("ports", std::vector(ports.begin(), ports.end()));
+  });
+}
+
+HttpResponse check_protocols(Call& call) {
+  const Query aliases{{"amqp091", "amqp"},    {"amqp0-9-1", "amqp"},
+                      {"amqp0.9.1", "amqp"},  {"amqps", "amqp/ssl"},
+                      {"management", "http"}, {"prometheus", "http/prometheus"}};
+  std::set<std::string> protocols;
+  for (const Node::Port& port : call.node.ports) protocols.insert(port.protocol);
+  for (const std::string& wanted : split_words(call["protocols"], ",")) {
+    if (protocols.contains(value_or(aliases, wanted, wanted))) continue;
+    return health_verdict("No active listener", [&](JsonWriter& out) {
+      out.field("missing", wanted)
+          .field("protocols", std::vector(protocols.begin(), protocols.end()));
+    });
+  }
+  return health_verdict(nullptr,
+                        [&](JsonWriter& out) { out.field("protocol", call["protocols"]); });
+}
+
+HttpResponse check_certificates(Call& call) {
+  const std::map<std::string, std::int64_t> days{
+      {"days", 1}, {"weeks", 7}, {"months", 30}, {"years", 365}};
+  const auto count = whole_number<std::uint16_t>(call["count"]);
+  if (!count || !days.contains(call["unit"]))
+    throw std::invalid_argument("expected a number, and days, weeks, months or years");
+  const std::int64_t then =
+      call.node.clock().wall_ms() / 1000 + *count * days.at(call["unit"]) * 86400;
+  std::map<std::string, std::int64_t> ending = *call.node.certificate_expiries.get();
+  std::erase_if(ending, [then](const auto& entry) { return entry.second > then; });
+  if (ending.empty()) return health_verdict(nullptr);
+  return health_verdict("Certificates expiring", [&](JsonWriter& out) {
+    out.objects("expired", ending, [&](const auto& it) {
+      out.field("node", call.node.name).field("certfile", it.first).field("expires_at", it.second);
+    });
+  });
+}
+
+HttpResponse check_connection_limit(Call& call) {
+  const std::uint32_t most = call.node.settings.get()->limits.connection_max;
+  std::size_t open = 0;
+  call_on(call.node.loops.control(),
+          [&open](Loop& loop) { open = loop.part<Control>().connections.client_count(); });
+  return most != 0 && open >= most ? health_verdict("The connection limit is reached")
+                                   : check_loops(call);
+}
+
+}  // namespace
+
+Endpoints health_endpoints() {
+  using enum Role;
+  return {
+      {"GET", "aliveness-test/:vhost", kManagement, check_alarms},
+      {"GET", "healthchecks/node/:node?", kManagement, check_alarms},
+      {"GET", "health/checks/alarms", kManagement, check_alarms},
+      {"GET", "health/checks/local-alarms", kManagement, check_alarms},
+      {"GET", "health/checks/port-listener/:port", kManagement, check_port},
+      {"GET", "health/checks/protocol-listener/:protocols", kManagement, check_protocols},
+      {"GET", "health/checks/certificate-expiration/:count/:unit", kManagement, check_certificates},
+      {"GET", "health/checks/below-node-connection-limit", kAnyone, check_connection_limit},
+      {"GET", "health/checks/ready-to-serve-clients", kAnyone, check_connection_limit},
+      {"GET", "health/checks/virtual-hosts", kManagement, check_loops},
+      {"GET", "health/checks/is-in-service", kAnyone, check_loops},
+      {"GET", "health/checks/node-is-quorum-critical", kManagement, check_quorum},
+      {"GET", "health/checks/node-is-mirror-sync-critical", kManagement, check_loops},
+      {"GET", "health/checks/metadata-store/initialized/:with?", kManagement, check_loops},
+      {"GET", "health/checks/reached-target-cluster-size", kAnyone, check_loops},
+      {"GET", "health/checks/quorum-queues-without-elected-leaders/all-vhosts", kManagement,
+       check_loops},
+  };
+}
+
+}  // namespace leveret::server

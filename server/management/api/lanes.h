@@ -1,0 +1,41 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "server/management/api/endpoints.h"
+#include "server/management/api/limits.h"
+#include "server/runtime/http/service.h"
+
+namespace leveret::server {
+
+// The worker threads of the management port, by kind of request. Work that waits has many threads,
+// and work that takes much memory has few.
+struct ApiLanes {
+  ApiLanes() { bulk.answers_with_messages = true; }
+
+  HttpLane& of(const Match& match);
+  // Waits for the requests that have begun.
+  void stop();
+
+  HttpLane quick_logins{"api-login", 2, 2};
+  // These wait for a password hash, a key server or the auth service, which have their own bounds.
+  HttpLane slow_logins{"api-slow-login", 160, 128};
+  HttpLane health{"api-health", 8, 2};
+  HttpLane reads{"api-read", 8, 4};
+  HttpLane changes{"api-change", 16, 8};
+  HttpLane sends{"api-send", 32, 8};
+  HttpLane lists{"api-list", threads_for_large_requests(), threads_for_large_requests() / 2};
+  HttpLane bulk{"api-bulk", threads_for_large_requests(), threads_for_large_requests() / 2};
+};
+
+// Whether it is a health check, or another question that never waits for more than the loops.
+bool is_health_request(const HttpRequest& request);
+
+// The owner of a request to the metrics port. The large views of a host do not delay its /metrics.
+std::string scraper_of(const HttpRequest& request);
+
+// Bytes. `management.max_body` holds as well.
+std::uint64_t body_max_of(const Endpoint& endpoint);
+
+}  // namespace leveret::server

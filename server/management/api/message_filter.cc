@@ -1,0 +1,98 @@
+#include "server/management/api/message_filter.h"
+
+#include <array>
+#include <cstddef>
+#include <cstring>
+#include <fmt/format.h>
+#include <utility>
+
+#include "protocol/base/words.h"
+#include "protocol/properties.h"
+
+namespace leveret::server {
+namespace {
+
+protocol::FieldTable headers_of(const queue::Message& message) {
+  protocol::BasicProperties properties;
+  protocol::parse_properties(message.properties(), &properties);
+  return properties.headers.value_or(protocol::FieldTable());
+}
+
+protocol::FieldValue entry_of(protocol::FieldTable table, std::string_view key) {
+  return table.find(key).value_or(protocol::FieldValue());
+}
+
+// A client may have written the header, so nothing in it is sure to be a name.
+std::string_view as_name(const protocol::FieldValue& value) {
+  return value.string().value_or("").substr(0, UINT8_MAX);
+}
+
+}  // namespace
+
+std::optional<RecordedDeath> find_death(const queue::Message& message, bool first) {
+  const protocol::FieldTable headers = headers_of(message);
+  for (const protocol::FieldValue& item :
+       entry_of(headers, "x-death").array().value_or(protocol::FieldArray())) {
+    const protocol::FieldTable death = item.table().value_or(protocol::FieldTable());
+    const std::string_view queue = as_name(entry_of(death, "queue"));
+    if (queue.empty() || (first && queue != as_name(entry_of(headers, "x-first-death-queue"))))
+      continue;
+    const protocol::FieldArray keys =
+        entry_of(death, "routing-keys").array().value_or(protocol::FieldArray());
+    return RecordedDeath{queue, as_name(entry_of(death, "reason")),
+                         as_name(entry_of(death, "exchange")), as_name(*keys.begin())};
+  }
+  return std::nullopt;
+}
+
+MessageFilter::MessageFilter(JsonFields filter)
+    : filter_(std::move(filter)), headers_(filter_.object("headers")) {
+  constexpr std::array kTexts{"contains", "routing_key", "exchange", "reason", "died_in"};
+  constexpr std::size_t kHeadersMax = 100;
+  std::size_t headers = 0;
+  for ([[maybe_unused]] const auto& entry : headers_.all()) {
+    if (++headers > kHeadersMax)
+      throw std::invalid_argument("filter: headers may have at most 100 entries");
+  }
+  for (const auto& [key, value] : filter_.all()) {
+    if (key == "ids" && value.array()) {
+      ids_.emplace();
+      for (const protocol::FieldValue& id : protocol::FieldArray(value.payload))
+        ids_->insert(id.integer().value_or(0));
+    } else if (key != "headers" && (!has_word(kTexts, key) || !value.string())) {
+      throw std::invalid_argument(fmt::format(
+          "filter: '{}' is not understood; expected a list ids, an object headers, or text for {}",
+          key, fmt::join(kTexts, ", ")));
+    }
+  }
+}
+
+bool MessageFilter::takes(const queue::Entry& entry) const {
+  const queue::Message& message = *entry.message;
+  if (ids_ && !ids_->contains(static_cast<std::int64_t>(entry.seq.value))) return false;
+  const protocol::FieldTable headers =
+      headers_.all().empty() ? protocol::FieldTable() : headers_of(message);
+  for (const auto& [key, wanted] : headers_.all()) {
+    if (!protocol::equivalent(entry_of(headers, key), wanted)) return false;
+  }
+  for (const auto& [key, value] : filter_.all()) {
+    const std::string_view wanted = value.payload;
+    const auto has_it = [wanted](std::string_view bytes) {
+      return wanted.empty() ||
+             (!bytes.empty() &&
+              ::memmem(bytes.data(), bytes.size(), wanted.data(), wanted.size()) != nullptr);
+    };
+    if (key == "contains" && !has_it(message.body()) && !has_it(message.routing_key()) &&
+        !has_it(message.properties()))
+      return false;
+    if (key == "routing_key" && message.routing_key() != wanted) return false;
+    if (key == "exchange" && message.exchange() != wanted) return false;
+    if (key == "reason" && find_death(message).value_or(RecordedDeath()).reason != wanted)
+      return false;
+    if (key == "died_in" && find_death(message).value_or(RecordedDeath()).queue != wanted)
+      return false;
+  }
+  return true;
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,146 @@
+#include "server/management/api/messages.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <fmt/format.h>
+#include <stdexcept>
+#include <utility>
+
+#include "protocol/base/base64.h"
+#include "protocol/named_properties.h"
+#include "protocol/utf8.h"
+#include "server/management/api/endpoints.h"
+
+// Publishing and getting, as a client would.
+
+namespace leveret::server {
+namespace {
+
+// A control character takes six bytes in JSON, so a large body of zeros is better sent in base64.
+bool swells_as_text(std::string_view body) {
+  constexpr std::size_t kAlwaysText = std::size_t{256} * 1024;
+  if (body.size() <= kAlwaysText) return false;
+  const auto controls = std::count_if(body.begin(), body.end(), [](unsigned char c) {
+    return (c < ' ' && c != '\n') || c == 0x7F;
+  });
+  return static_cast<std::size_t>(controls) > body.size() / 4;
+}
+
+HttpResponse publish_message(Call& call) {
+  const JsonFields& json = call.body();
+  for (const char* key : {"properties", "payload", "payload_encoding"}) json.require(key);
+  require_no_alarm(call.node);
+  bool routed = true;
+  call.with_channel([&](AmqpClient& channel) {
+    channel.call(protocol::ConfirmSelect{});
+    channel.publish({0, call.exchange("name"), json.name("routing_key"), /*mandatory=*/true},
+                    read_properties(json), read_payload(json));
+    AmqpClient::Event outcome = channel.wait();
+    routed = !outcome.as<protocol::BasicReturn>();
+    if (!routed) outcome = channel.wait();
+    if (!outcome.as<protocol::BasicAck>())
+      throw std::invalid_argument("Unable to publish message. Check queue limits.");
+  });
+  return call.object([&](JsonWriter& out) { out.field("routed", routed); });
+}
+
+HttpResponse get_messages(Call& call) {
+  const JsonFields& json = call.body();
+  for (const char* key : {"count", "encoding"}) json.require(key);
+  const std::string mode = json.text("ackmode");
+  constexpr std::array kModes{"ack_requeue_true", "ack_requeue_false", "reject_requeue_true",
+                              "reject_requeue_false"};
+  if (!has_word(kModes, mode))
+    throw std::invalid_argument(
+        fmt::format("ackmode should be one of {}", fmt::join(kModes, ", ")));
+  const PayloadFormat format(json);
+  JsonWriter out;
+  call.with_channel([&](AmqpClient& channel) {
+    std::uint64_t last = 0;
+    out.array([&] {
+      for (const std::uint64_t count = json.count_or("count", 1);
+           last < count && out.size() < messages_bytes_max(); ++last) {
+        call.check_time();
+        const AmqpClient::Event event = channel.call(protocol::BasicGet{0, call["name"], false});
+        const auto got = event.as<protocol::BasicGetOk>();
+        if (!got) break;
+        out.object([&] {
+          out.field("exchange", got->exchange).field("routing_key", got->routing_key);
+          out.field("redelivered", got->redelivered).field("message_count", got->message_count);
+          format.write(out, event.properties, event.body);
+        });
+      }
+    });
+    if (mode == "ack_requeue_false") return channel.send(protocol::BasicAck{last, true});
+    channel.send(protocol::BasicNack{last, true, mode.ends_with("true")});
+  });
+  return HttpResponse(200, out.take());
+}
+
+}  // namespace
+
+PayloadFormat::PayloadFormat(const JsonFields& request)
+    : always_base64_(request.text_or("encoding") == "base64"),
+      truncate_(request.count_or("truncate", UINT64_MAX)) {
+  if (!always_base64_ && request.text_or("encoding", "auto") != "auto")
+    throw std::invalid_argument("encoding should be auto or base64");
+}
+
+void PayloadFormat::write(JsonWriter& out, std::string_view properties,
+                          std::string_view body) const {
+  protocol::BasicProperties parsed;
+  protocol::parse_properties(properties, &parsed);
+  out.field("properties", protocol::FieldTable(protocol::named_properties(parsed)))
+      .field("payload_bytes", body.size());
+  if (always_base64_ || !protocol::valid_utf8(body) || swells_as_text(body.substr(0, truncate_))) {
+    out.field("payload", encode_base64(body.substr(0, truncate_)))
+        .field("payload_encoding", "base64");
+  } else {
+    out.field("payload", body.substr(0, protocol::utf8_cut(body, truncate_)))
+        .field("payload_encoding", "string");
+  }
+}
+
+std::string read_payload(const JsonFields& json) {
+  const std::string encoding = json.text_or("payload_encoding", "string");
+  std::string payload = json.text_or("payload", json.text_or("body"));
+  if (encoding == "string") return payload;
+  if (encoding != "base64")
+    throw std::invalid_argument("unsupported_encoding: expected string or base64");
+  std::erase_if(payload, [](char c) { return c == '\n' || c == '\r'; });
+  auto bytes = decode_base64(payload);
+  if (!bytes) throw std::invalid_argument("not_base64: payload");
+  return std::move(*bytes);
+}
+
+std::string read_properties(const JsonFields& json) {
+  // No frame holds them, and they would be copied several times before that is found out.
+  for (const char* key : {"properties", "headers"}) {
+    if (json.has(key) && json.require(key).payload.size() > 1U << 20)
+      throw std::invalid_argument(fmt::format("{} should be at most 1 MiB large", key));
+  }
+  const JsonFields named = json.object("properties");
+  const JsonFields headers = json.object("headers");
+  protocol::BasicProperties properties;
+  if (!headers.all().empty()) properties.headers = headers.all();
+  protocol::set_named_properties(named.all(), &properties);
+  return protocol::encode_properties(properties);
+}
+
+void require_no_alarm(Node& node) {
+  const Alarms::State alarms = alarm_state(node);
+  if (!alarms.memory_low && !alarms.disk_low) return;
+  throw ApiError(
+      503, "blocked",
+      fmt::format("publishers are blocked: low on {}", alarms.disk_low ? "disk" : "memory"));
+}
+
+Endpoints message_endpoints() {
+  return {
+      {"POST", "exchanges/:vhost/:name/publish", Role::kManagement, publish_message},
+      {"POST", "queues/:vhost/:name/get", Role::kManagement, get_messages},
+  };
+}
+
+}  // namespace leveret::server

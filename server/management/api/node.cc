@@ -1,0 +1,323 @@
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <unistd.h>
+#include <vector>
+
+#include "config/model/exchange_types.h"
+#include "config/plugins.h"
+#include "server/frontends/amqp/server_properties.h"
+#include "server/frontends/amqp/sessions.h"
+#include "server/management/api/catalog_calls.h"
+#include "server/management/api/connections.h"
+#include "server/management/api/endpoints.h"
+#include "server/management/api/rate_samples.h"
+#include "server/runtime/loop/call.h"
+#include "server/runtime/process/processors.h"
+
+// The broker as a whole: overview, node, features, and the process.
+
+namespace leveret::server {
+namespace {
+
+// Programs ask for these before they use a broker at all.
+constexpr std::array kFeatureFlags{"drop_unroutable_metric",
+                                   "empty_basic_get_metric",
+                                   "implicit_default_bindings",
+                                   "maintenance_mode_status",
+                                   "quorum_queue",
+                                   "stream_queue",
+                                   "user_limits",
+                                   "virtual_host_metadata"};
+
+// The web listeners. As in RabbitMQ, only `monitoring` sees them.
+void write_contexts(JsonWriter& out, const Call& call, bool with_node) {
+  out.array("contexts", [&] {
+    for (const Node::Port& port : call.node.ports) {
+      if (!port.protocol.starts_with("http") || !call.has(Role::kMonitoring)) continue;
+      out.object([&] {
+        if (with_node) out.field("node", call.node.name).field("ssl_opts", kEmptyArray);
+        out.field("description", port.protocol.ends_with("prometheus") ? "RabbitMQ Prometheus"
+                                                                       : "RabbitMQ Management");
+        out.field("path", "/").field("ip", port.where.address);
+        out.field("port", std::to_string(port.where.port));
+        if (port.where.tls) out.field("ssl", true);
+      });
+    }
+  });
+}
+
+void write_common(JsonWriter& out, const Node& node) {
+  out.field("rabbitmq_version", reported_version(node.settings.get()->compatibility))
+      .field("erlang_version", "0")
+      .field("erlang_full_version", "none");
+  out.field("rates_mode", "basic");
+  out.objects("exchange_types", config::kExchangeTypes, [&](std::string_view type) {
+    out.field("name", type).field("description", type).field("enabled", true);
+  });
+}
+
+void write_object_totals(JsonWriter& out, Call& call, const Census& census) {
+  std::map<std::string_view, std::uint64_t> totals{
+      {"channels", 0}, {"connections", 0}, {"consumers", 0}, {"exchanges", 0}, {"queues", 0}};
+  for (const SessionState& session : census.sessions) {
+    if (!call.sees(session)) continue;
+    ++totals["connections"];
+    totals["channels"] += session.channels.size();
+  }
+  for (const QueueRow& queue : census.queues) {
+    if (!call.sees(queue.vhost())) continue;
+    ++totals["queues"];
+    totals["consumers"] += queue.state.depth.consumers;
+  }
+  for (const ListedExchange& exchange : census.exchanges)
+    totals["exchanges"] += call.sees(exchange.definition.vhost) ? 1 : 0;
+  for (const auto& [name, count] : totals) out.field(name, count);
+}
+
+HttpResponse get_overview(Call& call) {
+  const Census census(call.node);
+  const Rates rates(call);
+  std::map<std::string, Counts> vhosts = census.by_vhost();
+  std::erase_if(vhosts, [&](const auto& entry) { return !call.sees(entry.first); });
+  const Trend trend = call.has(Role::kMonitoring) ? call.history.of_total(census.total())
+                                                  : call.history.of_vhosts(vhosts);
+  return call.object([&](JsonWriter& out) {
+    write_common(out, call.node);
+    write_contexts(out, call, /*with_node=*/true);
+    out.field("node", call.node.name).field("cluster_name", call.node.cluster_name());
+    out.field("product_name", "Leveret")
+        .field("product_version", LEVERET_VERSION)
+        .field("management_version", kRabbitmqVersion);
+    out.field("disable_stats", false)
+        .field("enable_queue_totals", false)
+        .field("statistics_db_event_queue", 0);
+    out.field("default_queue_type", "classic").field("is_op_policy_updating_enabled", true);
+    out.field("cluster_tags", kEmptyObject).field("node_tags", kEmptyObject);
+    out.field(
+        "sample_retention_policies",
+        JsonWriter::Raw{R"({"global":[600,3600,86400],"basic":[60,3600,86400],"detailed":[60]})"});
+    rates.message_stats(out, trend, /*always=*/true);
+    out.object("queue_totals", [&] { rates.depths(out, trend); });
+    out.object("object_totals", [&] { write_object_totals(out, call, census); });
+    out.object("churn_rates", [&] { rates.churn(out, call.history.of(census.node)); });
+    if (!call.has(Role::kMonitoring)) return;
+    out.objects("listeners", call.node.ports, [&](const Node::Port& port) {
+      out.field("node", call.node.name)
+          .field("protocol", port.protocol)
+          .field("tls", port.where.tls);
+      out.field("ip_address", port.where.address)
+          .field("port", port.where.port)
+          .field("socket_opts", kEmptyObject);
+    });
+  });
+}
+
+// In Erlang's categories: "binary" are messages, and "other_system" is all the rest.
+void write_memory(JsonWriter& out, const NodeState& state) {
+  const std::uint64_t total = state.counts[NodeCount::kMemory];
+  out.object("memory", [&] {
+    out.field("strategy", "rss")
+        .field("binary", state.message_memory)
+        .field("other_system", total - state.message_memory);
+    out.object("total",
+               [&] { out.field("rss", total).field("allocated", total).field("erlang", total); });
+    for (const char* key : {"connection_readers", "connection_writers", "connection_channels",
+                            "connection_other", "queue_procs", "quorum_queue_procs", "plugins",
+                            "other_proc", "metrics", "mgmt_db", "mnesia", "other_ets", "msg_index",
+                            "code", "atom", "allocated_unused", "reserved_unallocated"})
+      out.field(key, 0);
+  });
+}
+
+// `name`: with "rabbit@".
+bool has_disk_alarm(const Node& node, const Alarms::State& alarms, const std::string& name) {
+  if (alarms.low_disks.empty()) return alarms.disk_low && name == node.name;
+  return std::any_of(alarms.low_disks.begin(), alarms.low_disks.end(),
+                     [&name](const LowDisk& disk) { return "rabbit@" + disk.node == name; });
+}
+
+void write_node(JsonWriter& out, const Call& call, const NodeState& state) {
+  const Node& node = call.node;
+  const auto settings = node.settings.get();
+  const auto as_list = [](const std::string& file) { return split_words(file, ""); };
+  write_common(out, call.node);
+  write_contexts(out, call, /*with_node=*/false);
+  out.field("name", node.name)
+      .field("type", "disc")
+      .field("running", true)
+      .field("being_drained", false);
+  out.field("uptime", node.clock().now_ms() - node.started_at)
+      .field("os_pid", std::to_string(::getpid()));
+  out.field("processors", available_processors())
+      .field("loops", node.loops.count())
+      .field("run_queue", 0);
+  // Monitors divide the one by the other.
+  out.field("proc_used", 0).field("proc_total", 1048576).field("net_ticktime", 60);
+  out.field("mem_limit", state.alarms.memory_limit)
+      .field("mem_alarm", state.alarms.memory_low)
+      .field("mem_calculation_strategy", "rss");
+  out.field("disk_free_limit", state.alarms.disk_limit)
+      .field("disk_free_alarm", has_disk_alarm(node, state.alarms, node.name));
+  out.field("fd_total", state.descriptors_max)
+      .field("sockets_total", state.descriptors_max)
+      .field("sockets_used", state.connections());
+  out.field("partitions", kEmptyArray)
+      .field("cluster_links", kEmptyArray)
+      .field("db_dir", settings->data_dir);
+  out.field("log_files", as_list(settings->log.file))
+      .field("config_files", as_list(node.config_file));
+  out.field("enabled_plugins",
+            std::vector(config::kBuiltInPlugins.begin(), config::kBuiltInPlugins.end()));
+  out.objects("applications", std::array{"rabbit"}, [&](const char* name) {
+    out.field("name", name)
+        .field("description", "Leveret " LEVERET_VERSION)
+        .field("version", kRabbitmqVersion);
+  });
+  out.objects("auth_mechanisms", std::array{"PLAIN", "AMQPLAIN", "EXTERNAL"},
+              [&](const char* name) {
+                out.field("name", name)
+                    .field("description", name)
+                    .field("enabled", has_word(settings->auth.methods.mechanisms, name));
+              });
+  const Rates rates(call);
+  rates.resources(out, call.history.of(state));
+  rates.churn(out, call.history.of(state));
+  if (call.asks("memory")) write_memory(out, state);
+}
+
+HttpResponse get_nodes(Call& call) {
+  const NodeState state(call.node);
+  Listing list(call);
+  if (selects(call, "node", call.node.name))
+    list.add([&](JsonWriter& out) { write_node(out, call, state); });
+  // The others run no broker, and so have no figures.
+  const replication::Status cluster = call.node.replication_status();
+  for (const replication::PeerStatus& peer : cluster.peers) {
+    if (peer.role == "copy" || peer.name == cluster.node ||
+        !selects(call, "node", "rabbit@" + peer.name))
+      continue;
+    const bool is_full = has_disk_alarm(call.node, state.alarms, "rabbit@" + peer.name);
+    list.add([peer, is_full](JsonWriter& out) {
+      out.field("name", "rabbit@" + peer.name)
+          .field("type", "disc")
+          .field("running", peer.reachable)
+          .field("disk_free_alarm", is_full);
+      out.field("partitions", kEmptyArray).field("cluster_links", kEmptyArray);
+    });
+  }
+  return list.answer(call.parts.contains("node"));
+}
+
+HttpResponse get_memory(Call& call) {
+  require_found(call["node"] == call.node.name);
+  return call.object([&](JsonWriter& out) { write_memory(out, NodeState(call.node)); });
+}
+
+HttpResponse list_attempts(Call& call) {
+  require_found(call["node"] == call.node.name);
+  const auto tallies = call.node.users.get()->desk->attempts.tallies();
+  Listing list(call);
+  for (std::size_t i = 0; i < tallies.size(); ++i) {
+    list.add([i, tally = tallies[i]](JsonWriter& out) {
+      out.field("protocol", LoginAttempts::kProtocols[i])
+          .field("auth_attempts", tally.succeeded + tally.failed);
+      out.field("auth_attempts_succeeded", tally.succeeded)
+          .field("auth_attempts_failed", tally.failed);
+    });
+  }
+  return list.answer();
+}
+
+HttpResponse list_feature_flags(Call& call) {
+  Listing list(call);
+  for (const char* name : kFeatureFlags) {
+    list.add([name](JsonWriter& out) {
+      out.field("name", name).field("state", "enabled").field("stability", "required");
+      out.field("desc", "").field("doc_url", "").field("provided_by", "rabbit");
+    });
+  }
+  return list.answer();
+}
+
+HttpResponse enable_feature_flag(Call& call) {
+  if (call["name"] != "all" && !has_word(kFeatureFlags, call["name"]))
+    throw std::invalid_argument("unsupported");
+  return HttpResponse();
+}
+
+// RabbitMQ lists the scripts of its management UI here.
+HttpResponse list_extensions(Call& call) {
+  Listing list(call);
+  list.add([](JsonWriter& out) { out.field("javascript", "main.js"); });
+  return list.answer();
+}
+
+HttpResponse get_process(Call& call) {
+  return call.object([&](JsonWriter& out) {
+    out.field("node", call.node.name)
+        .field("pid", ::getpid())
+        .field("serving", call.node.serving && !call.node.loops.stopping());
+  });
+}
+
+void send_clients_away(Node& node) {
+  for (std::uint16_t i = 0; i < node.loops.count(); ++i)
+    call_on(node.loops.at(i),
+            [](Loop& loop) { sessions_of(loop).interrupt_all(shutdown_error()); });
+  // This finds the sessions that were moving between loops. They hold no messages.
+  close_sessions(
+      node, [](const Session&) { return true; },
+      "broker forced connection closure with reason 'shutdown'");
+}
+
+HttpResponse steer_process(Call& call) {
+  // No password is to be worth every message at one stroke.
+  if (call.user.source != Identity::Source::kLocal)
+    throw ApiError::not_authorised("only over the local socket");
+  const std::string& action = call["action"];
+  if (action == "stop") {
+    call.management.shut_down();
+  } else if (action == "reset") {
+    if (call.node.serving)
+      throw std::invalid_argument("the application must be stopped first, with stop_app");
+    call.node.registry.reset();
+  } else {
+    require_found(action == "start_app" || action == "stop_app");
+    call.node.serving = action == "start_app";
+    call.management.shovels.set_running(call.node.serving);
+    if (!call.node.serving) send_clients_away(call.node);
+  }
+  return HttpResponse();
+}
+
+}  // namespace
+
+Endpoints node_endpoints() {
+  using enum Role;
+  const auto none = [](Call& call) { return Listing(call).answer(); };
+  return {
+      {"GET", "overview", kManagement, get_overview},
+      {"GET", "nodes/:node?", kMonitoring, get_nodes},
+      {"GET", "nodes/:node/memory", kMonitoring, get_memory},
+      {"GET", "auth/attempts/:node", kMonitoring, list_attempts},
+      {"GET", "feature-flags", kManagement, list_feature_flags},
+      {"PUT", "feature-flags/:name/enable", kAdministrator, enable_feature_flag},
+      {"GET", "deprecated-features/:used?", kManagement, none},
+      {"GET", "extensions", kManagement, list_extensions},
+      // There is no stream protocol, so nobody uses it.
+      {"GET", "stream/connections/:vhost?", kManagement, none},
+      {"GET", "stream/publishers/:vhost?", kManagement, none},
+      {"GET", "stream/consumers/:vhost?", kManagement, none},
+      {"GET", "federation-links/:vhost?", kManagement, none},
+      {"GET", "process", kManagement, get_process},
+      {"POST", "process/:action", kAdministrator, steer_process},
+  };
+}
+
+}  // namespace leveret::server

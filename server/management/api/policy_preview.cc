@@ -1,0 +1,207 @@
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <fmt/format.h>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "config/model/arguments.h"
+#include "exchange/delayed.h"
+#include "server/core/queues/browser.h"
+#include "server/management/api/endpoints.h"
+#include "server/management/api/shapes.h"
+
+// What putting a policy, or with {"delete": true} deleting it, would change and cost.
+
+namespace leveret::server {
+namespace {
+
+// The values in force, as JSON, by key.
+using KeyValues = std::map<std::string_view, std::string>;
+
+KeyValues values_in_force(const config::EffectivePolicy& policy, const std::string& arguments) {
+  KeyValues values;
+  for (const config::EffectiveKey& key : policy.keys) {
+    const protocol::FieldTable table(key.policy ? key.policy->definition : arguments);
+    const auto as_argument = table.find(fmt::format("x-{}", key.name));
+    JsonWriter out;
+    out.value(as_argument ? as_argument : table.find(key.name));
+    values[key.name] = out.take();
+  }
+  return values;
+}
+
+class PolicyPreview {
+ public:
+  explicit PolicyPreview(Call& call) : call_(call) {
+    config::Catalog catalog = *call.catalog;
+    auto& policies = of_operator_ ? catalog.operator_policies : catalog.policies;
+    const bool deletes = call.body().flag("delete");
+    const config::PolicyDefinition policy =
+        deletes ? found(policies.get({vhost_, call["name"]}))
+                : read_policy(catalog, vhost_, call["name"], call.body(), of_operator_);
+    deletes ? policies.remove({vhost_, policy.name}) : policies.put(policy);
+    const config::Definitions all = config::definitions_of(catalog);
+    after_ = config::PolicySet(all.policies, all.operator_policies);
+    alone_ = config::PolicySet({policy}, {});
+    for (const QueueRow& queue : QueueRows(call.node, {vhost_})) {
+      if (!queue.listed.settings.delays) look_at(queue);
+    }
+    for (const ListedExchange& exchange : exchange_rows(call.node, {vhost_})) {
+      if (!of_operator_ && !exchange.definition.name.empty()) look_at(exchange);
+    }
+    std::stable_sort(effects_.begin(), effects_.end(), [](const Effect& a, const Effect& b) {
+      return std::pair(a.lost, a.changes) > std::pair(b.lost, b.changes);
+    });
+  }
+
+  void write(JsonWriter& out) const {
+    constexpr std::size_t kShown = 50;
+    std::map<std::string, std::uint64_t> sums{
+        {"queues", 0}, {"exchanges", 0}, {"changed", 0}, {"lost", 0}, {"expiring", 0}};
+    for (const Effect& it : effects_) {
+      sums[it.kind + "s"] += it.matches ? 1 : 0;
+      sums["changed"] += it.changes ? 1 : 0;
+      sums["lost"] += it.lost;
+      sums["expiring"] += it.expires ? 1 : 0;
+    }
+    for (const auto& [name, sum] : sums) out.field(name, sum);
+    out.field("lost_is_bound", looks_left_ <= 0);
+    out.objects("objects", std::span(effects_).first(std::min(kShown, effects_.size())),
+                [&](const Effect& it) { write_effect(out, it); });
+  }
+
+ private:
+  struct Effect {
+    std::string kind, name;
+    KeyValues before, after;
+    bool matches = false;
+    bool changes = before != after;
+    std::shared_ptr<const config::PolicyDefinition> outranked_by = {};
+    std::uint64_t lost = 0;  // messages that would leave the queue at once
+    bool dead_letters = false;
+    bool expires = false;  // nobody consumes from it, and it would be deleted sooner
+  };
+
+  static void write_effect(JsonWriter& out, const Effect& it) {
+    out.field("kind", it.kind)
+        .field("name", it.name)
+        .field("changes", it.changes)
+        .field("lost", it.lost)
+        .field("dead_letters", it.dead_letters);
+    if (it.outranked_by)
+      out.object("outranked_by", [&] {
+        out.field("name", it.outranked_by->name).field("priority", it.outranked_by->priority);
+      });
+    for (const KeyValues* values : {&it.before, &it.after}) {
+      out.object(values == &it.before ? "before" : "after", [&] {
+        for (const auto& [key, json] : *values) out.field(key, JsonWriter::Raw{json});
+      });
+    }
+  }
+
+  // Null: the object is not concerned.
+  Effect* compare(config::PolicyTarget target, const auto& listed,
+                  const config::EffectivePolicy& then) {
+    const auto& object = listed.definition;
+    Effect effect{target == config::PolicyTarget::kExchange ? "exchange" : "queue", object.name,
+                  values_in_force(listed.policy, object.arguments),
+                  values_in_force(then, object.arguments),
+                  !alone_.match(vhost_, target, object.name).empty()};
+    const config::AppliedPolicies& applied = of_operator_ ? then.operator_policies : then.policies;
+    const auto is_this = [this](const auto& one) { return one->name == call_["name"]; };
+    if (!applied.empty() && std::none_of(applied.begin(), applied.end(), is_this))
+      effect.outranked_by = applied.front();
+    return effect.matches || effect.changes ? &effects_.emplace_back(std::move(effect)) : nullptr;
+  }
+
+  void look_at(const ListedExchange& exchange) {
+    constexpr auto kTarget = config::PolicyTarget::kExchange;
+    const protocol::FieldTable arguments(exchange.definition.arguments);
+    const std::optional<std::string> alternate(
+        arguments.find("alternate-exchange").value_or(protocol::FieldValue()).string());
+    compare(kTarget, exchange,
+            config::effective_exchange(
+                alternate, after_.match(vhost_, kTarget, exchange.definition.name),
+                exchange::is_router(exchange.spec) ? arguments : protocol::FieldTable())
+                .policy);
+  }
+
+  void look_at(const QueueRow& queue) {
+    const ListedQueue& listed = queue.listed;
+    const auto target = config::target_of(listed.settings.type);
+    config::QueueSettings declared;
+    if (config::parse_queue_arguments(
+            {vhost_, queue.name()}, protocol::FieldTable(listed.definition.arguments),
+            listed.definition.durable, false, listed.definition.auto_delete, &declared))
+      declared = {};
+    declared.type = listed.settings.type;
+    const config::EffectiveQueue then =
+        config::effective_queue(declared, after_.match(vhost_, target, queue.name()),
+                                after_.match_operator(vhost_, target, queue.name()));
+    Effect* effect = compare(target, listed, then.policy);
+    if (effect == nullptr || !effect->changes) return;
+    effect->lost = lost_of(queue, then.settings);
+    effect->dead_letters = then.settings.dead_letter_exchange.has_value();
+    effect->expires =
+        queue.state.depth.consumers == 0 && then.settings.expires_ms.value_or(INT64_MAX) <
+                                                listed.settings.expires_ms.value_or(INT64_MAX);
+  }
+
+  // Ages and sizes take a look at the messages; beyond a budget all of them count as lost.
+  std::uint64_t lost_of(const QueueRow& queue, const config::QueueSettings& then) {
+    if (queue.state.stream) return stream_would_drop(call_.node.loops, queue.listed.id, then);
+    const bool drops = then.overflow == config::Overflow::kDropHead;
+    const auto limit = [drops](const std::optional<std::int64_t>& most) {
+      return drops && most ? static_cast<std::uint64_t>(*most) : UINT64_MAX;
+    };
+    const std::uint64_t ready = queue.state.depth.ready;
+    const std::uint64_t by_length = ready - std::min(ready, limit(then.max_length));
+    const std::int64_t ttl = then.message_ttl_ms.value_or(INT64_MAX);
+    std::uint64_t bytes = queue.state.depth.ready_bytes;
+    if (ready == 0 || (bytes <= limit(then.max_length_bytes) &&
+                       ttl >= queue.listed.settings.message_ttl_ms.value_or(INT64_MAX)))
+      return by_length;
+    std::uint64_t lost = 0;
+    for (QueueBrowser browser(call_.node.loops, queue.listed.id); looks_left_ > 0;) {
+      const std::vector<queue::Entry> batch = browser.next();
+      const std::uint64_t before = lost;
+      for (const queue::Entry& entry : batch) {
+        looks_left_ -= static_cast<std::int64_t>(entry.message->footprint());
+        if (bytes <= limit(then.max_length_bytes) &&
+            call_.node.clock().now_ms() - entry.published_at < ttl)
+          continue;
+        bytes -= std::min<std::uint64_t>(bytes, entry.message->body_size());
+        ++lost;
+      }
+      if (batch.empty() || (lost == before && !then.max_priority)) return std::max(lost, by_length);
+    }
+    return ready;
+  }
+
+  Call& call_;
+  const std::string vhost_ = call_["vhost"];
+  const bool of_operator_ = call_.request.path[1] == "operator-policies";
+  config::PolicySet after_, alone_;
+  std::vector<Effect> effects_;
+  std::int64_t looks_left_ = 64 << 20;  // bytes
+};
+
+HttpResponse preview_policy(Call& call) {
+  return call.object([&](JsonWriter& out) { PolicyPreview(call).write(out); });
+}
+
+}  // namespace
+
+Endpoints policy_preview_endpoints() {
+  return {{"ASK", "policies/:vhost/:name/preview", Role::kPolicymaker, preview_policy},
+          {"ASK", "operator-policies/:vhost/:name/preview", Role::kAdministrator, preview_policy}};
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,233 @@
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "server/management/api/connections.h"
+#include "server/management/api/endpoints.h"
+#include "server/management/api/lists.h"
+#include "server/management/api/name_page.h"
+#include "server/management/api/policies.h"
+#include "server/management/api/rate_samples.h"
+#include "server/management/api/shapes.h"
+#include "server/management/diagnosis/queue_diagnosis.h"
+
+namespace leveret::server {
+namespace {
+
+// The queues that a request names, and what is needed to write them.
+class QueueAnswer {
+ public:
+  explicit QueueAnswer(Call& call) : call_(call) {
+    if (with_stats_) sessions_ = read_sessions();
+    for (const SessionState& session : sessions_) owners_.emplace(session.id, &session);
+  }
+
+  HttpResponse answer() {
+    Listing list(call_, Listing::Pages::kOnRequest);
+    for (const QueueRow& row : queues_) {
+      if (call_.sees_into(row.vhost()) &&
+          (only_.empty() || QueueDiagnosis(row, call_.history).is(only_)))
+        list.add([this, &row](JsonWriter& out) { write(out, row); }, row.name());
+    }
+    return page_ ? list.answer_page(page_->size) : list.answer(one_);
+  }
+
+ private:
+  std::vector<SessionState> read_sessions() const {
+    // Any session may be one of the publishers that `explain` names.
+    if (one_ && explains_ && !queues_.empty()) return session_states(call_.node);
+    std::vector<ConnectionId> ids;
+    for (const QueueRow& row : queues_) {
+      if (row.listed.exclusive_owner != ConnectionId()) ids.push_back(row.listed.exclusive_owner);
+      const std::vector<ConnectionId>& consumers = row.state.consumer_connections;
+      if (one_) ids.insert(ids.end(), consumers.begin(), consumers.end());
+    }
+    return session_states(call_.node, std::move(ids));
+  }
+
+  void write(JsonWriter& out, const QueueRow& row) const {
+    const ListedQueue& queue = row.listed;
+    write_fields(out.field("vhost", row.vhost()), queue.definition);
+    out.field("type", name_of(queue.settings.type))
+        .field("exclusive", queue.exclusive_owner != ConnectionId());
+    out.field("node", call_.node.name).field("state", "running");
+    write_policies(out, queue.policy);
+    if (queue.settings.type != config::QueueType::kClassic) {
+      const std::vector members{call_.node.name};
+      out.field("leader", call_.node.name).field("members", members).field("online", members);
+      if (queue.settings.delivery_limit) out.field("delivery_limit", queue.settings.delivery_limit);
+    }
+    if (with_stats_) {
+      write_state(out, row);
+    } else if (with_totals_) {
+      out.field("messages", row.state.messages())
+          .field("messages_ready", row.state.depth.ready)
+          .field("messages_unacknowledged", row.state.depth.unacked);
+    }
+    if (one_) write_details(out, row);
+    if (explains_) write_diagnosis(out, row);
+  }
+
+  void write_diagnosis(JsonWriter& out, const QueueRow& row) const {
+    const QueueDiagnosis diagnosis(row, call_.history);
+    out.field("attention", diagnosis.weight())
+        .field("trouble", diagnosis.trouble())
+        .field("severity", name_of(diagnosis.severity()))
+        .field("change_per_minute", diagnosis.change());
+    if (!one_) return;
+    out.field("reason", diagnosis.reason(consumer_rows(sessions_, queues_)));
+    const bool shared = row.listed.exclusive_owner == ConnectionId();
+    call_.write_rights(out, "queue", row.name(), shared);
+    out.field("may_send", call_.may(row.vhost(), config::Access::kWrite, "exchange", ""));
+    out.array("publishers", [&] {
+      for (const SessionState& session : sessions_) {
+        const auto sends_here = [&](const ChannelState& channel) {
+          return channel.queues.contains(row.listed.id);
+        };
+        if (!call_.sees(session) ||
+            std::none_of(session.channels.begin(), session.channels.end(), sends_here))
+          continue;
+        out.object([&] {
+          write_address(
+              out.field("user_provided_name", session.client_name()).field("user", session.user),
+              session);
+        });
+      }
+    });
+  }
+
+  void write_state(JsonWriter& out, const QueueRow& row) const {
+    const QueueState& state = row.state;
+    const queue::QueueCounts& depth = state.depth;
+    const Trend trend = call_.history.of(row);
+    rates_.depths(out, trend);
+    rates_.message_stats(out, trend);
+    write_idle(out, trend);
+    out.field("messages_persistent", state.persistent).field("messages_paged_out", depth.paged);
+    out.field("messages_ram", state.messages() - depth.paged)
+        .field("messages_ready_ram", depth.ready - depth.paged);
+    out.field("messages_unacknowledged_ram", depth.unacked).field("message_bytes", state.bytes());
+    out.field("message_bytes_ready", depth.ready_bytes)
+        .field("message_bytes_unacknowledged", depth.unacked_bytes);
+    out.field("message_bytes_persistent", state.bytes_of(state.persistent));
+    out.field("message_bytes_ram", state.bytes() - state.bytes_of(depth.paged))
+        .field("message_bytes_paged_out", state.bytes_of(depth.paged));
+    if (state.stream) write_stream(out, *state.stream);
+    if (depth.dead > 0) out.field("messages_dlx", depth.dead);
+    const double capacity = state.could_deliver ? 1 : 0;
+    out.field("consumers", depth.consumers)
+        .field("consumer_capacity", capacity)
+        .field("consumer_utilisation", capacity);
+    out.field("exclusive_consumer_tag", state.exclusive_tag)
+        .field("single_active_consumer_tag", state.active_tag);
+    out.field("head_message_timestamp", state.head_timestamp).field("memory", state.memory);
+    if (state.head_age_ms) out.field("head_message_age_ms", state.head_age_ms);
+    if (const auto owner = owners_.find(row.listed.exclusive_owner); owner != owners_.end()) {
+      out.object("owner_pid_details", [&] { write_address(out, *owner->second); });
+    }
+    if (!one_ && call_.request.path.back() != "detailed") return;
+    // Readers with strict types want what Erlang has to say.
+    out.field("reductions", 0).object("garbage_collection", [&] {
+      for (const char* key :
+           {"minor_gcs", "fullsweep_after", "min_heap_size", "min_bin_vheap_size", "max_heap_size"})
+        out.field(key, 0);
+    });
+  }
+
+  void write_stream(JsonWriter& out, const StreamState& stream) const {
+    out.field("segments", stream.segments)
+        .field("first_offset", stream.first_offset)
+        .field("next_offset", stream.next_offset)
+        .field("offset_lag", stream.greatest_lag());
+    out.object("readers", [&] { out.field(call_.node.name, stream.places.size()); });
+    if (one_)
+      out.objects("positions", stream.positions, [&](const auto& it) {
+        out.field("consumer_tag", it.first)
+            .field("offset", it.second)
+            .field("offset_lag", stream.lag_of(it.second));
+      });
+  }
+
+  void write_details(JsonWriter& out, const QueueRow& row) const {
+    out.objects("consumer_details", consumer_rows(sessions_, queues_),
+                [&](const auto& one) { write_consumer(out, call_, one); });
+    out.field("incoming", kEmptyArray).field("deliveries", kEmptyArray);
+    write_settings(out, row.listed.policy, protocol::FieldTable(row.listed.definition.arguments));
+  }
+
+  Call& call_;
+  const bool one_ = call_.parts.contains("name");
+  const bool with_stats_ = !call_.asks("disable_stats");
+  const bool with_totals_ = call_.asks("enable_queue_totals");
+  const bool explains_ = call_.asks("explain");
+  const std::string only_ = call_.query("only");
+  const Rates rates_{call_};
+  const std::optional<NamePage> page_ =
+      only_.empty() ? page_of_names(call_, ObjectKind::kQueue) : std::nullopt;
+  const QueueRows queues_ = page_
+                                ? QueueRows::named(call_.node, page_->names)
+                                : QueueRows(call_.node, {call_.part("vhost"), call_.part("name")});
+  std::vector<SessionState> sessions_;
+  std::unordered_map<ConnectionId, const SessionState*> owners_;
+};
+
+HttpResponse get_queues(Call& call) {
+  return QueueAnswer(call).answer();
+}
+
+bool queue_exists(Call& call) {
+  return !QueueRows(call.node, {call["vhost"], call["name"]}).empty();
+}
+
+HttpResponse make_queue(Call& call) {
+  const std::string arguments = call.body().table("arguments");
+  protocol::QueueDeclare declare;
+  declare.queue = call["name"];
+  declare.durable = call.body().flag("durable");
+  declare.auto_delete = call.body().flag("auto_delete");
+  declare.arguments = protocol::FieldTable(arguments);
+  const bool is_new = !queue_exists(call);
+  call.with_channel([&](AmqpClient& channel) { channel.call(declare); });
+  return created_if(is_new);
+}
+
+// The header x-message-count says how many ready messages have gone.
+template <typename Ok>
+HttpResponse empty_queue(Call& call, const auto& method) {
+  require_found(queue_exists(call));
+  HttpResponse response;
+  call.with_channel([&](AmqpClient& channel) {
+    response.headers["x-message-count"] =
+        std::to_string(channel.call(method).template as<Ok>().value().message_count);
+  });
+  return response;
+}
+
+HttpResponse drop_queue(Call& call) {
+  return empty_queue<protocol::QueueDeleteOk>(
+      call, protocol::QueueDelete{0, call["name"], call.asks("if-unused"), call.asks("if-empty")});
+}
+
+HttpResponse purge_queue(Call& call) {
+  return empty_queue<protocol::QueuePurgeOk>(call, protocol::QueuePurge{0, call["name"]});
+}
+
+}  // namespace
+
+Endpoints queue_endpoints() {
+  using enum Role;
+  return {
+      {"GET", "queues/:vhost?/:name?", kManagement, get_queues},
+      {"GET", "queues/detailed", kManagement, get_queues},
+      {"PUT", "queues/:vhost/:name", kManagement, make_queue},
+      {"DELETE", "queues/:vhost/:name", kManagement, drop_queue},
+      {"DELETE", "queues/:vhost/:name/contents", kManagement, purge_queue},
+      // One node is in balance.
+      {"POST", "rebalance/queues", kAdministrator, [](Call&) { return HttpResponse(); }},
+  };
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,196 @@
+#include <algorithm>
+#include <cstddef>
+#include <fmt/format.h>
+#include <functional>
+#include <map>
+#include <optional>
+#include <span>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "config/model/refusals.h"
+#include "exchange/delayed.h"
+#include "exchange/explanation.h"
+#include "exchange/extra_keys.h"
+#include "protocol/properties.h"
+#include "server/core/queues/loop_routes.h"
+#include "server/management/api/endpoints.h"
+#include "server/management/api/messages.h"
+#include "server/management/api/shapes.h"
+#include "server/runtime/loop/call.h"
+
+// Where a message would go, and why. Nothing is published, and no exchange remembers the question.
+
+namespace leveret::server {
+namespace {
+
+class RouteAnswer {
+ public:
+  RouteAnswer(Call& call, const std::string& vhost)
+      : node_(call.node),
+        vhost_(vhost),
+        queues_(node_, {vhost}),
+        exchanges_(exchange_rows(node_, {vhost})) {
+    call_on(node_.loops.at(0), [&](Loop& loop) {
+      if (const auto view = routes_of(loop).find(vhost)) routes_ = view->routes;
+    });
+    require_found(routes_ != nullptr);
+  }
+
+  void write(JsonWriter& out, exchange::RouteRequest request) {
+    if (!routes_->find_exchange(request.exchange))
+      throw ApiError(404, "not_found",
+                     fmt::format("no exchange '{}' in vhost '{}'", request.exchange, vhost_));
+    request.probe = request.ignore_delay = true;
+    request.visited = &visited_;
+    const std::map<std::string, const QueueRow*> reached = route(request);
+    request.visited = nullptr;
+    out.field("routed", !reached.empty());
+    out.objects("queues", reached,
+                [&](const auto& one) { write_queue(out, *one.second, request); });
+    std::map<std::size_t, const ListedExchange*> steps;
+    for (const ListedExchange& exchange : exchanges_) {
+      if (const auto place = place_of(exchange.definition.name)) steps[*place] = &exchange;
+    }
+    const auto is_reached = [&](const exchange::Binding& it) {
+      return it.to_exchange ? place_of(it.destination).has_value()
+                            : reached.contains(it.destination);
+    };
+    out.objects("steps", steps,
+                [&](const auto& step) { write_step(out, *step.second, request, is_reached); });
+  }
+
+ private:
+  static constexpr std::size_t kMissesShown = 5;
+  static constexpr std::size_t kDeathsFollowed = 100;
+
+  std::map<std::string, const QueueRow*> route(const exchange::RouteRequest& request) {
+    std::vector<QueueId> ids;
+    if (router_.route(*routes_, request, &ids).status == exchange::RouteStatus::kTooCostly) {
+      throw std::invalid_argument(fmt::format(
+          "The rules of exchange '{}' exceed the work limit for this message, so the broker would "
+          "not route it. Simplify the rules or send a smaller message.",
+          router_.costly_rule().exchange));
+    }
+    std::map<std::string, const QueueRow*> reached;
+    for (const QueueId& id : ids) {
+      if (const auto at = by_id_.find(id); at != by_id_.end())
+        reached.emplace(at->second->name(), at->second);
+    }
+    return reached;
+  }
+
+  std::optional<std::size_t> place_of(const std::string& name) const {
+    const auto* slot = routes_->tables().exchange_slots.find(name);
+    const auto at =
+        slot == nullptr ? visited_.end() : std::find(visited_.begin(), visited_.end(), *slot);
+    if (at == visited_.end()) return std::nullopt;
+    return at - visited_.begin();
+  }
+
+  static void write_setter(JsonWriter& out, const config::EffectivePolicy& policy,
+                           std::string_view name) {
+    const config::EffectiveKey* key = policy.find(name);
+    if (key != nullptr && key->policy) out.field("policy", key->policy->name);
+  }
+
+  void write_queue(JsonWriter& out, const QueueRow& queue, exchange::RouteRequest request) {
+    const config::QueueSettings& settings = queue.listed.settings;
+    out.field("name", queue.name())
+        .field("consumers", queue.state.depth.consumers)
+        .field("message_ttl_ms", settings.message_ttl_ms);
+    out.field("full", std::cmp_greater_equal(queue.state.depth.ready,
+                                             settings.max_length.value_or(INT64_MAX)));
+    if (!settings.dead_letter_exchange) return;
+    request.exchange = *settings.dead_letter_exchange;
+    request.require_all = false;
+    if (settings.dead_letter_routing_key) {
+      request.routing_key = *settings.dead_letter_routing_key;
+      request.extra_keys = {};
+    }
+    out.object("dead_letters", [&] {
+      out.field("exchange", request.exchange).field("routing_key", request.routing_key);
+      write_setter(out, queue.listed.policy, "dead-letter-exchange");
+      if (++deaths_followed_ > kDeathsFollowed) return;
+      out.array("queues", [&] {
+        for (const auto& [name, row] : route(request)) out.value(name);
+      });
+    });
+  }
+
+  void write_step(JsonWriter& out, const ListedExchange& step,
+                  const exchange::RouteRequest& request,
+                  const std::function<bool(const exchange::Binding&)>& reached) {
+    using Verdict = exchange::ExplainedBinding::Verdict;
+    const std::vector<ListedBinding> listed = binding_rows(node_, {vhost_, step.spec.name});
+    const std::vector<exchange::Binding> bindings(listed.begin(), listed.end());
+    const auto all = exchange::explain_bindings(step.spec, bindings, request, reached);
+    const auto taken = static_cast<std::size_t>(std::count_if(
+        all.begin(), all.end(), [](const auto& it) { return it.verdict == Verdict::kTaken; }));
+    const auto write_binding = [&](const exchange::ExplainedBinding& it) {
+      write_fields(out, *it.binding);
+      if (it.verdict == Verdict::kOutranked) out.field("outranked", true);
+    };
+    out.field("exchange", step.spec.name)
+        .field("type", step.definition.type)
+        .field("binding_count", all.size());
+    if (step.spec.delay_queue) out.field("delay_ms", exchange::delay_of(request.headers));
+    out.objects("taken", std::span(all).first(taken), write_binding);
+    out.objects("near_misses",
+                std::span(all).subspan(taken, std::min(all.size() - taken, kMissesShown)),
+                write_binding);
+    if (taken > 0 || !step.spec.alternate_exchange) return;
+    out.object("alternate", [&] {
+      out.field("exchange", step.spec.alternate_exchange)
+          .field("exists", place_of(*step.spec.alternate_exchange).has_value());
+      write_setter(out, step.policy, "alternate-exchange");
+    });
+  }
+
+  Node& node_;
+  const std::string vhost_;
+  const QueueRows queues_;
+  const std::unordered_map<QueueId, const QueueRow*> by_id_ = queues_.by_id();
+  const std::vector<ListedExchange> exchanges_;
+  exchange::RouteSnapshotRef routes_;
+  exchange::Router router_;
+  std::vector<exchange::ExchangeSlot> visited_;
+  std::size_t deaths_followed_ = 0;
+};
+
+HttpResponse explain_route(Call& call) {
+  const JsonFields& json = call.body();
+  const std::string vhost = json.name_or("vhost", "/");
+  if (!call.sees_into(vhost))
+    throw ApiError::not_authorised("User not authorised to access virtual host");
+  const std::string name = json.name("exchange") == "amq.default" ? "" : json.name("exchange");
+  const std::string key = json.name_or("routing_key", json.name_or("key"));
+  const std::string properties = read_properties(json);
+  const std::string body = read_payload(json);
+  protocol::BasicProperties parsed;
+  protocol::parse_properties(properties, &parsed);
+  const protocol::FieldTable headers = parsed.headers.value_or(protocol::FieldTable());
+  std::vector<std::string> more_keys;
+  for (const std::string_view header : {exchange::kCc, exchange::kBcc}) {
+    if (const auto error = exchange::read_extra_keys(headers, header, &more_keys))
+      throw std::invalid_argument(error->text);
+  }
+  const std::vector<std::string_view> extra(more_keys.begin(), more_keys.end());
+  exchange::RouteRequest request{name, key, extra, headers, properties, body};
+  request.require_all = exchange::requires_all(headers);
+  return call.object([&](JsonWriter& out) {
+    RouteAnswer(call, vhost).write(out, request);
+    out.field("may_publish", call.may(vhost, config::Access::kWrite, "exchange", name));
+  });
+}
+
+}  // namespace
+
+Endpoints route_endpoints() {
+  return {{"ASK", "route", Role::kManagement, explain_route}};
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,89 @@
+#include "server/management/api/sender.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <thread>
+#include <utility>
+
+#include "exchange/exchange_type.h"
+#include "protocol/properties.h"
+#include "queue/message_headers.h"
+#include "server/frontends/amqp/sessions.h"
+#include "server/runtime/loop/call.h"
+
+namespace leveret::server {
+
+void Sender::refresh() {
+  const std::string& vhost = call_.parts.at("vhost");
+  if (!call_.may(vhost, config::Access::kWrite, "exchange", "")) throw ApiError::not_authorised();
+  exchanges_.clear();
+  // All loops share the buckets.
+  call_on(call_.node.loops.at(0), [&](Loop& loop) {
+    const auto buckets = [](const PublishAccount* account) {
+      return account == nullptr ? PublishBuckets() : account->buckets();
+    };
+    of_user_ = buckets(sessions_of(loop).accounts().find_user(call_.user.name));
+    of_vhost_ = buckets(sessions_of(loop).accounts().find_vhost(vhost));
+  });
+}
+
+bool Sender::may_publish_with(const Origin& origin) {
+  const std::string& vhost = call_.parts.at("vhost");
+  auto at = exchanges_.find(origin.exchange);
+  if (at == exchanges_.end()) {
+    std::string name(origin.exchange);
+    const std::vector<ListedExchange> rows = exchange_rows(call_.node, {vhost, name});
+    // An exchange that is gone may have been a topic exchange.
+    const ExchangeFacts facts{call_.may(vhost, config::Access::kWrite, "exchange", name),
+                              !rows.empty() && rows.front().spec.internal,
+                              rows.empty() || exchange::has_topics(rows.front().spec.type)};
+    at = exchanges_.emplace(std::move(name), facts).first;
+  }
+  const ExchangeFacts& facts = at->second;
+  return facts.writable && !(facts.internal && origin.is_claimed) &&
+         (!facts.has_topics || call_.may_write_topic(vhost, origin.exchange, origin.routing_key));
+}
+
+queue::MessageRef Sender::prepare(const queue::MessageRef& message, Origin origin,
+                                  std::string_view queue) {
+  if (!may_publish_with(origin)) origin = {"", queue};
+  queue::MessageRef result = message;
+  if (origin.exchange != message->exchange() || origin.routing_key != message->routing_key())
+    result = queue::rebuilt(*message, {origin.exchange, origin.routing_key});
+  if (call_.has(Role::kAdministrator) || call_.user.has_tag("impersonator")) return result;
+  protocol::BasicProperties properties;
+  protocol::parse_properties(message->properties(), &properties);
+  if (!properties.user_id || *properties.user_id == call_.user.name) return result;
+  properties.user_id.reset();
+  return queue::with_properties(*result, properties);
+}
+
+bool Sender::is_enough(std::size_t messages, std::size_t body_bytes) const {
+  const auto fills = [](const std::shared_ptr<TokenBucket>& bucket, std::size_t tokens) {
+    constexpr std::int64_t kBurstsASecond = 1000 / TokenBucket::kBurstMs;
+    return bucket && tokens > 0 && std::cmp_greater_equal(tokens, bucket->rate() / kBurstsASecond);
+  };
+  return fills(of_user_.messages, messages) || fills(of_user_.bytes, body_bytes) ||
+         fills(of_vhost_.messages, messages) || fills(of_vhost_.bytes, body_bytes);
+}
+
+void Sender::wait_for_rates(std::size_t messages, std::size_t body_bytes) {
+  const Clock& clock = call_.node.clock();
+  MonotonicMs ready_at = 0;
+  const auto charge = [&](const std::shared_ptr<TokenBucket>& bucket, std::size_t tokens) {
+    if (!bucket || tokens == 0) return;
+    ready_at =
+        std::max(ready_at, bucket->reserve(static_cast<std::int64_t>(tokens), clock.now_ms()));
+  };
+  for (const PublishBuckets* buckets : {&of_user_, &of_vhost_}) {
+    charge(buckets->messages, messages);
+    charge(buckets->bytes, body_bytes);
+  }
+  for (MonotonicMs left = ready_at - clock.now_ms(); left > 0; left = ready_at - clock.now_ms()) {
+    call_.check_time();
+    std::this_thread::sleep_for(std::chrono::milliseconds(std::min<MonotonicMs>(left, 100)));
+  }
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,50 @@
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "server/management/api/endpoints.h"
+#include "server/management/api/lists.h"
+
+namespace leveret::server {
+namespace {
+
+HttpResponse get_unacked(Call& call) {
+  constexpr std::size_t kShown = 200;
+  const QueueRows queues(call.node, {call["vhost"], call["name"]});
+  require_found(!queues.empty());
+  const QueueState& state = queues.front().state;
+  std::uint64_t of_consumers = 0;
+  for (const auto& [id, unacked] : state.unacked_by_consumer) of_consumers += unacked;
+  // Any session may hold a message by basic.get, or for a consumer that it has cancelled.
+  const std::vector<SessionState> sessions =
+      of_consumers == state.depth.unacked && !state.stream
+          ? session_states(call.node, state.consumer_connections)
+          : session_states(call.node);
+  const std::vector<HeldMessage> all =
+      held_messages(call.node, sessions, queues.front().listed.id, kShown);
+  Listing list(call, Listing::Pages::kOnRequest);
+  for (const HeldMessage& it : all) {
+    const auto write = [&it, &stream = queues.front().state.stream](JsonWriter& out) {
+      // The stream may have grown since its state was taken.
+      out.field("id", stream ? queue::stream_offset_of(it.seq, stream->next_offset + UINT32_MAX)
+                             : it.seq.value)
+          .field("held_ms", it.held_ms)
+          .field("delivery_tag", it.delivery_tag)
+          .field("consumer_tag", it.consumer);
+      out.field("connection_name", it.session->name)
+          .field("user_provided_name", it.session->client_name())
+          .field("user", it.session->user)
+          .field("channel", it.channel);
+    };
+    list.add(write, it.session->label() + " " + it.consumer);
+  }
+  return list.answer();
+}
+
+}  // namespace
+
+Endpoints unacked_endpoints() {
+  return {{"GET", "queues/:vhost/:name/unacked", Role::kManagement, get_unacked}};
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,212 @@
+#include "server/management/diagnosis/attention.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <fmt/format.h>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <utility>
+
+#include "server/management/diagnosis/queue_diagnosis.h"
+#include "server/management/statistics/low_disks.h"
+#include "server/management/ui/texts.h"
+
+namespace leveret::server {
+namespace {
+
+using Findings = std::vector<Finding>;
+
+std::function<std::string()> said(std::string_view key,
+                                  const std::map<std::string_view, TextValue>& values) {
+  return [=] { return say(key, values); };
+}
+
+Finding of_node(const Node& node, Severity severity, std::string_view trouble,
+                const std::map<std::string_view, TextValue>& values) {
+  return {severity, trouble,   "node",
+          "",       node.name, [=] { return say(fmt::format("attention.{}", trouble), values); },
+          INT64_MAX};
+}
+
+// `member`: the name of a node of the cluster, which need not be this one.
+Finding of_member(const std::string& member, Severity severity, std::string_view trouble,
+                  std::string_view text, std::map<std::string_view, TextValue> values) {
+  values.emplace("name", member);
+  return {severity, trouble, "node", "", "rabbit@" + member, said(text, values), INT64_MAX};
+}
+
+void add_near_limits(Findings& all, const Node& node, const NodeState& state,
+                     const replication::Status& status) {
+  const auto warn = [&](std::string_view trouble, const TextValue& now, const TextValue& limit) {
+    all.push_back(of_node(node, Severity::kWarning, trouble, {{"now", now}, {"limit", limit}}));
+  };
+  const Alarms::State& alarms = state.alarms;
+  const std::uint64_t memory = state.counts[NodeCount::kMemory];
+  const std::uint64_t disk = state.counts[NodeCount::kDiskFree];
+  if (!alarms.memory_low && memory > alarms.memory_limit / 10 * 9)
+    warn("memory_near", say_bytes(memory), say_bytes(alarms.memory_limit));
+  if (!alarms.disk_low && disk / 2 < alarms.disk_limit) {
+    const std::vector<LowDisk> disks = find_low_disks(status, disk, 2 * alarms.disk_limit);
+    if (disks.empty()) warn("disk_near", say_bytes(disk), say_bytes(alarms.disk_limit));
+    for (const LowDisk& low : disks)
+      all.push_back(
+          of_member(low.node, Severity::kWarning, "disk_near", "attention.peer_disk_near",
+                    {{"now", say_bytes(low.free)}, {"limit", say_bytes(alarms.disk_limit)}}));
+  }
+  if (state.counts[NodeCount::kDescriptors] > state.descriptors_max / 10 * 9)
+    warn("files_near", state.counts[NodeCount::kDescriptors], state.descriptors_max);
+  const auto expiries = node.certificate_expiries.get();
+  for (const auto& [file, end_s] : *expiries) {
+    constexpr std::int64_t kFortnightMs = 14 * 86'400'000LL;
+    const std::int64_t left = end_s * 1000 - node.clock().wall_ms();
+    if (left < kFortnightMs)
+      all.push_back(of_node(node, Severity::kWarning,
+                            left < 0 ? "certificate_expired" : "certificate_expires",
+                            {{"file", file}, {"time", say_duration(std::abs(left))}}));
+  }
+}
+
+// Null: it answers and keeps up.
+const char* trouble_of(const replication::PeerStatus& peer, const replication::Status& status) {
+  constexpr std::int64_t kLagMs = 5000;
+  const bool is_needed = peer.votes && status.is_critical();
+  if (!peer.reachable)
+    return peer.role == "copy" ? "copy_silent" : is_needed ? "peer_last" : "peer_silent";
+  if (!peer.damage.empty()) return "peer_damaged";
+  if (peer.ms_behind >= kLagMs) return "peer_behind";
+  return is_needed && !peer.is_current ? "peer_not_current" : nullptr;
+}
+
+void add_peers(Findings& all, const Node& node, const replication::Status& status) {
+  for (const replication::PeerStatus& peer : status.peers) {
+    const auto warn = [&](std::string_view trouble) {
+      all.push_back(of_node(node, Severity::kWarning, trouble,
+                            {{"name", peer.name},
+                             {"time", say_duration(peer.ms_behind)},
+                             {"damage", peer.damage},
+                             {"keys", fmt::to_string(fmt::join(peer.differing_keys, ", "))}}));
+      if (!status.cluster.empty() && peer.role != "copy") all.back().name = "rabbit@" + peer.name;
+    };
+    if (const char* trouble = trouble_of(peer, status)) warn(trouble);
+    if (!peer.differing_keys.empty()) warn("configuration_differs");
+  }
+}
+
+void add_queues(Findings& all, const Census& census, const History& history) {
+  std::unordered_map<const QueueRow*, std::vector<ConsumerRow>> consumers;
+  for (const ConsumerRow& row : consumer_rows(census.sessions, census.queues))
+    consumers[row.queue].push_back(row);
+  for (const QueueRow& queue : census.queues) {
+    const QueueDiagnosis diagnosis(queue, history);
+    if (diagnosis.trouble().empty()) continue;
+    all.push_back(
+        {diagnosis.severity(), diagnosis.trouble(), "queue", queue.vhost(), queue.name(),
+         [diagnosis, own = std::move(consumers[&queue])] { return diagnosis.reason(own); },
+         diagnosis.weight()});
+  }
+}
+
+void add_exchanges(Findings& all, const Census& census, const History& history) {
+  for (const ListedExchange& exchange : census.exchanges) {
+    const std::int64_t lost = history.of(exchange).last_minute(Count::kDropped);
+    // Where nothing is bound, nobody may want to listen.
+    if (lost > 0)
+      all.push_back({exchange.bindings > 0 || exchange.definition.name.empty() ? Severity::kWarning
+                                                                               : Severity::kNotice,
+                     "unroutable", "exchange", exchange.definition.vhost, exchange.definition.name,
+                     said("attention.unroutable", {{"n", lost}}), lost});
+  }
+}
+
+void add_costly_rules(Findings& all, const Node& node, const Census& census) {
+  using Event = exchange::CostlyRuleRecord::Event;
+  // Longer than other findings, because a cancelled consumer does not repeat the event.
+  constexpr MonotonicMs kShownMs = 600'000;
+  const auto add = [&](const std::optional<Event>& event, std::string_view kind,
+                       const std::string& vhost, const std::string& name, std::string_view text) {
+    if (!event || node.clock().now_ms() - event->at > kShownMs) return;
+    all.push_back({Severity::kWarning, "costly_rule", kind, vhost, name,
+                   said(text, {{"n", event->count}, {"name", event->owner}, {"rule", event->rule}}),
+                   static_cast<std::int64_t>(event->count)});
+  };
+  for (const ListedExchange& row : census.exchanges) {
+    if (!row.spec.counters) continue;
+    add(row.spec.counters->costly_rule.last(), "exchange", row.definition.vhost,
+        row.definition.name, "attention.costly_rule");
+  }
+  for (const QueueRow& row : census.queues) {
+    if (!row.state.stream) continue;
+    add(row.state.stream->costly_rule, "queue", row.vhost(), row.name(), "attention.costly_filter");
+  }
+}
+
+void add_clients(Findings& all, const Node& node, const Census& census,
+                 const std::function<bool(const std::string&)>& sees) {
+  // A health check every ten seconds stays below it.
+  constexpr std::int64_t kFlapping = 10;
+  std::map<std::pair<std::string, std::string>, std::int64_t> visits;
+  for (const BriefVisit& it : brief_visits(node)) {
+    if (node.clock().now_ms() - it.ended_at <= 60'000 && sees(it.user))
+      ++visits[{it.vhost, it.label}];
+  }
+  for (const auto& [who, count] : visits) {
+    if (count >= kFlapping)
+      all.push_back({Severity::kNotice, "flapping", "client", who.first, who.second,
+                     said("attention.flapping", {{"name", who.second}, {"n", count}})});
+  }
+  std::map<std::string, std::vector<const SessionState*>> blocked;
+  for (const SessionState& session : census.sessions) {
+    if (std::string_view(session.flow) == "blocked" && sees(session.user))
+      blocked[session.vhost].push_back(&session);
+  }
+  for (const auto& [vhost, some] : blocked)
+    all.push_back({Severity::kWarning, "blocked", "client", vhost, some.front()->name,
+                   said(some.size() == 1 ? "attention.blocked" : "attention.many_blocked",
+                        {{"n", some.size()}, {"name", some.front()->label()}})});
+}
+
+}  // namespace
+
+std::vector<Finding> alarm_findings(const Node& node, const NodeState& state) {
+  Findings all;
+  const auto raise = [&](std::string_view trouble, NodeCount now, std::uint64_t limit) {
+    all.push_back(of_node(node, Severity::kAlarm, trouble,
+                          {{"now", say_bytes(state.counts[now])}, {"limit", say_bytes(limit)}}));
+  };
+  if (state.alarms.disk_low && state.alarms.low_disks.empty())
+    raise("disk", NodeCount::kDiskFree, state.alarms.disk_limit);
+  for (const LowDisk& low : state.alarms.low_disks)
+    all.push_back(
+        of_member(low.node, Severity::kAlarm, "disk", "attention.peer_disk",
+                  {{"now", say_bytes(low.free)}, {"limit", say_bytes(state.alarms.disk_limit)}}));
+  if (state.alarms.memory_low) raise("memory", NodeCount::kMemory, state.alarms.memory_limit);
+  return all;
+}
+
+std::vector<Finding> all_findings(const Node& node, const Census& census, const History& history,
+                                  Shovels& shovels,
+                                  const std::function<bool(const std::string&)>& sees) {
+  Findings all = alarm_findings(node, census.node);
+  const replication::Status status = node.replication_status();
+  add_near_limits(all, node, census.node, status);
+  add_peers(all, node, status);
+  add_queues(all, census, history);
+  add_exchanges(all, census, history);
+  add_costly_rules(all, node, census);
+  add_clients(all, node, census, sees);
+  for (const auto& shovel : shovels.list()) {
+    const std::string reason = shovel->status()->reason;
+    if (!reason.empty())
+      all.push_back({Severity::kWarning, "down", "shovel", shovel->definition().vhost,
+                     shovel->definition().name, said("attention.shovel", {{"reason", reason}})});
+  }
+  std::stable_sort(all.begin(), all.end(), [](const Finding& a, const Finding& b) {
+    return std::tie(a.severity, a.weight) > std::tie(b.severity, b.weight);
+  });
+  return all;
+}
+
+}  // namespace leveret::server

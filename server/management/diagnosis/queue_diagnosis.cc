@@ -1,0 +1,179 @@
+#include "server/management/diagnosis/queue_diagnosis.h"
+
+#include <algorithm>
+#include <cmath>
+#include <fmt/format.h>
+#include <map>
+#include <utility>
+
+#include "server/management/ui/texts.h"
+
+namespace leveret::server {
+namespace {
+
+constexpr std::int64_t kMinuteMs = 60'000;
+constexpr auto kTroubles = std::to_array<std::string_view>(
+    {"full", "undeliverable", "stuck", "redelivers", "dead_letters", "no_consumer", "grows"});
+
+// Little's law. The short span follows a consumer that has just begun, the long one a slow one.
+std::optional<std::int64_t> time_held_ms(const Trend& trend) {
+  constexpr std::int64_t kShortMs = 10'000;
+  double rate = trend.rate(Count::kAck, kShortMs);
+  if (rate < 0.5) rate = trend.rate(Count::kAck, kMinuteMs - kTickMs);
+  if (rate <= 0 || trend.now[Count::kUnacked] == 0) return std::nullopt;
+  return std::llround(static_cast<double>(trend.now[Count::kUnacked]) * 1000 / rate);
+}
+
+}  // namespace
+
+QueueDiagnosis::QueueDiagnosis(const QueueRow& queue, const History& history)
+    : queue_(queue),
+      trend_(history.of(queue)),
+      unserved_ms_(trend_.now_ms -
+                   std::max(trend_.born_ms, history.wall_of(queue.state.delivered_at))) {}
+
+QueueDiagnosis::QueueDiagnosis(const QueueRow& queue, Trend trend, std::int64_t unserved_ms)
+    : queue_(queue), trend_(std::move(trend)), unserved_ms_(unserved_ms) {}
+
+bool QueueDiagnosis::is_waiting_room() const {
+  return settings_.delays || (settings_.message_ttl_ms && settings_.dead_letter_exchange &&
+                              kDeliveredAnyhow.of(trend_.now) == 0 && depth_.consumers == 0);
+}
+
+bool QueueDiagnosis::is_full() const {
+  if (depth_.ready == 0 || (settings_.overflow == config::Overflow::kDropHead && in_ == 0))
+    return false;
+  return std::cmp_greater_equal(depth_.ready, settings_.max_length.value_or(INT64_MAX)) ||
+         std::cmp_greater(depth_.ready_bytes + depth_.ready_bytes / depth_.ready,
+                          settings_.max_length_bytes.value_or(INT64_MAX));
+}
+
+bool QueueDiagnosis::is(std::string_view what) const {
+  if (what == "not_empty") return queue_.state.messages() > 0;
+  // A stream is meant to grow, and to keep what nobody reads.
+  if (queue_.state.stream && has_word(kTroubles, what)) return false;
+  if (what == "full") return is_full();
+  if (what == "undeliverable") return depth_.dead > 0;
+  if (what == "stuck") return depth_.unacked > 0 && acks_ == 0 && unserved_ms_ >= kMinuteMs;
+  if (what == "redelivers")
+    return trend_.last_minute(Count::kRedeliver) >=
+           100 + 2 * (acks_ + trend_.last_minute(Count::kDeliverNoAck) +
+                      static_cast<std::int64_t>(depth_.unacked));
+  const bool unserved = depth_.ready > 0 && depth_.consumers == 0;
+  if (what == "dead_letters") return unserved && queue_.state.head_is_dead_letter;
+  if (what == "no_consumer") return unserved;
+  if (what != "grows")
+    throw std::invalid_argument(
+        fmt::format("only should be not_empty, {}", fmt::join(kTroubles, ", ")));
+  // A busy queue is a little longer or shorter at every look, and a burst may be draining already.
+  return depth_.ready >= 10 && change_ >= std::max<std::int64_t>(10, in_ / 50) &&
+         trend_.rate(kDepth) >= 0;
+}
+
+std::string_view QueueDiagnosis::trouble() const {
+  for (const std::string_view what : kTroubles) {
+    if (!is(what) || (is_waiting_room() && what != "full" && what != "undeliverable")) continue;
+    if (what != "no_consumer" || trend_.last_minute({Count::kGet, Count::kGetNoAck}) == 0)
+      return what;
+  }
+  return "";
+}
+
+Severity QueueDiagnosis::severity() const {
+  const std::string_view what = trouble();
+  if (what.empty()) return Severity::kNone;
+  return (what == "dead_letters" || what == "no_consumer") && in_ == 0 ? Severity::kNotice
+                                                                       : Severity::kWarning;
+}
+
+std::int64_t QueueDiagnosis::weight() const {
+  // All of it fits the 53 bits of a number in JSON.
+  constexpr std::int64_t kMost = (1 << 25) - 1;
+  if (queue_.state.stream) return 0;
+  const Severity how_bad = severity();
+  const std::int64_t growth =
+      how_bad == Severity::kNone ? 0 : std::clamp<std::int64_t>(change_, 0, kMost);
+  return static_cast<std::int64_t>(how_bad) << 50 | growth << 25 |
+         std::min(static_cast<std::int64_t>(depth_.ready), kMost);
+}
+
+std::string QueueDiagnosis::about_flow(std::string_view key) const {
+  return say(key, {{"change", std::abs(change_)},
+                   {"in", in_},
+                   {"out", std::max<std::int64_t>(in_ - change_, 0)}});
+}
+
+std::string QueueDiagnosis::about_consumers(const std::vector<ConsumerRow>& consumers) const {
+  if (consumers.empty()) return say("why.polled");
+  std::uint64_t held = 0;
+  std::uint64_t allowed = 0;
+  bool bounded = true;
+  for (const ConsumerRow& row : consumers) {
+    if (!row.is_active()) continue;
+    const std::uint64_t most = row.consumer->terms.prefetch != 0 ? row.consumer->terms.prefetch
+                                                                 : row.channel->global_prefetch;
+    held += row.unacked();
+    allowed += most;
+    bounded &= most != 0;
+  }
+  const auto each = time_held_ms(trend_);
+  const std::string who =
+      say(consumers.size() == 1 ? "why.one_consumer" : "why.consumers",
+          {{"n", consumers.size()}, {"name", consumers.front().session->label()}});
+  const std::string holding =
+      say(bounded ? "why.held_of" : "why.held", {{"n", held}, {"allowed", allowed}});
+  return say(held == 0 ? "why.reads_slowly"
+             : each    ? "why.takes"
+                       : "why.no_ack",
+             {{"n", consumers.size()},
+              {"who", who},
+              {"held", holding},
+              {"time", say_duration(each.value_or(0))}});
+}
+
+std::string QueueDiagnosis::reason(const std::vector<ConsumerRow>& consumers) const {
+  if (const auto& stream = queue_.state.stream) {
+    const bool is_bounded = settings_.max_age_ms || settings_.max_length_bytes;
+    return say(is_bounded ? "why.stream" : "why.endless_stream",
+               {{"n", depth_.ready}, {"size", say_bytes(depth_.ready_bytes)}}) +
+           " " +
+           say(stream->places.empty() ? "why.no_reader" : "why.readers",
+               {{"n", stream->places.size()}, {"lag", stream->greatest_lag()}});
+  }
+  const std::string_view what = trouble();
+  const std::map<std::string_view, TextValue> values{
+      {"n", depth_.ready},
+      {"in", in_},
+      {"kept", depth_.dead},
+      {"acks", acks_},
+      {"again", trend_.last_minute(Count::kRedeliver)},
+      {"time", say_duration(unserved_ms_)}};
+  if (what == "grows") return about_flow("why.grows") + " " + about_consumers(consumers);
+  if (what == "stuck") return say("why.stuck", values) + " " + about_consumers(consumers);
+  if (what == "full")
+    return say(settings_.overflow != config::Overflow::kDropHead ? "why.full_refuses"
+               : settings_.dead_letter_exchange                  ? "why.full_dead_letters"
+                                                                 : "why.full_drops",
+               values);
+  if (what == "dead_letters")
+    return say(in_ > 0 ? "why.new_dead_letters" : "why.dead_letters", values);
+  if (what == "no_consumer")
+    return say("why.no_consumer", values) + (is("grows") ? " " + about_flow("why.grows") : "");
+  if (!what.empty())
+    return say(what == "redelivers" ? "why.redelivers" : "why.undeliverable", values);
+  if (depth_.ready > 0 && is_waiting_room()) return say("why.waiting_room", values);
+  if (const double rate = trend_.rate(kDepth); depth_.ready >= 10 && rate < 0)
+    return say(
+        "why.shrinks",
+        {{"n", depth_.ready},
+         {"time", say_duration(std::llround(static_cast<double>(depth_.ready) * 1000 / -rate))}});
+  if (in_ == 0 && change_ == 0)
+    return say(queue_.state.messages() == 0 ? "why.idle" : "why.rests", values);
+  return about_flow("why.steady");
+}
+
+std::optional<std::int64_t> ack_time_ms(const ConsumerRow& consumer, const History& history) {
+  return time_held_ms(history.of(*consumer.session, *consumer.channel));
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,200 @@
+#include "server/management/prometheus/metrics.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <fmt/format.h>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "server/frontends/amqp/server_properties.h"
+#include "server/management/prometheus/cluster.h"
+#include "server/management/prometheus/objects.h"
+
+namespace leveret::server {
+namespace {
+
+constexpr const char* kProtocolLabel = R"(protocol="amqp091")";
+constexpr std::array kQueueTypeLabels{"rabbit_classic_queue", "rabbit_quorum_queue",
+                                      "rabbit_stream_queue"};
+
+void write_identity(Exposition& out, const Node& node, const std::string& endpoint) {
+  const std::string id =
+      config::global_text(*node.registry.in_force(), config::kClusterIdParameter);
+  out.single("rabbitmq_identity_info", "Who answers", 1,
+             Exposition::labels({{"rabbitmq_node", node.name},
+                                 {"rabbitmq_cluster", node.cluster_name()},
+                                 {"rabbitmq_cluster_permanent_id", id.empty() ? node.name : id},
+                                 {"rabbitmq_endpoint", endpoint}}));
+  out.single("rabbitmq_build_info", "Versions", 1,
+             Exposition::labels(
+                 {{"rabbitmq_version", reported_version(node.settings.get()->compatibility)},
+                  {"erlang_version", "none"},
+                  {"prometheus_plugin_version", kRabbitmqVersion},
+                  {"prometheus_client_version", LEVERET_VERSION},
+                  {"product_name", "Leveret"},
+                  {"product_version", LEVERET_VERSION}}));
+}
+
+void write_process(Exposition& out, const Node& node, const NodeState& state) {
+  using enum NodeCount;
+  const Counts& counts = state.counts;
+  if (out.wants("node_coarse_metrics")) {
+    out.single("process_open_fds", "File descriptors in use", counts[kDescriptors]);
+    out.single("process_open_tcp_sockets", "Open AMQP connections", state.connections());
+    out.single("process_resident_memory_bytes", "Memory in use", counts[kMemory]);
+    out.single("disk_space_available_bytes", "Free in the data directory", counts[kDiskFree]);
+  }
+  if (out.wants("node_metrics")) {
+    out.single("erlang_uptime_seconds", "Since the start",
+               (node.clock().now_ms() - node.started_at) / 1000);
+    out.single("process_max_fds", "Limit of file descriptors", state.descriptors_max);
+    out.single("process_max_tcp_sockets", "Limit of file descriptors", state.descriptors_max);
+    out.single("resident_memory_limit_bytes", "Where the memory alarm starts",
+               state.alarms.memory_limit);
+    out.single("disk_space_available_limit_bytes", "Where the disk alarm starts",
+               state.alarms.disk_limit);
+  }
+  if (!out.wants("connection_churn_metrics")) return;
+  out.single("connections_opened_total", "Connections opened", counts[kConnectionCreated]);
+  out.single("connections_closed_total", "Connections closed", counts[kConnectionClosed]);
+  out.single("channels_opened_total", "Channels opened", counts[kChannelCreated]);
+  out.single("channels_closed_total", "Channels closed", counts[kChannelClosed]);
+  out.single("queues_declared_total", "Declarations, of old queues too", counts[kQueueDeclared]);
+  out.single("queues_created_total", "Queues created", counts[kQueueCreated]);
+  out.single("queues_deleted_total", "Queues deleted", counts[kQueueDeleted]);
+}
+
+void write_logins(Exposition& out, LoginDesk& desk) {
+  const auto tallies = desk.attempts.tallies();
+  const auto write = [&](const char* name, const char* help, auto value) {
+    out.begin(name, help);
+    for (std::size_t i = 0; i < tallies.size(); ++i)
+      out.sample(Exposition::labels({{"protocol", LoginAttempts::kProtocols[i]}}),
+                 static_cast<double>(value(tallies[i])));
+  };
+  write("auth_attempts_total", "Logins", [](auto& it) { return it.succeeded + it.failed; });
+  write("auth_attempts_succeeded_total", "Logins accepted", [](auto& it) { return it.succeeded; });
+  write("auth_attempts_failed_total", "Logins refused", [](auto& it) { return it.failed; });
+  out.single("leveret_password_checks_total", "Slow hashes computed for logins",
+             desk.passwords.computed());
+}
+
+void write_message_totals(Exposition& out, const NodeState& state) {
+  using enum Count;
+  const auto published = [&](const char* what, const char* help, std::uint64_t value) {
+    out.single(fmt::format("global_messages_{}_total", what), help, value, kProtocolLabel);
+  };
+  const Counts& counts = state.sessions.published;
+  published("received", "Messages that clients have published", counts[kPublish]);
+  published("received_confirm", "Messages published for a confirm",
+            state.sessions.published_for_confirm);
+  published("confirmed", "Messages confirmed", counts[kConfirm]);
+  published("routed", "Copies given to queues", counts[kRouted]);
+  published("unroutable_dropped", "Messages that nobody got", counts[kDropped]);
+  published("unroutable_returned", "Messages returned", counts[kReturned]);
+  out.histogram("message_size_bytes", "Sizes of published bodies", state.sessions.sizes, 1,
+                kProtocolLabel);
+
+  const auto consumed = [&](const char* what, const char* help, Figure figure) {
+    out.begin(fmt::format("global_messages_{}_total", what), help);
+    for (std::size_t type = 0; type < state.queues.size(); ++type) {
+      out.sample(
+          Exposition::labels({{"protocol", "amqp091"}, {"queue_type", kQueueTypeLabels[type]}}),
+          static_cast<double>(figure.of(state.queues[type].counts)));
+    }
+  };
+  consumed("delivered", "Deliveries and gets", kDeliveredAnyhow);
+  consumed("delivered_consume_manual_ack", "Deliveries to be acknowledged", kDeliver);
+  consumed("delivered_consume_auto_ack", "Deliveries without acknowledgement", kDeliverNoAck);
+  consumed("delivered_get_manual_ack", "Gets to be acknowledged", kGet);
+  consumed("delivered_get_auto_ack", "Gets without acknowledgement", kGetNoAck);
+  consumed("get_empty", "Gets that have found nothing", kGetEmpty);
+  consumed("redelivered", "Repeated deliveries", kRedeliver);
+  consumed("acknowledged", "Messages acknowledged", kAck);
+}
+
+void write_deaths(Exposition& out, const TotalsByType& totals) {
+  constexpr std::array kReasons{"rejected", "expired", "maxlen", "delivery_limit"};
+  constexpr std::array kFates{"disabled", "at_most_once", "at_least_once"};
+  for (std::size_t why = 0; why < kReasons.size(); ++why) {
+    out.begin(fmt::format("global_messages_dead_lettered_{}_total", kReasons[why]),
+              "Messages that have died for this reason");
+    for (std::size_t type = 0; type < totals.size(); ++type) {
+      for (std::size_t fate = 0; fate < kFates.size(); ++fate) {
+        out.sample(Exposition::labels({{"queue_type", kQueueTypeLabels[type]},
+                                       {"dead_letter_strategy", kFates[fate]}}),
+                   static_cast<double>(totals[type].deaths[fate][why]));
+      }
+    }
+  }
+}
+
+void write_present(Exposition& out, const Census& census) {
+  std::uint64_t channels = 0, publishers = 0, consumers = 0;
+  MonotonicMs oldest = 0;
+  for (const SessionState& session : census.sessions) {
+    for (const ChannelState& channel : session.channels) {
+      ++channels;
+      if (channel.counts[Count::kPublish] > 0) ++publishers;
+      consumers += channel.consumers.size();
+      oldest = std::max(oldest, channel.oldest_unacked_ms);
+    }
+  }
+  out.single("queues", "Queues", census.queues.size());
+  out.single("connections", "Open connections", census.sessions.size());
+  out.single("channels", "Open channels", channels);
+  out.single("consumers", "Consumers", consumers);
+  out.single("global_publishers", "Open channels that have published", publishers, kProtocolLabel);
+  out.single("global_consumers", "Consumers", consumers, kProtocolLabel);
+  out.single("leveret_oldest_unacked_age_seconds", "Since the oldest open delivery",
+             static_cast<double>(oldest) / 1000);
+}
+
+void write_store_and_alarms(Exposition& out, const Node& node, const NodeState& state) {
+  out.single("alarms_memory_used_watermark", "1 during a memory alarm", state.alarms.memory_low);
+  out.single("alarms_free_disk_space_watermark", "1 during a disk alarm", state.alarms.disk_low);
+  out.single("alarms_file_descriptor_limit", "1 if hardly a descriptor is left",
+             state.counts[NodeCount::kDescriptors] + 64 >= state.descriptors_max);
+  out.histogram("leveret_confirm_latency_seconds", "From storing a message to its confirm",
+                state.confirm_times, 1e6);
+  out.histogram("leveret_fsync_seconds", "Time of a sync of the journal", state.sync_times, 1e6);
+  out.single("leveret_journal_written_bytes_total", "Bytes written to the journal",
+             state.counts[NodeCount::kWrittenBytes]);
+  out.single("leveret_message_memory_bytes", "Memory that messages take", state.message_memory);
+  out.begin("leveret_certificate_expiry_timestamp_seconds", "When a certificate in use ends");
+  const auto expiries = node.certificate_expiries.get();
+  for (const auto& [file, end] : *expiries)
+    out.sample(Exposition::labels({{"file", file}}), static_cast<double>(end));
+}
+
+}  // namespace
+
+HttpResponse answer_metrics(Node& node, const HttpRequest& request) {
+  using enum Exposition::View;
+  const std::map<std::string, Exposition::View> views{
+      {"aggregated", kAggregated}, {"per-object", kPerObject}, {"detailed", kDetailed}};
+  const std::vector<std::string>& path = request.path;
+  const auto view = views.find(path.size() == 2 ? path[1] : "aggregated");
+  if (path.empty() || path.size() > 2 || path[0] != "metrics" || view == views.end())
+    return HttpResponse(404);
+  if (request.method != "GET" && request.method != "HEAD") return HttpResponse(405);
+  const Census census(node);
+  Exposition out(view->second, request.query);
+  write_identity(out, node, view->first);
+  write_process(out, node, census.node);
+  if (out.wants("auth_attempt_metrics")) write_logins(out, *node.users.get()->desk);
+  if (out.wants("")) {
+    write_present(out, census);
+    write_message_totals(out, census.node);
+    write_deaths(out, census.node.queues);
+    write_store_and_alarms(out, node, census.node);
+    write_cluster_metrics(out, node.replication_status());
+  }
+  write_object_metrics(out, node, census);
+  return HttpResponse(200, out.take(), Exposition::kContentType);
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,281 @@
+#include "server/management/prometheus/objects.h"
+
+#include <cstddef>
+#include <fmt/format.h>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "exchange/content/router_counters.h"
+#include "server/core/control/control.h"
+#include "server/frontends/amqp/sessions.h"
+#include "server/runtime/loop/call.h"
+
+namespace leveret::server {
+namespace {
+
+// What all objects have done since the start, including those that are gone.
+struct SinceStart {
+  SinceStart(Node& node, const NodeState& state) : published(state.sessions.published) {
+    for (const QueueTotals& of_type : state.queues) queues += of_type.counts;
+    call_on(node.loops.control(),
+            [this](Loop& loop) { routers = loop.part<Control>().router_totals.sum(); });
+    for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
+      call_on(node.loops.at(i),
+              [this](Loop& loop) { sockets += sessions_of(loop).tally().totals.sockets; });
+    }
+  }
+
+  Counts published;
+  Counts queues;
+  RouterTotals::Sum routers;
+  SocketCounts sockets;
+};
+
+template <typename Object>
+class Objects {
+ public:
+  explicit Objects(Exposition& out) : out_(out) {}
+
+  void add(const std::string& vhost, const Object& object, Exposition::Labels labels) {
+    if (out_.wants_vhost(vhost))
+      rows_.emplace_back(&object, sums() ? "" : Exposition::labels(labels));
+  }
+  // value(object) is a number.
+  void write(std::string_view name, std::string_view help, auto value) {
+    write_values(name, help,
+                 [value](const Object& object) { return static_cast<double>(value(object)); });
+  }
+  void count(std::string_view name, std::string_view help, Figure figure) {
+    write(name, help, [figure](const Object& object) { return figure.of(object.counts); });
+  }
+  // A counter. The aggregated view shows `since_start`, which includes the objects that are gone.
+  // The sum of the present ones would fall with each deletion, and Prometheus takes that for a
+  // restart.
+  void write_total(std::string_view name, std::string_view help, std::uint64_t since_start,
+                   auto value) {
+    sums() ? out_.single(name, help, since_start) : write(name, help, value);
+  }
+  void count_total(std::string_view name, std::string_view help, const Counts& since_start,
+                   Count which) {
+    write_total(name, help, since_start[which],
+                [which](const Object& object) { return object.counts[which]; });
+  }
+  bool sums() const { return out_.view() == Exposition::View::kAggregated; }
+
+ private:
+  void write_values(std::string_view name, std::string_view help,
+                    const std::function<double(const Object&)>& value) {
+    out_.begin(name, help);
+    double sum = 0;
+    for (const auto& [object, labels] : rows_) {
+      if (sums()) {
+        sum += value(*object);
+      } else {
+        out_.sample(labels, value(*object));
+      }
+    }
+    if (sums()) out_.sample("", sum);
+  }
+
+  Exposition& out_;
+  std::vector<std::pair<const Object*, std::string>> rows_;
+};
+
+void write_queue_sizes(Objects<QueueState>& all) {
+  all.write("queue_process_memory_bytes", "Memory of the queue and its messages",
+            [](auto& it) { return it.memory; });
+  all.write("queue_messages_ram", "Messages in memory",
+            [](auto& it) { return it.messages() - it.depth.paged; });
+  all.write("queue_messages_paged_out", "Messages on the disk only",
+            [](auto& it) { return it.depth.paged; });
+  all.write("queue_messages_persistent", "Messages that outlive a restart",
+            [](auto& it) { return it.persistent; });
+  all.write("queue_messages_bytes", "Bodies of all messages", [](auto& it) { return it.bytes(); });
+  all.write("queue_messages_ready_bytes", "Bodies of ready messages",
+            [](auto& it) { return it.depth.ready_bytes; });
+  all.write("queue_messages_unacked_bytes", "Bodies of unacknowledged messages",
+            [](auto& it) { return it.depth.unacked_bytes; });
+  if (all.sums()) return;
+  for (const char* name : {"queue_consumer_capacity", "queue_consumer_utilisation"})
+    all.write(name, "1 if a consumer has room", [](auto& it) { return it.could_deliver; });
+  all.write("queue_head_message_timestamp", "Timestamp property of the first message",
+            [](auto& it) { return it.head_timestamp.value_or(0); });
+  all.write("leveret_queue_head_message_age_seconds", "How long the first message has waited",
+            [](auto& it) { return static_cast<double>(it.head_age_ms.value_or(0)) / 1000; });
+}
+
+// These follow from the others, and would add a third to every scrape of all objects.
+void write_derived_sizes(Objects<QueueState>& all) {
+  all.write("queue_messages_ready_ram", "Ready messages in memory",
+            [](auto& it) { return it.depth.ready - it.depth.paged; });
+  all.count("queue_messages_unacked_ram", "Unacknowledged messages in memory", Count::kUnacked);
+  all.write("queue_messages_ram_bytes", "Bodies in memory, estimated",
+            [](auto& it) { return it.bytes() - it.bytes_of(it.depth.paged); });
+  all.write("queue_messages_paged_out_bytes", "Bodies on the disk only, estimated",
+            [](auto& it) { return it.bytes_of(it.depth.paged); });
+  all.write("queue_messages_persistent_bytes", "Persistent bodies, estimated",
+            [](auto& it) { return it.bytes_of(it.persistent); });
+}
+
+void write_stream_metrics(Exposition& out, const QueueRows& queues) {
+  Objects<StreamState> all(out);
+  for (const QueueRow& row : queues) {
+    if (row.state.stream)
+      all.add(row.vhost(), *row.state.stream, {{"vhost", row.vhost()}, {"queue", row.name()}});
+  }
+  all.write("stream_segments", "Files of the stream", [](auto& it) { return it.segments; });
+  all.write("leveret_stream_offset_lag", "How far the slowest consumer is behind",
+            [](auto& it) { return it.greatest_lag(); });
+}
+
+// `of`: "queue" or "channel".
+template <typename Object>
+void write_deliveries(Objects<Object>& all, const std::string& of, const Counts& total) {
+  using enum Count;
+  const auto write = [&](const char* name, const char* help, Count which) {
+    all.count_total(of + name, help, total, which);
+  };
+  write("_messages_delivered_ack_total", "Deliveries to be acknowledged", kDeliver);
+  write("_messages_delivered_total", "Deliveries without acknowledgement", kDeliverNoAck);
+  write("_messages_redelivered_total", "Repeated deliveries", kRedeliver);
+  write("_messages_acked_total", "Messages acknowledged", kAck);
+  write("_get_ack_total", "Gets to be acknowledged", kGet);
+  write("_get_total", "Gets without acknowledgement", kGetNoAck);
+  write("_get_empty_total", "Gets that have found nothing", kGetEmpty);
+}
+
+// `of`: "exchange" or "channel".
+template <typename Object>
+void write_publishes(Objects<Object>& all, const std::string& of, const Counts& total) {
+  const auto write = [&](const char* name, const char* help, Count which) {
+    all.count_total(of + name, help, total, which);
+  };
+  write("_messages_published_total", "Messages that clients have published", Count::kPublish);
+  write("_messages_confirmed_total", "Messages confirmed", Count::kConfirm);
+  write("_messages_unroutable_returned_total", "Messages returned", Count::kReturned);
+  write("_messages_unroutable_dropped_total", "Messages that nobody got", Count::kDropped);
+}
+
+void write_queue_metrics(Exposition& out, const QueueRows& queues, const SinceStart& total) {
+  using enum Count;
+  if (out.wants("queue_metrics")) write_stream_metrics(out, queues);
+  Objects<QueueState> all(out);
+  for (const QueueRow& row : queues)
+    all.add(row.vhost(), row.state, {{"vhost", row.vhost()}, {"queue", row.name()}});
+  constexpr std::size_t kBytesOfAQueue = 2500;
+  if (!all.sums()) out.expect(queues.size() * kBytesOfAQueue);
+  if (out.wants("queue_coarse_metrics")) {
+    all.count("queue_messages_ready", "Messages that wait for a consumer", kReady);
+    all.count("queue_messages_unacked", "Messages delivered and not acknowledged", kUnacked);
+    all.count("queue_messages", "Ready and unacknowledged messages", kDepth);
+  }
+  if (out.wants("queue_consumer_count") || out.wants("queue_metrics"))
+    all.write("queue_consumers", "Consumers", [](auto& it) { return it.depth.consumers; });
+  if (out.wants("queue_metrics")) write_queue_sizes(all);
+  if (out.wants("queue_metrics") && out.view() != Exposition::View::kPerObject)
+    write_derived_sizes(all);
+  if (out.wants("queue_delivery_metrics") || out.wants("channel_queue_exchange_metrics")) {
+    all.count_total("queue_messages_published_total", "Messages that have come", total.queues,
+                    kPublish);
+  }
+  if (out.wants("queue_delivery_metrics")) write_deliveries(all, "queue", total.queues);
+}
+
+void write_exchange_metrics(Exposition& out, const std::vector<ListedExchange>& exchanges,
+                            const SinceStart& total) {
+  Objects<ListedExchange> all(out);
+  Objects<ListedExchange> typed(out);
+  Objects<ListedExchange> vhosts(out);
+  Objects<exchange::RouterCounters> routers(out);
+  for (const ListedExchange& row : exchanges) {
+    const config::ExchangeDefinition& it = row.definition;
+    all.add(it.vhost, row, {{"vhost", it.vhost}, {"exchange", it.name}});
+    typed.add(it.vhost, row, {{"vhost", it.vhost}, {"exchange", it.name}, {"type", it.type}});
+    if (it.name.empty()) vhosts.add(it.vhost, row, {{"vhost", it.vhost}});
+    if (row.spec.counters)
+      routers.add(it.vhost, *row.spec.counters, {{"vhost", it.vhost}, {"exchange", it.name}});
+  }
+  if (out.wants("exchange_metrics")) {
+    write_publishes(all, "exchange", total.published);
+    routers.write_total("leveret_router_without_recipient_total", "Messages that no rule took",
+                        total.routers.without_recipient,
+                        [](auto& it) { return it.without_recipient.load(); });
+    routers.write_total("leveret_router_bodies_too_large_total", "Bodies too large for rules",
+                        total.routers.bodies_too_large,
+                        [](auto& it) { return it.bodies_too_large.load(); });
+    routers.write_total("leveret_router_malformed_total", "Control messages not understood",
+                        total.routers.malformed, [](auto& it) { return it.malformed.load(); });
+  }
+  if (out.view() != Exposition::View::kDetailed) return;
+  if (out.wants("vhost_status"))
+    vhosts.write("rabbitmq_cluster_vhost_status", "1 for each vhost", [](auto&) { return 1; });
+  if (out.wants("exchange_names"))
+    typed.write("rabbitmq_cluster_exchange_name", "1 for each exchange", [](auto&) { return 1; });
+  if (out.wants("exchange_bindings"))
+    typed.write("rabbitmq_cluster_exchange_bindings", "Bindings from it",
+                [](auto& it) { return it.bindings; });
+}
+
+void write_session_metrics(Exposition& out, const std::vector<SessionState>& sessions,
+                           const SinceStart& total) {
+  Objects<SessionState> all(out);
+  Objects<ChannelState> channels(out);
+  Objects<ChannelState> publishers(out);
+  Objects<ChannelState> receivers(out);
+  for (const SessionState& session : sessions) {
+    all.add(session.vhost, session, {{"channel", session.name}});
+    for (const ChannelState& channel : session.channels) {
+      const std::string name = fmt::format("{} ({})", session.name, channel.number);
+      channels.add(session.vhost, channel, {{"channel", name}});
+      if (channel.counts[Count::kPublish] > 0)
+        publishers.add(session.vhost, channel, {{"channel", name}, {"vhost", session.vhost}});
+      if (kDeliveredAnyhow.of(channel.counts) > 0 || channel.counts[Count::kGetEmpty] > 0)
+        receivers.add(session.vhost, channel, {{"channel", name}, {"vhost", session.vhost}});
+    }
+  }
+  if (out.wants("channel_exchange_metrics"))
+    write_publishes(publishers, "channel", total.published);
+  if (out.wants("channel_queue_metrics")) write_deliveries(receivers, "channel", total.queues);
+  if (out.wants("connection_coarse_metrics")) {
+    all.write_total("connection_incoming_bytes_total", "Bytes read", total.sockets.received_bytes,
+                    [](auto& it) { return it.counts[Count::kReceivedBytes]; });
+    all.write_total("connection_outgoing_bytes_total", "Bytes written", total.sockets.sent_bytes,
+                    [](auto& it) { return it.counts[Count::kSentBytes]; });
+  }
+  if (out.wants("connection_metrics")) {
+    all.write_total("connection_incoming_packets_total", "Reads", total.sockets.reads,
+                    [](auto& it) { return it.reads; });
+    all.write_total("connection_outgoing_packets_total", "Writes", total.sockets.writes,
+                    [](auto& it) { return it.writes; });
+    all.write("connection_pending_packets", "Bytes that wait for the client",
+              [](auto& it) { return it.output_bytes; });
+    all.write("connection_channels", "Open channels", [](auto& it) { return it.channels.size(); });
+  }
+  if (!out.wants("channel_metrics")) return;
+  channels.write("channel_consumers", "Consumers", [](auto& it) { return it.consumers.size(); });
+  channels.count("channel_messages_unacked", "Deliveries not acknowledged", Count::kUnacked);
+  channels.write("channel_messages_unconfirmed", "Publishes not confirmed",
+                 [](auto& it) { return it.unconfirmed; });
+  channels.write("channel_messages_uncommitted", "Publishes in a transaction",
+                 [](auto& it) { return it.uncommitted; });
+  channels.write("channel_acks_uncommitted", "Acknowledgements in a transaction",
+                 [](auto& it) { return it.acks_uncommitted; });
+  channels.write("consumer_prefetch", "Prefetch count", [](auto& it) { return it.prefetch; });
+  if (channels.sums()) return;
+  channels.write("leveret_channel_oldest_unacked_age_seconds", "Since the oldest open delivery",
+                 [](auto& it) { return static_cast<double>(it.oldest_unacked_ms) / 1000; });
+}
+
+}  // namespace
+
+void write_object_metrics(Exposition& out, Node& node, const Census& census) {
+  const SinceStart total(node, census.node);
+  write_session_metrics(out, census.sessions, total);
+  write_exchange_metrics(out, census.exchanges, total);
+  write_queue_metrics(out, census.queues, total);
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,391 @@
+#include "server/management/statistics/census.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <filesystem>
+#include <iterator>
+#include <optional>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <utility>
+
+#include "server/core/durability/turn_journal.h"
+#include "server/core/queues/home_queues.h"
+#include "server/frontends/amqp/channel.h"
+#include "server/frontends/amqp/session.h"
+#include "server/runtime/loop/call.h"
+#include "server/runtime/process/memory.h"
+
+namespace leveret::server {
+namespace {
+
+// Runs visit(item) on the loop for each; its result is how many objects that was.
+template <typename Item, typename Visit>
+void visit_in_batches(Loop& loop, const std::vector<Item>& items, Visit visit) {
+  constexpr std::size_t kBatch = 256;
+  for (std::size_t at = 0; at < items.size();) {
+    call_on(loop, [&](Loop&) {
+      for (std::size_t done = 0; at < items.size() && done < kBatch; ++at) done += visit(items[at]);
+    });
+  }
+}
+
+std::uint64_t open_descriptors() {
+  constexpr const char* kFolder = "/proc/self/fd";
+  // Linux has their number there since 6.2.
+  struct stat folder {};
+  if (::stat(kFolder, &folder) == 0 && folder.st_size > 0)
+    return static_cast<std::uint64_t>(folder.st_size);
+  std::error_code error;
+  return static_cast<std::uint64_t>(
+      std::distance(std::filesystem::directory_iterator(kFolder, error), {}));
+}
+
+// Appends what list(control, cursor) returns, step by step.
+template <typename Rows, typename List>
+void list_in_steps(Node& node, Rows* rows, List list) {
+  ListCursor cursor;
+  do {
+    decltype(list(std::declval<const Control&>(), &cursor)) step;
+    call_on(node.loops.control(), [&](Loop& loop) { step = list(loop.part<Control>(), &cursor); });
+    std::move(step.begin(), step.end(), std::back_inserter(*rows));
+  } while (cursor.next);
+}
+
+// Adds the states of those of the sessions that are open on this loop.
+void add_session_states(Loop& home, const std::vector<ConnectionId>& ids,
+                        std::vector<SessionState>* all) {
+  visit_in_batches(home, ids, [&](ConnectionId id) {
+    Session* session = sessions_of(home).find(id);
+    std::optional<SessionState> state = session == nullptr ? std::nullopt : session->report();
+    return 1 + (state ? all->emplace_back(std::move(*state)).channels.size() : 0);
+  });
+}
+
+// One step of asking the oldest `most` publishers of this loop, or all, to pass on their counts.
+// Returns how many are left. Those that are not here go into `elsewhere`.
+std::size_t ask_publishers(Loop& home, std::optional<std::size_t> most,
+                           std::vector<ConnectionId>* elsewhere) {
+  constexpr std::size_t kBatch = 256;
+  SessionTally& tally = sessions_of(home).tally();
+  const std::size_t wanted = std::min(most.value_or(SIZE_MAX), tally.publishers.size());
+  const std::size_t now = std::min(wanted, kBatch);
+  for (std::size_t i = 0; i < now; ++i) {
+    if (Session* session = sessions_of(home).find(tally.publishers[i])) {
+      session->report();
+    } else {
+      elsewhere->push_back(tally.publishers[i]);
+    }
+  }
+  tally.publishers.erase(tally.publishers.begin(),
+                         tally.publishers.begin() + static_cast<std::ptrdiff_t>(now));
+  tally.tell_exchanges(home);
+  return wanted - now;
+}
+
+std::vector<SessionState> sessions_in_order(std::vector<SessionState> all) {
+  for (SessionState& session : all) {
+    session.name = session.peer.name();
+    std::sort(session.channels.begin(), session.channels.end(),
+              [](const auto& a, const auto& b) { return a.number < b.number; });
+  }
+  std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
+    return std::tie(a.name, a.id) < std::tie(b.name, b.id);
+  });
+  all.erase(std::unique(all.begin(), all.end(),
+                        [](const auto& a, const auto& b) { return a.id == b.id; }),
+            all.end());
+  return all;
+}
+
+// What comes into a queue is counted at its exchange already.
+Counts without_publishes(Counts of_queue) {
+  of_queue[Count::kPublish] = 0;
+  return of_queue;
+}
+
+}  // namespace
+
+QueueRows::QueueRows(Node& node, const Selection& which) {
+  list_in_steps(node, &listed_, [&](const Control& control, ListCursor* cursor) {
+    return list_queues(control, which, cursor);
+  });
+  add_states(node);
+}
+
+QueueRows QueueRows::named(Node& node, const std::vector<ObjectName>& names) {
+  QueueRows rows;
+  Loop& control = node.loops.control();
+  visit_in_batches(control, names, [&](const ObjectName& it) {
+    for (ListedQueue& queue : list_queues(control.part<Control>(), {it.vhost, it.name}))
+      rows.listed_.push_back(std::move(queue));
+    return 1U;
+  });
+  rows.add_states(node);
+  return rows;
+}
+
+QueueRows QueueRows::with_counts(Node& node, const std::function<bool(const QueueId&)>& also) {
+  QueueRows rows;
+  for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
+    Loop& home = node.loops.at(i);
+    std::vector<QueueId> ids;
+    call_on(home, [&](Loop&) {
+      queues_of(home).for_each([&](const QueueHost& host) { ids.push_back(host.id()); });
+    });
+    rows.reserve(rows.size() + ids.size());
+    visit_in_batches(home, ids, [&](const QueueId& id) {
+      QueueHost* host = queues_of(home).find(id);
+      if (host == nullptr) return 1U;
+      QueueState state = host->report();
+      if (state.counts == Counts() && !also(id)) return 1U;
+      ListedQueue& listed = rows.listed_.emplace_back();
+      listed.id = id;
+      listed.definition.vhost = host->identity().vhost;
+      listed.definition.name = host->identity().name;
+      rows.push_back({listed, std::move(state)});
+      return 1U;
+    });
+  }
+  return rows;
+}
+
+void QueueRows::add_states(Node& node) {
+  reserve(listed_.size());
+  std::map<std::uint16_t, std::vector<QueueRow*>> by_loop;
+  for (const ListedQueue& queue : listed_)
+    by_loop[queue.id.loop].push_back(&emplace_back(QueueRow{queue}));
+  for (const auto& [index, rows] : by_loop) {
+    Loop& home = node.loops.at(index);
+    visit_in_batches(home, rows, [&home](QueueRow* row) {
+      if (QueueHost* host = queues_of(home).find(row->listed.id)) row->state = host->report();
+      return 1U;
+    });
+  }
+}
+
+std::unordered_map<QueueId, const QueueRow*> QueueRows::by_id() const {
+  std::unordered_map<QueueId, const QueueRow*> all(size());
+  for (const QueueRow& row : *this) all.emplace(row.listed.id, &row);
+  return all;
+}
+
+std::vector<SessionState> session_states(Node& node) {
+  std::vector<SessionState> all;
+  for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
+    Loop& home = node.loops.at(i);
+    std::vector<ConnectionId> ids;
+    call_on(home, [&](Loop&) { ids = sessions_of(home).ids(); });
+    all.reserve(all.size() + ids.size());
+    add_session_states(home, ids, &all);
+  }
+  collect_exchange_counts(node);
+  return sessions_in_order(std::move(all));
+}
+
+std::vector<SessionState> session_states(Node& node, std::vector<ConnectionId> ids) {
+  std::sort(ids.begin(), ids.end());
+  ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
+  std::vector<SessionState> all;
+  for (std::uint16_t i = 0; i < node.loops.count(); ++i)
+    add_session_states(node.loops.at(i), ids, &all);
+  return sessions_in_order(std::move(all));
+}
+
+std::vector<ConnectionId> connections_named(Node& node, const std::string& name) {
+  std::vector<ConnectionId> ids;
+  call_on(node.loops.control(), [&](Loop& loop) {
+    const Connections::ByName& all = loop.part<Control>().connections.by_name();
+    for (auto at = all.lower_bound({name, ConnectionId()}); at != all.end() && at->first == name;
+         ++at)
+      ids.push_back(at->second);
+  });
+  return ids;
+}
+
+void collect_exchange_counts(Node& node) {
+  std::vector<ConnectionId> ids;
+  for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
+    Loop& home = node.loops.at(i);
+    // An id leaves the list in the same step in which its session reports. So a second caller, who
+    // finds the list empty, misses nothing.
+    std::optional<std::size_t> left;
+    do {
+      call_on(home, [&](Loop&) { left = ask_publishers(home, left, &ids); });
+    } while (left > 0U);
+  }
+  if (ids.empty()) return;
+  // These have ended, or have moved to another loop.
+  session_states(node, std::move(ids));
+  for (std::uint16_t i = 0; i < node.loops.count(); ++i)
+    call_on(node.loops.at(i), [](Loop& loop) { sessions_of(loop).tally().tell_exchanges(loop); });
+}
+
+std::vector<ListedExchange> exchange_rows(Node& node, const Selection& which) {
+  std::vector<ListedExchange> all;
+  list_in_steps(node, &all, [&](const Control& control, ListCursor* cursor) {
+    return list_exchanges(control, which, cursor);
+  });
+  return all;
+}
+
+std::vector<ListedExchange> exchange_rows_named(Node& node, const std::vector<ObjectName>& names) {
+  std::vector<ListedExchange> all;
+  Loop& control = node.loops.control();
+  visit_in_batches(control, names, [&](const ObjectName& it) {
+    for (ListedExchange& one : list_exchanges(control.part<Control>(), {it.vhost, it.name}))
+      all.push_back(std::move(one));
+    return 1U;
+  });
+  return all;
+}
+
+std::vector<ObjectName> object_names(Node& node, ObjectKind kind, const Selection& which) {
+  std::vector<ObjectName> all;
+  list_in_steps(node, &all, [&](const Control& control, ListCursor* cursor) {
+    return list_names(control, kind, which, cursor);
+  });
+  return all;
+}
+
+std::vector<ListedBinding> binding_rows(Node& node, const Selection& which, BindingEnd end) {
+  std::vector<ListedBinding> all;
+  Loop& control = node.loops.control();
+  if (which.name) {
+    call_on(control, [&](Loop&) { all = list_bindings(control.part<Control>(), which, end); });
+  } else {
+    const std::vector<ObjectName> sources = object_names(node, ObjectKind::kExchange, which);
+    std::deque<std::vector<ListedBinding>> parts;
+    visit_in_batches(control, sources, [&](const ObjectName& it) {
+      return 1 +
+             parts.emplace_back(list_bindings(control.part<Control>(), {it.vhost, it.name})).size();
+    });
+    for (; !parts.empty(); parts.pop_front())
+      std::move(parts.front().begin(), parts.front().end(), std::back_inserter(all));
+  }
+  std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
+    return a.vhost != b.vhost ? a.vhost < b.vhost : a.identity() < b.identity();
+  });
+  return all;
+}
+
+Alarms::State alarm_state(Node& node) {
+  Alarms::State state;
+  call_on(node.loops.control(), [&](Loop&) { state = node.alarms.state(); });
+  return state;
+}
+
+std::vector<BriefVisit> brief_visits(const Node& node) {
+  std::vector<BriefVisit> all;
+  for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
+    call_on(node.loops.at(i), [&](Loop& loop) {
+      const auto& some = sessions_of(loop).tally().brief_visits;
+      all.insert(all.end(), some.begin(), some.end());
+    });
+  }
+  return all;
+}
+
+std::uint32_t ConsumerRow::unacked() const {
+  const auto& all = queue->state.unacked_by_consumer;
+  const auto at = std::lower_bound(all.begin(), all.end(), std::pair(consumer->id, 0U));
+  return at != all.end() && at->first == consumer->id ? at->second : 0;
+}
+
+std::vector<ConsumerRow> consumer_rows(const std::vector<SessionState>& sessions,
+                                       const QueueRows& queues) {
+  const auto by_id = queues.by_id();
+  std::vector<ConsumerRow> rows;
+  for (const SessionState& session : sessions) {
+    for (const ChannelState& channel : session.channels) {
+      for (const ConsumerState& consumer : channel.consumers) {
+        const auto queue = by_id.find(consumer.queue);
+        if (queue != by_id.end()) rows.push_back({&session, &channel, &consumer, queue->second});
+      }
+    }
+  }
+  return rows;
+}
+
+std::vector<HeldMessage> held_messages(Node& node, const std::vector<SessionState>& sessions,
+                                       const QueueId& queue, std::size_t most) {
+  std::vector<HeldMessage> all;
+  const auto collect = [&](Loop& home, const SessionState& session, const ChannelState& state) {
+    const Channel* channel = sessions_of(home).find_channel(
+        {session.id, home.index(), ChannelId(state.number), state.generation});
+    if (channel == nullptr) return;
+    channel->unacked().find_oldest(
+        [&, end = all.size() + most](const UnackedDeliveries::Entry& entry) {
+          if (entry.queue != queue) return false;
+          const auto consumer =
+              std::find_if(state.consumers.begin(), state.consumers.end(),
+                           [&](const ConsumerState& it) { return it.key == entry.consumer; });
+          all.push_back({&session, state.number,
+                         consumer == state.consumers.end() ? "" : consumer->tag, entry.tag,
+                         entry.seq, static_cast<std::uint32_t>(home.now()) - entry.delivered_at});
+          return all.size() == end;
+        });
+  };
+  for (const SessionState& session : sessions) {
+    for (const ChannelState& channel : session.channels) {
+      if (channel.counts[Count::kUnacked] == 0 ||
+          (all.size() == most && channel.oldest_unacked_ms < all.back().held_ms))
+        continue;
+      call_on(node.loops.at(session.loop), [&](Loop& home) { collect(home, session, channel); });
+      std::stable_sort(all.begin(), all.end(),
+                       [](const auto& a, const auto& b) { return a.held_ms > b.held_ms; });
+      all.resize(std::min(all.size(), most));
+    }
+  }
+  return all;
+}
+
+NodeState::NodeState(Node& node) : alarms(alarm_state(node)), sync_times(node.store.sync_times()) {
+  call_on(node.loops.control(), [this](Loop& loop) { counts = loop.part<Control>().churn; });
+  for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
+    call_on(node.loops.at(i), [this](Loop& loop) {
+      const SessionTotals& part = sessions_of(loop).tally().totals;
+      sessions.published += part.published;
+      sessions.published_for_confirm += part.published_for_confirm;
+      sessions.sizes += part.sizes;
+      counts += part.churn;
+      for (std::size_t type = 0; type < queues.size(); ++type)
+        queues[type] += queues_of(loop).totals()[type];
+      confirm_times += journal_of(loop).confirm_times();
+    });
+  }
+  const auto journal = node.store.store().journal().counters();
+  counts[NodeCount::kWrites] = journal.writes;
+  counts[NodeCount::kWrittenBytes] = journal.bytes;
+  counts[NodeCount::kSyncs] = sync_times.count();
+  counts[NodeCount::kSyncMicroseconds] = sync_times.sum;
+  counts[NodeCount::kMemory] = resident_memory();
+  message_memory = static_cast<std::uint64_t>(std::clamp<std::int64_t>(
+      queue::Message::bytes_alive(), 0, Figure(NodeCount::kMemory).of(counts)));
+  if (const auto space = node.store.disk().space()) counts[NodeCount::kDiskFree] = space->free;
+  counts[NodeCount::kDescriptors] = open_descriptors();
+  rlimit limit{};
+  ::getrlimit(RLIMIT_NOFILE, &limit);
+  descriptors_max = limit.rlim_cur;
+}
+
+Counts Census::total() const {
+  Counts sum = node.sessions.published;
+  for (const QueueTotals& of_type : node.queues) sum += without_publishes(of_type.counts);
+  for (const QueueRow& queue : queues) {
+    for (const Count depth : {Count::kReady, Count::kUnacked})
+      sum[depth] += queue.state.counts[depth];
+  }
+  return sum;
+}
+
+std::map<std::string, Counts> Census::by_vhost() const {
+  std::map<std::string, Counts> sums;
+  for (const ListedExchange& exchange : exchanges)
+    sums[exchange.definition.vhost] += exchange.counts;
+  for (const QueueRow& queue : queues) sums[queue.vhost()] += without_publishes(queue.state.counts);
+  for (const SessionState& session : sessions) sums[session.vhost] += session.counts;
+  return sums;
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,112 @@
+#include "server/management/statistics/history.h"
+
+#include <algorithm>
+#include <array>
+#include <stdexcept>
+#include <utility>
+
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::server {
+
+History::History(Node& node)
+    : node_(node),
+      wall_minus_monotonic_(node.clock().wall_ms() - node.clock().now_ms()),
+      started_at_(node.clock().now_ms()) {}
+
+History::Key History::key_of(const QueueId& id) {
+  return {Kind::kQueue, std::uint64_t{id.loop} << 32 | id.index, id.generation};
+}
+
+History::Key History::key_of(const ListedExchange& exchange) {
+  const std::hash<std::string> hash;
+  return {Kind::kExchange, hash(exchange.definition.vhost), hash(exchange.definition.name)};
+}
+
+History::Key History::key_of(const std::string& vhost) {
+  return {Kind::kVhost, std::hash<std::string>()(vhost), 0};
+}
+
+// A sample has 136 bytes. What never rests costs 30 KB, 15 KB, 4 KB and 2 KB with these.
+std::span<const Series::Tier> History::tiers_of(Kind kind, std::size_t busy_queues) {
+  constexpr std::int64_t kMinute = 60'000 / kTickMs, kHour = 60 * kMinute, kDay = 24 * kHour;
+  static constexpr std::array<Series::Tier, 3> kFinest{
+      {{1, 10 * kMinute}, {kMinute, kHour}, {kHour / 2, kDay}}};
+  static constexpr std::array<Series::Tier, 3> kFine{
+      {{1, kMinute}, {kMinute, kHour}, {kHour / 2, kDay}}};
+  static constexpr std::array<Series::Tier, 3> kCoarse{
+      {{1, kMinute}, {10 * kMinute, kHour}, {3 * kHour, kDay}}};
+  constexpr std::size_t kManyQueues = 500;
+  if (kind <= Kind::kTotal) return kFinest;
+  if (kind <= Kind::kQueue) return busy_queues > kManyQueues ? kCoarse : kFine;
+  return std::span(kFine).first(1);
+}
+
+Trend History::trend(const Key& key, const Counts& now, MonotonicMs born) const {
+  Trend result{now,
+               {},
+               wall_of(node_.clock().now_ms()),
+               wall_of(std::max(born, started_at_)),
+               wall_of(started_at_),
+               tiers_of(std::get<Kind>(key), busy_queues_)};
+  const auto all = series_.get();
+  if (const auto at = all->find(key); at != all->end()) result.past.push_back(at->second);
+  return result;
+}
+
+Trend History::of_vhosts(const std::map<std::string, Counts>& vhosts) const {
+  Trend sum = trend(key_of(""), {}, 0);
+  for (const auto& [name, counts] : vhosts) {
+    sum.now += counts;
+    for (const auto& series : trend(key_of(name), counts, 0).past) sum.past.push_back(series);
+  }
+  return sum;
+}
+
+void History::sample_at(MonotonicMs time) {
+  const auto job = [this, time] {
+    try {
+      sample(wall_of(time) / kTickMs);
+    } catch (const std::exception& error) {
+      if (node_.loops.ended()) return;
+      log_of(LogArea::kHttp)
+          .warn("cannot take a sample for rates and charts: {}; the next one follows in 5 seconds",
+                error.what());
+    }
+    node_.loops.control().post([this](Loop& loop) {
+      const MonotonicMs now = loop.clock().now_ms();
+      sample_at(now + kTickMs - wall_of(now) % kTickMs);
+    });
+  };
+  node_.loops.control().call_at(time, [this, job](Loop&) { worker_.post(job); });
+}
+
+void History::sample(std::int64_t tick) {
+  const auto before = series_.get();
+  const Census census(node_, [&](const QueueId& id) { return before->contains(key_of(id)); });
+  busy_queues_ = static_cast<std::size_t>(std::distance(
+      before->lower_bound({Kind::kQueue, 0, 0}), before->lower_bound({Kind::kExchange, 0, 0})));
+  AllSeries all;
+  const auto add = [&](const Key& key, const Counts& counts) {
+    const auto known = before->find(key);
+    if (known == before->end() && counts == Counts()) return;
+    auto& series = all[key] = known == before->end() ? std::make_shared<Series>() : known->second;
+    if (series->last() == counts) return;
+    auto longer = std::make_shared<Series>(*series);
+    longer->add(tick, counts, tiers_of(std::get<Kind>(key), busy_queues_));
+    series = std::move(longer);
+  };
+  add({Kind::kNode, 0, 0}, census.node.counts);
+  add({Kind::kTotal, 0, 0}, census.total());
+  for (const auto& [vhost, counts] : census.by_vhost()) add(key_of(vhost), counts);
+  for (const QueueRow& queue : census.queues) add(key_of(queue.listed.id), queue.state.counts);
+  for (const ListedExchange& exchange : census.exchanges) add(key_of(exchange), exchange.counts);
+  for (const SessionState& session : census.sessions) {
+    add({Kind::kSession, session.id.value, 0}, session.counts);
+    for (const ChannelState& channel : session.channels)
+      add({Kind::kSession, session.id.value, channel.generation}, channel.counts);
+  }
+  series_.set(std::move(all));
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,69 @@
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <tuple>
+
+#include "server/management/statistics/census.h"
+#include "server/management/statistics/trend.h"
+
+namespace leveret::server {
+
+// Takes a census every five seconds on a worker, and keeps what has changed: a day of the broker
+// and its vhosts, of queues a day in coarser steps, and a minute of the rest. Any thread.
+class History {
+ public:
+  explicit History(Node& node);
+
+  // On the control loop.
+  void start() { sample_at(started_at_); }
+  // REQUIRES: the loops have ended.
+  void stop() { worker_.stop(); }
+
+  Trend of(const QueueRow& queue) const {
+    return trend(key_of(queue.listed.id), queue.state.counts, queue.state.created_at);
+  }
+  Trend of(const ListedExchange& exchange) const {
+    return trend(key_of(exchange), exchange.counts, 0);
+  }
+  Trend of(const SessionState& session) const {
+    return trend({Kind::kSession, session.id.value, 0}, session.counts, session.created_at);
+  }
+  Trend of(const SessionState& session, const ChannelState& channel) const {
+    return trend({Kind::kSession, session.id.value, channel.generation}, channel.counts,
+                 channel.created_at);
+  }
+  Trend of(const NodeState& node) const { return trend({Kind::kNode, 0, 0}, node.counts, 0); }
+  Trend of_total(const Counts& total) const { return trend({Kind::kTotal, 0, 0}, total, 0); }
+  // Their sum.
+  Trend of_vhosts(const std::map<std::string, Counts>& vhosts) const;
+  // By the wall clock as it was set at the start, so that history has no jumps.
+  std::int64_t wall_of(MonotonicMs time) const { return time + wall_minus_monotonic_; }
+
+ private:
+  enum class Kind : std::uint8_t { kNode, kTotal, kVhost, kQueue, kExchange, kSession };
+  using Key = std::tuple<Kind, std::uint64_t, std::uint64_t>;
+  using AllSeries = std::map<Key, std::shared_ptr<const Series>>;
+
+  static Key key_of(const QueueId& id);
+  static Key key_of(const ListedExchange& exchange);
+  static Key key_of(const std::string& vhost);
+  static std::span<const Series::Tier> tiers_of(Kind kind, std::size_t busy_queues);
+  Trend trend(const Key& key, const Counts& now, MonotonicMs born) const;
+  void sample_at(MonotonicMs time);
+  void sample(std::int64_t tick);
+
+  Node& node_;
+  const std::int64_t wall_minus_monotonic_;
+  const MonotonicMs started_at_;
+  Latest<AllSeries> series_;
+  std::atomic<std::size_t> busy_queues_{0};  // those with a series
+  Workers worker_{"history", 1};
+};
+
+}  // namespace leveret::server

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "server/core/alarms/alarms.h"
+#include "server/core/auth/login.h"
+#include "server/core/control/registry.h"
+#include "server/core/durability/running_store.h"
+#include "server/ha/replication/controls.h"
+
+namespace leveret::server {
+
+// The broker as workers see it. Any thread, but for `alarms`, which belongs to the control loop.
+struct Node {
+  struct Port {
+    std::string protocol;  // in RabbitMQ's words: "amqp", "amqp/ssl", "http/prometheus"
+    config::Listener where;
+  };
+
+  std::string cluster_name() const;
+  // It may block.
+  replication::Status replication_status() const;
+  const Clock& clock() const { return loops.control().clock(); }
+
+  Loops& loops;
+  Registry& registry;
+  Alarms& alarms;
+  RunningStore& store;
+  // These are fixed before the first request.
+  std::string name;
+  std::string config_file;
+  MonotonicMs started_at = 0;
+  config::Settings started_with;
+  replication::Controls replication = {};
+  std::vector<Port> ports = {};
+
+  Latest<config::Settings> settings = {};
+  Latest<Users> users = {};
+  Latest<std::map<std::string, std::int64_t>> certificate_expiries = {};  // see TlsContext
+  std::atomic<bool> serving{true};  // false between stop_app and start_app
+};
+
+// RABBITMQ_NODENAME, else rabbit@HOST, which dashboards and scripts expect. In a cluster it is
+// rabbit@NODE.
+std::string node_name(const config::Settings& settings);
+
+}  // namespace leveret::server

@@ -1,0 +1,113 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <thread>
+#include <unordered_map>
+#include <utility>
+
+#include "server/runtime/http/codec.h"
+#include "server/runtime/http/service.h"
+#include "server/runtime/loop/loop.h"
+#include "server/runtime/loop/socket_events.h"
+#include "server/runtime/net/transport.h"
+
+namespace leveret::server {
+
+// Reads requests and writes answers on a loop of its own, so that no HTTP client, however slow or
+// numerous, takes time from a loop with messages. It keeps to half of the process's descriptors,
+// and to a budget of memory, by closing the connections that have waited longest or hold most.
+// docs/http-limits.md has the numbers.
+class HttpServer {
+ public:
+  // `memory`: bytes that the process may use. The budgets follow from it.
+  HttpServer(const Clock& clock, std::uint64_t memory);
+  // REQUIRES: the workers of all lanes have stopped.
+  ~HttpServer();
+
+  // Always from the same thread. The first call starts the loop.
+  void accept(std::unique_ptr<Transport> transport, HttpService& service);
+
+ private:
+  // A place in a FairQueue, or a slot of it.
+  struct Place {
+    FairQueue* queue;
+    std::string owner;
+  };
+  // One request, from its first byte to its answer.
+  struct Exchange {
+    // Shared with a worker. The loop does not change the request while that runs.
+    std::shared_ptr<HttpReader<HttpRequest>> reader;
+    bool whole = false;
+    bool may_be_large = false;  // it has got a slot for its body
+    std::optional<HttpCheck> check;
+    std::optional<HttpTask> task;
+    std::optional<Place> waits;   // while it is kQueued
+    std::optional<Place> upload;  // the slot, until a worker takes it over
+  };
+  struct Connection {
+    enum class Phase : std::uint8_t { kReading, kQueued, kWorking, kWriting, kDraining };
+
+    ConnectionId id;
+    std::shared_ptr<Transport> transport;
+    HttpService* service = nullptr;
+    Phase phase = Phase::kReading;
+    MonotonicMs deadline = 0;
+    MonotonicMs written_at = 0;  // when the client last took a part of an answer
+    std::size_t held = 0;        // of the budget
+    Buffer input;
+    Exchange exchange;
+    bool keeps_alive = false;
+    bool carries_messages = false;  // the answer that is being made or sent
+    bool served_again = false;      // in the next iteration of the loop
+    bool hung_up = false;
+    std::optional<MonotonicMs> probe_at;
+    bool probed = false;  // the first bytes of the next answer have been sent
+    OutputQueue output;
+    std::string body;  // that `output` borrows
+  };
+
+  void add(const std::shared_ptr<Transport>& transport, HttpService& service);
+  Connection* find(ConnectionId id);
+  void serve(ConnectionId id);
+  void serve_again(Connection& connection);
+  // These return false if the connection is over.
+  bool read(Connection& connection);
+  bool write(Connection& connection);
+  bool probe(Connection& connection);
+  void parse(Connection& connection);
+  // Takes the next step with a request whose head is complete.
+  void advance(Connection& connection);
+  void enqueue(Connection& connection, Place place);
+  void start_waiting(FairQueue& queue);
+  void release(const std::optional<Place>& slot);
+  void run(Connection& connection, const Place& slot);
+  void follow(ConnectionId id, HttpDecision decision);
+  void write_start(Connection& connection, std::string_view head);
+  void respond(Connection& connection, HttpResponse response);
+  void end_exchange(Connection& connection);
+  void enter(Connection& connection, Connection::Phase phase);
+  bool make_room_for_answer(std::size_t bytes);
+  void account(Connection& connection);
+  void close(ConnectionId id);
+  void close_overdue();
+
+  Loops loops_;
+  Loop& loop_ = loops_.control();
+  SocketEvents events_;
+  // Bytes of the requests without a slot and of all answers under way; one alone may have more.
+  const std::size_t budget_;
+  FairQueue medium_bodies_, large_bodies_;
+  std::thread thread_;  // runs loop_
+  std::uint64_t last_id_ = 0;
+  std::size_t held_ = 0;
+  std::unordered_map<ConnectionId, Connection> connections_;
+  std::set<std::pair<MonotonicMs, ConnectionId>> by_deadline_;
+  std::set<std::pair<std::size_t, ConnectionId>> by_held_;
+};
+
+}  // namespace leveret::server

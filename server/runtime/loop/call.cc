@@ -1,0 +1,21 @@
+#include "server/runtime/loop/call.h"
+
+#include <chrono>
+#include <future>
+#include <memory>
+
+namespace leveret::server {
+
+void wait_for_loop(Loop& loop, const std::function<void(Loop&, std::function<void()>)>& task) {
+  auto promise = std::make_shared<std::promise<void>>();
+  std::future<void> answer = promise->get_future();
+  loop.post([task, promise = std::move(promise)](Loop& there) {
+    task(there, [promise] { promise->set_value(); });
+  });
+  do {
+    if (loop.loops().ended()) throw std::runtime_error("the broker is shutting down");
+  } while (answer.wait_for(std::chrono::milliseconds(50)) != std::future_status::ready);
+  answer.get();
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,120 @@
+#include "server/runtime/net/client_stream.h"
+
+#include <cerrno>
+#include <cstddef>
+#include <netdb.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <system_error>
+#include <unistd.h>
+#include <utility>
+#include <vector>
+
+#include "server/runtime/net/tls_transport.h"
+
+namespace leveret::server {
+
+ClientStream::ClientStream(int descriptor, Patience patience)
+    : patience_(patience), transport_(std::make_unique<TcpTransport>(descriptor)) {}
+
+ClientStream::ClientStream(const std::string& host, std::uint16_t port,
+                           const std::shared_ptr<const TlsContext>& tls, Patience patience,
+                           const std::string& server_name)
+    : patience_(patience) {
+  if (!tls) {
+    transport_ = connect(host, port);
+    return;
+  }
+  const Deadline until = deadline();
+  auto secure = std::make_unique<TlsTransport>(connect(host, port), tls,
+                                               server_name.empty() ? host : server_name);
+  TlsTransport& handshake = *secure;
+  transport_ = std::move(secure);
+  while (handshake.shake_hands() == Transport::Status::kWait) {
+    check_patience(until);
+    wait({this});
+  }
+  if (!handshake.peer().tls) fail();
+}
+
+std::unique_ptr<TcpTransport> ClientStream::connect(const std::string& host,
+                                                    std::uint16_t port) const {
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  if (const int code = ::getaddrinfo(host.c_str(), std::to_string(port).c_str(), &hints, &found)) {
+    throw std::runtime_error("cannot find " + host + ": " + ::gai_strerror(code));
+  }
+  const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> addresses(found, freeaddrinfo);
+  const Deadline until = deadline();
+  int untried = 0;
+  for (const addrinfo* at = found; at != nullptr; at = at->ai_next) ++untried;
+  int error = 0;
+  for (const addrinfo* at = found; at != nullptr; at = at->ai_next, --untried) {
+    const int descriptor = ::socket(at->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    error = descriptor >= 0 && ::connect(descriptor, at->ai_addr, at->ai_addrlen) == 0 ? 0 : errno;
+    if (error == EINPROGRESS) {
+      // A silent address must leave time for the others.
+      const Deadline now = std::chrono::steady_clock::now();
+      error = await_connection(descriptor, now + (until - now) / untried);
+    }
+    if (error == 0) return std::make_unique<TcpTransport>(descriptor);
+    if (descriptor >= 0) ::close(descriptor);
+    check_patience(until);
+  }
+  throw std::system_error(error, std::generic_category(),
+                          "cannot connect to " + host + ":" + std::to_string(port));
+}
+
+int ClientStream::await_connection(int descriptor, Deadline until) const {
+  pollfd connected{descriptor, POLLOUT, 0};
+  while (::poll(&connected, 1, static_cast<int>(kWaitSlice.count())) <= 0) {
+    if (patience_.give_up != nullptr && *patience_.give_up) return ECANCELED;
+    if (std::chrono::steady_clock::now() >= until) return ETIMEDOUT;
+  }
+  int error = 0;
+  socklen_t size = sizeof error;
+  ::getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &error, &size);
+  return error;
+}
+
+void ClientStream::fail() const {
+  const std::string problem = transport_->problem();
+  throw std::runtime_error(problem.empty() ? "the connection is lost" : problem);
+}
+
+void ClientStream::check_patience(Deadline until) const {
+  if (patience_.give_up != nullptr && *patience_.give_up) throw std::runtime_error("stopped");
+  if (std::chrono::steady_clock::now() >= until) throw TimedOut("no answer in time");
+}
+
+bool ClientStream::exchange(bool reads) {
+  constexpr std::size_t kReadBytes = 64 * 1024;
+  reads_ = reads;
+  const bool written = transport_->write(output_).status != Transport::Status::kLost;
+  // What the peer said last tells more than a failed write.
+  if (!reads && written) return false;
+  const Transport::Result read = transport_->read(input_.prepare(kReadBytes), kReadBytes);
+  input_.commit(read.bytes);
+  if (read.status == Transport::Status::kLost || (read.bytes == 0 && !written)) fail();
+  ended_ = read.status == Transport::Status::kClosed;
+  return read.bytes > 0;
+}
+
+void ClientStream::receive(Deadline until) {
+  for (check_patience(until); !exchange() && !ended_; check_patience(until)) wait({this});
+}
+
+void ClientStream::wait(std::initializer_list<const ClientStream*> streams,
+                        std::chrono::milliseconds most) {
+  std::vector<pollfd> watched;
+  for (const ClientStream* stream : streams) {
+    if (stream == nullptr) continue;
+    const int events = (stream->reads_ ? POLLIN : 0) | (stream->output_.empty() ? 0 : POLLOUT);
+    if (events != 0)
+      watched.push_back({stream->transport_->descriptor(), static_cast<short>(events), 0});
+  }
+  ::poll(watched.data(), watched.size(), static_cast<int>(most.count()));
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,26 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "server/runtime/net/peer.h"
+
+namespace leveret::server {
+
+// What a load balancer sends before its client's bytes: the PROXY protocol, version 1 or 2.
+struct ProxyHeader {
+  static constexpr std::size_t kBytesMax = 4096;
+  enum class Status : std::uint8_t { kIncomplete, kWhole, kMalformed };
+
+  Status status = Status::kIncomplete;
+  std::size_t bytes = 0;
+  // Empty: the balancer speaks for itself, or for a client without an IP address.
+  std::optional<Peer> client = {};
+};
+
+// `input` may go on behind the header.
+ProxyHeader parse_proxy_header(std::string_view input);
+
+}  // namespace leveret::server

@@ -1,0 +1,172 @@
+#include "server/runtime/net/tls_transport.h"
+
+#include <algorithm>
+#include <array>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <sys/socket.h>
+#include <utility>
+
+#include "protocol/base/assert.h"
+
+namespace leveret::server {
+namespace {
+
+// Plain text and records of this size stay in the processor's cache together.
+constexpr std::size_t kTlsBatch = 128 * 1024;
+
+// A BIO that appends to a Buffer.
+BIO* new_buffer_bio(Buffer* buffer) {
+  static const BIO_METHOD* const kMethod = [] {
+    BIO_METHOD* method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "records");
+    BIO_meth_set_write(method, [](BIO* bio, const char* bytes, int size) {
+      static_cast<Buffer*>(BIO_get_data(bio))->append(bytes, static_cast<std::size_t>(size));
+      return size;
+    });
+    BIO_meth_set_ctrl(
+        method, [](BIO*, int command, long, void*) -> long { return command == BIO_CTRL_FLUSH; });
+    return method;
+  }();
+  BIO* bio = BIO_new(kMethod);
+  BIO_set_data(bio, buffer);
+  BIO_set_init(bio, 1);
+  return bio;
+}
+
+}  // namespace
+
+TlsTransport::TlsTransport(std::unique_ptr<TcpTransport> socket,
+                           std::shared_ptr<const TlsContext> context,
+                           const std::string& server_name)
+    : socket_(std::move(socket)), context_(std::move(context)), ssl_(SSL_new(context_->native())) {
+  LEVERET_ASSERT(ssl_ != nullptr);
+  SSL_set_fd(ssl_, socket_->descriptor());
+  SSL_set_mode(ssl_, SSL_MODE_RELEASE_BUFFERS);
+  if (server_name.empty()) {
+    SSL_set_accept_state(ssl_);
+    return;
+  }
+  SSL_set_connect_state(ssl_);
+  if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl_), server_name.c_str()) == 1) return;
+  SSL_set1_host(ssl_, server_name.c_str());
+  SSL_set_tlsext_host_name(ssl_, server_name.c_str());
+}
+
+TlsTransport::~TlsTransport() {
+  close();
+  SSL_free(ssl_);
+}
+
+Transport::Status TlsTransport::status_after(int result) {
+  const int error = SSL_get_error(ssl_, result);
+  if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) return Status::kWait;
+  const unsigned long code = ERR_peek_error();
+  is_protocol_error_ = error == SSL_ERROR_SSL && !ERR_SYSTEM_ERROR(code) &&
+                       ERR_GET_REASON(code) != SSL_R_UNEXPECTED_EOF_WHILE_READING;
+  if (const std::string reason = take_tls_error(); !reason.empty()) problem_ = "TLS: " + reason;
+  if (const long verdict = SSL_get_verify_result(ssl_); verdict != X509_V_OK && !peer().tls) {
+    problem_.append(": ").append(X509_verify_cert_error_string(verdict));
+  }
+  end_ = error == SSL_ERROR_ZERO_RETURN ? Status::kClosed : Status::kLost;
+  return *end_;
+}
+
+Transport::Status TlsTransport::shake_hands() {
+  if (end_) return *end_;
+  // What another connection of this thread has left would count as this one's failure.
+  if (ERR_peek_error() != 0) ERR_clear_error();
+  if (peer().tls) return Status::kMore;
+  if (const Status status = socket_->take_proxy_header(); status != Status::kMore) return status;
+  if (const int result = SSL_do_handshake(ssl_); result != 1) return status_after(result);
+  socket_->set_tls(context_->facts_of(ssl_));
+  kernel_encrypts_ = BIO_get_ktls_send(SSL_get_wbio(ssl_));
+  if (!kernel_encrypts_) SSL_set0_wbio(ssl_, new_buffer_bio(&records_.buffer()));
+  SSL_set_read_ahead(ssl_, 1);
+  // OpenSSL 3.0 moves all that it has read ahead to the front for each record, so more would cost
+  // more.
+  SSL_set_default_read_buffer_len(ssl_, 2 * (SSL3_RT_MAX_PLAIN_LENGTH + 32));
+  // Nothing answers the client's last flight, and Nagle's algorithm may hold what comes next.
+  socket_->acknowledge();
+  return Status::kMore;
+}
+
+Transport::Result TlsTransport::read(char* into, std::size_t room) {
+  Result result{0, shake_hands()};
+  while (result.status == Status::kMore && result.bytes < room) {
+    std::size_t bytes = 0;
+    if (SSL_read_ex(ssl_, into + result.bytes, room - result.bytes, &bytes) != 1)
+      result.status = status_after(0);
+    result.bytes += bytes;
+  }
+  // A peer can have OpenSSL answer it with alerts, and never read them.
+  if (records_.size() > 4 * kTlsBatch) end_ = result.status = Status::kLost;
+  if (end_ && result.bytes > 0) result.status = Status::kMore;
+  return result;
+}
+
+bool TlsTransport::seal(OutputQueue& output) {
+  std::array<iovec, OutputQueue::kGatherMax> pieces;
+  const std::size_t count = output.gather(&pieces);
+  constexpr std::size_t kOverhead = 64;  // of a record, at most
+  records_.buffer().prepare(std::min(output.size(), kTlsBatch) + (count + 8) * kOverhead);
+  for (std::size_t i = 0; i < count && sealed_ < kTlsBatch; ++i) {
+    std::size_t bytes = 0;
+    if (SSL_write_ex(ssl_, pieces[i].iov_base, std::min(pieces[i].iov_len, kTlsBatch - sealed_),
+                     &bytes) != 1)
+      return false;
+    sealed_ += bytes;
+  }
+  return true;
+}
+
+Transport::Result TlsTransport::write(OutputQueue& output) {
+  if (kernel_encrypts_) return socket_->write(output);
+  // Idle connections hold no buffer, and busy ones need not get fresh pages for every write.
+  thread_local Buffer spare;
+  if (records_.buffer().capacity() == 0) std::swap(records_.buffer(), spare);
+  Result total;
+  while (!output.empty()) {
+    if (end_ == Status::kLost || (sealed_ == 0 && !seal(output)))
+      return {total.bytes, Status::kLost};
+    const Result sent = socket_->write(records_);
+    total = {total.bytes + sent.bytes, sent.status};
+    if (sent.status != Status::kMore) return total;
+    output.consume(std::exchange(sealed_, 0));
+  }
+  if (records_.empty() && spare.capacity() == 0) std::swap(records_.buffer(), spare);
+  records_.buffer().release();
+  return total;
+}
+
+void TlsTransport::close() {
+  if (socket_->descriptor() >= 0 && peer().tls && end_ != Status::kLost) {
+    SSL_shutdown(ssl_);
+    socket_->write(records_);
+  }
+  // OpenSSL must not touch the descriptor again, whose number another connection may get.
+  end_ = Status::kLost;
+  socket_->close();
+}
+
+void TlsTransport::abort() {
+  end_ = Status::kLost;
+  socket_->close();
+}
+
+Transport::Status TlsTransport::end_output() {
+  if (end_ == Status::kLost) return Status::kLost;
+  if ((SSL_get_shutdown(ssl_) & SSL_SENT_SHUTDOWN) == 0) SSL_shutdown(ssl_);
+  const Status status = socket_->write(records_).status;
+  if (status == Status::kMore) ::shutdown(socket_->descriptor(), SHUT_WR);
+  return status;
+}
+
+std::unique_ptr<Transport> accepted_transport(int descriptor, bool proxy_protocol,
+                                              const std::shared_ptr<const TlsContext>& tls) {
+  auto socket = std::make_unique<TcpTransport>(descriptor);
+  if (proxy_protocol) socket->expect_proxy_header();
+  if (!tls) return socket;
+  return std::make_unique<TlsTransport>(std::move(socket), tls);
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,377 @@
+#include "server/runtime/options/options.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <charconv>
+#include <cstdlib>
+#include <iterator>
+#include <sstream>
+#include <string_view>
+#include <sys/stat.h>
+
+#include "config/rabbitmq/rabbitmq_conf.h"
+#include "config/yaml/yaml_environment.h"
+#include "server/runtime/options/environment.h"
+#include "server/runtime/options/rabbitmq_files.h"
+
+namespace leveret::server {
+namespace {
+
+std::uint16_t parse_number(std::string_view option, std::string_view text, std::uint16_t max) {
+  unsigned value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (error != std::errc{} || end != text.data() + text.size() || value > max) {
+    throw OptionError(std::string(option) + ": '" + std::string(text) +
+                      "' is not a number from 0 to " + std::to_string(max));
+  }
+  return static_cast<std::uint16_t>(value);
+}
+
+config::LogLevel parse_level(std::string_view text) {
+  if (text == "trace") return config::LogLevel::kTrace;
+  if (text == "debug") return config::LogLevel::kDebug;
+  if (text == "info") return config::LogLevel::kInfo;
+  if (text == "warning") return config::LogLevel::kWarning;
+  if (text == "error") return config::LogLevel::kError;
+  throw OptionError("--log-level: '" + std::string(text) +
+                    "' is none of trace, debug, info, warning, error");
+}
+
+std::vector<std::string> parse_list(const std::string& text) {
+  std::vector<std::string> list;
+  if (text == "none") return list;
+  std::istringstream in(text);
+  for (std::string item; std::getline(in, item, ',');) {
+    if (!item.empty()) list.push_back(item);
+  }
+  return list;
+}
+
+// The options that set_option() knows.
+constexpr std::string_view kValueOptions[] = {
+    "--config",       "--data-dir",   "--port",           "--bind",
+    "--log-level",    "--loops",      "--loopback-users", "--management-port",
+    "--metrics-port", "--log-format", "--follow",         "--secret-file",
+    "--restore"};
+
+bool takes_value(const std::string& name) {
+  return std::find(std::begin(kValueOptions), std::end(kValueOptions), name) !=
+         std::end(kValueOptions);
+}
+
+void set_option(Options* options, const std::string& name, const std::string& value) {
+  if (name == "--config") {
+    options->config_file = value;
+  } else if (name == "--data-dir") {
+    options->data_dir = value;
+  } else if (name == "--follow") {
+    options->follow = config::PeerAddress::parse(value);
+    if (!options->follow) throw OptionError(name + ": '" + value + "' is not HOST or HOST:PORT");
+  } else if (name == "--secret-file") {
+    options->secret_file = value;
+  } else if (name == "--restore") {
+    if (value.empty()) throw OptionError(name + " needs the file that `leveretctl backup` wrote");
+    options->archive = value;
+  } else if (name == "--port") {
+    options->port = parse_number(name, value, UINT16_MAX);
+  } else if (name == "--management-port") {
+    options->management_port = parse_number(name, value, UINT16_MAX);
+  } else if (name == "--metrics-port") {
+    options->metrics_port = parse_number(name, value, UINT16_MAX);
+  } else if (name == "--log-format") {
+    if (value != "text" && value != "json")
+      throw OptionError(name + ": '" + value + "' is neither text nor json");
+    options->log_json = value == "json";
+  } else if (name == "--bind") {
+    options->bind = value;
+  } else if (name == "--log-level") {
+    options->log_level = parse_level(value);
+  } else if (name == "--loops") {
+    options->loops = parse_number(name, value, 1024);
+  } else if (name == "--loopback-users") {
+    options->loopback_users = parse_list(value);
+  } else {
+    throw OptionError("unknown option " + name);
+  }
+}
+
+constexpr const char* kContainerFile = "/etc/leveret/leveret.yaml";
+constexpr const char* kRabbitmqFile = "/etc/rabbitmq/rabbitmq.conf";
+
+std::string container_rabbitmq_conf() {
+  const std::string named = config::named_rabbitmq_conf();
+  return named.empty() ? kRabbitmqFile : named;
+}
+
+// The file that LEVERET_CONFIG_FILE names; null: it names none.
+const char* named_config_file() {
+  const char* path = std::getenv("LEVERET_CONFIG_FILE");
+  return path == nullptr || *path == '\0' ? nullptr : path;
+}
+
+// A file that cannot be read, or a link to nothing, is a mistake to report, not to pass over.
+bool is_there(const std::string& path) {
+  struct stat ignored {};
+  return lstat(path.c_str(), &ignored) == 0 || (errno != ENOENT && errno != ENOTDIR);
+}
+
+// Empty: there is none.
+std::string find_container_file() {
+  const char* named = named_config_file();
+  if (named != nullptr && std::string_view(named) != kContainerFile)
+    return is_there(named) ? named : "";
+  if (is_there(kContainerFile)) return kContainerFile;
+  const std::string path = container_rabbitmq_conf();
+  return is_there(path) || !config::rabbitmq_drop_ins(path).empty() ? path : "";
+}
+
+// One listener takes the place of the plain ones, or if all have TLS, of those.
+void override_listeners(std::vector<config::Listener>& listeners, std::optional<std::uint16_t> port,
+                        const std::optional<std::string>& address) {
+  const auto secure = std::stable_partition(listeners.begin(), listeners.end(),
+                                            [](const auto& it) { return !it.tls; });
+  listeners.erase(listeners.begin() + 1, secure == listeners.begin() ? listeners.end() : secure);
+  if (port) listeners.front().port = *port;
+  for (config::Listener& listener : listeners)
+    listener.address = address.value_or(listener.address);
+}
+
+// The option wins over the file, and that over the variable.
+void override_http(config::HttpSettings& http, std::optional<std::uint16_t> port,
+                   const char* variable) {
+  // Kubernetes sets such a variable to tcp://... for a service of that name.
+  const char* text = std::getenv(variable);
+  if (!http.port && text != nullptr && std::isdigit(*text) != 0)
+    http.port = parse_number(variable, text, UINT16_MAX);
+  if (!port) return;
+  http.enabled = true;
+  http.port = port;
+  if (!http.listeners.empty()) override_listeners(http.listeners, port, std::nullopt);
+}
+
+// Both IPv4 and, where the container has it, IPv6.
+config::Listener container_listener(std::vector<std::string>* followed) {
+  config::Listener listener{"*"};
+  const char* address = std::getenv("RABBITMQ_NODE_IP_ADDRESS");
+  if (address != nullptr && *address != '\0') {
+    listener.address = address;
+    followed->emplace_back("RABBITMQ_NODE_IP_ADDRESS");
+  }
+  const char* port = std::getenv("RABBITMQ_NODE_PORT");
+  if (port != nullptr && std::isdigit(*port) != 0)
+    listener.port = parse_number(followed->emplace_back("RABBITMQ_NODE_PORT"), port, UINT16_MAX);
+  return listener;
+}
+
+// For a container without a file: which variable names one in vain. Empty: none does. An image may
+// set a variable to its usual value, which says nothing about a file being expected.
+std::string missing_file_text() {
+  const char* own = named_config_file();
+  if (own != nullptr && std::string_view(own) != kContainerFile)
+    return std::string("LEVERET_CONFIG_FILE names ") + own;
+  const std::string other = container_rabbitmq_conf();
+  return other == kRabbitmqFile ? "" : "RABBITMQ_CONFIG_FILE names " + other;
+}
+
+// The clients of a container are outside of it. Adds the variables of RabbitMQ that it follows.
+void apply_container_defaults(const Options& options, config::Configuration* configuration,
+                              std::vector<std::string>* followed) {
+  config::Settings& settings = configuration->settings;
+  if (!configuration->listeners_configured && settings.listeners.empty())
+    settings.listeners.push_back(container_listener(followed));
+  const std::string missing = options.config_file.empty() ? missing_file_text() : "";
+  if (!missing.empty()) {
+    configuration->notices.push_back(
+        missing +
+        ", which is not there: the built-in configuration holds, and guest can connect only from "
+        "inside the container");
+  } else if (!configuration->loopback_users_configured) {
+    settings.loopback_users.clear();
+  }
+}
+
+// What a RabbitMQ in this place would also read must not be ignored if it restricts access.
+void apply_surroundings(const Options& options, config::Configuration* configuration,
+                        const std::vector<std::string>& followed) {
+  apply_environment(configuration, followed);
+  std::string main_file = configuration->from_rabbitmq_conf ? options.config_file : "";
+  if (options.container && options.config_file.empty()) main_file = container_rabbitmq_conf();
+  check_enabled_plugins(main_file, configuration);
+  if (main_file.empty()) return;
+  check_rabbitmq_files(main_file, configuration);
+  refuse_ignored_variables(*configuration, followed);
+}
+
+void apply_secret(const Options& options, config::Settings* settings) {
+  if (options.secret_file) {
+    std::string error = "it has fewer than " + std::to_string(config::kSecretBytesMin) + " bytes";
+    const std::string secret = config::read_secret_file(*options.secret_file, "", &error);
+    if (secret.size() < config::kSecretBytesMin)
+      throw OptionError("--secret-file: no secret in " + *options.secret_file + ": " + error);
+    settings->replication = {std::nullopt, secret};
+  }
+  if (!settings->replication && !settings->cluster)
+    throw OptionError(
+        "--follow needs that broker's secret: --secret-file, or the section replication");
+}
+
+void choose_restore(Options* options) {
+  using enum Options::Action;
+  if (options->archive.empty() || options->action == kHelp) return;
+  if (options->action != kServe || options->follow || options->force_promote)
+    throw OptionError("--restore only fills the data directory; run other actions after it");
+  options->action = kRestore;
+}
+
+void choose_promotion(Options* options) {
+  if (options->force_promote && options->follow)
+    throw OptionError("--force-promote ends a warm standby, so leave out --follow");
+  const char* variable = std::getenv("LEVERET_FORCE_PROMOTE");
+  const std::string value = variable == nullptr ? "" : variable;
+  if (value == "true" || value == "1") {
+    options->force_promote = true;
+  } else if (!value.empty() && value != "false" && value != "0") {
+    throw OptionError("LEVERET_FORCE_PROMOTE: '" + value + "' is neither true nor false");
+  }
+}
+
+}  // namespace
+
+Options parse_options(int argc, const char* const* argv) {
+  Options options;
+  options.arguments.assign(argv, argv + argc);
+  bool recovers = false;
+  for (int i = 1; i < argc; ++i) {
+    std::string name = argv[i];
+    if (name == "cluster" && i + 1 < argc && options.arguments[i + 1] == "recover") {
+      recovers = true;
+      ++i;
+    } else if (recovers && name == "--from-this-node") {
+      options.action = Options::Action::kRecover;
+    } else if (name == "--help" || name == "-h") {
+      options.action = Options::Action::kHelp;
+    } else if (name == "--version") {
+      options.action = Options::Action::kVersion;
+    } else if (name == "--check-config") {
+      options.action = Options::Action::kCheckConfig;
+    } else if (name == "ping") {
+      options.action = Options::Action::kPing;
+    } else if (name == "--verify") {
+      options.action = Options::Action::kVerify;
+    } else if (name == "--repair") {
+      options.action = Options::Action::kRepair;
+    } else if (name == "--json") {
+      options.json = true;
+    } else if (name == "--force-promote") {
+      options.force_promote = true;
+    } else if (name == "--container") {
+      options.container = true;
+    } else if (name.starts_with("--")) {
+      std::string value;
+      if (const auto equals = name.find('='); equals != std::string::npos) {
+        value = name.substr(equals + 1);
+        name.resize(equals);
+      } else if (i + 1 < argc) {
+        value = argv[++i];
+      } else {
+        throw OptionError(takes_value(name) ? name + " needs a value" : "unknown option " + name);
+      }
+      set_option(&options, name, value);
+    } else {
+      throw OptionError("unknown argument '" + name + "'");
+    }
+  }
+  choose_restore(&options);
+  choose_promotion(&options);
+  if (options.json && options.action != Options::Action::kVerify &&
+      options.action != Options::Action::kRepair) {
+    throw OptionError("--json goes with --verify or --repair");
+  }
+  if (recovers && options.action != Options::Action::kRecover &&
+      options.action != Options::Action::kHelp) {
+    throw OptionError(
+        "cluster recover gives up all other nodes, and what only they have; say --from-this-node");
+  }
+  if (options.secret_file && !options.follow) throw OptionError("--secret-file goes with --follow");
+  if (options.container && options.config_file.empty()) {
+    options.config_file = find_container_file();
+  }
+  return options;
+}
+
+const char* help_text() {
+  return R"(Usage: leveret [OPTION...]        run the broker
+       leveret ping [OPTION...]   ask a running broker whether it serves AMQP; exit code 0 or 1
+       leveret cluster status     show the nodes or copies, and how far each is behind
+       leveret cluster add NODE [ADDRESS] | remove NODE [--yes] | handover [NODE]
+       leveret cluster recover --from-this-node
+                                  with the node stopped, when a majority is lost for good
+
+  --config FILE        read FILE (YAML or rabbitmq.conf); SIGHUP reads it again
+  --check-config       read the configuration, say what is wrong with it, and exit
+  --data-dir DIR       keep data in DIR, which is created if missing; default: /var/lib/leveret if
+                       this user may write there, else leveret in $XDG_DATA_HOME or ~/.local/share
+  --verify             check every byte of the data of a broker that does not run, print messages
+                       by queue and all damage, and exit: 0 sound, 1 damaged, 2 cannot be checked
+  --repair             the same, then set aside what is damaged, in DIR/damaged, and keep the rest;
+                       exit code 0: sound now
+  --json               with --verify and --repair: print JSON
+  --restore FILE       check an archive of `leveretctl backup`, fill the data directory with it,
+                       and exit; the directory must be empty; FILE - is standard input
+  --follow HOST[:PORT] run no broker, but keep the data directory a copy of that broker's; to take
+                       over, start without this option
+  --force-promote      take over even if the warm standby has never synchronised, its source still
+                       runs, or its files were changed; or set LEVERET_FORCE_PROMOTE=true
+  --secret-file FILE   with --follow: the secret, in place of the configuration's
+  --port N             listen on port N in place of the configured ones; 0: any free port, printed
+  --bind ADDR          listen on ADDR in place of the configured addresses
+  --management-port N  the management API's port in place of 15672; 0: any free port, printed
+  --metrics-port N     the same for the metrics, in place of 15692
+  --log-format FORMAT  text or json
+  --log-level LEVEL    trace, debug, info, warning or error
+  --loops N            event loops; 0: one up to two cores, beyond that one a core
+  --loopback-users L   comma-separated users that may only connect from this host; none: no such
+                       restriction (built-in default: guest)
+  --container          for a broker in a container: read the file that LEVERET_CONFIG_FILE names, or
+                       /etc/leveret/leveret.yaml, or /etc/rabbitmq/rabbitmq.conf, if it is there;
+                       where it does not decide, listen on every address, let guest come from
+                       anywhere, and keep data in LEVERET_DATA_DIR
+  --version            print the version and exit
+  --help               print this and exit
+
+Without a configuration: localhost:5672, user guest with password guest, vhost "/".
+Where no user is configured, the environment may name one: LEVERET_DEFAULT_USER,
+LEVERET_DEFAULT_PASS, LEVERET_DEFAULT_VHOST, or the same names with RABBITMQ_. With _FILE behind
+any of them it names a file that holds the value.
+)";
+}
+
+void apply_overrides(const Options& options, config::Configuration* configuration) {
+  config::Settings& settings = configuration->settings;
+  std::vector<std::string> followed = configuration->variables_used;
+  if (!options.config_file.empty() && options.config_file == config::named_rabbitmq_conf())
+    followed.emplace_back("RABBITMQ_CONFIG_FILE");
+  if (options.container) apply_container_defaults(options, configuration, &followed);
+  if (options.port || options.bind) {
+    if (settings.listeners.empty()) settings.listeners.emplace_back();
+    override_listeners(settings.listeners, options.port, options.bind);
+  }
+  override_http(settings.management, options.management_port, "LEVERET_MANAGEMENT_PORT");
+  override_http(settings.metrics, options.metrics_port, "LEVERET_METRICS_PORT");
+  if (options.log_json) settings.log.json = *options.log_json;
+  const char* data_dir = std::getenv("LEVERET_DATA_DIR");
+  if (options.container && data_dir != nullptr && settings.data_dir.empty())
+    settings.data_dir = data_dir;
+  if (options.data_dir) settings.data_dir = *options.data_dir;
+  if (options.follow) apply_secret(options, &settings);
+  if (options.log_level) settings.log.level = *options.log_level;
+  if (options.loops) settings.loops = *options.loops;
+  if (options.loopback_users) settings.loopback_users = *options.loopback_users;
+  // Whoever asks a broker or looks at its data needs no user, and may not read secrets.
+  if (options.action == Options::Action::kServe ||
+      options.action == Options::Action::kCheckConfig) {
+    apply_surroundings(options, configuration, followed);
+  }
+}
+
+}  // namespace leveret::server

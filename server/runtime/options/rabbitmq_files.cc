@@ -1,0 +1,148 @@
+#include "server/runtime/options/rabbitmq_files.h"
+
+#include <array>
+#include <cstdlib>
+#include <filesystem>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "config/plugins.h"
+#include "config/rabbitmq/erlang_config.h"
+#include "config/yaml/yaml_text.h"
+#include "protocol/base/words.h"
+#include "server/runtime/options/environment.h"
+
+namespace leveret::server {
+namespace {
+
+std::string variable_or(const char* name, const std::string& otherwise) {
+  const char* value = std::getenv(name);
+  return value == nullptr || *value == '\0' ? otherwise : value;
+}
+
+std::string beside_file(const std::string& file, const char* name) {
+  return std::filesystem::path(file).parent_path() / name;
+}
+
+// Empty: there is no such file. One that cannot be read throws.
+std::optional<std::string> text_if_present(const std::string& path) {
+  std::error_code ignored;
+  if (!std::filesystem::is_regular_file(path, ignored)) return std::nullopt;
+  return config::read_text_file(path);
+}
+
+[[noreturn]] void refuse_ignored_setting(const std::string& source, const std::string& setting) {
+  throw EnvironmentError(source + " sets " + setting +
+                         ". Leveret does not apply settings from there, and ignoring this one "
+                         "could allow more access. Move it to rabbitmq.conf or leveret.yaml.");
+}
+
+void refuse_restrictions(const std::string& source,
+                         const std::vector<config::ErlangSetting>& settings) {
+  for (const config::ErlangSetting& setting : settings) {
+    if (config::may_restrict_access(setting))
+      refuse_ignored_setting(source, setting.key + " of " + setting.application);
+  }
+}
+
+void check_erlang_file(const std::string& path, std::vector<std::string>* notices) {
+  const auto settings = config::settings_of_erlang_file(text_if_present(path).value_or(""));
+  refuse_restrictions(path, settings);
+  if (!settings.empty())
+    notices->push_back(path + " has no effect: Leveret does not read settings as Erlang terms");
+}
+
+constexpr auto kArgumentVariables =
+    std::to_array<const char*>({"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", "RABBITMQ_SERVER_ERL_ARGS",
+                                "RABBITMQ_SERVER_START_ARGS"});
+
+// A shell script that sets RabbitMQ's variables, with or without their prefix.
+void check_environment_file(const std::string& path, std::vector<std::string>* notices) {
+  constexpr auto kRestricting =
+      std::to_array<std::string_view>({"NODE_IP_ADDRESS", "CONFIG_FILE", "CONFIG_FILES",
+                                       "ADVANCED_CONFIG_FILE", "DEFAULT_USER", "DEFAULT_PASS"});
+  bool sets_any = false;
+  for (const std::string& line : split_words(text_if_present(path).value_or(""), "\r\n")) {
+    const auto [left, value] = split_at(split_at(line, '#').first, '=');
+    const std::vector<std::string> words = split_words(left, " \t");
+    if (words.empty() || value.empty()) continue;
+    sets_any = true;
+    std::string_view name = words.back();
+    if (name.starts_with("RABBITMQ_")) name = split_at(name, '_').second;
+    if (has_word(kRestricting, name)) refuse_ignored_setting(path, words.back());
+    if (name.ends_with("_ARGS")) {
+      const bool quoted = value.starts_with('"') || value.starts_with('\'');
+      refuse_restrictions(path, config::settings_of_erlang_arguments(value.substr(quoted ? 1 : 0)));
+    }
+  }
+  if (sets_any) notices->push_back(path + " has no effect: set its variables in the environment");
+}
+
+std::vector<std::string> plugin_names(const std::string& text) {
+  std::vector<std::string> names;
+  for (const std::string& line : split_words(text, "\n")) {
+    for (std::string& name : split_words(split_at(line, '%').first, "[],.'\" \t\r"))
+      names.push_back(std::move(name));
+  }
+  return names;
+}
+
+}  // namespace
+
+void check_rabbitmq_files(const std::string& main_file, config::Configuration* configuration) {
+  std::vector<std::string>* notices = &configuration->notices;
+  const auto with_extension = [](const std::string& path) {
+    return path.ends_with(".config") ? path : path + ".config";
+  };
+  check_erlang_file(with_extension(variable_or("RABBITMQ_ADVANCED_CONFIG_FILE",
+                                               beside_file(main_file, "advanced"))),
+                    notices);
+  if (main_file.ends_with(".conf")) {
+    const std::string stem = main_file.substr(0, main_file.rfind('.'));
+    check_erlang_file(with_extension(stem), notices);
+  }
+  check_environment_file(
+      variable_or("RABBITMQ_CONF_ENV_FILE", beside_file(main_file, "rabbitmq-env.conf")), notices);
+  for (const char* name : kArgumentVariables)
+    refuse_restrictions(name, config::settings_of_erlang_arguments(variable_or(name, "")));
+}
+
+void check_enabled_plugins(const std::string& main_file, config::Configuration* configuration) {
+  std::string source = "RABBITMQ_ENABLED_PLUGINS";
+  std::optional<std::string> text = variable_or(source.c_str(), "");
+  if (text->empty()) {
+    source = variable_or("RABBITMQ_ENABLED_PLUGINS_FILE",
+                         main_file.empty() ? "" : beside_file(main_file, "enabled_plugins"));
+    text = text_if_present(source);
+  }
+  if (!text) return;
+  const std::vector<std::string> names = plugin_names(*text);
+  const auto note = [&](const std::string& message) {
+    configuration->notices.push_back(source + message);
+  };
+  for (const std::string& name : names) {
+    if (name == "rabbitmq_trust_store" && !main_file.empty()) {
+      throw EnvironmentError(
+          source +
+          " enables rabbitmq_trust_store, which Leveret does not have. Put the "
+          "issuers' certificates in ssl_options.cacertfile, and remove the plugin.");
+    }
+    if (name != "ALL" && !has_word(config::kBuiltInPlugins, name))
+      note(": Leveret has no " + name + ", so this entry has no effect");
+  }
+  if (main_file.empty() || has_word(names, "ALL")) return;
+  const config::Settings& settings = configuration->settings;
+  if (settings.management.enabled && !has_word(names, "rabbitmq_management")) {
+    note(
+        " does not list rabbitmq_management, but the management port is open. Limit it with "
+        "management.tcp.ip, or close it with management.tcp.listener = none.");
+  }
+  if (settings.metrics.enabled && !has_word(names, "rabbitmq_prometheus")) {
+    note(
+        " does not list rabbitmq_prometheus, but the metrics port is open. Limit it with "
+        "prometheus.tcp.ip, or close it with prometheus.tcp.listener = none.");
+  }
+}
+
+}  // namespace leveret::server

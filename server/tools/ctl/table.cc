@@ -1,0 +1,197 @@
+#include "server/tools/ctl/table.h"
+
+#include <algorithm>
+#include <spdlog/spdlog.h>
+
+#include <boost/algorithm/string/replace.hpp>
+
+#include "protocol/base/words.h"
+#include "server/runtime/process/printable_text.h"
+
+namespace leveret::ctl {
+namespace {
+
+std::string_view head_of(std::string_view column) {
+  return split_at(column, '=').first;
+}
+
+protocol::FieldValue field_at(const JsonFields& row, std::string_view column) {
+  protocol::FieldValue value{'F', row.all().bytes()};
+  for (const std::string& name : split_words(column.substr(column.find('=') + 1), ".")) {
+    value =
+        value.table().value_or(protocol::FieldTable()).find(name).value_or(protocol::FieldValue());
+  }
+  return value;
+}
+
+std::string plain_text(const protocol::FieldValue& value) {
+  if (value.is_void() || value.string()) return std::string(value.payload);
+  if (const auto array = value.array()) {
+    std::vector<std::string> items;
+    for (const protocol::FieldValue& item : *array) items.push_back(plain_text(item));
+    return fmt::format("[{}]", fmt::join(items, ", "));
+  }
+  JsonWriter out;
+  out.value(value);
+  return out.take();
+}
+
+std::string erlang_string(std::string_view text) {
+  // An empty string is an empty list in Erlang.
+  if (text.empty()) return "[]";
+  std::string quoted = "\"";
+  for (const char c : text) {
+    if (c == '"' || c == '\\') quoted += '\\';
+    quoted += c;
+  }
+  return quoted + '"';
+}
+
+// As rabbitmqctl prints arguments, which Puppet parses: [{"x-max-length",7},{"x-overflow","a"}].
+std::string erlang_term(const protocol::FieldValue& value) {
+  std::vector<std::string> items;
+  if (const auto table = value.table()) {
+    for (const auto& entry : *table) {
+      items.push_back(
+          fmt::format("{{{},{}}}", erlang_string(entry.name), erlang_term(entry.value)));
+    }
+  } else if (const auto array = value.array()) {
+    for (const protocol::FieldValue& item : *array) items.push_back(erlang_term(item));
+  } else {
+    if (value.is_void()) return "undefined";
+    return value.string() ? erlang_string(value.payload) : plain_text(value);
+  }
+  return fmt::format("[{}]", fmt::join(items, ","));
+}
+
+std::string rabbitmqctl_cell(const JsonFields& row, std::string_view column) {
+  const protocol::FieldValue value = field_at(row, column);
+  if (column == "arguments" && value.table()) return printable(erlang_term(value));
+  return column == "value" ? printable(cell_json(row, column)) : cell_text(row, column);
+}
+
+// A spreadsheet would run text that begins like a formula, quotes or not.
+std::string csv_cell(const protocol::FieldValue& value) {
+  const std::string text = boost::replace_all_copy(plain_text(value), "\"", "\"\"");
+  return fmt::format("\"{}{}\"", value.string() && text.find_first_of("=+-@\t\r") == 0 ? "'" : "",
+                     text);
+}
+
+const char* type_name(const protocol::FieldValue& value) {
+  if (value.boolean()) return "bool";
+  if (value.number()) return value.integer() ? "long" : "double";
+  if (value.table()) return "table";
+  return value.array() ? "array" : "longstr";
+}
+
+// rabbitmqctl has arguments as a list of key, type and value, and a definition as text.
+void write_cell(JsonWriter& out, std::string_view head, const protocol::FieldValue& value) {
+  if (head == "definition") {
+    out.field(head, plain_text(value));
+  } else if (head == "arguments") {
+    out.array(head, [&] {
+      for (const auto& entry : protocol::FieldTable(value.payload)) {
+        out.array([&] {
+          out.value(entry.name);
+          out.value(type_name(entry.value));
+          out.value(entry.value);
+        });
+      }
+    });
+  } else {
+    out.field(head, value);
+  }
+}
+
+std::size_t width_of(std::string_view text) {
+  return static_cast<std::size_t>(
+      std::count_if(text.begin(), text.end(), [](char c) { return (c & 0xC0) != 0x80; }));
+}
+
+void print_boxes(Grid grid) {
+  if (grid.size() == 1) return;
+  Columns rule;
+  for (const std::size_t width : align(grid)) rule.push_back(fmt::format("{:─<{}}", "", width + 2));
+  fmt::print("┌{}┐\n", fmt::join(rule, "┬"));
+  for (const auto& line : grid) {
+    if (&line != grid.data()) fmt::print("├{}┤\n", fmt::join(rule, "┼"));
+    fmt::print("│ {} │\n", fmt::join(line, " │ "));
+  }
+  fmt::print("└{}┘\n", fmt::join(rule, "┴"));
+}
+
+void print_json_rows(const Columns& columns, const Rows& rows) {
+  fmt::print("[\n");
+  for (const JsonFields& row : rows) {
+    const std::string line = server::json_object([&](JsonWriter& out) {
+      for (const std::string& column : columns)
+        write_cell(out, head_of(column), field_at(row, column));
+    });
+    fmt::print("{}{}\n", &row == rows.data() ? "" : ",", line);
+  }
+  fmt::print("]\n");
+}
+
+}  // namespace
+
+std::string printable(std::string_view text) {
+  spdlog::memory_buf_t safe;
+  server::append_printable(text, &safe);
+  return fmt::to_string(safe);
+}
+
+std::string cell_text(const JsonFields& row, std::string_view path) {
+  return printable(plain_text(field_at(row, path)));
+}
+
+std::string cell_json(const JsonFields& row, std::string_view path) {
+  JsonWriter out;
+  out.value(field_at(row, path));
+  return out.take();
+}
+
+Grid grid_of(const Columns& columns, const Rows& rows) {
+  Grid grid(rows.size() + 1);
+  for (const std::string& column : columns) {
+    grid[0].emplace_back(head_of(column));
+    for (std::size_t i = 0; i < rows.size(); ++i) grid[i + 1].push_back(cell_text(rows[i], column));
+  }
+  return grid;
+}
+
+std::vector<std::size_t> align(Grid& grid, bool centre_heads) {
+  std::vector<std::size_t> widths(grid.front().size());
+  for (std::size_t i = 0; i < widths.size(); ++i) {
+    for (const auto& line : grid) widths[i] = std::max(widths[i], width_of(line[i]));
+    for (auto& line : grid) {
+      const std::size_t room = widths[i] - width_of(line[i]);
+      const std::size_t left = centre_heads && &line == grid.data() ? room / 2 : 0;
+      line[i] = std::string(left, ' ').append(line[i]).append(room - left, ' ');
+    }
+  }
+  return widths;
+}
+
+void print_table(const Invocation& call, const Columns& columns, const Rows& rows) {
+  if (call.option("formatter") == "json") return print_json_rows(columns, rows);
+  if (call.option("formatter") == "pretty_table") return print_boxes(grid_of(columns, rows));
+  const bool csv = call.option("formatter") == "csv";
+  const auto print_line = [&](const auto& cell_of) {
+    Columns cells = columns;
+    for (std::string& cell : cells) cell = cell_of(cell);
+    fmt::print("{}\n", fmt::join(cells, csv ? "," : "\t"));
+  };
+  if (!rows.empty() && !call.has("silent") && !call.has("no-table-headers")) {
+    print_line([csv](const std::string& column) {
+      return csv ? csv_cell({'S', head_of(column)}) : std::string(head_of(column));
+    });
+  }
+  for (const JsonFields& row : rows) {
+    print_line([&](const std::string& column) {
+      if (csv) return csv_cell(field_at(row, column));
+      return call.as_rabbitmqctl ? rabbitmqctl_cell(row, column) : cell_text(row, column);
+    });
+  }
+}
+
+}  // namespace leveret::ctl

@@ -1,0 +1,112 @@
+#include "server/ha/replication/entry_log.h"
+
+#include <algorithm>
+#include <gtest/gtest.h>
+#include <optional>
+#include <rapidcheck/gtest.h>
+#include <vector>
+
+#include "rig.h"
+#include "server/ha/replication/twin_file.h"
+
+namespace leveret::replication {
+namespace {
+
+using queue::store::below, queue::store::FakeDisk, queue::store::Random;
+using Naive = std::vector<std::pair<std::uint64_t, std::string>>;  // term and payload, from index 1
+
+Naive read_all(const EntryLog& log, Disk& disk) {
+  Naive all;
+  for (std::uint64_t index = 1; index <= log.last().index; ++index) {
+    const Entry entry = load_entries(disk, log.run(index - 1, index)).front();
+    all.emplace_back(entry.place.term, *entry.payload);
+  }
+  return all;
+}
+
+bool begins_with(const Naive& whole, const Naive& part) {
+  return part.size() <= whole.size() && std::equal(part.begin(), part.end(), whole.begin());
+}
+
+void append(EntryLog& log, std::uint64_t term, std::uint64_t index, const std::string& payload) {
+  log.append({{term, index}, Entry::Type::kBatch, make_payload(payload)}, index / 2);
+}
+
+RC_GTEST_PROP(EntryLog, HasAfterAPowerCutAllThatWasDurableAndNothingThatWasNeverALog,
+              (std::uint64_t seed)) {
+  Random random(seed);
+  FakeDisk disk(seed);
+  Naive durable;
+  std::vector<Naive> histories{{}};
+  for (std::uint64_t life = 0, term = 1; life < 6; ++life) {
+    Rig rig(disk, random);
+    EntryLog log(rig.around, {});
+    Naive now = read_all(log, disk);
+    RC_ASSERT(begins_with(now, durable));
+    RC_ASSERT(std::any_of(histories.begin(), histories.end(),
+                          [&](const Naive& it) { return begins_with(it, now); }));
+    RC_ASSERT(!log.lost());
+    RC_ASSERT(log.stored_commit() == now.size() / 2);
+    disk.crash_after(1 + below(random, 80));
+    try {
+      for (int i = 0; i < 30; ++i) {
+        if (below(random, 8) == 0) {
+          ++term;
+          now.resize(below(random, now.size() + 1));
+          durable.resize(std::min(durable.size(), now.size()));
+        }
+        now.emplace_back(term, std::string(below(random, 300), static_cast<char>('a' + i)));
+        append(log, term, now.size(), now.back().second);
+        histories.push_back(now);
+        if (below(random, 3) != 0) continue;
+        log.flush([&] { durable = now; });
+        if (below(random, 3) == 0) log.secure_note();
+        rig.settle();
+        RC_ASSERT(read_all(log, disk) == now);
+      }
+    } catch (const queue::store::PowerCut&) {
+    }
+    disk.crash(random);
+  }
+}
+
+RC_GTEST_PROP(EntryLog, KnowsOfEveryEntryThatAFlippedBitHasTakenEvenAfterAPowerCut,
+              (std::uint64_t seed)) {
+  Random random(seed);
+  FakeDisk disk(seed);
+  {
+    Rig rig(disk, random);
+    EntryLog log(rig.around, {});
+    for (std::uint64_t index = 1; index <= 30; ++index) {
+      append(log, 1, index, std::string(200, 'x'));
+      log.flush([] {});
+      rig.settle();
+      if (index != 20) continue;
+      log.secure_note();
+      rig.settle();
+      disk.flip_bit(random, LogFile{log.at(1 + below(random, 15)).file, {}}.name());
+    }
+  }
+  for (int start = 0; start < 2; ++start) {
+    disk.crash(random);
+    Rig rig(disk, random);
+    const EntryLog log(rig.around, {});
+    RC_ASSERT(log.lost().value_or(log.last()).index == 30U);
+  }
+}
+
+TEST(TwinFile, OutlivesDamageToEitherCopyAndRefusesToGuessWhenBothAreDamaged) {
+  Random random(1);
+  FakeDisk disk;
+  EXPECT_EQ(read_twin(disk, "vote"), std::nullopt);
+  write_twin(disk, "vote", "for b");
+  for (const char* copy : {"vote.a", "vote.b"}) {
+    disk.flip_bit(random, copy);
+    EXPECT_EQ(read_twin(disk, "vote"), "for b");
+  }
+  for (const char* copy : {"vote.a", "vote.b"}) disk.flip_bit(random, copy);
+  EXPECT_THROW(read_twin(disk, "vote"), ReplicaError);
+}
+
+}  // namespace
+}  // namespace leveret::replication
