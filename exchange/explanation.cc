@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <memory>
-#include <numeric>
 #include <string>
 #include <utility>
 
 #include "exchange/delayed.h"
 #include "exchange/route_builder.h"
+#include "protocol/base/spelling.h"
 #include "protocol/base/words.h"
 
 namespace leveret::exchange {
@@ -55,19 +55,6 @@ std::size_t miss_distance(ExchangeType type, const Binding& binding, const Route
 }
 
 }  // namespace
-
-std::size_t edit_distance(std::string_view a, std::string_view b) {
-  std::vector<std::size_t> row(b.size() + 1);
-  std::iota(row.begin(), row.end(), 0);
-  for (const char letter : a) {
-    std::size_t diagonal = row[0]++;
-    for (std::size_t j = 0; j < b.size(); ++j) {
-      diagonal = std::exchange(
-          row[j + 1], std::min({row[j] + 1, row[j + 1] + 1, diagonal + (letter == b[j] ? 0 : 1)}));
-    }
-  }
-  return row.back();
-}
 
 std::vector<ExplainedBinding> explain_bindings(const ExchangeSpec& exchange,
                                                const std::vector<Binding>& bindings,

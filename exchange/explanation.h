@@ -33,7 +33,4 @@ std::vector<ExplainedBinding> explain_bindings(const ExchangeSpec& exchange,
                                                RouteRequest request,
                                                const std::function<bool(const Binding&)>& reached);
 
-// Letters to insert, delete or replace.
-std::size_t edit_distance(std::string_view a, std::string_view b);
-
 }  // namespace leveret::exchange

@@ -7,7 +7,7 @@
 #include "config/rabbitmq/rabbitmq_conf_leftovers.h"
 #include "config/rabbitmq/rabbitmq_conf_settings.h"
 #include "config/yaml/yaml_scalar.h"
-#include "config/yaml/yaml_spelling.h"
+#include "protocol/base/spelling.h"
 #include "protocol/base/words.h"
 
 namespace leveret::config {

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "config/yaml/yaml_spelling.h"
+#include "protocol/base/spelling.h"
 
 namespace leveret::config {
 

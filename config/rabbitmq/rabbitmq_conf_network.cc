@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "config/rabbitmq/rabbitmq_conf_settings.h"
-#include "config/yaml/yaml_spelling.h"
+#include "protocol/base/spelling.h"
 
 // The keys of rabbitmq.conf for listeners, TLS, and the management and metrics ports.
 

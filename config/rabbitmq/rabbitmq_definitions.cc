@@ -11,8 +11,8 @@
 #include "config/model/password.h"
 #include "config/model/policy_keys.h"
 #include "config/yaml/yaml_loader.h"
-#include "config/yaml/yaml_spelling.h"
 #include "protocol/base/base64.h"
+#include "protocol/base/spelling.h"
 #include "protocol/base/words.h"
 
 namespace leveret::config {

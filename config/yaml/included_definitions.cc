@@ -11,8 +11,8 @@
 #include "config/yaml/yaml_loader.h"
 #include "config/yaml/yaml_reader.h"
 #include "config/yaml/yaml_sections.h"
-#include "config/yaml/yaml_spelling.h"
 #include "config/yaml/yaml_text.h"
+#include "protocol/base/spelling.h"
 
 namespace leveret::config {
 

@@ -12,7 +12,7 @@
 #include "config/yaml/yaml_loader.h"
 #include "config/yaml/yaml_reader.h"
 #include "config/yaml/yaml_scalar.h"
-#include "config/yaml/yaml_spelling.h"
+#include "protocol/base/spelling.h"
 
 namespace leveret::config {
 

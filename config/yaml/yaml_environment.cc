@@ -15,7 +15,7 @@
 
 #include "config/yaml/input_files.h"
 #include "config/yaml/yaml_loader.h"
-#include "config/yaml/yaml_spelling.h"
+#include "protocol/base/spelling.h"
 
 namespace leveret::config {
 

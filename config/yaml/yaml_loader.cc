@@ -16,9 +16,9 @@
 #include "config/yaml/yaml_reader.h"
 #include "config/yaml/yaml_sections.h"
 #include "config/yaml/yaml_settings.h"
-#include "config/yaml/yaml_spelling.h"
 #include "config/yaml/yaml_text.h"
 #include "config/yaml/yaml_tree.h"
+#include "protocol/base/spelling.h"
 
 namespace leveret::config {
 

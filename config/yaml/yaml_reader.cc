@@ -9,8 +9,8 @@
 #include "config/yaml/yaml_environment.h"
 #include "config/yaml/yaml_loader.h"
 #include "config/yaml/yaml_scalar.h"
-#include "config/yaml/yaml_spelling.h"
 #include "protocol/base/assert.h"
+#include "protocol/base/spelling.h"
 #include "protocol/limits.h"
 
 namespace leveret::config {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "config/yaml/yaml_loader.h"
-#include "config/yaml/yaml_spelling.h"
+#include "protocol/base/spelling.h"
 
 namespace leveret::config {
 

@@ -7,7 +7,7 @@
 #include <tuple>
 
 #include "config/yaml/yaml_scalar.h"
-#include "config/yaml/yaml_spelling.h"
+#include "protocol/base/spelling.h"
 #include "protocol/base/words.h"
 #include "protocol/limits.h"
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "config/yaml/yaml_scalar.h"
-#include "config/yaml/yaml_spelling.h"
+#include "protocol/base/spelling.h"
 #include "server/links/amqp_client/inner_stream.h"
 
 namespace leveret::server {
@@ -32,7 +32,7 @@ const JsonFields& Call::body() {
 
 bool Call::switch_or(const std::string& key, bool otherwise) const {
   for (const auto& [name, value] : request.query) {
-    if (!config::same_spelling(name, key)) continue;
+    if (!same_spelling(name, key)) continue;
     if (value == "1" || value == "0") return value == "1";
     if (const auto truth = config::parse_boolean(value)) return *truth;
     throw std::invalid_argument(fmt::format("the parameter {} should be true or false", key));

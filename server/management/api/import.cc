@@ -8,8 +8,8 @@
 
 #include "config/yaml/yaml_arguments.h"
 #include "config/yaml/yaml_loader.h"
-#include "config/yaml/yaml_spelling.h"
 #include "config/yaml/yaml_users.h"
+#include "protocol/base/spelling.h"
 #include "protocol/base/words.h"
 #include "server/management/api/import_values.h"
 
@@ -125,7 +125,7 @@ Import::Import(const JsonFields& json, std::optional<std::string> vhost, Context
   const auto objects_of = [&json](const char* section) {
     std::vector<JsonFields> all;
     for (const auto& entry : json.all()) {
-      if (!config::same_spelling(entry.name, section)) continue;
+      if (!same_spelling(entry.name, section)) continue;
       std::vector<JsonFields> some = json.objects(entry.name);
       std::move(some.begin(), some.end(), std::back_inserter(all));
     }
@@ -139,7 +139,7 @@ Import::Import(const JsonFields& json, std::optional<std::string> vhost, Context
   }
   const auto is_section = [this](std::string_view key) {
     return std::any_of(sections_.begin(), sections_.end(),
-                       [key](const auto& it) { return config::same_spelling(it.first, key); });
+                       [key](const auto& it) { return same_spelling(it.first, key); });
   };
   for (const auto& [key, value] : json.all()) {
     if (value.array() && !value.payload.empty() && !is_section(key))

@@ -7,7 +7,7 @@
 
 #include <boost/algorithm/string/predicate.hpp>
 
-#include "exchange/explanation.h"
+#include "protocol/base/spelling.h"
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/endpoints.h"
 
@@ -68,7 +68,7 @@ HttpResponse search_names(Call& call) {
   for (SearchHit& it : hits) {
     it.distance = it.label == text ? 0 : kSlips + it.label.size();
     if (guessed && text.size() <= kTypedMax && it.label.size() <= text.size() + kSlips)
-      it.distance = exchange::edit_distance(it.label, text);
+      it.distance = edit_distance(it.label, text);
   }
   std::erase_if(hits,
                 [&](const SearchHit& it) { return guessed ? it.distance > kSlips : lacks_it(it); });

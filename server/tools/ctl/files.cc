@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "config/yaml/yaml_loader.h"
-#include "config/yaml/yaml_spelling.h"
 #include "config/yaml/yaml_text.h"
 #include "config/yaml/yaml_tree.h"
+#include "protocol/base/spelling.h"
 #include "server/core/durability/data_directory.h"
 #include "server/runtime/net/local_socket.h"
 #include "server/tools/ctl/invocation.h"
@@ -26,7 +26,7 @@ std::string configured_data_directory() {
     std::vector<std::string> notices;
     for (const config::YamlEntry& entry :
          config::parse_yaml(config::read_text_file(file), file, &notices).entries) {
-      if (config::same_spelling(entry.key, "data_dir")) return entry.value.text;
+      if (same_spelling(entry.key, "data_dir")) return entry.value.text;
     }
     return "";
   } catch (const config::ConfigError&) {

@@ -1,11 +1,11 @@
-#include "config/yaml/yaml_spelling.h"
+#include "protocol/base/spelling.h"
 
 #include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
-namespace leveret::config {
+namespace leveret {
 
 namespace {
 
@@ -25,8 +25,9 @@ std::string folded(std::string_view name) {
   return result;
 }
 
-// Letters to leave out, put in, replace or swap with their neighbour.
-std::size_t distance(const std::string& a, const std::string& b) {
+}  // namespace
+
+std::size_t edit_distance(std::string_view a, std::string_view b, bool swap_is_one_edit) {
   std::vector<std::size_t> before_last;
   std::vector<std::size_t> last(b.size() + 1);
   for (std::size_t j = 0; j <= b.size(); ++j) last[j] = j;
@@ -34,7 +35,7 @@ std::size_t distance(const std::string& a, const std::string& b) {
     std::vector<std::size_t> row(b.size() + 1, i);
     for (std::size_t j = 1; j <= b.size(); ++j) {
       row[j] = std::min({last[j] + 1, row[j - 1] + 1, last[j - 1] + (a[i - 1] != b[j - 1])});
-      if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1]) {
+      if (swap_is_one_edit && i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1]) {
         row[j] = std::min(row[j], before_last[j - 2] + 1);
       }
     }
@@ -42,8 +43,6 @@ std::size_t distance(const std::string& a, const std::string& b) {
   }
   return last.back();
 }
-
-}  // namespace
 
 bool same_spelling(std::string_view a, std::string_view b) {
   std::size_t i = 0;
@@ -60,13 +59,13 @@ std::string_view nearest_name(std::string_view name, std::span<const std::string
   constexpr std::size_t kLongest = 64;
   const std::string wanted = folded(name);
   if (wanted.size() < 3 || wanted.size() > kLongest) return {};
-  // One slip in a short name, two in a long one.
+  // One typo in a short name, two in a long one.
   std::size_t nearest = wanted.size() < 6 ? 2 : 3;
   std::string_view result;
   for (const std::string_view candidate : known) {
-    const std::size_t slips = distance(wanted, folded(candidate));
-    if (slips >= nearest) continue;
-    nearest = slips;
+    const std::size_t edits = edit_distance(wanted, folded(candidate), true);
+    if (edits >= nearest) continue;
+    nearest = edits;
     result = candidate;
   }
   if (!result.empty()) return result;
@@ -78,4 +77,4 @@ std::string_view nearest_name(std::string_view name, std::span<const std::string
   return {};
 }
 
-}  // namespace leveret::config
+}  // namespace leveret
