@@ -7,20 +7,22 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
+#include "config/rabbitmq/compatible_version.h"
 #include "config/restart_only.h"
 #include "server/core/alarms/alarms.h"
+#include "server/core/clients/loop_connections.h"
 #include "server/core/control/control.h"
 #include "server/core/control/load.h"
 #include "server/core/control/queue_deletion.h"
 #include "server/core/credentials/certificate_renewal.h"
 #include "server/core/durability/running_store.h"
+#include "server/core/events/audit_log.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/loop_routes.h"
 #include "server/core/queues/paging.h"
 #include "server/core/queues/stream_host.h"
 #include "server/core/subscriptions/routers.h"
 #include "server/frontends/amqp/server_properties.h"
-#include "server/frontends/amqp/sessions.h"
 #include "server/management/statistics/low_disks.h"
 #include "server/runtime/loop/asio_events.h"
 #include "server/runtime/process/logging.h"
@@ -67,7 +69,7 @@ void add_parts(Loop& loop, RunningStore& store) {
     });
   });
   loop.add_part<Users>();
-  loop.add_part<Sessions>(loop);
+  loop.add_part<LoopConnections>(loop);
 }
 
 }  // namespace
@@ -98,6 +100,7 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
   const MemoryPlan memory = plan_memory(settings.limits, available_memory());
   fit_allocator(memory.watermark);
   control_loop().add_part<AsioEvents>(control_loop());
+  control_loop().add_part<LifecycleEvents>().subscribe(std::make_unique<AuditLog>());
   const RunningStore::Events events{
       .space_changed = [this] { control_loop().post([this](Loop&) { on_store_space_changed(); }); },
       .failed = [this] { on_store_failed(); }};
@@ -222,7 +225,7 @@ void Broker::send_clients_away() {
   const auto error = protocol::make_error(protocol::ReplyCode::kConnectionForced,
                                           "this node does not lead the cluster any more");
   for (std::uint16_t i = 0; i < loops_.count(); ++i) {
-    loops_.at(i).post([error](Loop& loop) { sessions_of(loop).interrupt_all(error); });
+    loops_.at(i).post([error](Loop& loop) { connections_of(loop).interrupt_all(error); });
   }
 }
 
@@ -278,7 +281,7 @@ std::vector<LowDisk> Broker::low_disks(std::uint64_t free, std::uint64_t limit) 
 void Broker::publish_alarm(const std::string& reason, bool memory_low) {
   loops_.send_to_all(control_loop(), [reason, memory_low](Loop& loop) {
     paging_of(loop).set_alarm(!reason.empty(), memory_low);
-    sessions_of(loop).set_alarm(reason);
+    connections_of(loop).set_alarm(reason);
   });
 }
 
@@ -299,7 +302,7 @@ void Broker::publish_settings() {
   node_->certificate_expiries.set(credentials_.expiries());
   loops_.send_to_all(control_loop(), [settings](Loop& loop) {
     paging_of(loop).set_plan(settings->memory);
-    sessions_of(loop).set_settings(settings);
+    connections_of(loop).set_settings(settings);
   });
 }
 
@@ -322,7 +325,7 @@ void Broker::publish_users(const config::Catalog& before, const config::Catalog&
         std::make_shared<const PublishRates>(config::definitions_of(in_force), *publish_rates_);
   }
   loops_.send_to_all(control_loop(), [users, rates = publish_rates_](Loop& loop) {
-    sessions_of(loop).install(users, *rates);
+    connections_of(loop).install(users, *rates);
   });
   shovels_->follow();
 }
@@ -382,7 +385,7 @@ void Broker::wait_for_shovels(int polls_left) {
                                   [this, polls_left](Loop&) { wait_for_shovels(polls_left - 1); });
   }
   loops_.send_to_all(control_loop(),
-                     [](Loop& loop) { sessions_of(loop).interrupt_all(shutdown_error()); });
+                     [](Loop& loop) { connections_of(loop).interrupt_all(shutdown_error()); });
   wait_for_connections(hands_over_ ? kHandoverPolls : kStopPolls);
 }
 

@@ -14,9 +14,10 @@
 #include "server/core/auth/login.h"
 #include "server/core/credentials/credentials.h"
 #include "server/core/rate_limits/publish_rates.h"
-#include "server/ha/network/tunnel.h"
 #include "server/management/statistics/node.h"
 #include "server/runtime/loop/loop.h"
+#include "server/runtime/net/service.h"
+#include "server/runtime/net/transport.h"
 
 namespace leveret::server {
 

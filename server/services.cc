@@ -3,7 +3,7 @@
 #include <functional>
 #include <utility>
 
-#include "server/frontends/amqp/sessions.h"
+#include "server/frontends/amqp/session.h"
 #include "server/management/prometheus/metrics.h"
 #include "server/management/ui/page.h"
 #include "server/runtime/process/memory.h"
@@ -56,9 +56,10 @@ void Services::accept(Service service, std::unique_ptr<Transport> transport) {
   // Tasks are copied, sockets are not.
   const auto shared = std::make_shared<std::unique_ptr<Transport>>(std::move(transport));
   const auto to = static_cast<std::uint16_t>(last_connection_ % node_.loops.count());
-  node_.loops.control().send(to, Task([shared, id = ConnectionId(++last_connection_)](Loop& loop) {
-                               sessions_of(loop).accept(id, std::move(*shared));
-                             }));
+  node_.loops.control().send(
+      to, Task([shared, id = ConnectionId(++last_connection_)](Loop& loop) {
+        connections_of(loop).accept(std::make_shared<Session>(loop, id, std::move(*shared)));
+      }));
 }
 
 HttpResponse Services::answer(Service service, const HttpRequest& request) {

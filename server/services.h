@@ -4,9 +4,9 @@
 #include <memory>
 #include <string>
 
-#include "server/ha/network/tunnel.h"
 #include "server/management/api/api.h"
 #include "server/runtime/http/server.h"
+#include "server/runtime/net/service.h"
 
 namespace leveret::server {
 

@@ -89,7 +89,7 @@ std::vector<std::unique_ptr<Listener>> Sockets::listen(Service service,
 void Sockets::open_amqp() {
   for (auto& listener : listen(Service::kAmqp, settings_.listeners, credentials_.amqp)) {
     const bool secure = listener->where().tls;
-    ports_.push_back({secure ? "amqp/ssl" : "amqp", listener->where()});
+    ports_.push_back({listener_protocol(Service::kAmqp, secure), listener->where()});
     const std::string line =
         (secure ? "listening with TLS on " : "listening on ") + listener->address();
     open_.push_back({Service::kAmqp, std::move(listener), line});
@@ -103,8 +103,7 @@ void Sockets::open_http(Service service, const config::HttpSettings& http, std::
   try {
     for (auto& listener : listen(service, http_listeners(settings_, http, usual_port), tls)) {
       const std::string scheme = listener->where().tls ? "https" : "http";
-      ports_.push_back(
-          {service == Service::kMetrics ? scheme + "/prometheus" : scheme, listener->where()});
+      ports_.push_back({listener_protocol(service, listener->where().tls), listener->where()});
       const std::string line = fmt::format("{} on {}://{}", purpose, scheme, listener->address());
       open_.push_back({service, std::move(listener), line});
     }

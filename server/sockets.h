@@ -7,8 +7,9 @@
 
 #include "server/core/credentials/certificate_renewal.h"
 #include "server/core/credentials/credentials.h"
-#include "server/ha/network/tunnel.h"
 #include "server/management/statistics/node.h"
+#include "server/runtime/net/service.h"
+#include "server/runtime/net/transport.h"
 
 namespace leveret::server {
 

@@ -17,7 +17,7 @@ COLUMNS_MAX = 100
 LINES_MAX = 600
 BANNED = re.compile(r"\b(TO" r"DO|FIX" r"ME|X" r"XX)\b")
 INCLUDE = re.compile(r'^#include "(.*)"', re.M)
-HOME_CLASS = re.compile(r"^// Home loop:.*\n(?://.*\n)*class (\w+).*\n((?:.*\n)*?)(?: private:|};)", re.M)
+HOME_CLASS = re.compile(r"^// Home loop:.*\n(?://.*\n)*class (\w+).*\n((?:.*\n)*?)(?: private:| protected:|};)", re.M)
 DECLARATION = re.compile(r"^((?:  //.*\n)*)  (?!static|using|explicit)\w[^\n(=]*[ &*](\w+)\(", re.M)
 LOCAL_NAME = re.compile(
     r"^(?!template|using|namespace|static_assert)"

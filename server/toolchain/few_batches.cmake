@@ -6,7 +6,7 @@
 # Sources that a message passes through: these folders and files, less the exceptions.
 set(message_path
     protocol/ exchange/ queue/ config/rule/ config/model/access.cc config/model/pattern.cc
-    server/frontends/amqp/ server/links/amqp_client/ server/ha/cluster/ server/core/counters/
+    server/frontends/amqp/ server/core/clients/ server/links/amqp_client/ server/ha/cluster/ server/core/counters/
     server/core/durability/ server/runtime/loop/ server/runtime/net/ server/ha/network/ server/core/queues/
     server/core/rate_limits/ server/ha/replication/ server/links/shovels/transfer.cc)
 set(message_path_exceptions
@@ -16,8 +16,10 @@ set(message_path_exceptions
     exchange/explanation.cc exchange/route_builder.cc queue/store/file_check.cc queue/store/format_file.cc
     queue/store/repair.cc queue/store/salvage.cc queue/store/verify.cc queue/stream/check.cc
     queue/stream/survey.cc server/frontends/amqp/methods/exchange.cc server/frontends/amqp/methods/queue.cc
-    server/frontends/amqp/server_properties.cc server/frontends/amqp/session_login.cc
-    server/frontends/amqp/session_rights.cc server/ha/cluster/catch_up.cc server/ha/cluster/founding.cc
+    server/frontends/amqp/server_properties.cc server/frontends/amqp/handshake.cc
+    server/core/clients/access_ server/core/clients/authentication.cc
+    server/core/clients/blocking_client.cc server/core/clients/request_connection.cc
+    server/ha/cluster/catch_up.cc server/ha/cluster/founding.cc
     server/ha/cluster/node_beacons.cc server/core/durability/data_directory.cc
     server/core/durability/running_store.cc server/runtime/loop/asio_events.cc server/runtime/net/listen
     server/runtime/net/local_socket.cc server/runtime/net/tls_context.cc server/ha/network/dialer.cc

@@ -1,14 +1,14 @@
 # Precompiled headers. They pay off where a build has a batch for each library.
 
-# Targets that include the AMQP session, and with it most headers of the project.
+# Targets that include the client layer, and with it most headers of the project.
 set(with_session_headers
-    leveret_amqp leveret_amqp_client leveret_api leveret_diagnosis leveret_prometheus leveret_server
+    leveret_amqp leveret_amqp_client leveret_api leveret_clients leveret_diagnosis leveret_prometheus leveret_server
     leveret_shovels leveret_statistics)
 
 # With ASan, optimizing these takes longer than the tests would gain from it. The message path stays
-# optimized, so the session's own library does not share their precompiled header there.
+# optimized, so these two libraries do not share their precompiled header there.
 if(LEVERET_SANITIZE MATCHES "address")
-  list(REMOVE_ITEM with_session_headers leveret_amqp)
+  list(REMOVE_ITEM with_session_headers leveret_amqp leveret_clients)
   set(session_headers_options -O0)
 endif()
 
@@ -24,7 +24,7 @@ function(precompiled_headers name)
 endfunction()
 
 precompiled_headers(libraries)
-precompiled_headers(session <server/frontends/amqp/sessions.h> <server/frontends/amqp/session.h> <server/core/control/control.h>)
+precompiled_headers(session <server/core/clients/connection.h> <server/core/control/control.h>)
 target_compile_options(precompiled_session PRIVATE ${session_headers_options})
 
 function(use_precompiled_headers target)

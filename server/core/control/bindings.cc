@@ -8,6 +8,7 @@
 #include "config/model/refusals.h"
 #include "exchange/content/subscription.h"
 #include "exchange/delayed.h"
+#include "server/core/control/definition_events.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/rows.h"
 #include "server/core/queues/message_history.h"
@@ -103,6 +104,7 @@ bool add_binding(Control& control, Vhost& vhost, const exchange::Binding& bindin
   if ((is_new || adopted) && is_stored(vhost, binding))
     control.turn.record(put_change(vhost, binding));
   if (!is_new) return false;
+  emit_binding_event(control.turn, LifecycleEvent::Kind::kBindingCreated, vhost, binding);
   control.turn.record_undo(vhost, [&control, binding](Vhost& same) {
     same.routes.unbind(binding);
     control.turn.changed(same);

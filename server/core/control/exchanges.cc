@@ -8,6 +8,7 @@
 #include "config/model/exchange_rules.h"
 #include "config/model/refusals.h"
 #include "exchange/delayed.h"
+#include "server/core/control/definition_events.h"
 #include "server/core/control/delay_queues.h"
 #include "server/core/control/rows.h"
 #include "server/core/queues/delayed_message.h"
@@ -159,6 +160,7 @@ void put_exchange(Control& control, Vhost& vhost, const ExchangeDeclaration& wan
   }
   vhost.routes.put_exchange(record.spec);
   if (is_stored(record)) control.turn.record(put_change(vhost, record));
+  emit_exchange_event(control.turn, LifecycleEvent::Kind::kExchangeCreated, vhost, record);
   control.turn.record_undo(vhost, [&control, spec = record.spec](Vhost& same) {
     same.routes.remove_exchange(spec.name);
     same.exchanges.erase(spec.name);
@@ -202,6 +204,7 @@ void note_lost(Control& control, const Vhost& vhost, const std::vector<exchange:
     if (is_stored(vhost, binding)) {
       control.turn.record(config::removal(put_change(vhost, binding)));
     }
+    emit_binding_event(control.turn, LifecycleEvent::Kind::kBindingDeleted, vhost, binding);
     removal->bindings.push_back(binding);
   }
 }
@@ -210,6 +213,7 @@ void take_exchange(Control& control, Vhost& vhost, const std::string& name, Remo
   note_lost(control, vhost, vhost.routes.remove_exchange(name), removal);
   const auto at = vhost.exchanges.find(name);
   if (is_stored(at->second)) control.turn.record(config::removal(put_change(vhost, at->second)));
+  emit_exchange_event(control.turn, LifecycleEvent::Kind::kExchangeDeleted, vhost, at->second);
   control.watcher->note_changed(vhost, at->second.spec);
   removal->exchanges.push_back(std::move(at->second));
   vhost.exchanges.erase(at);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "config/model/refusals.h"
+#include "server/core/control/definition_events.h"
 #include "server/core/control/rows.h"
 #include "server/core/queues/home_queues.h"
 
@@ -169,6 +170,7 @@ void put_queue(Control& control, Vhost& vhost, const QueueDeclaration& wanted, Q
                     }));
   if (!record.from_arguments.delays) {
     vhost.routes.put_queue(wanted.name, record.id, queue::stores_every_message(record.in_force));
+    emit_queue_created(control.turn, vhost, wanted.name, record);
   }
   if (record.store_id != 0) control.turn.record(put_change(vhost, wanted.name, record));
   control.turn.record_undo(
@@ -183,9 +185,12 @@ std::vector<exchange::Binding> erase_queue(Control& control, Vhost& vhost,
   if (auto* owner = control.connections.find(record.owner)) owner->exclusive_queues.erase(name);
   control.homes.release(record.id);
   ++control.churn[NodeCount::kQueueDeleted];
+  const bool is_visible = !record.from_arguments.delays;
   vhost.queues.erase(name);
   control.turn.changed(vhost);
-  return vhost.routes.remove_queue(name);
+  std::vector<exchange::Binding> bindings = vhost.routes.remove_queue(name);
+  if (is_visible) emit_queue_deleted(control.turn, vhost, name, bindings);
+  return bindings;
 }
 
 }  // namespace leveret::server

@@ -8,6 +8,7 @@
 #include "config/model/password.h"
 #include "protocol/base/base64.h"
 #include "server/core/control/apply.h"
+#include "server/core/control/definition_events.h"
 #include "server/core/control/file_origins.h"
 #include "server/core/control/vhosts.h"
 #include "server/runtime/loop/call.h"
@@ -78,6 +79,7 @@ void Registry::publish(const config::Catalog& catalog, const config::Catalog& or
   control_.connections.set_limits(configuration_.settings.limits.connection_max, catalog.users);
   orphans_.set(orphans);
   in_force_.set(catalog);
+  emit_catalog_events(control_.turn, *before, catalog);
   on_change_(*before, catalog);
 }
 

@@ -1,6 +1,8 @@
 #include "server/core/control/turn.h"
 
+#include <algorithm>
 #include <atomic>
+#include <iterator>
 #include <memory>
 
 #include "server/core/queues/home_queues.h"
@@ -58,6 +60,16 @@ std::uint64_t Turn::take_store_id() {
   return database_.take_store_id();
 }
 
+void Turn::emit(LifecycleEvent event) {
+  loop_.assert_home();
+  open_.events.push_back({std::move(event), false});
+}
+
+void Turn::emit_final(LifecycleEvent event) {
+  loop_.assert_home();
+  open_.events.push_back({std::move(event), true});
+}
+
 void Turn::wait_here(const std::function<void()>& done, Refused refused) {
   loop_.assert_home();
   const auto reply = reply_to<Done>(loop_.index(), [done](Loop&, Done) { done(); });
@@ -86,7 +98,8 @@ void Turn::when_installed(const Task& then) {
 
 void Turn::finish() {
   loop_.assert_home();
-  if (!any_changed_ && open_.waiting.empty() && open_.changes.empty() && open_.settings.empty()) {
+  if (!any_changed_ && open_.waiting.empty() && open_.changes.empty() && open_.settings.empty() &&
+      open_.events.empty()) {
     return;
   }
   for (const auto& [name, vhost] : vhosts_.all()) {
@@ -115,6 +128,7 @@ void Turn::distribute(Batch turn) {
   };
   // What an undo keeps must end on this loop.
   turn.undo.clear();
+  for (const auto& pending : turn.events) lifecycle_events(loop_).publish(pending.event);
   auto batch = std::make_shared<Shared>();
   batch->turn = std::move(turn);
   batch->loops_left = loop_.loops().count();
@@ -156,6 +170,10 @@ void Turn::roll_back(const std::string& why) {
       protocol::make_error(protocol::ReplyCode::kInternalError, "the change could not be stored");
   // The other channels of the connection may go on.
   error.scope = protocol::ErrorScope::kChannel;
+  for (const Batch& turn : refused) {
+    std::copy_if(turn.events.begin(), turn.events.end(), std::back_inserter(open_.events),
+                 [](const Batch::PendingEvent& pending) { return pending.is_final; });
+  }
   for (const Batch& turn : refused) {
     for (const auto& [name, routes] : turn.routes) {
       if (Vhost* vhost = vhosts_.find(name)) changed(*vhost);

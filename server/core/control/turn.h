@@ -12,6 +12,7 @@
 #include "config/metadata/metadata_database.h"
 #include "server/core/control/requests.h"
 #include "server/core/control/vhost.h"
+#include "server/core/events/lifecycle_events.h"
 #include "server/runtime/loop/ask.h"
 
 namespace leveret::server {
@@ -61,6 +62,16 @@ class Turn {
   // Names a new durable queue in the store.
   std::uint64_t take_store_id();
 
+  // Lifecycle events. None is wanted at start or during a rollback.
+
+  bool wants_events() const {
+    return started_ && recording_ && lifecycle_events(loop_).are_wanted();
+  }
+  // Subscribers get the event once this turn's changes are stored, and never if they are refused.
+  void emit(LifecycleEvent event);
+  // As emit(), for a change that a rollback does not undo.
+  void emit_final(LifecycleEvent event);
+
   // How an operation ends.
 
   // done() runs on the loop that is the last to install this turn's routes; or else refused() runs
@@ -88,7 +99,13 @@ class Turn {
       Refused refused;
     };
 
+    struct PendingEvent {
+      LifecycleEvent event;
+      bool is_final = false;
+    };
+
     std::vector<config::Change> changes;
+    std::vector<PendingEvent> events;
     std::vector<std::function<void()>> undo;
     std::vector<std::pair<std::string, exchange::RouteSnapshotRef>> routes;  // null: removed
     std::vector<std::pair<QueueId, config::QueueSettings>> settings;

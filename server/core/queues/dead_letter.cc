@@ -4,7 +4,6 @@
 #include <optional>
 #include <utility>
 
-#include "exchange/extra_keys.h"
 #include "protocol/properties.h"
 #include "queue/message_headers.h"
 #include "queue/store/open_record.h"
@@ -76,22 +75,23 @@ bool DeadLetters::Route::leads_to(const QueueHost& host) const {
   return !history.is_cycle(host.identity().name);
 }
 
-bool DeadLetters::find_targets(const Letter& letter, const VhostView& vhost,
-                               exchange::RouteRequest request) {
+Routed DeadLetters::find_targets(const Letter& letter, const VhostView& vhost,
+                                 exchange::RouteRequest request) {
   // Thousands of letters can die at once, and they are all routed in this turn. So after much work,
   // the next ones only get a small part of the limit, and wait if that is too little.
   constexpr MonotonicMs kCautiousMs = 500;
   const bool cautious = loop_.now() < cautious_until_;
   if (cautious) request.work_max /= 500;
-  const exchange::RouteOutcome outcome = routes_of(loop_).route(vhost, request, &targets_);
+  const MessageSource source =
+      letter.delayed ? MessageSource::kDelayEnded : MessageSource::kDeadLetter;
+  Routed routed = route_message(loop_, vhost, source, request, &targets_);
   if (std::exchange(worked_at_, loop_.now()) != loop_.now()) rule_work_ = 0;
-  rule_work_ += routes_of(loop_).router().rule_work();
+  rule_work_ += routed.rule_work;
   if (!cautious && rule_work_ > config::rule::kMessageWorkMax) {
     cautious_until_ = loop_.clock().now_ms() + kCautiousMs;
   }
-  if (outcome.status != exchange::RouteStatus::kTooCostly) return true;
-  postpone(letter, cautious ? 0 : vhost.routes->version());
-  return false;
+  if (routed.too_costly) postpone(letter, cautious ? 0 : routed.routes_version);
+  return routed;
 }
 
 void DeadLetters::postpone(const Letter& letter, std::uint64_t routes) {
@@ -120,15 +120,10 @@ std::optional<DeadLetters::Route> DeadLetters::find_route(const Letter& letter, 
   properties.expiration.reset();
   const std::vector<std::string_view> extra = history.cc_keys();
   std::string encoded = protocol::encode_properties(properties);
-  const bool found = find_targets(letter, *vhost,
-                                  {letter.exchange, letter.key(), extra, *properties.headers,
-                                   encoded, dead.body(), false, probe});
-  return Route{std::move(history),
-               std::move(encoded),
-               targets_,
-               routes_of(loop_).router().histories(),
-               vhost->routes->version(),
-               !found};
+  Routed routed = find_targets(letter, *vhost,
+                               {letter.exchange, letter.key(), extra, *properties.headers, encoded,
+                                dead.body(), false, probe});
+  return Route{std::move(history), std::move(encoded), targets_, std::move(routed)};
 }
 
 queue::MessageRef DeadLetters::copy(const Letter& letter, const Route& route) {
@@ -147,9 +142,9 @@ bool DeadLetters::publish(const Letter& letter) {
   if (letter.delayed) return publish_delayed(letter);
   const std::optional<Route> route = find_route(letter, false);
   if (!route) return false;
-  if (route->postponed) return true;
+  if (route->routed.too_costly) return true;
   const queue::MessageRef message = copy(letter, *route);
-  remember(route->histories, message, route->routes);
+  route->routed.remember(message);
   publish_once(letter, message,
                [route = *route](const QueueHost& host) { return route.leads_to(host); });
   return true;
@@ -166,10 +161,9 @@ bool DeadLetters::publish_delayed(const Letter& letter) {
                                  protocol::FieldTable(resumed.headers),
                                  resumed.message->properties(),
                                  resumed.message->body()};
-  request.ignore_delay = true;
-  request.require_all = exchange::requires_all(request.headers);
-  if (!find_targets(letter, *vhost, request)) return true;
-  remember(routes_of(loop_).router().histories(), resumed.message, vhost->routes->version());
+  const Routed routed = find_targets(letter, *vhost, request);
+  if (routed.too_costly) return true;
+  routed.remember(resumed.message);
   publish_once(letter, resumed.message, nullptr);
   return true;
 }

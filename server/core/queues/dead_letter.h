@@ -16,7 +16,7 @@
 #include "queue/message.h"
 #include "queue/store/queue_store.h"
 #include "server/core/queues/death_history.h"
-#include "server/core/queues/message_history.h"
+#include "server/core/queues/ingress.h"
 #include "server/core/queues/under_way.h"
 #include "server/runtime/loop/mail.h"
 
@@ -80,9 +80,7 @@ class DeadLetters {
     DeathHistory history;
     std::string properties;
     std::vector<QueueId> targets;
-    Histories histories;
-    std::uint64_t routes = 0;  // their version
-    bool postponed = false;    // see find_targets(); then the rest has no meaning
+    Routed routed;  // if too_costly, see find_targets(); then the rest has no meaning
 
     bool leads_to(const QueueHost& host) const;
   };
@@ -93,8 +91,8 @@ class DeadLetters {
   };
 
   void publish_all();
-  // Fills targets_. False: the rules are too costly, and the letter has gone back to its queue.
-  bool find_targets(const Letter& letter, const VhostView& vhost, exchange::RouteRequest request);
+  // Fills targets_. If the rules are too costly, the letter has gone back to its queue.
+  Routed find_targets(const Letter& letter, const VhostView& vhost, exchange::RouteRequest request);
   void postpone(const Letter& letter, std::uint64_t routes);
   // Empty: there is no such exchange.
   std::optional<Route> find_route(const Letter& letter, bool probe);

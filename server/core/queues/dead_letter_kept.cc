@@ -48,7 +48,7 @@ void DeadLetters::publish_kept(const Letter& letter) {
   // The route is a probe: the letter may be tried again, and must not be its own duplicate then.
   const std::optional<Route> route = find_route(letter, true);
   if (!route) return fail(letter);
-  if (route->postponed) return;
+  if (route->routed.too_costly) return;
   const bool stored = source->core().stores(*letter.effect.message);
   if (stored || has_remote(route->targets)) return ask_for_room(letter, *route);
   const Answer answer = look_for_room(loop_, letter, *route);
@@ -69,7 +69,7 @@ void DeadLetters::publish_postponed_delayed(Letter letter, QueueHost& source) {
 // For a letter that its queue has not stored.
 void DeadLetters::publish_kept_here(const Letter& letter, const Route& route) {
   const queue::MessageRef message = copy(letter, route);
-  remember(route.histories, message, route.routes);
+  route.routed.remember(message);
   queue::store::QueueStore& store = store_of(loop_);
   const queue::store::OpenRecord record(store, message);
   for (const QueueId& id : route.targets) {
@@ -117,7 +117,7 @@ void DeadLetters::publish_kept_jointly(const Letter& letter, const Route& route,
                                        std::uint64_t number) {
   JointLetter joint;
   joint.message = copy(letter, route);
-  remember(route.histories, joint.message, route.routes);
+  route.routed.remember(joint.message);
   joint.takes = [route](const QueueHost& host) { return route.leads_to(host); };
   joint.moved = [this, number] { moving_.end(number); };
   joint.settle_kept = [this, letter](bool taken) -> std::optional<queue::Effect> {

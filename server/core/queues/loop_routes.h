@@ -33,17 +33,12 @@ class LoopRoutes {
   void install(const std::string& vhost, exchange::RouteSnapshotRef routes);
   void on_removed(std::function<void(const VhostView&)> call) { on_removed_ = std::move(call); }
 
+  // For route_message(), which every message goes through.
   exchange::Router& router() { return router_; }
-  // As router().route(). If the rules exceed the full work limit, the costly one is logged and is
-  // recorded for its exchange.
-  exchange::RouteOutcome route(const VhostView& vhost, const exchange::RouteRequest& request,
-                               std::vector<QueueId>* queues);
   // Working memory for a route, reused by every publish.
   std::vector<QueueId>& scratch() { return scratch_; }
 
  private:
-  void report_costly_rule(const VhostView& vhost, const exchange::RouteRequest& request);
-
   Loop& loop_;
   std::map<std::string, std::shared_ptr<VhostView>, std::less<>> vhosts_;
   std::function<void(const VhostView&)> on_removed_;

@@ -6,7 +6,7 @@
 #include "exchange/extra_keys.h"
 #include "protocol/properties.h"
 #include "queue/message_headers.h"
-#include "server/core/queues/loop_routes.h"
+#include "server/core/queues/ingress.h"
 #include "server/runtime/loop/loop.h"
 
 namespace leveret::server {
@@ -26,10 +26,10 @@ std::vector<QueueId> targets_of(Loop& loop, const VhostView& vhost,
   // The header was an array when the message came.
   static_cast<void>(exchange::read_extra_keys(headers, exchange::kCc, &keys));
   const std::vector<std::string_view> extra(keys.begin(), keys.end());
-  routes_of(loop).route(vhost,
-                        {binding.destination, message.routing_key(), extra, headers,
-                         message.properties(), message.body()},
-                        &targets);
+  route_message(loop, vhost, MessageSource::kHistoryReplay,
+                {binding.destination, message.routing_key(), extra, headers, message.properties(),
+                 message.body()},
+                &targets);
   return targets;
 }
 

@@ -2,14 +2,12 @@
 
 #include <utility>
 
-#include "config/model/refusals.h"
 #include "protocol/properties.h"
 #include "queue/message_headers.h"
+#include "server/core/clients/access_check.h"
 
 namespace leveret::server {
 namespace {
-
-using config::Access;
 
 std::optional<Refusal> read_into(const queue::Message& message, const RouterName& router,
                                  const config::AccessTable& users, ControlRequest* request) {
@@ -34,13 +32,11 @@ std::optional<Refusal> read_into(const queue::Message& message, const RouterName
   request->message = *std::move(parsed);
 
   const std::string& queue = request->message.queue;
-  const auto refused = [&](std::string_view kind, const std::string& name) {
-    return Refusal{"access-refused",
-                   config::refused_error(kind, name, router.vhost, request->user).text};
-  };
-  if (!access->allows(Access::kWrite, queue)) return refused("queue", queue);
-  if (!access->allows(Access::kRead, router.exchange)) return refused("exchange", router.exchange);
-  request->may_declare = access->allows(Access::kConfigure, queue) && !queue.starts_with("amq.");
+  // A subscription is a binding from the router to the queue.
+  const AccessCheck check(*access, request->user, router.vhost);
+  if (const auto refusal = check.bind({router.exchange, queue}))
+    return Refusal{"access-refused", refusal->text};
+  request->may_declare = !check.configure_queue(queue).has_value() && !queue.starts_with("amq.");
   return std::nullopt;
 }
 

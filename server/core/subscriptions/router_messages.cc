@@ -8,9 +8,8 @@
 
 #include "protocol/properties.h"
 #include "queue/message_headers.h"
+#include "server/core/queues/ingress.h"
 #include "server/core/queues/joint_publish.h"
-#include "server/core/queues/loop_routes.h"
-#include "server/core/queues/message_history.h"
 #include "server/runtime/loop/loop.h"
 #include "server/runtime/process/log_area.h"
 
@@ -22,19 +21,9 @@ bool publish(Loop& loop, const VhostView& vhost, std::string_view exchange,
              const queue::MessageRef& message, protocol::FieldTable headers,
              const std::function<void()>& then) {
   std::vector<QueueId> queues;
-  const exchange::RouteSnapshot& routes = *vhost.routes;
-  routes_of(loop).route(vhost,
-                        {exchange,
-                         message->routing_key(),
-                         {},
-                         headers,
-                         message->properties(),
-                         message->body(),
-                         /*ignore_delay=*/true},
-                        &queues);
-  remember(routes_of(loop).router().histories(), message, routes.version());
-  // In a control queue the message would be refused, and come back here.
-  std::erase_if(queues, [&](const QueueId& id) { return routes.tables().is_control_queue(id); });
+  const exchange::RouteRequest request{exchange, message->routing_key(), {},
+                                       headers,  message->properties(),  message->body()};
+  route_message(loop, vhost, MessageSource::kBroker, request, &queues).remember(message);
   if (queues.empty()) return false;
   // The message goes as a dead letter does, but leaves no queue.
   JointLetter letter;

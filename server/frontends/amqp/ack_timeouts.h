@@ -8,7 +8,7 @@
 
 #include "protocol/base/clock.h"
 #include "protocol/base/ids.h"
-#include "server/frontends/amqp/unacked_deliveries.h"
+#include "server/core/clients/unacked_deliveries.h"
 #include "server/runtime/loop/mail.h"
 
 namespace leveret::server {

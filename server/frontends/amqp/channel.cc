@@ -10,16 +10,16 @@
 #include "protocol/frame_encoder.h"
 #include "protocol/methods.h"
 #include "queue/message_headers.h"
+#include "server/core/clients/direct_reply.h"
+#include "server/core/clients/names.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/dead_letter.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/paging.h"
 #include "server/frontends/amqp/ack_timeouts.h"
-#include "server/frontends/amqp/direct_reply.h"
 #include "server/frontends/amqp/message_frames.h"
 #include "server/frontends/amqp/methods/dispatch.h"
 #include "server/frontends/amqp/methods/reply.h"
-#include "server/frontends/amqp/names.h"
 #include "server/frontends/amqp/session.h"
 #include "server/runtime/process/log_area.h"
 
@@ -111,6 +111,7 @@ void Channel::remove_consumer(ConsumerKey key) {
   if (ack_timeouts_) ack_timeouts_->consumer_gone(key);
   const auto at = consumers_.find(key);
   if (at == consumers_.end()) return;
+  emit(LifecycleEvent::Kind::kConsumerDeleted, *at->second);
   consumers_by_tag_.erase(at->second->tag);
   consumers_.erase(at);
 }
@@ -122,9 +123,19 @@ void Channel::consumer_started(ConsumerKey key, ConsumerId id, const std::string
   if (at == consumers_.end()) return;
   ChannelConsumer& consumer = *at->second;
   consumer.id = id;
+  emit(LifecycleEvent::Kind::kConsumerCreated, consumer);
   set_ack_timeout(consumer, queue, consumer.own_ack_timeout_ms.value_or(queue_ack_timeout_ms));
   // The consumer may begin on a channel that is at its global prefetch.
   if (global_paused_) hold_back(consumer, true);
+}
+
+void Channel::emit(LifecycleEvent::Kind kind, const ChannelConsumer& consumer) const {
+  if (consumer.id == ConsumerId()) return;
+  session_.emit(kind, [&](protocol::FieldTableBuilder& fields) {
+    fields.int32("channel", id_.value)
+        .string("queue", consumer.queue_name)
+        .string("consumer_tag", consumer.tag);
+  });
 }
 
 std::string Channel::new_consumer_tag() {
@@ -322,6 +333,7 @@ void Channel::cancel_consumers(std::set<std::uint16_t>* loops) {
   consumers_by_tag_.clear();
   auto consumers = std::exchange(consumers_, {});
   for (auto& [key, consumer] : consumers) {
+    emit(LifecycleEvent::Kind::kConsumerDeleted, *consumer);
     if (consumer->queue.loop != loop.index()) loops->insert(consumer->queue.loop);
     tell_queue(loop, consumer->queue, [id = consumer->id](QueueHost& host) { host.cancel(id); });
   }
@@ -343,7 +355,8 @@ void Channel::return_messages(std::set<std::uint16_t>* loops) {
     if (entry.queue.loop != here) loops->insert(entry.queue.loop);
   }
   // Stopping a shovel is not a failed delivery, so it does not count toward a delivery limit.
-  if (session_.is_shovel()) return apply_settle(SettleMail::Kind::kUndeliver, entries);
+  if (session_.kind() == ConnectionKind::kShovel)
+    return apply_settle(SettleMail::Kind::kUndeliver, entries);
   apply_settle(session_.is_interrupted() ? SettleMail::Kind::kRelease : SettleMail::Kind::kRequeue,
                entries);
 }

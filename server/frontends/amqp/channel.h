@@ -17,9 +17,9 @@
 #include "protocol/whole_publish.h"
 #include "queue/effects.h"
 #include "queue/message.h"
+#include "server/core/clients/unacked_deliveries.h"
 #include "server/core/queues/queue_host.h"
 #include "server/frontends/amqp/publisher.h"
-#include "server/frontends/amqp/unacked_deliveries.h"
 #include "server/runtime/loop/mail.h"
 
 namespace leveret::server {
@@ -138,9 +138,6 @@ class Channel {
   // The queue a method names; "" is the last one declared here. Empty after 404 was sent.
   std::optional<std::string> resolve_queue_name(std::string_view name);
   void set_last_queue(std::string_view name) { last_queue_ = name; }
-  // The name for the next server-named queue; it must stay while the auth service is asked about
-  // it.
-  std::string& drawn_queue_name() { return drawn_queue_name_; }
 
   void commit();
   void rollback();
@@ -158,6 +155,8 @@ class Channel {
     std::vector<UnackedDeliveries::Entry> entries;
   };
   void apply_settle(SettleMail::Kind kind, std::vector<UnackedDeliveries::Entry>& entries);
+  // Does nothing for a consumer that its queue has not accepted.
+  void emit(LifecycleEvent::Kind kind, const ChannelConsumer& consumer) const;
   void note_settled(const std::vector<UnackedDeliveries::Entry>& entries);
   // There are deliveries to watch.
   void watch_acks() {
@@ -209,7 +208,6 @@ class Channel {
   boost::unordered_flat_map<std::string_view, ChannelConsumer*> consumers_by_tag_;
 
   std::string last_queue_;
-  std::string drawn_queue_name_;
   std::string reply_tag_;
   std::string reply_name_;
 

@@ -62,7 +62,7 @@ void Channel::set_get_ack_timeout(const QueueId& id, const std::string& queue, s
 void Channel::start_watching_acks() {
   watching_acks_ = true;
   ack_timeouts_->mark(session_.loop().now(), last_delivery_tag_);
-  session_.watch_acks(ack_timeouts_->interval_ms());
+  session_.channels().watch_acks(ack_timeouts_->interval_ms());
 }
 
 std::optional<MonotonicMs> Channel::check_ack_timeouts() {

@@ -2,12 +2,12 @@
 #include <utility>
 #include <vector>
 
+#include "server/core/clients/loop_connections.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/queue_host.h"
 #include "server/frontends/amqp/channel.h"
 #include "server/frontends/amqp/session.h"
-#include "server/frontends/amqp/sessions.h"
 #include "server/runtime/loop/ask.h"
 
 // The prefetch that all consumers of a channel share: while it is reached, their queues hold them
@@ -75,7 +75,7 @@ void Channel::offer_room(ChannelConsumer& consumer) {
   global_paused_ = offering_room_ = true;
   consumer.brings_messages = false;
   const auto answered = [to = address()](Loop& loop) {
-    Channel* channel = sessions_of(loop).find_channel(to);
+    Channel* channel = find_channel(loop, to);
     if (channel == nullptr) return;
     channel->offering_room_ = false;
     channel->set_global_pause(channel->global_full());
@@ -93,7 +93,7 @@ void Channel::return_deliveries(ChannelConsumer& consumer) {
   if (std::exchange(consumer.returning, true)) return;
   hold_back(consumer, true);
   const auto returned = [to = address(), key = consumer.key](Loop& loop) {
-    Channel* channel = sessions_of(loop).find_channel(to);
+    Channel* channel = find_channel(loop, to);
     if (channel == nullptr) return;
     const auto at = channel->consumers_.find(key);
     if (at == channel->consumers_.end()) return;

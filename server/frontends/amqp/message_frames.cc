@@ -122,12 +122,4 @@ void write_content_frames(OutputQueue& output, std::uint32_t frame_max, ChannelI
   write_body_frames(output, frame_max, channel, message);
 }
 
-protocol::AmqpError header_too_large_error(const queue::Message& message, std::uint32_t frame_max) {
-  return make_error(protocol::ReplyCode::kContentTooLarge,
-                    "message from exchange '" + std::string(message.exchange()) +
-                        "', routing key '" + std::string(message.routing_key()) +
-                        "': its headers take more than frame_max, " + std::to_string(frame_max) +
-                        " bytes on this connection");
-}
-
 }  // namespace leveret::server

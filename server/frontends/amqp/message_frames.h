@@ -37,7 +37,4 @@ inline bool may_relay_frames(const protocol::WholePublish& publish, std::uint32_
 void write_content_frames(OutputQueue& output, std::uint32_t frame_max, ChannelId channel,
                           const queue::MessageRef& message);
 
-// The properties of a message do not fit a frame of the connection that is to get it.
-protocol::AmqpError header_too_large_error(const queue::Message& message, std::uint32_t frame_max);
-
 }  // namespace leveret::server

@@ -1,13 +1,12 @@
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
 
 #include "protocol/big_endian.h"
 #include "protocol/frame.h"
-#include "server/core/rate_limits/publish_account.h"
+#include "server/core/clients/publish_throttle.h"
 
 namespace leveret::server {
 
@@ -22,69 +21,12 @@ bool begins_with(std::string_view input) {
          protocol::load_u16(input.data() + 9) == Method::method_id;
 }
 
-// Holds one connection's publishes back for alarms and rate limits. What does not publish passes
-// all the time, up to the first basic.publish that has to wait: frames are handled in order.
-// Messages that were begun before an alarm are finished, but not at once if they are large.
-class PublishGate {
- public:
-  // Of the channel that a frame is for.
-  enum class ChannelState : std::uint8_t { kClosed, kReady, kInContent };
-  enum class Verdict : std::uint8_t {
-    kPass,
-    kHeld,
-    kSlowed,  // held, and the connection has joined the line of slowed_by()
-  };
-  enum class Notice : std::uint8_t { kNone, kBlocked, kUnblocked };
+// The state of the channel that a frame is for.
+enum class GateChannel : std::uint8_t { kClosed, kReady, kInContent };
 
-  explicit PublishGate(ConnectionId connection) : connection_(connection) {}
-
-  void set_alarm(bool on);
-  // Null: no rate limit. True: a publish has waited for an earlier account, and may try again.
-  bool set_accounts(PublishAccount* user, PublishAccount* vhost);
-  // The account that the connection waits for lets it ask again.
-  void tokens_back() { slowed_by_ = nullptr; }
-  // Twice a second. True: held content may try again.
-  bool tick();
-
-  // False: every frame passes, and look() need not be called.
-  bool watches() const { return watches_; }
-  // Of the frame that the input begins with. REQUIRES: it has kMethodStartBytes.
-  Verdict look(std::string_view input, ChannelState channel);
-  // The input begins with a frame that look() has held, since reopen().
-  bool holds() const { return holds_; }
-  void reopen() { holds_ = false; }
-  // A whole message has come, and uses up that much of the rate limits. True: look for a notice.
-  bool count(std::uint64_t body_bytes) {
-    if (!watches_ && has_published()) [[likely]]
-      return false;
-    charge(body_bytes);
-    return alarm_;
-  }
-
-  // What the client is to be told now. Only publishers hear of alarms, once for each.
-  Notice take_notice();
-  bool has_published() const { return role_ != Role::kSilent; }
-  bool is_blocked() const { return role_ == Role::kBlocked; }
-  const PublishAccount* slowed_by() const { return slowed_by_; }
-  std::uint64_t times_slowed() const { return times_slowed_; }
-
- private:
-  enum class Role : std::uint8_t { kSilent, kPublisher, kBlocked };
-
-  Verdict look_at_publish();
-  bool may_take_content(std::string_view input);
-  void charge(std::uint64_t body_bytes);
-  void review();
-
-  const ConnectionId connection_;
-  std::array<PublishAccount*, 2> accounts_{};
-  const PublishAccount* slowed_by_ = nullptr;
-  std::uint64_t times_slowed_ = 0;
-  std::int64_t content_taken_ = 0;  // while an alarm is on
-  Role role_ = Role::kSilent;
-  bool alarm_ = false;
-  bool watches_ = false;
-  bool holds_ = false;
-};
+// Asks the throttle about the frame that the input begins with, if that is part of a publish. Every
+// other frame passes. REQUIRES: the input has kMethodStartBytes.
+PublishThrottle::Verdict admit_frame(PublishThrottle& throttle, std::string_view input,
+                                     GateChannel channel);
 
 }  // namespace leveret::server

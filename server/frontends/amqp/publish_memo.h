@@ -7,7 +7,7 @@
 
 #include "protocol/base/ids.h"
 #include "queue/message.h"
-#include "server/frontends/amqp/route_versions.h"
+#include "server/core/clients/route_versions.h"
 
 namespace leveret::server {
 

@@ -8,16 +8,13 @@
 #include <vector>
 
 #include "exchange/route_snapshot.h"
-#include "exchange/router.h"
 #include "protocol/amqp_error.h"
 #include "protocol/properties.h"
 #include "protocol/whole_publish.h"
-#include "server/core/queues/message_history.h"
-#include "server/core/queues/publishing.h"
-#include "server/frontends/amqp/confirms.h"
+#include "server/core/clients/confirms.h"
+#include "server/core/clients/connection_state.h"
+#include "server/core/clients/incoming_publish.h"
 #include "server/frontends/amqp/publish_memo.h"
-#include "server/frontends/amqp/route_cache.h"
-#include "server/frontends/amqp/session_state.h"
 
 namespace leveret::server {
 
@@ -30,7 +27,7 @@ class Session;
 // Home loop: its session's. Lifetime: a member of its channel.
 class Publisher {
  public:
-  Publisher(Session& session, Channel& channel) : session_(session), channel_(channel) {}
+  Publisher(Session& session, Channel& channel);
 
   enum class Mode : std::uint8_t { kPlain, kConfirm, kTransaction };
   Mode mode() const { return mode_; }
@@ -42,7 +39,7 @@ class Publisher {
   void report(ChannelState* state);
   // Nothing is on its way or collected.
   bool is_quiet() const {
-    return confirms_.unsettled() == 0 && !incoming_.message && mode_ != Mode::kTransaction;
+    return confirms_.unsettled() == 0 && !message_ && mode_ != Mode::kTransaction;
   }
 
   // basic.publish was decoded; the content follows.
@@ -72,51 +69,14 @@ class Publisher {
     std::vector<QueueId> queues;
     bool mandatory = false;
     bool replied = false;  // a direct reply, which has been handed out
-    Histories histories;
+    Routed routed;
     exchange::RouteSnapshotRef routes;
     // Names that the default exchange was given and that no queue had.
     std::vector<std::string> missing;
-    bool duplicate = false;
   };
-  // A publish whose content is coming in.
-  struct Incoming {
-    std::string exchange;
-    std::string routing_key;
-    std::string properties;  // only if they had to be rewritten
-    bool mandatory = false;
-    queue::MessageRef message;
-    std::optional<protocol::AmqpError> refusal;  // to be told when all of the content has come
-    // CC and BCC keys of this message, if any.
-    std::vector<std::string> extra_keys;
-    bool require_all = false;
-    bool to_control_queue = false;
-    bool delayed = false;
-    bool duplicate = false;       // for an x-message-deduplication exchange
-    bool too_costly = false;      // its rules have exceeded the work limit
-    std::uint64_t rule_work = 0;  // what they have spent
-    std::string headers;
-    Histories histories;  // that are to remember it
-    // A message with the same properties would be treated the same.
-    bool repeatable = true;
-  };
-
   // Closes the channel or the connection for basic.publish.
   void fail(protocol::AmqpError error);
-  void fail_for_disk(std::uint64_t body_size);
-  bool lacks_disk_space(const queue::Message& message, const std::vector<QueueId>& queues) const;
-  RouteVersions route_versions() const;
-  std::optional<protocol::AmqpError> authorize_publish();
   void refuse_publish(protocol::AmqpError error, bool complete);
-  std::optional<protocol::AmqpError> authorize_topic(std::string_view routing_key);
-  std::optional<protocol::AmqpError> read_properties(std::string_view raw,
-                                                     queue::Message::Parts* parts);
-  std::optional<protocol::AmqpError> read_header_keys(protocol::FieldTable headers,
-                                                      std::string* without_bcc, bool* rewrite);
-  // Valid until the next call on this loop.
-  // Also finds what incoming_ says about the route.
-  const std::vector<QueueId>& find_route(const queue::Message& message);
-  // Checks where a message would go when its delay is over. Empties *queues if it is not to wait.
-  void probe_after_delay(exchange::RouteRequest request, std::vector<QueueId>* queues);
   void finish_publish();
   void refuse_too_costly();
   // `replied`: a requester has it.
@@ -124,17 +84,12 @@ class Publisher {
   void accept_publish(queue::MessageRef message, const std::vector<QueueId>& queues, bool replied);
   void hand_out(const queue::MessageRef& message, const std::vector<QueueId>& queues,
                 bool duplicate = false);
-  // Makes the outcome of a duplicate wait until its original is durable. Returns how many outcomes
-  // are still to come.
-  std::uint32_t await_original(std::uint64_t publish_seq, bool* refused);
   void remember_publish(const queue::Message& message, const std::vector<QueueId>& queues);
   void return_unroutable(const queue::MessageRef& message);
   void follow_route(const std::vector<QueueId>& queues);
-  // Sends a reply to a requester's address, and goes on with route_publish().
-  void direct_reply(queue::MessageRef message);
   // Gives the message to its queues; returns how many outcomes are still to come.
   std::uint32_t publish_to(const queue::MessageRef& message, std::uint64_t publish_seq,
-                           const std::vector<QueueId>& queues, bool* refused);
+                           const std::vector<QueueId>& queues, bool duplicate, bool* refused);
 
   // Adds counts_ to those of the channel, the exchange and the loop.
   void pass_on_counts();
@@ -147,8 +102,9 @@ class Publisher {
 
   Session& session_;
   Channel& channel_;
-  Incoming incoming_;
-  RouteCache route_cache_;
+  IncomingPublish incoming_;
+  queue::MessageRef message_;  // whose content is coming in
+  ErrorResult refusal_;        // to be sent when all of the content has come
   PublishMemo memo_;
   // Since the exchange last changed or somebody asked, so that a message costs no look-up.
   Counts counts_;

@@ -7,11 +7,10 @@
 #include <vector>
 
 #include "config/model/refusals.h"
-#include "server/core/durability/turn_journal.h"
+#include "server/core/clients/loop_connections.h"
 #include "server/core/queues/home_queues.h"
 #include "server/frontends/amqp/publisher.h"
 #include "server/frontends/amqp/session.h"
-#include "server/frontends/amqp/sessions.h"
 
 // What a publisher learns of its messages: confirms, and the commit of a transaction.
 namespace leveret::server {
@@ -35,21 +34,10 @@ void Publisher::settle_publish(std::uint64_t tag, bool accepted) {
   mark_confirms();
 }
 
-std::uint32_t Publisher::await_original(std::uint64_t publish_seq, bool* refused) {
-  Loop& loop = session_.loop();
-  if (store_of(loop).failed()) {
-    *refused = true;
-    return 0;
-  }
-  queues_of(loop).duplicate_confirms().send_after_originals(
-      {channel_.address(), publish_seq, true, 0});
-  return 1;
-}
-
 void Publisher::mark_confirms() {
   session_.loop().assert_home();
   if (confirms_.has_replies() && !std::exchange(confirms_marked_, true)) {
-    session_.mark_confirms(channel_);
+    session_.channels().mark_confirms(channel_);
   }
 }
 
@@ -62,7 +50,7 @@ bool Publisher::last_publish_is_noted() {
   }
   Loop& here = session_.loop();
   here.call_at(here.now() + 1, [to = channel_.address()](Loop& loop) {
-    Channel* channel = sessions_of(loop).find_channel(to);
+    Channel* channel = find_channel(loop, to);
     if (channel != nullptr) channel->publisher().mark_confirms();
   });
   return false;
@@ -100,12 +88,12 @@ bool Publisher::charge_transaction(const queue::Message& message, std::size_t qu
 }
 
 void Publisher::note_missing(std::vector<std::string>* names) const {
-  const exchange::RouteSnapshot& routes = *session_.vhost()->routes;
+  const exchange::RouteSnapshot& routes = *session_.client().vhost()->routes;
   const auto note = [&](const std::string& key) {
     if (!routes.find_queue(key)) names->push_back(key);
   };
-  note(incoming_.routing_key);
-  for (const std::string& key : incoming_.extra_keys) note(key);
+  note(incoming_.routing_key());
+  for (const std::string& key : incoming_.extra_keys()) note(key);
   std::sort(names->begin(), names->end());
   names->erase(std::unique(names->begin(), names->end()), names->end());
 }
@@ -113,7 +101,7 @@ void Publisher::note_missing(std::vector<std::string>* names) const {
 // A message is routed when it is published, to names of queues. Which queues have them counts when
 // it is committed, as in RabbitMQ.
 void Publisher::find_queues_again(std::vector<PendingPublish>* publishes) const {
-  const exchange::RouteSnapshot& now = *session_.vhost()->routes;
+  const exchange::RouteSnapshot& now = *session_.client().vhost()->routes;
   std::map<std::uint64_t, exchange::RouteSnapshot::Replaced> replaced;  // by version
   for (PendingPublish& pending : *publishes) {
     const std::uint64_t version = pending.routes->version();
@@ -141,9 +129,8 @@ std::uint32_t Publisher::commit(bool* refused) {
     const bool unroutable =
         pending.queues.empty() ? !pending.replied : none_left(session_.loop(), pending.queues);
     if (pending.mandatory && unroutable) return_unroutable(pending.message);
-    remember(pending.histories, pending.message, pending.routes->version());
-    outcomes += publish_to(pending.message, 1, pending.queues, refused);
-    if (pending.duplicate) outcomes += await_original(1, refused);
+    pending.routed.remember(pending.message);
+    outcomes += publish_to(pending.message, 1, pending.queues, pending.routed.duplicate, refused);
   }
   return outcomes;
 }
@@ -151,7 +138,7 @@ std::uint32_t Publisher::commit(bool* refused) {
 void Publisher::discard() {
   session_.loop().assert_home();
   tx_publishes_.clear();
-  incoming_.message.reset();
+  message_.reset();
   pass_on_counts();
 }
 
@@ -159,9 +146,10 @@ void Publisher::pass_on_counts() {
   counts_[Count::kConfirm] = confirms_.take_acked();
   if (counts_[Count::kPublish] + counts_[Count::kConfirm] == 0) return;
   channel_.counts() += counts_;
-  sessions_of(session_.loop())
-      .tally()
-      .add_published(session_.vhost_name(), counted_exchange_, counts_, mode_ == Mode::kConfirm);
+  connections_of(session_.loop())
+      .counters()
+      .add_published(session_.client().vhost_name(), counted_exchange_, counts_,
+                     mode_ == Mode::kConfirm);
   counts_ = {};
 }
 
@@ -173,7 +161,7 @@ void Publisher::report(ChannelState* state) {
   state->unconfirmed = confirms_.unsettled();
   state->uncommitted = tx_publishes_.size();
   if (channel_.counts()[Count::kPublish] > 0) state->exchanges.insert(counted_exchange_);
-  for (const RouteCache::Entry& route : route_cache_.entries()) {
+  for (const RouteCache::Entry& route : incoming_.route_cache().entries()) {
     if (route.used) state->exchanges.insert(route.exchange);
     if (route.queues.size() <= PublishMemo::kQueuesMax)
       state->queues.insert(route.queues.begin(), route.queues.end());

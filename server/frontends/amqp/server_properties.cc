@@ -4,10 +4,6 @@
 
 namespace leveret::server {
 
-std::string reported_version(const config::Compatibility& compatibility) {
-  return compatibility.rabbitmq_version.empty() ? kRabbitmqVersion : compatibility.rabbitmq_version;
-}
-
 std::string server_properties(std::string_view cluster_name, std::string_view rabbitmq_version) {
   // The name can be set at run time to any text, and connection.start must fit a frame of 4 KiB.
   constexpr std::size_t kClusterNameMax = 1024;

@@ -1,13 +1,13 @@
 #include "server/frontends/amqp/session.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "protocol/frame_encoder.h"
+#include "protocol/whole_publish.h"
 #include "server/core/auth/token.h"
-#include "server/core/control/queue_deletion.h"
-#include "server/core/durability/turn_journal.h"
-#include "server/core/queues/home_queues.h"
-#include "server/frontends/amqp/questions.h"
-#include "server/frontends/amqp/sessions.h"
+#include "server/frontends/amqp/channel.h"
+#include "server/frontends/amqp/publish_gate.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -19,92 +19,70 @@ constexpr MonotonicMs kLastOutputMs = 30'000;
 
 }  // namespace
 
-Session::Session(Loop& loop, ConnectionId id, std::unique_ptr<Transport> transport)
-    : loop_(&loop),
-      id_(id),
-      transport_(std::move(transport)),
-      settings_(sessions_of(loop).settings()),
-      pace_(settings_->limits.read_interval_ms),
-      gate_(id),
-      fsm_(settings_->offer),
-      output_(settings_->limits.output_buffer_bytes),
-      deadline_(loop.now() + settings_->limits.handshake_timeout_ms),
-      last_read_(loop.now()),
-      last_write_(loop.now()) {
+Session::Session(Loop& loop, ConnectionId id, std::unique_ptr<Transport> transport,
+                 ConnectionKind kind)
+    : SocketConnection(loop, id, kind, std::move(transport)), fsm_(settings().offer) {
   // An auth service may take tokens as passwords, too.
   if (const Users& users = loop.part<Users>(); users.issuer || users.service)
     fsm_.allow_secret_bytes(static_cast<std::uint32_t>(Token::kBytesMax));
 }
 
-void Session::start() {
+std::optional<ConnectionState> Session::report() {
   loop_->assert_home();
-  log_event("accepted");
-  if (!sessions_of(*loop_).events().watch(transport_->descriptor(), id_))
-    return end("its socket cannot be watched");
-  resume_reading();
-}
-
-void Session::log_event(std::string_view text) const {
-  const auto level =
-      client_.kind == SessionKind::kRequest ? spdlog::level::debug : spdlog::level::info;
-  log_of(LogArea::kConnection).log(level, "connection {}: {}", name(), text);
-}
-
-void Session::count(NodeCount which, std::size_t times) const {
-  if (client_.kind != SessionKind::kRequest)
-    sessions_of(*loop_).tally().totals.churn[which] += times;
-}
-
-std::optional<SessionState> Session::report() {
-  loop_->assert_home();
-  if (!is_open() || client_.kind == SessionKind::kRequest) return std::nullopt;
-  published_since_report_ = false;
-  SessionState state;
-  state.id = id_;
-  state.loop = loop_->index();
-  state.peer = transport_->peer();
-  state.user = user();
-  state.vhost = vhost_->name;
-  state.mechanism = client_.mechanism;
+  if (!is_open()) return std::nullopt;
+  ConnectionState state = report_common();
+  state.protocol = kAmqp091;
+  state.mechanism = handshake_.mechanism();
   state.client_properties = fsm_.client_properties().bytes();
-  state.kind = client_.kind;
-  if (gate_.holds()) state.flow = "flow";
-  if (!sessions_of(*loop_).alarm().empty())
-    state.flow = gate_.is_blocked() ? "blocked" : "blocking";
-  state.created_at = created_at_;
   state.frame_max = fsm_.frame_max();
   state.channel_max = fsm_.channel_max();
   state.heartbeat_s = fsm_.heartbeat_s();
-  state.counts[Count::kReceivedBytes] = received_.bytes;
-  state.counts[Count::kSentBytes] = sent_.bytes;
-  state.reads = received_.times;
-  state.writes = sent_.times;
-  state.output_bytes = output_.size();
-  for (const auto& [number, channel] : channels_) state.channels.push_back(channel->report());
+  state.channels = channels_.report();
   return state;
 }
 
-std::set<std::uint16_t> Session::become(Life life) {
-  std::set<std::uint16_t> loops;
-  if (std::exchange(life_, std::max(life_, life)) != Life::kOpen) return loops;
-  count(NodeCount::kConnectionClosed);
-  if (client_.kind == SessionKind::kClient &&
-      loop_->now() - created_at_ <= BriefVisit::kLongestMs) {
-    sessions_of(*loop_).tally().note_brief_visit(
-        {loop_->now(), vhost_->name, user(),
-         client_label(client_name_in(fsm_.client_properties()), user(), transport_->peer())});
+std::string_view Session::handle_input(std::string_view input) {
+  if (phase() == Phase::kHandshake) handshake_.on_input();
+  while (accepts_requests()) {
+    if ((client().throttle().watches() || client().channels_max() >= 0) && !passes_gate(input))
+      break;
+    if (take_whole_publish(&input)) continue;
+    const std::string_view before = input;
+    fsm_.resume(&input, output_.buffer(), &step_);
+    if (!handle_step(step_)) break;
+    // The state machine keeps nothing of a method without content, so that can be read again.
+    if (pause_ == Pause::kMoveAndRepeat) input = before;
   }
-  count(NodeCount::kChannelClosed, channels_.size());
-  if (client_.channels) {
-    client_.channels->fetch_sub(static_cast<std::int64_t>(channels_.size()),
-                                std::memory_order_relaxed);
-    client_.channels.reset();
+  return input;
+}
+
+bool Session::passes_gate(std::string_view input) {
+  if (input.size() < kMethodStartBytes) return true;
+  const ChannelId channel{protocol::load_u16(input.data() + 1)};
+  if (begins_with<protocol::ChannelOpen>(input)) check_channel_limit(channel);
+  GateChannel state = fsm_.channel_open(channel) ? GateChannel::kInContent : GateChannel::kClosed;
+  if (fsm_.ready_context(channel) != nullptr) state = GateChannel::kReady;
+  return passes_throttle(admit_frame(client().throttle(), input, state));
+}
+
+void Session::check_channel_limit(ChannelId channel) {
+  if (!is_open() || !fsm_.running() || fsm_.channel_open(channel) ||
+      !client().is_at_channel_limit()) {
+    return;
   }
-  // What one channel gives back must not be delivered to the next, which is about to go, too: each
-  // time would count toward the delivery limit.
-  for (auto& [number, channel] : channels_) channel->cancel_consumers(&loops);
-  for (auto& [number, channel] : channels_) channel->return_messages(&loops);
-  return loops;
+  fail(ChannelId{0}, protocol::make_error(protocol::ReplyCode::kNotAllowed,
+                                          "number of channels opened for user '" + client().user() +
+                                              "' has reached the maximum allowed user limit of (" +
+                                              std::to_string(client().channels_max()) + ")"));
+}
+
+bool Session::take_whole_publish(std::string_view* input) {
+  protocol::WholePublish publish;
+  if (!protocol::cut_whole_publish(*input, fsm_.frame_max(), &publish)) return false;
+  auto* channel = static_cast<Channel*>(fsm_.ready_context(publish.channel));
+  if (channel == nullptr || !channel->publisher().on_whole_publish(publish)) return false;
+  input->remove_prefix(publish.bytes);
+  return true;
 }
 
 bool Session::handle_step(protocol::ConnectionStep& step) try {
@@ -128,24 +106,25 @@ bool Session::handle_step(protocol::ConnectionStep& step) try {
           .on_content_body(step.body, step.content_complete);
       return true;
     case Kind::kAuthenticate:
-      authenticate(step);
+      handshake_.log_in(step.mechanism, step.response);
       return true;
     case Kind::kOpen:
-      open_vhost(step);
+      handshake_.open_vhost(step.vhost);
       return true;
     case Kind::kUpdateSecret:
-      update_secret(step.response);
+      handshake_.update_secret(step.response);
       return true;
     case Kind::kChannelOpened:
-      channel_opened(step.channel);
+      fsm_.set_context(step.channel, &channels_.open(step.channel));
       return true;
     case Kind::kChannelClosing:
-      channel_closing(step.channel);
+      close_channel(step.channel);
       return true;
     case Kind::kChannelClosed:
       return true;
     case Kind::kConnectionClosing:
-      connection_closing();
+      write_confirms();
+      close_gracefully([this] { answer_close(); });
       return true;
     case Kind::kFailed:
       connection_failed(step.error);
@@ -162,93 +141,34 @@ bool Session::handle_step(protocol::ConnectionStep& step) try {
   }
   return false;
 } catch (const RightUnknown& unknown) {
-  learn_right(unknown, step);
+  retry_step(unknown, step);
   return true;
 }
 
-void Session::channel_opened(ChannelId id) {
-  auto& slot = channels_[id.value];
-  slot = std::make_unique<Channel>(*this, id, ++next_generation_);
-  if (client_.channels) client_.channels->fetch_add(1, std::memory_order_relaxed);
-  fsm_.set_context(id, slot.get());
-  count(NodeCount::kChannelCreated);
+void Session::retry_step(const RightUnknown& unknown, const protocol::ConnectionStep& step) {
+  // The step has one view that counts, into input which is gone by then.
+  const auto view_of = [](auto& of) -> auto& {
+    using Kind = protocol::ConnectionStep::Kind;
+    if (of.kind == Kind::kOpen) return of.vhost;
+    if (of.kind == Kind::kContentHeader) return of.header.properties;
+    return of.args;
+  };
+  ask_auth_service(unknown, [this, view_of, step, bytes = std::string(view_of(step))] {
+    protocol::ConnectionStep again = step;
+    view_of(again) = bytes;
+    if (!is_open() || channels_.find(step.channel) != nullptr) handle_step(again);
+  });
 }
 
-void Session::channel_closing(ChannelId id) {
-  Channel* channel = find_channel(id);
-  std::set<std::uint16_t> loops;
-  if (channel != nullptr) {
+void Session::close_channel(ChannelId id) {
+  LoopSet loops;
+  if (Channel* channel = channels_.find(id)) {
     channel->publisher().write_confirms();
     channel->clean_up(&loops);
   }
   fence_returned(loops, [this, id] {
     fsm_.channel_close_finished(id, output_.buffer());
-    remove_channel(id);
-  });
-}
-
-Channel* Session::find_channel(ChannelId id) {
-  loop_->assert_home();
-  const auto at = channels_.find(id.value);
-  return at == channels_.end() ? nullptr : at->second.get();
-}
-
-void Session::remove_channel(ChannelId id) {
-  const auto at = channels_.find(id.value);
-  if (at == channels_.end()) return;
-  if (client_.channels) client_.channels->fetch_sub(1, std::memory_order_relaxed);
-  if (is_open()) count(NodeCount::kChannelClosed);
-  // The channel goes in the next turn, since its methods may still be running.
-  loop_->send(loop_->index(),
-              Task([dead = std::shared_ptr<Channel>(std::move(at->second))](Loop&) {}));
-  channels_.erase(at);
-}
-
-void Session::fence_returned(const std::set<std::uint16_t>& loops, std::function<void()> then) {
-  fence(loops, [this, then = std::move(then)] {
-    // Deliveries have crossed the cancelling of their consumers.
-    auto returned_to = std::exchange(returned_to_, {});
-    if (store_is_full(*loop_)) returned_to.clear();
-    fence(returned_to, then);
-  });
-}
-
-Channel* Session::find_channel(const ChannelAddress& address) {
-  loop_->assert_home();
-  Channel* channel = find_channel(address.channel);
-  return channel != nullptr && channel->generation() == address.generation ? channel : nullptr;
-}
-
-void Session::fence(const std::set<std::uint16_t>& loops, const std::function<void()>& then) {
-  loop_->assert_home();
-  if (loops.empty()) return then();
-  hold_input();
-  const auto question = [](Loop& other, const Reply<Done>& reply) {
-    queues_of(other).dead_letters().when_moved([&other, reply] { reply(other, {}); });
-  };
-  ask_each<Done>(*loop_, loops, question,
-                 [id = id_, then](Loop& back, const auto&) { take_answer(back, id, then); });
-}
-
-bool Session::take_answer(Loop& loop, ConnectionId id, const std::function<void()>& then) {
-  Session* session = sessions_of(loop).find(id);
-  if (session == nullptr || session->lingers()) return false;
-  session->pause_ = Pause::kNone;
-  then();
-  session->go_on();
-  return true;
-}
-
-void Session::connection_closing() {
-  write_confirms();
-  std::set<std::uint16_t> loops = become(Life::kClosing);
-  // On a full disk other loops answer only when somebody makes room, which may never happen.
-  if (!journal_of(*loop_).write() || store_is_full(*loop_)) loops.clear();
-  fence_returned(loops, [this] {
-    const auto question = [id = id_](Control& control, const Reply<Done>& reply) {
-      close_connection(control, id, reply);
-    };
-    ask_control<Done>(*this, question, [this](Done) { answer_close(); });
+    channels_.remove(id);
   });
 }
 
@@ -259,15 +179,15 @@ void Session::answer_close() {
   // Confirms that are still to come are for nobody.
   channels_.clear();
   fsm_.connection_close_finished(output_.buffer());
-  const MonotonicMs interval = MonotonicMs{fsm_.heartbeat_s()} * 1000;
-  linger(Life::kClosed, interval == 0 ? kLastOutputMs : std::min(interval, kLastOutputMs));
+  const MonotonicMs interval = heartbeat_interval_ms();
+  linger(Phase::kClosed, interval == 0 ? kLastOutputMs : std::min(interval, kLastOutputMs));
 }
 
 void Session::connection_failed(const protocol::AmqpError& error) {
+  const std::string& user = client().user();
   log_of(LogArea::kConnection)
-      .error("connection {} ({}): {}", name(), user().empty() ? "not logged in" : user(),
-             error.text);
-  linger(life_ == Life::kHandshake ? Life::kRefused : Life::kFailed);
+      .error("connection {} ({}): {}", name(), user.empty() ? "not logged in" : user, error.text);
+  linger(phase() == Phase::kHandshake ? Phase::kRefused : Phase::kFailed);
 }
 
 void Session::fail(ChannelId channel, protocol::AmqpError error) {
@@ -280,30 +200,24 @@ void Session::fail(ChannelId channel, protocol::AmqpError error) {
   }
   if (!fsm_.channel_open(channel)) return;
   log_of(LogArea::kConnection)
-      .warn("connection {} ({}), channel {}: {}", name(), user(), channel.value, error.text);
-  Channel* gone = find_channel(channel);
-  if (gone != nullptr) {
+      .warn("connection {} ({}), channel {}: {}", name(), client().user(), channel.value,
+            error.text);
+  if (Channel* gone = channels_.find(channel)) {
     gone->publisher().write_confirms();
-    std::set<std::uint16_t> loops;
+    LoopSet loops;
     gone->clean_up(&loops);
   }
   fsm_.fail_channel(channel, error, output_.buffer());
-  remove_channel(channel);
+  channels_.remove(channel);
   touch_output();
   // What was held may be for nobody now, and the peer's answer stand behind it.
-  if (gate_.holds()) go_on_later();
-}
-
-void Session::linger(Life life, MonotonicMs time) {
-  become(life);
-  pause_ = Pause::kNone;
-  deadline_ = loop_->now() + time;
-  touch_output();
+  if (client().throttle().holds()) go_on_later();
 }
 
 void Session::close_by_server(const protocol::AmqpError& error) {
   loop_->assert_home();
-  if (life_ == Life::kHandshake || life_ == Life::kRefused) return end("closed by the server");
+  if (phase() == Phase::kHandshake || phase() == Phase::kRefused)
+    return end("closed by the server");
   if (!is_open()) return;
   write_confirms();
   fail(ChannelId{0}, error);
@@ -312,38 +226,62 @@ void Session::close_by_server(const protocol::AmqpError& error) {
   flush();
 }
 
-void Session::end(const char* reason) {
-  if (has_ended()) return;
-  const bool known_to_control = vhost_ != nullptr && life_ != Life::kClosed;
-  become(Life::kEnded);
-  if (known_to_control) {
-    send_to_control(*loop_, [id = id_](Control& control) {
-      close_connection(control, id, [](Loop&, Done) {});
-    });
-  }
-  if (const std::string problem = transport_->problem(); problem.empty()) {
-    log_event(reason);
-  } else {
-    log_of(LogArea::kConnection).warn("connection {}: {}", name(), problem);
-  }
-  transport_->close();
-  output_.queue().release();
-  sessions_of(*loop_).remove(id_);
+void Session::write_confirms(bool all) {
+  const std::size_t size_before = output_.size();
+  channels_.write_confirms(all);
+  output_.note_unasked(size_before);
 }
 
-void Session::on_consumer_cancelled(const CancelMail& mail) {
-  loop_->assert_home();
-  if (held_notices_) return held_notices_->push_back(mail);
-  if (Channel* channel = find_channel(mail.to)) channel->on_consumer_cancelled(mail.consumer);
+void Session::send_blocked(bool blocked, const std::string& reason) {
+  if (!client_capability("connection.blocked")) return;
+  if (blocked) return write(ChannelId{0}, protocol::ConnectionBlocked{reason});
+  write(ChannelId{0}, protocol::ConnectionUnblocked{});
 }
 
-void Session::hold_cancel_notices(bool hold) {
+void Session::send_heartbeat() {
+  protocol::write_heartbeat(output_.buffer());
+  touch_output();
+}
+
+void Session::on_publish_outcome(const PublishedMail& mail) {
+  if (Channel* channel = channels_.find(mail.to)) channel->on_published(mail);
+}
+
+bool Session::on_delivery(const DeliverMail& mail) {
   loop_->assert_home();
-  if (hold) {
-    held_notices_.emplace();
-  } else if (const auto held = std::exchange(held_notices_, std::nullopt)) {
-    for (const CancelMail& mail : *held) on_consumer_cancelled(mail);
-  }
+  Channel* channel = channels_.find(mail.to);
+  if (channel == nullptr || !channel->on_remote_delivery(mail)) return false;
+  output_.defer_credit({mail.queue, mail.queue_consumer, mail.message->footprint()});
+  return true;
+}
+
+void Session::on_ack_timeout_changed(const AckTimeoutMail& mail) {
+  loop_->assert_home();
+  if (Channel* channel = channels_.find(mail.to))
+    channel->queue_ack_timeout_changed(mail.consumer, mail.queue, mail.timeout_ms);
+}
+
+const UnackedDeliveries* Session::unacked_of(const ChannelAddress& address) const {
+  loop_->assert_home();
+  const Channel* channel = channels_.find(address);
+  return channel == nullptr ? nullptr : &channel->unacked();
+}
+
+bool Session::has_reply_address(const ChannelAddress& address, std::string_view name) const {
+  loop_->assert_home();
+  const Channel* channel = channels_.find(address);
+  return channel != nullptr && channel->reply_name() == name;
+}
+
+bool Session::on_direct_reply(const ChannelAddress& address, const queue::MessageRef& message) {
+  loop_->assert_home();
+  Channel* channel = channels_.find(address);
+  return channel != nullptr && channel->on_direct_reply(message);
+}
+
+Channel* find_channel(const Loop& loop, const ChannelAddress& address) {
+  auto* session = connections_of(loop).find_as<Session>(address.connection);
+  return session == nullptr ? nullptr : session->channels().find(address);
 }
 
 }  // namespace leveret::server

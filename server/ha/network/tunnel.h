@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "server/ha/replication/wire.h"
+#include "server/runtime/net/service.h"
 #include "server/runtime/net/transport.h"
 
 // A client of a follower gets to the leader through a connection of its own between the two. That
@@ -16,14 +17,6 @@
 // was lost with the follower.
 
 namespace leveret::server {
-
-// What a port is for.
-enum class Service : std::uint8_t {
-  kAmqp,
-  kManagement,
-  kMetrics,
-  kLocal,  // leveretctl; through a tunnel it has shown its key to the follower
-};
 
 inline constexpr char kTunnelOpen = '+';
 

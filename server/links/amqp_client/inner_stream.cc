@@ -1,39 +1,33 @@
 #include "server/links/amqp_client/inner_stream.h"
 
 #include <array>
-#include <atomic>
 #include <cerrno>
 #include <cstdint>
 #include <memory>
 #include <sys/socket.h>
 #include <utility>
 
-#include "server/frontends/amqp/channel.h"
 #include "server/frontends/amqp/session.h"
 #include "server/runtime/net/tcp_transport.h"
 
 namespace leveret::server {
 
-ClientStream open_inner_stream(Loops& loops, const Identity& user, SessionKind kind,
-                               const std::string& host, Patience patience) {
-  // Listeners count from 1.
-  static std::atomic<std::uint64_t> last_id{std::uint64_t{1} << 48};
-  const ConnectionId id(++last_id);
+ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::string& host,
+                               Patience patience) {
+  const ConnectionId id = next_internal_connection_id();
   std::array<int, 2> ends{};
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0) {
     throw std::system_error(errno, std::generic_category(), "socketpair");
   }
   const auto transport =
       std::make_shared<std::unique_ptr<TcpTransport>>(std::make_unique<TcpTransport>(ends[0]));
-  (*transport)
-      ->set_peer({host, static_cast<std::uint16_t>(id.value), "broker",
-                  static_cast<std::uint16_t>(id.value >> 16), false, nullptr});
+  (*transport)->set_peer(internal_peer(id, host));
   loops.at(static_cast<std::uint16_t>(id.value % loops.count())).post([=](Loop& loop) {
     if (loop.loops().stopping()) return;
-    const auto session = std::make_shared<Session>(loop, id, std::move(*transport));
-    session->vouch_for(user, kind);
-    sessions_of(loop).add(session);
-    session->start();
+    const auto session =
+        std::make_shared<Session>(loop, id, std::move(*transport), ConnectionKind::kShovel);
+    session->client().set_identity(user);
+    connections_of(loop).accept(session);
   });
   return {ends[1], patience};
 }

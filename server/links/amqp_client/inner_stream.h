@@ -4,16 +4,15 @@
 #include <system_error>
 
 #include "server/core/auth/identity.h"
-#include "server/frontends/amqp/session_state.h"
 #include "server/runtime/loop/loop.h"
 #include "server/runtime/net/client_stream.h"
 
 namespace leveret::server {
 
-// A connection to this broker from within, which needs no port and no password. So the management
-// API and shovels meet the same rules and permissions as any client, by the same code. `host`:
-// where the user is said to be. Any thread. Throws std::system_error.
-ClientStream open_inner_stream(Loops& loops, const Identity& user, SessionKind kind,
-                               const std::string& host, Patience patience);
+// An AMQP connection of a shovel to this broker, which needs no port and no password. The same
+// shovel code then serves local and remote ends, and a local end goes through a ClientContext like
+// any client. `host`: where the user is said to be. Any thread. Throws std::system_error.
+ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::string& host,
+                               Patience patience);
 
 }  // namespace leveret::server

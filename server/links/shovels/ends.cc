@@ -50,9 +50,9 @@ AmqpClient connect_shovel_end(Loops& loops, const std::string& name, const Url& 
                               const ShovelRights& rights, const std::atomic<bool>& give_up) {
   AmqpClient::Greeting greeting{config::vhost_of(uri), "Shovel " + name};
   if (uri.host.empty()) {
-    return {open_inner_stream(loops, rights.identity_for(uri), SessionKind::kShovel, rights.host(),
-                              {.give_up = &give_up}),
-            greeting};
+    return {
+        open_inner_stream(loops, rights.identity_for(uri), rights.host(), {.give_up = &give_up}),
+        greeting};
   }
   ClientStream stream = open_remote_stream(uri, give_up);
   if (stream.peer_is_loopback()) rights.check_loopback_login(uri);

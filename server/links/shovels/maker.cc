@@ -8,6 +8,8 @@
 
 #include <boost/algorithm/string/predicate.hpp>
 
+#include "server/core/clients/access_check.h"
+
 namespace leveret::server {
 namespace {
 
@@ -198,7 +200,6 @@ std::string ShovelRights::check(const config::ShovelSettings& shovel) const {
 
 std::string ShovelRights::check_local_end(const config::ShovelSettings::End& end, const Url& uri,
                                           bool is_source) const {
-  using config::Access;
   const Identity user = identity_for(uri);
   if (user.source == Identity::Source::kLocal) return "everything;";
   const std::string vhost = config::vhost_of(uri);
@@ -211,25 +212,27 @@ std::string ShovelRights::check_local_end(const config::ShovelSettings::End& end
   Peer peer;
   peer.host = host_;
   if (!ask_until_known([&] { return may_enter(rights.get(), peer); })) refuse("access");
-  const auto require = [&](Access access, const char* kind, const std::string& name) {
-    if (ask_until_known([&] { return rights->allows_resource(access, kind, name); })) return;
-    refuse(fmt::format("{} {} '{}' in", access == Access::kRead ? "read from" : "write to", kind,
-                       name.empty() ? "amq.default" : name));
+  const AccessCheck check(*rights, user.name, vhost);
+  const auto allows = [](const std::function<ErrorResult()>& rule) {
+    return ask_until_known([&rule] { return !rule().has_value(); });
   };
+  const std::string exchange = end.exchange.value_or("");
+  const std::string shown = exchange.empty() ? "amq.default" : exchange;
   if (!is_source) {
-    if (end.queue || end.exchange) require(Access::kWrite, "exchange", end.exchange.value_or(""));
+    if ((end.queue || end.exchange) && !allows([&] { return check.publish(exchange); }))
+      refuse("write to exchange '" + shown + "' in");
     return "write;";
   }
   if (end.queue) {
-    require(Access::kRead, "queue", *end.queue);
+    if (!allows([&] { return check.read_queue(*end.queue); }))
+      refuse("read from queue '" + *end.queue + "' in");
     return "read;";
   }
-  const std::string exchange = end.exchange.value_or("");
-  require(Access::kRead, "exchange", exchange);
+  if (!allows([&] { return check.bind_from(exchange); }))
+    refuse("read from exchange '" + shown + "' in");
   // A topic permission is checked when the queue is bound, and only for a topic exchange. So a
   // change makes the shovel bind again, and the broker decides.
-  const bool allows_key = ask_until_known(
-      [&] { return rights->allows_topic(Access::kRead, exchange, end.key.value_or("")); });
+  const bool allows_key = allows([&] { return check.bind_topic(exchange, end.key.value_or("")); });
   return allows_key ? "read topic;" : "read;";
 }
 

@@ -74,11 +74,9 @@ HttpResponse get_bindings(Call& call) {
       out.field("properties_key", properties_key(binding));
       if (!call.asks("explain")) return;
       out.field("source_type", "exchange");
-      out.field("may_unbind",
-                !binding.source.empty() &&
-                    call.may(binding.vhost, config::Access::kRead, "exchange", binding.source) &&
-                    call.may(binding.vhost, config::Access::kWrite,
-                             binding.to_exchange ? "exchange" : "queue", binding.destination));
+      out.field("may_unbind", call.passes(binding.vhost, [&binding](const AccessCheck& check) {
+        return check.bind(binding);
+      }));
     };
     if (call.sees_into(binding.vhost))
       list.add(write, binding.source + " " + binding.destination + " " + binding.routing_key);
@@ -86,29 +84,12 @@ HttpResponse get_bindings(Call& call) {
   return list.answer(call.parts.contains("key"));
 }
 
-void send_binding(const Call& call, const exchange::Binding& it, bool add) {
-  const protocol::FieldTable arguments(it.arguments);
-  call.with_channel([&](AmqpClient& channel) {
-    if (add && it.to_exchange)
-      channel.call(
-          protocol::ExchangeBind{0, it.destination, it.source, it.routing_key, false, arguments});
-    if (add && !it.to_exchange)
-      channel.call(
-          protocol::QueueBind{0, it.destination, it.source, it.routing_key, false, arguments});
-    if (!add && it.to_exchange)
-      channel.call(
-          protocol::ExchangeUnbind{0, it.destination, it.source, it.routing_key, false, arguments});
-    if (!add && !it.to_exchange)
-      channel.call(protocol::QueueUnbind{0, it.destination, it.source, it.routing_key, arguments});
-  });
-}
-
 HttpResponse make_binding(Call& call) {
   const bool to_exchange = call.parts.contains("exchange");
   const exchange::Binding binding{
       call.exchange("source"), to_exchange ? call.exchange("exchange") : call["queue"], to_exchange,
       call.body().name_or("routing_key"), exchange::sort_arguments(call.body().table("arguments"))};
-  send_binding(call, binding, /*add=*/true);
+  call.client().change_binding(binding, /*add=*/true);
   HttpResponse response(201);
   response.headers["location"] =
       percent_encode(binding.destination) + "/" +
@@ -119,7 +100,7 @@ HttpResponse make_binding(Call& call) {
 HttpResponse drop_binding(Call& call) {
   const std::vector<ListedBinding> bindings = named_bindings(call);
   require_found(!bindings.empty());
-  send_binding(call, bindings.front(), /*add=*/false);
+  call.client().change_binding(bindings.front(), /*add=*/false);
   return HttpResponse();
 }
 

@@ -6,7 +6,6 @@
 
 #include "config/yaml/yaml_scalar.h"
 #include "protocol/base/spelling.h"
-#include "server/links/amqp_client/inner_stream.h"
 
 namespace leveret::server {
 
@@ -70,12 +69,12 @@ bool Call::may(const std::string& vhost, config::Access access, std::string_view
          ask_until_known([&] { return rights->allows_resource(access, kind, name); });
 }
 
-bool Call::may_write_topic(const std::string& vhost, std::string_view exchange,
-                           std::string_view key) {
+bool Call::passes(const std::string& vhost,
+                  const std::function<ErrorResult(const AccessCheck&)>& check) {
   const config::Rights* rights = rights_in(vhost);
-  return rights != nullptr && (!rights->has_topic_permissions() || ask_until_known([&] {
-           return rights->allows_topic(config::Access::kWrite, exchange, key);
-         }));
+  return rights != nullptr && ask_until_known([&] {
+           return !check({*rights, user.name, vhost}).has_value();
+         });
 }
 
 void Call::check_time() const {
@@ -95,13 +94,9 @@ void Call::write_rights(JsonWriter& out, std::string_view kind, std::string_view
     out.field(key, accessible && may(parts.at("vhost"), access, kind, name));
 }
 
-void Call::with_channel(const std::function<void(AmqpClient&)>& use) const {
-  const Patience patience{std::chrono::milliseconds(kRequestTimeMs), &node.loops.ended()};
-  AmqpClient client(
-      open_inner_stream(node.loops, user, SessionKind::kRequest, request.peer.host, patience),
-      {parts.at("vhost"), "management API"});
-  use(client);
-  client.close();
+BlockingClient Call::client() const {
+  return {node.loops, user, request.peer.host, parts.at("vhost"),
+          std::chrono::milliseconds(kRequestTimeMs)};
 }
 
 HttpResponse Call::object(const Write& write) const {

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "server/core/clients/blocking_client.h"
 #include "server/ha/backup/downloads.h"
 #include "server/links/shovels/shovels.h"
 #include "server/management/api/limits.h"
@@ -28,7 +29,8 @@ struct Management {
   std::shared_ptr<backup::Downloads> backups = std::make_shared<backup::Downloads>();
 };
 
-// Thrown by endpoints. std::invalid_argument stands for 400, and an AmqpRefusal for its like.
+// Thrown by endpoints. std::invalid_argument stands for 400, and OperationRefused for the status
+// that fits its code.
 struct ApiError : std::runtime_error {
   ApiError(int code, const char* word, const std::string& reason)
       : std::runtime_error(reason), status(code), error(word) {}
@@ -72,13 +74,15 @@ class Call {
   bool sees(const std::string& vhost) { return has(Role::kMonitoring) || may_enter(vhost); }
   // Whether the user sees its queues, exchanges, bindings and policies, as in RabbitMQ.
   bool sees_into(const std::string& vhost) { return has(Role::kAdministrator) || may_enter(vhost); }
-  bool sees(const SessionState& session) const { return sees_clients_of(session.user); }
+  bool sees(const ConnectionState& session) const { return sees_clients_of(session.user); }
   bool sees_clients_of(const std::string& name) const {
     return has(Role::kMonitoring) || name == user.name;
   }
   bool may(const std::string& vhost, config::Access access, std::string_view kind,
            std::string_view name);
-  bool may_write_topic(const std::string& vhost, std::string_view exchange, std::string_view key);
+  // Whether the user has the permissions that an operation needs. May ask the auth service.
+  bool passes(const std::string& vhost,
+              const std::function<ErrorResult(const AccessCheck&)>& check);
   // For long work: the functions above then follow the permissions of now.
   void forget_rights() { rights_.clear(); }
   // "may_configure", "may_write" and "may_read" of an object in the vhost of the path.
@@ -89,8 +93,8 @@ class Call {
   // the broker shuts down.
   void check_time() const;
 
-  // Runs use() with a connection as this user to the vhost of the path, and closes that in order.
-  void with_channel(const std::function<void(AmqpClient&)>& use) const;
+  // Acts as this user in the vhost of the path. Throws OperationRefused.
+  BlockingClient client() const;
 
   // An object, cut to `columns`.
   HttpResponse object(const Write& write) const;

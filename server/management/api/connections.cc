@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/frontends/amqp/session.h"
+#include "server/core/clients/connection.h"
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/rate_samples.h"
@@ -20,20 +20,20 @@
 namespace leveret::server {
 namespace {
 
-std::string channel_name(const SessionState& session, const ChannelState& channel) {
+std::string channel_name(const ConnectionState& session, const ChannelState& channel) {
   return fmt::format("{} ({})", session.name, channel.number);
 }
 
 // Those that the path names. A user who may not see them gets 401 for one, and none in a list.
-std::vector<SessionState> named_sessions(Call& call) {
+std::vector<ConnectionState> named_sessions(Call& call) {
   if (const auto channel = call.part("channel"))
     call.parts["name"] = channel->substr(0, channel->rfind(" ("));
   if (call.part("user") && !call.sees_clients_of(call["user"]))
     throw ApiError::not_authorised("User not authorised to access object");
-  std::vector<SessionState> all =
+  std::vector<ConnectionState> all =
       call.part("name") ? session_states(call.node, connections_named(call.node, call["name"]))
                         : session_states(call.node);
-  std::erase_if(all, [&](const SessionState& it) {
+  std::erase_if(all, [&](const ConnectionState& it) {
     return !selects(call, "vhost", it.vhost) || !selects(call, "name", it.name) ||
            !selects(call, "user", it.user);
   });
@@ -42,12 +42,12 @@ std::vector<SessionState> named_sessions(Call& call) {
     if (!call.sees(all.front()))
       throw ApiError::not_authorised("User not authorised to access object");
   }
-  std::erase_if(all, [&](const SessionState& it) { return !call.sees(it); });
+  std::erase_if(all, [&](const ConnectionState& it) { return !call.sees(it); });
   return all;
 }
 
 // The sessions on one page of the list of all connections. Sets `size`.
-std::vector<SessionState> page_of_sessions(Call& call, ListSize* size) {
+std::vector<ConnectionState> page_of_sessions(Call& call, ListSize* size) {
   const ListPaging paging(call);
   const bool reverse = call.asks("sort_reverse");
   std::vector<ConnectionId> ids;
@@ -59,12 +59,12 @@ std::vector<SessionState> page_of_sessions(Call& call, ListSize* size) {
     auto at = iterator_at(all, reverse ? all.size() - paging.first() - count : paging.first());
     for (; ids.size() < count; ++at) ids.push_back(at->second);
   });
-  std::vector<SessionState> sessions = session_states(call.node, std::move(ids));
+  std::vector<ConnectionState> sessions = session_states(call.node, std::move(ids));
   if (reverse) std::reverse(sessions.begin(), sessions.end());
   return sessions;
 }
 
-QueueRows queues_consumed_by(const Call& call, const SessionState& session,
+QueueRows queues_consumed_by(const Call& call, const ConnectionState& session,
                              const ChannelState& channel) {
   std::vector<ObjectName> names;
   names.reserve(channel.consumers.size());
@@ -85,13 +85,13 @@ void write_tls(JsonWriter& out, const TlsFacts* tls) {
   out.field("peer_cert_validity", fact(&TlsFacts::validity));
 }
 
-void write_connection(JsonWriter& out, const Call& call, const SessionState& session) {
+void write_connection(JsonWriter& out, const Call& call, const ConnectionState& session) {
   write_address(out, session);
   if (!session.client_name().empty()) out.field("user_provided_name", session.client_name());
   out.field("user", session.user).field("user_who_performed_action", session.user);
   out.field("vhost", session.vhost).field("node", call.node.name).field("state", session.flow);
-  out.field("type", session.kind == SessionKind::kClient ? "network" : "direct");
-  out.field("protocol", "AMQP 0-9-1").field("auth_mechanism", session.mechanism);
+  out.field("type", session.kind == ConnectionKind::kClient ? "network" : "direct");
+  out.field("protocol", session.protocol.name).field("auth_mechanism", session.mechanism);
   out.field("host", session.peer.own_host).field("port", session.peer.own_port);
   out.field("channels", session.channels.size()).field("channel_max", session.channel_max);
   out.field("frame_max", session.frame_max).field("timeout", session.heartbeat_s);
@@ -103,7 +103,7 @@ void write_connection(JsonWriter& out, const Call& call, const SessionState& ses
   write_tls(out, session.peer.tls.get());
 }
 
-void write_what_it_uses(JsonWriter& out, const SessionState& session) {
+void write_what_it_uses(JsonWriter& out, const ConnectionState& session) {
   std::set<std::string> queues;
   std::set<std::string> exchanges;
   for (const ChannelState& channel : session.channels) {
@@ -126,11 +126,11 @@ HttpResponse list_connections(Call& call) {
   const bool by_name = asks_page_by_name(call) && call.parts.empty() &&
                        call.query("name").empty() && call.has(Role::kMonitoring);
   ListSize size;
-  const std::vector<SessionState> sessions =
+  const std::vector<ConnectionState> sessions =
       by_name ? page_of_sessions(call, &size) : named_sessions(call);
   const Rates rates(call);
   Listing list(call, Listing::Pages::kOnRequest);
-  for (const SessionState& session : sessions) {
+  for (const ConnectionState& session : sessions) {
     const auto write = [&](JsonWriter& out) {
       write_connection(out, call, session);
       rates.bytes(out, call.history.of(session));
@@ -147,7 +147,7 @@ HttpResponse close_connections(Call& call) {
   std::set<ConnectionId> ids;
   if (!call.has(Role::kAdministrator) && !selects(call, "user", call.user.name))
     throw ApiError::not_authorised("Not administrator user");
-  for (const SessionState& session : named_sessions(call)) {
+  for (const ConnectionState& session : named_sessions(call)) {
     if (!call.has(Role::kAdministrator) && session.user != call.user.name)
       throw ApiError::not_authorised("User not authorised to access object");
     ids.insert(session.id);
@@ -155,11 +155,11 @@ HttpResponse close_connections(Call& call) {
   std::string reason = value_or(call.request.query, "reason", call.request.header("x-reason"));
   if (reason.empty()) reason = "Closed via management plugin";
   close_sessions(
-      call.node, [&ids](const Session& session) { return ids.contains(session.id()); }, reason);
+      call.node, [&ids](const Connection& session) { return ids.contains(session.id()); }, reason);
   return HttpResponse();
 }
 
-void write_channel(JsonWriter& out, const Call& call, const SessionState& session,
+void write_channel(JsonWriter& out, const Call& call, const ConnectionState& session,
                    const ChannelState& channel) {
   out.field("name", channel_name(session, channel)).field("number", channel.number);
   out.field("user", session.user).field("vhost", session.vhost).field("node", call.node.name);
@@ -175,11 +175,11 @@ void write_channel(JsonWriter& out, const Call& call, const SessionState& sessio
 }
 
 HttpResponse list_channels(Call& call) {
-  const std::vector<SessionState> sessions = named_sessions(call);
+  const std::vector<ConnectionState> sessions = named_sessions(call);
   const bool one = call.parts.contains("channel");
   const Rates rates(call);
   Listing list(call, Listing::Pages::kOnRequest);
-  for (const SessionState& session : sessions) {
+  for (const ConnectionState& session : sessions) {
     for (const ChannelState& channel : session.channels) {
       const auto write = [&](JsonWriter& out) {
         write_channel(out, call, session, channel);
@@ -205,7 +205,7 @@ HttpResponse list_channels(Call& call) {
 }
 
 HttpResponse list_consumers(Call& call) {
-  const std::vector<SessionState> sessions = session_states(call.node);
+  const std::vector<ConnectionState> sessions = session_states(call.node);
   const QueueRows queues(call.node, {call.part("vhost")});
   Listing list(call);
   for (const ConsumerRow& row : consumer_rows(sessions, queues)) {
@@ -218,7 +218,7 @@ HttpResponse list_consumers(Call& call) {
 
 }  // namespace
 
-void close_sessions(Node& node, const std::function<bool(const Session&)>& which,
+void close_sessions(Node& node, const std::function<bool(const Connection&)>& which,
                     const std::string& reason) {
   const protocol::AmqpError error =
       protocol::make_error(protocol::ReplyCode::kConnectionForced, reason);
@@ -226,13 +226,13 @@ void close_sessions(Node& node, const std::function<bool(const Session&)>& which
   constexpr int kRounds = 3;
   for (int i = 0; i < kRounds * node.loops.count(); ++i) {
     call_on(node.loops.at(static_cast<std::uint16_t>(i % node.loops.count())), [&](Loop& loop) {
-      sessions_of(loop).close_if(which, error);
+      connections_of(loop).close_if(which, error);
       loop.flush_outboxes();
     });
   }
 }
 
-void write_address(JsonWriter& out, const SessionState& session) {
+void write_address(JsonWriter& out, const ConnectionState& session) {
   out.field("name", session.name)
       .field("peer_host", session.peer.host)
       .field("peer_port", session.peer.port);
@@ -240,7 +240,7 @@ void write_address(JsonWriter& out, const SessionState& session) {
 
 void write_consumer(JsonWriter& out, const Call& call, const ConsumerRow& row) {
   const ConsumerState& consumer = *row.consumer;
-  const SessionState& session = *row.session;
+  const ConnectionState& session = *row.session;
   out.field("consumer_tag", consumer.tag)
       .field("arguments", protocol::FieldTable(consumer.arguments));
   out.object("queue", [&] { out.field("name", row.queue->name()).field("vhost", session.vhost); });

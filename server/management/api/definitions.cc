@@ -11,10 +11,10 @@
 #include <utility>
 #include <vector>
 
+#include "config/rabbitmq/compatible_version.h"
 #include "server/core/control/bindings.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/queues.h"
-#include "server/frontends/amqp/server_properties.h"
 #include "server/links/shovels/maker.h"
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/endpoints.h"

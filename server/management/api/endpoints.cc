@@ -105,7 +105,7 @@ void check_access(Call& call, const Endpoint& endpoint) {
     throw ApiError::not_authorised("User not authorised to access virtual host");
 }
 
-ApiError like(const AmqpRefusal& refusal) {
+ApiError to_api_error(const OperationRefused& refusal) {
   using protocol::ReplyCode;
   std::string text = refusal.what();
   if (const std::size_t dash = text.find(" - "); dash != text.npos) text.erase(0, dash + 3);
@@ -141,8 +141,8 @@ HttpResponse run_endpoint(Call& call, const Match& match) {
     return match.endpoint->answer(call);
   } catch (const ApiError& error) {
     return error_response(error);
-  } catch (const AmqpRefusal& refusal) {
-    return error_response(like(refusal));
+  } catch (const OperationRefused& refusal) {
+    return error_response(to_api_error(refusal));
   } catch (const TimedOut&) {
     return error_response({503, "timeout",
                            "the broker has not answered within 60 seconds, perhaps because of a "

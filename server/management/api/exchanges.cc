@@ -55,26 +55,21 @@ HttpResponse get_exchanges(Call& call) {
 }
 
 HttpResponse make_exchange(Call& call) {
-  const std::string name = call.exchange("name");
-  const std::string type = call.body().name_or("type", "direct");
-  const std::string arguments = call.body().table("arguments");
-  protocol::ExchangeDeclare declare;
-  declare.exchange = name;
-  declare.type = type;
-  declare.durable = call.body().flag("durable");
-  declare.auto_delete = call.body().flag("auto_delete");
-  declare.internal = call.body().flag("internal");
-  declare.arguments = protocol::FieldTable(arguments);
+  ExchangeDeclaration wanted;
+  wanted.name = call.exchange("name");
+  wanted.type = call.body().name_or("type", "direct");
+  wanted.arguments = call.body().table("arguments");
+  wanted.durable = call.body().flag("durable");
+  wanted.auto_delete = call.body().flag("auto_delete");
+  wanted.internal = call.body().flag("internal");
   const bool is_new = named_exchanges(call).empty();
-  call.with_channel([&](AmqpClient& channel) { channel.call(declare); });
+  call.client().declare_exchange(wanted);
   return created_if(is_new);
 }
 
 HttpResponse drop_exchange(Call& call) {
   require_found(!named_exchanges(call).empty());
-  call.with_channel([&](AmqpClient& channel) {
-    channel.call(protocol::ExchangeDelete{0, call.exchange("name"), call.asks("if-unused")});
-  });
+  call.client().delete_exchange(call.exchange("name"), call.asks("if-unused"));
   return HttpResponse();
 }
 

@@ -24,7 +24,7 @@ class MapSurvey {
       : history_(call.history),
         sessions_(session_states(call.node)),
         queues_(call.node, {call["vhost"]}) {
-    std::erase_if(sessions_, [&](const SessionState& it) {
+    std::erase_if(sessions_, [&](const ConnectionState& it) {
       return it.vhost != call["vhost"] || !call.sees(it);
     });
     add_exchanges(exchange_rows(call.node, {call["vhost"]}));
@@ -34,7 +34,7 @@ class MapSurvey {
         connect({kExchange, it.source}, {it.to_exchange ? kExchange : kQueue, it.destination},
                 kBinding, {1, it.routing_key});
     }
-    for (const SessionState& session : sessions_) {
+    for (const ConnectionState& session : sessions_) {
       for (const ChannelState& channel : session.channels) add_publisher(session, channel);
     }
     for (const ConsumerRow& row : consumer_rows(sessions_, queues_)) add_consumer(row);
@@ -96,7 +96,7 @@ class MapSurvey {
     if (settings.dead_letter_exchange->empty()) by_name_.insert(key);
   }
 
-  void add_publisher(const SessionState& session, const ChannelState& channel) {
+  void add_publisher(const ConnectionState& session, const ChannelState& channel) {
     const FlowMap::Key client{kPublisher, session.label()};
     const double rate = history_.of(session, channel).rate(Count::kPublish);
     for (const std::string& name : channel.exchanges) {
@@ -127,7 +127,7 @@ class MapSurvey {
   }
 
   const History& history_;
-  std::vector<SessionState> sessions_;
+  std::vector<ConnectionState> sessions_;
   const QueueRows queues_;
   const std::unordered_map<QueueId, const QueueRow*> by_id_ = queues_.by_id();
   std::set<FlowMap::Key> sources_, targets_;

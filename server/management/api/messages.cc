@@ -31,18 +31,11 @@ HttpResponse publish_message(Call& call) {
   const JsonFields& json = call.body();
   for (const char* key : {"properties", "payload", "payload_encoding"}) json.require(key);
   require_no_alarm(call.node);
-  bool routed = true;
-  call.with_channel([&](AmqpClient& channel) {
-    channel.call(protocol::ConfirmSelect{});
-    channel.publish({0, call.exchange("name"), json.name("routing_key"), /*mandatory=*/true},
-                    read_properties(json), read_payload(json));
-    AmqpClient::Event outcome = channel.wait();
-    routed = !outcome.as<protocol::BasicReturn>();
-    if (!routed) outcome = channel.wait();
-    if (!outcome.as<protocol::BasicAck>())
-      throw std::invalid_argument("Unable to publish message. Check queue limits.");
-  });
-  return call.object([&](JsonWriter& out) { out.field("routed", routed); });
+  const ClientContext::PublishResult result =
+      call.client().publish({call.exchange("name"), json.name("routing_key"), read_properties(json),
+                             read_payload(json), /*mandatory=*/true});
+  if (result.refused) throw std::invalid_argument("Unable to publish message. Check queue limits.");
+  return call.object([&](JsonWriter& out) { out.field("routed", result.routed); });
 }
 
 HttpResponse get_messages(Call& call) {
@@ -56,25 +49,25 @@ HttpResponse get_messages(Call& call) {
         fmt::format("ackmode should be one of {}", fmt::join(kModes, ", ")));
   const PayloadFormat format(json);
   JsonWriter out;
-  call.with_channel([&](AmqpClient& channel) {
-    std::uint64_t last = 0;
-    out.array([&] {
-      for (const std::uint64_t count = json.count_or("count", 1);
-           last < count && out.size() < messages_bytes_max(); ++last) {
-        call.check_time();
-        const AmqpClient::Event event = channel.call(protocol::BasicGet{0, call["name"], false});
-        const auto got = event.as<protocol::BasicGetOk>();
-        if (!got) break;
-        out.object([&] {
-          out.field("exchange", got->exchange).field("routing_key", got->routing_key);
-          out.field("redelivered", got->redelivered).field("message_count", got->message_count);
-          format.write(out, event.properties, event.body);
-        });
-      }
-    });
-    if (mode == "ack_requeue_false") return channel.send(protocol::BasicAck{last, true});
-    channel.send(protocol::BasicNack{last, true, mode.ends_with("true")});
+  BlockingClient client = call.client();
+  out.array([&] {
+    const std::uint64_t count = json.count_or("count", 1);
+    for (std::uint64_t taken = 0; taken < count && out.size() < messages_bytes_max(); ++taken) {
+      call.check_time();
+      const auto got = client.get(call["name"]);
+      if (!got) break;
+      const queue::Message& message = *got->message;
+      out.object([&] {
+        out.field("exchange", message.exchange()).field("routing_key", message.routing_key());
+        out.field("redelivered", got->redelivered).field("message_count", got->ready_left);
+        format.write(out, message.properties(), message.body());
+      });
+    }
   });
+  SettleMail::Kind kind = SettleMail::Kind::kNack;
+  if (mode == "ack_requeue_false") kind = SettleMail::Kind::kAck;
+  if (mode == "reject_requeue_false") kind = SettleMail::Kind::kReject;
+  client.settle_and_close(kind);
   return HttpResponse(200, out.take());
 }
 

@@ -11,8 +11,8 @@
 
 #include "config/model/exchange_types.h"
 #include "config/plugins.h"
-#include "server/frontends/amqp/server_properties.h"
-#include "server/frontends/amqp/sessions.h"
+#include "config/rabbitmq/compatible_version.h"
+#include "server/core/clients/loop_connections.h"
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/connections.h"
 #include "server/management/api/endpoints.h"
@@ -65,7 +65,7 @@ void write_common(JsonWriter& out, const Node& node) {
 void write_object_totals(JsonWriter& out, Call& call, const Census& census) {
   std::map<std::string_view, std::uint64_t> totals{
       {"channels", 0}, {"connections", 0}, {"consumers", 0}, {"exchanges", 0}, {"queues", 0}};
-  for (const SessionState& session : census.sessions) {
+  for (const ConnectionState& session : census.sessions) {
     if (!call.sees(session)) continue;
     ++totals["connections"];
     totals["channels"] += session.channels.size();
@@ -269,10 +269,10 @@ HttpResponse get_process(Call& call) {
 void send_clients_away(Node& node) {
   for (std::uint16_t i = 0; i < node.loops.count(); ++i)
     call_on(node.loops.at(i),
-            [](Loop& loop) { sessions_of(loop).interrupt_all(shutdown_error()); });
+            [](Loop& loop) { connections_of(loop).interrupt_all(shutdown_error()); });
   // This finds the sessions that were moving between loops. They hold no messages.
   close_sessions(
-      node, [](const Session&) { return true; },
+      node, [](const Connection&) { return true; },
       "broker forced connection closure with reason 'shutdown'");
 }
 

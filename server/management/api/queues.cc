@@ -22,7 +22,7 @@ class QueueAnswer {
  public:
   explicit QueueAnswer(Call& call) : call_(call) {
     if (with_stats_) sessions_ = read_sessions();
-    for (const SessionState& session : sessions_) owners_.emplace(session.id, &session);
+    for (const ConnectionState& session : sessions_) owners_.emplace(session.id, &session);
   }
 
   HttpResponse answer() {
@@ -36,7 +36,7 @@ class QueueAnswer {
   }
 
  private:
-  std::vector<SessionState> read_sessions() const {
+  std::vector<ConnectionState> read_sessions() const {
     // Any session may be one of the publishers that `explain` names.
     if (one_ && explains_ && !queues_.empty()) return session_states(call_.node);
     std::vector<ConnectionId> ids;
@@ -83,7 +83,7 @@ class QueueAnswer {
     call_.write_rights(out, "queue", row.name(), shared);
     out.field("may_send", call_.may(row.vhost(), config::Access::kWrite, "exchange", ""));
     out.array("publishers", [&] {
-      for (const SessionState& session : sessions_) {
+      for (const ConnectionState& session : sessions_) {
         const auto sends_here = [&](const ChannelState& channel) {
           return channel.queues.contains(row.listed.id);
         };
@@ -170,8 +170,8 @@ class QueueAnswer {
   const QueueRows queues_ = page_
                                 ? QueueRows::named(call_.node, page_->names)
                                 : QueueRows(call_.node, {call_.part("vhost"), call_.part("name")});
-  std::vector<SessionState> sessions_;
-  std::unordered_map<ConnectionId, const SessionState*> owners_;
+  std::vector<ConnectionState> sessions_;
+  std::unordered_map<ConnectionId, const ConnectionState*> owners_;
 };
 
 HttpResponse get_queues(Call& call) {
@@ -183,36 +183,34 @@ bool queue_exists(Call& call) {
 }
 
 HttpResponse make_queue(Call& call) {
-  const std::string arguments = call.body().table("arguments");
-  protocol::QueueDeclare declare;
-  declare.queue = call["name"];
-  declare.durable = call.body().flag("durable");
-  declare.auto_delete = call.body().flag("auto_delete");
-  declare.arguments = protocol::FieldTable(arguments);
+  QueueDeclaration wanted;
+  wanted.name = call["name"];
+  wanted.arguments = call.body().table("arguments");
+  wanted.durable = call.body().flag("durable");
+  wanted.auto_delete = call.body().flag("auto_delete");
   const bool is_new = !queue_exists(call);
-  call.with_channel([&](AmqpClient& channel) { channel.call(declare); });
+  call.client().declare_queue(wanted);
   return created_if(is_new);
 }
 
-// The header x-message-count says how many ready messages have gone.
-template <typename Ok>
-HttpResponse empty_queue(Call& call, const auto& method) {
-  require_found(queue_exists(call));
+HttpResponse with_removed_count(std::uint64_t ready_messages) {
   HttpResponse response;
-  call.with_channel([&](AmqpClient& channel) {
-    response.headers["x-message-count"] =
-        std::to_string(channel.call(method).template as<Ok>().value().message_count);
-  });
+  response.headers["x-message-count"] = std::to_string(ready_messages);
   return response;
 }
 
 HttpResponse drop_queue(Call& call) {
-  return empty_queue<protocol::QueueDeleteOk>(
-      call, protocol::QueueDelete{0, call["name"], call.asks("if-unused"), call.asks("if-empty")});
+  require_found(queue_exists(call));
+  DeleteQueue wanted;
+  wanted.name = call["name"];
+  wanted.if_unused = call.asks("if-unused");
+  wanted.if_empty = call.asks("if-empty");
+  return with_removed_count(call.client().delete_queue(wanted));
 }
 
 HttpResponse purge_queue(Call& call) {
-  return empty_queue<protocol::QueuePurgeOk>(call, protocol::QueuePurge{0, call["name"]});
+  require_found(queue_exists(call));
+  return with_removed_count(call.client().purge_queue(call["name"]));
 }
 
 }  // namespace

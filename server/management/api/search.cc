@@ -41,7 +41,7 @@ std::vector<SearchHit> searchable(Call& call) {
       add("exchange", it);
   }
   if (wanted("client")) {
-    for (const SessionState& it : session_states(call.node)) {
+    for (const ConnectionState& it : session_states(call.node)) {
       if (call.sees(it) && selects(call, "vhost", it.vhost))
         all.push_back({0, "client", it.vhost, it.name, it.label()});
     }

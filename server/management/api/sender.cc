@@ -9,22 +9,23 @@
 #include "exchange/exchange_type.h"
 #include "protocol/properties.h"
 #include "queue/message_headers.h"
-#include "server/frontends/amqp/sessions.h"
+#include "server/core/clients/loop_connections.h"
 #include "server/runtime/loop/call.h"
 
 namespace leveret::server {
 
 void Sender::refresh() {
   const std::string& vhost = call_.parts.at("vhost");
-  if (!call_.may(vhost, config::Access::kWrite, "exchange", "")) throw ApiError::not_authorised();
+  if (!call_.passes(vhost, [](const AccessCheck& check) { return check.publish(""); }))
+    throw ApiError::not_authorised();
   exchanges_.clear();
   // All loops share the buckets.
   call_on(call_.node.loops.at(0), [&](Loop& loop) {
     const auto buckets = [](const PublishAccount* account) {
       return account == nullptr ? PublishBuckets() : account->buckets();
     };
-    of_user_ = buckets(sessions_of(loop).accounts().find_user(call_.user.name));
-    of_vhost_ = buckets(sessions_of(loop).accounts().find_vhost(vhost));
+    of_user_ = buckets(connections_of(loop).accounts().find_user(call_.user.name));
+    of_vhost_ = buckets(connections_of(loop).accounts().find_vhost(vhost));
   });
 }
 
@@ -35,14 +36,17 @@ bool Sender::may_publish_with(const Origin& origin) {
     std::string name(origin.exchange);
     const std::vector<ListedExchange> rows = exchange_rows(call_.node, {vhost, name});
     // An exchange that is gone may have been a topic exchange.
-    const ExchangeFacts facts{call_.may(vhost, config::Access::kWrite, "exchange", name),
+    const auto publish = [&name](const AccessCheck& check) { return check.publish(name); };
+    const ExchangeFacts facts{call_.passes(vhost, publish),
                               !rows.empty() && rows.front().spec.internal,
                               rows.empty() || exchange::has_topics(rows.front().spec.type)};
     at = exchanges_.emplace(std::move(name), facts).first;
   }
   const ExchangeFacts& facts = at->second;
-  return facts.writable && !(facts.internal && origin.is_claimed) &&
-         (!facts.has_topics || call_.may_write_topic(vhost, origin.exchange, origin.routing_key));
+  if (!facts.writable || (facts.internal && origin.is_claimed)) return false;
+  return !facts.has_topics || call_.passes(vhost, [&origin](const AccessCheck& check) {
+    return check.publish_topic(origin.exchange, origin.routing_key);
+  });
 }
 
 queue::MessageRef Sender::prepare(const queue::MessageRef& message, Origin origin,

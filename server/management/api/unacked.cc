@@ -16,7 +16,7 @@ HttpResponse get_unacked(Call& call) {
   std::uint64_t of_consumers = 0;
   for (const auto& [id, unacked] : state.unacked_by_consumer) of_consumers += unacked;
   // Any session may hold a message by basic.get, or for a consumer that it has cancelled.
-  const std::vector<SessionState> sessions =
+  const std::vector<ConnectionState> sessions =
       of_consumers == state.depth.unacked && !state.stream
           ? session_states(call.node, state.consumer_connections)
           : session_states(call.node);

@@ -4,7 +4,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/frontends/amqp/session.h"
+#include "server/core/clients/connection.h"
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/connections.h"
 #include "server/management/api/endpoints.h"
@@ -68,8 +68,8 @@ HttpResponse delete_users(Call& call) {
     }
     return !gone.empty() || !call.part("user");
   });
-  const auto is_theirs = [&gone](const Session& session) {
-    return session.is_own_user() && gone.contains(session.user());
+  const auto is_theirs = [&gone](const Connection& session) {
+    return session.client().is_own_user() && gone.contains(session.client().user());
   };
   close_sessions(
       call.node, is_theirs,

@@ -148,7 +148,7 @@ void add_clients(Findings& all, const Node& node, const Census& census,
   // A health check every ten seconds stays below it.
   constexpr std::int64_t kFlapping = 10;
   std::map<std::pair<std::string, std::string>, std::int64_t> visits;
-  for (const BriefVisit& it : brief_visits(node)) {
+  for (const ShortConnection& it : short_connections(node)) {
     if (node.clock().now_ms() - it.ended_at <= 60'000 && sees(it.user))
       ++visits[{it.vhost, it.label}];
   }
@@ -157,8 +157,8 @@ void add_clients(Findings& all, const Node& node, const Census& census,
       all.push_back({Severity::kNotice, "flapping", "client", who.first, who.second,
                      said("attention.flapping", {{"name", who.second}, {"n", count}})});
   }
-  std::map<std::string, std::vector<const SessionState*>> blocked;
-  for (const SessionState& session : census.sessions) {
+  std::map<std::string, std::vector<const ConnectionState*>> blocked;
+  for (const ConnectionState& session : census.sessions) {
     if (std::string_view(session.flow) == "blocked" && sees(session.user))
       blocked[session.vhost].push_back(&session);
   }

@@ -9,14 +9,13 @@
 #include <string>
 #include <vector>
 
-#include "server/frontends/amqp/server_properties.h"
+#include "config/rabbitmq/compatible_version.h"
 #include "server/management/prometheus/cluster.h"
 #include "server/management/prometheus/objects.h"
 
 namespace leveret::server {
 namespace {
 
-constexpr const char* kProtocolLabel = R"(protocol="amqp091")";
 constexpr std::array kQueueTypeLabels{"rabbit_classic_queue", "rabbit_quorum_queue",
                                       "rabbit_stream_queue"};
 
@@ -82,10 +81,15 @@ void write_logins(Exposition& out, LoginDesk& desk) {
              desk.passwords.computed());
 }
 
+// The totals are not split by protocol, because the broker has only one.
+std::string protocol_label() {
+  return Exposition::labels({{"protocol", kAmqp091.metric_label}});
+}
+
 void write_message_totals(Exposition& out, const NodeState& state) {
   using enum Count;
   const auto published = [&](const char* what, const char* help, std::uint64_t value) {
-    out.single(fmt::format("global_messages_{}_total", what), help, value, kProtocolLabel);
+    out.single(fmt::format("global_messages_{}_total", what), help, value, protocol_label());
   };
   const Counts& counts = state.sessions.published;
   published("received", "Messages that clients have published", counts[kPublish]);
@@ -96,14 +100,14 @@ void write_message_totals(Exposition& out, const NodeState& state) {
   published("unroutable_dropped", "Messages that nobody got", counts[kDropped]);
   published("unroutable_returned", "Messages returned", counts[kReturned]);
   out.histogram("message_size_bytes", "Sizes of published bodies", state.sessions.sizes, 1,
-                kProtocolLabel);
+                protocol_label());
 
   const auto consumed = [&](const char* what, const char* help, Figure figure) {
     out.begin(fmt::format("global_messages_{}_total", what), help);
     for (std::size_t type = 0; type < state.queues.size(); ++type) {
-      out.sample(
-          Exposition::labels({{"protocol", "amqp091"}, {"queue_type", kQueueTypeLabels[type]}}),
-          static_cast<double>(figure.of(state.queues[type].counts)));
+      out.sample(Exposition::labels(
+                     {{"protocol", kAmqp091.metric_label}, {"queue_type", kQueueTypeLabels[type]}}),
+                 static_cast<double>(figure.of(state.queues[type].counts)));
     }
   };
   consumed("delivered", "Deliveries and gets", kDeliveredAnyhow);
@@ -135,7 +139,7 @@ void write_deaths(Exposition& out, const TotalsByType& totals) {
 void write_present(Exposition& out, const Census& census) {
   std::uint64_t channels = 0, publishers = 0, consumers = 0;
   MonotonicMs oldest = 0;
-  for (const SessionState& session : census.sessions) {
+  for (const ConnectionState& session : census.sessions) {
     for (const ChannelState& channel : session.channels) {
       ++channels;
       if (channel.counts[Count::kPublish] > 0) ++publishers;
@@ -147,8 +151,9 @@ void write_present(Exposition& out, const Census& census) {
   out.single("connections", "Open connections", census.sessions.size());
   out.single("channels", "Open channels", channels);
   out.single("consumers", "Consumers", consumers);
-  out.single("global_publishers", "Open channels that have published", publishers, kProtocolLabel);
-  out.single("global_consumers", "Consumers", consumers, kProtocolLabel);
+  out.single("global_publishers", "Open channels that have published", publishers,
+             protocol_label());
+  out.single("global_consumers", "Consumers", consumers, protocol_label());
   out.single("leveret_oldest_unacked_age_seconds", "Since the oldest open delivery",
              static_cast<double>(oldest) / 1000);
 }

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "exchange/content/router_counters.h"
+#include "server/core/clients/loop_connections.h"
 #include "server/core/control/control.h"
-#include "server/frontends/amqp/sessions.h"
 #include "server/runtime/loop/call.h"
 
 namespace leveret::server {
@@ -24,7 +24,7 @@ struct SinceStart {
             [this](Loop& loop) { routers = loop.part<Control>().router_totals.sum(); });
     for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
       call_on(node.loops.at(i),
-              [this](Loop& loop) { sockets += sessions_of(loop).tally().totals.sockets; });
+              [this](Loop& loop) { sockets += connections_of(loop).counters().totals.sockets; });
     }
   }
 
@@ -219,13 +219,13 @@ void write_exchange_metrics(Exposition& out, const std::vector<ListedExchange>& 
                 [](auto& it) { return it.bindings; });
 }
 
-void write_session_metrics(Exposition& out, const std::vector<SessionState>& sessions,
+void write_session_metrics(Exposition& out, const std::vector<ConnectionState>& sessions,
                            const SinceStart& total) {
-  Objects<SessionState> all(out);
+  Objects<ConnectionState> all(out);
   Objects<ChannelState> channels(out);
   Objects<ChannelState> publishers(out);
   Objects<ChannelState> receivers(out);
-  for (const SessionState& session : sessions) {
+  for (const ConnectionState& session : sessions) {
     all.add(session.vhost, session, {{"channel", session.name}});
     for (const ChannelState& channel : session.channels) {
       const std::string name = fmt::format("{} ({})", session.name, channel.number);

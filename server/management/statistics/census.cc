@@ -9,10 +9,9 @@
 #include <sys/stat.h>
 #include <utility>
 
+#include "server/core/clients/connection.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/home_queues.h"
-#include "server/frontends/amqp/channel.h"
-#include "server/frontends/amqp/session.h"
 #include "server/runtime/loop/call.h"
 #include "server/runtime/process/memory.h"
 
@@ -54,10 +53,10 @@ void list_in_steps(Node& node, Rows* rows, List list) {
 
 // Adds the states of those of the sessions that are open on this loop.
 void add_session_states(Loop& home, const std::vector<ConnectionId>& ids,
-                        std::vector<SessionState>* all) {
+                        std::vector<ConnectionState>* all) {
   visit_in_batches(home, ids, [&](ConnectionId id) {
-    Session* session = sessions_of(home).find(id);
-    std::optional<SessionState> state = session == nullptr ? std::nullopt : session->report();
+    Connection* session = connections_of(home).find(id);
+    std::optional<ConnectionState> state = session == nullptr ? std::nullopt : session->report();
     return 1 + (state ? all->emplace_back(std::move(*state)).channels.size() : 0);
   });
 }
@@ -67,11 +66,11 @@ void add_session_states(Loop& home, const std::vector<ConnectionId>& ids,
 std::size_t ask_publishers(Loop& home, std::optional<std::size_t> most,
                            std::vector<ConnectionId>* elsewhere) {
   constexpr std::size_t kBatch = 256;
-  SessionTally& tally = sessions_of(home).tally();
+  ConnectionCounters& tally = connections_of(home).counters();
   const std::size_t wanted = std::min(most.value_or(SIZE_MAX), tally.publishers.size());
   const std::size_t now = std::min(wanted, kBatch);
   for (std::size_t i = 0; i < now; ++i) {
-    if (Session* session = sessions_of(home).find(tally.publishers[i])) {
+    if (Connection* session = connections_of(home).find(tally.publishers[i])) {
       session->report();
     } else {
       elsewhere->push_back(tally.publishers[i]);
@@ -79,12 +78,12 @@ std::size_t ask_publishers(Loop& home, std::optional<std::size_t> most,
   }
   tally.publishers.erase(tally.publishers.begin(),
                          tally.publishers.begin() + static_cast<std::ptrdiff_t>(now));
-  tally.tell_exchanges(home);
+  tally.send_exchange_counts(home);
   return wanted - now;
 }
 
-std::vector<SessionState> sessions_in_order(std::vector<SessionState> all) {
-  for (SessionState& session : all) {
+std::vector<ConnectionState> sessions_in_order(std::vector<ConnectionState> all) {
+  for (ConnectionState& session : all) {
     session.name = session.peer.name();
     std::sort(session.channels.begin(), session.channels.end(),
               [](const auto& a, const auto& b) { return a.number < b.number; });
@@ -170,12 +169,12 @@ std::unordered_map<QueueId, const QueueRow*> QueueRows::by_id() const {
   return all;
 }
 
-std::vector<SessionState> session_states(Node& node) {
-  std::vector<SessionState> all;
+std::vector<ConnectionState> session_states(Node& node) {
+  std::vector<ConnectionState> all;
   for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
     Loop& home = node.loops.at(i);
     std::vector<ConnectionId> ids;
-    call_on(home, [&](Loop&) { ids = sessions_of(home).ids(); });
+    call_on(home, [&](Loop&) { ids = connections_of(home).ids(); });
     all.reserve(all.size() + ids.size());
     add_session_states(home, ids, &all);
   }
@@ -183,10 +182,10 @@ std::vector<SessionState> session_states(Node& node) {
   return sessions_in_order(std::move(all));
 }
 
-std::vector<SessionState> session_states(Node& node, std::vector<ConnectionId> ids) {
+std::vector<ConnectionState> session_states(Node& node, std::vector<ConnectionId> ids) {
   std::sort(ids.begin(), ids.end());
   ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
-  std::vector<SessionState> all;
+  std::vector<ConnectionState> all;
   for (std::uint16_t i = 0; i < node.loops.count(); ++i)
     add_session_states(node.loops.at(i), ids, &all);
   return sessions_in_order(std::move(all));
@@ -218,7 +217,8 @@ void collect_exchange_counts(Node& node) {
   // These have ended, or have moved to another loop.
   session_states(node, std::move(ids));
   for (std::uint16_t i = 0; i < node.loops.count(); ++i)
-    call_on(node.loops.at(i), [](Loop& loop) { sessions_of(loop).tally().tell_exchanges(loop); });
+    call_on(node.loops.at(i),
+            [](Loop& loop) { connections_of(loop).counters().send_exchange_counts(loop); });
 }
 
 std::vector<ListedExchange> exchange_rows(Node& node, const Selection& which) {
@@ -275,11 +275,11 @@ Alarms::State alarm_state(Node& node) {
   return state;
 }
 
-std::vector<BriefVisit> brief_visits(const Node& node) {
-  std::vector<BriefVisit> all;
+std::vector<ShortConnection> short_connections(const Node& node) {
+  std::vector<ShortConnection> all;
   for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
     call_on(node.loops.at(i), [&](Loop& loop) {
-      const auto& some = sessions_of(loop).tally().brief_visits;
+      const auto& some = connections_of(loop).counters().short_connections;
       all.insert(all.end(), some.begin(), some.end());
     });
   }
@@ -292,11 +292,11 @@ std::uint32_t ConsumerRow::unacked() const {
   return at != all.end() && at->first == consumer->id ? at->second : 0;
 }
 
-std::vector<ConsumerRow> consumer_rows(const std::vector<SessionState>& sessions,
+std::vector<ConsumerRow> consumer_rows(const std::vector<ConnectionState>& sessions,
                                        const QueueRows& queues) {
   const auto by_id = queues.by_id();
   std::vector<ConsumerRow> rows;
-  for (const SessionState& session : sessions) {
+  for (const ConnectionState& session : sessions) {
     for (const ChannelState& channel : session.channels) {
       for (const ConsumerState& consumer : channel.consumers) {
         const auto queue = by_id.find(consumer.queue);
@@ -307,26 +307,27 @@ std::vector<ConsumerRow> consumer_rows(const std::vector<SessionState>& sessions
   return rows;
 }
 
-std::vector<HeldMessage> held_messages(Node& node, const std::vector<SessionState>& sessions,
+std::vector<HeldMessage> held_messages(Node& node, const std::vector<ConnectionState>& sessions,
                                        const QueueId& queue, std::size_t most) {
   std::vector<HeldMessage> all;
-  const auto collect = [&](Loop& home, const SessionState& session, const ChannelState& state) {
-    const Channel* channel = sessions_of(home).find_channel(
+  const auto collect = [&](Loop& home, const ConnectionState& session, const ChannelState& state) {
+    const Connection* connection = connections_of(home).find(session.id);
+    if (connection == nullptr) return;
+    const UnackedDeliveries* unacked = connection->unacked_of(
         {session.id, home.index(), ChannelId(state.number), state.generation});
-    if (channel == nullptr) return;
-    channel->unacked().find_oldest(
-        [&, end = all.size() + most](const UnackedDeliveries::Entry& entry) {
-          if (entry.queue != queue) return false;
-          const auto consumer =
-              std::find_if(state.consumers.begin(), state.consumers.end(),
-                           [&](const ConsumerState& it) { return it.key == entry.consumer; });
-          all.push_back({&session, state.number,
-                         consumer == state.consumers.end() ? "" : consumer->tag, entry.tag,
-                         entry.seq, static_cast<std::uint32_t>(home.now()) - entry.delivered_at});
-          return all.size() == end;
-        });
+    if (unacked == nullptr) return;
+    unacked->find_oldest([&, end = all.size() + most](const UnackedDeliveries::Entry& entry) {
+      if (entry.queue != queue) return false;
+      const auto consumer =
+          std::find_if(state.consumers.begin(), state.consumers.end(),
+                       [&](const ConsumerState& it) { return it.key == entry.consumer; });
+      all.push_back({&session, state.number, consumer == state.consumers.end() ? "" : consumer->tag,
+                     entry.tag, entry.seq,
+                     static_cast<std::uint32_t>(home.now()) - entry.delivered_at});
+      return all.size() == end;
+    });
   };
-  for (const SessionState& session : sessions) {
+  for (const ConnectionState& session : sessions) {
     for (const ChannelState& channel : session.channels) {
       if (channel.counts[Count::kUnacked] == 0 ||
           (all.size() == most && channel.oldest_unacked_ms < all.back().held_ms))
@@ -344,7 +345,7 @@ NodeState::NodeState(Node& node) : alarms(alarm_state(node)), sync_times(node.st
   call_on(node.loops.control(), [this](Loop& loop) { counts = loop.part<Control>().churn; });
   for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
     call_on(node.loops.at(i), [this](Loop& loop) {
-      const SessionTotals& part = sessions_of(loop).tally().totals;
+      const ConnectionTotals& part = connections_of(loop).counters().totals;
       sessions.published += part.published;
       sessions.published_for_confirm += part.published_for_confirm;
       sessions.sizes += part.sizes;
@@ -384,7 +385,7 @@ std::map<std::string, Counts> Census::by_vhost() const {
   for (const ListedExchange& exchange : exchanges)
     sums[exchange.definition.vhost] += exchange.counts;
   for (const QueueRow& queue : queues) sums[queue.vhost()] += without_publishes(queue.state.counts);
-  for (const SessionState& session : sessions) sums[session.vhost] += session.counts;
+  for (const ConnectionState& session : sessions) sums[session.vhost] += session.counts;
   return sums;
 }
 

@@ -8,9 +8,9 @@
 #include <unordered_map>
 #include <vector>
 
+#include "server/core/clients/connection_counters.h"
+#include "server/core/clients/connection_state.h"
 #include "server/core/control/listing.h"
-#include "server/frontends/amqp/session_state.h"
-#include "server/frontends/amqp/session_tally.h"
 #include "server/management/statistics/node.h"
 
 // The state of the broker right now, for a thread that may block. The loops are asked for a few
@@ -48,9 +48,9 @@ class QueueRows : public std::vector<QueueRow> {
 };
 
 // The open ones, by name. One that is moving between loops all the while may be missing.
-std::vector<SessionState> session_states(Node& node);
+std::vector<ConnectionState> session_states(Node& node);
 // The same for these alone. An id may come twice.
-std::vector<SessionState> session_states(Node& node, std::vector<ConnectionId> ids);
+std::vector<ConnectionState> session_states(Node& node, std::vector<ConnectionId> ids);
 // The connections with this name: one or none, unless a PROXY header gives several the same.
 std::vector<ConnectionId> connections_named(Node& node, const std::string& name);
 // Brings the counts of all exchanges up to date. It asks only the sessions that have published
@@ -68,10 +68,10 @@ std::vector<ListedBinding> binding_rows(Node& node, const Selection& which,
                                         BindingEnd end = BindingEnd::kSource);
 Alarms::State alarm_state(Node& node);
 // The last hundred of each loop.
-std::vector<BriefVisit> brief_visits(const Node& node);
+std::vector<ShortConnection> short_connections(const Node& node);
 
 struct ConsumerRow {
-  const SessionState* session;
+  const ConnectionState* session;
   const ChannelState* channel;
   const ConsumerState* consumer;
   const QueueRow* queue;
@@ -84,11 +84,11 @@ struct ConsumerRow {
   std::uint32_t unacked() const;
 };
 // Those of these sessions on these queues.
-std::vector<ConsumerRow> consumer_rows(const std::vector<SessionState>& sessions,
+std::vector<ConsumerRow> consumer_rows(const std::vector<ConnectionState>& sessions,
                                        const QueueRows& queues);
 
 struct HeldMessage {
-  const SessionState* session;
+  const ConnectionState* session;
   std::uint16_t channel;
   std::string consumer;  // its tag; empty: basic.get, or it was cancelled
   std::uint64_t delivery_tag;
@@ -96,7 +96,7 @@ struct HeldMessage {
   MonotonicMs held_ms;
 };
 // The unacknowledged messages of a queue that these sessions have held longest, longest first.
-std::vector<HeldMessage> held_messages(Node& node, const std::vector<SessionState>& sessions,
+std::vector<HeldMessage> held_messages(Node& node, const std::vector<ConnectionState>& sessions,
                                        const QueueId& queue, std::size_t most);
 
 // The sums of the process, as of the last QueueRows and session_states().
@@ -111,7 +111,7 @@ struct NodeState {
   Alarms::State alarms;
   std::uint64_t descriptors_max = 0;
   std::uint64_t message_memory = 0;  // bytes
-  SessionTotals sessions;
+  ConnectionTotals sessions;
   TotalsByType queues;
   TimeHistogram confirm_times;
   TimeHistogram sync_times;
@@ -133,7 +133,7 @@ struct Census {
   // Of the exchanges, queues and connections that each has now.
   std::map<std::string, Counts> by_vhost() const;
 
-  std::vector<SessionState> sessions;
+  std::vector<ConnectionState> sessions;
   QueueRows queues;
   std::vector<ListedExchange> exchanges;
   NodeState node;

@@ -101,7 +101,7 @@ void History::sample(std::int64_t tick) {
   for (const auto& [vhost, counts] : census.by_vhost()) add(key_of(vhost), counts);
   for (const QueueRow& queue : census.queues) add(key_of(queue.listed.id), queue.state.counts);
   for (const ListedExchange& exchange : census.exchanges) add(key_of(exchange), exchange.counts);
-  for (const SessionState& session : census.sessions) {
+  for (const ConnectionState& session : census.sessions) {
     add({Kind::kSession, session.id.value, 0}, session.counts);
     for (const ChannelState& channel : session.channels)
       add({Kind::kSession, session.id.value, channel.generation}, channel.counts);

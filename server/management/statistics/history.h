@@ -31,10 +31,10 @@ class History {
   Trend of(const ListedExchange& exchange) const {
     return trend(key_of(exchange), exchange.counts, 0);
   }
-  Trend of(const SessionState& session) const {
+  Trend of(const ConnectionState& session) const {
     return trend({Kind::kSession, session.id.value, 0}, session.counts, session.created_at);
   }
-  Trend of(const SessionState& session, const ChannelState& channel) const {
+  Trend of(const ConnectionState& session, const ChannelState& channel) const {
     return trend({Kind::kSession, session.id.value, channel.generation}, channel.counts,
                  channel.created_at);
   }

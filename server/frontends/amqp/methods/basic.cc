@@ -1,18 +1,14 @@
 #include <optional>
 #include <string>
 
-#include "config/model/refusals.h"
 #include "server/frontends/amqp/message_frames.h"
 #include "server/frontends/amqp/methods/basic_consume.h"
 #include "server/frontends/amqp/methods/dispatch.h"
 #include "server/frontends/amqp/methods/reply.h"
-#include "server/frontends/amqp/names.h"
-#include "server/frontends/amqp/questions.h"
 
 namespace leveret::server {
 namespace {
 
-using config::Access;
 using protocol::make_error;
 using protocol::ReplyCode;
 
@@ -42,13 +38,6 @@ void on_qos(Channel& channel, std::string_view args) {
   channel.reply(protocol::BasicQosOk{});
 }
 
-struct GetResult {
-  std::optional<protocol::AmqpError> error;
-  std::optional<queue::MessageQueue::Got> got;
-  std::uint64_t store_key = 0;  // of the queue
-  std::int64_t ack_timeout_ms = 0;
-};
-
 void reply_got(Channel& channel, const QueueId& queue, bool no_ack, std::uint64_t store_key,
                const queue::MessageQueue::Got& got) {
   const std::uint64_t tag = channel.next_delivery_tag();
@@ -72,45 +61,24 @@ void on_get(Channel& channel, std::string_view args) {
   protocol::BasicGet get;
   if (!channel.decode(args, &get)) return;
   const auto name = channel.resolve_queue_name(get.queue);
-  if (!name || !require_access(channel, Access::kRead, "queue", *name)) return;
+  if (!name) return;
   Session& session = channel.session();
-  const protocol::AmqpError no_queue = config::no_queue_error(*name, session.vhost_name());
-  const auto id = session.vhost()->routes->find_queue(*name);
-  if (!id) return channel.fail(no_queue);
+  ErrorResult error;
+  const auto queue = session.client().find_readable_queue(*name, &error);
+  if (!queue) return channel.fail(std::move(*error));
   // An answer that waited for memory would keep the acknowledgements behind it from being read.
   if (!get.no_ack && !channel.may_get()) return channel.reply(protocol::BasicGetEmpty{});
-  if (session.move_towards(id->loop, true)) return;
-  ask_queue<GetResult>(
-      session, *id,
-      [no_queue, no_ack = get.no_ack, connection = session.id(), frame_max = session.frame_max()](
-          QueueHost* host, const auto& reply) {
-        if (host == nullptr) return reply({no_queue, std::nullopt, 0, 0});
-        if (auto error = host->check_taker(connection, "basic.get")) {
-          return reply({std::move(error), std::nullopt, 0, 0});
-        }
-        host->touch();
-        host->get({no_ack, frame_max,
-                   [reply, key = host->store_key(), timeout_ms = host->ack_timeout_ms()](
-                       std::optional<queue::MessageQueue::Got> got) {
-                     reply({std::nullopt, std::move(got), key, timeout_ms});
-                   }});
-      },
-      [&channel, queue = *id, name = *name, no_ack = get.no_ack](const GetResult& result) {
+  if (session.move_towards(queue->id().loop, true)) return;
+  session.client().get(
+      *queue, get.no_ack, session.frame_max(),
+      [&channel, queue = *queue, no_ack = get.no_ack](const ClientContext::GetResult& result) {
         if (result.error) return channel.fail(*result.error);
         if (!result.got) {
           ++channel.counts()[Count::kGetEmpty];
           return channel.reply(protocol::BasicGetEmpty{});
         }
-        if (result.got->withheld) {
-          return channel.fail(
-              header_too_large_error(*result.got->message, channel.session().frame_max()));
-        }
-        reply_got(channel, queue, no_ack, result.store_key, *result.got);
-        if (!no_ack) channel.set_get_ack_timeout(queue, name, result.ack_timeout_ms);
-      },
-      [queue = *id, no_ack = get.no_ack](Loop& loop, const GetResult& result) {
-        if (no_ack || !result.got || result.got->withheld) return;
-        loop.send(queue.loop, SettleMail{SettleMail::Kind::kUndeliver, queue, {result.got->seq}});
+        reply_got(channel, queue.id(), no_ack, result.store_key, *result.got);
+        if (!no_ack) channel.set_get_ack_timeout(queue.id(), queue.name(), result.ack_timeout_ms);
       });
 }
 

@@ -6,11 +6,9 @@
 
 #include "config/model/arguments.h"
 #include "config/model/refusals.h"
-#include "server/core/queues/home_queues.h"
-#include "server/frontends/amqp/direct_reply.h"
+#include "server/core/clients/direct_reply.h"
 #include "server/frontends/amqp/methods/dispatch.h"
 #include "server/frontends/amqp/methods/reply.h"
-#include "server/frontends/amqp/questions.h"
 
 namespace leveret::server {
 namespace {
@@ -51,41 +49,6 @@ bool check_consume(Channel& channel, const protocol::BasicConsume& consume) {
   return true;
 }
 
-// `checked_with`: the version of the rights that have allowed the consumer.
-void start_consuming(ChannelConsumer& consumer, const std::string& name, bool nowait,
-                     std::uint64_t checked_with) {
-  // Empty: the queue was about to go, and may still be there.
-  using Result = std::optional<QueueHost::ConsumeResult>;
-  Channel& channel = *consumer.channel;
-  Session& session = channel.session();
-  Receiver* local = consumer.queue.loop == session.loop().index() ? &consumer : nullptr;
-  ask_queue<Result>(
-      session, consumer.queue,
-      [copy = Consumer(consumer), local, global_prefetch = channel.global_prefetch(),
-       no_queue = config::no_queue_error(name, session.vhost_name())](QueueHost* host,
-                                                                      const auto& reply) {
-        if (host == nullptr) return reply(QueueHost::ConsumeResult{no_queue, {}, 0});
-        if (host->is_leaving()) return host->when_decided([reply] { reply(std::nullopt); });
-        reply(host->consume(copy, local, global_prefetch));
-      },
-      // The consumer is still there: its queue can cancel it only behind this answer.
-      [&channel, &consumer, name, nowait, checked_with](const Result& result) {
-        if (!result) return start_consuming(consumer, name, nowait, checked_with);
-        if (result->error) {
-          channel.remove_consumer(consumer.key);
-          return channel.fail(*result->error);
-        }
-        if (!nowait) channel.reply(protocol::BasicConsumeOk{.consumer_tag = consumer.tag});
-        channel.consumer_started(consumer.key, result->id, name, result->ack_timeout_ms);
-        if (channel.session().access()->version() != checked_with)
-          channel.session().review_consumers();
-      },
-      [queue = consumer.queue](Loop& loop, const Result& result) {
-        if (!result || result->error) return;
-        tell_queue(loop, queue, [id = result->id](QueueHost& host) { host.cancel(id); });
-      });
-}
-
 }  // namespace
 
 void on_basic_consume(Channel& channel, std::string_view args) {
@@ -94,18 +57,19 @@ void on_basic_consume(Channel& channel, std::string_view args) {
   if (!check_consume(channel, consume)) return;
   if (consume.queue == kReplyTo) return consume_replies(channel, consume);
   const auto name = channel.resolve_queue_name(consume.queue);
-  if (!name || !require_access(channel, config::Access::kRead, "queue", *name)) return;
+  if (!name) return;
   Session& session = channel.session();
-  const auto id = session.vhost()->routes->find_queue(*name);
-  if (!id) return channel.fail(config::no_queue_error(*name, session.vhost_name()));
+  ErrorResult refusal;
+  const auto queue = session.client().find_readable_queue(*name, &refusal);
+  if (!queue) return channel.fail(std::move(*refusal));
   // Only the queue knows its type, and refuses what does not go with that.
   config::ConsumerArguments arguments;
-  if (auto error =
-          config::parse_consumer_arguments({session.vhost_name(), *name}, consume.arguments,
-                                           &arguments, config::QueueType::kStream)) {
+  if (auto error = config::parse_consumer_arguments({session.client().vhost_name(), *name},
+                                                    consume.arguments, &arguments,
+                                                    config::QueueType::kStream)) {
     return channel.fail(std::move(*error));
   }
-  if (session.move_towards(id->loop, true)) return;
+  if (session.move_towards(queue->id().loop, true)) return;
   std::string tag =
       consume.consumer_tag.empty() ? channel.new_consumer_tag() : std::string(consume.consumer_tag);
   const queue::ConsumerSpec terms{.no_ack = consume.no_ack,
@@ -113,11 +77,21 @@ void on_basic_consume(Channel& channel, std::string_view args) {
                                   .prefetch = channel.prefetch(),
                                   .priority = arguments.priority,
                                   .frame_max = session.frame_max()};
-  ChannelConsumer& consumer = channel.add_consumer(std::move(tag), *id, terms);
+  ChannelConsumer& consumer = channel.add_consumer(std::move(tag), queue->id(), terms);
   consumer.queue_name = *name;
   consumer.arguments = consume.arguments.bytes();
   consumer.own_ack_timeout_ms = arguments.timeout_ms;
-  start_consuming(consumer, *name, consume.nowait, session.access()->version());
+  session.client().consume(
+      *queue, consumer, &consumer, channel.global_prefetch(),
+      [&channel, &consumer, nowait = consume.nowait](const QueueHost::ConsumeResult& result) {
+        if (result.error) {
+          channel.remove_consumer(consumer.key);
+          return channel.fail(*result.error);
+        }
+        if (!nowait) channel.reply(protocol::BasicConsumeOk{.consumer_tag = consumer.tag});
+        channel.consumer_started(consumer.key, result.id, consumer.queue_name,
+                                 result.ack_timeout_ms);
+      });
 }
 
 void on_basic_cancel(Channel& channel, std::string_view args) {
@@ -134,18 +108,10 @@ void on_basic_cancel(Channel& channel, std::string_view args) {
   }
   ChannelConsumer* consumer = channel.find_consumer(tag);
   if (consumer == nullptr) return reply();
-  const ConsumerKey key = consumer->key;
-  ask_queue<Done>(
-      channel.session(), consumer->queue,
-      [id = consumer->id](QueueHost* host, const auto& cancelled) {
-        if (host != nullptr) host->cancel(id);
-        cancelled({});
-      },
-      [&channel, key, reply](Done) {
-        // Deliveries that were under way have arrived by now.
-        channel.remove_consumer(key);
-        reply();
-      });
+  channel.session().client().cancel(*consumer, [&channel, key = consumer->key, reply] {
+    channel.remove_consumer(key);
+    reply();
+  });
 }
 
 }  // namespace leveret::server

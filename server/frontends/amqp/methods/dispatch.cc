@@ -1,9 +1,7 @@
 #include "server/frontends/amqp/methods/dispatch.h"
 
 #include <string>
-#include <utility>
 
-#include "config/model/refusals.h"
 #include "server/frontends/amqp/methods/reply.h"
 
 namespace leveret::server {
@@ -28,21 +26,6 @@ void dispatch_method(Channel& channel, std::uint16_t class_id, std::uint16_t met
     default:
       return refuse_unknown_method(channel);
   }
-}
-
-std::optional<protocol::AmqpError> refuse_access(Channel& channel, config::Access access,
-                                                 std::string_view kind, std::string_view name) {
-  Session& session = channel.session();
-  const std::string_view checked = kind == "exchange" && name.empty() ? "amq.default" : name;
-  if (session.access()->allows_resource(access, kind, checked)) return std::nullopt;
-  return config::refused_error(kind, name, session.vhost_name(), session.user());
-}
-
-bool require_access(Channel& channel, config::Access access, std::string_view kind,
-                    std::string_view name) {
-  auto refusal = refuse_access(channel, access, kind, name);
-  if (refusal) channel.fail(std::move(*refusal));
-  return !refusal;
 }
 
 void refuse_unknown_method(Channel& channel) {

@@ -27,4 +27,13 @@ bool Channel::decode(std::string_view args, Method* method) {
   return false;
 }
 
+// A callback for an operation of the ClientContext whose only result is `ok`.
+template <typename Ok>
+Callback<ErrorResult> reply_or_fail(Channel& channel, bool nowait, Ok ok) {
+  return [&channel, nowait, ok](const ErrorResult& error) {
+    if (error) return channel.fail(*error);
+    if (!nowait) channel.reply(ok);
+  };
+}
+
 }  // namespace leveret::server

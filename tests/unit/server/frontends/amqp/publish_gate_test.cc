@@ -15,28 +15,28 @@
 namespace leveret::server {
 namespace {
 
-using Verdict = PublishGate::Verdict;
-using Notice = PublishGate::Notice;
+using Verdict = PublishThrottle::Verdict;
+using Notice = PublishThrottle::Notice;
 
 struct PublishGateTest : testing::Test {
   template <typename Method = protocol::BasicPublish>
-  Verdict method(PublishGate::ChannelState channel = PublishGate::ChannelState::kReady) {
+  Verdict method(GateChannel channel = GateChannel::kReady) {
     Buffer frame;
     protocol::write_method(frame, ChannelId(1), Method{});
-    return gate.look(frame.view(), channel);
+    return admit_frame(gate, frame.view(), channel);
   }
   Verdict header(std::uint64_t body_size) {
     Buffer frame;
     protocol::write_content_header(frame, ChannelId(1), body_size, std::string_view("\0\0", 2));
-    return gate.look(frame.view(), PublishGate::ChannelState::kInContent);
+    return admit_frame(gate, frame.view(), GateChannel::kInContent);
   }
   Verdict body_of_64k() {
     Buffer frame;
     protocol::write_body(frame, ChannelId(1), std::string(65536, 'x'), 131072);
-    return gate.look(frame.view(), PublishGate::ChannelState::kInContent);
+    return admit_frame(gate, frame.view(), GateChannel::kInContent);
   }
 
-  PublishGate gate{ConnectionId(5)};
+  PublishThrottle gate{ConnectionId(5)};
 };
 
 TEST_F(PublishGateTest, AnAlarmHoldsPublishesAndNothingElse) {
@@ -44,7 +44,7 @@ TEST_F(PublishGateTest, AnAlarmHoldsPublishesAndNothingElse) {
   gate.set_alarm(true);
   EXPECT_TRUE(gate.watches());
   EXPECT_EQ(method<protocol::BasicAck>(), Verdict::kPass);
-  EXPECT_EQ(method(PublishGate::ChannelState::kClosed), Verdict::kPass);
+  EXPECT_EQ(method(GateChannel::kClosed), Verdict::kPass);
   EXPECT_EQ(method(), Verdict::kHeld);
   EXPECT_TRUE(gate.holds());
   gate.set_alarm(false);

@@ -1,0 +1,207 @@
+#include "server/core/clients/access_monitor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/core/auth/login_policy.h"
+#include "server/core/auth/scopes.h"
+#include "server/core/clients/connection.h"
+#include "server/core/queues/home_queues.h"
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::server {
+namespace {
+
+std::shared_ptr<const config::Rights> no_rights() {
+  return std::make_shared<ScopeRights>(std::vector<std::string>(), "");
+}
+
+protocol::AmqpError login_ended_error(const std::string& reason) {
+  return protocol::make_error(protocol::ReplyCode::kConnectionForced, reason);
+}
+
+}  // namespace
+
+ClientContext& AccessMonitor::client() {
+  return connection_.client();
+}
+
+void AccessMonitor::load_rights(const std::string& vhost) {
+  const Users& users = connection_.loop().part<Users>();
+  client().rights_ = rights_of(users, client().identity(), vhost);
+  rights_since_ = connection_.loop().now();
+  if (client().identity().source == Identity::Source::kService)
+    backend_generation_ = backend_generation(users, Identity::Source::kService);
+}
+
+void AccessMonitor::refresh() {
+  Loop& loop = connection_.loop();
+  loop.assert_home();
+  ClientContext& context = client();
+  if (context.vhost() == nullptr || connection_.has_ended()) return;
+  const Users& users = loop.part<Users>();
+  const config::UserDefinition* own = nullptr;
+  if (context.is_own_user()) {
+    connections_of(loop).follow_user(connection_);
+    own = users.table->find_user(context.user());
+    Identity current = context.identity();
+    current.tags = own == nullptr ? std::vector<std::string>() : own->tags;
+    context.set_identity(current);
+  }
+  context.channels_max_ = own == nullptr ? -1 : own->limits.max_channels;
+  const PublishAccounts& accounts = connections_of(loop).accounts();
+  if (context.throttle().set_accounts(accounts.find_user(context.user()),
+                                      accounts.find_vhost(context.vhost_name()))) {
+    connection_.go_on_later();
+  }
+  // A connection in its handshake comes here again when it opens.
+  if (!connection_.is_open()) return;
+  const bool is_local =
+      connection_.kind() != ConnectionKind::kClient || connection_.peer().is_loopback;
+  if (const std::string reason = why_login_ended(users, context.identity(), is_local);
+      !reason.empty()) {
+    context.rights_ = no_rights();
+    // Later, because the callers go on working with this connection.
+    loop.send(loop.index(), Task([id = connection_.id(), reason](Loop& later) {
+                if (Connection* connection = connections_of(later).find(id))
+                  connection->close_by_server(login_ended_error(reason));
+              }));
+    return;
+  }
+  if (context.is_own_user()) return renew_rights();
+  follow_backend();
+}
+
+void AccessMonitor::on_tick() {
+  if (!connection_.is_open()) return;
+  const std::int64_t expires_at_s = client().identity().expires_at_s;
+  if (expires_at_s != 0 && connection_.loop().wall_ms() / 1000 >= expires_at_s)
+    return connection_.close_by_server(login_ended_error("credential expired"));
+  if (!client().is_own_user()) follow_backend();
+}
+
+void AccessMonitor::follow_backend() {
+  const Loop& loop = connection_.loop();
+  const Identity::Source source = client().identity().source;
+  const std::uint64_t generation = backend_generation(loop.part<Users>(), source);
+  if (generation == 0) return;
+  const bool has_changed = generation != backend_generation_;
+  if (source == Identity::Source::kToken) {
+    if (has_changed && token_) recheck_token(generation);
+  } else if (has_changed || loop.now() - rights_since_ >= kRecheckIntervalMs) {
+    backend_generation_ = generation;
+    renew_rights();
+  }
+}
+
+void AccessMonitor::renew_rights() {
+  const Loop& loop = connection_.loop();
+  auto rights = rights_of(loop.part<Users>(), client().identity(), client().vhost_name());
+  rights_since_ = loop.now();
+  if (rights && rights == client().rights_) return;
+  if (const auto* of_service = dynamic_cast<const ServiceRights*>(rights.get()))
+    of_service->require_vhost_access(connection_.peer().host);
+  client().rights_ = rights ? std::move(rights) : no_rights();
+  review_consumers();
+}
+
+template <typename Result>
+void AccessMonitor::recheck(Workers& workers, std::function<Result()> job,
+                            std::function<void(Connection&, const Result&)> then) {
+  const auto running = std::make_shared<Done>();
+  running_recheck_ = running;
+  workers.post([running, job = std::move(job), then = std::move(then),
+                alive = connection_.weak_from_this(), id = connection_.id(),
+                &here = connection_.loop()] {
+    if (alive.expired()) return;
+    here.post([running, then, id, result = job()](Loop& loop) {
+      Connection* connection = connections_of(loop).find(id);
+      if (connection != nullptr && connection->is_open()) then(*connection, result);
+    });
+  });
+}
+
+void AccessMonitor::recheck_token(std::uint64_t generation) {
+  if (!running_recheck_.expired()) return;
+  const Users& users = connection_.loop().part<Users>();
+  recheck<LoginResult>(
+      users.desk->workers,
+      [users, token = token_, peer = connection_.peer()] {
+        return try_log_in(users, {"", *token}, peer);
+      },
+      [token = token_, generation](Connection& connection, const LoginResult& login) {
+        AccessMonitor& monitor = connection.access_monitor();
+        // The next tick tries again.
+        if (login.busy || token != monitor.token_) return;
+        if (!login.identity || login.identity->name != connection.client().user()) {
+          log_of(LogArea::kAuth)
+              .error("connection {}: the new configuration does not accept its token: {}",
+                     connection.name(), login.identity ? "it names another user" : login.reason);
+          return connection.close_by_server(login_ended_error("the token is no longer accepted"));
+        }
+        monitor.adopt_token(*login.identity, token, generation);
+      });
+}
+
+void AccessMonitor::adopt_token(const Identity& holder, std::shared_ptr<const std::string> token,
+                                std::uint64_t generation) {
+  client().set_identity(holder);
+  token_ = std::move(token);
+  backend_generation_ = generation;
+  if (!connection_.is_open()) return;
+  renew_rights();
+  refresh();
+}
+
+void AccessMonitor::review_consumers() {
+  std::vector<std::string> queues;
+  for (ConsumerState& consumer : connection_.consumers())
+    queues.push_back(std::move(consumer.queue_name));
+  if (queues.empty()) return;
+  std::sort(queues.begin(), queues.end());
+  queues.erase(std::unique(queues.begin(), queues.end()), queues.end());
+  if (dynamic_cast<const ServiceRights*>(client().rights()) == nullptr) {
+    std::erase_if(queues, [access = client().access()](const std::string& queue) {
+      return !access.read_queue(queue).has_value();
+    });
+    return cancel_consumers_of(queues);
+  }
+  // While the service is slow, a connection has only one round of questions waiting.
+  if (!running_recheck_.expired()) return;
+  const Users& users = connection_.loop().part<Users>();
+  recheck<std::vector<std::string>>(
+      users.desk->recheck_workers,
+      [users, identity = client().identity(), vhost = client().vhost_name(),
+       peer = connection_.peer(),
+       queues] { return unreadable_queues(users, identity, vhost, peer, queues); },
+      [](Connection& connection, const std::vector<std::string>& unreadable) {
+        connection.access_monitor().cancel_consumers_of(unreadable);
+      });
+}
+
+void AccessMonitor::cancel_consumers_of(const std::vector<std::string>& queues) {
+  if (queues.empty()) return;
+  Loop& loop = connection_.loop();
+  for (const ConsumerState& consumer : connection_.consumers()) {
+    // A consumer that its queue has not accepted yet is reviewed when it starts.
+    if (consumer.id == ConsumerId() ||
+        !std::binary_search(queues.begin(), queues.end(), consumer.queue_name)) {
+      continue;
+    }
+    log_of(LogArea::kAuth)
+        .warn(
+            "connection {}: consumer '{}' is cancelled, because user '{}' may no longer read queue "
+            "'{}' in vhost '{}'",
+            connection_.name(), consumer.tag, client().user(), consumer.queue_name,
+            client().vhost_name());
+    // The notice comes from the queue's loop, so that it follows the deliveries under way.
+    const auto cancel = [queue = consumer.queue, id = consumer.id,
+                         notice = CancelMail{consumer.to, consumer.key}](Loop& home) {
+      if (QueueHost* host = queues_of(home).find(queue)) host->cancel(id);
+      home.send(notice.to.loop, notice);
+    };
+    loop.tell(consumer.queue.loop, Task(cancel));
+  }
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,94 @@
+#include "server/core/clients/authentication.h"
+
+#include <memory>
+#include <utility>
+
+#include "server/core/clients/connection.h"
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::server {
+namespace {
+
+// A login that has found no place to wait is tried again after this time. The handshake timeout
+// ends these tries.
+constexpr MonotonicMs kLoginRetryMs = 250;
+
+// `generation`: that of the token backend when the check began.
+void conclude_login(Connection& connection, const Claim& claim, const LoginResult& login,
+                    std::uint64_t generation, const Callback<LoginResult>& then) {
+  if (login.identity && login.identity->source == Identity::Source::kToken) {
+    connection.access_monitor().adopt_token(
+        *login.identity, std::make_shared<const std::string>(claim.password.value_or("")),
+        generation);
+  } else if (login.identity) {
+    connection.client().set_identity(*login.identity);
+  }
+  then(login);
+}
+
+}  // namespace
+
+void authenticate(Connection& connection, LoginAttempts::Protocol protocol, Claim claim,
+                  Callback<LoginResult> then) {
+  const Users& users = connection.loop().part<Users>();
+  const Peer& peer = connection.peer();
+  claim.requester = {peer.host, [alive = connection.weak_from_this()] { return alive.expired(); },
+                     Requester::Thread::kLoop};
+  const auto checked = [&connection, protocol, claim, then = std::move(then), desk = users.desk,
+                        generation = backend_generation(users, Identity::Source::kToken)](
+                           const LoginResult& login) {
+    if (login.may_retry) {
+      return connection.pause_for(kLoginRetryMs, [&connection, protocol, claim, then] {
+        authenticate(connection, protocol, claim, then);
+      });
+    }
+    MonotonicMs delay =
+        desk->attempts.note(protocol, claim.requester.host, claim.user, login.identity.has_value());
+    if (login.busy) {
+      log_of(LogArea::kAuth)
+          .warn("connection {}: login not checked: {}", connection.name(), login.reason);
+      delay = kBusyDelayMs;
+    }
+    if (delay == 0) return conclude_login(connection, claim, login, generation, then);
+    connection.pause_for(delay, [&connection, claim, login, generation, then] {
+      conclude_login(connection, claim, login, generation, then);
+    });
+  };
+  if (!login_blocks(users, claim)) return checked(try_log_in(users, claim, peer));
+  const bool for_service = is_for_service(users, claim);
+  claim.requester.thread = for_service ? Requester::Thread::kService : Requester::Thread::kShared;
+  connection.ask_worker<LoginResult>(
+      for_service ? users.desk->service_workers : users.desk->workers,
+      [users, claim, peer] { return try_log_in(users, claim, peer); }, checked);
+}
+
+void replace_token(Connection& connection, const std::string& token, Callback<bool> then) {
+  const Users& users = connection.loop().part<Users>();
+  const auto shared = std::make_shared<const std::string>(token);
+  const auto checked = [&connection, shared, then = std::move(then),
+                        generation = backend_generation(users, Identity::Source::kToken)](
+                           const LoginResult& login) {
+    if (login.may_retry) {
+      return connection.pause_for(
+          kLoginRetryMs, [&connection, shared, then] { replace_token(connection, *shared, then); });
+    }
+    const Identity& current = connection.client().identity();
+    if (!login.identity || login.identity->name != current.name ||
+        login.identity->source != current.source) {
+      log_of(LogArea::kAuth)
+          .error("connection {}: new secret refused: {}", connection.name(),
+                 login.identity ? "it is another user's" : login.reason);
+      return then(false);
+    }
+    connection.access_monitor().adopt_token(*login.identity, shared, generation);
+    then(true);
+  };
+  connection.ask_worker<LoginResult>(
+      users.desk->workers,
+      [users, shared, peer = connection.peer()] {
+        return try_log_in(users, {"", *shared}, peer);
+      },
+      checked);
+}
+
+}  // namespace leveret::server

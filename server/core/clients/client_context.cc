@@ -1,0 +1,335 @@
+#include "server/core/clients/client_context.h"
+
+#include "config/model/refusals.h"
+#include "server/core/clients/direct_reply.h"
+#include "server/core/clients/incoming_publish.h"
+#include "server/core/clients/names.h"
+#include "server/core/clients/questions.h"
+#include "server/core/control/bindings.h"
+#include "server/core/control/exchanges.h"
+#include "server/core/control/queue_deletion.h"
+#include "server/core/control/queues.h"
+
+namespace leveret::server {
+
+using protocol::make_error;
+using protocol::ReplyCode;
+
+bool ClientContext::is_at_channel_limit() const {
+  return channels_max_ >= 0 && user_channels_ &&
+         user_channels_->load(std::memory_order_relaxed) >= channels_max_;
+}
+
+void ClientContext::count_channels(std::int64_t change) {
+  if (user_channels_) user_channels_->fetch_add(change, std::memory_order_relaxed);
+}
+
+void ClientContext::set_identity(const Identity& identity) {
+  identity_ = identity;
+  may_impersonate_ = identity_.has_tag("impersonator");
+}
+
+void ClientContext::open_vhost(const std::string& vhost, std::string client_name,
+                               Callback<ErrorResult> then) {
+  Loop& loop = connection_.loop();
+  const auto view = routes_of(loop).find(vhost);
+  if (view == nullptr)
+    return then(make_error(ReplyCode::kNotAllowed, "vhost " + vhost + " not found"));
+  // When this runs again after RightUnknown, the rights hold the auth service's answer.
+  if (!rights_) connection_.access_monitor().load_rights(vhost);
+  if (!may_enter(rights_.get(), connection_.peer())) {
+    return then(make_error(ReplyCode::kNotAllowed,
+                           "access to vhost '" + vhost + "' refused for user '" + user() + "'"));
+  }
+  vhost_ = view;
+  client_name_ = std::move(client_name);
+  const ConnectionInfo info{.id = connection_.id(),
+                            .loop = loop.index(),
+                            .name = connection_.name(),
+                            .user = user(),
+                            .vhost = vhost,
+                            .client_name = client_name_,
+                            .inner = connection_.kind() != ConnectionKind::kClient,
+                            .listed = connection_.kind() != ConnectionKind::kRequest};
+  ask_control<Connections::Answer>(
+      connection_,
+      [info](Control& control, const Reply<Connections::Answer>& reply) {
+        reply(control.loop, control.connections.open(info));
+      },
+      [this, then = std::move(then)](const Connections::Answer& answer) {
+        if (answer.error) return then(answer.error);
+        user_channels_ = answer.user_channels;
+        connection_.mark_open();
+        then(std::nullopt);
+      });
+}
+
+bool ClientContext::find_vhost_again() {
+  auto view = routes_of(connection_.loop()).find(vhost_->name);
+  if (view == nullptr) return false;
+  vhost_ = std::move(view);
+  return true;
+}
+
+void ClientContext::declare_exchange(ExchangeDeclaration wanted, Callback<ErrorResult> then) {
+  wanted.vhost = vhost_name();
+  wanted.name = strip_line_ends(wanted.name);
+  if (!wanted.passive && !exchange::parse_exchange_type(wanted.type)) {
+    const bool mild = connection_.settings().compatibility.unknown_exchange_type_closes_channel;
+    return then(make_error(mild ? ReplyCode::kPreconditionFailed : ReplyCode::kCommandInvalid,
+                           "unknown exchange type '" + wanted.type + "'"));
+  }
+  if (wanted.name.empty()) return then(config::default_exchange_error());
+  if (!wanted.passive) {
+    if (auto refusal = access().configure_exchange(wanted.name)) return then(refusal);
+    wanted.refusal_if_new = access().create_exchange(&wanted);
+  }
+  ask_control<ErrorResult>(
+      connection_,
+      [wanted](Control& control, const Reply<ErrorResult>& reply) {
+        server::declare_exchange(control, wanted, reply);
+      },
+      std::move(then));
+}
+
+void ClientContext::delete_exchange(std::string_view name, bool if_unused,
+                                    Callback<ErrorResult> then) {
+  const std::string stripped = strip_line_ends(name);
+  if (stripped.empty()) return then(config::default_exchange_error());
+  if (auto refusal = access().configure_exchange(stripped)) return then(refusal);
+  ask_control<ErrorResult>(
+      connection_,
+      [vhost = vhost_name(), stripped, if_unused](Control& control,
+                                                  const Reply<ErrorResult>& reply) {
+        server::delete_exchange(control, vhost, stripped, if_unused, reply);
+      },
+      std::move(then));
+}
+
+void ClientContext::change_binding(exchange::Binding binding, bool add,
+                                   Callback<ErrorResult> then) {
+  binding.source = strip_line_ends(binding.source);
+  binding.destination = strip_line_ends(binding.destination);
+  binding.arguments = exchange::sort_arguments(binding.arguments);
+  if (auto refusal = access().bind(binding)) return then(refusal);
+  BindingChange change;
+  change.vhost = vhost_name();
+  change.connection = connection_.id();
+  change.add = add;
+  // Only the control loop knows the type of the source.
+  change.refusal_if_topic = access().bind_topic(binding.source, binding.routing_key);
+  change.binding = std::move(binding);
+  ask_control<ErrorResult>(
+      connection_,
+      [change](Control& control, const Reply<ErrorResult>& reply) {
+        server::change_binding(control, change, reply);
+      },
+      std::move(then));
+}
+
+void ClientContext::declare_queue(QueueDeclaration wanted, bool with_counts,
+                                  Callback<DeclaredQueue> then) {
+  wanted.vhost = vhost_name();
+  wanted.connection = connection_.id();
+  wanted.loop = connection_.loop().index();
+  wanted.name = strip_line_ends(wanted.name);
+  wanted.durable = wanted.durable && !wanted.exclusive;
+  if (wanted.name.starts_with(kReplyTo)) return declare_reply_address(wanted.name, std::move(then));
+  if (!wanted.passive) {
+    if (wanted.name.starts_with("amq."))
+      return then({config::reserved_name_error("queue", wanted.name)});
+    if (wanted.name.empty()) {
+      if (drawn_queue_name_.empty()) drawn_queue_name_ = random_name("amq.gen-");
+      wanted.name = drawn_queue_name_;
+      wanted.server_named = true;
+    }
+    const ErrorResult refusal = access().configure_queue(wanted.name);
+    if (!refusal) wanted.refusal_if_new = access().create_queue(wanted);
+    drawn_queue_name_.clear();
+    if (refusal) return then({refusal});
+  }
+  ask_control<QueueDeclared>(
+      connection_,
+      [wanted](Control& control, const Reply<QueueDeclared>& reply) {
+        server::declare_queue(control, wanted, reply);
+      },
+      [this, name = wanted.name, with_counts, then = std::move(then)](const QueueDeclared& result) {
+        if (result.error || !with_counts) return then({result.error, name});
+        count_messages(name, result.id, then);
+      });
+}
+
+void ClientContext::count_messages(const std::string& name, const QueueId& id,
+                                   Callback<DeclaredQueue> then) {
+  ask_queue<queue::QueueCounts>(
+      connection_, id,
+      [](QueueHost* host, const auto& reply) {
+        if (host == nullptr) return reply({});
+        host->touch();
+        reply(host->counts());
+      },
+      [name, then = std::move(then)](const queue::QueueCounts& counts) {
+        then({std::nullopt, name, counts.ready, counts.consumers});
+      });
+}
+
+// Clients declare a direct reply-to address to see whether its requester is still there. They
+// declare kReplyTo itself to see whether the broker supports such addresses.
+void ClientContext::declare_reply_address(const std::string& name, Callback<DeclaredQueue> then) {
+  const auto answer = [name, vhost = vhost_name(), then = std::move(then)](bool exists) {
+    if (!exists) return then({config::no_queue_error(name, vhost)});
+    then({std::nullopt, name, /*ready=*/0, /*consumers=*/1});
+  };
+  if (name == kReplyTo) return answer(true);
+  const auto address = parse_direct_reply_name(name);
+  if (!address || address->loop >= connection_.loop().loops().count()) return answer(false);
+  connection_.ask<bool>(
+      address->loop,
+      [name, to = *address](Loop& home, const auto& reply) {
+        const Connection* requester = connections_of(home).find(to.connection);
+        reply(home, requester != nullptr && requester->has_reply_address(to, name));
+      },
+      answer);
+}
+
+void ClientContext::delete_queue(DeleteQueue wanted, Callback<QueueDeleted> then) {
+  wanted.vhost = vhost_name();
+  wanted.connection = connection_.id();
+  wanted.name = strip_line_ends(wanted.name);
+  if (auto refusal = access().configure_queue(wanted.name)) return then({refusal});
+  ask_control<QueueDeleted>(
+      connection_,
+      [wanted](Control& control, const Reply<QueueDeleted>& reply) {
+        server::delete_queue(control, wanted, reply);
+      },
+      std::move(then));
+}
+
+std::optional<ReadableQueue> ClientContext::find_readable_queue(std::string_view name,
+                                                                ErrorResult* error) const {
+  std::string stripped = strip_line_ends(name);
+  *error = access().read_queue(stripped);
+  if (*error) return std::nullopt;
+  if (const auto id = vhost_->routes->find_queue(stripped))
+    return ReadableQueue(*id, std::move(stripped), rights_->version());
+  *error = config::no_queue_error(stripped, vhost_name());
+  return std::nullopt;
+}
+
+void ClientContext::purge_queue(std::string_view name, Callback<Purged> then) {
+  ErrorResult error;
+  const auto queue = find_readable_queue(name, &error);
+  if (!queue) return then({error});
+  ask_queue<Purged>(
+      connection_, queue->id(),
+      [no_queue = config::no_queue_error(queue->name(), vhost_name()), id = connection_.id()](
+          QueueHost* host, const auto& reply) {
+        if (host == nullptr) return reply({no_queue});
+        if (auto refusal = host->check_taker(id, "queue.purge")) return reply({std::move(refusal)});
+        host->purge([reply](std::uint64_t count) { reply({std::nullopt, count}); });
+      },
+      std::move(then));
+}
+
+void ClientContext::consume(const ReadableQueue& queue, const Consumer& consumer, Receiver* local,
+                            std::uint16_t global_prefetch,
+                            Callback<QueueHost::ConsumeResult> then) {
+  // Empty: the queue was about to be deleted, and may still be there.
+  using Result = std::optional<QueueHost::ConsumeResult>;
+  Receiver* receiver = queue.id().loop == connection_.loop().index() ? local : nullptr;
+  ask_queue<Result>(
+      connection_, queue.id(),
+      [consumer, receiver, global_prefetch,
+       no_queue = config::no_queue_error(queue.name(), vhost_name())](QueueHost* host,
+                                                                      const auto& reply) {
+        if (host == nullptr) return reply(QueueHost::ConsumeResult{no_queue, {}, 0});
+        if (host->is_leaving()) return host->when_decided([reply] { reply(std::nullopt); });
+        reply(host->consume(consumer, receiver, global_prefetch));
+      },
+      // The consumer still exists here, because its queue can cancel it only after this answer.
+      [this, queue, &consumer, local, global_prefetch,
+       then = std::move(then)](const Result& result) {
+        if (!result) return consume(queue, consumer, local, global_prefetch, then);
+        then(*result);
+        if (!result->error && rights_->version() != queue.rights_version_)
+          connection_.access_monitor().review_consumers();
+      },
+      [id = queue.id()](Loop& loop, const Result& result) {
+        if (!result || result->error) return;
+        tell_queue(loop, id, [orphan = result->id](QueueHost& host) { host.cancel(orphan); });
+      });
+}
+
+void ClientContext::cancel(const ConsumerState& consumer, std::function<void()> then) {
+  ask_queue<Done>(
+      connection_, consumer.queue,
+      [id = consumer.id](QueueHost* host, const auto& reply) {
+        if (host != nullptr) host->cancel(id);
+        reply({});
+      },
+      [then = std::move(then)](Done) { then(); });
+}
+
+void ClientContext::get(const ReadableQueue& queue, bool no_ack, std::uint32_t frame_max,
+                        Callback<GetResult> then) {
+  ask_queue<GetResult>(
+      connection_, queue.id(),
+      [no_queue = config::no_queue_error(queue.name(), vhost_name()), no_ack, frame_max,
+       id = connection_.id()](QueueHost* host, const auto& reply) {
+        if (host == nullptr) return reply({no_queue});
+        if (auto refusal = host->check_taker(id, "basic.get")) return reply({std::move(refusal)});
+        host->touch();
+        host->get({no_ack, frame_max,
+                   [reply, frame_max, key = host->store_key(), timeout_ms = host->ack_timeout_ms()](
+                       std::optional<queue::MessageQueue::Got> got) {
+                     if (got && got->withheld)
+                       return reply({header_too_large_error(*got->message, frame_max)});
+                     reply({std::nullopt, std::move(got), key, timeout_ms});
+                   }});
+      },
+      std::move(then),
+      [id = queue.id(), no_ack](Loop& loop, const GetResult& result) {
+        if (no_ack || !result.got) return;
+        loop.send(id.loop, SettleMail{SettleMail::Kind::kUndeliver, id, {result.got->seq}});
+      });
+}
+
+void ClientContext::publish(const PublishRequest& request, std::uint64_t seq,
+                            Callback<PublishResult> then) {
+  const auto incoming = std::make_shared<IncomingPublish>(connection_);
+  incoming->begin(request.exchange, request.routing_key, request.mandatory);
+  queue::Message::Parts parts;
+  if (auto error = incoming->check(request.properties, request.body.size(), "", &parts))
+    return then({error});
+  if (!incoming->fits_on_disk(parts)) return then({disk_full_error(parts.body_size)});
+  ConnectionCounters& counters = connections_of(connection_.loop()).counters();
+  counters.totals.sizes.add(parts.body_size);
+  throttle_.count(parts.body_size);
+  const auto route = [this, incoming, seq, &counters, then = std::move(then)](
+                         queue::MessageRef message, bool replied) {
+    const std::vector<QueueId>& queues = incoming->route(&message);
+    if (incoming->routed().too_costly) return then({.error = std::nullopt, .refused = true});
+    if (!incoming->fits_on_disk(*message, queues))
+      return then({disk_full_error(message->body_size())});
+    const bool routed = replied || !queues.empty();
+    Counts counts;
+    incoming->count(queues.size(), routed, &counts);
+    counters.add_published(vhost_name(), incoming->exchange(), counts, /*for_confirm=*/seq != 0);
+    incoming->routed().remember(message);
+    const ChannelAddress from{connection_.id(), connection_.loop().index(), {}, 0};
+    const Published published =
+        enqueue_publish(connection_, from, seq, message, queues, incoming->routed().duplicate);
+    then({std::nullopt, routed, published.refused, published.outcomes});
+  };
+  incoming->deliver_if_reply(queue::Message::create(parts, request.body), route);
+}
+
+protocol::AmqpError header_too_large_error(const queue::Message& message, std::uint32_t frame_max) {
+  return make_error(ReplyCode::kContentTooLarge,
+                    "message from exchange '" + std::string(message.exchange()) +
+                        "', routing key '" + std::string(message.routing_key()) +
+                        "': its headers take more than frame_max, " + std::to_string(frame_max) +
+                        " bytes on this connection");
+}
+
+}  // namespace leveret::server

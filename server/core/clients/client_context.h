@@ -1,0 +1,166 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "server/core/auth/identity.h"
+#include "server/core/clients/access_check.h"
+#include "server/core/clients/connection_state.h"
+#include "server/core/clients/publish_throttle.h"
+#include "server/core/queues/loop_routes.h"
+
+namespace leveret::server {
+
+class Connection;
+
+template <typename Result>
+using Callback = std::function<void(const Result&)>;
+
+// A queue that a client has been allowed to read. Only ClientContext can make one, so nothing can
+// be consumed without the permission check.
+class ReadableQueue {
+ public:
+  const QueueId& id() const { return id_; }
+  const std::string& name() const { return name_; }
+
+ private:
+  friend class ClientContext;
+  ReadableQueue(const QueueId& id, std::string name, std::uint64_t rights_version)
+      : id_(id), name_(std::move(name)), rights_version_(rights_version) {}
+
+  QueueId id_;
+  std::string name_;
+  std::uint64_t rights_version_;
+};
+
+// Who a client is, which vhost it uses, what it may do there and how fast; and the operations that
+// it can ask of the broker, whatever its protocol. A front end decodes a request, calls one of
+// these functions, and encodes the result.
+//
+// Each operation calls `then` once, on the connection's loop, at once or later. The connection
+// handles no other request meanwhile. If the connection ends first, `then` is not called. For a
+// user of the auth service, an operation may throw RightUnknown before it has any effect; see
+// Connection::ask_auth_service(). Errors carry AMQP's codes, which other protocols map to their
+// own.
+//
+// Lifetime: a member of its connection, and used on that connection's loop.
+class ClientContext {
+ public:
+  ClientContext(Connection& connection, ConnectionId id) : connection_(connection), throttle_(id) {}
+
+  const Identity& identity() const { return identity_; }
+  const std::string& user() const { return identity_.name; }
+  bool is_own_user() const { return identity_.source == Identity::Source::kOwn; }
+  bool may_impersonate() const { return may_impersonate_; }
+  // What the client calls its connection. It may be empty.
+  const std::string& client_name() const { return client_name_; }
+  // Null before open_vhost().
+  const VhostView* vhost() const { return vhost_.get(); }
+  const config::Rights* rights() const { return rights_.get(); }
+  // These two require a vhost.
+  const std::string& vhost_name() const { return vhost_->name; }
+  AccessCheck access() const { return {*rights_, user(), vhost_->name}; }
+  PublishThrottle& throttle() { return throttle_; }
+  const PublishThrottle& throttle() const { return throttle_; }
+
+  // The user's limit on channels across all connections; -1: none.
+  std::int64_t channels_max() const { return channels_max_; }
+  bool is_at_channel_limit() const;
+  void count_channels(std::int64_t change);
+
+  void set_identity(const Identity& identity);
+  // Checks the user's access and the connection limits. On success, the connection is open.
+  void open_vhost(const std::string& vhost, std::string client_name, Callback<ErrorResult> then);
+  // After a move to another loop. False: the vhost has been deleted.
+  bool find_vhost_again();
+
+  // The context fills in the vhost, the connection and the loop of each request.
+
+  void declare_exchange(ExchangeDeclaration wanted, Callback<ErrorResult> then);
+  void delete_exchange(std::string_view name, bool if_unused, Callback<ErrorResult> then);
+  void change_binding(exchange::Binding binding, bool add, Callback<ErrorResult> then);
+
+  struct DeclaredQueue {
+    ErrorResult error;
+    std::string name = {};
+    std::uint64_t ready = 0;
+    std::uint64_t consumers = 0;
+  };
+  // The broker names a queue whose name is empty. Without `with_counts` the answer comes sooner,
+  // and its counts are 0.
+  void declare_queue(QueueDeclaration wanted, bool with_counts, Callback<DeclaredQueue> then);
+  void delete_queue(DeleteQueue wanted, Callback<QueueDeleted> then);
+  struct Purged {
+    ErrorResult error;
+    std::uint64_t count = 0;
+  };
+  void purge_queue(std::string_view name, Callback<Purged> then);
+
+  // Empty: *error says why.
+  std::optional<ReadableQueue> find_readable_queue(std::string_view name, ErrorResult* error) const;
+  // `local` receives the deliveries if the queue is on this loop. Otherwise they come through
+  // Connection::on_delivery(). `consumer` and `local` must live until the consumer is cancelled.
+  void consume(const ReadableQueue& queue, const Consumer& consumer, Receiver* local,
+               std::uint16_t global_prefetch, Callback<QueueHost::ConsumeResult> then);
+  // When `then` runs, all deliveries that were under way have arrived.
+  void cancel(const ConsumerState& consumer, std::function<void()> then);
+  struct GetResult {
+    ErrorResult error;
+    std::optional<queue::MessageQueue::Got> got = {};  // empty: the queue has no message
+    std::uint64_t store_key = 0;                       // of the queue
+    std::int64_t ack_timeout_ms = 0;                   // see QueueHost::ack_timeout_ms()
+  };
+  // `frame_max`: the bytes that the client can take as a message's properties.
+  void get(const ReadableQueue& queue, bool no_ack, std::uint32_t frame_max,
+           Callback<GetResult> then);
+
+  struct PublishRequest {
+    std::string exchange;
+    std::string routing_key;
+    std::string properties;  // encoded as in AMQP 0-9-1
+    std::string body;
+    bool mandatory = false;
+  };
+  struct PublishResult {
+    ErrorResult error;
+    bool routed = true;
+    bool refused = false;
+    // Calls of Connection::on_published() with this publish's number that are still to come. The
+    // message is confirmed when all of them have accepted it.
+    std::uint32_t outcomes = 0;
+  };
+  // Publishes a complete message. A protocol that streams bodies, or publishes at a high rate,
+  // keeps an IncomingPublish and takes its steps itself. `seq`: the publish's number; 0 if nobody
+  // waits for its outcome. REQUIRES: throttle().admit_message() has let it pass.
+  void publish(const PublishRequest& request, std::uint64_t seq, Callback<PublishResult> then);
+
+ private:
+  friend class AccessMonitor;
+
+  void declare_reply_address(const std::string& name, Callback<DeclaredQueue> then);
+  void count_messages(const std::string& name, const QueueId& id, Callback<DeclaredQueue> then);
+
+  Connection& connection_;
+  Identity identity_;
+  std::string client_name_;
+  std::shared_ptr<const VhostView> vhost_;
+  std::shared_ptr<const config::Rights> rights_;
+  PublishThrottle throttle_;
+  // The user's open channels on all connections. Null for the broker's own connections.
+  std::shared_ptr<std::atomic<std::int64_t>> user_channels_;
+  std::int64_t channels_max_ = -1;
+  bool may_impersonate_ = false;
+  // The name for the next server-named queue. It is kept while the auth service is asked about it.
+  std::string drawn_queue_name_;
+};
+
+// The refusal for a receiver whose frame_max is too small for the properties of the message.
+protocol::AmqpError header_too_large_error(const queue::Message& message, std::uint32_t frame_max);
+
+}  // namespace leveret::server

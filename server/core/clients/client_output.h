@@ -1,0 +1,86 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "server/runtime/loop/mail.h"
+#include "server/runtime/net/output_queue.h"
+#include "server/runtime/net/transport.h"
+
+namespace leveret::server {
+
+// The writing side of one connection, and its bounds. Beyond its limit consumers are paused, until
+// half of it has left. Beyond four times the limit in replies the client's requests wait.
+class ClientOutput {
+ public:
+  using Paused = std::vector<std::pair<QueueId, ConsumerId>>;
+
+  // `limit`: in bytes.
+  explicit ClientOutput(std::size_t limit) : limit_(limit) {}
+
+  OutputQueue& queue() { return queue_; }
+  Buffer& buffer() { return queue_.buffer(); }
+  std::size_t size() const { return queue_.size(); }
+  bool empty() const { return queue_.empty(); }
+  // What was added since size() was `size_before` is no reply: deliveries and confirms. It is no
+  // reason to hold requests, for a client may have to send all of a message before it reads.
+  void note_unasked(std::size_t size_before) { unasked_ += size() - size_before; }
+
+  // Writes what the transport takes. An idle connection gives its buffer back.
+  Transport::Result write(Transport& transport);
+  bool waits_for_socket() const { return waits_for_socket_; }
+  // The socket takes more. False: nothing has waited for that.
+  bool note_writable() { return std::exchange(waits_for_socket_, false); }
+  // Set: what was added last must not leave before the records of this turn are written.
+  void rely_on_journal(bool relies) { relies_on_journal_ = relies; }
+  bool relies_on_journal() const { return relies_on_journal_; }
+
+  // The limit has just been passed: the owner tries to write, and then calls review_limit().
+  bool passes_limit() const { return !is_full() && size() > limit_; }
+  void review_limit();
+  bool is_full() const { return level_ != Level::kRoomy; }
+  bool replies_wait() const { return size() > kRepliesFactor * limit_ + unasked_; }
+  // True: the next request has to wait until drained() says so.
+  bool holds_request() {
+    if (!is_full() || !replies_wait()) return false;
+    level_ = Level::kHoldsRequest;
+    return true;
+  }
+  // REQUIRES: is_full().
+  void remember_paused(const QueueId& queue, ConsumerId consumer) {
+    paused_.emplace_back(queue, consumer);
+  }
+  // What may go on after a write.
+  struct Drained {
+    bool requests = false;
+    Paused consumers;
+  };
+  Drained drained();
+
+  // A queue of another loop gets credit for what it has sent, once there is room here.
+  void defer_credit(const CreditMail& credit);
+  // Calls pay(const CreditMail&) for the deferred credit, unless this is full.
+  template <typename Pay>
+  void pay_credits(Pay pay) {
+    if (is_full()) return;
+    for (const CreditMail& credit : deferred_credit_) pay(credit);
+    deferred_credit_.clear();
+  }
+
+ private:
+  enum class Level : std::uint8_t { kRoomy, kFull, kHoldsRequest };
+  static constexpr std::size_t kRepliesFactor = 4;
+
+  OutputQueue queue_;
+  const std::size_t limit_;
+  std::size_t unasked_ = 0;  // since little waited last
+  Paused paused_;
+  std::vector<CreditMail> deferred_credit_;
+  Level level_ = Level::kRoomy;
+  bool waits_for_socket_ = false;
+  bool relies_on_journal_ = false;
+};
+
+}  // namespace leveret::server

@@ -1,0 +1,144 @@
+#include "server/core/clients/connection.h"
+
+#include <algorithm>
+
+#include "server/core/clients/questions.h"
+#include "server/core/control/queue_deletion.h"
+#include "server/core/durability/turn_journal.h"
+
+namespace leveret::server {
+
+Connection::Connection(Loop& loop, ConnectionId id, ConnectionKind kind)
+    : loop_(&loop), id_(id), kind_(kind), settings_(connections_of(loop).settings()) {}
+
+void Connection::count(NodeCount which, std::size_t times) const {
+  loop_->assert_home();
+  if (kind_ != ConnectionKind::kRequest)
+    connections_of(*loop_).counters().totals.churn[which] += times;
+}
+
+void Connection::add_identifying_fields(protocol::FieldTableBuilder& fields) const {
+  fields.string("vhost", client_.vhost_name())
+      .string("connection", name())
+      .string("user", client_.user());
+}
+
+void Connection::mark_open() {
+  loop_->assert_home();
+  enter_phase(Phase::kOpen);
+  count(NodeCount::kConnectionCreated);
+  emit(LifecycleEvent::Kind::kConnectionCreated, [this](protocol::FieldTableBuilder& fields) {
+    fields.string("client_name", client_.client_name());
+  });
+  access_monitor_.refresh();
+  on_alarm_changed();
+}
+
+Connection::LoopSet Connection::enter_phase(Phase phase) {
+  const bool was_open = is_open();
+  phase_ = std::max(phase_, phase);
+  LoopSet loops;
+  if (!was_open) return loops;
+  count(NodeCount::kConnectionClosed);
+  if (kind_ == ConnectionKind::kClient &&
+      loop_->now() - created_at_ <= ShortConnection::kLongestMs) {
+    connections_of(*loop_).counters().note_short_connection(
+        {loop_->now(), client_.vhost_name(), client_.user(),
+         client_label(client_.client_name(), client_.user(), peer())});
+  }
+  release_messages(&loops);
+  emit(LifecycleEvent::Kind::kConnectionClosed, [](protocol::FieldTableBuilder&) {});
+  return loops;
+}
+
+void Connection::close_gracefully(const std::function<void()>& then) {
+  LoopSet loops = enter_phase(Phase::kClosing);
+  // On a full disk other loops answer only when somebody frees space, which may never happen.
+  if (!journal_of(*loop_).write() || store_is_full(*loop_)) loops.clear();
+  fence_returned(loops, [this, then] {
+    const auto question = [id = id_](Control& control, const Reply<Done>& reply) {
+      close_connection(control, id, reply);
+    };
+    ask_control<Done>(*this, question, [then](Done) { then(); });
+  });
+}
+
+void Connection::finish() {
+  const bool known_to_control = client_.vhost() != nullptr && phase_ != Phase::kClosed;
+  enter_phase(Phase::kEnded);
+  if (known_to_control) {
+    send_to_control(*loop_, [id = id_](Control& control) {
+      close_connection(control, id, [](Loop&, Done) {});
+    });
+  }
+  connections_of(*loop_).remove(id_);
+}
+
+void Connection::tokens_back() {
+  loop_->assert_home();
+  client_.throttle().tokens_back();
+  go_on();
+}
+
+bool Connection::take_answer(Loop& loop, ConnectionId id, const std::function<void()>& then) {
+  Connection* connection = connections_of(loop).find(id);
+  if (connection == nullptr || connection->lingers()) return false;
+  connection->pause_ = Pause::kNone;
+  then();
+  connection->go_on();
+  return true;
+}
+
+void Connection::go_on_later() {
+  loop_->assert_home();
+  loop_->send(loop_->index(), Task([id = id_](Loop& loop) {
+                if (Connection* connection = connections_of(loop).find(id)) connection->go_on();
+              }));
+}
+
+void Connection::release_input() {
+  loop_->assert_home();
+  if (std::exchange(pause_, Pause::kNone) != Pause::kNone) go_on_later();
+}
+
+void Connection::pause_for(MonotonicMs time, const std::function<void()>& then) {
+  loop_->assert_home();
+  hold_input();
+  loop_->call_at(loop_->now() + time,
+                 [id = id_, then](Loop& loop) { take_answer(loop, id, then); });
+}
+
+void Connection::ask_auth_service(const RightUnknown& unknown, std::function<void()> again) {
+  loop_->assert_home();
+  const auto job = [question = unknown.ask] {
+    return question({.thread = Requester::Thread::kService}).value_or(false);
+  };
+  ask_worker<bool>(loop_->part<Users>().desk->service_workers, job,
+                   [learn = unknown.learn, again = std::move(again)](bool allowed) {
+                     learn(allowed);
+                     again();
+                   });
+}
+
+void Connection::fence(const LoopSet& loops, const std::function<void()>& then) {
+  loop_->assert_home();
+  if (loops.empty()) return then();
+  hold_input();
+  const auto question = [](Loop& other, const Reply<Done>& reply) {
+    queues_of(other).dead_letters().when_moved([&other, reply] { reply(other, {}); });
+  };
+  ask_each<Done>(*loop_, loops, question,
+                 [id = id_, then](Loop& back, const auto&) { take_answer(back, id, then); });
+}
+
+void Connection::fence_returned(const LoopSet& loops, std::function<void()> then) {
+  loop_->assert_home();
+  fence(loops, [this, then = std::move(then)] {
+    // These deliveries were sent before their consumers were cancelled, and arrived afterwards.
+    LoopSet returned_to = std::exchange(returned_to_, {});
+    if (store_is_full(*loop_)) returned_to.clear();
+    fence(returned_to, then);
+  });
+}
+
+}  // namespace leveret::server

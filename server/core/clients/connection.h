@@ -1,0 +1,229 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "server/core/auth/login.h"
+#include "server/core/clients/access_monitor.h"
+#include "server/core/clients/client_context.h"
+#include "server/core/clients/loop_connections.h"
+#include "server/core/clients/unacked_deliveries.h"
+#include "server/core/events/lifecycle_events.h"
+#include "server/runtime/loop/ask.h"
+
+namespace leveret::server {
+
+// One client of the broker, whatever its protocol. Its requests are handled in order: while it
+// waits for the answer of another loop or a worker, it handles no further one. A protocol that has
+// a socket derives from SocketConnection.
+//
+// Home loop: the one it was accepted on, or has moved to. Lifetime: owned by that loop's
+// LoopConnections. A task must not keep a pointer to it, but looks it up there by its id.
+class Connection : public std::enable_shared_from_this<Connection> {
+ public:
+  using Phase = ConnectionPhase;
+  using LoopSet = std::set<std::uint16_t>;
+
+  Connection(Loop& loop, ConnectionId id, ConnectionKind kind);
+  Connection(const Connection&) = delete;
+  Connection& operator=(const Connection&) = delete;
+  virtual ~Connection() = default;
+
+  ConnectionId id() const { return id_; }
+  ConnectionKind kind() const { return kind_; }
+  Loop& loop() const { return *loop_; }
+  virtual const Peer& peer() const = 0;
+  std::string name() const { return peer().name(); }
+  // As they were when the connection was accepted.
+  const RuntimeSettings& settings() const { return *settings_; }
+  ClientContext& client() { return client_; }
+  const ClientContext& client() const { return client_; }
+  AccessMonitor& access_monitor() { return access_monitor_; }
+
+  Phase phase() const { return phase_; }
+  bool is_open() const { return phase_ == Phase::kOpen; }
+  // The connection is over, but its socket is still open.
+  bool lingers() const { return phase_ > Phase::kClosing && !has_ended(); }
+  bool has_ended() const { return phase_ == Phase::kEnded; }
+  // The connection ends through no fault of the client, for example because the broker stops.
+  virtual bool is_interrupted() const { return interrupted_ || loop_->loops().stopping(); }
+
+  // What LoopConnections and the management code call.
+
+  virtual void start() = 0;
+  virtual void on_event(const SocketEvents::Event& /*event*/) {}
+  virtual bool waits_to_write() const { return false; }
+  // Whatever has kept the socket from being read may be gone.
+  virtual void resume_reading() {}
+  // At the end of a loop iteration, after LoopConnections::flush_later().
+  virtual void flush() {}
+  // Twice a second.
+  virtual void on_tick() = 0;
+  // The loop did not run for this long, which must not count against the client's timeouts.
+  virtual void extend_deadlines(MonotonicMs /*time*/) {}
+  virtual void on_alarm_changed() = 0;
+  // A publish that has waited for its rate limit may try again.
+  void tokens_back();
+  // Tells the client why, if the protocol can, and ends the connection within a few seconds.
+  virtual void close_by_server(const protocol::AmqpError& error) = 0;
+  // As close_by_server(), but unacknowledged messages do not count against a delivery limit.
+  void interrupt(const protocol::AmqpError& error) {
+    interrupted_ = true;
+    close_by_server(error);
+  }
+  // Empty: the connection is not open, or not listed. Also passes on its message counts.
+  virtual std::optional<ConnectionState> report() { return std::nullopt; }
+  virtual std::vector<ConsumerState> consumers() const { return {}; }
+  // Null: there is no such channel.
+  virtual const UnackedDeliveries* unacked_of(const ChannelAddress& /*channel*/) const {
+    return nullptr;
+  }
+
+  // What queues and other connections send.
+
+  virtual void on_published(const PublishedMail& mail) = 0;
+  // False: the consumer is gone or has no room, and the message goes back to its queue.
+  virtual bool on_delivery(const DeliverMail& /*mail*/) { return false; }
+  // A delivery is on its way back to that loop.
+  void note_returned(std::uint16_t loop) { returned_to_.insert(loop); }
+  virtual void on_consumer_cancelled(const CancelMail& /*mail*/) {}
+  virtual void on_ack_timeout_changed(const AckTimeoutMail& /*mail*/) {}
+  // See direct_reply.h. False: the channel does not have that address, or not any more.
+  virtual bool has_reply_address(const ChannelAddress& /*channel*/,
+                                 std::string_view /*name*/) const {
+    return false;
+  }
+  virtual bool on_direct_reply(const ChannelAddress& /*channel*/,
+                               const queue::MessageRef& /*message*/) {
+    return false;
+  }
+
+  // Waiting. Each function below holds further requests back until `then` has run. If the
+  // connection is over by that time, `then` does not run.
+
+  // As server::ask(). If the connection is over, orphan(Loop&, result) runs in place of
+  // then(result). A question to this loop is asked, and may be answered, at once. See questions.h.
+  template <typename Result, typename Question, typename Then, typename Orphan>
+  void ask(std::uint16_t to, Question question, Then then, Orphan orphan);
+  template <typename Result, typename Question, typename Then>
+  void ask(std::uint16_t to, Question question, Then then) {
+    ask<Result>(to, question, then, [](Loop&, const Result&) {});
+  }
+  template <typename Result>
+  void ask_worker(Workers& workers, std::function<Result()> job, Callback<Result> then);
+  // For the handler of a request that has thrown `unknown`. again() handles the request once more.
+  void ask_auth_service(const RightUnknown& unknown, std::function<void()> again);
+  void pause_for(MonotonicMs time, const std::function<void()>& then);
+  // Waits until these loops have handled everything that was sent to them so far, including the
+  // dead letters that it has caused.
+  void fence(const LoopSet& loops, const std::function<void()>& then);
+  // As fence(), and also waits for deliveries that are on their way back to their queues.
+  void fence_returned(const LoopSet& loops, std::function<void()> then);
+  // For a wait whose end only the protocol knows.
+  void hold_input() { pause_ = Pause::kAnswer; }
+  void release_input();
+  bool is_paused() const { return pause_ != Pause::kNone; }
+  // Calls go_on() from the loop, for a caller that is in the middle of something.
+  void go_on_later();
+
+  // For ClientContext::open_vhost().
+  void mark_open();
+  // Emits an event about this connection or one of its parts. add_fields(FieldTableBuilder&) runs
+  // only if there is a subscriber.
+  template <typename AddFields>
+  void emit(LifecycleEvent::Kind kind, AddFields add_fields) const;
+  void count(NodeCount which, std::size_t times = 1) const;
+
+ protected:
+  // Why the next request is not handled.
+  enum class Pause : std::uint8_t {
+    kNone,
+    kAnswer,
+    kMove,           // to another loop
+    kMoveAndRepeat,  // and the request that has caused the move is handled there
+  };
+
+  // Handles the requests that have waited.
+  virtual void go_on() = 0;
+  // The connection is no longer open: cancels its consumers and requeues its unacknowledged
+  // messages. Adds the loops that it has sent something to.
+  virtual void release_messages(LoopSet* loops) = 0;
+
+  // Never goes back to an earlier phase. Returns the loops of release_messages(), if that ran.
+  LoopSet enter_phase(Phase phase);
+  // For a client that has asked to close. When `then` runs, its messages are back in their queues
+  // and its exclusive queues are deleted.
+  void close_gracefully(const std::function<void()>& then);
+  // Enters kEnded. The object is destroyed at the end of the loop iteration.
+  void finish();
+
+  Loop* loop_;
+  Pause pause_ = Pause::kNone;
+  const MonotonicMs created_at_ = loop_->now();
+
+ private:
+  // Runs then() and goes on with the input. False: that connection waits for no answer any more.
+  static bool take_answer(Loop& loop, ConnectionId id, const std::function<void()>& then);
+  void add_identifying_fields(protocol::FieldTableBuilder& fields) const;
+
+  const ConnectionId id_;
+  const ConnectionKind kind_;
+  Phase phase_ = Phase::kHandshake;
+  bool interrupted_ = false;
+  const std::shared_ptr<const RuntimeSettings> settings_;
+  ClientContext client_{*this, id_};
+  AccessMonitor access_monitor_{*this};
+  LoopSet returned_to_;  // since the last fence_returned()
+};
+
+template <typename Result, typename Question, typename Then, typename Orphan>
+void Connection::ask(std::uint16_t to, Question question, Then then, Orphan orphan) {
+  loop_->assert_home();
+  hold_input();
+  const auto back = [id = id_, then, orphan](Loop& here, const Result& result) {
+    if (!take_answer(here, id, [&] { then(result); })) orphan(here, result);
+  };
+  if (to != loop_->index()) return server::ask<Result>(*loop_, to, question, back);
+  // While this function runs, its caller goes on with the input by itself.
+  const auto at_once = std::make_shared<bool>(true);
+  question(*loop_, [this, at_once, to, then, back](Loop& from, Result result) {
+    if (!*at_once) return reply_to<Result>(to, back)(from, std::move(result));
+    pause_ = Pause::kNone;
+    then(result);
+  });
+  *at_once = false;
+}
+
+template <typename Result>
+void Connection::ask_worker(Workers& workers, std::function<Result()> job, Callback<Result> then) {
+  loop_->assert_home();
+  const auto question = [&workers, job = std::move(job), self = weak_from_this()](
+                            Loop& here, const Reply<Result>& reply) {
+    workers.post([job, self, &here, reply] {
+      // Work for clients that have given up would keep the others waiting.
+      if (self.expired()) return;
+      here.post([reply, result = job()](Loop& back) { reply(back, result); });
+    });
+  };
+  ask<Result>(loop_->index(), question, std::move(then));
+}
+
+template <typename AddFields>
+void Connection::emit(LifecycleEvent::Kind kind, AddFields add_fields) const {
+  loop_->assert_home();
+  if (kind_ == ConnectionKind::kRequest) return;
+  emit_event(*loop_, kind, [&](protocol::FieldTableBuilder& fields) {
+    add_identifying_fields(fields);
+    add_fields(fields);
+  });
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,205 @@
+#include "server/core/clients/incoming_publish.h"
+
+#include "config/model/refusals.h"
+#include "exchange/delayed.h"
+#include "exchange/extra_keys.h"
+#include "queue/expiration.h"
+#include "queue/message_headers.h"
+#include "server/core/queues/home_queues.h"
+
+namespace leveret::server {
+
+using protocol::FieldTable;
+
+ErrorResult IncomingPublish::check(std::string_view properties, std::uint64_t body_size,
+                                   std::string_view reply_address, queue::Message::Parts* parts) {
+  const std::uint64_t size_max = connection_.settings().limits.max_message_size;
+  if (body_size > size_max) {
+    return config::precondition_error("message size " + std::to_string(body_size) +
+                                      " is larger than configured max size " +
+                                      std::to_string(size_max));
+  }
+  // A route is cached only for a publish that was allowed.
+  if (cached_route() == nullptr) {
+    if (auto refusal = authorize()) return refusal;
+  }
+  extra_keys_.clear();
+  headers_.clear();
+  properties_.clear();
+  repeatable_ = true;
+  require_all_ = false;
+  *parts = {exchange_, routing_key_, properties, body_size};
+  // Two zero bytes: no property at all, the usual case of a light publisher.
+  if (properties == std::string_view("\0\0", 2)) return std::nullopt;
+  return read_properties(properties, reply_address, parts);
+}
+
+ErrorResult IncomingPublish::authorize() const {
+  const ClientContext& client = connection_.client();
+  if (auto refusal = client.access().publish(exchange_)) return refusal;
+  const auto info = client.vhost()->routes->find_exchange(exchange_);
+  if (!info) return config::no_exchange_error(exchange_, client.vhost_name());
+  if (info->internal) {
+    return protocol::make_error(protocol::ReplyCode::kAccessRefused,
+                                "cannot publish to internal exchange '" + exchange_ +
+                                    "' in vhost '" + client.vhost_name() + "'");
+  }
+  if (!has_topics(info->type)) return std::nullopt;
+  return client.access().publish_topic(exchange_, routing_key_);
+}
+
+ErrorResult IncomingPublish::read_properties(std::string_view raw, std::string_view reply_address,
+                                             queue::Message::Parts* parts) {
+  protocol::BasicProperties properties;
+  switch (protocol::parse_properties(raw, &properties)) {
+    case protocol::WireError::kNone:
+      break;
+    case protocol::WireError::kBadTable:
+    case protocol::WireError::kTableTooDeep:
+      return protocol::make_error(protocol::ReplyCode::kInternalError, "");
+    default:
+      return protocol::make_error(protocol::ReplyCode::kFrameError,
+                                  "cannot decode the content properties");
+  }
+  if (properties.user_id) {
+    const ClientContext& client = connection_.client();
+    // The user's tags may change without a change of the permissions.
+    repeatable_ = false;
+    const bool is_own_name = *properties.user_id == client.user();
+    if (!is_own_name && !client.may_impersonate()) {
+      return config::precondition_error("user_id property set to '" +
+                                        std::string(*properties.user_id) +
+                                        "' but authenticated user was '" + client.user() + "'");
+    }
+    parts->verified_sender = is_own_name && client.is_own_user();
+  }
+  if (properties.expiration) {
+    if (auto error = queue::parse_expiration(*properties.expiration, &parts->expiration_ms))
+      return error;
+  }
+  if (properties.delivery_mode) {
+    if (*properties.delivery_mode != 1 && *properties.delivery_mode != 2) {
+      return config::precondition_error("invalid message: {delivery_mode_unknown," +
+                                        std::to_string(*properties.delivery_mode) + "}");
+    }
+    parts->persistent = *properties.delivery_mode == 2;
+  }
+  parts->priority = properties.priority.value_or(0);
+  bool rewrite = false;
+  std::string headers_without_bcc;
+  if (properties.headers && !properties.headers->empty()) {
+    if (auto error = read_header_keys(*properties.headers, &headers_without_bcc, &rewrite))
+      return error;
+    if (rewrite) properties.headers = FieldTable(headers_without_bcc);
+    headers_.assign(properties.headers->bytes());
+  }
+  if (properties.reply_to && *properties.reply_to == kReplyTo) {
+    if (reply_address.empty())
+      return config::precondition_error("fast reply consumer does not exist");
+    properties.reply_to = reply_address;
+    rewrite = true;
+  }
+  if (rewrite || !extra_keys_.empty() || require_all_) repeatable_ = false;
+  if (rewrite) {
+    properties_ = protocol::encode_properties(properties);
+    parts->properties = properties_;
+  }
+  return std::nullopt;
+}
+
+ErrorResult IncomingPublish::read_header_keys(FieldTable headers, std::string* without_bcc,
+                                              bool* rewrite) {
+  if (auto error = exchange::read_extra_keys(headers, exchange::kCc, &extra_keys_)) return error;
+  if (auto error = exchange::read_extra_keys(headers, exchange::kBcc, &extra_keys_)) return error;
+  require_all_ = exchange::requires_all(headers);
+  const ClientContext& client = connection_.client();
+  const auto info = client.vhost()->routes->find_exchange(exchange_);
+  const bool delayed = info && info->type == exchange::ExchangeType::kDelayedMessage &&
+                       exchange::delay_of(headers) > 0;
+  // A delayed message needs its BCC once more. The header is removed when the delay is over.
+  if (headers.find(exchange::kBcc) && !delayed) {
+    *without_bcc = exchange::without(headers, exchange::kBcc);
+    *rewrite = true;
+  }
+  if (info && has_topics(info->type)) {
+    for (const std::string& key : extra_keys_) {
+      if (auto refusal = client.access().publish_topic(exchange_, key)) return refusal;
+    }
+  }
+  return std::nullopt;
+}
+
+void IncomingPublish::deliver_reply(queue::MessageRef message,
+                                    std::function<void(queue::MessageRef, bool)> then) {
+  const auto address = parse_direct_reply_name(message->routing_key());
+  Loop& loop = connection_.loop();
+  if (!address || address->loop >= loop.loops().count()) return then(std::move(message), false);
+  const auto deliver = [message, to = *address](Loop& home) {
+    Connection* requester = connections_of(home).find(to.connection);
+    return requester != nullptr && requester->on_direct_reply(to, message);
+  };
+  if (address->loop == loop.index()) return then(message, deliver(loop));
+  if (mandatory_) {
+    // A replier that wants to know whether the requester is still there waits for the answer.
+    return connection_.ask<bool>(
+        address->loop, [deliver](Loop& home, const auto& reply) { reply(home, deliver(home)); },
+        [message, then = std::move(then)](bool delivered) { then(message, delivered); });
+  }
+  loop.send(address->loop, Task(deliver));
+  then(std::move(message), true);
+}
+
+const std::vector<QueueId>& IncomingPublish::route(queue::MessageRef* message) {
+  const bool plain = extra_keys_.empty() && !require_all_;
+  if (const std::vector<QueueId>* known = plain ? cached_route() : nullptr) {
+    routed_.reset();
+    return *known;
+  }
+  const ClientContext& client = connection_.client();
+  Loop& loop = connection_.loop();
+  std::vector<QueueId>& queues = routes_of(loop).scratch();
+  const std::vector<std::string_view> extra(extra_keys_.begin(), extra_keys_.end());
+  exchange::RouteRequest request{
+      exchange_,         routing_key_, extra, FieldTable(headers_), (*message)->properties(),
+      (*message)->body()};
+  request.require_all = require_all_;
+  request.mandatory = mandatory_;
+  routed_ = route_message(loop, *client.vhost(), MessageSource::kClient, request, &queues);
+  if (plain && routed_.cacheable)
+    route_cache_.put(exchange_, routing_key_, route_versions(), queues);
+  // A router knows only the broker's own users, and would mistake a namesake for one of them.
+  if (routed_.to_control_queue && client.is_own_user())
+    *message = with_verified_sender(**message, client.user());
+  return queues;
+}
+
+bool IncomingPublish::fits_on_disk(const queue::Message& message,
+                                   const std::vector<QueueId>& queues) const {
+  if (message.persistent() || has_disk_room(message.body_size())) return true;
+  return !routed_.delayed && !connection_.client().vhost()->routes->tables().any_stores_all(queues);
+}
+
+Published enqueue_publish(Connection& connection, const ChannelAddress& from, std::uint64_t seq,
+                          const queue::MessageRef& message, const std::vector<QueueId>& queues,
+                          bool duplicate) {
+  Loop& loop = connection.loop();
+  Published published = publish_to_queues(loop, from, seq, message, queues,
+                                          &connection.client().vhost()->routes->tables());
+  if (duplicate && seq != 0) [[unlikely]] {
+    if (store_of(loop).failed()) {
+      published.refused = true;
+    } else {
+      queues_of(loop).duplicate_confirms().send_after_originals({from, seq, true, 0});
+      ++published.outcomes;
+    }
+  }
+  return published;
+}
+
+protocol::AmqpError disk_full_error(std::uint64_t body_size) {
+  return protocol::make_error(
+      protocol::ReplyCode::kContentTooLarge,
+      "message size " + std::to_string(body_size) + " is larger than what is free on the disk");
+}
+
+}  // namespace leveret::server

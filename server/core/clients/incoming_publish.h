@@ -1,0 +1,116 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "protocol/properties.h"
+#include "server/core/clients/connection.h"
+#include "server/core/clients/direct_reply.h"
+#include "server/core/clients/route_cache.h"
+#include "server/core/durability/turn_journal.h"
+#include "server/core/queues/ingress.h"
+#include "server/core/queues/publishing.h"
+
+namespace leveret::server {
+
+// The steps of a client's publish, in their order, for every protocol. A publisher keeps one object
+// for all its messages, because it caches routes and reuses its strings. ClientContext::publish()
+// shows how the steps fit together.
+//
+// Used on the connection's loop.
+class IncomingPublish {
+ public:
+  explicit IncomingPublish(Connection& connection) : connection_(connection) {}
+
+  void begin(std::string_view exchange, std::string_view routing_key, bool mandatory) {
+    exchange_.assign(exchange);
+    routing_key_.assign(routing_key);
+    mandatory_ = mandatory;
+  }
+  // Checks the size, the permissions and the properties, before the body is needed. Fills *parts
+  // with views into this object and into `properties`. `reply_address` replaces kReplyTo in the
+  // property reply_to; empty: the client has no such address. May throw RightUnknown.
+  ErrorResult check(std::string_view properties, std::uint64_t body_size,
+                    std::string_view reply_address, queue::Message::Parts* parts);
+  // False: the message is persistent, and must be refused with disk_full_error().
+  bool fits_on_disk(const queue::Message::Parts& parts) const {
+    return !parts.persistent || has_disk_room(parts.body_size);
+  }
+  // Delivers the complete message if it is a direct reply. Then calls then(message, delivered),
+  // which goes on with route(). That happens later if another loop has to be asked.
+  template <typename Then>
+  void deliver_if_reply(queue::MessageRef message, Then then);
+  // Returns the queues, valid until the next message is routed on this loop. May replace *message
+  // by a copy that names its sender.
+  const std::vector<QueueId>& route(queue::MessageRef* message);
+  const Routed& routed() const { return routed_; }
+  // As the other fits_on_disk(), for a transient message that its queues store.
+  bool fits_on_disk(const queue::Message& message, const std::vector<QueueId>& queues) const;
+  void count(std::size_t queues, bool is_routed, Counts* counts) const {
+    ++(*counts)[Count::kPublish];
+    (*counts)[Count::kRouted] += queues;
+    if (!is_routed) ++(*counts)[mandatory_ ? Count::kReturned : Count::kDropped];
+  }
+  // The last steps are routed().remember() and enqueue_publish(). A transaction delays them.
+
+  const std::string& exchange() const { return exchange_; }
+  const std::string& routing_key() const { return routing_key_; }
+  bool is_mandatory() const { return mandatory_; }
+  // From the headers CC and BCC.
+  const std::vector<std::string>& extra_keys() const { return extra_keys_; }
+  RouteVersions route_versions() const {
+    const ClientContext& client = connection_.client();
+    return {client.vhost()->routes->version(), client.rights()->version()};
+  }
+  // After route(): while route_versions() stay the same, a message with the same exchange, key and
+  // properties would pass check() unchanged and reach the same queues.
+  bool is_repeatable() const { return repeatable_ && cached_route() != nullptr; }
+  const RouteCache& route_cache() const { return route_cache_; }
+
+ private:
+  bool has_disk_room(std::uint64_t bytes) const {
+    return journal_of(connection_.loop()).commit_point().has_room(bytes);
+  }
+  const std::vector<QueueId>* cached_route() const {
+    return route_cache_.find(exchange_, routing_key_, route_versions());
+  }
+  ErrorResult authorize() const;
+  ErrorResult read_properties(std::string_view raw, std::string_view reply_address,
+                              queue::Message::Parts* parts);
+  ErrorResult read_header_keys(protocol::FieldTable headers, std::string* without_bcc,
+                               bool* rewrite);
+  void deliver_reply(queue::MessageRef message, std::function<void(queue::MessageRef, bool)> then);
+
+  Connection& connection_;
+  RouteCache route_cache_;
+  std::string exchange_;
+  std::string routing_key_;
+  std::string properties_;  // only if they had to be rewritten
+  std::string headers_;
+  std::vector<std::string> extra_keys_;
+  bool mandatory_ = false;
+  bool require_all_ = false;
+  bool repeatable_ = true;
+  Routed routed_;
+};
+
+template <typename Then>
+void IncomingPublish::deliver_if_reply(queue::MessageRef message, Then then) {
+  if (exchange_.empty() && routing_key_.starts_with(kReplyTo)) [[unlikely]]
+    return deliver_reply(std::move(message), std::move(then));
+  then(std::move(message), false);
+}
+
+// Gives a client's routed message to its queues; see publish_to_queues(). The outcome of a
+// `duplicate` (Routed::duplicate) waits until its original is durable.
+Published enqueue_publish(Connection& connection, const ChannelAddress& from, std::uint64_t seq,
+                          const queue::MessageRef& message, const std::vector<QueueId>& queues,
+                          bool duplicate);
+
+protocol::AmqpError disk_full_error(std::uint64_t body_size);
+
+}  // namespace leveret::server

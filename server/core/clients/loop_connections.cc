@@ -1,0 +1,267 @@
+#include "server/core/clients/loop_connections.h"
+
+#include <atomic>
+#include <cstddef>
+#include <utility>
+
+#include "server/core/auth/login_policy.h"
+#include "server/core/clients/connection.h"
+#include "server/core/durability/turn_journal.h"
+#include "server/core/queues/home_queues.h"
+#include "server/core/queues/loop_routes.h"
+#include "server/core/queues/paging.h"
+
+namespace leveret::server {
+namespace {
+
+// Sockets served before their output is written. Without a bound a publisher whose socket is always
+// readable would keep the turn from ending.
+constexpr int kHandledPerTurn = 4;
+// Many clients that send little share a turn: its journal write, and its look at the mailbox.
+constexpr int kSmallHandledPerTurn = 64;
+// How often connections look at their heartbeats and time-outs: a quarter of the shortest heartbeat
+// would be exact enough; half a second costs nothing.
+constexpr MonotonicMs kTick = 500;
+
+bool has_same_backends(const Users& a, const Users& b) {
+  using Source = Identity::Source;
+  return a.loopback_only == b.loopback_only && a.methods.backends == b.methods.backends &&
+         backend_generation(a, Source::kToken) == backend_generation(b, Source::kToken) &&
+         backend_generation(a, Source::kService) == backend_generation(b, Source::kService);
+}
+
+bool has_same_user(const config::AccessTable& a, const config::AccessTable& b,
+                   const std::string& name, const std::string& vhost) {
+  const config::UserDefinition* in_a = a.find_user(name);
+  const config::UserDefinition* in_b = b.find_user(name);
+  return in_a != nullptr && in_b != nullptr && *in_a == *in_b &&
+         a.find(name, vhost) == b.find(name, vhost);
+}
+
+}  // namespace
+
+LoopConnections::LoopConnections(Loop& loop)
+    : loop_(loop),
+      read_buffer_(std::make_unique_for_overwrite<ReadBuffer>()),
+      settings_(std::make_shared<RuntimeSettings>()),
+      accounts_(loop, [this](ConnectionId id) {
+        if (Connection* connection = find(id)) connection->tokens_back();
+      }) {
+  loop.sleep_in(events_);
+  loop.at(Step::kRead, [this] { read(); });
+  loop.at(Step::kAnswer, [this] { flush(); });
+  loop.at(Step::kEnd, [this] { gone_.clear(); });
+  loop.busy_while([this] { return !dirty_.empty(); });
+  loop.call_at(loop.now(), [this](Loop&) { tick(); });
+  take_mail();
+  paging_of(loop).on_release([this] {
+    for (const auto& connection : all()) connection->resume_reading();
+  });
+  routes_of(loop).on_removed([this](const VhostView& vhost) {
+    for (const auto& connection : all()) {
+      if (connection->client().vhost() == &vhost)
+        connection->close_by_server(vhost_removed_error(vhost.name));
+    }
+  });
+}
+
+void LoopConnections::take_mail() {
+  loop_.on_mail<DeliverMail>([this](const DeliverMail& mail) { on_delivery(mail); });
+  loop_.on_mail<PublishedMail>([this](const PublishedMail& mail) {
+    if (Connection* connection = find(mail.to.connection)) connection->on_published(mail);
+  });
+  loop_.on_mail<CancelMail>([this](const CancelMail& mail) {
+    if (Connection* connection = find(mail.to.connection)) connection->on_consumer_cancelled(mail);
+  });
+  loop_.on_mail<AckTimeoutMail>([this](const AckTimeoutMail& mail) {
+    if (Connection* connection = find(mail.to.connection)) connection->on_ack_timeout_changed(mail);
+  });
+}
+
+void LoopConnections::on_delivery(const DeliverMail& mail) {
+  Connection* connection = find(mail.to.connection);
+  if ((connection != nullptr && connection->on_delivery(mail)) || mail.no_ack) return;
+  loop_.send(mail.queue.loop, SettleMail{SettleMail::Kind::kUndeliver, mail.queue, {mail.seq}});
+  // The consumer may still exist, and only have had no room for the message.
+  loop_.send(mail.queue.loop,
+             CreditMail{mail.queue, mail.queue_consumer, mail.message->footprint()});
+  if (connection != nullptr) connection->note_returned(mail.queue.loop);
+}
+
+void LoopConnections::accept(std::shared_ptr<Connection> connection) {
+  loop_.assert_home();
+  Connection& accepted = *connection;
+  add(std::move(connection));
+  accepted.start();
+}
+
+Connection* LoopConnections::find(ConnectionId id) const {
+  loop_.assert_home();
+  const auto at = connections_.find(id);
+  return at == connections_.end() ? nullptr : at->second.get();
+}
+
+void LoopConnections::add(std::shared_ptr<Connection> connection) {
+  loop_.assert_home();
+  const ConnectionId id = connection->id();
+  connections_.emplace(id, std::move(connection));
+}
+
+void LoopConnections::remove(ConnectionId id) {
+  loop_.assert_home();
+  gone_.push_back(take(id));
+}
+
+std::shared_ptr<Connection> LoopConnections::take(ConnectionId id) {
+  loop_.assert_home();
+  const auto at = connections_.find(id);
+  std::shared_ptr<Connection> connection = std::move(at->second);
+  connections_.erase(at);
+  if (connection->client().vhost() == nullptr) return connection;
+  const auto same =
+      by_user_and_vhost_.find({connection->client().user(), connection->client().vhost_name()});
+  if (same != by_user_and_vhost_.end()) {
+    same->second.erase(id);
+    if (same->second.empty()) by_user_and_vhost_.erase(same);
+  }
+  return connection;
+}
+
+void LoopConnections::follow_user(const Connection& connection) {
+  loop_.assert_home();
+  by_user_and_vhost_[{connection.client().user(), connection.client().vhost_name()}].insert(
+      connection.id());
+}
+
+std::vector<std::shared_ptr<Connection>> LoopConnections::all() const {
+  std::vector<std::shared_ptr<Connection>> all;
+  all.reserve(connections_.size());
+  for (const auto& [id, connection] : connections_) all.push_back(connection);
+  return all;
+}
+
+void LoopConnections::read() {
+  Traffic& traffic = loop_.traffic();
+  const TurnJournal& journal = journal_of(loop_);
+  HomeQueues& queues = queues_of(loop_);
+  while (traffic.sockets < kHandledPerTurn ||
+         (traffic.sockets < kSmallHandledPerTurn && traffic.is_small())) {
+    const SocketEvents::Event* event = events_.next();
+    if (event == nullptr) {
+      // What has come meanwhile shares the turn, and its sync. A single message is not held up.
+      if (traffic.sockets <= 1 && journal.confirms_of_turn() == 0) break;
+      if (!events_.look()) break;
+      continue;
+    }
+    ++traffic.sockets;
+    Connection* connection = find(event->id);
+    if (connection == nullptr) continue;
+    const std::size_t waiting = journal.confirms_of_turn();
+    const std::size_t read = traffic.bytes;
+    const bool writes = connection->waits_to_write();
+    queues.check_lease();
+    connection->on_event(*event);
+    // The kernel also reports input that the connection has read already.
+    const bool nothing_new = traffic.bytes == read && !writes;
+    traffic.only_confirms &= nothing_new || journal.confirms_of_turn() > waiting;
+  }
+}
+
+void LoopConnections::tick() {
+  // If the process was stopped, or held up by a disk, what clients have sent meanwhile may not be
+  // read yet.
+  const MonotonicMs away = tick_due_ == 0 ? 0 : loop_.now() - tick_due_;
+  for (const std::shared_ptr<Connection>& connection : all()) {
+    if (away >= kTick) connection->extend_deadlines(away);
+    connection->on_tick();
+  }
+  counters_.send_exchange_counts(loop_);
+  tick_due_ = loop_.now() + kTick;
+  loop_.call_at(tick_due_, [this](Loop&) { tick(); });
+}
+
+void LoopConnections::flush() {
+  // A client that gets this output may at once ask the control loop about what it has closed.
+  if (loop_.has_mail_for_control()) loop_.flush_outboxes();
+  flushing_.swap(dirty_);
+  for (const std::shared_ptr<Connection>& connection : flushing_) connection->flush();
+  flushing_.clear();
+}
+
+void LoopConnections::flush_later(std::shared_ptr<Connection> connection) {
+  loop_.assert_home();
+  dirty_.push_back(std::move(connection));
+}
+
+std::vector<ConnectionId> LoopConnections::ids() const {
+  loop_.assert_home();
+  std::vector<ConnectionId> ids;
+  ids.reserve(connections_.size());
+  for (const auto& [id, connection] : connections_) ids.push_back(id);
+  return ids;
+}
+
+void LoopConnections::install(const Users& users, const PublishRates& rates) {
+  loop_.assert_home();
+  const Users before = std::exchange(loop_.part<Users>(), users);
+  const bool same_rates = rates.users() == rates_.users() && rates.vhosts() == rates_.vhosts();
+  if (!same_rates) {
+    rates_ = rates;
+    accounts_.install(rates);
+  }
+  if (!same_rates || !before.table || !has_same_backends(before, users)) {
+    for (const auto& connection : all()) connection->access_monitor().refresh();
+    return;
+  }
+  std::vector<ConnectionId> concerned;
+  for (const auto& [key, of_user] : by_user_and_vhost_) {
+    if (!has_same_user(*before.table, *users.table, key.first, key.second))
+      concerned.insert(concerned.end(), of_user.begin(), of_user.end());
+  }
+  for (const ConnectionId id : concerned) {
+    if (Connection* connection = find(id)) connection->access_monitor().refresh();
+  }
+}
+
+void LoopConnections::set_alarm(const std::string& reason) {
+  loop_.assert_home();
+  alarm_ = reason;
+  for (const auto& connection : all()) connection->on_alarm_changed();
+}
+
+void LoopConnections::close_if(const std::function<bool(const Connection&)>& which,
+                               const protocol::AmqpError& error) {
+  loop_.assert_home();
+  for (const auto& connection : all()) {
+    if (which(*connection)) connection->close_by_server(error);
+  }
+}
+
+void LoopConnections::interrupt_all(const protocol::AmqpError& error) {
+  loop_.assert_home();
+  for (const auto& connection : all()) connection->interrupt(error);
+}
+
+ConnectionId next_internal_connection_id() {
+  // Listeners count from 1.
+  static std::atomic<std::uint64_t> last_id{std::uint64_t{1} << 48};
+  return ConnectionId(++last_id);
+}
+
+Peer internal_peer(ConnectionId id, const std::string& host) {
+  return {host,     static_cast<std::uint16_t>(id.value),
+          "broker", static_cast<std::uint16_t>(id.value >> 16),
+          false,    nullptr};
+}
+
+protocol::AmqpError shutdown_error() {
+  return protocol::make_error(protocol::ReplyCode::kConnectionForced,
+                              "broker forced connection closure with reason 'shutdown'");
+}
+
+protocol::AmqpError vhost_removed_error(const std::string& vhost) {
+  return protocol::make_error(protocol::ReplyCode::kConnectionForced,
+                              "vhost '" + vhost + "' is deleted");
+}
+
+}  // namespace leveret::server

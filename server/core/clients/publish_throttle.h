@@ -1,0 +1,77 @@
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+
+#include "server/core/rate_limits/publish_account.h"
+
+namespace leveret::server {
+
+// Decides when one connection may publish, given the alarms and the rate limits of its user and
+// vhost. Messages that were begun before an alarm are finished, but slowly if they are large.
+//
+// Used on the connection's loop.
+class PublishThrottle {
+ public:
+  enum class Verdict : std::uint8_t {
+    kPass,
+    kHeld,
+    kSlowed,  // held, and the connection has just started to wait for slowed_by()
+  };
+  enum class Notice : std::uint8_t { kNone, kBlocked, kUnblocked };
+
+  explicit PublishThrottle(ConnectionId connection) : connection_(connection) {}
+
+  void set_alarm(bool on);
+  // Null: no rate limit. True: a publish has waited for an earlier account, and may try again.
+  bool set_accounts(PublishAccount* user, PublishAccount* vhost);
+  // The account that the connection waits for lets it ask again.
+  void tokens_back() { slowed_by_ = nullptr; }
+  // Twice a second. True: held content may try again.
+  bool tick();
+
+  // False: everything passes, and the three admit functions need not be called.
+  bool watches() const { return watches_; }
+  // Whether a new message may begin.
+  Verdict admit_message();
+  // Whether a message that has begun may announce a body of this size, or bring a part of it.
+  Verdict admit_body_size(std::uint64_t bytes);
+  Verdict admit_body_part(std::size_t bytes);
+  // Something has been held since the last reopen().
+  bool holds() const { return holds_; }
+  void reopen() { holds_ = false; }
+  // Charges a complete message to the rate limits. True: the caller should call take_notice().
+  bool count(std::uint64_t body_bytes) {
+    if (!watches_ && has_published()) [[likely]]
+      return false;
+    charge(body_bytes);
+    return alarm_;
+  }
+
+  // What the client should be told now. Only publishers are told of alarms, once for each.
+  Notice take_notice();
+  bool has_published() const { return role_ != Role::kSilent; }
+  bool is_blocked() const { return role_ == Role::kBlocked; }
+  const PublishAccount* slowed_by() const { return slowed_by_; }
+  std::uint64_t times_slowed() const { return times_slowed_; }
+
+ private:
+  enum class Role : std::uint8_t { kSilent, kPublisher, kBlocked };
+
+  Verdict hold(Verdict verdict = Verdict::kHeld);
+  void charge(std::uint64_t body_bytes);
+  void review();
+
+  const ConnectionId connection_;
+  std::array<PublishAccount*, 2> accounts_{};
+  const PublishAccount* slowed_by_ = nullptr;
+  std::uint64_t times_slowed_ = 0;
+  std::int64_t content_taken_ = 0;  // bytes, while an alarm is on
+  Role role_ = Role::kSilent;
+  bool alarm_ = false;
+  bool watches_ = false;
+  bool holds_ = false;
+};
+
+}  // namespace leveret::server

@@ -1,0 +1,57 @@
+#include "server/core/clients/read_pace.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace leveret::server {
+
+bool ReadPace::note_read(MonotonicMs now, std::size_t bytes, bool drained) {
+  if (gathers_) return false;
+  const std::int64_t messages = std::exchange(messages_, 0);
+  if (drained) ++watch_.reads;
+  watch_.messages += messages;
+  watch_.bytes += bytes;
+  watch_.several_in_a_row |= messages >= kInARow;
+  const MonotonicMs watched = now - since_;
+  if (watched < watch_ms_) return false;
+  // A steady client is not to fail by the error of this measurement.
+  constexpr double kShareToKeep = 0.9;
+  gathers_ = is_stream(watched);
+  rate_ = kShareToKeep * static_cast<double>(watch_.messages) / static_cast<double>(watched);
+  paid_until_ = static_cast<double>(now + interval_ + kFirstSlackMs);
+  since_ = now;
+  watch_ = {};
+  return gathers_;
+}
+
+bool ReadPace::is_stream(MonotonicMs watched) const {
+  const bool many_reads = watch_.reads * interval_ > watched;
+  const bool small_reads =
+      watch_.bytes < static_cast<std::size_t>(watch_.reads) * kSmallReadBytes &&
+      watch_.messages < watch_.reads * kSmallReadMessages;
+  const bool fast = watch_.messages >= kStreamRate * watched && watch_.several_in_a_row;
+  const bool unhurried =
+      watch_.unhurried >= std::max(kUnhurriedRate * watched, watch_.messages * 9 / 10);
+  return (fast || unhurried) && many_reads && small_reads;
+}
+
+bool ReadPace::goes_on(MonotonicMs now) {
+  early_reads_ = 0;
+  paid_until_ += static_cast<double>(std::exchange(messages_, 0)) / rate_;
+  paid_until_ = std::min(paid_until_, static_cast<double>(now + kSlackMostMs));
+  const MonotonicMs lasted = now - since_;
+  if (paid_until_ >= static_cast<double>(now) && lasted < kGatherMostMs) return true;
+  // A stream that has kept up for a while has only paused. A small window fails at once.
+  constexpr MonotonicMs kProvenMs = 100;
+  watch_ms_ = lasted >= kProvenMs ? kWatchMs : std::min(2 * watch_ms_, kWatchMostMs);
+  stop(now);
+  return false;
+}
+
+void ReadPace::stop(MonotonicMs now) {
+  gathers_ = false;
+  watch_ = {};
+  since_ = now;
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,28 @@
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "config/settings.h"
+#include "protocol/connection_fsm.h"
+#include "protocol/limits.h"
+#include "server/runtime/process/memory_plan.h"
+
+namespace leveret::server {
+
+// What sessions need of the configuration; replaced whole when it is reloaded. Immutable.
+struct RuntimeSettings {
+  config::Limits limits;
+  config::Compatibility compatibility;
+  MemoryPlan memory;
+  protocol::ServerOffer offer;
+};
+
+// The frame_max of an HTTP request, which gets no message that a usual AMQP client could not get.
+inline std::uint32_t request_frame_max(const config::Limits& limits) {
+  if (limits.frame_max == 0) return protocol::kFrameMaxDefault;
+  return std::clamp<std::uint32_t>(limits.frame_max, protocol::kFrameMin,
+                                   16 * protocol::kFrameMaxDefault);
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,179 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string_view>
+#include <utility>
+
+#include "server/core/clients/client_output.h"
+#include "server/core/clients/connection.h"
+#include "server/core/clients/read_pace.h"
+#include "server/core/clients/socket_input.h"
+
+namespace leveret::server {
+
+// A connection over a byte stream. It decides when to read and write, applies backpressure in both
+// directions, and moves to the loop of the queues that it uses. A protocol derives from it, parses
+// the input in handle_input() and adds its answers to output().
+//
+// Home loop: see Connection.
+class SocketConnection : public Connection {
+ public:
+  SocketConnection(Loop& loop, ConnectionId id, ConnectionKind kind,
+                   std::unique_ptr<Transport> transport);
+
+  const Peer& peer() const final { return transport_->peer(); }
+  bool is_interrupted() const final {
+    return Connection::is_interrupted() || transport_->lost_with_its_node();
+  }
+  // Begins to read. The handshake timeout runs from the construction.
+  void start() final;
+  void on_event(const SocketEvents::Event& event) final;
+  bool waits_to_write() const final { return output_.waits_for_socket(); }
+  void resume_reading() final;
+  void flush() final;
+  void on_tick() final;
+  void extend_deadlines(MonotonicMs time) final;
+  void on_alarm_changed() final;
+  void on_published(const PublishedMail& mail) final;
+
+  // Closes the socket and ends the connection. `reason` is for the log.
+  void end(const char* reason);
+  // Enters a phase in which the socket stays open until the client closes it, or `time` has passed.
+  void linger(Phase phase, MonotonicMs time = 3000);
+  void log_event(std::string_view text) const;
+
+  // Output.
+
+  OutputQueue& output() { return output_.queue(); }
+  // Something was added to output(). It is written at the end of the loop iteration.
+  void touch_output() {
+    if (!std::exchange(dirty_, true)) connections_of(*loop_).flush_later(shared_from_this());
+  }
+  // As touch_output(), for a reply that may be large.
+  void note_output() {
+    touch_output();
+    if (output_.passes_limit()) write_early();
+  }
+  // As note_output(), for what the client has not asked for at that moment. `size_before`: that of
+  // output() without it.
+  void note_delivery(std::size_t size_before) {
+    output_.note_unasked(size_before);
+    note_output();
+  }
+  // What was added last must not leave before the journal records of this iteration are written.
+  void note_reliance() { output_.rely_on_journal(true); }
+  // For a consumer of this loop that has just got a message: whether it can have another.
+  Receiver::Taken after_delivery(const QueueId& queue, ConsumerId consumer) {
+    if (!output_.is_full()) return Receiver::Taken::kYes;
+    output_.remember_paused(queue, consumer);
+    return Receiver::Taken::kLast;
+  }
+
+  // What the protocol has found in the input. These decide how fast more of it is read.
+
+  // A complete message has come.
+  void note_publish(std::uint64_t body_bytes) {
+    pace_.count();
+    ConnectionCounters& counters = connections_of(*loop_).counters();
+    counters.totals.sizes.add(body_bytes);
+    if (!published_since_report_) [[unlikely]] {
+      published_since_report_ = true;
+      counters.publishers.push_back(id());
+    }
+    if (client().throttle().count(body_bytes)) report_alarm();
+  }
+  // An ack, nack or reject has come, and leaves so many deliveries unsettled.
+  void note_settlement(std::size_t unacked) { pace_.count_settlement(unacked); }
+  // A message was given to its queues.
+  void note_published(const Published& published) {
+    in_flight_bytes_ += published.bytes_under_way;
+    // Batched reads already leave the loop time for consumers.
+    if (published.lag != Lag::kNone && !pace_.gathers()) input_.note_lag(published.lag);
+  }
+  // A publish goes to so many queues. One read may bring thousands of such messages, whose entries
+  // would fill the memory before the loop checks it. So input pauses after many of them.
+  void note_fan_out(std::size_t queues);
+  // Moves an idle connection to another loop, so that its messages need not pass between threads.
+  // True: it will move, and handles no further input until then. With `repeat_request`, the request
+  // that is being handled now is handled again there. False: it stays.
+  bool move_towards(std::uint16_t loop, bool repeat_request);
+
+ protected:
+  // Handles the complete requests at the start of `input` for as long as accepts_requests(), and
+  // returns the rest.
+  virtual std::string_view handle_input(std::string_view input) = 0;
+  // One of the outcomes of a numbered publish has come.
+  virtual void on_publish_outcome(const PublishedMail& mail) = 0;
+  // Adds what was collected during the loop iteration to output(), such as confirms.
+  virtual void write_collected() = 0;
+  // An alarm has begun or ended, and this client publishes.
+  virtual void send_blocked(bool blocked, const std::string& reason) = 0;
+  // 0: the protocol has agreed on no heartbeats.
+  virtual MonotonicMs heartbeat_interval_ms() const = 0;
+  virtual void send_heartbeat() = 0;
+  // No other loop knows of this connection: it has no consumers and nothing unsettled.
+  virtual bool can_move() const = 0;
+  virtual void on_leaving_loop() = 0;
+  virtual void on_joined_loop() = 0;
+
+  void go_on() final;
+  bool accepts_requests() {
+    return pause_ == Pause::kNone && !has_ended() && !output_.holds_request();
+  }
+  // Acts on the throttle's verdict about the next request. False: the request has to wait.
+  bool passes_throttle(PublishThrottle::Verdict verdict);
+  // The fields that do not depend on the protocol.
+  ConnectionState report_common();
+
+  ClientOutput output_;
+
+ private:
+  struct Transferred {
+    std::uint64_t bytes = 0;
+    std::uint64_t times = 0;
+  };
+
+  bool may_read() const;
+  // Input cannot be handled now, and not because of the client.
+  bool input_waits() const;
+  // With `may_wait`, a few bytes are only kept for read_batch(). False: none came.
+  bool read_once(bool may_wait);
+  // Handles what has come, once an interval, for as long as pace_ gathers.
+  void read_batch();
+  void read_batch_later();
+  void enable_read_events(bool enable);
+  void process(std::string_view input);
+  void report_alarm();
+  static void resume_fan_out(Loop& loop, ConnectionId id);
+
+  // Does nothing while the socket or the journal is waited for. False: the connection is lost.
+  bool try_write();
+  void write_early();
+  void write_output();
+  void check_heartbeats();
+
+  bool is_moving() const { return pause_ == Pause::kMove || pause_ == Pause::kMoveAndRepeat; }
+  bool is_idle() const { return is_open() && !client().throttle().is_blocked() && can_move(); }
+  void try_move();
+  void arrive(Loop& loop);
+  // False: the connection has ended.
+  bool watch_socket();
+
+  const std::unique_ptr<Transport> transport_;
+  ReadPace pace_;
+  SocketInput input_;
+  Transferred received_, sent_;
+  bool dirty_ = false;                   // flush() is to come
+  bool published_since_report_ = false;  // then it is among ConnectionCounters::publishers
+  std::size_t fanned_out_ = 0;           // queue entries since input last paused for them
+  std::uint64_t in_flight_bytes_ = 0;    // published, and not yet taken by another loop
+  int moves_ = 0;
+  std::uint16_t move_to_ = 0;
+  MonotonicMs deadline_;  // of the handshake, or of lingering
+  MonotonicMs last_read_;
+  MonotonicMs last_write_;
+};
+
+}  // namespace leveret::server

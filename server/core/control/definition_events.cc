@@ -1,0 +1,121 @@
+#include "server/core/control/definition_events.h"
+
+namespace leveret::server {
+namespace {
+
+using protocol::FieldTableBuilder;
+
+LifecycleEvent binding_event(LifecycleEvent::Kind kind, const Vhost& vhost,
+                             const exchange::Binding& binding) {
+  return {kind, FieldTableBuilder()
+                    .string("vhost", vhost.name)
+                    .string("source", binding.source)
+                    .string("destination", binding.destination)
+                    .string("destination_type", binding.to_exchange ? "exchange" : "queue")
+                    .string("routing_key", binding.routing_key)
+                    .table("arguments", binding.arguments)
+                    .take()};
+}
+
+void emit_user_events(Turn& turn, const config::Catalog& before, const config::Catalog& after) {
+  using enum LifecycleEvent::Kind;
+  each_difference(before.users, after.users, [&](const auto&, const auto* old, const auto* fresh) {
+    FieldTableBuilder fields;
+    if (fresh == nullptr)
+      return turn.emit_final({kUserDeleted, fields.string("name", old->name).take()});
+    std::string tags;
+    for (const std::string& tag : fresh->tags) protocol::append_array_string(tags, tag);
+    fields.string("name", fresh->name).array("tags", tags);
+    turn.emit_final({old == nullptr ? kUserCreated : kUserChanged, fields.take()});
+  });
+}
+
+void emit_permission_events(Turn& turn, const config::Catalog& before,
+                            const config::Catalog& after) {
+  using enum LifecycleEvent::Kind;
+  const auto emit = [&turn]<typename Permission>(const auto&, const Permission* old,
+                                                 const Permission* fresh) {
+    const Permission& it = fresh == nullptr ? *old : *fresh;
+    FieldTableBuilder fields;
+    fields.string("vhost", it.vhost).string("user", it.user);
+    if constexpr (std::is_same_v<Permission, config::TopicPermissionDefinition>) {
+      fields.string("exchange", it.exchange);
+    } else {
+      fields.string("configure", it.configure);
+    }
+    fields.string("write", it.write).string("read", it.read);
+    turn.emit_final({fresh == nullptr ? kPermissionCleared : kPermissionSet, fields.take()});
+  };
+  each_difference(before.permissions, after.permissions, emit);
+  each_difference(before.topic_permissions, after.topic_permissions, emit);
+}
+
+void emit_policy_events(Turn& turn, const config::Keyed<config::PolicyDefinition>& before,
+                        const config::Keyed<config::PolicyDefinition>& after, bool of_operator) {
+  using enum LifecycleEvent::Kind;
+  each_difference(before, after, [&](const auto&, const auto* old, const auto* fresh) {
+    const config::PolicyDefinition& it = fresh == nullptr ? *old : *fresh;
+    FieldTableBuilder fields;
+    fields.string("vhost", it.vhost).string("name", it.name).boolean("operator", of_operator);
+    fields.string("pattern", it.pattern).table("definition", it.definition);
+    turn.emit_final({fresh == nullptr ? kPolicyCleared : kPolicySet, fields.take()});
+  });
+}
+
+}  // namespace
+
+void emit_queue_created(Turn& turn, const Vhost& vhost, const std::string& name,
+                        const QueueRecord& queue) {
+  if (!turn.wants_events()) return;
+  turn.emit({LifecycleEvent::Kind::kQueueCreated, FieldTableBuilder()
+                                                      .string("vhost", vhost.name)
+                                                      .string("name", name)
+                                                      .boolean("durable", queue.durable)
+                                                      .boolean("exclusive", queue.exclusive)
+                                                      .boolean("auto_delete", queue.auto_delete)
+                                                      .table("arguments", queue.arguments)
+                                                      .take()});
+}
+
+void emit_queue_deleted(Turn& turn, const Vhost& vhost, const std::string& name,
+                        const std::vector<exchange::Binding>& bindings) {
+  if (!turn.wants_events()) return;
+  for (const exchange::Binding& binding : bindings)
+    turn.emit_final(binding_event(LifecycleEvent::Kind::kBindingDeleted, vhost, binding));
+  turn.emit_final({LifecycleEvent::Kind::kQueueDeleted,
+                   FieldTableBuilder().string("vhost", vhost.name).string("name", name).take()});
+}
+
+void emit_exchange_event(Turn& turn, LifecycleEvent::Kind kind, const Vhost& vhost,
+                         const ExchangeRecord& exchange) {
+  if (!turn.wants_events()) return;
+  turn.emit({kind, FieldTableBuilder()
+                       .string("vhost", vhost.name)
+                       .string("name", exchange.spec.name)
+                       .string("type", exchange::exchange_type_name(exchange.spec.type))
+                       .boolean("durable", exchange.durable)
+                       .table("arguments", exchange.spec.arguments)
+                       .take()});
+}
+
+void emit_binding_event(Turn& turn, LifecycleEvent::Kind kind, const Vhost& vhost,
+                        const exchange::Binding& binding) {
+  if (turn.wants_events()) turn.emit(binding_event(kind, vhost, binding));
+}
+
+void emit_catalog_events(Turn& turn, const config::Catalog& before, const config::Catalog& after) {
+  if (!turn.wants_events()) return;
+  using enum LifecycleEvent::Kind;
+  each_difference(before.vhosts, after.vhosts,
+                  [&](const auto& key, const auto* old, const auto* fresh) {
+                    if (old != nullptr && fresh != nullptr) return;
+                    turn.emit_final({fresh == nullptr ? kVhostDeleted : kVhostCreated,
+                                     FieldTableBuilder().string("name", key[0]).take()});
+                  });
+  emit_user_events(turn, before, after);
+  emit_permission_events(turn, before, after);
+  emit_policy_events(turn, before.policies, after.policies, /*of_operator=*/false);
+  emit_policy_events(turn, before.operator_policies, after.operator_policies, /*of_operator=*/true);
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,18 @@
+#include "server/core/events/audit_log.h"
+
+#include "server/runtime/json/writer.h"
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::server {
+
+bool AuditLog::wants_events() const {
+  return log_of(LogArea::kAudit).should_log(spdlog::level::debug);
+}
+
+void AuditLog::on_event(const LifecycleEvent& event) {
+  JsonWriter fields;
+  fields.value(protocol::FieldTable(event.fields));
+  log_of(LogArea::kAudit).debug("audit: {} {}", event.name(), fields.take());
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,54 @@
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "exchange/router.h"
+#include "queue/message.h"
+#include "server/core/queues/loop_routes.h"
+#include "server/core/queues/message_history.h"
+
+// The one way by which a message enters routing, whoever sends it.
+namespace leveret::server {
+
+enum class MessageSource : std::uint8_t {
+  kClient,
+  kDeadLetter,
+  kDelayEnded,     // a message that an x-delayed-message exchange has kept
+  kHistoryReplay,  // a message that an x-recent-history exchange gives to a new binding
+  kBroker,         // a message that the broker has made. It is not delayed and controls no router.
+};
+
+// What routing has found out about a message, apart from its queues.
+struct Routed {
+  // Stores the message in the x-recent-history exchanges that it has passed. To be called once it
+  // is certain that the message is published.
+  void remember(const queue::MessageRef& message) const {
+    if (!histories.empty()) server::remember(histories, message, routes_version);
+  }
+  // For a route from a cache, which has none of these special cases.
+  void reset() {
+    histories.clear();
+    rule_work = 0;
+    too_costly = delayed = to_control_queue = duplicate = false;
+  }
+
+  Histories histories;
+  std::uint64_t routes_version = 0;
+  std::uint64_t rule_work = 0;  // that content rules have spent
+  // The rules have exceeded the work limit. There are no queues, but the message is not unroutable.
+  bool too_costly = false;
+  // For these four, see exchange::RouteOutcome.
+  bool cacheable = false;
+  bool delayed = false;
+  bool to_control_queue = false;
+  bool duplicate = false;
+};
+
+// Replaces *queues with the destinations of the message, by the rules for its source. Permissions
+// are the caller's concern. A rule that exceeds the full work limit is logged. Not for the control
+// loop.
+Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
+                     exchange::RouteRequest request, std::vector<QueueId>* queues);
+
+}  // namespace leveret::server

@@ -1,0 +1,96 @@
+#include "server/core/clients/read_pace.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <gtest/gtest.h>
+#include <rapidcheck/gtest.h>
+
+namespace leveret::server {
+namespace {
+
+// A client as a millisecond shows it.
+struct PacedClient {
+  int reads = 0;  // if it is read at once
+  int messages_a_read = 0;
+  int window = 1'000'000;  // messages that it sends before it needs an answer
+  std::size_t message_bytes = 100;
+  std::size_t unacked = 0;  // 0: it publishes; else it acknowledges
+  bool drained = true;
+};
+
+struct ReadPaceTest : testing::Test {
+  // For how many of so many milliseconds the client is gathered.
+  MonotonicMs gathered_of(MonotonicMs time, const PacedClient& client, ReadPace& by) {
+    const auto send = [&](int messages) {
+      for (int i = 0; i < messages; ++i) {
+        client.unacked == 0 ? by.count() : by.count_settlement(client.unacked);
+      }
+    };
+    MonotonicMs gathered = 0;
+    for (const MonotonicMs end = now + time; now < end; ++now) {
+      if (by.gathers()) {
+        ++gathered;
+        send(std::min(client.reads * client.messages_a_read, client.window));
+        by.goes_on(now);
+        continue;
+      }
+      for (int i = 0; i < client.reads; ++i) {
+        send(client.messages_a_read);
+        if (by.note_read(now, client.messages_a_read * client.message_bytes, client.drained)) break;
+      }
+    }
+    return gathered;
+  }
+
+  ReadPace pace{1};
+  MonotonicMs now = 5000;
+};
+
+TEST_F(ReadPaceTest, AStreamIsGatheredNearlyAllTheTime) {
+  EXPECT_GT(gathered_of(10'000, {20, 7}, pace), 9700);
+}
+
+TEST_F(ReadPaceTest, TenThousandMessagesASecondNeverWait) {
+  EXPECT_EQ(gathered_of(10'000, {2, 5}, pace), 0);
+}
+
+TEST_F(ReadPaceTest, AClientThatWaitsForEachAnswerNeverWaitsHoweverFast) {
+  EXPECT_EQ(gathered_of(10'000, {50, 1, 1}, pace), 0);
+  EXPECT_EQ(gathered_of(10'000, {50, 2, 2}, pace), 0) << "a reply and its acknowledgement";
+}
+
+TEST_F(ReadPaceTest, AClientThatFillsItsWritesItselfNeverWaits) {
+  EXPECT_EQ(gathered_of(1000, {.reads = 5, .messages_a_read = 64, .message_bytes = 1024}, pace), 0);
+}
+
+TEST_F(ReadPaceTest, SlowAcknowledgementsWaitOnlyIfTheConsumerHasWorkAtHand) {
+  EXPECT_EQ(gathered_of(1000, {.reads = 8, .messages_a_read = 1, .unacked = 9}, pace), 0);
+  EXPECT_GT(gathered_of(1000, {.reads = 8, .messages_a_read = 1, .unacked = 499}, pace), 900);
+}
+
+TEST_F(ReadPaceTest, APublisherThatTheBrokerReadsInSmallPiecesIsNoStream) {
+  EXPECT_EQ(gathered_of(1000, {.reads = 100, .messages_a_read = 7, .drained = false}, pace), 0);
+}
+
+TEST_F(ReadPaceTest, WithoutAnIntervalNobodyWaits) {
+  ReadPace off(0);
+  EXPECT_EQ(gathered_of(1000, {20, 7}, off), 0);
+}
+
+TEST_F(ReadPaceTest, GatheringEndsSoonAfterTheStream) {
+  gathered_of(1000, {20, 7}, pace);
+  ASSERT_TRUE(pace.gathers());
+  EXPECT_LE(gathered_of(1000, {}, pace), ReadPace::kSlackMostMs + 1);
+}
+
+RC_GTEST_FIXTURE_PROP(ReadPaceTest, AClientWithASmallWindowIsGatheredForUnderTwoPercentOfTheTime,
+                      ()) {
+  const int window = *rc::gen::inRange(3, 30);
+  const PacedClient client{*rc::gen::inRange(2, 10), window, window};
+  gathered_of(6000, client, pace);
+  RC_ASSERT(gathered_of(10'000, client, pace) < 200);
+}
+
+}  // namespace
+
+}  // namespace leveret::server
