@@ -1,4 +1,4 @@
-"""The examples of exchange/ROUTERS.md print what they promise, with a stock client."""
+"""The examples of docs/content-routing.md print what they promise, with a stock client."""
 import subprocess
 import sys
 from pathlib import Path
