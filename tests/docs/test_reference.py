@@ -1,0 +1,137 @@
+"""Every name that the broker knows is in the reference. The names come from the sources and from the binary.
+
+Each test also checks how many names it has found, so that it fails if the sources change their form.
+"""
+import re
+import subprocess
+from functools import cache
+
+from daemon import binary
+from markdown_pages import ROOT, code_spans, manual_pages, read, row_names, sections
+
+CONFIGURATION = "docs/configuration.md"
+EXCHANGES = "docs/exchanges.md"
+QUEUES = "docs/queues-and-policies.md"
+ROUTING = "docs/content-routing.md"
+
+
+@cache
+def sources(*folders):
+    paths = sorted(path for folder in folders for path in (ROOT / folder).rglob("*") if path.suffix in (".cc", ".h"))
+    return re.sub(r"(?m)^\s*//.*$", "", "\n".join(read(path) for path in paths))
+
+
+def strings_in(code):
+    """The string literals in a piece of C++, with those behind the constants of config/ that it names."""
+    constants = dict(re.findall(r'\b(k[A-Z]\w+) = "([^"]+)";', sources("config")))
+    return [literal or constants[name] for literal, name in re.findall(r'"([^"]+)"|\b(k[A-Z]\w+)', code)
+            if literal or name in constants]
+
+
+def table(name):
+    """The C++ initializer of a constant in config/."""
+    return re.search(rf"\b{name} =[^;]*?\{{(.*?)\}}\)?;", sources("config"), re.S)[1]
+
+
+def first_strings(name):
+    """The first member of each entry of a table of structs."""
+    return strings_in(" ".join(re.findall(r'\{("[^"]+"|k[A-Z]\w+),', table(name))))
+
+
+def yaml_key_groups():
+    """The keys of each YAML mapping. The reader refuses a key that is not in such a list."""
+    lists = re.findall(r"\bYamlFields(?: \w+)?\(\s*[*\w]+,\s*\{([^}]*)\}", sources("config/yaml"))
+    return [set(keys) for code in (*lists, table("kTopKeys"), table("kLogAreas")) if (keys := strings_in(code))]
+
+
+def shovel_keys():
+    code = read("config/model/shovel_settings.cc")
+    of_both_ends = re.findall(r'keys\.\w+\(side \+ "([\w-]+)"', code)
+    return {*re.findall(r'keys\.\w+\("([\w-]+)"', code),
+            *(side + key for key in of_both_ends for side in ("src-", "dest-"))}
+
+
+def words_in_code_spans(*pages):
+    return {word for page in pages for span in code_spans(read(page)) for word in re.findall(r"[\w-]+", span)}
+
+
+def variables_in(code):
+    return {*re.findall(r'getenv\("(\w+)"\)', code), *re.findall(r'"((?:LEVERET|RABBITMQ)_\w*[A-Z])"', code)}
+
+
+def test_the_keys_of_each_yaml_mapping_have_rows_in_one_section():
+    groups = yaml_key_groups()
+    assert len(groups) >= 25 and sum(map(len, groups)) >= 180
+    documented = [{name.split(".")[-1] for name in row_names(text)} for text in sections(read(CONFIGURATION))]
+    # The keys of a further certificate repeat three keys of `tls`, so any one section that has them all counts.
+    missing = [min((keys - rows for rows in documented), key=len) for keys in groups]
+    assert [keys for keys in missing if keys] == []
+
+
+def test_the_reference_has_no_key_that_the_broker_lacks():
+    known = shovel_keys().union(*yaml_key_groups())
+    tables = re.findall(r"(?m)^\| key \|.*\n(?:\|.*\n)+", read(CONFIGURATION))
+    documented = {part for name in row_names("".join(tables)) for part in name.split(".")}
+    assert len(documented) >= 140
+    assert documented - known == set()
+
+
+def test_every_shovel_key_has_a_row():
+    assert len(shovel_keys()) >= 23
+    assert shovel_keys() - row_names(read(CONFIGURATION)) == set()
+
+
+def test_every_command_line_option_has_a_row():
+    usage = subprocess.check_output([binary(), "--help"], text=True, timeout=60)
+    options = {*re.findall(r"--[a-z][a-z-]+", usage),
+               *re.findall(r'"(--[a-z][a-z-]+)"', sources("server/runtime/options"))}
+    assert len(options) >= 20
+    assert options - set(re.findall(r"[\w-]+", " ".join(row_names(read(CONFIGURATION))))) == set()
+
+
+def test_every_environment_variable_of_the_broker_has_a_row():
+    modules = [f"server/{path.name}" for path in (ROOT / "server").iterdir() if path.name != "tools"]
+    variables = variables_in(sources("config", *modules))
+    # The broker puts these names together from a prefix and a suffix.
+    prefixes, suffixes = (strings_in(re.search(rf"{name} = \{{(.*)\}}", sources("server/runtime/options"))[1])
+                          for name in ("kPrefixes", "kDefaults"))
+    variables |= {prefix + suffix for prefix in prefixes for suffix in suffixes}
+    assert len(variables) >= 45
+    assert variables - row_names(read(CONFIGURATION)) == set()
+
+
+def test_every_environment_variable_of_the_tools_is_in_the_manual():
+    variables = {name for name in variables_in(sources("server/tools")) if name.startswith(("LEVERET", "RABBITMQ"))}
+    assert len(variables) >= 3
+    assert variables - words_in_code_spans(*manual_pages()) == set()
+
+
+def test_every_exchange_type_has_a_row():
+    types = set(re.findall(r'TYPE\(k\w+, "([\w-]+)"\)', read("config/model/exchange_types.h")))
+    assert len(types) >= 13
+    assert types - row_names(read(EXCHANGES)) == set()
+
+
+def test_every_exchange_and_binding_argument_has_a_row():
+    arguments = {name for keys in ("kExchangeKeys", "kBindingKeys", "kRuleKeys") for name in first_strings(keys)}
+    assert len(arguments) >= 16
+    assert arguments - row_names(read(EXCHANGES)) - row_names(read(ROUTING)) == set()
+
+
+def test_every_queue_argument_has_a_row():
+    arguments = set(first_strings("kRules"))
+    assert len(arguments) >= 27
+    assert arguments - row_names(read(QUEUES)) == set()
+
+
+def test_every_policy_key_has_a_row():
+    keys = {*first_strings("kPolicyKeys"), *strings_in(table("kRouterKeys"))}
+    assert len(keys) >= 44
+    assert keys - row_names(read(QUEUES)) == set()
+
+
+def test_every_other_x_argument_and_header_is_in_the_manual():
+    code = sources("config", "exchange", "protocol", "queue", "server/core", "server/frontends")
+    names = set(re.findall(r'"(x-[a-z-]*[a-z])"', code))
+    assert len(names) >= 65
+    assert names - words_in_code_spans(EXCHANGES, QUEUES, ROUTING, "docs/dead-letters.md", "docs/streams.md") == set()
