@@ -1,4 +1,4 @@
-# An example configuration for the container; config/leveret.example.yaml has every setting.
+# An example configuration for the container; docs/configuration.md describes every key.
 # compose.yaml mounts its directory as /etc/leveret.
 
 # Without this section the broker listens on port 5672 of all IPv4 and IPv6 addresses in a

@@ -83,8 +83,9 @@ def test_every_shovel_key_has_a_row():
 
 def test_every_command_line_option_has_a_row():
     usage = subprocess.check_output([binary(), "--help"], text=True, timeout=60)
-    options = {*re.findall(r"--[a-z][a-z-]+", usage),
-               *re.findall(r'"(--[a-z][a-z-]+)"', sources("server/runtime/options"))}
+    # The parser also recognises some wrong options, only to refuse them with a hint.
+    parsed = re.findall(r'"(--[a-z][a-z-]+)"(?!\) \{\s*throw)', sources("server/runtime/options"))
+    options = {*re.findall(r"--[a-z][a-z-]+", usage), *parsed}
     assert len(options) >= 20
     assert options - set(re.findall(r"[\w-]+", " ".join(row_names(read(CONFIGURATION))))) == set()
 
@@ -101,7 +102,7 @@ def test_every_environment_variable_of_the_broker_has_a_row():
 
 
 def test_every_environment_variable_of_the_tools_is_in_the_manual():
-    variables = {name for name in variables_in(sources("server/tools")) if name.startswith(("LEVERET", "RABBITMQ"))}
+    variables = {name for name in variables_in(sources("server/tools")) if name.startswith(("LEVERET_", "RABBITMQ_"))}
     assert len(variables) >= 3
     assert variables - words_in_code_spans(*manual_pages()) == set()
 
