@@ -1,0 +1,93 @@
+"""The manual lists every API route, metric and shovel key that the broker has."""
+import itertools
+import re
+from pathlib import Path
+
+import pytest
+from daemon import Daemon
+from management import Api
+
+ROOT = Path(__file__).resolve().parents[2]
+METRIC_FAMILY = re.compile(r'wants\("(\w+)"\)')
+
+
+def page(name):
+    return (ROOT / "docs" / f"{name}.md").read_text(encoding="utf-8")
+
+
+def sources(pattern):
+    files = sorted(ROOT.glob(pattern))
+    assert files, f"no file matches {pattern}"
+    return "\n".join(file.read_text(encoding="utf-8") for file in files)
+
+
+def names_in_tables(text):
+    """The code spans in table rows. `a_{b,c}` stands for a_b and a_c."""
+    names = set()
+    for row in re.findall(r"^\|.*", text, re.MULTILINE):
+        for span in re.findall(r"`([^`]+)`", row):
+            choices = [part.split(",") for part in re.split(r"[{}]", span)]
+            names.update(map("".join, itertools.product(*choices)))
+    return names
+
+
+def path_shapes(path, optional_mark):
+    """The path with and without each of its optional tails, and with * for each placeholder."""
+    cuts = [match.start() for match in re.finditer(optional_mark, path)] + [len(path)]
+    return {re.sub(r":\w+\??|[A-Z]+", "*", re.sub(r"[][]", "", path[:cut])).rstrip("/") for cut in cuts}
+
+
+@pytest.fixture(scope="module")
+def api(tmp_path_factory):
+    config = "management: {port: 0}\nmetrics: {port: 0}\nqueues: [{name: events, arguments: {x-queue-type: stream}}]\n"
+    daemon = Daemon(tmp_path_factory.mktemp("reference"), config).start()
+    yield Api(daemon)
+    daemon.stop()
+
+
+def test_the_manual_has_exactly_the_api_routes_with_their_tags(api):
+    served = {(route["method"], shape, route["tag"])
+              for route in api("GET", "")["endpoints"]
+              for shape in path_shapes("/api/" + route["path"], r"/:\w+\?")}
+    assert len(served) > 150
+    rows = re.findall(r"^\| ([A-Z, ]+) \| `(/api[^`]*)` \| (\w+) \|", page("http-api"), re.MULTILINE)
+    documented = {(method, shape, tag)
+                  for methods, path, tag in rows
+                  for method in methods.split(", ")
+                  for shape in path_shapes(path, r"\[")}
+    assert sorted(served - documented) == []
+    # The login is handled before the table of routes, so GET /api does not list it.
+    assert {shape for _, shape, _ in documented - served} == {"/api/login"}
+
+
+def test_the_manual_has_exactly_leverets_metrics():
+    # A single broker does not report the metrics of a cluster, so the names come from the source.
+    known = set(re.findall(r'"(leveret_\w+)"', sources("server/management/prometheus/*.cc")))
+    assert len(known) > 25 and "leveret_cluster_leader" in known
+    assert set(re.findall(r"^\| `(leveret_\w+)` \|", page("monitoring"), re.MULTILINE)) == known
+
+
+def test_the_manual_has_every_metric_and_family_that_the_broker_serves(api):
+    families = set(METRIC_FAMILY.findall(sources("server/management/prometheus/*.cc")))
+    assert len(families) > 15
+    detailed = "/metrics/detailed?" + "&".join(f"family={family}" for family in families)
+    served = {re.sub(r"^rabbitmq_(detailed_)?|(_bucket|_sum|(?<=_seconds|e_bytes)_count)?({.*)?$", "", series)
+              for path in ("/metrics", "/metrics/per-object", detailed)
+              for series in api.metrics(path)}
+    assert len(served) > 100
+    assert sorted((served | families) - names_in_tables(page("monitoring"))) == []
+
+
+def test_the_manual_has_every_shovel_key():
+    source = sources("config/model/shovel_settings.cc")
+    # The keys of both ends are read as `side + "key"`.
+    reads = re.findall(r'keys\.\w+\((side \+ )?"([\w-]+)"', source)
+    known = {side + key for of_end, key in reads for side in (("src-", "dest-") if of_end else ("",))}
+    assert len(known) > 20
+    assert sorted(known - set(re.findall(r"^\| `([\w-]+)` \|", page("shovels"), re.MULTILINE))) == []
+
+
+def test_the_manual_has_every_option_of_a_shovel_uri():
+    known = set(re.findall(r'(?:option\((?:uri, )?|uri\.query, )"(\w+)"', sources("server/links/shovels/*.cc")))
+    assert len(known) > 7
+    assert sorted(known - names_in_tables(page("shovels"))) == []
