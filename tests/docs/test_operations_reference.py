@@ -8,7 +8,6 @@ from daemon import Daemon
 from management import Api
 
 ROOT = Path(__file__).resolve().parents[2]
-METRIC_FAMILY = re.compile(r'wants\("(\w+)"\)')
 
 
 def page(name):
@@ -39,7 +38,8 @@ def path_shapes(path, optional_mark):
 
 @pytest.fixture(scope="module")
 def api(tmp_path_factory):
-    config = "management: {port: 0}\nmetrics: {port: 0}\nqueues: [{name: events, arguments: {x-queue-type: stream}}]\n"
+    # Some metrics have a series only while there is a stream.
+    config = "management: {port: 0}\nmetrics: {port: 0}\nqueues: [{name: log, arguments: {x-queue-type: stream}}]\n"
     daemon = Daemon(tmp_path_factory.mktemp("reference"), config).start()
     yield Api(daemon)
     daemon.stop()
@@ -68,12 +68,14 @@ def test_the_manual_has_exactly_leverets_metrics():
 
 
 def test_the_manual_has_every_metric_and_family_that_the_broker_serves(api):
-    families = set(METRIC_FAMILY.findall(sources("server/management/prometheus/*.cc")))
+    families = set(re.findall(r'wants\("(\w+)"\)', sources("server/management/prometheus/*.cc")))
     assert len(families) > 15
     detailed = "/metrics/detailed?" + "&".join(f"family={family}" for family in families)
-    served = {re.sub(r"^rabbitmq_(detailed_)?|(_bucket|_sum|(?<=_seconds|e_bytes)_count)?({.*)?$", "", series)
+    series = {re.sub(r"^rabbitmq_(detailed_)?|{.*", "", name)
               for path in ("/metrics", "/metrics/per-object", detailed)
-              for series in api.metrics(path)}
+              for name in api.metrics(path)}
+    histograms = {name.removesuffix("_bucket") for name in series if name.endswith("_bucket")}
+    served = (series - {name + part for name in histograms for part in ("_bucket", "_sum", "_count")}) | histograms
     assert len(served) > 100
     assert sorted((served | families) - names_in_tables(page("monitoring"))) == []
 
