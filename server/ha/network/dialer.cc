@@ -7,6 +7,7 @@
 #include <boost/asio/ip/tcp.hpp>
 
 #include "server/ha/network/tcp_state.h"
+#include "server/runtime/net/connect.h"
 #include "server/runtime/net/listen_address.h"
 
 namespace leveret::server {
@@ -23,12 +24,8 @@ std::unique_ptr<TlsTransport> Dialer::dial(const config::PeerAddress& to, std::s
     address = *host.address;
   }
   const boost::asio::ip::tcp::endpoint endpoint(address, to.port);
-  const int descriptor =
-      ::socket(endpoint.data()->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  const int error = descriptor >= 0 && ::connect(descriptor, endpoint.data(),
-                                                 static_cast<socklen_t>(endpoint.size())) == 0
-                        ? 0
-                        : errno;
+  const auto [descriptor, error] =
+      begin_connect(endpoint.data(), static_cast<socklen_t>(endpoint.size()));
   auto socket = std::make_unique<TcpTransport>(descriptor);
   if (error != 0 && error != EINPROGRESS) {
     *problem = std::generic_category().message(error);

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/runtime/net/connect.h"
 #include "server/runtime/net/tls_transport.h"
 
 namespace leveret::server {
@@ -51,8 +52,8 @@ std::unique_ptr<TcpTransport> ClientStream::connect(const std::string& host,
   for (const addrinfo* at = found; at != nullptr; at = at->ai_next) ++untried;
   int error = 0;
   for (const addrinfo* at = found; at != nullptr; at = at->ai_next, --untried) {
-    const int descriptor = ::socket(at->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    error = descriptor >= 0 && ::connect(descriptor, at->ai_addr, at->ai_addrlen) == 0 ? 0 : errno;
+    const auto [descriptor, first_error] = begin_connect(at->ai_addr, at->ai_addrlen);
+    error = first_error;
     if (error == EINPROGRESS) {
       // A silent address must leave time for the others.
       const Deadline now = std::chrono::steady_clock::now();
