@@ -7,7 +7,8 @@ test_batch(frontends/amqp/route_cache frontends/amqp/server_properties frontends
            tools/store_check/check_store core/counters/series management/diagnosis/flow_map)
 test_batch(management/diagnosis/queue_diagnosis core/durability/data_directory core/durability/solo_sync
            runtime/loop/loop runtime/loop/mailbox runtime/loop/outboxes runtime/loop/socket_events runtime/loop/timers
-           runtime/net/listen_address runtime/net/output_queue)
+           runtime/net/listen_address runtime/net/output_queue runtime/net/tls_transport runtime/http/codec
+           runtime/http/fair_queue runtime/http/gzip)
 test_batch(runtime/options/options ha/network/tunnel runtime/process/cgroup runtime/process/memory_plan
            runtime/process/printable_text core/queues/death_history core/queues/delayed_message
            core/queues/delivery_count core/queues/message_history core/queues/queue_deletion)
