@@ -10,7 +10,8 @@
 
 #include "config/model/password.h"
 
-// How clients prove who they are: the sections `tls` and `auth`. Files are PEM unless said.
+// How clients prove who they are: the sections `tls` and `auth`. Files are in PEM format
+// unless a comment names another.
 
 namespace leveret::config {
 
@@ -45,11 +46,12 @@ struct HttpAuthSettings {
   bool post = true;
   std::string ca_file;  // empty: the system's
   std::int64_t timeout_ms = 5000;
+  std::string proxy_url;  // from auth.proxy; empty: none
 
   bool operator==(const HttpAuthSettings&) const = default;
 };
 
-// The management page as a client of the OAuth 2 server.
+// The management UI as a client of the OAuth 2 server.
 struct SignOnSettings {
   std::string authorization_url, token_url;
   std::string client_id;
@@ -66,16 +68,19 @@ struct OAuthSettings {
   std::string jwks_url;
   std::vector<std::string> key_files;   // public keys, certificates, or a JWK set
   std::string ca_file;                  // for jwks_url; empty: the system's
-  std::vector<std::string> algorithms;  // that a token may be signed with; empty: all
+  std::vector<std::string> algorithms;  // allowed for signatures; empty: all
   std::string scope_prefix;
   std::string additional_scopes_key;
   std::vector<std::string> preferred_username_claims;
   std::map<std::string, std::vector<std::string>> scope_aliases;
   bool verify_aud = true;
   bool require_exp = false;  // a token without the claim `exp` is refused
+  std::string proxy_url;     // from auth.proxy; empty: none
 
   // The address of the keys is then read from the issuer's OpenID configuration.
   bool discovers_keys() const { return jwks_url.empty() && key_files.empty(); }
+  bool fetches_keys() const { return !jwks_url.empty() || discovers_keys(); }
+  bool makes_requests() const { return fetches_keys() || sign_on.has_value(); }
   bool operator==(const OAuthSettings&) const = default;
 };
 
@@ -87,7 +92,7 @@ inline constexpr auto kAuthMechanisms =
 
 // The ways to log in that are allowed.
 struct LoginMethods {
-  // In the order in which they are tried. One without its section admits nobody.
+  // In the order in which they are tried. A backend that has no section admits nobody.
   std::vector<AuthBackend> backends = {AuthBackend::kInternal, AuthBackend::kOAuth2,
                                        AuthBackend::kHttp};
   // SASL mechanisms, for AMQP.

@@ -41,6 +41,18 @@ std::string read_http_url(const YamlValue& value) {
   return value.text();
 }
 
+// An empty text means no proxy, so that a file can say ${HTTPS_PROXY:-}. The error does not repeat
+// the value, which may contain a password.
+std::string read_proxy_url(const YamlValue& value) {
+  if (value.node().kind == YamlNode::Kind::kNull || value.text().empty()) return "";
+  const std::optional<Url> url = parse_url(value.text());
+  if (!url || (url->scheme != "http" && url->scheme != "https") || url->host.empty() ||
+      url->path.size() > 1 || !url->query.empty()) {
+    value.fail("is not the URL of a proxy; expected http://HOST:PORT or https://HOST:PORT");
+  }
+  return value.text();
+}
+
 HttpAuthSettings read_http_auth(const YamlValue& value) {
   const YamlFields fields(
       value, {"user_path", "vhost_path", "resource_path", "topic_path", "method", "ca", "timeout"});
@@ -185,7 +197,8 @@ TlsSettings read_tls(const YamlValue& value) {
 }
 
 AuthSettings read_auth(const YamlValue& value) {
-  const YamlFields fields(value, {"backends", "mechanisms", "password_hashing", "http", "oauth2"});
+  const YamlFields fields(
+      value, {"backends", "mechanisms", "password_hashing", "http", "oauth2", "proxy"});
   AuthSettings result;
   if (const auto hashing = fields.find("password_hashing")) {
     constexpr std::array kAlgorithms = {kPbkdf2, kSaltedSha256, kSaltedSha512};
@@ -193,6 +206,11 @@ AuthSettings read_auth(const YamlValue& value) {
   }
   if (const auto http = fields.find("http")) result.http = read_http_auth(*http);
   if (const auto oauth = fields.find("oauth2")) result.oauth2 = read_oauth(*oauth);
+  if (const auto proxy = fields.find("proxy")) {
+    const std::string url = read_proxy_url(*proxy);
+    if (result.http) result.http->proxy_url = url;
+    if (result.oauth2) result.oauth2->proxy_url = url;
+  }
   if (const auto backends = fields.find("backends")) read_backend_list(*backends, &result);
   if (const auto mechanisms = fields.find("mechanisms")) {
     result.methods.mechanisms.clear();

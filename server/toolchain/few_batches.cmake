@@ -64,7 +64,8 @@ function(compile_few_batches)
   target_compile_definitions(leveret_all PRIVATE $<$<NOT:$<BOOL:${LEVERET_STRICT}>>:FMT_CONSTEVAL=>)
   target_link_libraries(leveret_all PUBLIC leveret_flags leveret_fmt leveret_boost_json leveret_commit
                         leveret_engine leveret_page_files leveret_simdjson Boost::headers OpenSSL::SSL PkgConfig::PCRE2
-                        SQLite::SQLite3 Threads::Threads ZLIB::ZLIB yaml-cpp)
+                        SQLite::SQLite3 Threads::Threads ZLIB::ZLIB yaml-cpp ${CMAKE_DL_LIBS})
+  target_include_directories(leveret_all SYSTEM PRIVATE ${CURL_INCLUDE_DIRS})
   foreach(target leveret_boost_json leveret_fmt)
     target_compile_options(${target} PRIVATE -O1)
   endforeach()

@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 #include <utility>
 
-#include "server/runtime/http/client.h"
+#include "server/runtime/net/tls_context.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -27,14 +27,25 @@ bool is_allowed(const RightUnknown& unknown) {
   }
 }
 
+// Null if nothing uses HTTPS, because loading the system's authorities takes time and memory.
+std::shared_ptr<const TlsContext> tls_for_service(const config::HttpAuthSettings& settings) {
+  for (const std::string& url : {settings.user_url, settings.vhost_url, settings.resource_url,
+                                 settings.topic_url, settings.proxy_url}) {
+    if (url.starts_with("https:"))
+      return std::make_shared<TlsContext>(TlsClientSettings{settings.ca_file});
+  }
+  return nullptr;
+}
+
 }  // namespace
 
-AuthService::AuthService(config::HttpAuthSettings settings) : settings_(std::move(settings)) {
-  for (const std::string& url :
-       {settings_.user_url, settings_.vhost_url, settings_.resource_url, settings_.topic_url}) {
-    if (!tls_ && url.starts_with("https:"))
-      tls_ = std::make_shared<TlsContext>(TlsClientSettings{settings_.ca_file});
-  }
+AuthService::AuthService(config::HttpAuthSettings settings)
+    : settings_(std::move(settings)), client_(tls_for_service(settings_), settings_.proxy_url) {}
+
+void AuthService::continue_from(const AuthService& before) {
+  config::HttpAuthSettings old = before.settings_;
+  old.proxy_url = settings_.proxy_url;
+  if (settings_ == old) generation_ = before.generation_;
 }
 
 std::optional<std::vector<std::string>> AuthService::ask(const std::string& address,
@@ -52,18 +63,16 @@ AuthService::Answer AuthService::request(const std::string& address, const Query
   std::optional<WaitLimit::Place> place;
   if (requester.thread != Requester::Thread::kService)
     place.emplace(waiters_, value_or(question, "username"));
-  Url url = parse_url(address).value();
-  HttpRequest sent;
+  OutboundRequest sent{.url = parse_url(address).value(),
+                       .timeout = std::chrono::milliseconds(settings_.timeout_ms),
+                       .body_max = 64 * 1024};
   if (settings_.post) {
-    sent.method = "POST";
-    sent.headers["content-type"] = "application/x-www-form-urlencoded";
-    sent.body = encode_query(question);
+    sent.form = question;
   } else {
-    url.query.insert(question.begin(), question.end());
+    sent.url.query.insert(question.begin(), question.end());
   }
   try {
-    const HttpResponse answer =
-        fetch(url, tls_, {std::chrono::milliseconds(settings_.timeout_ms)}, sent, 64 * 1024);
+    const OutboundResponse answer = client_.fetch(sent);
     if (answer.status != 200 && answer.status != 201)
       throw std::runtime_error("status " + std::to_string(answer.status));
     std::string text = answer.body;
@@ -77,7 +86,7 @@ AuthService::Answer AuthService::request(const std::string& address, const Query
     return {false};
   } catch (const std::runtime_error& error) {
     log_of(LogArea::kAuth)
-        .error("no verdict from {}, which counts as deny: {}", url.shown(), error.what());
+        .error("no valid answer from {}, which counts as deny: {}", sent.url.shown(), error.what());
   }
   return {};
 }

@@ -15,14 +15,14 @@
 #include "server/core/auth/generation.h"
 #include "server/core/auth/identity.h"
 #include "server/core/auth/waiting.h"
-#include "server/runtime/net/tls_context.h"
+#include "server/runtime/http/outbound_client.h"
 
 namespace leveret::server {
 
 // A service that speaks the protocol of RabbitMQ's HTTP auth backend. Any thread that may block.
 class AuthService {
  public:
-  // Throws std::runtime_error.
+  // Throws std::runtime_error if the CA file or libcurl cannot be loaded.
   explicit AuthService(config::HttpAuthSettings settings);
 
   struct Answer {
@@ -31,10 +31,8 @@ class AuthService {
   };
 
   // For a reload, before this object is shared. Takes over the generation if the settings are the
-  // same.
-  void continue_from(const AuthService& before) {
-    if (settings_ == before.settings_) generation_ = before.generation_;
-  }
+  // same, apart from the proxy.
+  void continue_from(const AuthService& before);
   // Answers of one service hold for another one of the same generation.
   std::uint64_t generation() const { return generation_; }
 
@@ -49,7 +47,7 @@ class AuthService {
  private:
   const config::HttpAuthSettings settings_;
   std::uint64_t generation_ = new_backend_generation();
-  std::shared_ptr<const TlsContext> tls_;
+  const OutboundClient client_;
   // The owner of a place is the user that the question is about.
   mutable WaitLimit waiters_{64, 48, "too many requests are waiting for the auth service", true};
 };

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "protocol/base/url.h"
-#include "server/runtime/http/client.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -23,8 +22,9 @@ Url https_url(const std::string& text) {
   return std::move(*url);
 }
 
-std::string fetch_document(const Url& url, const std::shared_ptr<const TlsContext>& tls) {
-  HttpResponse answer = fetch(url, tls, {std::chrono::seconds(3)}, {}, 1U << 20);
+std::string fetch_document(const Url& url, const OutboundClient& client) {
+  OutboundResponse answer =
+      client.fetch({.url = url, .timeout = std::chrono::seconds(3), .body_max = 1U << 20});
   if (answer.status != 200) throw std::runtime_error("status " + std::to_string(answer.status));
   return std::move(answer.body);
 }
@@ -41,12 +41,13 @@ PublishedKeys::Keys PublishedKeys::current() {
   return keys_;
 }
 
-bool PublishedKeys::has_signed(const Token& token, const std::shared_ptr<const TlsContext>& tls,
+bool PublishedKeys::has_signed(const Token& token,
+                               const std::shared_ptr<const OutboundClient>& client,
                                Workers& fetchers) {
   const Keys before = current();
   const bool key_is_known = token.is_signed_by(*before);
   try {
-    refresh(key_is_known, tls, fetchers);
+    refresh(key_is_known, client, fetchers);
   } catch (const LoginBusy&) {
     if (!key_is_known) throw;
   }
@@ -54,7 +55,7 @@ bool PublishedKeys::has_signed(const Token& token, const std::shared_ptr<const T
   return after == before ? key_is_known : token.is_signed_by(*after);
 }
 
-void PublishedKeys::refresh(bool key_is_known, const std::shared_ptr<const TlsContext>& tls,
+void PublishedKeys::refresh(bool key_is_known, const std::shared_ptr<const OutboundClient>& client,
                             Workers& fetchers) {
   using std::chrono::milliseconds;
   using std::chrono::steady_clock;
@@ -70,8 +71,8 @@ void PublishedKeys::refresh(bool key_is_known, const std::shared_ptr<const TlsCo
   const steady_clock::time_point began = fetching_since_.value_or(steady_clock::now());
   if (!fetching_since_) {
     fetching_since_ = began;
-    fetchers.post([self = shared_from_this(), tls] {
-      Keys keys = self->download(tls);
+    fetchers.post([self = shared_from_this(), client] {
+      Keys keys = self->download(*client);
       const Lock done(self->mutex_);
       self->last_fetch_failed_ = keys == nullptr;
       if (keys) self->keys_ = std::move(keys);
@@ -88,16 +89,16 @@ void PublishedKeys::refresh(bool key_is_known, const std::shared_ptr<const TlsCo
     fetched_.wait_for(lock.native(), milliseconds(50));
 }
 
-PublishedKeys::Keys PublishedKeys::download(const std::shared_ptr<const TlsContext>& tls) const {
+PublishedKeys::Keys PublishedKeys::download(const OutboundClient& client) const {
   std::string asked = "the issuer";
   try {
     Url url = https_url(jwks_url_.empty() ? discovery_url_ : jwks_url_);
     asked = url.shown();
     if (jwks_url_.empty()) {
-      url = https_url(JsonFields::parse(fetch_document(url, tls)).text("jwks_uri"));
+      url = https_url(JsonFields::parse(fetch_document(url, client)).text("jwks_uri"));
       asked = url.shown();
     }
-    std::vector<SigningKey> keys = read_keys_or_empty_set(fetch_document(url, tls));
+    std::vector<SigningKey> keys = read_keys_or_empty_set(fetch_document(url, client));
     // Ignore symmetric keys: anyone who can fetch the key set could sign with them.
     std::erase_if(keys, [](const SigningKey& key) { return !key.key; });
     if (keys.empty()) {

@@ -12,7 +12,7 @@
 #include "protocol/base/mutex.h"
 #include "server/core/auth/token.h"
 #include "server/core/auth/waiting.h"
-#include "server/runtime/net/tls_context.h"
+#include "server/runtime/http/outbound_client.h"
 
 namespace leveret::server {
 
@@ -30,7 +30,7 @@ class PublishedKeys : public std::enable_shared_from_this<PublishedKeys> {
   }
   // Fetches run on `fetchers`. A token of a known key waits half a second at most, and only for the
   // periodic refresh. Other tokens wait for the fetch. Throws LoginBusy if too many do.
-  bool has_signed(const Token& token, const std::shared_ptr<const TlsContext>& tls,
+  bool has_signed(const Token& token, const std::shared_ptr<const OutboundClient>& client,
                   Workers& fetchers);
 
  private:
@@ -38,9 +38,10 @@ class PublishedKeys : public std::enable_shared_from_this<PublishedKeys> {
 
   Keys current();
   // Starts a fetch if one is due, and waits for it as far as the token has to.
-  void refresh(bool key_is_known, const std::shared_ptr<const TlsContext>& tls, Workers& fetchers);
+  void refresh(bool key_is_known, const std::shared_ptr<const OutboundClient>& client,
+               Workers& fetchers);
   // Null: it has failed, which is logged.
-  Keys download(const std::shared_ptr<const TlsContext>& tls) const;
+  Keys download(const OutboundClient& client) const;
 
   const std::string jwks_url_;
   const std::string discovery_url_;  // empty unless jwks_url_ is

@@ -7,7 +7,7 @@
 #include "config/model/password.h"
 #include "config/yaml/yaml_text.h"
 #include "protocol/base/base64.h"
-#include "server/runtime/http/client.h"
+#include "server/runtime/net/tls_context.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -23,23 +23,25 @@ TokenIssuer::TokenIssuer(config::OAuthSettings settings, const Clock& clock)
       throw std::runtime_error(file + ": " + error.what());
     }
   }
-  if (!settings_.jwks_url.empty() || settings_.discovers_keys())
-    published_ = std::make_shared<PublishedKeys>(settings_, clock);
-  if (published_ || settings_.sign_on)
-    tls_ = std::make_shared<TlsContext>(TlsClientSettings{settings_.ca_file});
+  if (settings_.fetches_keys()) published_ = std::make_shared<PublishedKeys>(settings_, clock);
+  if (settings_.makes_requests()) {
+    http_ = std::make_shared<OutboundClient>(
+        std::make_shared<TlsContext>(TlsClientSettings{settings_.ca_file}), settings_.proxy_url);
+  }
 }
 
 void TokenIssuer::continue_from(const TokenIssuer& before) {
   if (published_ && before.published_ && published_->has_source_of(*before.published_))
     published_ = before.published_;
-  if (settings_ == before.settings_ && files_digest_ == before.files_digest_)
-    generation_ = before.generation_;
+  config::OAuthSettings old = before.settings_;
+  old.proxy_url = settings_.proxy_url;
+  if (settings_ == old && files_digest_ == before.files_digest_) generation_ = before.generation_;
 }
 
 Identity TokenIssuer::holder_of(std::string_view text, Workers& fetchers) const {
   const Token token(text);
   if (!token.is_signed_by(from_files_) &&
-      !(published_ && published_->has_signed(token, tls_, fetchers))) {
+      !(published_ && published_->has_signed(token, http_, fetchers))) {
     throw std::invalid_argument("no known key has signed it");
   }
   return token.identity(settings_, clock_.wall_ms() / 1000);
@@ -62,19 +64,17 @@ std::string TokenIssuer::token_for(const Query& form) const {
   if (!client.client_secret.empty()) grant.emplace("client_secret", client.client_secret);
   for (const char* key : {"code", "code_verifier", "redirect_uri"})
     grant.emplace(key, value_or(form, key));
-  HttpRequest request;
-  request.method = "POST";
-  request.headers["content-type"] = "application/x-www-form-urlencoded";
-  request.body = encode_query(grant);
-  const Url url = parse_url(client.token_url).value();
+  const OutboundRequest request{.url = parse_url(client.token_url).value(),
+                                .form = std::move(grant),
+                                .timeout = std::chrono::seconds(5),
+                                .body_max = 1U << 20};
   try {
     const WaitLimit::Place place(sign_ons_);
-    const JsonFields answer =
-        JsonFields::parse(fetch(url, tls_, {std::chrono::seconds(5)}, request, 1U << 20).body);
+    const JsonFields answer = JsonFields::parse(http_->fetch(request).body);
     if (answer.has("error")) throw std::runtime_error(answer.name("error"));
     return answer.text("access_token");
   } catch (const std::exception& error) {
-    log_of(LogArea::kAuth).warn("no token from {}: {}", url.shown(), error.what());
+    log_of(LogArea::kAuth).warn("no token from {}: {}", request.url.shown(), error.what());
     return "";
   }
 }

@@ -12,7 +12,7 @@
 #include "server/core/auth/generation.h"
 #include "server/core/auth/published_keys.h"
 #include "server/core/auth/token.h"
-#include "server/runtime/net/tls_context.h"
+#include "server/runtime/http/outbound_client.h"
 
 namespace leveret::server {
 
@@ -20,11 +20,11 @@ namespace leveret::server {
 // publishes. Any thread that may block.
 class TokenIssuer {
  public:
-  // Reads the files. Throws std::runtime_error.
+  // Reads the key files and the CA file, and loads libcurl if needed. Throws std::runtime_error.
   TokenIssuer(config::OAuthSettings settings, const Clock& clock);
 
   // For a reload, before this object is shared. Takes over the published keys if their address is
-  // the same, and the generation if the settings and key files are the same.
+  // the same, and the generation if the settings and key files are the same, apart from the proxy.
   void continue_from(const TokenIssuer& before);
   // Two issuers of the same generation treat every token alike.
   std::uint64_t generation() const { return generation_; }
@@ -47,8 +47,8 @@ class TokenIssuer {
   std::vector<SigningKey> from_files_;
   std::string files_digest_;
   std::uint64_t generation_ = new_backend_generation();
-  std::shared_ptr<const TlsContext> tls_;
-  std::shared_ptr<PublishedKeys> published_;  // null: there are only files
+  std::shared_ptr<const OutboundClient> http_;  // null: the settings name no server
+  std::shared_ptr<PublishedKeys> published_;    // null: there are only files
   mutable WaitLimit sign_ons_{16, 16, "too many sign-ons are waiting for an answer", false};
 };
 
