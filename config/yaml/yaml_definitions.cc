@@ -24,8 +24,9 @@ using ObjectKey = std::pair<std::string, std::string>;
 // Reads the sections in the order in which later ones refer to earlier ones.
 class DefinitionsReader final : private DefinitionReader {
  public:
-  DefinitionsReader(const YamlFields& top, std::vector<std::string>* notices)
-      : top_(top), notices_(notices) {}
+  DefinitionsReader(const YamlFields& top, std::vector<std::string>* notices,
+                    DefinitionSources* sources)
+      : top_(top), notices_(notices), sources_(*sources) {}
 
   Definitions read() {
     read_vhosts();
@@ -86,6 +87,7 @@ class DefinitionsReader final : private DefinitionReader {
 
   const YamlFields& top_;
   std::vector<std::string>* const notices_;
+  DefinitionSources& sources_;
   Definitions out_;
   // The two maps have indexes into out_.
   std::map<std::string, std::size_t> vhosts_;
@@ -115,6 +117,7 @@ void DefinitionsReader::read_users() {
     UserDefinition user = read_user(item);
     if (!users_.insert(user.name).second) fail_duplicate(item, "user '" + user.name + "'");
     out_.users.push_back(std::move(user));
+    sources_.users.push_back(item);
   });
   if (top_.find("users")) return;
   out_.users.push_back(default_user());
@@ -160,6 +163,7 @@ void DefinitionsReader::read_policies(std::string_view key, bool operators,
       fail_duplicate(item, "policy '" + policy.name + "' in vhost '" + policy.vhost + "'");
     }
     out->push_back(std::move(policy));
+    if (!operators) sources_.policies.push_back(item);
   });
 }
 
@@ -171,6 +175,7 @@ void DefinitionsReader::read_exchanges() {
       fail_duplicate(item, "exchange '" + exchange.name + "' in vhost '" + exchange.vhost + "'");
     }
     out_.exchanges.push_back(std::move(exchange));
+    sources_.exchanges.push_back(item);
   });
 }
 
@@ -181,6 +186,7 @@ void DefinitionsReader::read_queues() {
       fail_duplicate(item, "queue '" + queue.name + "' in vhost '" + queue.vhost + "'");
     }
     out_.queues.push_back(std::move(queue));
+    sources_.queues.push_back(item);
   });
 }
 
@@ -207,13 +213,16 @@ void DefinitionsReader::read_bindings() {
                                "' with key '" + binding.routing_key + "'");
     }
     out_.bindings.push_back(std::move(binding));
+    sources_.bindings.push_back(item);
   });
 }
 
 }  // namespace
 
-Definitions read_definitions(const YamlFields& top, std::vector<std::string>* notices) {
-  return DefinitionsReader(top, notices).read();
+Definitions read_definitions(const YamlFields& top, std::vector<std::string>* notices,
+                             DefinitionSources* sources) {
+  DefinitionSources unused;
+  return DefinitionsReader(top, notices, sources != nullptr ? sources : &unused).read();
 }
 
 }  // namespace leveret::config

@@ -1,14 +1,22 @@
 #pragma once
 
+#include <string>
+#include <vector>
+
 #include "config/model/definitions.h"
 #include "config/yaml/yaml_reader.h"
 
 namespace leveret::config {
 
-// The keys of the top level that describe what the broker serves (the others are Settings).
-// Fills in "/" and guest where no vhosts and users are given, and checks that names are unique and
-// that what is referred to is there. Throws ConfigError.
-// *notices gets a line for each foreign item that is left out.
-Definitions read_definitions(const YamlFields& top, std::vector<std::string>* notices);
+// The YAML items that definitions were read from, at the same indexes as in Definitions. The
+// default user has no item. The values are valid as long as the YAML tree.
+struct DefinitionSources {
+  std::vector<YamlValue> users, policies, exchanges, queues, bindings;
+};
+
+// Reads the sections from vhosts to shovels, checks their references to each other, and fills in
+// the defaults. Throws ConfigError. An invalid item of a RabbitMQ export is skipped with a notice.
+Definitions read_definitions(const YamlFields& top, std::vector<std::string>* notices,
+                             DefinitionSources* sources = nullptr);
 
 }  // namespace leveret::config

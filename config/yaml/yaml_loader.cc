@@ -8,6 +8,7 @@
 
 #include "config/rabbitmq/rabbitmq_conf.h"
 #include "config/rabbitmq/rabbitmq_definitions.h"
+#include "config/yaml/definition_warnings.h"
 #include "config/yaml/included_definitions.h"
 #include "config/yaml/input_files.h"
 #include "config/yaml/yaml_arguments.h"
@@ -45,6 +46,16 @@ void note_users_without_password(const YamlFields& top, std::vector<std::string>
       if (!same_spelling(key, "password_hash") || !value.node().text.empty()) continue;
       notices->push_back(value.located("is empty: this user cannot log in with a password"));
     }
+  }
+}
+
+void note_unused_proxy(const YamlFields& top, Configuration* result) {
+  const AuthSettings& auth = result->settings.auth;
+  if (!top.find("auth") || auth.http || (auth.oauth2 && auth.oauth2->makes_requests())) return;
+  for (const auto& [key, value] : top.require("auth").entries()) {
+    if (!same_spelling(key, "proxy") || value.node().text.empty()) continue;
+    result->notices.push_back(value.located(
+        "has no effect, because neither auth.http nor auth.oauth2 names a server to call"));
   }
 }
 
@@ -96,7 +107,6 @@ void settle_default_user(const RabbitmqConf& conf, const std::string& name, Conf
 
 void finish_rabbitmq_conf(const RabbitmqConf& conf, const std::string& name,
                           Configuration* result) {
-  result->from_rabbitmq_conf = true;
   result->variables_used = conf.variables;
   settle_default_user(conf, name, result);
   for (HttpSettings* http : {&result->settings.management, &result->settings.metrics}) {
@@ -154,12 +164,16 @@ Configuration load_yaml(const std::string& text, const std::string& name) {
   read_known_arguments(&root, name, &result.notices);
   const YamlFields top(YamlValue(name, root, ""), kTopKeys);
   result.settings = read_settings(top);
-  result.definitions = read_definitions(top, &result.notices);
+  result.from_rabbitmq_conf = conf.has_value();
+  DefinitionSources sources;
+  result.definitions = read_definitions(top, &result.notices, &sources);
+  warn_about_definitions(top, sources, &result);
   result.users_configured = top.find("users").has_value();
   result.listeners_configured = top.find("listeners").has_value();
   result.loopback_users_configured = top.find("loopback_users").has_value();
   if (conf) finish_rabbitmq_conf(*conf, name, &result);
   note_users_without_password(top, &result.notices);
+  note_unused_proxy(top, &result);
   if (result.settings.cluster) note_cluster(top, &result);
   shorten(&result.notices);
   return result;

@@ -1,6 +1,6 @@
 # A recipient list that its members cannot bypass: only the owner may read the router.
 users:
-  - {name: owner, password: owner}
+  - {name: owner, password: owner, tags: [management]}
   - {name: member, password: member}
 permissions:
   - {user: owner, configure: "", write: '^(offers|amq\.default|member\..*)$', read: '^(offers|refused)$'}

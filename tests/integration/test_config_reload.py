@@ -61,7 +61,7 @@ def check_config(path):
 @pytest.mark.usefixtures("configured")
 def test_check_config_accepts_a_good_file(tmp_path):
     path = tmp_path / "good.yaml"
-    path.write_text(CONFIG)
+    path.write_text(CONFIG.replace("\nexchanges:\n", "\nexchanges:\n  - {name: pol-ae}\n"))
     result = check_config(path)
     assert (result.returncode, result.stderr) == (0, "")
 

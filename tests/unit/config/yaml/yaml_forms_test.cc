@@ -368,9 +368,8 @@ TEST(YamlForms, ListenersMayBePortsAndAddresses) {
 }
 
 TEST(YamlForms, EmptyPasswordHashIsTold) {
-  EXPECT_EQ(load_form("users: [{name: u, password_hash: ''}]").notices,
-            std::vector<std::string>{"f:1:34: users[0].password_hash: is empty: this user cannot "
-                                     "log in with a password"});
+  EXPECT_EQ(load_form("users: [{name: u, password_hash: ''}]").notices.back(),
+            "f:1:34: users[0].password_hash: is empty: this user cannot log in with a password");
 }
 
 TEST(YamlForms, AnchorsAndMergesWorkAsInComposeFiles) {

@@ -1,0 +1,246 @@
+#include "config/yaml/definition_warnings.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "config/model/exchange_rules.h"
+#include "config/model/router_binding.h"
+#include "protocol/base/spelling.h"
+#include "protocol/base/words.h"
+
+namespace leveret::config {
+
+namespace {
+
+constexpr auto kKnownUserTags = std::to_array<std::string_view>(
+    {"administrator", "monitoring", "policymaker", "management", "impersonator"});
+constexpr std::string_view kMatchArgument = "x-match";
+constexpr auto kKnownBindingArguments =
+    std::to_array<std::string_view>({kRuleArgument, kRulePriorityArgument, kMatchArgument});
+
+// The value of a key of a definition, in any spelling.
+std::optional<YamlValue> field_of_item(const YamlValue& item, std::string_view key) {
+  for (auto& [name, value] : item.entries()) {
+    if (same_spelling(name, key)) return std::move(value);
+  }
+  return std::nullopt;
+}
+
+// Text from the environment may be a secret, so a notice does not repeat it.
+std::string quoted_unless_secret(const std::string& text, const YamlValue& source) {
+  return source.node().secret ? "(from the environment)" : "'" + text + "'";
+}
+
+bool may_use_management_api(const UserDefinition& user) {
+  return !user.password_hash.empty() &&
+         std::any_of(user.tags.begin(), user.tags.end(), [](const std::string& tag) {
+           return tag != "impersonator" && has_word(kKnownUserTags, tag);
+         });
+}
+
+// The three functions below say why a binding argument has no effect, and what to do. They return
+// an empty text if it has one.
+
+std::string router_argument_problem(const std::string& name, protocol::FieldTable arguments) {
+  if (name == kRuleArgument || name == kRulePriorityArgument) return "";
+  const std::string_view nearest = nearest_name(name, kKnownBindingArguments);
+  std::string problem = "has no effect on an x-router exchange";
+  if (!arguments.find(kRuleArgument)) problem += ", so this binding matches by routing key alone";
+  if (nearest.empty() || nearest == kMatchArgument)
+    return problem + "; write the condition in x-rule, or remove the argument";
+  return problem + "; did you mean " + std::string(nearest) + "?";
+}
+
+std::string headers_argument_problem(const std::string& name, protocol::FieldTable arguments) {
+  if (name == kMatchArgument) return "";
+  const auto text_of_argument = [&arguments](std::string_view key) {
+    const auto value = arguments.find(key);
+    return value ? value->string().value_or("") : std::string_view();
+  };
+  const std::string_view match = text_of_argument(kMatchArgument);
+  // A header may have any name, so only the value shows that x-match was meant.
+  if (match.empty() && nearest_name(name, kKnownBindingArguments) == kMatchArgument &&
+      has_word(std::array{"all", "any", "all-with-x", "any-with-x"}, text_of_argument(name))) {
+    return "does not set how headers are matched; did you mean x-match?";
+  }
+  if (!name.starts_with("x-") || match.ends_with("-with-x")) return "";
+  if (name == kRuleArgument)
+    return "has no effect on a headers exchange; rules need an exchange of type x-router";
+  return "has no effect, because a headers exchange ignores names that begin with x-; to compare "
+         "this header, set x-match to all-with-x or any-with-x";
+}
+
+std::string ignored_argument_problem(const std::string& name, std::string_view type,
+                                     bool is_exported) {
+  const std::string_view nearest = nearest_name(name, kKnownBindingArguments);
+  // Plugins of RabbitMQ keep their own data in binding arguments.
+  if (nearest.empty() && is_exported) return "";
+  const std::string problem = "has no effect on an exchange of type " + std::string(type) + "; ";
+  if (nearest.empty()) return problem + "to filter messages, use the type headers or x-router";
+  return problem + std::string(nearest) + " needs an exchange of type " +
+         (nearest == kMatchArgument ? "headers" : "x-router");
+}
+
+class DefinitionWarnings {
+ public:
+  DefinitionWarnings(const DefinitionSources& sources, Configuration* configuration)
+      : sources_(sources), configuration_(*configuration), all_(configuration->definitions) {
+    for (const VhostDefinition& vhost : all_.vhosts) {
+      for (const PredeclaredExchange& exchange : kPredeclaredExchanges)
+        routing_types_[vhost.name][exchange.name] = exchange.type;
+    }
+    for (const ExchangeDefinition& exchange : all_.exchanges) {
+      routing_types_[exchange.vhost][exchange.name] =
+          routing_type_name(exchange.type, protocol::FieldTable(exchange.arguments));
+    }
+  }
+
+  void check_users(const YamlValue& section) {
+    const AuthSettings& auth = configuration_.settings.auth;
+    const std::vector<AuthBackend>& backends = auth.methods.backends;
+    if (std::find(backends.begin(), backends.end(), AuthBackend::kInternal) == backends.end())
+      return;
+    // An OAuth 2 server or an auth service can grant a tag to users that the file does not have.
+    if (configuration_.settings.management.enabled && !auth.oauth2 && !auth.http &&
+        std::none_of(all_.users.begin(), all_.users.end(), may_use_management_api)) {
+      warn(section,
+           "none of these users can log in to the management UI or the HTTP API; give a user a "
+           "password and `tags: [administrator]`, unless you create one with leveretctl");
+    }
+    std::set<std::string_view> permitted;
+    for (const PermissionDefinition& permission : all_.permissions)
+      permitted.insert(permission.user);
+    for (std::size_t i = 0; i < sources_.users.size(); ++i) {
+      const UserDefinition& user = all_.users[i];
+      const YamlValue& item = sources_.users[i];
+      check_tags(user, item);
+      // A user for monitoring reads statistics, which needs no permissions.
+      if (permitted.contains(user.name) || has_word(user.tags, "monitoring")) continue;
+      warn(item, "user " + quoted_unless_secret(user.name, *field_of_item(item, "name")) +
+                     " has no permissions and cannot connect to any vhost; add an entry to "
+                     "`permissions`, unless you grant them at run time");
+    }
+  }
+
+  void check_exchange_references() {
+    for (std::size_t i = 0; i < sources_.policies.size(); ++i) {
+      const PolicyDefinition& policy = all_.policies[i];
+      for (const char* key : {"alternate-exchange", "dead-letter-exchange"})
+        check_reference(policy.vhost, policy.definition, key, sources_.policies[i], "definition");
+    }
+    for (std::size_t i = 0; i < sources_.exchanges.size(); ++i) {
+      check_reference(all_.exchanges[i].vhost, all_.exchanges[i].arguments, "alternate-exchange",
+                      sources_.exchanges[i], "arguments");
+    }
+    for (std::size_t i = 0; i < sources_.queues.size(); ++i) {
+      check_reference(all_.queues[i].vhost, all_.queues[i].arguments, "x-dead-letter-exchange",
+                      sources_.queues[i], "arguments");
+    }
+  }
+
+  void check_bindings() {
+    for (std::size_t i = 0; i < sources_.bindings.size(); ++i) {
+      if (!all_.bindings[i].arguments.empty())
+        check_binding(all_.bindings[i], sources_.bindings[i]);
+    }
+  }
+
+ private:
+  using Name = std::string_view;
+
+  void warn(const YamlValue& at, const std::string& message) {
+    configuration_.notices.push_back(at.located(message));
+  }
+
+  void check_tags(const UserDefinition& user, const YamlValue& item) {
+    for (std::size_t i = 0; i < user.tags.size(); ++i) {
+      const std::string& tag = user.tags[i];
+      // RabbitMQ's documentation lists "none" for a user without tags, and people write it down.
+      if (has_word(kKnownUserTags, tag) || same_spelling(tag, "none")) continue;
+      if (!reported_tags_.insert(tag).second) continue;
+      YamlValue at = *field_of_item(item, "tags");
+      if (at.node().kind == YamlNode::Kind::kSequence) at = at.items().at(i);
+      const std::string_view nearest = nearest_name(tag, kKnownUserTags);
+      warn(at, "the tag " + quoted_unless_secret(tag, at) + " is unknown and grants nothing; " +
+                   (nearest.empty() ? "expected administrator, monitoring, policymaker, "
+                                      "management or impersonator"
+                                    : "did you mean " + std::string(nearest) + "?"));
+    }
+  }
+
+  // `table` is the encoded form of the field `table_key` of `item`. Its `key` names an exchange.
+  void check_reference(const std::string& vhost, const std::string& table, std::string_view key,
+                       const YamlValue& item, std::string_view table_key) {
+    const auto value = protocol::FieldTable(table).find(key);
+    // The empty name is the default exchange.
+    const Name name = value ? value->string().value_or("") : Name();
+    if (name.empty() || routing_types_[vhost].contains(name)) return;
+    if (!reported_exchanges_.emplace(vhost, name).second) return;
+    const YamlValue at = field_of_item(*field_of_item(item, table_key), key).value_or(item);
+    std::string message = "exchange " + quoted_unless_secret(std::string(name), at) +
+                          " is not declared in vhost '" + vhost + "', and " +
+                          (key == "alternate-exchange" ? "unroutable" : "dead-lettered") +
+                          " messages reach no queue without it; ";
+    message += name.starts_with("amq.") ? "choose another name, because amq.* is reserved"
+                                        : "add it to `exchanges`, unless a client declares it";
+    if (const Name nearest = nearest_exchange(vhost, name); !nearest.empty())
+      message += ". Did you mean '" + std::string(nearest) + "'?";
+    warn(at, message);
+  }
+
+  Name nearest_exchange(const std::string& vhost, Name name) {
+    // Each search reads all exchanges of the vhost, which must not slow down a huge file.
+    constexpr std::size_t kSearchesMax = 20;
+    if (reported_exchanges_.size() > kSearchesMax) return {};
+    std::vector<Name> names;
+    for (const auto& [known, type] : routing_types_[vhost]) names.push_back(known);
+    return nearest_name(name, names);
+  }
+
+  void check_binding(const BindingDefinition& binding, const YamlValue& item) {
+    const std::string_view type = routing_types_[binding.vhost][binding.source];
+    const protocol::FieldTable arguments(binding.arguments);
+    const YamlValue written = *field_of_item(item, "arguments");
+    for (const auto& [name, value] : written.entries()) {
+      const std::string problem = type == "x-router" ? router_argument_problem(name, arguments)
+                                  : type == "headers"
+                                      ? headers_argument_problem(name, arguments)
+                                      : ignored_argument_problem(name, type, item.node().foreign);
+      if (problem.empty()) continue;
+      if (reported_arguments_.emplace(binding.vhost, binding.source, name).second)
+        warn(value, problem);
+    }
+  }
+
+  const DefinitionSources& sources_;
+  Configuration& configuration_;
+  const Definitions& all_;
+  std::map<Name, std::map<Name, std::string_view>> routing_types_;  // by vhost and exchange
+  std::set<Name> reported_tags_;
+  std::set<std::pair<Name, Name>> reported_exchanges_;                // vhost and exchange
+  std::set<std::tuple<Name, Name, std::string>> reported_arguments_;  // the same, and the argument
+};
+
+}  // namespace
+
+void warn_about_definitions(const YamlFields& top, const DefinitionSources& sources,
+                            Configuration* configuration) {
+  DefinitionWarnings warnings(sources, configuration);
+  const auto users = top.find("users");
+  // A rabbitmq.conf whose definitions have no users gets the default user later.
+  if (users && !(configuration->from_rabbitmq_conf && sources.users.empty()))
+    warnings.check_users(*users);
+  warnings.check_exchange_references();
+  warnings.check_bindings();
+}
+
+}  // namespace leveret::config
