@@ -13,9 +13,9 @@ inline constexpr std::uint16_t kPeerPort = 5680;
 inline constexpr std::size_t kSecretBytesMin = 16;
 inline constexpr std::size_t kNodesMax = 9;
 
-// Where a node takes connections of other nodes.
+// The address on which a node accepts connections from other nodes.
 struct PeerAddress {
-  // HOST, HOST:PORT, or [IPv6]:PORT. Empty: it is none of these.
+  // Reads HOST, HOST:PORT or [IPv6]:PORT. Returns nothing for any other text.
   static std::optional<PeerAddress> parse(std::string_view text);
   std::string text() const;
   bool operator==(const PeerAddress&) const = default;
@@ -24,10 +24,10 @@ struct PeerAddress {
   std::uint16_t port = kPeerPort;
 };
 
-// Up to 63 letters, digits, dots, - and _.
+// A node name has up to 63 letters, digits, dots, - and _.
 bool is_node_name(std::string_view text);
 
-// The section `replication`: a single broker that warm copies may follow.
+// The section `replication`, for a single broker with warm standbys.
 struct ReplicationSettings {
   bool operator==(const ReplicationSettings&) const = default;
 
@@ -40,8 +40,9 @@ struct ClusterSettings {
   bool operator==(const ClusterSettings&) const = default;
 
   std::string name;
-  std::string node;                          // one of `nodes`
-  std::map<std::string, PeerAddress> nodes;  // for the first start; later the log knows
+  std::string node;  // one of `nodes`
+  // For the first start; later the Raft log has the members.
+  std::map<std::string, PeerAddress> nodes;
   PeerAddress listen;
   std::string secret;
   std::int64_t election_timeout_ms = 300;

@@ -5,7 +5,7 @@
 
 namespace leveret::config {
 
-// The plug-ins of RabbitMQ whose work is built in, so that enabling them succeeds.
+// The RabbitMQ plugins whose features are built in, so that enabling them succeeds.
 inline constexpr auto kBuiltInPlugins = std::to_array<std::string_view>(
     {"rabbitmq_auth_backend_cache", "rabbitmq_auth_backend_http", "rabbitmq_auth_backend_oauth2",
      "rabbitmq_auth_mechanism_ssl", "rabbitmq_consistent_hash_exchange",

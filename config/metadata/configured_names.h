@@ -10,10 +10,10 @@
 
 namespace leveret::config {
 
-// Names of the users, permissions and policies that the configuration file had when it was last
-// read. They themselves are never stored, but taken from the file at every start; their names are,
-// so that a start can say which of them have gone. What a client made under such a name stays the
-// client's.
+// The names of the users, permissions and policies that the configuration file had when it was last
+// read. The definitions themselves are not stored, because every start reads them from the file.
+// Their names are stored, so that a start can report which ones were removed from the file. A
+// definition that a client has created under such a name still belongs to the client.
 class ConfiguredNames {
  public:
   ConfiguredNames() = default;
@@ -23,9 +23,9 @@ class ConfiguredNames {
     std::vector<Change> changes;    // for the store
     std::vector<std::string> gone;  // "policy 'limits' in vhost '/'"
   };
-  // Takes the names of the file in place of those it had before.
+  // Replaces the stored names with those of `file`.
   Difference follow(const Definitions& file);
-  // A client has made or removed this row.
+  // Records that a client has created or removed this row.
   void note(const Change& change);
 
  private:

@@ -22,7 +22,7 @@ DatabaseFiles& DatabaseFiles::direct() {
   return files;
 }
 
-// SQLite keeps the mode for the log.
+// SQLite gives its write-ahead log the same file mode as the database.
 void DatabaseFiles::create(const std::string& path) {
   const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   if (file < 0) fail_on_file(path, "cannot be created", errno);

@@ -4,18 +4,18 @@
 
 namespace leveret::config {
 
-// How the files of the database are changed. This class does it directly; a broker that is
-// replicated has another, which sends the changes on. Whoever looks at a file uses its path in any
-// case, so a change must show there once the call has returned, or SQLite has closed the file.
-// All but vfs() throw DatabaseError.
+// The operations that change the database's files. This class applies them directly. A replicated
+// broker uses a subclass that also replicates them. Readers always open the files by path, so a
+// change must be visible there once the call has returned or SQLite has closed the file. All
+// functions except vfs() throw DatabaseError.
 class DatabaseFiles {
  public:
   static DatabaseFiles& direct();
   virtual ~DatabaseFiles() = default;
 
-  // The name of SQLite's file system; null: its own.
+  // The name of the SQLite VFS to use, or null for the default.
   virtual const char* vfs() const { return nullptr; }
-  // Empty, and for this user alone: it will hold hashes of passwords.
+  // Creates an empty file that only this user can read, because it will hold password hashes.
   virtual void create(const std::string& path);
   // A file that is missing counts as removed, or as renamed.
   virtual void remove(const std::string& path);

@@ -7,7 +7,7 @@
 namespace leveret::config {
 namespace {
 
-// Components of parameters that hold what has no column.
+// Values that have no column in the database are stored as parameters of these components.
 constexpr const char* kVhostExtras = "vhost";
 constexpr const char* kDeletedPrefix = "deleted built-in ";
 
@@ -40,7 +40,7 @@ std::string catalog_text(const std::string& kind, const CatalogKey& key) {
   return kind + (kind.ends_with("permission") ? " of user '" : " '") + key[1] + where;
 }
 
-// Null: the vhost does not exist, and has none.
+// `vhost` is null for a vhost that does not exist, which has no extras.
 Keyed<ParameterDefinition> vhost_extras(const VhostDefinition* vhost) {
   Keyed<ParameterDefinition> extras;
   if (vhost == nullptr) return extras;
@@ -199,7 +199,8 @@ std::optional<std::string> adopt_changes(const Catalog& file, Catalog wanted, Ca
   };
   each_kind(adopt, file, now, wanted, state->made);
   if (!has_new_owner) return declared;
-  // A new user or vhost must not inherit what one of its name has left behind in leaving the file.
+  // Orphans remain when a user or vhost is removed from the file. A new user or vhost with the same
+  // name must not inherit them.
   const auto disown = [&](const char* kind, auto, const auto& of_file, const auto& in_force,
                           auto& orphans, auto& own) {
     orphans.remove_if([&](const auto& entry) {

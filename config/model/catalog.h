@@ -10,8 +10,8 @@
 #include "config/metadata/metadata_encode.h"
 #include "protocol/base/shared_map.h"
 
-// The definitions that operators manage, in the file or at run time: all but exchanges, queues and
-// bindings.
+// The definitions that operators manage in the file or at run time: everything except exchanges,
+// queues and bindings.
 
 namespace leveret::config {
 
@@ -38,9 +38,10 @@ inline CatalogKey catalog_key(const ParameterDefinition& it) {
 
 template <typename Definition>
 struct Keyed : SharedMap<CatalogKey, Definition> {
-  // True: it is new.
+  // Returns true if the key is new.
   bool put(const Definition& it) { return this->set(catalog_key(it), it); }
-  // Of a file's catalog: it is there, and not just built in.
+  // For the catalog of a file: whether the file itself declares this key. Built-in ones do not
+  // count.
   bool declares(const CatalogKey& key) const {
     const Definition* it = this->get(key);
     if constexpr (requires { it->built_in; }) return it != nullptr && !it->built_in;
@@ -56,7 +57,7 @@ struct Keyed : SharedMap<CatalogKey, Definition> {
     }
     return found;
   }
-  // Removes what starting_with() finds. False: there was nothing.
+  // Removes what starting_with() finds. Returns false if that is nothing.
   bool remove_starting_with(const CatalogKey& key, std::size_t parts) {
     const std::vector<const Definition*> found = starting_with(key, parts);
     for (const Definition* it : found) this->remove(catalog_key(*it));
@@ -74,7 +75,7 @@ struct Catalog {
   Keyed<PolicyDefinition> operator_policies;
   Keyed<ParameterDefinition> parameters;
 
-  // Removes what names a user or a vhost that is not there.
+  // Removes the orphans: definitions that refer to a missing user or vhost.
   void drop_orphans();
   // The same for a changed copy of `before`, which has no orphans. Visits only the changes.
   void drop_orphans_since(const Catalog& before);
@@ -83,25 +84,27 @@ struct Catalog {
 
 Catalog catalog_of(const Definitions& definitions);
 Definitions definitions_of(const Catalog& catalog);
-// What was made at run time. Among its parameters are the notes of what built-in was deleted.
+// Returns the definitions that were created at run time. Its parameters also record which built-in
+// definitions were deleted.
 Catalog made_at_run_time(const StoredDefinitions& stored);
 
-// What the file declares wins over what was made, and that over what is built in. Orphans stay.
+// Merges two catalogs. The file's definitions win over those created at run time, which win over
+// the built-in ones. Orphans are kept.
 Catalog merged(const Catalog& file, const Catalog& made);
 
-// What `all` has and `in_force` lacks, because it names a user or a vhost that is not there.
+// Returns the definitions of `all` that `in_force` lacks because their user or vhost is missing.
 Catalog orphans_of(const Catalog& all, const Catalog& in_force);
 
 // The parts of a broker's catalog that a change at run time affects.
 struct CatalogState {
   Catalog in_force;
-  Catalog made;     // what is stored
+  Catalog made;     // created at run time, and stored
   Catalog orphans;  // see orphans_of()
 };
 
-// Changes *state so that `wanted`, a changed copy of its catalog in force, is in force. If that
-// would change something which the file declares, returns its name, such as "user 'app'", and
-// *state is not to be used. Takes time in proportion to the changes.
+// Updates *state so that `wanted`, a changed copy of the catalog in force, takes effect. If that
+// would change a definition of the file, returns its name, such as "user 'app'", and *state must be
+// discarded. Takes time in proportion to the changes.
 std::optional<std::string> adopt_changes(const Catalog& file, Catalog wanted, CatalogState* state);
 
 // Whether the publish rate limit of some user or vhost differs.
@@ -112,8 +115,8 @@ inline constexpr const char* kClusterIdParameter = "internal_cluster_id";
 // Empty: there is no such global parameter, or its value is not text.
 std::string global_text(const Catalog& catalog, const std::string& name);
 
-// The rows that take the database from one state of what was made to the next. The row of a vhost
-// that goes is not among them: it is removed with the vhost's last exchange.
+// Returns the row changes that turn the stored `made_before` into `made`. The row of a deleted
+// vhost is not among them, because it is removed with the vhost's last exchange.
 std::vector<Change> rows_between(const Catalog& made_before, const Catalog& made);
 
 }  // namespace leveret::config

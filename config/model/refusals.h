@@ -10,7 +10,7 @@ namespace leveret::config {
 
 protocol::AmqpError no_queue_error(std::string_view queue, std::string_view vhost);
 protocol::AmqpError no_exchange_error(std::string_view exchange, std::string_view vhost);
-// An exclusive queue of another connection, or the exclusive flag does not match.
+// The queue is exclusive to another connection, or the exclusive flag does not match.
 protocol::AmqpError locked_error(std::string_view queue, std::string_view vhost);
 // kind: "queue" or "exchange". An empty name is the default exchange.
 protocol::AmqpError refused_error(std::string_view kind, std::string_view name,

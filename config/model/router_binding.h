@@ -13,13 +13,13 @@ namespace leveret::config {
 inline constexpr std::string_view kRuleArgument = "x-rule";
 inline constexpr std::string_view kRulePriorityArgument = "x-priority";
 
-// What the arguments of a binding to an x-router say.
+// The parsed arguments of a binding to an x-router exchange.
 struct RouterBinding {
   std::optional<rule::Expression> rule;  // empty: the routing key decides
   std::int64_t priority = 0;
 };
 
-// 406 with the column and what was expected for a rule that does not parse.
+// A rule that does not parse gives error 406, with the column and what was expected there.
 std::optional<protocol::AmqpError> read_router_binding(protocol::FieldTable arguments,
                                                        RouterBinding* binding);
 

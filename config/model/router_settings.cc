@@ -8,7 +8,7 @@ namespace leveret::config {
 namespace {
 
 constexpr auto kConflicts = std::to_array<std::string_view>({"all", "first", "last", "reject"});
-// Each loop keeps several times as much for the largest body that it has looked into.
+// Each event loop keeps buffers of several times the size of the largest body that it has examined.
 constexpr std::int64_t kExaminedBodyMax = 16 << 20;
 
 bool is_name(std::optional<std::string_view> text) {

@@ -11,7 +11,7 @@
 
 namespace leveret::config {
 
-// Who gets a message that several bindings match.
+// Selects the destinations of a message that matches several bindings.
 enum class Conflict : std::uint8_t {
   kAll,
   kFirst,   // the highest priority, then the oldest
@@ -19,7 +19,7 @@ enum class Conflict : std::uint8_t {
   kReject,  // all, but no two destinations can be bound with one rule
 };
 
-// What an x-router is told by its arguments and policies.
+// The settings of an x-router exchange, from its arguments and policies.
 struct RouterSettings {
   Conflict conflict = Conflict::kAll;
   std::string control_queue = {};  // empty: none
@@ -35,11 +35,11 @@ inline constexpr auto kRouterKeys =
     std::to_array<std::string_view>({"x-conflict", "x-control-queue", "x-declare-queues",
                                      "x-announce-exchange", "x-max-examined-body"});
 
-// Sets what the key stands for; other keys than kRouterKeys change nothing. Returns what was
-// expected if the value is not that, else null.
+// Applies one of kRouterKeys, and ignores other keys. Returns null, or a description of the
+// expected value if the given one is invalid.
 const char* set_router_key(std::string_view key, const protocol::FieldValue& value,
                            RouterSettings* settings);
-// The same for all arguments of a declare; 406 for the first that is wrong.
+// Applies all arguments of an exchange.declare. The first invalid one gives error 406.
 std::optional<protocol::AmqpError> read_router_arguments(protocol::FieldTable arguments,
                                                          RouterSettings* settings);
 

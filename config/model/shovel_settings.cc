@@ -12,7 +12,7 @@
 namespace leveret::config {
 namespace {
 
-// Hands out each key once, so that what is left in the end is unknown.
+// Removes each key that is read, so that the remaining keys are the unknown ones.
 class ShovelKeys {
  public:
   explicit ShovelKeys(protocol::FieldTable table) {

@@ -18,7 +18,7 @@ struct ShovelSettings {
     std::vector<Url> uris;  // tried in turn; one without a host is this broker
     std::string protocol;   // "amqp091" or "local"
     std::optional<std::string> queue;
-    std::string queue_arguments;  // if it has to be declared
+    std::string queue_arguments;  // used if the shovel has to declare the queue
     bool predeclared = false;
     std::optional<std::string> exchange;
     std::optional<std::string> key;
@@ -29,10 +29,10 @@ struct ShovelSettings {
   End source;
   End destination;
   std::uint16_t prefetch = 1000;
-  std::chrono::milliseconds reconnect_delay{1000};  // 0: it ends with its first failure
+  std::chrono::milliseconds reconnect_delay{1000};  // 0: the shovel stops at its first failure
   std::int64_t delete_after = kNever;               // messages
   std::string consumer_arguments;
-  std::string publish_properties;  // a table of those that are replaced
+  std::string publish_properties;  // a table of the properties to replace
   bool drop_unroutable = false;    // at a destination exchange
   bool add_forward_headers = false;
   bool add_timestamp_header = false;

@@ -12,11 +12,11 @@
 
 namespace leveret::config {
 
-// "7D", "90s": a number above 0, and one of Y, M, D, h, m and s. Milliseconds, of a century at
-// most.
+// Reads an interval such as "7D" or "90s": a positive number and one of Y, M, D, h, m and s.
+// Returns milliseconds, at most a century.
 std::optional<std::int64_t> parse_stream_interval(std::string_view text);
 
-// Where a consumer of a stream begins, and what it wants of it.
+// The start position and the filter of a stream consumer.
 struct StreamReading {
   enum class Start : std::uint8_t {
     kNext,
@@ -24,7 +24,7 @@ struct StreamReading {
     kOffset,  // `at`
     kTime,    // `at` is milliseconds since 1970
     kAge,     // `at` is milliseconds before now
-    kResume,  // where its tag has left off
+    kResume,  // the stored position of its consumer tag
   };
   Start start = Start::kNext;
   std::int64_t at = 0;
@@ -34,14 +34,14 @@ struct StreamReading {
   std::shared_ptr<const rule::Expression> rule = {};
 };
 
-// Of the arguments of basic.consume. Errors are 406.
+// Reads the arguments of basic.consume. Errors are 406.
 std::optional<protocol::AmqpError> parse_stream_reading(const ObjectName& stream,
                                                         protocol::FieldTable arguments,
                                                         StreamReading* out);
 
-// 540. `what`: "basic.get", for example.
+// Error 540, for an operation that streams do not support. `what` names it, such as "basic.get".
 protocol::AmqpError not_for_streams(const ObjectName& stream, std::string_view what);
-// Empty: a stream takes a consumer on these terms.
+// Returns an error unless a stream accepts a consumer with these settings.
 std::optional<protocol::AmqpError> check_stream_credit(const ObjectName& stream,
                                                        std::uint16_t prefetch,
                                                        std::uint16_t global_prefetch, bool no_ack);

@@ -14,11 +14,11 @@ namespace leveret::config {
 
 namespace {
 
-// Limits that mean the same under another name.
+// A limit that has the same meaning in Leveret under another name.
 struct SameLimit {
   std::string_view key;
   std::string_view name;
-  std::string_view unlimited;  // what 0 stands for there, if that is not what it is here
+  std::string_view unlimited;  // Leveret's value for RabbitMQ's 0, if the two differ
 };
 constexpr auto kSameLimits = std::to_array<SameLimit>({
     {"heartbeat", "limits.heartbeat", ""},
@@ -49,7 +49,7 @@ void convert_limits(ConfSettings& conf, YamlNode* root) {
   }
 }
 
-// RabbitMQ has levels between and above ours.
+// RabbitMQ has more log levels than Leveret, so some map to a neighbouring level.
 void convert_log(ConfSettings& conf, YamlNode* root) {
   if (const ConfSetting* file = conf.take("log.file")) {
     if (file->value.starts_with('/')) {

@@ -20,7 +20,7 @@ struct RabbitmqConf {
   YamlNode default_user;
   bool has_default_password = false;
   bool loads_definitions = false;
-  std::vector<std::string> variables;  // of the environment, which have had an effect
+  std::vector<std::string> variables;  // the environment variables that had an effect
 };
 
 // Reads the drop-ins too. *notices gets a line for each key that has no effect. Throws ConfigError
@@ -32,8 +32,8 @@ RabbitmqConf parse_rabbitmq_conf(const std::string& text, const std::string& nam
 // The file that RABBITMQ_CONFIG_FILE names, with its extension. Empty: the variable is not set.
 std::string named_rabbitmq_conf();
 
-// The further files that belong to a main file, which need not exist itself: those that
-// RABBITMQ_CONFIG_FILES names, or else conf.d/*.conf. A main file is called rabbitmq.conf or is
+// Returns the drop-in files of a main file: those that RABBITMQ_CONFIG_FILES names, or else
+// conf.d/*.conf. The main file need not exist, but must be called rabbitmq.conf or be
 // named_rabbitmq_conf(). Throws ConfigError for a directory that cannot be read.
 std::set<std::string> rabbitmq_drop_ins(const std::string& name);
 

@@ -26,7 +26,7 @@ constexpr std::string_view kStaysOn = "has no effect: this type cannot be turned
 constexpr std::string_view kNoClientCertificate =
     "has no effect: Leveret presents no certificate to the auth service";
 
-// Keys without which nobody gets more access. They win over kGuardedPrefixes.
+// Ignoring these keys gives nobody more access. They take precedence over kGuardedPrefixes.
 constexpr auto kHarmlessKeys = std::to_array<LeftoverRule>({
     {"anonymous_login_", "has no effect: Leveret has no anonymous login"},
     {"auth_cache.", "has no effect: a connection keeps the auth service's answers for one minute"},

@@ -139,7 +139,7 @@ YamlNode amqp_listener(const ConfSetting& setting, bool secure) {
                        conf_scalar(value.substr(colon + 1), setting.value_place), secure);
 }
 
-// RabbitMQ's plain port stays open beside those with TLS.
+// RabbitMQ keeps its plain port open when the file adds TLS listeners.
 YamlNode default_listener(ConfSettings& conf) {
   const char* address = conf.variable("RABBITMQ_NODE_IP_ADDRESS");
   const char* port = conf.variable("RABBITMQ_NODE_PORT");
@@ -181,7 +181,7 @@ void convert_listeners(ConfSettings& conf, bool has_tls, YamlNode* root) {
   }
 }
 
-// Where the keys of one HTTP listener are.
+// The key prefixes of one HTTP listener.
 struct HttpKeys {
   std::string listener;  // in front of ip and port
   std::string tls;       // in front of certfile and the like; empty: plain HTTP

@@ -31,8 +31,8 @@ bool is_key(std::string_view text) {
   return !text.empty() && text.find_first_not_of(kCharacters) == text.npos;
 }
 
-// Without the comment behind it. Single quotes keep a # and spaces. Empty: text follows the closing
-// quote, and dropping it could shorten a password.
+// Returns a value without its trailing comment. Single quotes protect a # and spaces. Returns
+// nothing if text follows the closing quote, because dropping that text could shorten a password.
 std::optional<std::string_view> value_of(std::string_view text) {
   text = trim_setting(text);
   if (text.starts_with('\'')) {
@@ -46,7 +46,7 @@ std::optional<std::string_view> value_of(std::string_view text) {
   return trim_setting(text.substr(0, text.find('#')));
 }
 
-// Of one line; empty if it is none.
+// Splits one line into key and value. Returns nothing if the line is not a setting.
 std::optional<ConfSetting> split_setting(std::string_view line, int number,
                                          const std::string* file) {
   const std::size_t equals = line.find('=');

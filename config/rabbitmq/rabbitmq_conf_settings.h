@@ -36,7 +36,7 @@ class ConfSettings {
 
   // Null: the key is not set.
   const ConfSetting* take(std::string_view key);
-  // Of several keys for one setting, the one that is set last.
+  // Takes several keys for one setting, and returns the one that is set last.
   const ConfSetting* take_last(Words keys);
   // The keys that begin with `prefix`, in the order of the files.
   List take_all(std::string_view prefix);

@@ -19,14 +19,14 @@ namespace leveret::config {
 
 namespace {
 
-// Who wrote the file, and other words about it that change nothing.
+// Keys that only describe the export, such as the version that wrote it.
 constexpr auto kAboutTheFile = std::to_array<std::string_view>(
     {"rabbit_version", "rabbitmq_version", "product_name", "product_version",
      "rabbitmq_definition_format", "original_vhost_name"});
 constexpr auto kExportSections = std::to_array<std::string_view>(
     {"vhosts", "users", "permissions", "topic_permissions", "policies", "operator_policies",
      "exchanges", "queues", "bindings", "shovels"});
-// RabbitMQ has them without being told, and so have we, but for the last two.
+// RabbitMQ predeclares these exchanges. Leveret predeclares all but the last two.
 constexpr auto kPredeclared = std::to_array<std::string_view>(
     {"", "amq.direct", "amq.fanout", "amq.topic", "amq.headers", "amq.match", "amq.rabbitmq.trace",
      "amq.rabbitmq.event", "amq.rabbitmq.log"});
@@ -74,7 +74,8 @@ void pairs_to_mapping(YamlNode* node) {
   }
 }
 
-// The export of one vhost names it in policies only. All of it goes to the default vhost.
+// The export of a single vhost names that vhost only in its policies. Such an export is loaded into
+// the default vhost.
 bool is_of_one_vhost(YamlNode* root) {
   YamlNode* queues = find(root, "queues");
   return is_rabbitmq_export(*root) && find(root, "vhosts") == nullptr && queues != nullptr &&
@@ -250,7 +251,7 @@ std::string_view RabbitmqItems::adopt(std::string_view section, YamlNode* item) 
   if (section == "users") adopt_user(item);
   if (section == "permissions")
     keep_keys(item, section, {"user", "vhost", "configure", "write", "read"});
-  // That one identifies the cluster which has written the file.
+  // This parameter identifies the cluster which has written the file.
   if (section == "global_parameters" && text_of(item, "name") == "internal_cluster_id")
     return kImplied;
   return section;
@@ -263,7 +264,7 @@ void RabbitmqItems::keep_keys(YamlNode* item, std::string_view section, Names ke
     const auto is_same = [&](std::string_view key) { return same_spelling(entry.key, key); };
     if (std::any_of(keys.begin(), keys.end(), is_same)) return false;
     if (std::any_of(silent.begin(), silent.end(), is_same)) return true;
-    if (told_.emplace(section, entry.key).second) {
+    if (reported_.emplace(section, entry.key).second) {
       note_(entry.place, Loss::kHarmless,
             "'" + entry.key + "' in " + std::string(section) +
                 " has no meaning here and is left out");
@@ -322,7 +323,7 @@ void RabbitmqItems::adopt_user(YamlNode* user) {
 }
 
 bool RabbitmqItems::adopt_topic_permission(YamlNode* permission) {
-  // Without it the user could do more than the file allows.
+  // An invalid topic permission is an error: skipping it would allow more than the file does.
   permission->foreign = false;
   keep_keys(permission, "topic_permissions", {"user", "vhost", "exchange", "write", "read"});
   if (!has_key(*permission, "exchange") || !text_of(permission, "exchange", "?").empty())
@@ -436,7 +437,7 @@ std::string_view RabbitmqItems::adopt_binding(YamlNode* binding) {
   const std::string source = text_of(binding, "source");
   const std::string kind = text_of(binding, "destination_type", "queue");
   const std::string destination = text_of(binding, "destination");
-  // Each queue has one to the default exchange, which some tools write down.
+  // Every queue is bound to the default exchange, and some tools export that binding.
   if (has_key(*binding, "source") && source.empty()) return kImplied;
   if (source == "amq.rabbitmq.event" || source == "amq.rabbitmq.log") {
     note_(binding->place, Loss::kHarmless,

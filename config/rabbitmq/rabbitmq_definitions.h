@@ -16,7 +16,7 @@
 // What RabbitMQ exports, with rabbitmqctl export_definitions or on its management page.
 namespace leveret::config {
 
-// Whether the document has a key that stands in such a file only.
+// Whether the document has a key that only an export has.
 bool is_rabbitmq_export(const YamlNode& root);
 // Whether all its keys are sections of definitions, such as queues and users.
 bool has_only_definitions(const YamlNode& root);
@@ -39,7 +39,7 @@ class RabbitmqItems {
     kHarmless,     // the broker does not need what is left out
     kUnsupported,  // the broker cannot do what the file asks for
   };
-  // Is told about each item or key that is left out.
+  // Called for each item or key that is left out.
   using Note = std::function<void(YamlPlace, Loss, const std::string&)>;
   // Where an item belongs afterwards, if not in a section of the configuration.
   static constexpr std::string_view kLeftOut = "left out";
@@ -68,12 +68,12 @@ class RabbitmqItems {
   void leave_out(YamlNode* item, const char* kind, Loss loss, const std::string& why);
 
   const Note note_;
-  std::set<std::pair<std::string, std::string>> told_;                    // section and key
+  std::set<std::pair<std::string, std::string>> reported_;                // section and key
   std::set<std::tuple<std::string, std::string, std::string>> left_out_;  // kind, vhost and name
 };
 
-// Turns a whole file into sections of our own configuration. What cannot be had here is left out,
-// and *notices gets a line for each of it; the rest holds. Keys among `own_keys` stay as they are.
+// Turns a whole file into sections of our own configuration. Each unsupported item is skipped and
+// gets a line in *notices. Keys among `own_keys` stay as they are.
 void adopt_rabbitmq_definitions(YamlNode* root, const std::string& file,
                                 std::span<const std::string_view> own_keys,
                                 std::vector<std::string>* notices);

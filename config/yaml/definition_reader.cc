@@ -47,7 +47,7 @@ std::string explanation(const protocol::AmqpError& error) {
   return dash == std::string::npos ? error.text : error.text.substr(dash + 3);
 }
 
-// What the arguments of an exchange should be, by the error that their check gave.
+// Describes the valid arguments of an exchange. `error` is the text of the failed check.
 const char* expected_arguments(std::string_view error) {
   if (error.find("x-recent-history-") != std::string_view::npos) return "how many it remembers";
   if (error.find("x-cache-") != std::string_view::npos) {

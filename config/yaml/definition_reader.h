@@ -32,7 +32,8 @@ class DefinitionReader {
   virtual const VhostDefinition* find_vhost(const std::string& name) const = 0;
   virtual bool has_user(const std::string& name) const = 0;
   virtual bool has_queue(const std::string& vhost, const std::string& name) const = 0;
-  // Null: there is no such exchange. It is not asked for those that every vhost has.
+  // Returns null if there is no such exchange. It is not called for the predeclared amq.*
+  // exchanges.
   virtual const ExchangeDefinition* find_exchange(const std::string& vhost,
                                                   const std::string& name) const = 0;
 

@@ -53,7 +53,7 @@ void append(YamlEntry section, YamlNode* root) {
                std::make_move_iterator(section.value.items.end()));
 }
 
-// The file itself, or those of a folder that end with .json, by name.
+// Returns `path` if it is a file. For a folder, returns its *.json files sorted by name.
 std::vector<std::string> files_at(const std::filesystem::path& path) {
   std::error_code error;
   std::vector<std::string> found;

@@ -8,12 +8,12 @@
 
 namespace leveret::config {
 
-// The key `definitions` of a configuration names a file or folder, or a list of them, that RabbitMQ
-// has exported, or that has our own sections of definitions. Puts what they hold behind what the
-// sections of *root hold, and takes the key away.
+// Loads the files that the key `definitions` names: a file, a folder, or a list of them. Each file
+// is a RabbitMQ export or has Leveret's own sections of definitions. Their items are appended to
+// the sections of *root, and the key is removed.
 //
-// A path is relative to the folder of `name`, the file that *root came from. Places in *root point
-// to *files, which gets the names of the others. Throws ConfigError.
+// A path is relative to the folder of `name`, the file that *root came from. *files gets the names
+// of the loaded files, and the positions in *root point to those names. Throws ConfigError.
 //
 // REQUIRES: list_sections() was called.
 void include_definitions(YamlNode* root, const std::string& name, std::deque<std::string>* files,

@@ -53,13 +53,13 @@ InputFiles take_inherited_inputs() {
   const char* number = std::getenv(kInputsVariable);
   if (number == nullptr || is_taken.exchange(true)) return {};
   const auto descriptor = static_cast<int>(std::strtol(number, nullptr, 10));
-  // The seals tell a descriptor of store_inputs() from one that a stray variable happens to name.
+  // The seals distinguish a descriptor of store_inputs() from one that a stray variable names.
   const int seals = ::fcntl(descriptor, F_GET_SEALS);
-  struct stat facts {};
-  if (seals < 0 || (seals & kInputSeals) != kInputSeals || ::fstat(descriptor, &facts) != 0)
+  struct stat status {};
+  if (seals < 0 || (seals & kInputSeals) != kInputSeals || ::fstat(descriptor, &status) != 0)
     return {};
-  std::string bytes(static_cast<std::size_t>(facts.st_size), '\0');
-  const bool is_complete = ::pread(descriptor, bytes.data(), bytes.size(), 0) == facts.st_size;
+  std::string bytes(static_cast<std::size_t>(status.st_size), '\0');
+  const bool is_complete = ::pread(descriptor, bytes.data(), bytes.size(), 0) == status.st_size;
   ::close(descriptor);
   InputFiles files;
   std::istringstream text(is_complete ? bytes : "");

@@ -15,8 +15,8 @@
 namespace leveret::config {
 namespace {
 
-// A relative path counts from the configuration file. Empty: the key is not there.
-std::string file_beside(const std::optional<YamlValue>& value) {
+// Resolves a path relative to the configuration file. Returns an empty text if the key is missing.
+std::string path_from_config(const std::optional<YamlValue>& value) {
   return value ? std::filesystem::path(value->file()).parent_path() / value->path() : "";
 }
 
@@ -29,7 +29,7 @@ std::size_t choose(const YamlValue& value, std::initializer_list<std::string_vie
 }
 
 TlsSettings::Certificate read_certificate(const YamlFields& fields) {
-  return {file_beside(fields.require("certificate")), file_beside(fields.require("key")),
+  return {path_from_config(fields.require("certificate")), path_from_config(fields.require("key")),
           text_or(fields.find("key_password"))};
 }
 
@@ -63,7 +63,7 @@ HttpAuthSettings read_http_auth(const YamlValue& value) {
   if (const auto topic = fields.find("topic_path")) result.topic_url = read_http_url(*topic);
   if (const auto method = fields.find("method"))
     result.post = choose(*method, {"get", "post"}) == 1;
-  result.ca_file = file_beside(fields.find("ca"));
+  result.ca_file = path_from_config(fields.find("ca"));
   if (const auto timeout = fields.find("timeout"))
     result.timeout_ms = timeout->duration_ms(60'000, /*bare_unit_ms=*/1);
   return result;
@@ -93,13 +93,13 @@ OAuthSettings read_oauth(const YamlValue& value) {
   result.issuer = text_or(fields.find("issuer"));
   if (const auto url = fields.find("jwks_url")) result.jwks_url = read_https_url(*url);
   if (const auto files = fields.find("key_files")) {
-    for (const YamlValue& file : files->items()) result.key_files.push_back(file_beside(file));
+    for (const YamlValue& file : files->items()) result.key_files.push_back(path_from_config(file));
   }
   if (result.discovers_keys()) {
     if (result.issuer.empty()) value.fail("has no keys; expected jwks_url, key_files or issuer");
     read_https_url(fields.require("issuer"));
   }
-  result.ca_file = file_beside(fields.find("ca"));
+  result.ca_file = path_from_config(fields.find("ca"));
   if (const auto algorithms = fields.find("algorithms")) {
     constexpr auto kKnown = std::to_array<std::string_view>(
         {"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "HS256",
@@ -170,7 +170,7 @@ TlsSettings read_tls(const YamlValue& value) {
           read_certificate(YamlFields(item, {"certificate", "key", "key_password"})));
     }
   }
-  result.ca_file = file_beside(fields.find("ca"));
+  result.ca_file = path_from_config(fields.find("ca"));
   if (const auto clients = fields.find("client_certificates")) {
     result.client_certificates =
         static_cast<TlsSettings::Clients>(choose(*clients, {"none", "optional", "required"}));

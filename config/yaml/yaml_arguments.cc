@@ -25,7 +25,7 @@ struct Known {
   Form form;
 };
 
-// Of policies; as arguments of queues they begin with x-.
+// The keys of queue policies. As queue arguments they have the prefix x-.
 constexpr auto kQueueKeys = std::to_array<Known>({
     {"expires", Form::kMilliseconds},
     {"message-ttl", Form::kMilliseconds},
@@ -65,12 +65,12 @@ constexpr auto kExchangeKeys = std::to_array<Known>({
     {"x-announce-exchange", Form::kName},
     {"x-max-examined-body", Form::kBytes},
 });
-// Of bindings to headers exchanges. All other arguments there are headers to compare with.
+// The arguments of bindings to headers exchanges. All other arguments there are headers to compare.
 constexpr auto kBindingKeys = std::to_array<Known>({{"x-match", Form::kWord}});
-// Of bindings with a rule.
+// The arguments of bindings that have a rule.
 constexpr auto kRuleKeys =
     std::to_array<Known>({{"x-rule", Form::kRule}, {"x-priority", Form::kCount}});
-// All values of all keys that are words.
+// The valid values of all keys that have the form kWord.
 constexpr auto kWords = std::to_array<std::string_view>({"drop-head",
                                                          "reject-publish",
                                                          "reject-publish-dlx",
@@ -122,14 +122,15 @@ bool is_plain_integer(const YamlNode& node) {
   return node.plain && !text.empty() && text.find_first_not_of("0123456789") == text.npos;
 }
 
-// What is neither a number nor a switch is left to the checks of arguments and policies.
+// Converts a value to the form that RabbitMQ expects. Invalid words and names are left to the
+// checks of arguments and policies.
 void rewrite(Form form, const YamlValue& value, YamlNode* node) {
   if (node->kind != YamlNode::Kind::kScalar) return;
   std::optional<std::string> result;
   const char* expected = "";
   switch (form) {
     case Form::kName:
-      // 404 may be a name; `false` is hardly meant as one, and is refused later.
+      // A number such as 404 may be a name. `false` stays a boolean, and is refused later.
       if (node->text.find_first_of("0123456789") != std::string::npos) node->plain = false;
       return;
     case Form::kRule:
@@ -205,13 +206,13 @@ class ArgumentReader {
 
   void read_policy(YamlNode* definition, const std::string& path) {
     for (YamlEntry& entry : definition->entries) {
-      if (find_policy_key(entry.key) == nullptr) mend_policy_key(&entry, path);
-      // The only one that has the prefix there, too.
+      if (find_policy_key(entry.key) == nullptr) normalize_policy_key(&entry, path);
+      // This is the only key that has the prefix x- in a policy too.
       std::string_view name = entry.key;
       if (name == kMessageDeduplication) name.remove_prefix(2);
       const Known* known = find_known(name, kQueueKeys);
       if (known == nullptr) known = find_known(name, kExchangeKeys);
-      // Where there is no unit to suggest, a policy's wrong value gets RabbitMQ's own refusal.
+      // A wrong value that needs no hint about units gets RabbitMQ's own error text later.
       if (known == nullptr || known->form == Form::kName) continue;
       if (known->form == Form::kCount && !entry.value.secret && !parse_integer(entry.value.text)) {
         continue;
@@ -226,8 +227,9 @@ class ArgumentReader {
     rewrite(known->form, YamlValue(file_, entry->value, path + "." + entry->key), &entry->value);
   }
 
-  // RabbitMQ refuses policies with keys that it does not know.
-  void mend_policy_key(YamlEntry* entry, const std::string& path) const {
+  // RabbitMQ refuses policies with unknown keys. Another spelling of a known key is corrected here,
+  // and a typo is an error.
+  void normalize_policy_key(YamlEntry* entry, const std::string& path) const {
     const std::string_view nearest = nearest_name(entry->key, policy_names_);
     if (nearest.empty()) return;
     if (!same_spelling(entry->key, nearest)) {
@@ -237,14 +239,13 @@ class ArgumentReader {
     entry->key = nearest;
   }
 
-  // RabbitMQ takes arguments that it does not know, and so must this broker. Each name is told
-  // once.
+  // RabbitMQ accepts unknown arguments, so a likely typo gets only a notice, once for each name.
   void check_spelling(const YamlEntry& entry, const std::string& path,
                       std::span<const std::string_view> names) {
     if (std::find(names.begin(), names.end(), entry.key) != names.end()) return;
     if (!seen_.insert(entry.key).second) return;
     std::string_view nearest = nearest_name(entry.key, names);
-    // x-ttl is a part of x-message-ttl, but for its prefix.
+    // Without the prefix, x-ttl is recognized as the end of x-message-ttl.
     if (nearest.empty() && entry.key.starts_with("x-")) {
       nearest = nearest_name(std::string_view(entry.key).substr(2), names);
     }

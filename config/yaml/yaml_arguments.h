@@ -7,11 +7,11 @@
 
 namespace leveret::config {
 
-// Inside `arguments` of queues, exchanges and bindings, and `definition` of policies, values keep
-// the type that they are written with. Those that RabbitMQ wants as milliseconds, bytes, counts,
-// switches or words may be written as everywhere else: x-message-ttl: 60s. Replaces them by what
-// RabbitMQ wants. *notices gets a line for each unknown argument that is spelt nearly as a known
-// one.
+// Converts the known `arguments` of queues, exchanges and bindings, and the `definition` of
+// policies, to the values that RabbitMQ expects. Durations, sizes, counts, switches and words may
+// then be written as everywhere else in the file, such as x-message-ttl: 60s. Other values keep the
+// type that they are written with. *notices gets a line for each unknown argument that resembles a
+// known one.
 //
 // REQUIRES: list_sections() was called. Throws ConfigError.
 void read_known_arguments(YamlNode* root, const std::string& file,

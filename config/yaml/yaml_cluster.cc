@@ -31,7 +31,7 @@ std::string read_shared_secret(const YamlFields& fields) {
 
 PeerAddress read_peer_address(const YamlValue& value) {
   const std::string text = value.text();
-  // As a host, a port alone would be some address of IPv4.
+  // Refuse a port without a host, because a resolver would read the number as an IPv4 address.
   const bool is_number = text.find_first_not_of("0123456789") == text.npos;
   const auto address = is_number ? std::nullopt : PeerAddress::parse(text);
   if (!address) value.fail_expected("HOST or HOST:PORT, such as 10.0.0.1:5680");

@@ -22,10 +22,10 @@ namespace leveret::config {
 namespace {
 
 constexpr std::string_view kOpen = "${";
-// Nobody wants a folder with the name $HOME.
+// In these paths, $HOME is almost certainly meant as a variable, so it gets a notice.
 constexpr auto kPathKeys = std::to_array<std::string_view>({"data_dir", "file", "password_file"});
 
-// The length of a POSIX name at the beginning of the text; 0: there is none.
+// Returns the length of the POSIX variable name at the start of the text, or 0 if there is none.
 std::size_t name_size(std::string_view text) {
   const auto is_letter = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_';
@@ -99,8 +99,8 @@ class Expander {
     return result + std::string(rest);
   }
 
-  // The value of the variable that *text begins with, and *text what follows it. Empty, and *text
-  // as it was, if it is none.
+  // If *text starts with a variable, removes it from *text and returns its value. Otherwise returns
+  // nothing and leaves *text unchanged.
   std::optional<std::string> take_variable(YamlPlace place, std::string_view* text) {
     const std::string_view after = text->substr(kOpen.size());
     const std::size_t size = name_size(after);
@@ -133,7 +133,7 @@ class Expander {
   std::vector<std::string>* const notices_;
 };
 
-// Of that user, or if `user` is empty of the one whom this process runs as.
+// Returns the home directory of `user`, or of the process's own user if `user` is empty.
 std::string home_directory(const std::string& user) {
   const char* home = std::getenv("HOME");
   if (user.empty() && home != nullptr && *home != '\0') return home;
@@ -163,12 +163,12 @@ namespace {
 
 std::string read_secret_from_disk(const std::string& path, const std::string& configuration,
                                   std::string* error) {
-  // Longer than any password, and short enough for a wrong file to do no harm.
+  // The limit is above any password, and keeps a wrong path from loading a large file.
   constexpr std::size_t kBytesMax = 4096;
   const std::filesystem::path file = std::filesystem::path(configuration).parent_path() / path;
   std::error_code ignored;
   const std::filesystem::file_status status = std::filesystem::status(file, ignored);
-  // Opening a pipe could take for ever.
+  // Opening a pipe could block forever.
   if (std::filesystem::exists(status) && !std::filesystem::is_regular_file(status)) {
     *error = "it is no regular file";
     return {};
@@ -204,7 +204,7 @@ std::string read_secret_file(const std::string& path, const std::string& configu
                              std::string* error) {
   const auto read = [&] { return read_secret_from_disk(path, configuration, error); };
   const std::string text = remember_input("secret " + configuration + " " + path, read);
-  // A recorded failure has no reason, so the file is tried again.
+  // A recorded failure does not include its reason, so the file is read again to get one.
   return text.empty() ? read() : text;
 }
 

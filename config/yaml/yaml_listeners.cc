@@ -23,8 +23,8 @@ bool is_address(const std::string& text) {
          inet_pton(AF_INET6, text.c_str(), ignored.data()) == 1;
 }
 
-// Labels of letters, digits, - and _ with dots between them, as DNS and /etc/hosts have them. The
-// last one is no number, or 1.2.3 would be a name.
+// A host name has labels of letters, digits, - and _, separated by dots. The last label must not be
+// a number, or 1.2.3 would count as a name.
 bool is_host_name(std::string_view text) {
   constexpr std::size_t kNameMax = 253;
   constexpr std::size_t kLabelMax = 63;
@@ -44,7 +44,7 @@ bool is_host_name(std::string_view text) {
   }
 }
 
-// Without the brackets that IPv6 addresses have in URLs.
+// Returns the address without the brackets that IPv6 addresses have in URLs.
 std::string read_address(const YamlValue& value, std::string text) {
   if (text.starts_with('[') && text.ends_with(']')) text = text.substr(1, text.size() - 2);
   if (text != "*" && !is_address(text) && !is_host_name(text))
@@ -58,7 +58,7 @@ std::uint16_t read_port(const YamlValue& value, std::string_view text) {
   return static_cast<std::uint16_t>(*port);
 }
 
-// 5672, localhost, 127.0.0.1:5672, [::1]:5672 or ::1.
+// Reads the short forms 5672, localhost, 127.0.0.1:5672, [::1]:5672 and ::1.
 Listener read_short(const YamlValue& value, std::uint16_t port) {
   Listener result{"", port};
   const std::string text = value.text();
@@ -66,7 +66,7 @@ Listener read_short(const YamlValue& value, std::uint16_t port) {
     result.port = read_port(value, text);
     return result;
   }
-  // A URL, or a network.
+  // A slash means a URL or a network, and neither is an address.
   if (text.find('/') != text.npos) value.fail_expected(kExpectedAddress);
   const std::size_t colon = text.rfind(':');
   const bool several = text.find(':') != colon && !text.starts_with('[');

@@ -11,7 +11,7 @@ namespace leveret::config {
 namespace {
 
 constexpr std::uint64_t kInt64Max = std::numeric_limits<std::int64_t>::max();
-// Above it, a double no longer holds every integer.
+// Above this value, a double cannot represent every integer.
 constexpr double kExactMax = 9007199254740992.0;
 
 bool is_digit(char c) {
@@ -28,7 +28,7 @@ std::string lower(std::string_view text) {
   return result;
 }
 
-// Numbers copied from a web page bring its non-breaking spaces along, wide and narrow.
+// Also trims non-breaking spaces, which come with numbers that are copied from a web page.
 std::string_view trim(std::string_view text) {
   constexpr std::array<std::string_view, 4> kSpaces = {" ", "\t", "\xC2\xA0", "\xE2\x80\xAF"};
   for (bool more = true; more;) {
@@ -52,7 +52,7 @@ struct Number {
   double fraction = 0;  // from 0 to below 1
 };
 
-// Digits from *at on, without the underscores between them.
+// Reads the digits at *at, and skips underscores between them.
 std::string take_digits(std::string_view text, std::size_t* at) {
   std::string result;
   for (; *at < text.size(); ++*at) {
@@ -78,7 +78,7 @@ std::optional<Number> split_double(const std::string& digits) {
   return result;
 }
 
-// The number at the beginning of *text, which is then what follows it.
+// Removes the number at the start of *text and returns it.
 std::optional<Number> take_number(std::string_view* text) {
   std::size_t at = 0;
   const std::string whole = take_digits(*text, &at);
@@ -114,7 +114,8 @@ std::optional<Number> take_number(std::string_view* text) {
   return result;
 }
 
-// number * factor, to the nearest integer. There is no part of a byte or of a millisecond.
+// Returns number * factor, rounded to the nearest integer. A fraction of the base unit (a byte or a
+// millisecond) is refused.
 std::optional<std::uint64_t> scaled(const Number& number, std::uint64_t factor) {
   if (factor == 1 && number.fraction != 0) return std::nullopt;
   const auto part =
@@ -161,7 +162,7 @@ constexpr auto kDurationUnits = std::to_array<Unit>({
     {"hours", 3600000},  {"d", 86400000}, {"day", 86400000}, {"days", 86400000},
 });
 
-// 0: no such unit.
+// Returns 0 for an unknown unit.
 template <std::size_t N>
 std::uint64_t factor_of(std::string_view name, const std::array<Unit, N>& units) {
   const std::string folded = lower(name);
@@ -227,12 +228,12 @@ std::optional<std::int64_t> parse_duration_ms(std::string_view text, std::int64_
     text = trim(text.substr(size));
     std::uint64_t factor = factor_of(unit, kDurationUnits);
     if (unit.empty()) {
-      // As a part of several, a bare number could be anything.
+      // In a duration of several parts, each part needs a unit.
       if (!text.empty() || total != 0) return std::nullopt;
       if (bare_unit_ms == 0 && (number->whole != 0 || number->fraction != 0)) return std::nullopt;
       factor = bare_unit_ms == 0 ? 1 : static_cast<std::uint64_t>(bare_unit_ms);
     }
-    // M is months to many, and 1s 1m is a slip.
+    // Refuse M, which often means months, and units in ascending order such as 1s 1m.
     if (factor == 0 || factor >= last || unit == "M") return std::nullopt;
     last = factor;
     const auto part = scaled(*number, factor);
@@ -247,7 +248,7 @@ std::string without_comma(std::string_view text) {
   text = trim(text);
   const std::size_t first = text.find(',');
   if (first == 0 || first == text.npos || !is_digit(text.front())) return {};
-  // Groups of three behind each comma separate thousands.
+  // The commas separate thousands if each is followed by exactly three digits.
   bool thousands = first <= 3;
   std::string joined(text.substr(0, first));
   std::size_t at = first;

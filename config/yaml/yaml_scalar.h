@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
-// What people write for switches, numbers, sizes and durations, as values. Letters may be of any
-// case, spaces may stand around the text and before a unit, and numbers may have underscores
-// between digits, fractions and exponents. Empty: the text is no such value, or does not fit.
+// Parsers for switches, numbers, sizes and durations. Case does not matter. Spaces are allowed
+// around the text and before a unit. Numbers may have underscores between digits, fractions and
+// exponents. Each parser returns nothing if the text is invalid or the value is out of range.
 namespace leveret::config {
 
 // true, yes, on, 1; false, no, off, 0.
@@ -19,16 +19,16 @@ std::optional<std::int64_t> parse_integer(std::string_view text);
 // 0.6 or 60%; never negative.
 std::optional<double> parse_share(std::string_view text);
 
-// Bytes: 1048576, 1MiB, 1Mi, 1M (powers of 1024), 1.5MB (powers of 1000). A single letter means
-// what it does in rabbitmq.conf.
+// Returns bytes: 1048576, 1MiB, 1Mi, 1M (powers of 1024), 1.5MB (powers of 1000). A single letter
+// has the same meaning as in rabbitmq.conf.
 std::optional<std::uint64_t> parse_size(std::string_view text);
 
-// 500ms, 10s, 30 seconds, 1m30s, 0.5h, 2d. A number without a unit counts in `bare_unit_ms`; if
-// that is 0, only 0 may stand so.
+// Reads 500ms, 10s, 30 seconds, 1m30s, 0.5h or 2d. A number without a unit is multiplied by
+// `bare_unit_ms`. If that is 0, only the number 0 may omit its unit.
 std::optional<std::int64_t> parse_duration_ms(std::string_view text, std::int64_t bare_unit_ms);
 
-// What to write for a number with a comma in it: 0.5 for "0,5", 1000000 for "1,000,000". Empty if
-// the text is none.
+// Suggests how to write a number that has a comma: 0.5 for "0,5", 1000000 for "1,000,000". Returns
+// an empty text for any other input.
 std::string without_comma(std::string_view text);
 
 }  // namespace leveret::config

@@ -64,7 +64,8 @@ class SectionList {
     *node = std::move(list);
   }
 
-  // The mapping `value` with that name. The text is not told: for a user, it may be a password.
+  // Adds the key `name` to the mapping `value`. The error does not show the text, because in the
+  // section users it may be a password.
   YamlNode named(YamlNode name, YamlNode value) const {
     if (section_.key == kUsers && value.kind != YamlNode::Kind::kMap) {
       fail(name.place, "a user without a password; expected {name: NAME, password: PASSWORD}");
@@ -78,7 +79,7 @@ class SectionList {
 
   void list_scalar(YamlNode* node) const {
     if (!section_.named) return;  // refused where it is read
-    // A queue's name may have a comma in it, but two names are what this most likely is.
+    // A queue name may contain a comma, but the author most likely meant two names.
     if (section_.key != kUsers && node->text.find(',') != std::string::npos) {
       const std::string text = node->secret ? "NAME, NAME" : node->text;
       fail(node->place, "several names without a list; expected [" + text + "]");

@@ -96,7 +96,7 @@ HttpSettings read_http(const YamlValue& value, std::uint16_t usual_port, bool ha
 
 Durability read_durability(const YamlValue& value) {
   constexpr const char* kExpected = "fsync, os or {interval: 200ms}";
-  // Longer ones are what the kernel does anyway.
+  // A longer interval gains nothing, because the kernel writes the data earlier by itself.
   constexpr std::int64_t kIntervalMaxMs = 60000;
   Durability result;
   if (value.node().kind == YamlNode::Kind::kMap) {
@@ -116,10 +116,11 @@ Durability read_durability(const YamlValue& value) {
   return result;
 }
 
-// A share of the memory up to 1, or a size.
+// Reads a fraction of the memory (at most 1), or a size.
 void read_memory_watermark(const YamlValue& value, Limits* out) {
   constexpr const char* kExpected = "a share above 0, at most 1, or a size such as 2GiB";
-  // A whole number up to here is a percentage without its sign, and no size that a broker runs in.
+  // An integer up to this value is refused: it is too small for a size, and probably lacks a %
+  // sign.
   constexpr double kPercentMax = 100;
   const std::string text = value.text();
   const auto share = parse_share(text);
@@ -135,7 +136,7 @@ void read_memory_watermark(const YamlValue& value, Limits* out) {
   out->memory_watermark_bytes = value.size(1, INT64_MAX);
 }
 
-// A size, or {relative: N}: so many times the memory.
+// Reads a size, or {relative: N} for N times the memory.
 void read_disk_free_limit(const YamlValue& value, Limits* out) {
   if (value.node().kind != YamlNode::Kind::kMap) {
     out->disk_free_limit = value.size(0, INT64_MAX);
@@ -162,7 +163,7 @@ Limits read_limits(const YamlValue& value) {
   result.channel_max =
       static_cast<std::uint16_t>(fields.integer_or("channel_max", result.channel_max, 1, 65535));
   if (const auto heartbeat = fields.find("heartbeat")) {
-    // RabbitMQ's key of that name is in seconds.
+    // A number without a unit means seconds, as in RabbitMQ.
     const std::int64_t ms =
         heartbeat->is_off() ? 0 : heartbeat->duration_ms(65535000, /*bare_unit_ms=*/1000);
     if (ms % 1000 != 0) heartbeat->fail_expected("whole seconds");
@@ -193,11 +194,12 @@ Limits read_limits(const YamlValue& value) {
     read_disk_free_limit(*limit, &result);
   }
   if (const auto size = fields.find("paging_budget")) {
-    // Less than a page or two would move every message back and forth.
+    // With a budget below a page or two, every message would move to the disk and back.
     result.paging_budget_bytes = size->size(1048576, INT64_MAX);
   }
   if (const auto size = fields.find("output_buffer")) {
-    // Less than one small frame would stop every consumer; more than 1 GiB is no bound.
+    // A buffer below one small frame would stop every consumer. One above 1 GiB would limit
+    // nothing.
     result.output_buffer_bytes =
         static_cast<std::uint32_t>(size->size(protocol::kFrameMin, 1073741824));
   }
@@ -268,7 +270,7 @@ Settings read_settings(const YamlFields& top) {
     result.compatibility = read_compatibility(*compatibility);
   }
   if (const auto users = top.find("loopback_users")) {
-    // In rabbitmq.conf, and for --loopback-users, none is the word for nobody.
+    // The word none means an empty list, as in rabbitmq.conf and for --loopback-users.
     const bool nobody = same_spelling(users->node().text, "none");
     result.loopback_users = nobody ? std::vector<std::string>() : users->names();
   }

@@ -5,13 +5,12 @@
 
 namespace leveret::config {
 
-// The keys of the top level that describe the process (the others are Definitions). Throws
+// Reads the top-level keys that configure the process. The other keys are Definitions. Throws
 // ConfigError.
 Settings read_settings(const YamlFields& top);
 
-// A list of {address, port}, "ADDRESS:PORT", ports or addresses, or one of them. Throws
-// ConfigError.
-// `port`: of those that name none.
+// Reads one listener or a list of them. Each is {address, port}, "ADDRESS:PORT", a port or an
+// address. `port` is the default port. Throws ConfigError.
 std::vector<Listener> read_listeners(const YamlValue& value, std::uint16_t port);
 
 // yaml_cluster.cc

@@ -26,13 +26,13 @@ bool is_continuation(char c) {
   return (static_cast<unsigned char>(c) & 0xC0) == 0x80;
 }
 
-// Control characters are no YAML, and yaml-cpp takes some for other things: byte 4 ends its input.
+// YAML forbids control characters, and yaml-cpp misreads some of them: byte 4 ends its input.
 bool is_forbidden(char c) {
   const auto byte = static_cast<unsigned char>(c);
   return (byte < 0x20 && c != '\n' && c != '\r' && c != '\t') || byte == 0x7F;
 }
 
-// Halves of pairs that stand alone become the replacement character.
+// Unpaired surrogates become the replacement character.
 std::string from_utf16(std::string_view bytes, bool little) {
   std::u16string units;
   units.reserve(bytes.size() / 2);
@@ -54,9 +54,9 @@ std::string to_utf8(const std::string& bytes) {
   return bytes;
 }
 
-// Files of old Macintoshes, and of spreadsheets that think they are on one: in YAML, their first
-// comment would otherwise reach to the end.
-void mend_line_ends(std::string* text) {
+// Some programs end lines with a lone carriage return. yaml-cpp would read such a file as one line,
+// so its first comment would hide the rest.
+void normalize_line_ends(std::string* text) {
   for (std::size_t at = text->find('\r'); at != text->npos; at = text->find('\r', at + 1)) {
     if (at + 1 == text->size() || (*text)[at + 1] != '\n') (*text)[at] = '\n';
   }
@@ -108,7 +108,7 @@ YamlText decode_yaml(const std::string& bytes, const std::string& name) {
   }
   YamlText result;
   result.text = to_utf8(bytes);
-  mend_line_ends(&result.text);
+  normalize_line_ends(&result.text);
   const std::string& text = result.text;
   YamlPlace& place = result.end;
   for (std::size_t at = 0; at < text.size();) {
@@ -128,7 +128,8 @@ YamlText decode_yaml(const std::string& bytes, const std::string& name) {
 
 std::string with_yaml_escapes(const std::string& text) {
   if (!text.starts_with('{')) return text;
-  // The ten bits of the surrogate at that place, if it is one of those from `first` on; else more.
+  // Returns the ten bits of the escaped surrogate at `at`, if it is in the range that starts at
+  // `first`. Otherwise the result is 0x400 or more.
   const auto bits_at = [&text](std::size_t at, unsigned first) {
     unsigned unit = 0;
     if (at + 6 <= text.size() && text.compare(at, 2, "\\u") == 0) {

@@ -12,8 +12,8 @@
 #include <yaml-cpp/exceptions.h>
 #include <yaml-cpp/parser.h>
 
+#include "config/yaml/yaml_hints.h"
 #include "config/yaml/yaml_loader.h"
-#include "config/yaml/yaml_slips.h"
 #include "config/yaml/yaml_text.h"
 #include "protocol/base/assert.h"
 
@@ -304,7 +304,7 @@ YamlNode parse_yaml(const std::string& bytes, const std::string& name,
     const std::string_view before = line_at(source.text, std::max(place.line - 1, 1));
     const bool glued = before.find(":\xC2\xA0") != std::string_view::npos;
     const std::string cure =
-        yaml_cure(error.msg, glued ? before : line_at(source.text, place.line));
+        yaml_error_hint(error.msg, glued ? before : line_at(source.text, place.line));
     throw ConfigError(place_text(name, place) + "not valid YAML: " + error.msg +
                       (cure.empty() ? "" : "; " + cure));
   }

@@ -10,7 +10,7 @@
 
 namespace leveret::server {
 
-// Counts logins, and slows down a host that keeps failing as some user. Any thread.
+// Counts logins, and delays the answers to a host that keeps failing as one user. Any thread.
 class LoginAttempts {
  public:
   enum class Protocol : std::uint8_t { kAmqp, kHttp };
@@ -22,10 +22,11 @@ class LoginAttempts {
 
   explicit LoginAttempts(const Clock& clock) : clock_(clock) {}
 
-  // Returns the milliseconds that the answer is to wait: after five failures 100, twice as many
-  // after each further one, 3,000 at most. A success then waits, too, so that a guesser
-  // cannot take a moment of silence for a failure; but 200 at most, since a valid client may share
-  // its host with the guesser. A success ends the row, and so does a minute without a failure.
+  // Records a login, and returns the delay of its answer in milliseconds. After five failures the
+  // delay is 100 ms. It doubles with each further failure, up to 3,000 ms. A success is delayed
+  // too, so that a guesser cannot take a short silence for a failure. That delay is at most 200 ms,
+  // because a valid client may share the guesser's host. A success resets the count, and so does a
+  // minute without a failure.
   MonotonicMs note(Protocol protocol, const std::string& host, const std::string& user,
                    bool succeeded);
   std::array<Tally, kProtocols.size()> tallies();
@@ -39,7 +40,7 @@ class LoginAttempts {
   const Clock& clock_;
   Mutex mutex_;
   std::array<Tally, kProtocols.size()> tallies_ LV_GUARDED_BY(mutex_);
-  // By a hash that is cut short, which bounds the memory whatever names are tried.
+  // The key is a truncated hash of host and user, so the map stays small whatever names are tried.
   std::unordered_map<std::uint16_t, Failures> failures_ LV_GUARDED_BY(mutex_);
 };
 

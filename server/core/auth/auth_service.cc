@@ -116,10 +116,10 @@ bool ServiceRights::allows_vhost(const std::string& client_host) const {
 
 bool ServiceRights::allows_resource(config::Access access, std::string_view kind,
                                     std::string_view name) const {
-  return may_stay() && answer(service_->settings().resource_url,
-                              {{"resource", std::string(kind)},
-                               {"name", std::string(name.empty() ? "amq.default" : name)},
-                               {"permission", permission_name(access)}});
+  return has_vhost_access() && answer(service_->settings().resource_url,
+                                      {{"resource", std::string(kind)},
+                                       {"name", std::string(name.empty() ? "amq.default" : name)},
+                                       {"permission", permission_name(access)}});
 }
 
 bool ServiceRights::allows_topic(config::Access access, std::string_view exchange,

@@ -10,6 +10,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "config/access_settings.h"
 #include "config/model/access.h"
 #include "protocol/base/url.h"
 #include "server/core/auth/generation.h"
@@ -27,20 +28,20 @@ class AuthService {
 
   struct Answer {
     std::optional<bool> allowed = {};     // empty: no valid answer came, which is logged
-    std::vector<std::string> words = {};  // behind "allow"
+    std::vector<std::string> words = {};  // the words that follow "allow"
   };
 
   // For a reload, before this object is shared. Takes over the generation if the settings are the
   // same, apart from the proxy.
   void continue_from(const AuthService& before);
-  // Answers of one service hold for another one of the same generation.
+  // Cached answers stay valid while the generation is the same.
   std::uint64_t generation() const { return generation_; }
 
   const config::HttpAuthSettings& settings() const { return settings_; }
   // Throws LoginBusy if too many shared workers are waiting for the service already.
   Answer request(const std::string& address, const Query& question,
                  const Requester& requester) const;
-  // As request(), but gives only the words behind "allow". No answer counts as deny.
+  // As request(), but returns only the words that follow "allow". A missing answer counts as deny.
   std::optional<std::vector<std::string>> ask(const std::string& address, const Query& question,
                                               const Requester& requester) const;
 
@@ -48,19 +49,19 @@ class AuthService {
   const config::HttpAuthSettings settings_;
   std::uint64_t generation_ = new_backend_generation();
   const OutboundClient client_;
-  // The owner of a place is the user that the question is about.
+  // Each user that the service is asked about has a share of this limit.
   mutable WaitLimit waiters_{64, 48, "too many requests are waiting for the auth service", true};
 };
 
-// Thrown in place of an answer that only the service has. Whoever catches it has a worker run
-// ask(), gives the result to learn(), and tries again; so checks come before an operation's first
-// effect.
+// Thrown by a permission check whose answer is not cached. The caller runs ask() on a worker,
+// passes the result to learn(), and repeats the operation. An operation must therefore make all its
+// checks before it changes anything.
 struct RightUnknown : std::exception {
   std::function<std::optional<bool>(const Requester&)> ask;  // see AuthService::request()
   std::function<void(bool)> learn;
 };
 
-// What the service has said about one user in one vhost. Used by one thread at a time.
+// Caches the service's answers about one user in one vhost. Used by one thread at a time.
 class ServiceRights final : public config::Rights {
  public:
   ServiceRights(std::shared_ptr<const AuthService> service, const Identity& user,
@@ -80,7 +81,7 @@ class ServiceRights final : public config::Rights {
  private:
   using Answers = std::unordered_map<std::string, bool>;
 
-  bool may_stay() const { return !client_host_ || allows_vhost(*client_host_); }
+  bool has_vhost_access() const { return !client_host_ || allows_vhost(*client_host_); }
   bool answer(const std::string& address, Query question) const;
 
   const std::shared_ptr<const AuthService> service_;
@@ -89,8 +90,8 @@ class ServiceRights final : public config::Rights {
   const std::shared_ptr<Answers> answers_ = std::make_shared<Answers>();
 };
 
-// The result of check(), for a thread that may block while the service is asked. A question that
-// gets no answer, or no place to wait, counts as denied.
+// Runs check() and asks the auth service whenever it throws RightUnknown, so the calling thread may
+// block. A request that gets no answer, or exceeds the limit of waiting requests, counts as denied.
 bool ask_until_known(const std::function<bool()>& check);
 
 }  // namespace leveret::server

@@ -5,7 +5,7 @@
 
 namespace leveret::server {
 
-// A number that no other configuration of an auth back end has had. Never 0. Any thread.
+// Returns a new number that identifies one configuration of an auth backend. Never 0. Any thread.
 inline std::uint64_t new_backend_generation() {
   static std::atomic<std::uint64_t> last{0};
   return ++last;

@@ -9,19 +9,19 @@
 
 namespace leveret::server {
 
-// Who has logged in.
+// An authenticated user.
 struct Identity {
   enum class Source : std::uint8_t {
     kOwn,  // one of the broker's users
     kToken,
     kService,
-    kLocal,  // whoever has the data directory, or the broker itself: may do everything
+    kLocal,  // the broker itself, or a client of the local socket; has all permissions
   };
 
   std::string name;
   Source source = Source::kOwn;
   std::vector<std::string> tags = {};
-  // Of a token.
+  // These two are set only for a token.
   std::vector<std::string> scopes = {};  // without their prefix
   std::int64_t expires_at_s = 0;         // since 1970; 0: never
 

@@ -85,9 +85,9 @@ Login log_in(const Users& users, const Claim& claim, const Peer& peer) {
   Login login = by_any_source(users, claim);
   if (!login.identity && !claim.password && users.logs_in_by_subject && peer.tls &&
       peer.tls->subject != claim.user && peer.tls->subject.size() <= UINT8_MAX) {
-    Claim respelt = claim;
-    respelt.user = peer.tls->subject;
-    login = by_any_source(users, respelt);
+    Claim by_subject = claim;
+    by_subject.user = peer.tls->subject;
+    login = by_any_source(users, by_subject);
   }
   if (login.identity && !peer.is_loopback && has_word(users.loopback_only, login.identity->name)) {
     return {.reason = "user '" + login.identity->name + "' can only connect via localhost"};

@@ -15,7 +15,7 @@ namespace leveret::server {
 
 class TokenIssuer;
 
-// What logins share for the life of the process.
+// The caches, counters and worker pools that all logins share for the life of the process.
 struct LoginDesk {
   explicit LoginDesk(const Clock& clock) : passwords(clock), attempts(clock) {}
 
@@ -28,7 +28,7 @@ struct LoginDesk {
   Workers recheck_workers{"auth-recheck", 8};
 };
 
-// Who may log in, and from where. Each loop has a copy as one of its parts, replaced on a change.
+// The users and login rules in force. Each event loop has a copy, which is replaced on a change.
 struct Users {
   std::shared_ptr<const config::AccessTable> table;
   std::vector<std::string> loopback_only;
@@ -37,35 +37,36 @@ struct Users {
   std::shared_ptr<TokenIssuer> issuer = {};         // null: none
   std::shared_ptr<const AuthService> service = {};  // null: none
   config::LoginMethods methods = {};
-  bool logs_in_by_subject = false;  // a certificate's whole subject is the user's name
+  bool logs_in_by_subject = false;  // the complete subject of a certificate is the user name
 
-  // Whether the back end that such users come from is in use.
+  // Whether the auth backend of `source` is enabled.
   bool admits(Identity::Source source) const;
 };
 
-// What a client says about itself.
+// The credentials that a client presents.
 struct Claim {
   std::string user;
-  std::optional<std::string> password;  // or a token. Empty: its certificate proves the user.
+  std::optional<std::string> password;  // or a token; empty for a login by certificate
   Requester requester = {};
 };
 
 struct Login {
   std::optional<Identity> identity = {};  // empty: refused
-  std::string reason = {};  // why; for the log alone, since it tells which users exist
+  std::string reason = {};  // of a refusal; only for the log, because it reveals which users exist
 };
 
-// Tries the back ends in their configured order. An unknown user takes as long as a wrong password.
-// A certificate's subject is tried as OpenSSL spells it, and then as RabbitMQ does. May block, and
-// throw LoginBusy.
+// Tries the backends in their configured order. An unknown user takes as long as a wrong password.
+// A certificate's subject is tried in OpenSSL's format, and then in RabbitMQ's. May block. Throws
+// LoginBusy.
 Login log_in(const Users& users, const Claim& claim, const Peer& peer);
-// False: log_in() returns at once, so a loop may call it.
+// Whether log_in() may block for this claim. If not, an event loop may call it.
 bool login_blocks(const Users& users, const Claim& claim);
 
-// What the user may do in a vhost; null: nothing. Those of a service's user throw RightUnknown.
+// Returns the user's permissions in a vhost, or null if there are none. For a user of the auth
+// service, the checks of the result throw RightUnknown.
 std::shared_ptr<const config::Rights> rights_of(const Users& users, const Identity& user,
                                                 const std::string& vhost);
-// `rights`: of rights_of(). Throws RightUnknown.
+// Whether a client may open the vhost for which rights_of() gave `rights`. Throws RightUnknown.
 bool may_enter(const config::Rights* rights, const Peer& peer);
 
 }  // namespace leveret::server

@@ -18,9 +18,9 @@ constexpr std::size_t kHostsOfPasswordMax = 4096;
 constexpr std::size_t kRunningMax = 2;
 constexpr std::size_t kQueuedMax = 64;
 constexpr std::size_t kFirstTriesOfHostMax = 48;
-// Of each of the two lower ranks.
+// The limit applies separately to each of the two lower ranks.
 constexpr std::size_t kGuessesOfHostMax = 4;
-// Threads that wait for the lower ranks, which must leave places for first tries.
+// Limits the threads that wait for checks of the lower ranks, so that first tries can still wait.
 constexpr std::size_t kGuessWaitersMax = 80;
 
 constexpr const char* kQueueIsFull = "too many password checks are waiting";
@@ -112,7 +112,7 @@ bool PasswordChecks::check(const config::UserDefinition& user, std::string_view 
     finish(*own, is_right ? State::kRight : State::kWrong);
   }
   if (own->state == State::kDropped) throw LoginBusy(kQueueIsFull, own->rank == Rank::kFirstTry);
-  // Notes the host of a thread that has joined another host's check.
+  // This thread may have joined the check of another host, so its own host is recorded here.
   recall(own->key, requester.host, "");
   return own->state == State::kRight;
 }
@@ -157,7 +157,7 @@ void PasswordChecks::enforce_limits(const Check& added) {
       added.rank == Rank::kFirstTry ? kFirstTriesOfHostMax : kGuessesOfHostMax;
   if (share.size() <= share_max && all.size() <= kQueuedMax) return;
   Check& last = *(share.size() > share_max ? share : all).back();
-  // A first try that the broker has turned away is a first try again when it comes back.
+  // A first try that was dropped unchecked must still count as a first try when the client retries.
   if (last.rank == Rank::kFirstTry) attempts_.erase(last.attempt);
   finish(last, Check::State::kDropped);
 }
@@ -183,7 +183,7 @@ bool PasswordChecks::may_start(const Check& check) const {
   for (const std::shared_ptr<Check>& other : checks_) {
     if (other->state == Check::State::kRunning) ++running;
   }
-  // A likely guess starts only alone, so that it leaves the CPU to first tries.
+  // A likely guess starts only when no other check runs, so that it leaves the CPU to first tries.
   const std::size_t running_max = check.rank == Rank::kFirstTry ? kRunningMax : 1;
   return running < running_max && queued().front() == &check;
 }
@@ -195,7 +195,8 @@ void PasswordChecks::finish(Check& check, Check::State state) {
 }
 
 void PasswordChecks::remember(const Check& check, bool is_right) {
-  // The two maps hold only what two cores can compute in ten minutes, and passwords in use.
+  // The two maps stay small: they hold passwords in use, and at most the results that two cores can
+  // compute in ten minutes.
   const MonotonicMs now = clock_.now_ms();
   if (!is_right) {
     std::erase_if(wrong_until_, [now](const auto& entry) { return entry.second <= now; });

@@ -29,11 +29,11 @@ class PasswordChecks {
  public:
   explicit PasswordChecks(const Clock& clock) : clock_(clock) {}
 
-  // Empty: verify() would have to wait.
+  // Returns the cached result, or nothing if verify() would have to wait.
   std::optional<bool> remembered(const config::UserDefinition& user, std::string_view password,
                                  const std::string& host);
-  // Blocks. Throws LoginBusy if the check gets no place in the queue, loses it to a newer check, or
-  // its client leaves.
+  // Blocks. Throws LoginBusy if the queue is full, if a newer check displaces this one, or if the
+  // client disconnects.
   bool verify(const config::UserDefinition& user, std::string_view password,
               const Requester& requester);
   // Takes as long as verify() for a name that has no slow hash, so that the time of a refusal does
@@ -61,7 +61,7 @@ class PasswordChecks {
   };
   struct RightPassword {
     MonotonicMs until = 0;
-    std::unordered_set<std::string> hosts;  // that have logged in with it
+    std::unordered_set<std::string> hosts;  // the hosts that have logged in with this password
   };
 
   bool check(const config::UserDefinition& user, std::string_view password,
@@ -89,9 +89,9 @@ class PasswordChecks {
   std::string pepper_ LV_GUARDED_BY(mutex_);
   // Queued and running, the oldest first.
   std::vector<std::shared_ptr<Check>> checks_ LV_GUARDED_BY(mutex_);
-  // By host and user: when the last attempt began that has not proved right.
+  // When the last attempt began that has not succeeded, by host and user.
   std::unordered_map<std::string, MonotonicMs> attempts_ LV_GUARDED_BY(mutex_);
-  // Apart, so that wrong ones never push out right ones.
+  // Right and wrong passwords have separate maps, so that wrong ones never evict right ones.
   std::unordered_map<std::string, RightPassword> right_ LV_GUARDED_BY(mutex_);
   std::unordered_map<std::string, MonotonicMs> wrong_until_ LV_GUARDED_BY(mutex_);
 };

@@ -40,11 +40,11 @@ class PublishedKeys : public std::enable_shared_from_this<PublishedKeys> {
   // Starts a fetch if one is due, and waits for it as far as the token has to.
   void refresh(bool key_is_known, const std::shared_ptr<const OutboundClient>& client,
                Workers& fetchers);
-  // Null: it has failed, which is logged.
+  // Returns null after a failure, and logs the reason.
   Keys download(const OutboundClient& client) const;
 
   const std::string jwks_url_;
-  const std::string discovery_url_;  // empty unless jwks_url_ is
+  const std::string discovery_url_;  // empty if jwks_url_ is set
   const Clock& clock_;
   WaitLimit waiters_{64, 64, "too many logins are waiting for the keys of the OAuth 2 server",
                      true};

@@ -12,7 +12,7 @@
 namespace leveret::server {
 namespace {
 
-// Empty, which matches nothing: it is malformed.
+// Splits a pattern at its stars. A malformed pattern gives an empty result, which matches nothing.
 std::vector<std::string> wildcard_of(std::string_view pattern) {
   std::vector<std::string> pieces;
   for (;; pattern = split_at(pattern, '*').second) {

@@ -15,7 +15,7 @@ class ScopeRights final : public config::Rights {
  public:
   ScopeRights(const std::vector<std::string>& scopes, const std::string& vhost);
 
-  // No scope names the vhost, so it may not be entered.
+  // True if no scope names the vhost. The user may then not open it.
   bool empty() const { return grants_.empty(); }
   bool allows_resource(config::Access access, std::string_view kind,
                        std::string_view name) const override;
@@ -23,7 +23,7 @@ class ScopeRights final : public config::Rights {
                     std::string_view routing_key) const override;
 
  private:
-  // The texts between the stars. Empty: it matches nothing.
+  // The parts of a pattern between its stars. An empty list matches nothing.
   using Wildcard = std::vector<std::string>;
   struct Grant {
     config::Access access;
@@ -34,7 +34,7 @@ class ScopeRights final : public config::Rights {
   std::vector<Grant> grants_;
 };
 
-// Replaces each {name} in a scope by a pattern that stands for the value and nothing else.
+// Replaces each {name} in a scope with a pattern that matches exactly `value`.
 void expand_in_scope(std::string& scope, std::string_view name, std::string_view value);
 
 }  // namespace leveret::server

@@ -109,7 +109,7 @@ const EVP_MD* digest_of(std::string_view bits) {
                          : nullptr;
 }
 
-// Empty: it is not a key that can check signatures.
+// Returns nothing for a JWK that cannot verify signatures.
 std::optional<SigningKey> read_jwk(protocol::FieldTable jwk) try {
   if (jwk_text(jwk, "use", "sig") != "sig") return std::nullopt;
   SigningKey one{jwk_text(jwk, "kid"), jwk_text(jwk, "alg"), owned(key_of_jwk(jwk), EVP_PKEY_free)};
@@ -131,7 +131,8 @@ bool SigningKey::has_signed(std::string_view used, std::string_view text,
   const std::string_view family = used.substr(0, 2);
   const EVP_MD* digest = digest_of(used.substr(2));
   if (digest == nullptr && used != "EdDSA") return false;
-  // The key decides on the family, so that nobody signs with a public key as the secret.
+  // The type of the key selects the algorithm family. Otherwise a forger could use a public key as
+  // an HMAC secret.
   if (!key) {
     std::array<unsigned char, EVP_MAX_MD_SIZE> mac{};
     unsigned size = 0;

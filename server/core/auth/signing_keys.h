@@ -9,14 +9,14 @@
 
 namespace leveret::server {
 
-// A key that tokens are signed with. OpenSSL does the mathematics. Immutable.
+// A key that verifies the signatures of tokens. Immutable.
 struct SigningKey {
   std::string id = {};         // empty: it is tried for every token
   std::string algorithm = {};  // empty: any that fits its type
   std::shared_ptr<EVP_PKEY> key = {};
   std::string secret = {};  // in place of `key`, for HS256, HS384 and HS512
 
-  // `used`: the token's "alg". RS, PS, ES and HS with 256, 384 or 512, and EdDSA are known.
+  // `used` is the token's "alg": RS, PS, ES or HS with 256, 384 or 512, or EdDSA.
   bool has_signed(std::string_view used, std::string_view text, std::string signature) const;
 };
 

@@ -27,7 +27,7 @@ std::vector<std::string> claimed_words(protocol::FieldTable claims, std::string_
   return words;
 }
 
-// `path`: a claim, or one within objects and lists of objects, such as realm_access.roles.
+// `path` names a claim, or a claim nested in objects and lists, such as realm_access.roles.
 void add_scopes(protocol::FieldTable claims, std::string_view path, const std::string& server,
                 std::vector<std::string>* scopes) {
   if (const auto value = claims.find(path); value && !value->is_void()) {

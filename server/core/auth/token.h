@@ -19,7 +19,7 @@ namespace leveret::server {
 class Token {
  public:
   static constexpr std::size_t kBytesMax = 64 * 1024;
-  // Whether a password is worth trying as a token.
+  // Whether a password has the form of a token.
   static bool resembles(std::string_view text) {
     return text.starts_with("e") && std::count(text.begin(), text.end(), '.') == 2;
   }

@@ -16,8 +16,8 @@
 
 namespace leveret::server {
 
-// The OAuth 2 server whose tokens are believed, known by the keys in files and by those that it
-// publishes. Any thread that may block.
+// The trusted OAuth 2 server. Its tokens are verified with the keys in files and with the keys that
+// it publishes. Any thread that may block.
 class TokenIssuer {
  public:
   // Reads the key files and the CA file, and loads libcurl if needed. Throws std::runtime_error.
@@ -29,16 +29,17 @@ class TokenIssuer {
   // Two issuers of the same generation treat every token alike.
   std::uint64_t generation() const { return generation_; }
 
-  // Throws std::invalid_argument with the reason to refuse the token, and LoginBusy. `fetchers`:
-  // see PublishedKeys.
+  // Verifies a token and returns its user. Throws std::invalid_argument with the reason to refuse
+  // the token, and LoginBusy. Keys are downloaded on `fetchers`; see PublishedKeys.
   Identity holder_of(std::string_view text, Workers& fetchers) const;
 
-  // The authorization code flow with PKCE, for the management page. The browser keeps verifier and
-  // state, and adds its redirect_uri to the address.
+  // Single sign-on for the management UI, by the authorization code flow with PKCE. The browser
+  // keeps the verifier and the state, and adds its redirect_uri to the address.
   bool offers_sign_on() const { return settings_.sign_on.has_value(); }
   // Both REQUIRE: offers_sign_on().
   std::string sign_on_address(std::string_view verifier) const;
-  // `form`: code, code_verifier and redirect_uri. Empty: the server gives none, which is logged.
+  // Exchanges an authorization code for a token. `form` has code, code_verifier and redirect_uri.
+  // Returns an empty text after a failure, and logs the reason.
   std::string token_for(const Query& form) const;
 
  private:

@@ -24,7 +24,7 @@ struct Requester {
   };
 
   std::string host = {};
-  // True: the client has disconnected. Called on the checking thread. Null: that is never known.
+  // Returns true once the client has disconnected. Called on the checking thread. May be null.
   std::function<bool()> has_left = {};
   Thread thread = Thread::kShared;
 };
@@ -33,18 +33,18 @@ struct Requester {
 struct LoginBusy : std::runtime_error {
   LoginBusy(const std::string& reason, bool retry) : std::runtime_error(reason), may_retry(retry) {}
 
-  // Nothing suggests a guess, so the broker may try again by itself while the client waits.
+  // True if nothing suggests password guessing. The broker may then retry while the client waits.
   bool may_retry;
 };
 
-// Limits the number of threads that wait for one slow thing. A thread that waits is replaced in its
-// pool of workers, so the pool's other jobs are not delayed. Any thread.
+// Limits the number of threads that wait for one slow resource. A thread that waits is replaced in
+// its pool of workers, so the pool's other jobs are not delayed. Any thread.
 class WaitLimit {
  public:
-  // One thread's place, for as long as this object exists.
+  // Counts the calling thread as waiting for as long as this object exists.
   class Place {
    public:
-    // Throws LoginBusy if no place is free, or if `owner` has its share already.
+    // Throws LoginBusy if the limit is reached, or if `owner` has used up its share.
     explicit Place(WaitLimit& limit, std::string owner = "");
     ~Place();
     Place(const Place&) = delete;
@@ -59,7 +59,8 @@ class WaitLimit {
     std::optional<Workers::Waiting> waiting_;
   };
 
-  // `refusal` is thrown beyond `most` places in all, or `share` places of one owner.
+  // At most `most` threads may wait, and at most `share` for one owner. `refusal` is the text of
+  // the LoginBusy that further threads get.
   WaitLimit(std::size_t most, std::size_t share, const char* refusal, bool may_retry)
       : most_(most), share_(share), refusal_(refusal), may_retry_(may_retry) {}
 

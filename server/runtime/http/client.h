@@ -6,8 +6,9 @@
 #include "server/runtime/http/message.h"
 #include "server/runtime/net/client_stream.h"
 
-// One request on a connection of its own, for a thread that may block. Redirects are not followed.
-// Failures are thrown as std::runtime_error.
+// Sends one request on a connection of its own, to a Leveret or RabbitMQ node. The calling thread
+// blocks. Redirects are not followed. Failures are thrown as std::runtime_error. The broker's
+// requests to third parties use OutboundClient instead.
 
 namespace leveret::server {
 

@@ -72,7 +72,7 @@ class HttpReader<Message>::Parser final
                        int, Error& error) override {
     if constexpr (std::is_same_v<Message, HttpRequest>) {
       message_.method = method;
-      // Its parts take up to 32 times its size.
+      // The decoded path and query take up to 32 times the size of the target.
       constexpr std::size_t kTargetMax = std::size_t{32} * 1024;
       if (target.size() > kTargetMax) {
         error = beast_http::error::header_limit;
@@ -88,7 +88,7 @@ class HttpReader<Message>::Parser final
   }
   void on_field_impl(beast_http::field, Text name, Text value, Error& error) override {
     constexpr std::size_t kHeadersMax = 100;
-    // What follows a chunked body has passed no proxy's checks.
+    // Ignore trailer fields, because a proxy does not check them.
     if (head_done_) return;
     head_bytes_ += name.size() + value.size();
     if (head_bytes_ > kHttpHeadMax || message_.headers.size() >= kHeadersMax)
@@ -101,7 +101,7 @@ class HttpReader<Message>::Parser final
   void on_header_impl(Error& error) override {
     head_done_ = true;
     if (!authority_.empty()) message_.headers["host"] = authority_;
-    // A proxy in front might see the end of such a message elsewhere.
+    // A proxy could disagree about where such a message ends, which allows request smuggling.
     if (message_.headers.contains("transfer-encoding") && !this->chunked())
       error = beast_http::error::bad_transfer_encoding;
   }

@@ -8,7 +8,7 @@
 #include "protocol/base/buffer.h"
 #include "server/runtime/http/message.h"
 
-// HTTP/1.1 on the wire. Boost.Beast reads it, and is known to this file alone.
+// Reads and writes HTTP/1.1. The parser is Boost.Beast, which only codec.cc includes.
 
 namespace leveret::server {
 
@@ -34,7 +34,7 @@ class HttpReader {
   // REQUIRES: the last result was kHead or kBody.
   State read(Buffer& input, bool ended = false);
   Message& message() { return message_; }
-  // Of Content-Length. REQUIRES: kBody or kWhole.
+  // The value of Content-Length, if there is one. REQUIRES: kBody or kWhole.
   std::optional<std::uint64_t> declared_length() const;
   // REQUIRES: kWhole.
   bool keeps_alive() const;
@@ -46,7 +46,8 @@ class HttpReader {
   const std::unique_ptr<Parser> parser_;
 };
 
-// All but the body. A control character in a header's value becomes a space.
+// These write the start line and the headers. A control character in a header's value becomes a
+// space.
 void write_head(const HttpRequest& request, Buffer& out);
 void write_head(const HttpResponse& response, Buffer& out);
 

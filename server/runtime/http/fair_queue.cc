@@ -6,10 +6,11 @@ template <typename Edit>
 void FairQueue::change(const std::string& name, Edit edit) {
   const auto [at, is_new] = owners_.try_emplace(name);
   Owner& owner = at->second;
-  if (is_new) owner.turn = ++turns_;
-  ready_.erase({owner.held, owner.turn, name});
+  if (is_new) owner.sequence = ++last_sequence_;
+  ready_.erase({owner.held, owner.sequence, name});
   edit(owner);
-  if (!owner.waiting.empty() && owner.held < share_) ready_.emplace(owner.held, owner.turn, name);
+  if (!owner.waiting.empty() && owner.held < share_)
+    ready_.emplace(owner.held, owner.sequence, name);
   if (owner.waiting.empty() && owner.held == 0) owners_.erase(at);
 }
 
@@ -44,7 +45,7 @@ void FairQueue::release(const std::string& owner) {
   ++free_;
   change(owner, [this](Owner& it) {
     --it.held;
-    it.turn = ++turns_;
+    it.sequence = ++last_sequence_;
   });
 }
 

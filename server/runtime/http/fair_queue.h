@@ -23,7 +23,7 @@ class FairQueue {
   // `share`: how many of the slots one owner may hold at a time.
   FairQueue(std::size_t slots, std::size_t share) : free_(slots), share_(share) {}
 
-  // False: too many of this owner wait already.
+  // Returns false if kWaitingMax connections of this owner are waiting already.
   bool add(const std::string& owner, ConnectionId id);
   // REQUIRES: the connection waits.
   void remove(const std::string& owner, ConnectionId id);
@@ -35,7 +35,7 @@ class FairQueue {
   struct Owner {
     std::deque<ConnectionId> waiting;
     std::size_t held = 0;
-    std::uint64_t turn = 0;
+    std::uint64_t sequence = 0;
   };
 
   // Calls edit(Owner&), and keeps `ready_` up to date.
@@ -44,9 +44,9 @@ class FairQueue {
 
   std::size_t free_;
   const std::size_t share_;
-  std::uint64_t turns_ = 0;
+  std::uint64_t last_sequence_ = 0;
   std::map<std::string, Owner> owners_;
-  // Held, turn and name of the owners that wait and may have another slot.
+  // `held`, `sequence` and name of the owners that wait and may have another slot.
   std::set<std::tuple<std::size_t, std::uint64_t, std::string>> ready_;
 };
 

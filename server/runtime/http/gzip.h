@@ -4,7 +4,8 @@
 
 namespace leveret::server {
 
-// Compresses the body if the client takes that and it is worth it.
+// Compresses the body with gzip if the client accepts that, the body has at least 512 bytes, and it
+// gets smaller.
 void compress_for(const HttpRequest& request, HttpResponse& response);
 
 }  // namespace leveret::server

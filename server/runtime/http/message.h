@@ -19,7 +19,7 @@ struct HttpMessage {
   std::map<std::string, std::string, std::less<>> headers;
   std::string body;
 
-  // Empty: it is not there.
+  // Returns an empty text if the header is missing.
   std::string header(std::string_view name) const {
     const auto at = headers.find(name);
     return at == headers.end() ? "" : at->second;
@@ -33,10 +33,11 @@ struct HttpRequest : HttpMessage {
   std::vector<std::string> path;  // decoded; a slash at the end adds nothing
   Query query;
   Peer peer;
-  // Set when nobody waits for the answer any more. Null: the request did not come from a socket.
+  // Set when the client no longer waits for the response. Null if the request did not come from a
+  // socket.
   std::shared_ptr<std::atomic<bool>> abandoned;
 
-  // Long work asks this from time to time, and stops. Any thread.
+  // A long task calls this regularly, and stops if it is true. Any thread.
   bool is_abandoned() const { return abandoned != nullptr && *abandoned; }
 };
 
@@ -49,7 +50,7 @@ struct HttpResponse : HttpMessage {
   }
 
   int status;
-  std::int64_t delay_ms = 0;  // the server holds it back so long
+  std::int64_t delay_ms = 0;  // the server delays the response by this time
 };
 
 }  // namespace leveret::server

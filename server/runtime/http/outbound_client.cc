@@ -10,7 +10,6 @@
 #include "protocol/base/base64.h"
 #include "server/runtime/http/codec.h"
 #include "server/runtime/http/curl_library.h"
-#include "server/runtime/net/tls_context.h"
 
 namespace leveret::server {
 namespace {

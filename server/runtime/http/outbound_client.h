@@ -9,10 +9,9 @@
 
 #include "protocol/base/mutex.h"
 #include "protocol/base/url.h"
+#include "server/runtime/net/tls_context.h"
 
 namespace leveret::server {
-
-class TlsContext;
 
 struct OutboundRequest {
   Url url;                         // a user in it is sent as Basic authorization

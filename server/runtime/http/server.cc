@@ -67,8 +67,8 @@ bool only_reads(const HttpRequest& request) {
   return request.method == "GET" || request.method == "HEAD";
 }
 
-// A proxy on this host must not make its clients local, which would let guest in from anywhere.
-// Anybody can write these headers, so they can only take the privilege away.
+// A proxy on this host must not make its clients local, which would let guest in from anywhere. Any
+// client can write these headers, so they can remove the privilege but never grant it.
 bool is_relayed_from_elsewhere(const HttpRequest& request) {
   for (const char* name : {"x-forwarded-for", "x-real-ip"}) {
     for (const std::string& address : split_words(request.header(name), ", ")) {
@@ -151,8 +151,8 @@ void HttpServer::serve(ConnectionId id) {
   close(id);
 }
 
-// At most once, or fast senders would get more and more reads in one iteration of the loop, and
-// every other client would wait for all of them.
+// A connection is scheduled at most once. Otherwise fast senders would get more and more reads in
+// one loop iteration, and every other client would wait for all of them.
 void HttpServer::serve_again(Connection& connection) {
   if (!std::exchange(connection.served_again, true)) events_.again(connection.id);
 }
@@ -179,8 +179,9 @@ bool HttpServer::read(Connection& connection) {
   return true;
 }
 
-// A client that has gone looks the same as one that has only shut down its sending side and waits
-// for the answer. Sending the first bytes of the answer tells them apart: the first one resets.
+// A client that has disconnected looks the same as one that has only shut down its sending side and
+// waits for the response. The server sends the first bytes of the response to find out: a client
+// that has disconnected answers with a TCP reset.
 bool HttpServer::probe(Connection& connection) {
   using Phase = Connection::Phase;
   // Some scripts send a change and close at once. A quick change is still carried out.
@@ -214,7 +215,7 @@ void HttpServer::parse(Connection& connection) {
   }
   const State state = exchange.reader->read(connection.input);
   if (connection.input.empty()) connection.input.release();
-  exchange.whole = state == State::kWhole;
+  exchange.is_complete = state == State::kWhole;
   switch (state) {
     case State::kHead:
       return;
@@ -238,7 +239,8 @@ void HttpServer::advance(Connection& connection) {
   const std::optional<std::uint64_t> declared = exchange.reader->declared_length();
   const std::uint64_t length = declared.value_or(request.body.size());
   if (!exchange.task) {
-    if (!exchange.whole && length <= kHttpSmallBody && !request.headers.contains("expect")) return;
+    if (!exchange.is_complete && length <= kHttpSmallBody && !request.headers.contains("expect"))
+      return;
     request.peer = connection.transport->peer();
     if (is_relayed_from_elsewhere(request)) request.peer.is_loopback = false;
     request.abandoned = std::make_shared<std::atomic<bool>>(false);
@@ -254,14 +256,14 @@ void HttpServer::advance(Connection& connection) {
   const HttpTask& task = *exchange.task;
   const std::uint64_t limit = std::min(task.body_max, connection.service->max_body);
   if (length > limit) return respond(connection, body_too_large(limit, *connection.service));
-  if (exchange.whole) return enqueue(connection, {&task.lane->queue, task.owner});
+  if (exchange.is_complete) return enqueue(connection, {&task.lane->queue, task.owner});
   if (length > kHttpSmallBody) {
     const std::uint64_t most = declared.value_or(limit);
     if (!exchange.may_be_large) {
       return enqueue(connection,
                      {most > kHttpMediumBody ? &large_bodies_ : &medium_bodies_, task.owner});
     }
-    // Growing step by step would take twice the memory.
+    // A body that grows step by step would need up to twice the memory.
     if (declared) request.body.reserve(most);
   }
   if (request.headers.erase("expect") > 0) {
@@ -270,15 +272,15 @@ void HttpServer::advance(Connection& connection) {
   }
 }
 
-void HttpServer::enqueue(Connection& connection, Place place) {
-  FairQueue& queue = *place.queue;
-  if (!queue.add(place.owner, connection.id)) {
+void HttpServer::enqueue(Connection& connection, Ticket ticket) {
+  FairQueue& queue = *ticket.queue;
+  if (!queue.add(ticket.owner, connection.id)) {
     return respond(connection,
                    http_busy(429, fmt::format("{} requests of this user or host are waiting "
                                               "already; send fewer at a time",
                                               FairQueue::kWaitingMax)));
   }
-  connection.exchange.waits = std::move(place);
+  connection.exchange.waits = std::move(ticket);
   enter(connection, Connection::Phase::kQueued);
   start_waiting(queue);
 }
@@ -287,9 +289,9 @@ void HttpServer::start_waiting(FairQueue& queue) {
   while (const std::optional<ConnectionId> id = queue.take()) {
     Connection& connection = connections_.at(*id);
     Exchange& exchange = connection.exchange;
-    Place slot = std::exchange(exchange.waits, std::nullopt).value();
+    Ticket slot = std::exchange(exchange.waits, std::nullopt).value();
     connection.carries_messages =
-        exchange.whole && exchange.task && exchange.task->lane->answers_with_messages;
+        exchange.is_complete && exchange.task && exchange.task->lane->answers_with_messages;
     if (connection.carries_messages && !make_room_for_answer(budget_)) {
       queue.release(slot.owner);
       respond(connection, http_busy(503,
@@ -297,7 +299,7 @@ void HttpServer::start_waiting(FairQueue& queue) {
                                     "done; try again"));
       continue;
     }
-    if (exchange.check || exchange.whole) {
+    if (exchange.check || exchange.is_complete) {
       run(connection, slot);
       continue;
     }
@@ -309,13 +311,13 @@ void HttpServer::start_waiting(FairQueue& queue) {
   }
 }
 
-void HttpServer::release(const std::optional<Place>& slot) {
+void HttpServer::release(const std::optional<Ticket>& slot) {
   if (!slot) return;
   slot->queue->release(slot->owner);
   start_waiting(*slot->queue);
 }
 
-void HttpServer::run(Connection& connection, const Place& slot) {
+void HttpServer::run(Connection& connection, const Ticket& slot) {
   Exchange& exchange = connection.exchange;
   HttpLane* lane = nullptr;
   std::function<HttpDecision(const HttpRequest&)> work;
@@ -351,7 +353,7 @@ void HttpServer::follow(ConnectionId id, HttpDecision decision) {
   Connection* connection = find(id);
   if (connection == nullptr) return;
   if (auto* response = std::get_if<HttpResponse>(&decision)) {
-    // An answer to a change cannot be asked for again, so it is always sent.
+    // A client cannot ask again for the response to a change, so that response is always sent.
     if (only_reads(connection->exchange.reader->message()) &&
         !make_room_for_answer(response->body.size())) {
       *response = http_busy(503,
@@ -374,7 +376,7 @@ void HttpServer::write_start(Connection& connection, std::string_view head) {
 
 void HttpServer::respond(Connection& connection, HttpResponse response) {
   HttpReader<HttpRequest>& reader = *connection.exchange.reader;
-  connection.keeps_alive = connection.exchange.whole && reader.keeps_alive();
+  connection.keeps_alive = connection.exchange.is_complete && reader.keeps_alive();
   response.headers["connection"] = connection.keeps_alive ? "keep-alive" : "close";
   response.headers["date"] = http_date(loop_.clock().wall_ms() / 1000);
   response.headers["x-content-type-options"] = "nosniff";
@@ -407,7 +409,7 @@ bool HttpServer::write(Connection& connection) {
     return result.status != Transport::Status::kLost;
   connection.output.release();
   std::string().swap(connection.body);
-  // A socket that is closed with something unread would take the answer with it.
+  // Closing a socket with unread input sends a TCP reset, and the client could lose the response.
   if (!connection.keeps_alive && !connection.transport->peer().tls)
     ::shutdown(connection.transport->descriptor(), SHUT_WR);
   enter(connection, connection.keeps_alive ? Phase::kReading : Phase::kDraining);
@@ -447,9 +449,9 @@ void HttpServer::account(Connection& connection) {
   by_held_.erase({connection.held, connection.id});
   held_ += held - std::exchange(connection.held, held);
   if (held > 0) by_held_.emplace(held, connection.id);
-  // The largest does not count, so that one large answer can always be given.
+  // The largest connection does not count, so that one large response can always be sent.
   while (!by_held_.empty() && held_ - by_held_.rbegin()->first > budget_) {
-    // Answers with messages are few, and bounded by start_waiting().
+    // Responses that carry messages are spared. They are few, and start_waiting() limits them.
     std::size_t spared = 0;
     auto largest = by_held_.rbegin();
     for (; largest != by_held_.rend(); ++largest) {

@@ -18,10 +18,10 @@
 
 namespace leveret::server {
 
-// Reads requests and writes answers on a loop of its own, so that no HTTP client, however slow or
-// numerous, takes time from a loop with messages. It keeps to half of the process's descriptors,
-// and to a budget of memory, by closing the connections that have waited longest or hold most.
-// docs/http-limits.md has the numbers.
+// Reads requests and writes responses on an event loop of its own, so that HTTP clients never delay
+// a loop that handles messages. It uses at most half of the process's file descriptors, and a
+// budget of memory. Beyond those limits it closes the connections that have waited longest or hold
+// the most memory. docs/http-limits.md has the numbers.
 class HttpServer {
  public:
   // `memory`: bytes that the process may use. The budgets follow from it.
@@ -29,12 +29,12 @@ class HttpServer {
   // REQUIRES: the workers of all lanes have stopped.
   ~HttpServer();
 
-  // Always from the same thread. The first call starts the loop.
+  // Takes over a connection. All calls must come from one thread. The first call starts the loop.
   void accept(std::unique_ptr<Transport> transport, HttpService& service);
 
  private:
-  // A place in a FairQueue, or a slot of it.
-  struct Place {
+  // An owner's entry in a FairQueue, either waiting or holding a slot.
+  struct Ticket {
     FairQueue* queue;
     std::string owner;
   };
@@ -42,12 +42,12 @@ class HttpServer {
   struct Exchange {
     // Shared with a worker. The loop does not change the request while that runs.
     std::shared_ptr<HttpReader<HttpRequest>> reader;
-    bool whole = false;
-    bool may_be_large = false;  // it has got a slot for its body
+    bool is_complete = false;
+    bool may_be_large = false;  // the request holds a slot for a large body
     std::optional<HttpCheck> check;
     std::optional<HttpTask> task;
-    std::optional<Place> waits;   // while it is kQueued
-    std::optional<Place> upload;  // the slot, until a worker takes it over
+    std::optional<Ticket> waits;   // set while the phase is kQueued
+    std::optional<Ticket> upload;  // the slot, until a worker takes it over
   };
   struct Connection {
     enum class Phase : std::uint8_t { kReading, kQueued, kWorking, kWriting, kDraining };
@@ -57,35 +57,35 @@ class HttpServer {
     HttpService* service = nullptr;
     Phase phase = Phase::kReading;
     MonotonicMs deadline = 0;
-    MonotonicMs written_at = 0;  // when the client last took a part of an answer
-    std::size_t held = 0;        // of the budget
+    MonotonicMs written_at = 0;  // when the client last read a part of a response
+    std::size_t held = 0;        // bytes that count toward budget_
     Buffer input;
     Exchange exchange;
     bool keeps_alive = false;
-    bool carries_messages = false;  // the answer that is being made or sent
-    bool served_again = false;      // in the next iteration of the loop
+    bool carries_messages = false;  // the current response contains messages from a queue
+    bool served_again = false;      // scheduled for the next loop iteration
     bool hung_up = false;
     std::optional<MonotonicMs> probe_at;
     bool probed = false;  // the first bytes of the next answer have been sent
     OutputQueue output;
-    std::string body;  // that `output` borrows
+    std::string body;  // the response body, which `output` borrows
   };
 
   void add(const std::shared_ptr<Transport>& transport, HttpService& service);
   Connection* find(ConnectionId id);
   void serve(ConnectionId id);
   void serve_again(Connection& connection);
-  // These return false if the connection is over.
+  // These return false if the connection has ended.
   bool read(Connection& connection);
   bool write(Connection& connection);
   bool probe(Connection& connection);
   void parse(Connection& connection);
   // Takes the next step with a request whose head is complete.
   void advance(Connection& connection);
-  void enqueue(Connection& connection, Place place);
+  void enqueue(Connection& connection, Ticket ticket);
   void start_waiting(FairQueue& queue);
-  void release(const std::optional<Place>& slot);
-  void run(Connection& connection, const Place& slot);
+  void release(const std::optional<Ticket>& slot);
+  void run(Connection& connection, const Ticket& slot);
   void follow(ConnectionId id, HttpDecision decision);
   void write_start(Connection& connection, std::string_view head);
   void respond(Connection& connection, HttpResponse response);
@@ -99,7 +99,8 @@ class HttpServer {
   Loops loops_;
   Loop& loop_ = loops_.control();
   SocketEvents events_;
-  // Bytes of the requests without a slot and of all answers under way; one alone may have more.
+  // The limit for the bytes of all requests without a slot and all responses being sent. A single
+  // connection may exceed it.
   const std::size_t budget_;
   FairQueue medium_bodies_, large_bodies_;
   std::thread thread_;  // runs loop_

@@ -11,15 +11,15 @@
 #include "server/runtime/http/message.h"
 #include "server/runtime/loop/workers.h"
 
-// What an HttpServer asks of the code that answers requests. What that code throws is answered
-// with 500.
+// The interface between an HttpServer and the code that answers requests. If that code throws, the
+// response has status 500.
 
 namespace leveret::server {
 
 // A body up to this size is read without asking the service. A larger body is read only for an
 // HttpTask, and only a few at a time.
 inline constexpr std::uint64_t kHttpSmallBody = std::uint64_t{80} * 1024;
-// Fewer still are read at a time of the bodies that are larger than this.
+// Bodies larger than this have a lower limit on how many are read at a time.
 inline constexpr std::uint64_t kHttpMediumBody = std::uint64_t{1} << 20;
 
 // Worker threads for one kind of request, so that a flood of that kind delays no other kind. A
@@ -31,8 +31,9 @@ struct HttpLane {
 
   FairQueue queue;
   Workers workers;
-  // Its requests may take messages from a queue, and answer with them. Such an answer must not be
-  // cut off, so a request gets 503 instead while other answers fill the memory budget.
+  // True if the lane's requests may remove messages from a queue and return them. Such a response
+  // must not be cut off, so a request gets 503 instead while other responses fill the memory
+  // budget.
   bool answers_with_messages = false;
 };
 
@@ -45,8 +46,8 @@ struct HttpTask {
 };
 using HttpDecision = std::variant<HttpResponse, HttpTask>;
 
-// Decides on a worker, and may block, before a large body is read: a login. It must not use the
-// body.
+// A check, such as a login, that runs on a worker before a large body is read. It may block, and
+// must not use the body.
 struct HttpCheck {
   HttpLane* lane;
   std::string owner;
@@ -54,12 +55,13 @@ struct HttpCheck {
 };
 using HttpPlan = std::variant<HttpResponse, HttpTask, HttpCheck>;
 
-// What answers on some ports.
+// The handler and the limits of one or more HTTP listeners.
 struct HttpService {
   // Runs on the server's loop, and must neither block nor use the body.
   std::function<HttpPlan(const HttpRequest&)> plan;
-  std::uint64_t max_body = 0;   // bytes; no task gets more
-  std::int64_t timeout_ms = 0;  // for a whole request to come, and for a whole answer to be taken
+  std::uint64_t max_body = 0;  // bytes; a larger body is refused
+  // For receiving a complete request, and for sending a complete response.
+  std::int64_t timeout_ms = 0;
 };
 
 }  // namespace leveret::server

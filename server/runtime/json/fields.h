@@ -20,32 +20,32 @@ namespace leveret::server {
 class JsonFields {
  public:
   JsonFields() = default;
-  // Empty text is {}. See table_of_json() for what is refused.
+  // An empty text is read as {}. See table_of_json() for what is refused.
   static JsonFields parse(std::string_view text);
 
   bool has(std::string_view key) const { return find(key).has_value(); }
-  // A view into this object.
+  // The result is valid as long as this object.
   std::optional<protocol::FieldValue> find(std::string_view key) const;
   protocol::FieldValue require(std::string_view key) const;
   protocol::FieldTable all() const { return protocol::FieldTable(table_); }
 
   std::string text(std::string_view key) const;
   std::string text_or(std::string_view key, std::string_view otherwise = "") const;
-  // Text of at most 255 bytes.
+  // Reads a text of at most 255 bytes.
   std::string name(std::string_view key) const;
   std::string name_or(std::string_view key, std::string_view otherwise = "") const;
   std::int64_t integer(std::string_view key) const;
-  // From 0 to `most`.
+  // Reads an integer from 0 to `most`.
   std::uint64_t count_or(std::string_view key, std::uint64_t otherwise,
                          std::uint64_t most = INT64_MAX) const;
 
-  // These are false, or empty, where the field is not there.
+  // These return false or an empty value if the field is missing.
   bool flag(std::string_view key) const;
-  // The entries of a field table. A list of [key, value] is taken, too.
+  // Returns the entries of an encoded field table. A list of [key, value] pairs is accepted too.
   std::string table(std::string_view key) const;
   JsonFields object(std::string_view key) const { return JsonFields(table(key)); }
   std::vector<JsonFields> objects(std::string_view key) const;
-  // A list of texts, or one text with these between the words.
+  // Reads a list of texts, or one text with `separators` between the words.
   std::vector<std::string> words(std::string_view key, std::string_view separators = ", ") const;
 
  private:

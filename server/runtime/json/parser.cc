@@ -30,7 +30,8 @@ class JsonTableWriter {
 
   explicit JsonTableWriter(std::size_t text_bytes)
       : cost_max_(std::min<std::size_t>(2 * text_bytes + kAllowance, INT32_MAX)) {
-    // A large table must not be copied while it grows. Pages that stay unused cost nothing.
+    // Reserve the maximum for a large text, so that the table is not copied while it grows. Unused
+    // pages take no memory.
     table_.reserve(text_bytes > kAllowance / 4 ? cost_max_ : text_bytes);
   }
   std::string take() { return std::move(table_); }
@@ -104,7 +105,7 @@ class JsonTableWriter {
 
  private:
   static constexpr std::size_t kAllowance = std::size_t{1} << 20;
-  // JsonFields::objects() makes a string of each object, however empty that is.
+  // JsonFields::objects() makes a string for each object, so an empty object takes memory too.
   static constexpr std::size_t kObjectCost = 32;
 
   void append(std::string_view bytes) {
@@ -141,7 +142,8 @@ class JsonTableWriter {
     return {table_.data() + at + 1, static_cast<unsigned char>(table_[at])};
   }
 
-  // For the object that ends here. Its entries begin at the last `entries` of keys_.
+  // Keeps only the last entry for each key of the object that ends here. The last `entries` items
+  // of keys_ are the offsets of that object's entries.
   void drop_repeated_keys(std::size_t entries) {
     const auto first = keys_.end() - static_cast<std::ptrdiff_t>(entries);
     std::sort(first, keys_.end(), [this](std::uint32_t a, std::uint32_t b) {
@@ -171,8 +173,8 @@ class JsonTableWriter {
   std::size_t objects_ = 0;
   bool begun_ = false;
   bool in_text_ = false;             // a key or a string has begun
-  std::vector<std::size_t> open_;    // where the payloads begin that have not ended
-  std::vector<std::uint32_t> keys_;  // where the entries of the open objects begin
+  std::vector<std::size_t> open_;    // offsets of the payloads that have not ended
+  std::vector<std::uint32_t> keys_;  // offsets of the entries of the open objects
 };
 
 }  // namespace

@@ -19,7 +19,7 @@ constexpr auto kStandsAsItIs = [] {
   return plain;
 }();
 
-// Appends the first character of the text, and returns how many bytes that has.
+// Appends the first character of the text, and returns its length in bytes.
 std::size_t append_escaped(std::string_view text, std::string& out) {
   const auto byte = static_cast<unsigned char>(text.front());
   if (byte == '"' || byte == '\\' || byte == '\n') {
@@ -42,7 +42,7 @@ JsonColumns JsonColumns::parse(std::string_view list) {
   constexpr std::size_t kDepthMax = 16;
   JsonColumns all;
   std::vector<std::string> paths = split_words(list, ",");
-  // "a" comes after "a.b", and so stands for all of a.
+  // In descending order "a" comes after "a.b", so it replaces the selection with all of "a".
   std::sort(paths.rbegin(), paths.rend());
   for (const std::string& path : paths) {
     std::vector<std::string> names = split_words(path, ".");
@@ -83,7 +83,7 @@ void JsonWriter::value(Raw raw) {
 void JsonWriter::value(double number) {
   if (!std::isfinite(number)) return value(nullptr);
   if (number == 0) return value(Raw{"0.0"});
-  // Readers with types tell 1.0 from 1.
+  // Clients in typed languages distinguish 1.0 from 1.
   const std::string text = fmt::to_string(number);
   value(Raw{text.find_first_of(".e") == text.npos ? text + ".0" : text});
 }

@@ -15,25 +15,26 @@
 
 namespace leveret::server {
 
-// The fields that a reader has asked for, as a tree: "a,b.c". A leaf stands for all below it.
+// The fields that a client has asked for, such as "a,b.c", as a tree. A leaf selects everything
+// below it.
 struct JsonColumns {
   static JsonColumns parse(std::string_view list);
 
   std::map<std::string, JsonColumns, std::less<>> below;
 };
 
-// Writes JSON straight into text, without a tree in between, and leaves out the fields that nobody
-// has asked for. Bytes that are not UTF-8 become U+FFFD.
+// Writes JSON directly as text, and omits the fields that `columns` does not select. Bytes that are
+// not UTF-8 become U+FFFD.
 class JsonWriter {
  public:
-  // `columns` must outlive the writer; null: all.
+  // `columns` must outlive the writer. Null selects all fields.
   explicit JsonWriter(const JsonColumns* columns = nullptr) : columns_(columns) {}
 
   template <typename Value>
   JsonWriter& field(std::string_view name, const Value& content) {
     return member(name, [&] { value(content); });
   }
-  // write() writes the fields, or the items.
+  // The callback writes the fields of the object, or the items of the array.
   template <typename Write>
   JsonWriter& object(std::string_view name, Write write) {
     return member(name, [&] { object(write); });
@@ -99,7 +100,7 @@ class JsonWriter {
     columns_ = outer;
     return *this;
   }
-  // False: the field is left out.
+  // Returns false if the field is not selected.
   bool enter(std::string_view name);
   void separate();
   void open(char bracket);

@@ -32,7 +32,7 @@ ClientStream::ClientStream(const std::string& host, std::uint16_t port,
   TlsTransport& handshake = *secure;
   transport_ = std::move(secure);
   while (handshake.shake_hands() == Transport::Status::kWait) {
-    check_patience(until);
+    check_deadline(until);
     wait({this});
   }
   if (!handshake.peer().tls) fail();
@@ -55,13 +55,13 @@ std::unique_ptr<TcpTransport> ClientStream::connect(const std::string& host,
     const auto [descriptor, first_error] = begin_connect(at->ai_addr, at->ai_addrlen);
     error = first_error;
     if (error == EINPROGRESS) {
-      // A silent address must leave time for the others.
+      // An address that does not answer must leave time for the remaining ones.
       const Deadline now = std::chrono::steady_clock::now();
       error = await_connection(descriptor, now + (until - now) / untried);
     }
     if (error == 0) return std::make_unique<TcpTransport>(descriptor);
     if (descriptor >= 0) ::close(descriptor);
-    check_patience(until);
+    check_deadline(until);
   }
   throw std::system_error(error, std::generic_category(),
                           "cannot connect to " + host + ":" + std::to_string(port));
@@ -84,7 +84,7 @@ void ClientStream::fail() const {
   throw std::runtime_error(problem.empty() ? "the connection is lost" : problem);
 }
 
-void ClientStream::check_patience(Deadline until) const {
+void ClientStream::check_deadline(Deadline until) const {
   if (patience_.give_up != nullptr && *patience_.give_up) throw std::runtime_error("stopped");
   if (std::chrono::steady_clock::now() >= until) throw TimedOut("no answer in time");
 }
@@ -93,7 +93,7 @@ bool ClientStream::exchange(bool reads) {
   constexpr std::size_t kReadBytes = 64 * 1024;
   reads_ = reads;
   const bool written = transport_->write(output_).status != Transport::Status::kLost;
-  // What the peer said last tells more than a failed write.
+  // After a failed write, read anyway: the peer's last bytes may explain the failure.
   if (!reads && written) return false;
   const Transport::Result read = transport_->read(input_.prepare(kReadBytes), kReadBytes);
   input_.commit(read.bytes);
@@ -103,7 +103,7 @@ bool ClientStream::exchange(bool reads) {
 }
 
 void ClientStream::receive(Deadline until) {
-  for (check_patience(until); !exchange() && !ended_; check_patience(until)) wait({this});
+  for (check_deadline(until); !exchange() && !ended_; check_deadline(until)) wait({this});
 }
 
 void ClientStream::wait(std::initializer_list<const ClientStream*> streams,

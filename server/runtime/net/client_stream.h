@@ -12,10 +12,10 @@
 
 namespace leveret::server {
 
-// How long a thread that is no loop waits for a peer.
+// Limits how long a blocking call waits for a peer. Not for event loops.
 struct Patience {
   std::chrono::milliseconds time{10'000};
-  const std::atomic<bool>* give_up = nullptr;  // ends any wait within a quarter of a second
+  const std::atomic<bool>* give_up = nullptr;  // if it becomes true, any wait ends within 250 ms
 };
 
 class TimedOut : public std::runtime_error {
@@ -40,16 +40,16 @@ class ClientStream {
   Buffer& output() { return output_.buffer(); }
   void set_patience(Patience patience) { patience_ = patience; }
   Deadline deadline() const { return std::chrono::steady_clock::now() + patience_.time; }
-  // Writes what the peer takes, and with `reads` adds to input() what it has sent; never waits.
-  // True: bytes have come.
+  // Writes as much of output() as the socket takes. If `reads` is true, it also appends received
+  // bytes to input(). Never waits. Returns true if bytes were received.
   bool exchange(bool reads = true);
   // The peer has closed the connection.
   bool ended() const { return ended_; }
   bool peer_is_loopback() const { return transport_->peer().is_loopback; }
-  // Goes on writing until bytes have come, or the end.
+  // Writes output() and waits until bytes are received or the peer closes the connection.
   void receive(Deadline until);
-  // Waits until exchange() as last called may get further with one of these, or for `most`. Null
-  // entries are ignored.
+  // Waits until one of the streams is ready for its next exchange(), or until `most` has passed.
+  // Null entries are ignored.
   static void wait(std::initializer_list<const ClientStream*> streams,
                    std::chrono::milliseconds most = kWaitSlice);
 
@@ -58,7 +58,7 @@ class ClientStream {
 
   // The result of a connect() in progress: 0 or an errno value.
   int await_connection(int descriptor, Deadline until) const;
-  void check_patience(Deadline until) const;
+  void check_deadline(Deadline until) const;
   std::unique_ptr<class TcpTransport> connect(const std::string& host, std::uint16_t port) const;
   [[noreturn]] void fail() const;
 

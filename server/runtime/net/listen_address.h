@@ -7,10 +7,10 @@
 
 namespace leveret::server {
 
-// The addresses that a listener's text stands for, IPv4 first: an address itself, "*" all addresses
-// of both families, "localhost" 127.0.0.1 and ::1 whatever a resolver says, any other name what it
-// resolves to now. Empty, which is the default, as localhost. Never returns none; throws
-// std::runtime_error that names the host when it cannot be resolved.
+// Resolves the address of a listener, with IPv4 addresses first. "*" means all addresses of both
+// families. "localhost" and the empty text mean 127.0.0.1 and ::1, without asking a resolver. Any
+// other name is resolved now. The result is never empty: a name that cannot be resolved throws
+// std::runtime_error.
 std::vector<boost::asio::ip::address> listen_addresses(const std::string& text);
 
 }  // namespace leveret::server

@@ -74,7 +74,8 @@ LocalSocket connect_locally(const std::string& data_dir) {
   local.descriptor = ::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (!attach_to(local.descriptor, name, ::connect))
     give_up_socket(local.descriptor, errno, nobody);
-  // Anybody may take the name of a broker that was killed, and would be sent passwords.
+  // Any process can take the socket name of a broker that was killed, and would then receive
+  // passwords. So the owner of the socket is checked.
   ucred owner{};
   socklen_t size = sizeof owner;
   if (::getsockopt(local.descriptor, SOL_SOCKET, SO_PEERCRED, &owner, &size) != 0 ||

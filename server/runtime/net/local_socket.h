@@ -3,10 +3,11 @@
 #include <stdexcept>
 #include <string>
 
-// How leveretctl reaches a broker of this host without a password. The broker listens on an
-// abstract Unix socket, and writes its name and a key to `control.lock` in the data directory:
-// whoever may read the data may manage the broker. Unlike a socket in that directory, this has no
-// limit on the length of the path and does not trouble programs that copy the data.
+// The socket by which leveretctl reaches a broker on this host without a password. The broker
+// listens on an abstract Unix socket, and writes its name and a key to `control.lock` in the data
+// directory. A user who can read the data directory can therefore manage the broker. Unlike a
+// socket file, this has no limit on the length of the path, and does not disturb programs that copy
+// the data.
 
 namespace leveret::server {
 
@@ -21,7 +22,7 @@ LocalSocket connect_locally(const std::string& data_dir);
 
 void remove_control_file(const std::string& data_dir);
 
-// It is there, or the directory is closed to this user.
+// True if the control file exists, or if this user may not look into the directory.
 bool may_have_control_file(const std::string& data_dir);
 
 }  // namespace leveret::server

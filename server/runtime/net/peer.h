@@ -9,7 +9,7 @@ namespace leveret::server {
 struct TlsFacts {
   std::string protocol;  // "tlsv1.3"
   std::string cipher;
-  // Of the client's certificate, which has been verified; empty without one.
+  // These describe the client's verified certificate, and are empty if there is none.
   std::string subject, issuer, validity;
   std::string login_name;
 };
@@ -21,7 +21,7 @@ struct Peer {
   std::string own_host;
   std::uint16_t own_port = 0;
   bool is_loopback = false;
-  std::shared_ptr<const TlsFacts> tls;  // null: plain
+  std::shared_ptr<const TlsFacts> tls;  // null without TLS
 
   // "127.0.0.1:40000 -> 127.0.0.1:5672", as RabbitMQ names connections.
   std::string name() const {

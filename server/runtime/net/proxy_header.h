@@ -16,11 +16,11 @@ struct ProxyHeader {
 
   Status status = Status::kIncomplete;
   std::size_t bytes = 0;
-  // Empty: the balancer speaks for itself, or for a client without an IP address.
+  // Empty for a connection of the balancer itself, or of a client without an IP address.
   std::optional<Peer> client = {};
 };
 
-// `input` may go on behind the header.
+// `input` may contain more bytes after the header.
 ProxyHeader parse_proxy_header(std::string_view input);
 
 }  // namespace leveret::server

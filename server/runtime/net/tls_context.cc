@@ -34,7 +34,7 @@ std::string login_name_of(const X509* certificate, LoginFrom from) {
   if (from == LoginFrom::kSubject) return openssl_name_text(subject);
   if (from == LoginFrom::kCommonName) {
     const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-    // Of several common names the authority may have checked only one.
+    // Refuse a subject with several common names, because the authority may have checked only one.
     if (at < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0) return "";
     return utf8_of(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
   }
@@ -100,10 +100,10 @@ std::string stamp_of_files(const config::TlsSettings& settings) {
     files.insert(files.end(), {certificate.file, certificate.key_file});
   std::string stamp;
   for (const std::string& file : files) {
-    struct stat facts {};
-    if (::stat(file.c_str(), &facts) == 0 && !S_ISREG(facts.st_mode)) return "";
-    stamp += fmt::format("{}:{}:{}:{}.{};", facts.st_dev, facts.st_ino, facts.st_size,
-                         facts.st_ctim.tv_sec, facts.st_ctim.tv_nsec);
+    struct stat status {};
+    if (::stat(file.c_str(), &status) == 0 && !S_ISREG(status.st_mode)) return "";
+    stamp += fmt::format("{}:{}:{}:{}.{};", status.st_dev, status.st_ino, status.st_size,
+                         status.st_ctim.tv_sec, status.st_ctim.tv_nsec);
   }
   return stamp;
 }
@@ -112,8 +112,8 @@ SSL_CTX* TlsContext::add_context(const config::TlsSettings::Certificate& certifi
   SSL_CTX* context = contexts_.emplace_back(SSL_CTX_new(TLS_method()), SSL_CTX_free).get();
   require_tls(context != nullptr, "OpenSSL");
   SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
-  // AMQP and HTTP know where their messages end. Without resumption, every connection has its
-  // certificate checked.
+  // AMQP and HTTP mark the end of their messages, so a missing close_notify is harmless. Session
+  // resumption is off, so that the certificate is checked for every connection.
   SSL_CTX_set_options(context,
                       SSL_OP_IGNORE_UNEXPECTED_EOF | SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
   SSL_CTX_set_num_tickets(context, 0);
@@ -198,28 +198,28 @@ TlsContext::TlsContext(const SharedSecret& secret) {
   // which a system may prefer. The other groups are for peers that offer only those. Where X25519
   // is not allowed, the system's list stays.
   if (SSL_CTX_set1_groups_list(context, "X25519:P-256:P-384:P-521:X448") != 1) ERR_clear_error();
-  // The end of a tunnel means something different with and without close_notify.
+  // A tunnel must distinguish an orderly close (close_notify) from a lost connection.
   SSL_CTX_clear_options(context, SSL_OP_IGNORE_UNEXPECTED_EOF);
   SSL_CTX_set_app_data(context, this);
   SSL_CTX_set_psk_server_callback(
-      context, [](SSL* connection, const char*, unsigned char* key, unsigned room) {
-        return copy_shared_key(connection, key, room);
+      context, [](SSL* connection, const char*, unsigned char* key, unsigned capacity) {
+        return copy_shared_key(connection, key, capacity);
       });
   SSL_CTX_set_psk_client_callback(
-      context, [](SSL* connection, const char*, char* identity, unsigned identity_room,
-                  unsigned char* key, unsigned room) {
+      context, [](SSL* connection, const char*, char* identity, unsigned identity_capacity,
+                  unsigned char* key, unsigned capacity) {
         // A server that lacks the key could offer a certificate instead. No authority is trusted.
         SSL_set_verify(connection, SSL_VERIFY_PEER, nullptr);
-        std::snprintf(identity, identity_room, "%s", kIdentity);
-        return copy_shared_key(connection, key, room);
+        std::snprintf(identity, identity_capacity, "%s", kIdentity);
+        return copy_shared_key(connection, key, capacity);
       });
 }
 
-unsigned TlsContext::copy_shared_key(SSL* connection, unsigned char* into, unsigned room) {
+unsigned TlsContext::copy_shared_key(SSL* connection, unsigned char* into, unsigned capacity) {
   const auto& key =
       static_cast<const TlsContext*>(SSL_CTX_get_app_data(SSL_get_SSL_CTX(connection)))
           ->shared_key_;
-  if (room < key.size()) return 0;
+  if (capacity < key.size()) return 0;
   std::copy(key.begin(), key.end(), into);
   return static_cast<unsigned>(key.size());
 }

@@ -15,19 +15,19 @@
 
 namespace leveret::server {
 
-// What the broker trusts and shows when it is the client.
+// The settings for TLS connections that the broker opens.
 struct TlsClientSettings {
   std::string ca_file = {};                           // empty: the system's
-  config::TlsSettings::Certificate certificate = {};  // without a file: none
+  config::TlsSettings::Certificate certificate = {};  // no client certificate if its file is empty
   bool verify = true;
 };
 
-// Both ends know it, and neither needs a certificate: TLS 1.3 with a pre-shared key.
+// The pre-shared key for TLS 1.3 between nodes. Neither end needs a certificate.
 struct SharedSecret {
   std::string text;
 };
 
-// Certificates, keys and rules, as they were when it was made. Immutable; any thread. The
+// Certificates, keys and TLS options, as they were read at construction. Immutable; any thread. The
 // constructors throw std::runtime_error, which names the file.
 class TlsContext {
  public:
@@ -40,12 +40,12 @@ class TlsContext {
   SSL_CTX* native() const { return contexts_.front().get(); }
   // REQUIRES: the handshake is over.
   TlsFacts facts_of(const SSL* connection) const;
-  // The files of a server's certificates, and when each ends, in seconds since 1970.
+  // The expiry time of each server certificate in seconds since 1970, by file.
   const std::map<std::string, std::int64_t>& expiries() const { return expiries_; }
-  // Of a server: what it was made from, and stamp_of_files() just before the files were read.
+  // For a server context: its settings, and stamp_of_files() from just before the files were read.
   const config::TlsSettings& settings() const { return settings_; }
   const std::string& stamp() const { return stamp_; }
-  // Of a server: the contents that it was made from. Empty if one of the files is a pipe.
+  // For a server context: the contents of its files. Empty if one of the files is a pipe.
   const TlsFiles& files() const { return files_; }
 
  private:
@@ -53,9 +53,9 @@ class TlsContext {
   void load(const config::TlsSettings& settings);
   SSL_CTX* add_context(const config::TlsSettings::Certificate& certificate);
   static int choose_by_name(SSL* connection, int* alert, void* self);
-  static unsigned copy_shared_key(SSL* connection, unsigned char* into, unsigned room);
+  static unsigned copy_shared_key(SSL* connection, unsigned char* into, unsigned capacity);
 
-  std::vector<std::shared_ptr<SSL_CTX>> contexts_;  // one a certificate
+  std::vector<std::shared_ptr<SSL_CTX>> contexts_;  // one for each certificate
   std::map<std::string, std::int64_t> expiries_;
   config::TlsSettings settings_;
   std::string stamp_;
@@ -67,7 +67,7 @@ class TlsContext {
 // not a regular file: a pipe cannot be read a second time.
 std::string stamp_of_files(const config::TlsSettings& settings);
 
-// Takes this thread's errors from OpenSSL, and returns the first in words.
+// Clears this thread's OpenSSL errors, and returns the text of the first one.
 std::string take_tls_error();
 
 }  // namespace leveret::server

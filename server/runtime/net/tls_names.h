@@ -5,7 +5,7 @@
 
 namespace leveret::server {
 
-// A subject or issuer as RabbitMQ spells it, and so as its users are named:
+// Formats a subject or issuer as RabbitMQ does, which is also how its users are named:
 // "EMAILADDRESS=a@example.org,CN=M\C3\BCller,2.5.4.9=Main Street".
 std::string rabbitmq_name_text(const X509_NAME* name);
 

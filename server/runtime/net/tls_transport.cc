@@ -64,8 +64,9 @@ Transport::Status TlsTransport::status_after(int result) {
   is_protocol_error_ = error == SSL_ERROR_SSL && !ERR_SYSTEM_ERROR(code) &&
                        ERR_GET_REASON(code) != SSL_R_UNEXPECTED_EOF_WHILE_READING;
   if (const std::string reason = take_tls_error(); !reason.empty()) problem_ = "TLS: " + reason;
-  if (const long verdict = SSL_get_verify_result(ssl_); verdict != X509_V_OK && !peer().tls) {
-    problem_.append(": ").append(X509_verify_cert_error_string(verdict));
+  if (const long verify_result = SSL_get_verify_result(ssl_);
+      verify_result != X509_V_OK && !peer().tls) {
+    problem_.append(": ").append(X509_verify_cert_error_string(verify_result));
   }
   end_ = error == SSL_ERROR_ZERO_RETURN ? Status::kClosed : Status::kLost;
   return *end_;
@@ -73,7 +74,7 @@ Transport::Status TlsTransport::status_after(int result) {
 
 Transport::Status TlsTransport::shake_hands() {
   if (end_) return *end_;
-  // What another connection of this thread has left would count as this one's failure.
+  // OpenSSL keeps errors for each thread. An error of another connection must not count here.
   if (ERR_peek_error() != 0) ERR_clear_error();
   if (peer().tls) return Status::kMore;
   if (const Status status = socket_->take_proxy_header(); status != Status::kMore) return status;
@@ -82,8 +83,8 @@ Transport::Status TlsTransport::shake_hands() {
   kernel_encrypts_ = BIO_get_ktls_send(SSL_get_wbio(ssl_));
   if (!kernel_encrypts_) SSL_set0_wbio(ssl_, new_buffer_bio(&records_.buffer()));
   SSL_set_read_ahead(ssl_, 1);
-  // OpenSSL 3.0 moves all that it has read ahead to the front for each record, so more would cost
-  // more.
+  // OpenSSL 3.0 moves its read-ahead data to the front of the buffer for each record, so a larger
+  // buffer would be slower.
   SSL_set_default_read_buffer_len(ssl_, 2 * (SSL3_RT_MAX_PLAIN_LENGTH + 32));
   // Nothing answers the client's last flight, and Nagle's algorithm may hold what comes next.
   socket_->acknowledge();
@@ -98,23 +99,23 @@ Transport::Result TlsTransport::read(char* into, std::size_t room) {
       result.status = status_after(0);
     result.bytes += bytes;
   }
-  // A peer can have OpenSSL answer it with alerts, and never read them.
+  // A peer could make OpenSSL send alerts and never read them, so the pending records are limited.
   if (records_.size() > 4 * kTlsBatch) end_ = result.status = Status::kLost;
   if (end_ && result.bytes > 0) result.status = Status::kMore;
   return result;
 }
 
-bool TlsTransport::seal(OutputQueue& output) {
+bool TlsTransport::encrypt_front(OutputQueue& output) {
   std::array<iovec, OutputQueue::kGatherMax> pieces;
   const std::size_t count = output.gather(&pieces);
   constexpr std::size_t kOverhead = 64;  // of a record, at most
   records_.buffer().prepare(std::min(output.size(), kTlsBatch) + (count + 8) * kOverhead);
-  for (std::size_t i = 0; i < count && sealed_ < kTlsBatch; ++i) {
+  for (std::size_t i = 0; i < count && encrypted_bytes_ < kTlsBatch; ++i) {
     std::size_t bytes = 0;
-    if (SSL_write_ex(ssl_, pieces[i].iov_base, std::min(pieces[i].iov_len, kTlsBatch - sealed_),
-                     &bytes) != 1)
+    if (SSL_write_ex(ssl_, pieces[i].iov_base,
+                     std::min(pieces[i].iov_len, kTlsBatch - encrypted_bytes_), &bytes) != 1)
       return false;
-    sealed_ += bytes;
+    encrypted_bytes_ += bytes;
   }
   return true;
 }
@@ -126,12 +127,12 @@ Transport::Result TlsTransport::write(OutputQueue& output) {
   if (records_.buffer().capacity() == 0) std::swap(records_.buffer(), spare);
   Result total;
   while (!output.empty()) {
-    if (end_ == Status::kLost || (sealed_ == 0 && !seal(output)))
+    if (end_ == Status::kLost || (encrypted_bytes_ == 0 && !encrypt_front(output)))
       return {total.bytes, Status::kLost};
     const Result sent = socket_->write(records_);
     total = {total.bytes + sent.bytes, sent.status};
     if (sent.status != Status::kMore) return total;
-    output.consume(std::exchange(sealed_, 0));
+    output.consume(std::exchange(encrypted_bytes_, 0));
   }
   if (records_.empty() && spare.capacity() == 0) std::swap(records_.buffer(), spare);
   records_.buffer().release();

@@ -10,8 +10,8 @@
 
 namespace leveret::server {
 
-// TLS over a socket. Many records share one system call, in both directions, and a connection that
-// has nothing under way keeps no buffer. The first reads do the handshake.
+// TLS over a socket. One system call reads or writes many records, and an idle connection keeps no
+// buffer. The first calls of read() perform the handshake.
 class TlsTransport final : public Transport {
  public:
   // With `server_name` this is the client, and expects a certificate for that name or address.
@@ -21,7 +21,7 @@ class TlsTransport final : public Transport {
   TlsTransport& operator=(const TlsTransport&) = delete;
   ~TlsTransport() override;
 
-  // kMore: it is over. kWait: for the peer's bytes.
+  // Continues the handshake. Returns kMore when it is complete, and kWait when it needs more input.
   Status shake_hands();
   Result read(char* into, std::size_t room) override;
   // REQUIRES: the handshake is over.
@@ -40,25 +40,25 @@ class TlsTransport final : public Transport {
   std::string problem() const override { return problem_.empty() ? socket_->problem() : problem_; }
 
  private:
-  // Of a call to OpenSSL that has moved nothing.
+  // Translates the result of an OpenSSL call that has transferred no bytes.
   Status status_after(int result);
-  // Encrypts the front of `output` into records_. False: it has failed.
-  bool seal(OutputQueue& output);
+  // Encrypts the front of `output` into records_. Returns false after a failure.
+  bool encrypt_front(OutputQueue& output);
 
   const std::unique_ptr<TcpTransport> socket_;
   const std::shared_ptr<const TlsContext> context_;
   SSL* const ssl_;
   OutputQueue records_;
-  // Bytes of the caller's output that are in records_. They stay there until all of those are sent,
-  // or the caller would not call again.
-  std::size_t sealed_ = 0;
+  // How many bytes of the caller's output are encrypted in records_. They stay in the caller's
+  // output until the records are sent, because a caller with empty output would not write again.
+  std::size_t encrypted_bytes_ = 0;
   bool kernel_encrypts_ = false;
   bool is_protocol_error_ = false;
   std::optional<Status> end_;
   std::string problem_;
 };
 
-// The stream of a connection that a listener has accepted. `tls`: null for none.
+// Wraps a socket that a listener has accepted. `tls` is null for a plain connection.
 std::unique_ptr<Transport> accepted_transport(int descriptor, bool proxy_protocol,
                                               const std::shared_ptr<const TlsContext>& tls);
 

@@ -5,18 +5,18 @@
 #include "config/yaml/yaml_loader.h"
 #include "tests/unit/config/yaml/yaml_error_cases.h"
 
-// What editors and people make of a YAML file without meaning to: it is read, or the message names
-// the cure.
+// Accidental changes that editors and people make to a YAML file. The file is still read, or the
+// error says how to fix it.
 namespace leveret::config {
 namespace {
 
 using test::expect_cures;
 
-Configuration load_slip(const std::string& text) {
+Configuration load_with_typo(const std::string& text) {
   return load_yaml(text, "f");
 }
 
-TEST(YamlSlips, SlipsOfTypingAreToldWithTheirCure) {
+TEST(YamlHints, TyposGetAHint) {
   const std::string binding = "bindings:\n- source: amq.topic\n  destination: q\n  routing_key: ";
   expect_cures({
       {binding + "*.created", "put text that begins with * in quotes"},
@@ -33,10 +33,10 @@ TEST(YamlSlips, SlipsOfTypingAreToldWithTheirCure) {
       {"loops: 1\n---\nloops: 2", "a second document begins; expected one"},
   });
   // JSON may be indented with tabs.
-  EXPECT_EQ(load_slip("{\n\t\"loops\": 2\n}").settings.loops, 2);
+  EXPECT_EQ(load_with_typo("{\n\t\"loops\": 2\n}").settings.loops, 2);
 }
 
-TEST(YamlSlips, CurlyQuotesAndInvisibleSpacesAreTold) {
+TEST(YamlHints, CurlyQuotesAndInvisibleSpacesAreReported) {
   expect_cures({
       {"data_dir: \xE2\x80\x9C/x\xE2\x80\x9D", "f:1:11: stands in curly quotes"},
       {"data_dir: \xE2\x80\x98/x\xE2\x80\x99", "expected straight ones"},
@@ -45,25 +45,25 @@ TEST(YamlSlips, CurlyQuotesAndInvisibleSpacesAreTold) {
       {"logging:\n\xC2\xA0\xC2\xA0level: info", "f:2:1: a key has a non-breaking"},
       {"loops\xC2\xA0: 1", "a key has a non-breaking"},
   });
-  EXPECT_EQ(load_slip("data_dir: /a\xC2\xA0"
-                      "b")
+  EXPECT_EQ(load_with_typo("data_dir: /a\xC2\xA0"
+                           "b")
                 .notices,
             std::vector<std::string>{
                 "f:1:11: the value has a non-breaking or invisible space in it, which is kept"});
-  EXPECT_TRUE(load_slip("data_dir: /caf\xC3\xA9").notices.empty());
+  EXPECT_TRUE(load_with_typo("data_dir: /caf\xC3\xA9").notices.empty());
 }
 
-TEST(YamlSlips, FilesOfEveryEditorAreRead) {
+TEST(YamlHints, FilesOfEveryEditorAreRead) {
   const std::string text = "# caf\xC3\xA9\r\nloops: 3\r\n";
-  EXPECT_EQ(load_slip(text).settings.loops, 3);
-  EXPECT_EQ(load_slip("\xEF\xBB\xBF" + text).settings.loops, 3);
-  EXPECT_EQ(load_slip("# a comment\rloops: 3\rlogging:\r  level: debug\r").settings.loops, 3);
+  EXPECT_EQ(load_with_typo(text).settings.loops, 3);
+  EXPECT_EQ(load_with_typo("\xEF\xBB\xBF" + text).settings.loops, 3);
+  EXPECT_EQ(load_with_typo("# a comment\rloops: 3\rlogging:\r  level: debug\r").settings.loops, 3);
   for (const bool little : {true, false}) {
     std::string wide = little ? "\xFF\xFE" : "\xFE\xFF";
     for (const char c : std::string("loops: 3\r\ndata_dir: /\xE9\r\n")) {
       wide += little ? std::string{c, '\0'} : std::string{'\0', c};
     }
-    const Settings settings = load_slip(wide).settings;
+    const Settings settings = load_with_typo(wide).settings;
     EXPECT_EQ(settings.loops, 3);
     EXPECT_EQ(settings.data_dir, "/\xC3\xA9");
   }

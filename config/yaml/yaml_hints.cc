@@ -1,4 +1,4 @@
-#include "config/yaml/yaml_slips.h"
+#include "config/yaml/yaml_hints.h"
 
 #include <algorithm>
 #include <array>
@@ -21,12 +21,12 @@ bool has_any(std::string_view text, const std::array<std::string_view, N>& chara
                      [&](std::string_view character) { return text.find(character) != text.npos; });
 }
 
-struct Cure {
+struct ErrorHint {
   std::string_view error;  // the beginning of yaml-cpp's text
-  std::string_view cure;
+  std::string_view hint;
 };
 
-constexpr auto kCures = std::to_array<Cure>({
+constexpr auto kErrorHints = std::to_array<ErrorHint>({
     {"unknown escape character",
      "in double quotes a backslash begins an escape: use single quotes"},
     {"the referenced anchor is not defined", "put text that begins with * in quotes"},
@@ -45,12 +45,13 @@ constexpr auto kCures = std::to_array<Cure>({
 
 }  // namespace
 
-std::string yaml_cure(std::string_view error, std::string_view line) {
+std::string yaml_error_hint(std::string_view error, std::string_view line) {
   const std::string_view indentation = line.substr(0, line.find_first_not_of(" \t"));
-  // Between [] and {} tabs are as good as spaces.
-  const bool of_layout = error.starts_with("illegal tab") || error.starts_with("illegal map") ||
-                         error.starts_with("illegal block");
-  if (of_layout && indentation.find('\t') != line.npos) {
+  // Tabs are allowed inside [] and {}, so only errors about the block layout can be due to them.
+  const bool is_layout_error = error.starts_with("illegal tab") ||
+                               error.starts_with("illegal map") ||
+                               error.starts_with("illegal block");
+  if (is_layout_error && indentation.find('\t') != line.npos) {
     return "indent with spaces in place of tabs";
   }
   if (has_any(line, kQuotes)) return "write straight quotes in place of curly ones";
@@ -58,8 +59,8 @@ std::string yaml_cure(std::string_view error, std::string_view line) {
   if (error.starts_with("end of") && line.find("${") != line.npos) {
     return "put a variable that stands between {} or [] in quotes: '${NAME}'";
   }
-  for (const Cure& known : kCures) {
-    if (error.starts_with(known.error)) return std::string(known.cure);
+  for (const ErrorHint& known : kErrorHints) {
+    if (error.starts_with(known.error)) return std::string(known.hint);
   }
   return {};
 }
