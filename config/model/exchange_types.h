@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <string_view>
 
@@ -41,5 +42,10 @@ inline constexpr std::array<PredeclaredExchange, 6> kPredeclaredExchanges{{
     {"amq.match", "headers"},
     {"amq.rabbitmq.trace", "topic", true},
 }};
+
+inline bool is_predeclared_exchange(std::string_view name) {
+  return std::any_of(kPredeclaredExchanges.begin(), kPredeclaredExchanges.end(),
+                     [name](const PredeclaredExchange& known) { return known.name == name; });
+}
 
 }  // namespace leveret::config

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -13,6 +14,10 @@
 #include "protocol/field_table.h"
 
 namespace leveret::config {
+
+// The values of a policy's apply-to, in the order of ApplyTo.
+inline constexpr auto kApplyToNames = std::to_array<std::string_view>(
+    {"all", "queues", "exchanges", "classic_queues", "quorum_queues", "streams"});
 
 enum class PolicyTarget : std::uint8_t { kExchange, kClassicQueue, kQuorumQueue, kStream };
 

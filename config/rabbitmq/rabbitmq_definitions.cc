@@ -26,10 +26,10 @@ constexpr auto kAboutTheFile = std::to_array<std::string_view>(
 constexpr auto kExportSections = std::to_array<std::string_view>(
     {"vhosts", "users", "permissions", "topic_permissions", "policies", "operator_policies",
      "exchanges", "queues", "bindings", "shovels"});
-// RabbitMQ predeclares these exchanges. Leveret predeclares all but the last two.
-constexpr auto kPredeclared = std::to_array<std::string_view>(
-    {"", "amq.direct", "amq.fanout", "amq.topic", "amq.headers", "amq.match", "amq.rabbitmq.trace",
-     "amq.rabbitmq.event", "amq.rabbitmq.log"});
+// RabbitMQ predeclares these exchanges, and Leveret does not have them.
+constexpr auto kRabbitmqOnlyExchanges =
+    std::to_array<std::string_view>({"amq.rabbitmq.event", "amq.rabbitmq.log"});
+
 template <typename List>
 bool contains(const List& list, std::string_view name) {
   return std::find(list.begin(), list.end(), name) != list.end();
@@ -388,7 +388,9 @@ std::string_view RabbitmqItems::adopt_exchange(YamlNode* exchange) {
   keep_keys(exchange, "exchanges",
             {"name", "vhost", "type", "durable", "auto_delete", "internal", "arguments"});
   const std::string name = text_of(exchange, "name");
-  if (has_key(*exchange, "name") && contains(kPredeclared, name)) return kImplied;
+  if (has_key(*exchange, "name") &&
+      (name.empty() || is_predeclared_exchange(name) || contains(kRabbitmqOnlyExchanges, name)))
+    return kImplied;
   const std::string type = text_of(exchange, "type", "direct");
   const auto is_type = [&type](auto one) { return same_spelling(type, one); };
   if (name.starts_with("amq.")) {
@@ -439,7 +441,7 @@ std::string_view RabbitmqItems::adopt_binding(YamlNode* binding) {
   const std::string destination = text_of(binding, "destination");
   // Every queue is bound to the default exchange, and some tools export that binding.
   if (has_key(*binding, "source") && source.empty()) return kImplied;
-  if (source == "amq.rabbitmq.event" || source == "amq.rabbitmq.log") {
+  if (contains(kRabbitmqOnlyExchanges, source)) {
     note_(binding->place, Loss::kHarmless,
           "a binding to " + source + " is left out: there is no such exchange here");
     return kLeftOut;

@@ -23,22 +23,8 @@ bool is_reserved(const std::string& name) {
   return name.starts_with("amq.");
 }
 
-bool is_predeclared_exchange(const std::string& name) {
-  return std::any_of(kPredeclaredExchanges.begin(), kPredeclaredExchanges.end(),
-                     [&name](const PredeclaredExchange& known) { return known.name == name; });
-}
-
 bool is_exchange_type(std::string_view type) {
   return std::find(kExchangeTypes.begin(), kExchangeTypes.end(), type) != kExchangeTypes.end();
-}
-
-ApplyTo read_apply_to(const YamlValue& value) {
-  constexpr auto kNames = std::to_array<std::string_view>(
-      {"all", "queues", "exchanges", "classic_queues", "quorum_queues", "streams"});
-  constexpr std::array kTargets = {ApplyTo::kAll,          ApplyTo::kQueues,
-                                   ApplyTo::kExchanges,    ApplyTo::kClassicQueues,
-                                   ApplyTo::kQuorumQueues, ApplyTo::kStreams};
-  return kTargets[value.choice(kNames)];
 }
 
 // The part of a reply text after "PRECONDITION_FAILED - ".
@@ -199,7 +185,8 @@ PolicyDefinition DefinitionReader::read_policy(const YamlValue& item, bool of_op
   policy.name = fields.require("name").name();
   policy.vhost = vhost_of(fields);
   policy.pattern = fields.require("pattern").pattern();
-  if (const auto value = fields.find("apply-to")) policy.apply_to = read_apply_to(*value);
+  if (const auto value = fields.find("apply-to"))
+    policy.apply_to = static_cast<ApplyTo>(value->choice(kApplyToNames));
   policy.priority =
       static_cast<std::int32_t>(fields.integer_or("priority", 0, -kLimitMax - 1, kLimitMax));
   policy.merge = fields.boolean_or("merge", policy.merge);

@@ -19,11 +19,9 @@
 namespace leveret::server {
 namespace {
 
+using config::kApplyToNames;
 using protocol::FieldTable;
 using NamedLimits = std::map<std::string_view, std::int64_t*>;
-
-constexpr auto kApplyToNames = std::to_array<std::string_view>(
-    {"all", "queues", "exchanges", "classic_queues", "quorum_queues", "streams"});
 
 [[noreturn]] void validation_failed(const std::string& why) {
   throw std::invalid_argument("Validation failed\n\n" + why + "\n");
