@@ -125,10 +125,10 @@ def test_redirects_and_oversized_answers_count_as_deny(start_daemon):
     with serve(allow) as target, serve(allow) as service:
         daemon = start_daemon(json.dumps({"auth": service.as_auth_service(method="get")}))
         for user, response, reason in (
-                ("a", f"307 Moved\r\nlocation: {target.url}/user\r\ncontent-length: 0\r\n\r\n", "status 307"),
+                ("a", f"307 Moved\r\nlocation: {target.url}/user\r\n\r\n", "status 307"),
                 ("b", "200 OK\r\n\r\nallow management" + " " * 65536, "too large"),
                 ("c", "200 OK\r\n" + f"x: {'y' * 1000}\r\n" * 100 + "\r\nallow management", "too large")):
-            # The mock sends these bytes before its usual response.
+            # These responses have no length, so the mock's usual response becomes the end of their body.
             service.interim = b"HTTP/1.1 " + response.encode()
             start = len(daemon.output())
             assert login_status(daemon, user) == 401

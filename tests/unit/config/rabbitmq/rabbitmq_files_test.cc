@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "protocol/field_table.h"
-#include "yaml_error_cases.h"
+#include "tests/unit/config/yaml/yaml_error_cases.h"
 
 namespace leveret::config {
 namespace {

@@ -20,7 +20,7 @@ std::string permitted_user(const std::string& tags) {
          "}]\npermissions: [{user: u, configure: '', write: '', read: ''}]\n";
 }
 
-std::string binding_to(const std::string& type, const std::string& arguments) {
+std::string file_with_binding(const std::string& type, const std::string& arguments) {
   return "exchanges: [{name: e, type: " + type +
          "}]\nqueues: [q]\nbindings: [{source: e, destination: q, arguments: " + arguments + "}]\n";
 }
@@ -42,7 +42,7 @@ TEST(DefinitionWarnings, NoLocalManagerIsNeededWithAnotherBackendOrWithoutTheApi
                       "auth: {http: {user_path: &u 'http://localhost', vhost_path: *u, "
                       "resource_path: *u}}",
                   {});
-  expect_warnings(permitted_user("[]") + "management: {enabled: false}", {});
+  expect_warnings(permitted_user("[]") + "management: off", {});
   expect_warnings("users: [{name: u, password: p}]\nauth: {backends: [oauth2], " + oauth + "}", {});
 }
 
@@ -87,32 +87,32 @@ TEST(DefinitionWarnings, BuiltInAndDeclaredExchangesAreValidTargets) {
 }
 
 TEST(DefinitionWarnings, ARouterKnowsOnlyRuleAndPriority) {
-  expect_warnings(binding_to("x-router", "{x-rule: a > 1, x-priority: 2}"), {});
+  expect_warnings(file_with_binding("x-router", "{x-rule: a > 1, x-priority: 2}"), {});
   for (const std::string name : {"rule", "x-rules", "X_Rule"}) {
-    expect_warnings(binding_to("x-router", "{" + name + ": a > 1}"),
+    expect_warnings(file_with_binding("x-router", "{" + name + ": a > 1}"),
                     {"bindings[0].arguments." + name +
                      ": has no effect on an x-router exchange, so this binding matches by routing "
                      "key alone; did you mean x-rule?"});
   }
-  expect_warnings(binding_to("x-router", "{x-rule: a > 1, priority: 2, x-match: all}"),
+  expect_warnings(file_with_binding("x-router", "{x-rule: a > 1, priority: 2, x-match: all}"),
                   {"exchange; did you mean x-priority?", "write the condition in x-rule"});
 }
 
 TEST(DefinitionWarnings, AHeadersBindingMayCompareAnyHeader) {
   for (const char* arguments : {"{x-match: any, rule: 1, priority: 2, match: final}",
                                 "{match: final}", "{x-match: all-with-x, x-rule: 1, x-own: 2}"}) {
-    expect_warnings(binding_to("headers", arguments), {});
+    expect_warnings(file_with_binding("headers", arguments), {});
   }
-  expect_warnings(
-      binding_to("x-delayed-message, arguments: {x-delayed-type: headers}", "{x-match: any, a: 1}"),
-      {});
-  expect_warnings(binding_to("headers", "{match: any, x-rule: a > 1, x-own: 2}"),
+  expect_warnings(file_with_binding("x-delayed-message, arguments: {x-delayed-type: headers}",
+                                    "{x-match: any, a: 1}"),
+                  {});
+  expect_warnings(file_with_binding("headers", "{match: any, x-rule: a > 1, x-own: 2}"),
                   {"did you mean x-match?", "rules need an exchange of type x-router",
                    "set x-match to all-with-x"});
 }
 
 TEST(DefinitionWarnings, OtherExchangeTypesIgnoreBindingArguments) {
-  expect_warnings(binding_to("topic", "{x-rule: a > 1, x-match: all, region: eu}"),
+  expect_warnings(file_with_binding("topic", "{x-rule: a > 1, x-match: all, region: eu}"),
                   {"f:3:60: bindings[0].arguments.x-rule: has no effect on an exchange of type "
                    "topic; x-rule needs an exchange of type x-router",
                    "x-match needs an exchange of type headers", "to filter messages"});

@@ -40,13 +40,13 @@ TEST(YamlEnvironment, VariablesStandInEveryValue) {
   const Variable empty("LEVERET_TEST_C", "");
   const Configuration loaded = load(
       "listeners:\n- port: ${LEVERET_TEST_B}\n"
-      "users: [{name: u, password: '${LEVERET_TEST_A}', tags: 'a${LEVERET_TEST_C}'}]\n"
+      "users: [{name: u, password: '${LEVERET_TEST_A}', tags: 'management${LEVERET_TEST_C}'}]\n"
       "queues:\n- name: a-${LEVERET_TEST_B}-${LEVERET_TEST_C:-default}-${LEVERET_TEST_D:-}\n"
       "- {name: '$${LEVERET_TEST_B} $5 $ ${5} $LEVERET_TEST_B'}\n"
       "permissions: [{user: u, configure: '^a$', write: 'a$|b$', read: '$'}]\n");
   EXPECT_EQ(loaded.settings.listeners.at(0).port, 5844);
   EXPECT_TRUE(verify_password(loaded.definitions.users.at(0), std::getenv("LEVERET_TEST_A")));
-  EXPECT_EQ(loaded.definitions.users.at(0).tags, std::vector<std::string>{"a"});
+  EXPECT_EQ(loaded.definitions.users.at(0).tags, std::vector<std::string>{"management"});
   EXPECT_EQ(loaded.definitions.queues.at(0).name, "a-5844-default-");
   EXPECT_EQ(loaded.definitions.queues.at(1).name, "${LEVERET_TEST_B} $5 $ ${5} $LEVERET_TEST_B");
   EXPECT_EQ(loaded.definitions.permissions.at(0).write, "a$|b$");

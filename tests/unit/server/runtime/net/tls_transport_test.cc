@@ -1,6 +1,7 @@
 #include "server/runtime/net/tls_transport.h"
 
 #include <array>
+#include <csignal>
 #include <gtest/gtest.h>
 #include <memory>
 #include <poll.h>
@@ -37,9 +38,17 @@ class TlsTransportTest : public testing::Test {
   }
 
   void SetUp() override {
+    // As in the broker. During the handshake OpenSSL writes to the socket without MSG_NOSIGNAL.
+    previous_handler_ = std::signal(SIGPIPE, SIG_IGN);
     open("secret");
     exchange_handshake();
     ASSERT_TRUE(client_->peer().tls && server_->peer().tls) << server_->problem();
+  }
+
+  void TearDown() override {
+    client_.reset();
+    server_.reset();
+    std::signal(SIGPIPE, previous_handler_);
   }
 
   static void write_all(TlsTransport& from, const std::string& text) {
@@ -71,6 +80,7 @@ class TlsTransportTest : public testing::Test {
               static_cast<ssize_t>(bytes.size()));
   }
 
+  void (*previous_handler_)(int) = SIG_DFL;
   std::unique_ptr<TlsTransport> client_;
   std::unique_ptr<TlsTransport> server_;
 };
