@@ -8,7 +8,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from auth_mocks import Handler, Key, bearer, serve, status_of
+from auth_mocks import Handler, Key, bearer, begin_request, response_to, serve, status_of
 from conf_broker import check_config
 from management import Api
 
@@ -100,6 +100,16 @@ def test_keys_come_through_a_tunnel_and_their_server_is_verified(start_daemon, t
         (tmp_path / "ca.pem").unlink()
         assert status_of(daemon, bearer(KEY.token())) == 200
         assert proxy.seen == [("CONNECT", f"127.0.0.1:{server.server_port}", None)] * 2
+
+
+def test_a_sign_on_code_is_exchanged_for_a_token_through_the_proxy(start_daemon, tmp_path):
+    with serve(lambda *_: json.dumps({"access_token": KEY.token()}), tmp_path) as server, serve_proxy() as proxy:
+        sign_on = {"authorization_url": server.url, "token_url": server.url + "/token", "client_id": "ui"}
+        settings = KEY.settings(tmp_path, ca=str(tmp_path / "ca.pem"), sign_on=sign_on)
+        daemon = start_daemon(json.dumps({"auth": settings | {"proxy": proxy.url}}))
+        form = "code=a%26b&code_verifier=v&redirect_uri=r"
+        assert response_to(begin_request(daemon, {}, "POST", "login", form)).status == 200
+        assert ([(path, form["code"]) for path, form in server.requests], len(proxy.seen)) == ([("/token", "a&b")], 1)
 
 
 def test_an_https_proxy_needs_a_trusted_certificate_for_its_name(start_daemon, tmp_path):
