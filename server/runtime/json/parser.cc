@@ -181,7 +181,7 @@ std::string table_of_json(std::string_view text) {
   boost::json::basic_parser<JsonTableWriter> parser(boost::json::parse_options(), text.size());
   boost::system::error_code error;
   const std::size_t used = parser.write_some(false, text.data(), text.size(), error);
-  if (error || used < text.size()) throw std::invalid_argument("not_json");
+  if (error || used < text.size()) throw JsonSyntaxError(used);
   return parser.handler().take();
 }
 
