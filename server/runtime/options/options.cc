@@ -266,6 +266,10 @@ Options parse_options(int argc, const char* const* argv) {
       options.force_promote = true;
     } else if (name == "--container") {
       options.container = true;
+    } else if (name == "backup" || name == "--backup") {
+      throw OptionError("to back up a running broker, run `leveretctl backup FILE`");
+    } else if (name == "restore") {
+      throw OptionError("to restore a backup, run `leveret --restore FILE`");
     } else if (name.starts_with("--")) {
       std::string value;
       if (const auto equals = name.find('='); equals != std::string::npos) {

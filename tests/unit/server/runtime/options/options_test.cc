@@ -122,6 +122,9 @@ TEST(Options, BadWordsAreNamed) {
   EXPECT_EQ(complaint({"--log-level", "loud"}),
             "--log-level: 'loud' is none of trace, debug, info, warning, error");
   EXPECT_EQ(complaint({"serve"}), "unknown argument 'serve'");
+  EXPECT_EQ(complaint({"backup", "a.lvb"}),
+            "to back up a running broker, run `leveretctl backup FILE`");
+  EXPECT_EQ(complaint({"restore", "a.lvb"}), "to restore a backup, run `leveret --restore FILE`");
   EXPECT_EQ(complaint({"--colour", "red"}), "unknown option --colour");
   EXPECT_EQ(complaint({"--colour=red"}), "unknown option --colour");
   EXPECT_EQ(complaint({"--port"}), "--port needs a value");
