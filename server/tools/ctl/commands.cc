@@ -1,77 +1,89 @@
 #include "server/tools/ctl/commands.h"
 
+#include <array>
 #include <cstddef>
 #include <cstdio>
-#include <fmt/format.h>
-#include <map>
 
 #include "protocol/base/words.h"
-#include "server/tools/ctl/rabbitmqadmin.h"
+#include "server/tools/ctl/command_table.h"
+#include "server/tools/ctl/help/help.h"
+#include "server/tools/ctl/interaction.h"
+#include "server/tools/ctl/rabbitmqadmin/rabbitmqadmin.h"
+#include "server/tools/ctl/terminal.h"
 
 namespace leveret::ctl {
 namespace {
 
-std::map<std::string_view, Command> by_name(std::initializer_list<Commands (*)()> tables) {
-  std::map<std::string_view, Command> all;
-  for (const auto table : tables) {
-    for (const Command& command : table()) all.emplace(split_at(command.usage, ' ').first, command);
-  }
-  return all;
+void check_argument_count(const Invocation& call, const Command& command) {
+  const std::string_view usage = command.usage;
+  const std::size_t minimum = split_words(split_at(usage, '[').first, " ").size();
+  const std::size_t maximum = usage.ends_with("...]") ? SIZE_MAX : split_words(usage, " ").size();
+  if (call.words.size() >= minimum && call.words.size() <= maximum) return;
+  throw Failure(EX_USAGE,
+                fmt::format("Too {} arguments.\nUsage: {}\nExample: {}",
+                            call.words.size() < minimum ? "few" : "many", usage, command.example));
 }
 
-void run_command(const Invocation& call, const std::map<std::string_view, Command>& all) {
-  if (call.has("version")) return fmt::print("leveretctl " LEVERET_VERSION "\n");
-  if (call.words.empty() || call.words[0] == "help" || call.has("help")) {
-    fmt::print(
-        "Usage: leveretctl [-q] [-s] [-p VHOST] [-t SECONDS] [--formatter FORMAT]\n"
-        "                  [--data-dir DIR | --url URL [--ca FILE]] COMMAND\n"
-        "FORMAT is table, pretty_table, json or csv. man leveretctl has all options.\n\n");
-    for (const auto& [name, command] : all) fmt::print("  {}\n", command.usage);
-    return;
-  }
-  const auto known = all.find(call.words[0]);
-  if (known == all.end())
-    throw Failure(EX_USAGE, "Command '" + call.words[0] + "' not found; try help");
-  const std::string_view usage = known->second.usage;
-  const std::size_t least = split_words(split_at(usage, '[').first, " ").size();
-  const std::size_t most = usage.ends_with("...]") ? SIZE_MAX : split_words(usage, " ").size();
-  if (call.words.size() < least || call.words.size() > most)
-    throw Failure(EX_USAGE, fmt::format("Usage: {}", usage));
-  constexpr std::array kWithDryRun{"copy", "import_definitions", "move", "redrive", "remove"};
-  if (call.has("dry-run") && !has_word(kWithDryRun, call.words[0]))
-    throw Failure(EX_USAGE, call.words[0] + " has no --dry-run, so nothing was done");
-  // A command that is meant for another broker must not be carried out on this one.
-  if (call.has("node") && call.words[0] != "wait" && call.words[0] != "await_startup") {
-    const std::string node = call.get("process").text("node");
-    const std::string name(split_at(node, '@').first);
-    if (!has_word(std::array{node, name, name + "@localhost"}, call.option("node")))
-      throw Failure(EX_UNAVAILABLE, "this is node " + node + "; others need --url");
-  }
-  call.announce(known->second.announcement);
-  known->second.run(call);
+// Scripts for rabbitmqctl pass options that do not apply, so most of those are ignored. Ignoring
+// these would make a command change or delete more than the user has asked for.
+void refuse_unsupported_restrictions(const Invocation& call, const Command& command) {
+  const auto refuse = [&](const char* option) {
+    if (call.has(option) && !command.has_option(option))
+      throw Failure(EX_USAGE,
+                    fmt::format("{} has no --{}, so nothing was done.", call.words[0], option));
+  };
+  refuse("dry-run");
+  const bool is_destructive = command.has_option("yes");
+  if (!is_destructive) return;
+  refuse("filter");
+  refuse("count");
+}
+
+// A command that is meant for another broker must not run on this one.
+void check_node_name(const Invocation& call) {
+  if (!call.has("node") || call.words[0] == "wait" || call.words[0] == "await_startup") return;
+  const std::string node = call.get("process").text("node");
+  const std::string name(split_at(node, '@').first);
+  if (has_word(std::array{node, name, name + "@localhost"}, call.option("node"))) return;
+  throw Failure(EX_UNAVAILABLE,
+                fmt::format("This is node {}, not {}. Use --url to reach another node.", node,
+                            call.option("node")));
+}
+
+void run_command(const Invocation& call, const CommandTable& table, std::string_view program) {
+  if (call.has("version")) return print_out("leveretctl " LEVERET_VERSION "\n");
+  if (call.words.empty()) return print_help(table, program, "");
+  if (call.words[0] == "help")
+    return print_help(table, program, call.words.size() > 1 ? call.words[1] : "");
+  if (call.has("help")) return print_help(table, program, call.words[0]);
+  const Command& command = require_command(table, call.words[0]);
+  check_argument_count(call, command);
+  refuse_unsupported_restrictions(call, command);
+  check_node_name(call);
+  call.announce(command.announcement);
+  command.run(call);
 }
 
 }  // namespace
-
-std::map<std::string_view, Command> all_commands() {
-  return by_name({backup_commands, change_commands, cluster_commands, completion_commands,
-                  eval_commands, list_commands, message_commands, node_commands, status_commands,
-                  top_commands});
-}
 
 int run_command_line(std::string_view program, const std::vector<std::string>& arguments) {
   if (program.ends_with("rabbitmqadmin")) return run_rabbitmqadmin(arguments);
   try {
     Invocation call(arguments);
     call.as_rabbitmqctl = program.ends_with("rabbitmqctl");
-    run_command(
-        call, program.ends_with("rabbitmq-plugins") ? by_name({plugin_commands}) : all_commands());
+    call.as_rabbitmq_tool = call.as_rabbitmqctl || program.ends_with("rabbitmq-diagnostics");
+    if (program.ends_with("rabbitmq-plugins")) {
+      run_command(call, plugin_command_table(), "rabbitmq-plugins");
+    } else {
+      run_command(call, command_table(), "leveretctl");
+    }
     return std::fflush(stdout) == 0 ? 0 : EX_IOERR;
   } catch (const std::exception& error) {
     std::fflush(stdout);
-    std::fprintf(stderr, "Error:\n%s\n", error.what());
     const auto* failure = dynamic_cast<const Failure*>(&error);
-    return failure != nullptr ? failure->code : EX_DATAERR;
+    const int code = failure != nullptr ? failure->code : EX_DATAERR;
+    print_err("{}{}\n", code == kExitCancelled ? "" : "Error:\n", error.what());
+    return code;
   }
 }
 

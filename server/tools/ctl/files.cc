@@ -18,7 +18,7 @@
 namespace leveret::ctl {
 namespace {
 
-// Only this key is read, since the rest may need secrets that are the broker's alone.
+// Reads only data_dir. Loading the whole file may need secrets that only the broker can read.
 std::string configured_data_directory() {
   const char* named = std::getenv("LEVERET_CONFIG_FILE");
   const std::string file = named == nullptr ? "/etc/leveret/leveret.yaml" : named;

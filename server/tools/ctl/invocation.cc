@@ -12,32 +12,45 @@
 
 #include "protocol/base/words.h"
 #include "server/runtime/net/local_socket.h"
+#include "server/tools/ctl/command_table.h"
+#include "server/tools/ctl/errors.h"
 #include "server/tools/ctl/files.h"
+#include "server/tools/ctl/terminal.h"
 
 namespace leveret::ctl {
+namespace {
+
+constexpr std::uint64_t kResponseBytesMax = 1U << 30;
+constexpr const char* kUrlAdvice =
+    "--url must be the management URL, such as http://USER:PASSWORD@HOST:15672.";
+
+[[noreturn]] void refuse_unknown_option(std::string_view name) {
+  std::vector<std::string> known;
+  for (const CommandOption& option : all_options())
+    known.push_back(fmt::format("--{}", option.name));
+  throw Failure(EX_USAGE, fmt::format("Unknown option {}.{}", name, did_you_mean(name, known)));
+}
+
+// `words` are those that stand before the option.
+bool may_take_yes(const std::vector<std::string>& words) {
+  const Command* command = words.empty() ? nullptr : find_command(command_table(), words[0]);
+  return words.empty() || (command != nullptr && command->has_option("yes"));
+}
+
+int exit_code_for(const server::HttpResponse& response, const JsonFields& error) {
+  if (response.status == 401) return EX_NOPERM;
+  if (response.status == 409 && error.text_or("error") == "refused") return EX_DATAERR;
+  return error.text_or("error") == "stopped" ? EX_USAGE : EX_UNAVAILABLE;
+}
+
+}  // namespace
+
+Rows parse_rows(const std::string& json) {
+  return JsonFields::parse("{\"rows\":" + json + "}").objects("rows");
+}
 
 Invocation::Invocation(const std::vector<std::string>& arguments) {
-  const Query letters{{"-p", "--vhost"}, {"-n", "--node"},     {"-t", "--timeout"},
-                      {"-q", "--quiet"}, {"-s", "--silent"},   {"-h", "--help"},
-                      {"-P", "--pid"},   {"-l", "--longnames"}};
-  bool only_words = false;
-  for (std::size_t i = 0; i < arguments.size(); ++i) {
-    const std::string text = value_or(letters, arguments[i], arguments[i]);
-    if (only_words || !text.starts_with("--")) {
-      words.push_back(arguments[i]);
-      continue;
-    }
-    const auto [name, value] = split_at(std::string_view(text).substr(2), '=');
-    if (name.empty()) {
-      only_words = true;
-    } else if (has_word(kFlags, name) || (has_word(kValued, name) && text.find('=') != text.npos)) {
-      options_.emplace(name, value);
-    } else if (has_word(kValued, name) && i + 1 < arguments.size()) {
-      options_.emplace(name, arguments[++i]);
-    } else {
-      throw Failure(EX_USAGE, fmt::format("--{} is no option, or lacks its value", name));
-    }
-  }
+  parse_arguments(arguments);
   for (const auto& [name, variable] :
        {std::pair("url", "LEVERET_URL"), {"data-dir", "LEVERET_DATA_DIR"}}) {
     if (const char* value = std::getenv(variable);
@@ -45,13 +58,43 @@ Invocation::Invocation(const std::vector<std::string>& arguments) {
       options_.emplace(name, value);
   }
   if (!has_word(std::array{"table", "pretty_table", "json", "csv"}, option("formatter", "table")))
-    throw Failure(EX_USAGE, "--formatter is table, pretty_table, json or csv");
+    throw Failure(EX_USAGE, "--formatter must be table, pretty_table, json or csv.");
+}
+
+void Invocation::parse_arguments(const std::vector<std::string>& arguments) {
+  for (auto next = arguments.begin(); next != arguments.end();) {
+    const std::string& argument = *next++;
+    const bool is_long = argument.starts_with("--");
+    const auto [name, value] = is_long
+                                   ? split_at(argument, '=')
+                                   : std::pair<std::string_view, std::string_view>(argument, "");
+    if (name == "--") {
+      words.insert(words.end(), next, arguments.end());
+      return;
+    }
+    const std::optional<CommandOption> known = find_option(name);
+    // An argument such as a password may start with one dash.
+    if (!known || (name == "-y" && !may_take_yes(words))) {
+      if (is_long) refuse_unknown_option(name);
+      words.push_back(argument);
+    } else if (known->value.empty() || name != argument) {
+      options_.emplace(known->name, value);
+    } else if (next != arguments.end()) {
+      options_.emplace(known->name, *next++);
+    } else {
+      throw Failure(EX_USAGE, fmt::format("The option {} needs a value: {}.", name, known->value));
+    }
+  }
+}
+
+bool Invocation::is_interactive() const {
+  return !as_rabbitmq_tool && option("formatter", "table") == "table" && is_terminal(stdout);
 }
 
 std::chrono::seconds Invocation::timeout() const {
   if (option("timeout") == "infinity") return std::chrono::years(1);
   const auto seconds = whole_number<std::uint32_t>(option("timeout", "60"));
-  if (!seconds) throw Failure(EX_USAGE, "--timeout is a number of seconds");
+  if (!seconds) throw Failure(EX_USAGE, "--timeout must be a number of seconds, or infinity.");
   return std::chrono::seconds(*seconds);
 }
 
@@ -69,8 +112,8 @@ std::string Invocation::fill(std::string_view pattern, bool is_path) const {
   for (std::size_t at = pattern.find('{'); at != pattern.npos; at = pattern.find('{')) {
     const char which = pattern[at + 1];
     const std::string value = placeholder(which);
-    // Without its last part a path would name all of a kind.
-    if (is_path && value.empty()) throw Failure(EX_USAGE, "a name is empty");
+    // Without its last segment, the path would name all objects of a kind.
+    if (is_path && value.empty()) throw Failure(EX_USAGE, "A name must not be empty.");
     text.append(pattern.substr(0, at)).append(is_path ? percent_encode(value) : value);
     pattern.remove_prefix(at + 3);
   }
@@ -79,12 +122,14 @@ std::string Invocation::fill(std::string_view pattern, bool is_path) const {
 
 void Invocation::announce(std::string_view pattern) const {
   if (!pattern.empty() && is_verbose())
-    fmt::print("{}{}\n", fill(pattern), pattern.ends_with('.') ? "" : " ...");
+    print_out("{}{}\n", fill(pattern), pattern.ends_with('.') ? "" : " ...");
 }
 
 void Invocation::poll_until(const std::function<bool()>& condition) const {
   for (const auto until = std::chrono::steady_clock::now() + timeout(); !condition();) {
-    if (std::chrono::steady_clock::now() >= until) throw Failure(EX_TEMPFAIL, "timed out");
+    if (std::chrono::steady_clock::now() >= until)
+      throw Failure(EX_TEMPFAIL,
+                    fmt::format("The command timed out after {} seconds.", timeout().count()));
     std::this_thread::sleep_for(std::chrono::milliseconds(20));
   }
 }
@@ -93,51 +138,64 @@ std::string Invocation::data_directory() const {
   return has("data-dir") ? option("data-dir") : find_data_directory();
 }
 
+server::HttpResponse Invocation::send_to_url(const server::HttpRequest& request) const {
+  std::optional<Url> url = parse_url(option("url"));
+  if (!url) throw Failure(EX_USAGE, kUrlAdvice);
+  if (url->scheme.starts_with("amqp"))
+    throw Failure(EX_UNAVAILABLE, fmt::format("This is an AMQP URL. {}", kUrlAdvice));
+  if (url->path.ends_with('/')) url->path.pop_back();
+  std::shared_ptr<server::TlsContext> tls;
+  if (url->scheme == "https") {
+    tls = std::make_shared<server::TlsContext>(server::TlsClientSettings{
+        option("ca"), {option("cert"), option("key"), ""}, !has("insecure")});
+  }
+  return server::fetch(*url, tls, {timeout()}, request, kResponseBytesMax);
+}
+
 server::HttpResponse Invocation::send(const char* method, std::string_view path,
                                       const std::string& body) const {
-  constexpr std::uint64_t kAnswerMax = 1U << 30;
   server::HttpRequest request;
   request.method = method;
   request.target = "/api/" + fill(path, /*is_path=*/true);
   request.headers["content-type"] = "application/json";
   request.body = body;
   const server::Patience patience{timeout()};
-  std::optional<Url> url = parse_url(option("url"));
-  if (has("url") && !url)
-    throw Failure(EX_USAGE, "--url is http://USER:PASSWORD@HOST:PORT, or https");
   try {
-    if (url) {
-      if (url->path.ends_with('/')) url->path.pop_back();
-      const auto tls =
-          url->scheme == "https"
-              ? std::make_shared<server::TlsContext>(server::TlsClientSettings{
-                    option("ca"), {option("cert"), option("key"), ""}, !has("insecure")})
-              : nullptr;
-      return server::fetch(*url, tls, patience, request, kAnswerMax);
-    }
+    if (has("url")) return send_to_url(request);
     const server::LocalSocket socket = server::connect_locally(data_directory());
     server::ClientStream stream(socket.descriptor, patience);
     request.headers["authorization"] = "Bearer " + socket.key;
-    return server::fetch(stream, request, kAnswerMax);
+    return server::fetch(stream, request, kResponseBytesMax);
+  } catch (const Failure&) {
+    throw;
   } catch (const server::TimedOut& error) {
     throw Failure(EX_TEMPFAIL, error.what());
   } catch (const std::runtime_error& error) {
-    throw Failure(EX_UNAVAILABLE, error.what());
+    std::string message = error.what();
+    // The usual cause is the AMQP port in the URL.
+    if (has("url") && message.ends_with("not HTTP")) message.append("\n").append(kUrlAdvice);
+    throw Failure(EX_UNAVAILABLE, message);
   }
+}
+
+void Invocation::require_success(const server::HttpResponse& response, std::string_view path,
+                                 int missing) const {
+  if (response.status < 300) return;
+  if (response.status == 404) {
+    throw Failure(missing,
+                  explain_not_found(*this, fill(split_at(path, '?').first, /*is_path=*/true)));
+  }
+  const JsonFields error = JsonFields::parse(response.body.starts_with('{') ? response.body : "");
+  throw Failure(exit_code_for(response, error),
+                error.text_or("reason", fmt::format("The broker answered with HTTP status {}.",
+                                                    response.status)));
 }
 
 server::HttpResponse Invocation::ask(const char* method, std::string_view path,
                                      const std::string& body, int missing) const {
   server::HttpResponse response = send(method, path, body);
-  if (response.status < 300) return response;
-  if (response.status == 404)
-    throw Failure(missing, "not found: " + fill(split_at(path, '?').first));
-  const JsonFields error = JsonFields::parse(response.body.starts_with('{') ? response.body : "");
-  const int code = response.status == 401                                          ? EX_NOPERM
-                   : response.status == 409 && error.text_or("error") == "refused" ? EX_DATAERR
-                   : error.text_or("error") == "stopped"                           ? EX_USAGE
-                                                                                   : EX_UNAVAILABLE;
-  throw Failure(code, error.text_or("reason", "status " + std::to_string(response.status)));
+  require_success(response, path, missing);
+  return response;
 }
 
 }  // namespace leveret::ctl

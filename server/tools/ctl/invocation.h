@@ -1,6 +1,5 @@
 #pragma once
 
-#include <array>
 #include <chrono>
 #include <functional>
 #include <stdexcept>
@@ -19,6 +18,9 @@ using server::JsonFields;
 using server::JsonWriter;
 using Rows = std::vector<JsonFields>;
 
+// Parses a JSON array of objects.
+Rows parse_rows(const std::string& json);
+
 // Ends the program with one of rabbitmqctl's exit codes.
 struct Failure : std::runtime_error {
   Failure(int exit_code, const std::string& text) : std::runtime_error(text), code(exit_code) {}
@@ -26,21 +28,11 @@ struct Failure : std::runtime_error {
   int code;
 };
 
-// One command line, and the way to its broker. All of it throws Failure.
+// A parsed command line, and the connection to the broker that it names. All functions throw
+// Failure. Each request uses a connection of its own, so any thread may call the const functions.
 class Invocation {
  public:
-  static constexpr std::array kFlags{
-      "quiet",     "silent",  "help",          "no-table-headers", "offline", "online",  "if-empty",
-      "if-unused", "dry-run", "insecure",      "longnames",        "global",  "version", "minimal",
-      "enabled",   "yes",     "from-this-node"};
-  static constexpr std::array kValued{
-      "vhost",    "node",          "timeout",     "formatter", "apply-to",
-      "priority", "pid",           "url",         "ca",        "cert",
-      "key",      "data-dir",      "description", "tags",      "default-queue-type",
-      "count",    "filter",        "headers",     "body",      "unit",
-      "within",   "erlang-cookie", "user"};
-
-  // Options may stand anywhere before "--".
+  // Takes the options of command_table.h, anywhere before "--".
   explicit Invocation(const std::vector<std::string>& arguments);
 
   bool has(const char* name) const { return options_.contains(name); }
@@ -52,35 +44,46 @@ class Invocation {
   bool is_verbose() const {
     return !has("quiet") && !has("silent") && option("formatter", "table").ends_with("table");
   }
-  // Replaces {1}, {2}... by the words, {*} by all from the second on, and {v}, {n}, {p} and {t} by
-  // vhost, node, priority and timeout. In a path they are percent-encoded.
+  // Whether a person reads the output: it goes to a terminal in the default format, and the program
+  // does not stand in for one of RabbitMQ's tools.
+  bool is_interactive() const;
+  // Replaces placeholders. {0} is the command, {1} its first argument, and {*} all arguments after
+  // the first. {v} is the vhost, {n} the node, {p} the priority and {t} the timeout. In a path,
+  // the values are percent-encoded.
   std::string fill(std::string_view pattern, bool is_path = false) const;
-  // Prints a line that --quiet and the formats for programs leave out.
+  // Prints an informational line, unless --quiet is given or the format is JSON or CSV.
   void announce(std::string_view pattern) const;
 
-  // `path`: a pattern for fill(), below /api.
+  // `path` is a pattern for fill(), below /api. Returns the response whatever its status.
   server::HttpResponse send(const char* method, std::string_view path,
                             const std::string& body = "") const;
-  // As send(), and any error is a Failure; 404 one with the code `missing`.
+  // Throws for an error status. For 404, the exit code is `missing`, and the message names the
+  // object of `path` that does not exist.
+  void require_success(const server::HttpResponse& response, std::string_view path,
+                       int missing = EX_UNAVAILABLE) const;
+  // send(), followed by require_success().
   server::HttpResponse ask(const char* method, std::string_view path, const std::string& body = "",
                            int missing = EX_UNAVAILABLE) const;
   JsonFields get(std::string_view path, int missing = EX_UNAVAILABLE) const {
     return JsonFields::parse(ask("GET", path, "", missing).body);
   }
   Rows list(std::string_view path, int missing = EX_UNAVAILABLE) const {
-    return JsonFields::parse("{\"rows\":" + ask("GET", path, "", missing).body + "}")
-        .objects("rows");
+    return parse_rows(ask("GET", path, "", missing).body);
   }
 
-  // For as long as --timeout says.
+  // Throws Failure if the condition is not met within --timeout.
   void poll_until(const std::function<bool()>& condition) const;
 
   std::vector<std::string> words;  // the command, and its arguments
   // The program was called as rabbitmqctl, whose output Ansible and Puppet parse. A few commands
   // then print another format than they do for leveretctl.
   bool as_rabbitmqctl = false;
+  // The program was called as rabbitmqctl or rabbitmq-diagnostics.
+  bool as_rabbitmq_tool = false;
 
  private:
+  void parse_arguments(const std::vector<std::string>& arguments);
+  server::HttpResponse send_to_url(const server::HttpRequest& request) const;
   std::string placeholder(char letter) const;
   std::string data_directory() const;
 

@@ -1,17 +1,15 @@
 #include "server/tools/ctl/table.h"
 
 #include <algorithm>
-#include <spdlog/spdlog.h>
 
 #include <boost/algorithm/string/replace.hpp>
 
 #include "protocol/base/words.h"
-#include "server/runtime/process/printable_text.h"
 
 namespace leveret::ctl {
 namespace {
 
-std::string_view head_of(std::string_view column) {
+std::string_view header_of(std::string_view column) {
   return split_at(column, '=').first;
 }
 
@@ -22,18 +20,6 @@ protocol::FieldValue field_at(const JsonFields& row, std::string_view column) {
         value.table().value_or(protocol::FieldTable()).find(name).value_or(protocol::FieldValue());
   }
   return value;
-}
-
-std::string plain_text(const protocol::FieldValue& value) {
-  if (value.is_void() || value.string()) return std::string(value.payload);
-  if (const auto array = value.array()) {
-    std::vector<std::string> items;
-    for (const protocol::FieldValue& item : *array) items.push_back(plain_text(item));
-    return fmt::format("[{}]", fmt::join(items, ", "));
-  }
-  JsonWriter out;
-  out.value(value);
-  return out.take();
 }
 
 std::string erlang_string(std::string_view text) {
@@ -70,7 +56,7 @@ std::string rabbitmqctl_cell(const JsonFields& row, std::string_view column) {
   return column == "value" ? printable(cell_json(row, column)) : cell_text(row, column);
 }
 
-// A spreadsheet would run text that begins like a formula, quotes or not.
+// A spreadsheet evaluates text that starts like a formula, even in quotes.
 std::string csv_cell(const protocol::FieldValue& value) {
   const std::string text = boost::replace_all_copy(plain_text(value), "\"", "\"\"");
   return fmt::format("\"{}{}\"", value.string() && text.find_first_of("=+-@\t\r") == 0 ? "'" : "",
@@ -84,12 +70,12 @@ const char* type_name(const protocol::FieldValue& value) {
   return value.array() ? "array" : "longstr";
 }
 
-// rabbitmqctl has arguments as a list of key, type and value, and a definition as text.
-void write_cell(JsonWriter& out, std::string_view head, const protocol::FieldValue& value) {
-  if (head == "definition") {
-    out.field(head, plain_text(value));
-  } else if (head == "arguments") {
-    out.array(head, [&] {
+// In rabbitmqctl's JSON, each argument is [key, type, value], and a definition is a string.
+void write_cell(JsonWriter& out, std::string_view header, const protocol::FieldValue& value) {
+  if (header == "definition") {
+    out.field(header, plain_text(value));
+  } else if (header == "arguments") {
+    out.array(header, [&] {
       for (const auto& entry : protocol::FieldTable(value.payload)) {
         out.array([&] {
           out.value(entry.name);
@@ -99,45 +85,41 @@ void write_cell(JsonWriter& out, std::string_view head, const protocol::FieldVal
       }
     });
   } else {
-    out.field(head, value);
+    out.field(header, value);
   }
-}
-
-std::size_t width_of(std::string_view text) {
-  return static_cast<std::size_t>(
-      std::count_if(text.begin(), text.end(), [](char c) { return (c & 0xC0) != 0x80; }));
-}
-
-void print_boxes(Grid grid) {
-  if (grid.size() == 1) return;
-  Columns rule;
-  for (const std::size_t width : align(grid)) rule.push_back(fmt::format("{:─<{}}", "", width + 2));
-  fmt::print("┌{}┐\n", fmt::join(rule, "┬"));
-  for (const auto& line : grid) {
-    if (&line != grid.data()) fmt::print("├{}┤\n", fmt::join(rule, "┼"));
-    fmt::print("│ {} │\n", fmt::join(line, " │ "));
-  }
-  fmt::print("└{}┘\n", fmt::join(rule, "┴"));
 }
 
 void print_json_rows(const Columns& columns, const Rows& rows) {
-  fmt::print("[\n");
+  print_out("[\n");
   for (const JsonFields& row : rows) {
     const std::string line = server::json_object([&](JsonWriter& out) {
       for (const std::string& column : columns)
-        write_cell(out, head_of(column), field_at(row, column));
+        write_cell(out, header_of(column), field_at(row, column));
     });
-    fmt::print("{}{}\n", &row == rows.data() ? "" : ",", line);
+    print_out("{}{}\n", &row == rows.data() ? "" : ",", line);
   }
-  fmt::print("]\n");
+  print_out("]\n");
 }
 
 }  // namespace
 
-std::string printable(std::string_view text) {
-  spdlog::memory_buf_t safe;
-  server::append_printable(text, &safe);
-  return fmt::to_string(safe);
+std::string plain_text(const protocol::FieldValue& value) {
+  if (value.is_void() || value.string()) return std::string(value.payload);
+  if (const auto array = value.array()) {
+    std::vector<std::string> items;
+    for (const protocol::FieldValue& item : *array) items.push_back(plain_text(item));
+    return fmt::format("[{}]", fmt::join(items, ", "));
+  }
+  JsonWriter out;
+  out.value(value);
+  return out.take();
+}
+
+std::vector<std::string> column_headers(const Columns& columns) {
+  std::vector<std::string> headers;
+  headers.reserve(columns.size());
+  for (const std::string& column : columns) headers.emplace_back(header_of(column));
+  return headers;
 }
 
 std::string cell_text(const JsonFields& row, std::string_view path) {
@@ -153,37 +135,66 @@ std::string cell_json(const JsonFields& row, std::string_view path) {
 Grid grid_of(const Columns& columns, const Rows& rows) {
   Grid grid(rows.size() + 1);
   for (const std::string& column : columns) {
-    grid[0].emplace_back(head_of(column));
+    grid[0].emplace_back(header_of(column));
     for (std::size_t i = 0; i < rows.size(); ++i) grid[i + 1].push_back(cell_text(rows[i], column));
   }
   return grid;
 }
 
-std::vector<std::size_t> align(Grid& grid, bool centre_heads) {
+std::vector<std::size_t> align(Grid& grid, bool centre_headers) {
   std::vector<std::size_t> widths(grid.front().size());
   for (std::size_t i = 0; i < widths.size(); ++i) {
-    for (const auto& line : grid) widths[i] = std::max(widths[i], width_of(line[i]));
+    for (const auto& line : grid) widths[i] = std::max(widths[i], display_width(line[i]));
     for (auto& line : grid) {
-      const std::size_t room = widths[i] - width_of(line[i]);
-      const std::size_t left = centre_heads && &line == grid.data() ? room / 2 : 0;
-      line[i] = std::string(left, ' ').append(line[i]).append(room - left, ' ');
+      const std::size_t padding = widths[i] - display_width(line[i]);
+      const std::size_t left = centre_headers && &line == grid.data() ? padding / 2 : 0;
+      line[i] = std::string(left, ' ').append(line[i]).append(padding - left, ' ');
     }
   }
   return widths;
 }
 
+std::vector<std::string> aligned_lines(Grid grid) {
+  std::vector<std::string> lines;
+  align(grid);
+  for (const auto& cells : grid) {
+    std::string& line = lines.emplace_back(fmt::to_string(fmt::join(cells, "  ")));
+    line.erase(line.find_last_not_of(' ') + 1);
+  }
+  return lines;
+}
+
+void print_boxes(Grid grid) {
+  if (grid.size() == 1) return;
+  Columns rule;
+  for (const std::size_t width : align(grid)) rule.push_back(fmt::format("{:─<{}}", "", width + 2));
+  print_out("┌{}┐\n", fmt::join(rule, "┬"));
+  for (const auto& line : grid) {
+    if (&line != grid.data()) print_out("├{}┤\n", fmt::join(rule, "┼"));
+    print_out("│ {} │\n", fmt::join(line, " │ "));
+  }
+  print_out("└{}┘\n", fmt::join(rule, "┴"));
+}
+
 void print_table(const Invocation& call, const Columns& columns, const Rows& rows) {
   if (call.option("formatter") == "json") return print_json_rows(columns, rows);
   if (call.option("formatter") == "pretty_table") return print_boxes(grid_of(columns, rows));
+  const bool with_header = !rows.empty() && !call.has("silent") && !call.has("no-table-headers");
+  if (call.is_interactive()) {
+    if (rows.empty()) return;
+    Grid grid = grid_of(columns, rows);
+    if (!with_header) grid.erase(grid.begin());
+    return print_out("{}\n", fmt::join(aligned_lines(std::move(grid)), "\n"));
+  }
   const bool csv = call.option("formatter") == "csv";
   const auto print_line = [&](const auto& cell_of) {
     Columns cells = columns;
     for (std::string& cell : cells) cell = cell_of(cell);
-    fmt::print("{}\n", fmt::join(cells, csv ? "," : "\t"));
+    print_out("{}\n", fmt::join(cells, csv ? "," : "\t"));
   };
-  if (!rows.empty() && !call.has("silent") && !call.has("no-table-headers")) {
+  if (with_header) {
     print_line([csv](const std::string& column) {
-      return csv ? csv_cell({'S', head_of(column)}) : std::string(head_of(column));
+      return csv ? csv_cell({'S', header_of(column)}) : std::string(header_of(column));
     });
   }
   for (const JsonFields& row : rows) {

@@ -14,3 +14,4 @@ test_batch(runtime/options/options ha/network/tunnel runtime/process/cgroup runt
 test_batch(runtime/process/log_sink core/queues/under_way core/rate_limits/token_bucket
            ha/replication/database_on_disk ha/replication/entry_log ha/replication/manifest ha/replication/operation
            ha/replication/warm_copy core/control/control core/control/vhosts)
+test_batch(tools/ctl/command_table tools/ctl/errors tools/ctl/rabbitmqadmin tools/ctl/terminal tools/ctl/views)

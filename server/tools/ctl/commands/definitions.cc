@@ -1,0 +1,93 @@
+#include <utility>
+
+#include "server/tools/ctl/commands/groups.h"
+#include "server/tools/ctl/errors.h"
+#include "server/tools/ctl/files.h"
+#include "server/tools/ctl/interaction.h"
+#include "server/tools/ctl/table.h"
+
+namespace leveret::ctl {
+namespace {
+
+void export_definitions(const Invocation& call) {
+  const std::string text = call.ask("GET", "definitions").body;
+  if (call.words[1] == "-") return print_out("{}\n", text);
+  call.announce(R"(Exporting definitions in JSON to a file at "{1}")");
+  write_private_file(call.words[1], text);
+}
+
+// Returns the broker's report.
+JsonFields upload_definitions(const Invocation& call) {
+  const std::string file = call.words.size() > 1 ? call.words[1] : "-";
+  const std::string text = read_file(file);
+  const char* path = call.has("dry-run") ? "definitions?dry_run=true" : "definitions?report=true";
+  try {
+    const ProgressLine progress(call, "Importing definitions");
+    return JsonFields::parse(call.ask("POST", path, text).body);
+  } catch (const Failure& failure) {
+    if (std::string_view(failure.what()) != "not_json") throw;
+    // The broker does not say where the error is.
+    try {
+      parse_json_object(text, file == "-" ? "Standard input" : file);
+    } catch (const Failure& located) {
+      throw Failure(failure.code, located.what());
+    }
+    throw;
+  }
+}
+
+void import_definitions(const Invocation& call) {
+  const JsonFields report = upload_definitions(call);
+  for (const JsonFields& item : report.objects("objects")) {
+    if (!item.text("remark").empty())
+      print_err("{}: {}\n", cell_text(item, "object"), cell_text(item, "remark"));
+  }
+  if (call.has("dry-run")) {
+    print_out("This was a dry run: {} new, {} changed, {} in conflict, {} refused.\n",
+              report.integer("new"), report.integer("changed"), report.integer("conflict"),
+              report.integer("refused"));
+    if (report.integer("refused") > 0)
+      throw Failure(EX_DATAERR, "Some objects cannot be imported.");
+    return;
+  }
+  if (report.integer("refused") > 0)
+    throw Failure(EX_DATAERR, "Some objects could not be imported. All others were imported.");
+  print_out(
+      "Successfully started definition import. It is complete: {} new, {} changed, {} in "
+      "conflict.\n",
+      report.integer("new"), report.integer("changed"), report.integer("conflict"));
+}
+
+}  // namespace
+
+CommandGroup definition_commands() {
+  std::vector<Command> commands{
+      {.usage = "backup FILE",
+       .summary = "Back up definitions and messages to a file",
+       .description =
+           "Writes an archive of the running broker with its definitions, messages and streams. It "
+           "needs the tag `administrator`. The FILE `-` is standard output.\nTo restore the "
+           "archive, run `leveret --restore FILE` with an empty data directory.",
+       .example = "backup broker.lvb",
+       .run = take_backup},
+      {.usage = "export_definitions FILE",
+       .summary = "Export the definitions as JSON",
+       .description = "Exports users, vhosts, permissions, policies, queues, exchanges and "
+                      "bindings, but no messages. The file contains password hashes, so only its "
+                      "owner can read a new file. The FILE `-` is standard output.",
+       .example = "export_definitions definitions.json",
+       .run = export_definitions},
+      {.usage = "import_definitions [FILE]",
+       .summary = "Import definitions from a JSON file",
+       .description = "Takes an export of Leveret or RabbitMQ, and returns when the import is "
+                      "complete. Without FILE, it reads standard input.\nA user without the keys "
+                      "`password` and `password_hash` keeps the current password. The import is "
+                      "refused if it would leave no administrator with a password.",
+       .example = "import_definitions definitions.json --dry-run",
+       .options = {{"dry-run", "", "Report what would change, and change nothing."}},
+       .run = import_definitions},
+  };
+  return {"Backup and migration", std::move(commands)};
+}
+
+}  // namespace leveret::ctl

@@ -1,0 +1,81 @@
+#include <algorithm>
+#include <cstddef>
+#include <fmt/format.h>
+#include <utility>
+
+#include "server/tools/ctl/commands/groups.h"
+#include "server/tools/ctl/table.h"
+
+namespace leveret::ctl {
+namespace {
+
+void list_attention(const Invocation& call) {
+  const Rows findings = call.list("attention");
+  if (!call.is_interactive())
+    return print_table(call, {"severity", "vhost", "name", "text"}, findings);
+  if (findings.empty() && call.is_verbose()) print_out("Nothing needs attention.\n");
+  // The sentences are too long for a table's column.
+  const std::size_t width = std::max<std::size_t>(terminal_size(stdout).columns, 20) - 2;
+  for (const JsonFields& finding : findings) {
+    const std::string vhost = cell_text(finding, "vhost");
+    print_out("{}: {} '{}'{}\n  {}\n", cell_text(finding, "severity"), cell_text(finding, "kind"),
+              cell_text(finding, "name"), vhost.empty() ? "" : " in vhost '" + vhost + "'",
+              fmt::join(wrap_text(cell_text(finding, "text"), width), "\n  "));
+  }
+}
+
+void show_reason(const Invocation& call) {
+  const JsonFields queue = call.get("queues/{v}/{1}?explain=true&columns=reason");
+  if (call.has("formatter")) return print_table(call, {"reason"}, {queue});
+  print_out("{}\n", cell_text(queue, "reason"));
+}
+
+}  // namespace
+
+CommandGroup diagnosis_commands() {
+  std::vector<Command> commands{
+      {.usage = "attention",
+       .summary = "List current problems, worst first",
+       .description =
+           "Reports alarms, stuck or growing queues, lost messages, failed shovels and unhealthy "
+           "cluster nodes in all vhosts. The exit code is 0 even if there are problems.",
+       .example = "attention",
+       .announcement = "Listing what needs attention, worst first",
+       .run = list_attention},
+      {.usage = "why QUEUE",
+       .summary = "Explain why a queue grows or is stuck",
+       .description =
+           "Describes the state of the queue and its consumers, also when nothing is wrong.",
+       .example = "why orders",
+       .run = show_reason},
+      {.usage = "top",
+       .summary = "Show rates, problems and queues live",
+       .description = "On a terminal, the screen is refreshed every second, and queues with a "
+                      "problem come first. It shows all vhosts unless `--vhost` names one.\nPress "
+                      "`q` to quit. Press `a` (attention), `n` (name), `r` (ready), `u` (unacked), "
+                      "`c` (consumers), `i` (in) or `o` (out) to sort. Press the same key again to "
+                      "reverse the order.\nIn a pipe, it prints one report and exits.",
+       .example = "top -p shop",
+       .options = {{"count", "NUMBER", "Exit after this many refreshes. 0 means no limit."}},
+       .run = run_top},
+      {.usage = "status",
+       .summary = "Show the node's version, memory, disk and ports",
+       .description = "The headings and JSON keys are those of rabbitmqctl.",
+       .example = "status --formatter json",
+       .announcement = "Status of node {n}",
+       .run = print_node_status},
+      {.usage = "alarms",
+       .summary = "List the memory and disk alarms",
+       .description = "Unlike `check_alarms`, it exits with 0 when there is an alarm.",
+       .example = "alarms",
+       .run = list_alarms},
+      {.usage = "listeners",
+       .summary = "List the ports that the broker listens on",
+       .description = "Lists the AMQP, management and metrics listeners.",
+       .example = "listeners",
+       .run = print_listeners},
+  };
+  return {"Diagnosis", std::move(commands)};
+}
+
+}  // namespace leveret::ctl

@@ -1,0 +1,32 @@
+#pragma once
+
+#include "server/tools/ctl/command_table.h"
+
+namespace leveret::ctl {
+
+// The sections of the command table. Each stands at the end of the file with its handlers.
+CommandGroup diagnosis_commands();
+CommandGroup message_commands();
+CommandGroup queue_commands();
+CommandGroup connection_commands();
+CommandGroup user_commands();
+CommandGroup vhost_commands();
+CommandGroup policy_commands();
+CommandGroup parameter_commands();
+CommandGroup definition_commands();
+CommandGroup health_commands();
+CommandGroup cluster_commands();
+CommandGroup node_commands();
+CommandGroup shell_commands();
+CommandGroup plugin_commands();
+
+// Handlers that are not in the file of their section.
+void evaluate_password_check(const Invocation& call);
+void list_alarms(const Invocation& call);
+void print_cluster_status(const Invocation& call);
+void print_listeners(const Invocation& call);
+void print_node_status(const Invocation& call);
+void run_top(const Invocation& call);
+void take_backup(const Invocation& call);
+
+}  // namespace leveret::ctl

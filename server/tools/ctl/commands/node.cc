@@ -1,0 +1,156 @@
+#include <filesystem>
+#include <optional>
+#include <utility>
+
+#include "server/tools/ctl/commands/groups.h"
+#include "server/tools/ctl/commands/handlers.h"
+#include "server/tools/ctl/interaction.h"
+#include "server/tools/ctl/table.h"
+
+namespace leveret::ctl {
+namespace {
+
+// Whether the broker serves clients. Empty if no broker answers.
+std::optional<bool> probe_broker(const Invocation& call) {
+  try {
+    return call.get("process").flag("serving");
+  } catch (const Failure& failure) {
+    if (failure.code != EX_UNAVAILABLE) throw;
+    return std::nullopt;
+  }
+}
+
+void wait_for_process(const Invocation& call) {
+  if (call.has("pid") == (call.words.size() > 1))
+    throw Failure(EX_USAGE, "wait needs either a pid file or --pid.");
+  wait_with_progress(call, "Waiting for the broker to start", [&] {
+    return (call.has("pid") || std::filesystem::exists(call.words[1])) &&
+           probe_broker(call).value_or(false);
+  });
+  if (call.has("pid"))
+    report_success(call, "Applications 'rabbit_and_plugins' are running on node '{n}'");
+}
+
+void await_startup(const Invocation& call) {
+  wait_with_progress(call, "Waiting for the broker to start",
+                     [&] { return probe_broker(call).has_value(); });
+  require_serving(call);
+}
+
+void shut_down(const Invocation& call) {
+  call.get("process");
+  try {
+    call.ask("POST", "process/stop");
+  } catch (const Failure& failure) {
+    // The broker may exit before it has sent its answer.
+    if (failure.code != EX_UNAVAILABLE) throw;
+  }
+  wait_with_progress(call, "Waiting for the broker to exit",
+                     [&] { return !probe_broker(call).has_value(); });
+}
+
+void print_version(const Invocation& call) {
+  const std::string version = call.get("overview").text("rabbitmq_version");
+  const auto write = [&](JsonWriter& out) { out.field("result", "ok").field("value", version); };
+  print_out("{}\n", call.wants_json() ? server::json_object(write) : version);
+}
+
+void control_process(const Invocation& call) {
+  call.ask("POST", "process/{0}");
+}
+
+void reset_broker(const Invocation& call) {
+  // A broker that serves refuses the reset, and a stopped one does not report its messages.
+  if (needs_confirmation(call) && !call.get("process").flag("serving"))
+    confirm(call.fill("Delete all messages, queues, users and vhosts of node {n}?"));
+  control_process(call);
+}
+
+void enable_feature_flag(const Invocation& call) {
+  call.ask("PUT", "feature-flags/{1}/enable");
+}
+
+}  // namespace
+
+CommandGroup node_commands() {
+  std::vector<Command> commands{
+      {.usage = "await_startup",
+       .summary = "Wait until the broker has started",
+       .description = "Waits for at most `--timeout` seconds. Fails if the broker was stopped with "
+                      "`stop_app`.",
+       .example = "await_startup -t 120",
+       .run = await_startup},
+      {.usage = "wait [PIDFILE]",
+       .summary = "Wait for a pid file and for the broker to serve",
+       .description = "Needs either PIDFILE or `--pid`. Waits for at most `--timeout` seconds.",
+       .example = "wait /run/leveret.pid",
+       .options = {{"pid", "PID", "Do not wait for a pid file. The value is not checked.", 'P'}},
+       .run = wait_for_process},
+      {.usage = "shutdown",
+       .summary = "Stop the broker and wait until it has exited",
+       .description = "Works only on the broker's host, without `--url`.",
+       .example = "shutdown",
+       .announcement = "Shutting down",
+       .run = shut_down},
+      {.usage = "stop [PIDFILE]",
+       .summary = "Same as shutdown",
+       .description = "PIDFILE is ignored.",
+       .example = "stop",
+       .announcement = "Stopping and halting node {n}",
+       .run = shut_down},
+      {.usage = "stop_app",
+       .summary = "Stop serving clients, but keep the process",
+       .description = "Closes all client connections and stops the shovels. Works only on a single "
+                      "broker, on its host.",
+       .example = "stop_app",
+       .announcement = "Stopping rabbit application on node {n}",
+       .run = control_process},
+      {.usage = "start_app",
+       .summary = "Serve clients again after stop_app",
+       .description = "Works only on a single broker, on its host.",
+       .example = "start_app",
+       .announcement = "Starting node {n}",
+       .run = control_process},
+      {.usage = "reset",
+       .summary = "Delete all messages and stored definitions",
+       .description = "Run `stop_app` before it and `start_app` after it. Works only on a single "
+                      "broker, on its host. On a terminal, it asks first.",
+       .example = "reset",
+       .options = {kYesOption},
+       .announcement = "Resetting node {n}",
+       .run = reset_broker},
+      {.usage = "version",
+       .summary = "Print the RabbitMQ version that Leveret reports",
+       .description = "Scripts compare this number. `status` shows Leveret's own version.",
+       .example = "version",
+       .run = print_version},
+      {.usage = "server_version",
+       .summary = "Same as version",
+       .description = "Asks the running broker.",
+       .example = "server_version",
+       .run = print_version},
+      {.usage = "list_feature_flags",
+       .summary = "List the feature flags",
+       .description = "Exists for scripts that were written for RabbitMQ.",
+       .example = "list_feature_flags",
+       .announcement = "Listing feature flags",
+       .run = list_handler("feature-flags", "name state")},
+      {.usage = "enable_feature_flag NAME",
+       .summary = "Enable a feature flag",
+       .description = "Exists for scripts that were written for RabbitMQ.",
+       .example = "enable_feature_flag quorum_queue",
+       .announcement = R"(Enabling feature flag "{1}")",
+       .run = enable_feature_flag},
+      {.usage = "eval EXPRESSION",
+       .summary = "Answer Puppet's password check",
+       .description =
+           "Leveret cannot evaluate Erlang. This command answers only the call of "
+           "`rabbit_access_control:check_user_pass_login` with which Puppet checks a password. It "
+           "prints `{ok,user}` or `{refused,...}`. Any other expression ends with exit code 64.",
+       .example = R"x(eval "$(cat check.erl)")x",
+       .run = evaluate_password_check},
+  };
+  return {"Node", std::move(commands)};
+}
+
+}  // namespace leveret::ctl

@@ -1,0 +1,84 @@
+#include <fmt/format.h>
+#include <utility>
+
+#include "server/tools/ctl/commands/groups.h"
+#include "server/tools/ctl/commands/handlers.h"
+#include "server/tools/ctl/interaction.h"
+#include "server/tools/ctl/table.h"
+
+namespace leveret::ctl {
+namespace {
+
+void list_stream_tracking(const Invocation& call) {
+  print_table(call, {"consumer_tag", "offset", "offset_lag"},
+              call.get("queues/{v}/{1}").objects("positions"));
+}
+
+void delete_queue(const Invocation& call) {
+  if (needs_confirmation(call)) {
+    const JsonFields queue = call.get("queues/{v}/{1}?columns=messages,messages_ready", EX_USAGE);
+    const bool will_be_refused = call.has("if-empty") && queue.integer("messages_ready") > 0;
+    if (queue.integer("messages") > 0 && !will_be_refused) {
+      confirm(fmt::format("Delete queue '{}' in vhost '{}' with {}?", call.words[1],
+                          call.fill("{v}"), count_of(queue.integer("messages"), "message")));
+    }
+  }
+  const std::string path = fmt::format("queues/{{v}}/{{1}}?if-empty={}&if-unused={}",
+                                       call.has("if-empty"), call.has("if-unused"));
+  print_out("Queue was successfully deleted with {} ready messages\n",
+            call.ask("DELETE", path, "", EX_USAGE).header("x-message-count"));
+}
+
+}  // namespace
+
+CommandGroup queue_commands() {
+  std::vector<Command> commands{
+      {.usage = "list_queues [COLUMN...]",
+       .summary = "List the queues of a vhost",
+       .description = "Separate the columns with spaces or commas.",
+       .example = "list_queues name messages_ready consumers",
+       .default_columns = "name messages",
+       .extra_columns =
+           "messages_ready messages_unacknowledged messages_persistent message_bytes consumers "
+           "memory durable auto_delete exclusive arguments type state policy operator_policy "
+           "leader messages_ram message_bytes_ready message_bytes_unacknowledged "
+           "head_message_timestamp consumer_utilisation effective_policy_definition segments "
+           "first_offset next_offset offset_lag",
+       .announcement = "Timeout: {t}.0 seconds ...\nListing queues for vhost {v}",
+       .run = column_list_handler("queues/{v}")},
+      {.usage = "list_exchanges [COLUMN...]",
+       .summary = "List the exchanges of a vhost",
+       .description = "The default exchange has an empty name.",
+       .example = "list_exchanges name type durable",
+       .default_columns = "name type",
+       .extra_columns = "durable auto_delete internal arguments policy",
+       .announcement = "Listing exchanges for vhost {v}",
+       .run = column_list_handler("exchanges/{v}")},
+      {.usage = "list_bindings [COLUMN...]",
+       .summary = "List the bindings of a vhost",
+       .description = "The list includes each queue's binding to the default exchange.",
+       .example = "list_bindings -p shop",
+       .default_columns = "source_name=source source_kind=source_type destination_name=destination "
+                          "destination_kind=destination_type routing_key arguments",
+       .announcement = "Listing bindings for vhost {v}",
+       .run = column_list_handler("bindings/{v}?explain=true")},
+      {.usage = "list_stream_tracking QUEUE",
+       .summary = "List the stored offsets of stream consumers",
+       .description = "Shows where each consumer tag resumes, and how far it is behind.",
+       .example = "list_stream_tracking events",
+       .announcement = "Listing where consumers resume",
+       .run = list_stream_tracking},
+      {.usage = "delete_queue QUEUE",
+       .summary = "Delete a queue and its messages",
+       .description = "On a terminal, it asks first if the queue has messages.",
+       .example = "delete_queue orders --if-empty",
+       .options = {{"if-empty", "", "Fail if the queue has ready messages."},
+                   {"if-unused", "", "Fail if the queue has consumers."},
+                   kYesOption},
+       .announcement = "Deleting queue '{1}' on vhost '{v}'",
+       .run = delete_queue},
+  };
+  return {"Queues, exchanges and bindings", std::move(commands)};
+}
+
+}  // namespace leveret::ctl

@@ -1,0 +1,204 @@
+#include <cstdint>
+#include <fmt/format.h>
+#include <functional>
+
+#include "server/tools/ctl/commands/groups.h"
+#include "server/tools/ctl/table.h"
+
+// The broker's status, under the headings and JSON keys of rabbitmqctl, which scripts look for.
+
+namespace leveret::ctl {
+namespace {
+
+class NodeStatus {
+ public:
+  explicit NodeStatus(const Invocation& call)
+      : nodes_(call.list("nodes?memory=true")),
+        node_(nodes_.at(0)),
+        overview_(call.get("overview")),
+        vhosts_(call.list("vhosts?disable_stats=true").size()),
+        flags_(call.list("feature-flags")) {
+    if (node_.flag("mem_alarm")) alarms_.emplace_back(name_, "memory");
+    for (const JsonFields& node : nodes_) {
+      if (node.flag("disk_free_alarm")) alarms_.emplace_back(node.text("name"), "disk");
+    }
+  }
+
+  void write_node(JsonWriter& out) const {
+    write_versions(out);
+    out.field("uptime", node_.integer("uptime") / 1000)
+        .field("pid", node_.integer("os_pid"))
+        .field("os", "Linux")
+        .field("is_under_maintenance", false);
+    for (const char* key :
+         {"run_queue", "memory", "disk_free", "disk_free_limit", "config_files", "log_files"})
+      out.field(key, node_.find(key));
+    out.field("active_plugins", node_.find("enabled_plugins"))
+        .field("data_directory", node_.find("db_dir"));
+    out.field("vm_memory_high_watermark_limit", node_.find("mem_limit"));
+    out.object("vm_memory_high_watermark_setting",
+               [&] { out.field("absolute", node_.find("mem_limit")); });
+    out.object("processes", [&] {
+      out.field("used", node_.find("proc_used")).field("limit", node_.find("proc_total"));
+    });
+    out.object("file_descriptors", [&] {
+      out.field("total_used", node_.find("fd_used")).field("total_limit", node_.find("fd_total"));
+      out.field("sockets_used", node_.find("sockets_used"))
+          .field("sockets_limit", node_.find("sockets_total"));
+    });
+    out.object("totals", [&] {
+      out.field("virtual_host_count", vhosts_)
+          .field("connection_count", total("connections"))
+          .field("queue_count", total("queues"));
+    });
+    write_alarms(out);
+    write_listeners(out, "listeners");
+  }
+
+  void write_cluster(JsonWriter& out) const {
+    out.field("cluster_name", overview_.find("cluster_name"))
+        .field("running_nodes", members(/*only_running=*/true))
+        .field("disk_nodes", members(/*only_running=*/false));
+    out.field("ram_nodes", server::kEmptyArray).field("partitions", server::kEmptyObject);
+    write_alarms(out);
+    out.object("listeners", [&] { write_listeners(out, name_); });
+    out.object("versions", [&] { out.object(name_, [&] { write_versions(out); }); });
+    out.object("maintenance_status", [&] { out.field(name_, "not under maintenance"); });
+    out.array("feature_flags", [&] {
+      for (const JsonFields& flag : flags_) out.value(flag.all());
+    });
+  }
+
+  void print_node() const {
+    section("Runtime",
+            {"OS PID: " + node_.text("os_pid"),
+             fmt::format("Uptime (seconds): {}", node_.integer("uptime") / 1000),
+             "Product: " + product(), "RabbitMQ version: " + node_.text("rabbitmq_version"),
+             "Node name: " + name_, "Event loops: " + cell_text(node_, "loops")});
+    section("Plugins", node_.words("enabled_plugins"));
+    section("Data directory", {"Node data directory: " + node_.text("db_dir")});
+    section("Config files", node_.words("config_files"));
+    section("Log file(s)", node_.words("log_files"));
+    section("Alarms", alarm_lines());
+    section("Memory", {"Total memory used: " + gigabytes("mem_used"),
+                       "Memory high watermark: " + gigabytes("mem_limit")});
+    section("File Descriptors", {fmt::format("Total: {}, limit: {}", node_.integer("fd_used"),
+                                             node_.integer("fd_total"))});
+    section("Free Disk Space", {"Low free disk space watermark: " + gigabytes("disk_free_limit"),
+                                "Free disk space: " + gigabytes("disk_free")});
+    section("Totals", {fmt::format("Connection count: {}", total("connections")),
+                       fmt::format("Queue count: {}", total("queues")),
+                       fmt::format("Virtual host count: {}", vhosts_)});
+    print_listeners();
+  }
+
+  void print_cluster() const {
+    section("Basics", {"Cluster name: " + overview_.text("cluster_name")});
+    section("Disk Nodes", members(/*only_running=*/false));
+    section("Running Nodes", members(/*only_running=*/true));
+    section("Versions", {name_ + ": " + product()});
+    section("Alarms", alarm_lines());
+    section("Network Partitions", {});
+    print_listeners();
+  }
+
+  void write_ports(JsonWriter& out) const {
+    write_listeners(out.field("result", "ok"), "listeners");
+  }
+
+  void print_listeners() const {
+    std::vector<std::string> lines;
+    for (const JsonFields& it : overview_.objects("listeners"))
+      lines.push_back(fmt::format("Interface: {}, port: {}, protocol: {}, purpose: {}",
+                                  it.text("ip_address"), it.integer("port"), it.text("protocol"),
+                                  purpose(it)));
+    section("Listeners", lines);
+  }
+
+ private:
+  static void section(const char* heading, const std::vector<std::string>& lines) {
+    print_out("{}\n\n", heading);
+    for (const std::string& line : lines) print_out("{}\n", printable(line));
+    print_out("{}\n", lines.empty() ? "(none)\n" : "");
+  }
+
+  static const char* purpose(const JsonFields& listener) {
+    const std::string protocol = listener.text("protocol");
+    if (protocol.starts_with("amqp")) return "AMQP 0-9-1";
+    return protocol.ends_with("prometheus") ? "metrics" : "HTTP API";
+  }
+
+  std::vector<std::string> alarm_lines() const {
+    std::vector<std::string> lines;
+    lines.reserve(alarms_.size());
+    for (const auto& [node, resource] : alarms_)
+      lines.push_back(node == name_ ? resource : fmt::format("{} on node {}", resource, node));
+    return lines;
+  }
+
+  std::vector<std::string> members(bool only_running) const {
+    std::vector<std::string> names;
+    for (const JsonFields& node : nodes_) {
+      if (!only_running || node.flag("running")) names.push_back(node.text("name"));
+    }
+    return names;
+  }
+
+  std::string product() const { return "Leveret " + overview_.text("product_version"); }
+  std::int64_t total(const char* of) const { return overview_.object("object_totals").integer(of); }
+  std::string gigabytes(const char* key) const {
+    return fmt::format("{:.4f} gb", static_cast<double>(node_.integer(key)) / 1e9);
+  }
+
+  void write_versions(JsonWriter& out) const {
+    for (const char* key :
+         {"rabbitmq_version", "erlang_version", "product_name", "product_version"})
+      out.field(key, overview_.find(key));
+  }
+
+  void write_alarms(JsonWriter& out) const {
+    out.objects("alarms", alarms_, [&](const auto& alarm) {
+      out.field("type", "resource_limit")
+          .field("resource", alarm.second)
+          .field("node", alarm.first);
+    });
+  }
+
+  void write_listeners(JsonWriter& out, std::string_view field) const {
+    out.objects(field, overview_.objects("listeners"), [&](const JsonFields& it) {
+      for (const char* key : {"node", "port", "protocol"}) out.field(key, it.find(key));
+      out.field("interface", it.find("ip_address")).field("purpose", purpose(it));
+    });
+  }
+
+  const Rows nodes_;
+  const JsonFields node_;  // the node that runs the broker: the leader, in a cluster
+  const JsonFields overview_;
+  const std::size_t vhosts_;
+  const Rows flags_;
+  const std::string name_ = node_.text("name");
+  std::vector<std::pair<std::string, std::string>> alarms_;  // node and resource
+};
+
+template <auto print, auto write>
+void show_status(const Invocation& call) {
+  const NodeStatus status(call);
+  if (!call.wants_json()) return (status.*print)();
+  print_out("{}\n", server::json_object(std::bind_front(write, &status)));
+}
+
+}  // namespace
+
+void print_node_status(const Invocation& call) {
+  show_status<&NodeStatus::print_node, &NodeStatus::write_node>(call);
+}
+
+void print_cluster_status(const Invocation& call) {
+  show_status<&NodeStatus::print_cluster, &NodeStatus::write_cluster>(call);
+}
+
+void print_listeners(const Invocation& call) {
+  show_status<&NodeStatus::print_listeners, &NodeStatus::write_ports>(call);
+}
+
+}  // namespace leveret::ctl

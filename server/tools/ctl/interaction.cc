@@ -1,0 +1,68 @@
+#include "server/tools/ctl/interaction.h"
+
+#include <chrono>
+#include <iostream>
+#include <utility>
+
+#include "protocol/base/spelling.h"
+#include "server/tools/ctl/terminal.h"
+
+namespace leveret::ctl {
+
+std::string count_of(std::int64_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
+bool needs_confirmation(const Invocation& call) {
+  return call.is_interactive() && is_terminal(stdin) && !call.has("yes") && !call.has("dry-run");
+}
+
+void confirm(std::string_view question) {
+  print_out("{} [y/N] ", printable(question));
+  std::fflush(stdout);
+  std::string answer;
+  if (!std::getline(std::cin, answer)) print_out("\n");
+  if (!same_spelling(answer, "y") && !same_spelling(answer, "yes"))
+    throw Failure(kExitCancelled, "Cancelled. Nothing was changed.");
+}
+
+ProgressLine::ProgressLine(const Invocation& call, std::string activity,
+                           std::function<std::string()> detail)
+    : activity_(std::move(activity)), detail_(std::move(detail)) {
+  if (call.is_interactive() && call.is_verbose() && is_terminal(stderr))
+    thread_ = std::thread([this] { draw_until_done(); });
+}
+
+ProgressLine::~ProgressLine() {
+  done_ = true;
+  if (thread_.joinable()) thread_.join();
+}
+
+std::string ProgressLine::current_text() const {
+  try {
+    return detail_ ? activity_ + ": " + detail_() : activity_;
+  } catch (const std::exception&) {
+    return activity_;
+  }
+}
+
+void ProgressLine::draw_until_done() const {
+  using Clock = std::chrono::steady_clock;
+  constexpr std::chrono::milliseconds kRedrawInterval(500);
+  constexpr const char* kEraseLine = "\r\033[K";
+  const Clock::time_point start = Clock::now();
+  Clock::time_point last_drawn = start;
+  while (!done_) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    if (Clock::now() - last_drawn < kRedrawInterval) continue;
+    const auto elapsed = std::chrono::duration_cast<std::chrono::seconds>(Clock::now() - start);
+    const std::string text = fmt::format("{} ({} s)", printable(current_text()), elapsed.count());
+    // A line that wraps could not be erased.
+    const std::string line = kEraseLine + truncate_text(text, terminal_size(stderr).columns - 1);
+    std::fputs(line.c_str(), stderr);
+    last_drawn = Clock::now();
+  }
+  if (last_drawn != start) std::fputs(kEraseLine, stderr);
+}
+
+}  // namespace leveret::ctl

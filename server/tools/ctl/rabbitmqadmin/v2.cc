@@ -1,0 +1,216 @@
+#include <algorithm>
+#include <array>
+#include <cstdlib>
+#include <utility>
+
+#include "protocol/base/words.h"
+#include "server/tools/ctl/errors.h"
+#include "server/tools/ctl/rabbitmqadmin/syntaxes.h"
+#include "server/tools/ctl/rabbitmqadmin/v2_commands.h"
+#include "server/tools/ctl/terminal.h"
+
+// Parses the command line of rabbitmqadmin v2.
+
+namespace leveret::ctl {
+namespace {
+
+// One word of AdminV2Command::options.
+struct AdminV2Option {
+  explicit AdminV2Option(const std::string& text)
+      : name(text.substr(0, text.find_first_of("!?="))),
+        key(name),
+        default_value(split_at(text, '=').second),
+        has_default(text.find('=') != text.npos),
+        is_required(text.ends_with('!')),
+        is_flag(text.ends_with('?')) {
+    std::replace(key.begin(), key.end(), '-', '_');
+  }
+
+  std::string name;
+  std::string key;  // in AdminV2Call::arguments
+  std::string default_value;
+  bool has_default;
+  bool is_required;
+  bool is_flag;
+};
+
+std::vector<AdminV2Option> v2_options_of(const AdminV2Command& command) {
+  const std::vector<std::string> words = split_words(command.options, " ");
+  return {words.begin(), words.end()};
+}
+
+const AdminV2Command* find_v2_command(const std::string& name) {
+  for (const AdminV2Command& command : admin_v2_commands()) {
+    if (has_word(split_words(command.names, "|"), name)) return &command;
+  }
+  return nullptr;
+}
+
+bool is_option_argument(const std::string& argument) {
+  return argument.size() > 1 && argument[0] == '-';
+}
+
+class AdminV2Parser {
+ public:
+  explicit AdminV2Parser(const std::vector<std::string>& arguments) : arguments_(arguments) {
+    const char* mode = std::getenv("RABBITMQADMIN_NON_INTERACTIVE_MODE");
+    with_borders_ = mode == nullptr || std::string_view(mode) != "true";
+    while (next_ < arguments_.size()) {
+      const std::string& argument = arguments_[next_++];
+      if (!is_option_argument(argument)) {
+        add_word(argument);
+      } else if (!take_command_option(argument)) {
+        take_global_option(argument);
+      }
+    }
+  }
+
+  void run() {
+    const std::string name = fmt::to_string(fmt::join(words_, " "));
+    if (wants_help_ || words_.empty()) return print_admin_v2_help(name);
+    if (command_ == nullptr) refuse_command(name);
+    if (has_extra_words_)
+      throw Failure(1, fmt::format("'{}' takes only options, as --KEY VALUE", name));
+    for (const AdminV2Option& option : v2_options_of(*command_)) {
+      if (option.has_default) given_.emplace(option.key, option.default_value);
+      if (option.is_required && !given_.contains(option.key))
+        throw Failure(1, fmt::format("'{}' needs the option --{}", name, option.name));
+    }
+    AdminOptions options(global_arguments_);
+    given_["vhost"] = options.get("vhost", "/");
+    command_->run({*command_, std::move(options), std::move(given_), with_borders_});
+  }
+
+ private:
+  [[noreturn]] static void refuse_command(const std::string& name) {
+    std::vector<std::string> known;
+    for (const AdminV2Command& command : admin_v2_commands()) {
+      for (const std::string& other : split_words(command.names, "|")) known.push_back(other);
+    }
+    throw Failure(1, fmt::format("Unknown command '{}'.{} The command `help` lists all commands.",
+                                 name, did_you_mean(name, known)));
+  }
+
+  void add_word(const std::string& word) {
+    if (word == "help") {
+      wants_help_ = true;
+    } else if (command_ != nullptr) {
+      has_extra_words_ = true;
+    } else {
+      words_.push_back(word);
+      command_ = find_v2_command(fmt::to_string(fmt::join(words_, " ")));
+    }
+  }
+
+  std::string take_value(const std::string& argument) {
+    const auto [name, value] = split_at(argument, '=');
+    if (name != argument) return std::string(value);
+    if (next_ == arguments_.size()) throw Failure(1, "The option " + argument + " needs a value");
+    return arguments_[next_++];
+  }
+
+  // After the command, its own options win over global ones of the same name, such as --password.
+  bool take_command_option(const std::string& argument) {
+    if (command_ == nullptr) return false;
+    for (const AdminV2Option& option : v2_options_of(*command_)) {
+      if ("--" + option.name != (option.is_flag ? argument : split_at(argument, '=').first))
+        continue;
+      given_[option.key] = option.is_flag ? "true" : take_value(argument);
+      return true;
+    }
+    return false;
+  }
+
+  // Global options are translated to those of v1.
+  void take_global_option(const std::string& argument) {
+    const Query v1_flags{
+        {"--use-tls", "--ssl"}, {"--tls", "--ssl"}, {"--insecure", "--ssl-insecure"}};
+    const Query v1_names{{"--tls-ca-cert-file", "--ssl-ca-cert-file"},
+                         {"--tls-cert-file", "--ssl-cert-file"},
+                         {"--tls-key-file", "--ssl-key-file"},
+                         {"--timeout", "--request-timeout"},
+                         {"--path-prefix", "--api-prefix"}};
+    const std::string name(split_at(argument, '=').first);
+    if (argument == "--help" || argument == "-h") {
+      wants_help_ = true;
+    } else if (argument == "--non-interactive") {
+      with_borders_ = false;
+    } else if (name == "--table-style") {
+      with_borders_ = take_value(argument) != "borderless" && with_borders_;
+    } else if (v1_flags.contains(argument)) {
+      global_arguments_.push_back(value_or(v1_flags, argument));
+    } else if (v1_names.contains(name)) {
+      global_arguments_.push_back(value_or(v1_names, name) + "=" + take_value(argument));
+    } else if (const std::size_t length = v1_option_length(argument); length > 0) {
+      global_arguments_.push_back(argument);
+      if (length == 2) global_arguments_.push_back(take_value(argument));
+    } else {
+      refuse_option(name);
+    }
+  }
+
+  [[noreturn]] void refuse_option(const std::string& name) const {
+    if (command_ == nullptr && words_.size() >= 2) refuse_command(words_[0] + " " + words_[1]);
+    std::vector<std::string> known;
+    if (command_ != nullptr) {
+      for (const AdminV2Option& option : v2_options_of(*command_))
+        known.push_back("--" + option.name);
+    }
+    throw Failure(1, fmt::format("Unknown option {}.{}", name, did_you_mean(name, known)));
+  }
+
+  const std::vector<std::string>& arguments_;
+  std::size_t next_ = 0;
+  std::vector<std::string> words_;
+  const AdminV2Command* command_ = nullptr;
+  AdminArguments given_;
+  std::vector<std::string> global_arguments_;
+  bool with_borders_ = true;
+  bool wants_help_ = false;
+  bool has_extra_words_ = false;
+};
+
+}  // namespace
+
+bool is_admin_v2(const std::vector<std::string>& arguments) {
+  std::vector<std::string> words;
+  for (std::size_t i = 0; i < arguments.size();) {
+    if (!is_option_argument(arguments[i])) {
+      words.push_back(arguments[i++]);
+      continue;
+    }
+    const std::size_t length = v1_option_length(arguments[i]);
+    if (length == 0) return true;
+    i += length;
+  }
+  if (words.empty()) return false;
+  constexpr std::array kV1Verbs{"close",  "declare", "delete",  "export", "get", "help",
+                                "import", "list",    "publish", "purge",  "show"};
+  if (!has_word(kV1Verbs, words[0])) return true;
+  // These start with a verb of v1 and may have only options that v1 knows, but are not valid there.
+  constexpr std::array kOnlyV2{"publish message", "get messages", "close user_connections",
+                               "list user_connections", "delete permissions"};
+  return words.size() == 2 && has_word(kOnlyV2, words[0] + " " + words[1]);
+}
+
+void run_admin_v2(const std::vector<std::string>& arguments) {
+  AdminV2Parser(arguments).run();
+}
+
+void print_admin_v2_help(std::string_view prefix) {
+  print_out("\nCommands in the syntax of rabbitmqadmin v2:\n");
+  for (const AdminV2Command& command : admin_v2_commands()) {
+    const std::vector<std::string> names = split_words(command.names, "|");
+    const auto name = std::find_if(names.begin(), names.end(),
+                                   [&](const std::string& it) { return it.starts_with(prefix); });
+    if (name == names.end()) continue;
+    std::string usage = *name;
+    for (const AdminV2Option& option : v2_options_of(command)) {
+      const std::string text = "--" + option.name + (option.is_flag ? "" : " VALUE");
+      usage += option.is_required ? " " + text : " [" + text + "]";
+    }
+    print_out("  {}\n", usage);
+  }
+}
+
+}  // namespace leveret::ctl
