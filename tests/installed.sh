@@ -9,6 +9,7 @@ trap '[ -z "$broker" ] || kill "$broker"; rm -rf "$work"' EXIT
 # serves PREFIX CONFIGURATION
 serves() {
   test -s "$1/share/doc/leveret/copyright"
+  test -s "$1/share/doc/leveret/docs/cli.md"
   "$1/bin/leveret" --check-config --config "$1/share/doc/leveret/examples/leveret.example.yaml"
   : >"$work/log"
   "$1/bin/leveret" --config "$2" --port 0 --data-dir "$work/data" >>"$work/log" &

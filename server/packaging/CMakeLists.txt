@@ -5,6 +5,10 @@ install(TARGETS leveret leveretctl RUNTIME DESTINATION bin)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/leveret RENAME copyright)
 install(FILES ${PROJECT_SOURCE_DIR}/config/leveret.example.yaml
         DESTINATION share/doc/leveret/examples)
+# The Docker build has no docs/.
+if(EXISTS ${PROJECT_SOURCE_DIR}/docs)
+  install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION share/doc/leveret)
+endif()
 install(FILES completion.bash DESTINATION share/bash-completion/completions RENAME leveretctl)
 install(PROGRAMS ../tools/test-certificates.sh DESTINATION share/doc/leveret/examples)
 foreach(page leveret.1 leveretctl.1)
@@ -22,9 +26,9 @@ set(CPACK_PACKAGE_CONTACT "Leveret <root@localhost>"
     CACHE STRING "Name and address of whoever answers for the package")
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "message broker for AMQP 0-9-1")
 set(CPACK_PACKAGE_DESCRIPTION
-"Clients made for RabbitMQ connect to it unchanged. It is one program with a
-YAML file for its configuration; persistent messages outlive crashes and power
-cuts.")
+"Clients written for RabbitMQ connect to it unchanged. It is one program that is
+configured with a YAML file. Persistent messages survive crashes and power
+failures.")
 set(CPACK_VERBATIM_VARIABLES ON)
 set(CPACK_STRIP_FILES ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
