@@ -9,6 +9,7 @@ stage unit quick tests 200 build-tests "unit and property tests, simulated crash
 stage style default check 10 "" "includes, line lengths and thread rules"
 stage scripts default tests 20 "" "the run scripts themselves"
 stage wire default tests 150 build "AMQP frames and HTTP requests against the daemon"
+stage docs default tests 20 build "the manual: links, reference and examples"
 stage crash default tests 30 build "kill -9 under load, with a ledger of confirmed messages"
 stage python-clients default tests 80 build "pika, py-amqp, kombu, aio-pika and Celery"
 
@@ -54,8 +55,9 @@ install_for_stages() {
   for name in "$@"; do
     case $name in
       build-asan | build-fuzz) packages+=(clang-19 libclang-rt-19-dev) ;;
-      scripts | wire* | crash | python-clients | cluster* | operations | ui)
+      scripts | wire* | docs | crash | python-clients | cluster* | operations | ui)
         packages+=(python3-pytest python3-pytest-timeout python3-pika python3-jwt python3-cryptography openssl) ;;&
+      docs) packages+=(curl) ;;
       wire*) packages+=(gcc mount util-linux iproute2) ;;
       python-clients | operations) packages+=(python3-amqp python3-kombu python3-aio-pika python3-celery) ;;&
       other-clients | cluster* | operations)
@@ -208,6 +210,7 @@ stage_unit() { LEVERET_SIM_CLUSTER_SEEDS=$(by_length 2000 10000) unit_tests "$(m
 stage_style() { /usr/bin/python3 tests/tidy.py; }
 stage_scripts() { pytest tests/scripts; }
 stage_wire() { wire_tests "$(main_build)" 1 .; }
+stage_docs() { use_daemon "$(main_build)" && pytest tests/docs; }
 stage_crash() { use_daemon "$(main_build)" && pytest tests/crash && crash_tests crash_loop.py --rounds 5; }
 stage_python_clients() { client_tests pika py-amqp kombu aio-pika celery queue-features; }
 

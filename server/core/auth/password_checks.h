@@ -24,7 +24,7 @@ namespace leveret::server {
 //
 // Checks wait in a bounded queue, in which each host has a share. Two hashes are computed at a
 // time, and only one of them for a likely guess, so a valid login does not queue behind guesses.
-// docs/sessions.md lists the limits. Any thread.
+// docs/security.md lists the limits. Any thread.
 class PasswordChecks {
  public:
   explicit PasswordChecks(const Clock& clock) : clock_(clock) {}

@@ -8,7 +8,7 @@
 
 #include "server/ha/backup/snapshot.h"
 
-// The bytes of a backup archive. docs/backup.md describes them.
+// The bytes of a backup archive. docs/backup-and-upgrade.md describes them.
 
 namespace leveret::backup {
 

@@ -5,7 +5,7 @@
 #include "server/ha/backup/downloads.h"
 #include "server/management/api/endpoints.h"
 
-// Online backups. docs/backup.md describes the requests.
+// Online backups. docs/http-api.md describes the requests.
 
 namespace leveret::server {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "protocol/base/clock.h"
 
-// What one request may cost. docs/http-limits.md lists these, and those of the HTTP server.
+// What one request may cost. docs/http-api.md lists these, and those of the HTTP server.
 
 namespace leveret::server {
 

@@ -21,7 +21,7 @@ namespace leveret::server {
 // Reads requests and writes responses on an event loop of its own, so that HTTP clients never delay
 // a loop that handles messages. It uses at most half of the process's file descriptors, and a
 // budget of memory. Beyond those limits it closes the connections that have waited longest or hold
-// the most memory. docs/http-limits.md has the numbers.
+// the most memory. docs/http-api.md has the numbers.
 class HttpServer {
  public:
   // `memory`: bytes that the process may use. The budgets follow from it.

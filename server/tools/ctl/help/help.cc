@@ -67,7 +67,9 @@ std::string column_paragraph(std::string_view label, std::string_view columns) {
 }  // namespace
 
 void print_help(const CommandTable& table, std::string_view program, std::string_view name) {
-  if (name.empty()) return print_command_list(table, program);
+  // Scripts get the list and exit code 0 for an unknown name, as they always have.
+  const bool is_unknown = find_command(table, name) == nullptr && !is_terminal(stdout);
+  if (name.empty() || is_unknown) return print_command_list(table, program);
   print_command_help(require_command(table, name), program);
 }
 

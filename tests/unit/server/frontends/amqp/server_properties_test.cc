@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "config/rabbitmq/compatible_version.h"
 #include "protocol/field_table.h"
 
 namespace leveret::server {
