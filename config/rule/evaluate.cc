@@ -40,7 +40,7 @@ Truth compared(Operator op, const Value& a, const Value& b, WorkBudget& budget) 
   }
 }
 
-// Integers stay exact as long as the result is one that fits; else doubles take over.
+// Integer arithmetic is exact while the result is an integer of 64 bits. Otherwise it uses doubles.
 Value calculate(Operator op, const Value& a, const Value& b) {
   if (!a.is_number() || !b.is_number()) return {};
   bool exact = a.kind == Value::Kind::kInteger && b.kind == Value::Kind::kInteger;

@@ -9,18 +9,18 @@ namespace leveret::config::rule {
 class FieldSource {
  public:
   virtual ~FieldSource() = default;
-  // NULL if the message does not have it. Text stays valid while the message is looked at.
+  // Returns NULL if the message lacks the field. Text stays valid until the next message.
   virtual Value get(const Field& field) = 0;
-  // Shared by all rules that look at the message. get() charges it, too.
+  // All rules for one message share this budget. get() also charges it.
   WorkBudget& budget() { return budget_; }
 
  private:
   WorkBudget budget_;
 };
 
-// Whether the rule is true, not false or unknown. Allocates nothing, and asks for no field behind
-// the operand that decides an AND or OR. Returns false at once when the message's budget is
-// exceeded, so the caller has to check that before it trusts the result.
+// Returns true if the rule is true, and false if it is false or unknown. It allocates nothing, and
+// AND and OR short-circuit. It also returns false as soon as the message's budget is exceeded, so
+// the caller must check the budget before it trusts the result.
 bool holds(const Expression& rule, FieldSource& message);
 
 }  // namespace leveret::config::rule

@@ -36,14 +36,14 @@ struct Field {
     kAppId,
     kClusterId,
   };
-  // The name of a member, or a place in an array.
+  // The name of an object's member, or an index into an array.
   using Step = std::variant<std::string, std::size_t>;
 
   Kind kind = Kind::kHeader;
-  // A header's name. Of other kinds: a text that tells the field from every other one.
+  // For kHeader, the header's name. For other kinds, a text that identifies the field uniquely.
   std::string name;
   std::vector<Step> path;  // kJson
-  std::size_t hash = 0;    // kJson: of the name
+  std::size_t hash = 0;    // For kJson, the hash of `name`.
 };
 
 inline constexpr auto kPropertyNames = std::to_array<std::string_view>(
@@ -57,20 +57,20 @@ enum class Operator : std::uint8_t {
   kSubtract,
   kMultiply,
   kDivide,
-  // Conditions, from here on.
+  // The remaining operators are conditions.
   kEqual,
   kNotEqual,
   kLess,
   kLessOrEqual,
   kGreater,
   kGreaterOrEqual,
-  kBetween,  // the value, the lowest, the highest
-  kIn,       // the value, then the list
-  kLike,     // the value, and a constant that compile_like() made
+  kBetween,  // The operands are the value, the lower bound and the upper bound.
+  kIn,       // The operands are the value and the elements of the list.
+  kLike,     // The operands are the value and a constant from compile_like().
   kIsNull,
   kNot,
-  kAnd,  // two operands or more
-  kOr,   // likewise
+  kAnd,  // It has two or more operands.
+  kOr,   // It has two or more operands.
 };
 
 // A parsed rule, or a part of one. Immutable: any number of threads may evaluate it.
@@ -78,13 +78,13 @@ struct Expression {
   Operator op = Operator::kConstant;
   std::uint8_t depth = 1;
   Value constant;
-  std::unique_ptr<const std::string> text;  // what constant.text is a view of
+  std::unique_ptr<const std::string> text;  // Owns the bytes of constant.text.
   std::shared_ptr<const Field> field;
   std::vector<Expression> operands;
 };
 
-// The same for rules that differ in nothing but spaces, the case of keywords, needless parentheses
-// or quotes, and the spelling of numbers. Not for people to read.
+// Returns a text that is equal for rules which differ only in spaces, the case of keywords,
+// redundant parentheses or quotes, and the spelling of numbers. It is not meant for display.
 std::string fingerprint(const Expression& rule);
 
 }  // namespace leveret::config::rule

@@ -17,8 +17,8 @@ char capital(char c) {
   return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
 }
 
-// Letters beyond ASCII count, but not the punctuation that word processors put in: as a part of a
-// name a curly quote or a non-breaking space would make a rule that is never true.
+// Letters beyond ASCII are accepted, but not the punctuation that word processors insert. A curly
+// quote or a non-breaking space in a name would make a rule that is never true.
 bool begins_with_letter(std::string_view text) {
   const char c = capital(text.front());
   if ((c & 0x80) != 0) return c != '\xC2' && c != '\xE2';
@@ -33,7 +33,7 @@ Token word(std::string_view rest) {
   return {TokenKind::kWord, rest.substr(0, size)};
 }
 
-// With any letters that cling to it, so that the parser refuses 10k as a whole.
+// The token includes letters that follow the digits, so that the parser refuses all of "10k".
 Token number(std::string_view rest) {
   std::size_t size = 1;
   for (; size < rest.size(); ++size) {

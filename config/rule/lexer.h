@@ -13,16 +13,18 @@ struct Token {
     kNumber,
     kText,        // in single quotes
     kQuotedName,  // in double quotes
-    kUnclosed,    // a quote without its partner
+    kUnclosed,    // a quote that is never closed
     kSymbol,      // an operator, or any other character
   };
 
   Kind kind = Kind::kEnd;
-  std::string_view text;  // as it stands in the rule
+  std::string_view text;  // A view of the token in the rule.
 
-  // Whether it is this symbol, or this keyword, given in capitals, in any case.
+  // Whether the token is the given symbol or keyword. `wanted` must be in upper case, and the token
+  // may be in any case.
   bool is(std::string_view wanted) const;
-  // Without its quotes, and with one for each two inside. REQUIRES: kText or kQuotedName.
+  // Returns the text between the quotes, with each doubled quote replaced by a single one.
+  // REQUIRES: the kind is kText or kQuotedName.
   std::string unquoted() const;
 };
 

@@ -8,7 +8,7 @@
 namespace leveret::config::rule {
 namespace {
 
-// No UTF-8 has these bytes.
+// These bytes stand for % and _ in a compiled pattern. They never occur in UTF-8.
 constexpr char kAny = '\xFF';
 constexpr char kOne = '\xFE';
 
@@ -20,7 +20,7 @@ bool continues_character(char byte) {
   return (byte & 0xC0) == 0x80;
 }
 
-// Takes what matches a part without kAny off the front of *text.
+// Removes a match of `part` from the front of *text. `part` contains no kAny.
 bool take_front(std::string_view part, std::string_view* text) {
   for (const char wanted : part) {
     if (text->empty() || (wanted != kOne && wanted != text->front())) return false;
@@ -29,7 +29,7 @@ bool take_front(std::string_view part, std::string_view* text) {
   return true;
 }
 
-// The same at the end of *text.
+// As take_front(), but at the end of *text.
 bool take_back(std::string_view part, std::string_view* text) {
   for (; !part.empty(); part.remove_suffix(1)) {
     if (text->empty() || (part.back() != kOne && part.back() != text->back())) return false;
@@ -74,7 +74,7 @@ template <std::size_t kWords>
 bool shift_and(std::string_view part, std::string_view* text, WorkBudget& budget) {
   constexpr std::uint64_t kByteWork = 1 + 2 * kWords;
   using Bits = std::array<std::uint64_t, kWords>;
-  std::array<Bits, 256> takes{};  // the places of the part that take a byte
+  std::array<Bits, 256> takes{};  // For each byte value, the positions of the part that match it.
   Bits wildcards{};
   for (std::size_t i = 0; i < part.size(); ++i) {
     Bits& bits = part[i] == kOne ? wildcards : takes[static_cast<unsigned char>(part[i])];
@@ -117,7 +117,8 @@ bool take_through(std::string_view part, std::string_view* text, WorkBudget& bud
   if (part.empty()) return true;
 
   // Comparing at each candidate is fastest for ordinary text, but quadratic where most candidates
-  // fail late. So it ends as soon as it has cost more than shift_and() would have.
+  // fail late. The search therefore switches to shift_and() once it has cost more than that would
+  // have.
   constexpr std::uint64_t kHeadStart = 1024;
   const std::string_view literal = like_prefix(part);
   std::uint64_t wasted = 0;
@@ -178,8 +179,8 @@ std::string_view like_prefix(std::string_view compiled) {
   return compiled.substr(0, std::min(compiled.find(kAny), compiled.find(kOne)));
 }
 
-// The first and the last part have fixed places. For each part between them the earliest match
-// leaves the most text to the others, so no choice is ever taken back.
+// The first and the last part have fixed positions. For each part between them, the earliest match
+// leaves the most text to the others, so no backtracking is needed.
 bool like_matches(std::string_view compiled, std::string_view text, WorkBudget& budget) {
   if (!budget.spend(2 * compiled.size())) return false;
   const std::size_t first = compiled.find(kAny);

@@ -62,7 +62,7 @@ bool may_be_number(const Expression& part) {
          (part.op >= Operator::kAdd && part.op <= Operator::kDivide);
 }
 
-// Recursive descent. After the first mistake every token is the end, so all levels return.
+// A recursive descent parser. After the first error every token is kEnd, so all levels return.
 class Parser {
  public:
   explicit Parser(std::string_view text) : text_(text), rest_(text) { advance(); }
@@ -129,7 +129,7 @@ class Parser {
     return result;
   }
 
-  // Every way on which the parser calls itself leads through here.
+  // All recursion passes through this function, which limits its depth.
   Expression nested(Level level) {
     if (++nesting_ > kRuleDepthMax) fail(kTooDeep);
     Expression result = (this->*level)();

@@ -9,14 +9,14 @@
 
 namespace leveret::config::rule {
 
-// What a field, a constant or a part of a rule comes to. Text is a view.
+// The value of a field, a constant or a subexpression. It does not own its text.
 struct Value {
-  // kOpaque: a table, an array or NaN, which is there but compares with nothing.
+  // kOpaque is a table, an array or NaN. Such a value is not NULL, but cannot be compared.
   enum class Kind : std::uint8_t { kNull, kBoolean, kInteger, kReal, kText, kOpaque };
 
   Kind kind = Kind::kNull;
-  std::int64_t integer = 0;  // also a boolean's 0 or 1
-  double real = 0;           // also of an integer, rounded
+  std::int64_t integer = 0;  // For a boolean, this is 0 or 1.
+  double real = 0;           // For an integer, this is its rounded value.
   std::string_view text = {};
 
   static Value of_boolean(bool value) { return {Kind::kBoolean, value ? 1 : 0}; }
@@ -27,13 +27,14 @@ struct Value {
     return {std::isnan(value) ? Kind::kOpaque : Kind::kReal, 0, value};
   }
   static Value of_text(std::string_view value) { return {Kind::kText, 0, 0, value}; }
-  // Timestamps are seconds, decimals the nearest double, byte arrays text, void NULL.
+  // A timestamp becomes seconds, a decimal the nearest double, a byte array text, and void NULL.
   static Value of_header(const protocol::FieldValue& value);
 
   bool is_number() const { return kind == Kind::kInteger || kind == Kind::kReal; }
 };
 
-// Numbers by value, text by bytes, false before true. Unordered: NULL, or kinds that differ.
+// Compares numbers by value and text by bytes, and puts false before true. The result is unordered
+// for NULL and for values of different types.
 inline std::partial_ordering compare(const Value& a, const Value& b) {
   using Kind = Value::Kind;
   if (a.kind != b.kind) {

@@ -14,7 +14,7 @@ class WorkBudget {
  public:
   explicit WorkBudget(std::uint64_t limit = kMessageWorkMax) : limit_(limit) {}
 
-  // False: the budget is exceeded, and the caller stops. Its result then has no meaning.
+  // Returns false if the budget is exceeded. The caller must then stop, and its result is invalid.
   bool spend(std::uint64_t units) {
     spent_ += units;
     return !exceeded();

@@ -7,8 +7,9 @@
 
 namespace leveret::exchange {
 
-// x-router: destinations whose rule holds for the message, or that have no rule and one of its
-// keys; all of them, or the one that the exchange's x-conflict chooses.
+// The matcher of an x-router exchange. A binding matches if its rule is true for the message. A
+// binding without a rule matches by routing key. The message goes to all matching destinations, or
+// to the one that the exchange's x-conflict chooses.
 class ContentMatcher final : public Matcher {
  public:
   explicit ContentMatcher(const ExchangeSpec& spec) { configure(spec); }
@@ -28,7 +29,7 @@ class ContentMatcher final : public Matcher {
   SharedString name_;
   config::Conflict conflict_ = config::Conflict::kAll;
   std::uint64_t body_bytes_max_ = 0;
-  std::shared_ptr<RouterCounters> counters_;  // null: nobody counts
+  std::shared_ptr<RouterCounters> counters_;  // Null if nothing is counted.
 };
 
 }  // namespace leveret::exchange

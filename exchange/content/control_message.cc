@@ -15,8 +15,8 @@ namespace leveret::exchange {
 namespace {
 
 using Op = ControlMessage::Op;
-// What is wrong; empty: nothing.
-using Mistake = std::string;
+// An error message, or the empty string for success.
+using ParseError = std::string;
 
 constexpr auto kOps = std::to_array<std::string_view>({"subscribe", "unsubscribe", "replace"});
 constexpr const char* kExpectedOp = "op: expected subscribe, unsubscribe or replace";
@@ -33,7 +33,8 @@ bool read_integer(simdjson::dom::element value, double min, double max, Integer*
   return true;
 }
 
-Mistake read_member(std::string_view key, simdjson::dom::element value, ControlMessage* message) {
+ParseError read_member(std::string_view key, simdjson::dom::element value,
+                       ControlMessage* message) {
   std::string_view text;
   const bool is_text = value.get(text) == simdjson::SUCCESS;
   if (key == "op") {
@@ -55,14 +56,14 @@ Mistake read_member(std::string_view key, simdjson::dom::element value, ControlM
       return "ttl: expected milliseconds, from 1 to ten years";
     }
   } else {
-    // An unsubscribe with a misspelt "rule" would remove them all.
+    // Unknown members are refused: an unsubscribe with a misspelt "rule" would remove all rules.
     return "unknown member '" + std::string(key.substr(0, protocol::utf8_cut(key, 40))) +
            "': expected op, queue, rule, priority or ttl";
   }
   return {};
 }
 
-Mistake read_json(std::string_view body, ControlMessage* message) {
+ParseError read_json(std::string_view body, ControlMessage* message) {
   simdjson::dom::parser parser;
   simdjson::dom::object object;
   if (const auto error = parser.parse(body.data(), body.size()).get(object)) {
@@ -71,7 +72,7 @@ Mistake read_json(std::string_view body, ControlMessage* message) {
   if (!object["op"].is_string()) return kExpectedOp;
   for (const auto [key, value] : object) {
     if (value.is_null()) continue;
-    if (Mistake mistake = read_member(key, value, message); !mistake.empty()) return mistake;
+    if (ParseError problem = read_member(key, value, message); !problem.empty()) return problem;
   }
   if (message->rules.empty() && message->op != Op::kUnsubscribe) return "rule: expected one";
   return {};
@@ -84,7 +85,7 @@ std::string begins_with_rule(std::string_view character) {
   return "body LIKE '" + std::string(character == "'" ? "''" : character) + "%'";
 }
 
-Mistake read_text(std::string_view body, ControlMessage* message) {
+ParseError read_text(std::string_view body, ControlMessage* message) {
   const std::size_t colon = body.find(':');
   if (colon == 0 || colon == std::string_view::npos || !protocol::valid_utf8(body)) {
     return "expected a JSON object, or KEYS:QUEUE in UTF-8";
@@ -100,15 +101,15 @@ Mistake read_text(std::string_view body, ControlMessage* message) {
   return {};
 }
 
-Mistake read(std::string_view body, ControlMessage* message) {
+ParseError read(std::string_view body, ControlMessage* message) {
   if (body.size() > kControlMessageBytesMax) return "expected at most 65536 bytes";
   if (body.starts_with("\xEF\xBB\xBF")) body.remove_prefix(3);
   const std::string_view words =
       body.substr(std::min(body.find_first_not_of(" \t\r\n"), body.size()));
-  // A list of objects has a colon, too, and would pass for keys and a queue.
+  // A list of objects also contains a colon, and would otherwise be read as KEYS:QUEUE.
   if (words.starts_with("[{")) return "expected one JSON object, not a list";
-  Mistake mistake = words.starts_with('{') ? read_json(body, message) : read_text(body, message);
-  if (!mistake.empty()) return mistake;
+  ParseError problem = words.starts_with('{') ? read_json(body, message) : read_text(body, message);
+  if (!problem.empty()) return problem;
   const std::string& queue = message->queue;
   if (queue.empty() || queue.size() > protocol::kShortStringMax ||
       queue.find_first_of("\r\n") != std::string::npos) {

@@ -16,14 +16,14 @@ class CostlyRuleRecord {
  public:
   struct Event {
     std::string owner;  // the destination of the binding, or the consumer tag
-    std::string rule;   // its first 200 bytes
+    std::string rule;   // The first 200 bytes of the rule.
     MonotonicMs at = 0;
-    std::uint64_t count = 0;  // of all events so far
+    std::uint64_t count = 0;  // The number of events so far.
   };
 
-  // Returns the event if it is to be logged, which is once in ten seconds.
+  // Records an event. Returns it if it should be logged, which is at most once in ten seconds.
   std::optional<Event> note(std::string_view owner, std::string_view rule, MonotonicMs now);
-  // Empty: it has never happened.
+  // Returns nothing if the limit has never been exceeded.
   std::optional<Event> last() const;
 
  private:

@@ -18,7 +18,8 @@ using config::rule::Operator;
 using config::rule::Value;
 using Paths = std::vector<IndexPath>;
 
-// AND multiplies the paths of its operands, up to here. Leaving a condition out is always right.
+// AND multiplies the numbers of paths of its operands, up to this limit. Beyond it conditions are
+// left out, which is safe because it only adds candidates.
 constexpr std::size_t kProductMax = 64;
 constexpr std::size_t kConditionsMax = 8;
 
@@ -26,7 +27,7 @@ Paths everything() {
   return Paths(1);
 }
 
-// The body comes last, so that it is not looked into for rules that headers rule out.
+// The body comes last, so that it is not parsed for rules that the headers already exclude.
 auto rank(const Field& field) {
   return std::tuple(field.kind == Field::Kind::kBody || field.kind == Field::Kind::kJson,
                     field.kind, std::string_view(field.name));
@@ -43,7 +44,7 @@ Paths equal(const Expression& a, const Expression& b) {
   return everything();
 }
 
-// a <= b.
+// Returns the paths for the condition a <= b.
 Paths ordered(const Expression& a, const Expression& b) {
   IndexPath::Range range{a.field ? a.field : b.field};
   const Value& bound = a.field ? b.constant : a.constant;
@@ -99,7 +100,7 @@ Paths both(const Paths& a, const Paths& b) {
 
 Paths paths_of(const Expression& rule);
 
-// Of OR and IN.
+// Returns the paths for an OR or an IN.
 Paths alternatives(const Expression& rule) {
   const bool is_list = rule.op == Operator::kIn;
   Paths all;
@@ -148,8 +149,8 @@ Paths paths_of(const Expression& rule) {
   }
 }
 
-// A guess at the share of messages in a range: one that is narrow for the size of its numbers has
-// few, one with an open end most.
+// Estimates the share of messages in a range. A range that is narrow compared with its bounds has
+// few of them, and a range with an open end has most.
 double breadth(const IndexPath::Range& range) {
   if (range.of_text) return range.text_low.empty() || range.text_high == kAboveAllText ? 2 : 0.5;
   const double width = range.high - range.low;

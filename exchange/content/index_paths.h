@@ -10,16 +10,16 @@
 
 namespace leveret::exchange {
 
-// Greater than any UTF-8, and so than any text of a rule.
+// This text sorts after all UTF-8, and therefore after every text constant of a rule.
 inline constexpr std::string_view kAboveAllText = "\xFF";
 
-// Conditions that an index can look up, all of which a message has to meet.
+// A conjunction of conditions that an index can look up.
 struct IndexPath {
   struct Equality {
     std::shared_ptr<const config::rule::Field> field;
-    config::rule::Value value;  // not NULL; text is the rule's
+    config::rule::Value value;  // Never NULL. Its text points into the rule.
   };
-  // Closed, and with integers rounded: it may be a little wider than the rule says.
+  // A closed interval. Integers are rounded to doubles, so it may be slightly wider than the rule.
   struct Range {
     std::shared_ptr<const config::rule::Field> field;
     bool of_text = false;
@@ -31,12 +31,15 @@ struct IndexPath {
 
   std::vector<Equality> equalities;
   std::vector<Range> ranges;
-  bool decides = false;  // the rule holds for every message that meets them; never with a range
+  // True if the conditions imply the rule, which then need not be evaluated. Never true for a path
+  // with a range.
+  bool decides = false;
 };
 
-// A message for which the rule holds meets at least one of these; a path without conditions is met
-// by all. Each has a few equalities, in one order of fields for all rules, and one range at most.
-// The same rule always gives the same paths.
+// Returns paths such that a message which matches the rule meets at least one of them. Every
+// message meets a path without conditions. A path has a few equalities and at most one range. The
+// equalities are ordered by field in the same way for all rules, and the same rule always gives the
+// same paths.
 std::vector<IndexPath> index_paths(const config::rule::Expression& rule);
 
 }  // namespace leveret::exchange

@@ -23,7 +23,8 @@ class JsonBody::Reader {
       decoded_.resize(size_);
     }
     std::copy(fence.begin(), fence.end(), std::copy(text.begin(), text.end(), padded_.data()));
-    // Nothing of the text before may be taken for a part of this one.
+    // The padding is cleared, so that bytes of the previous text are not parsed as part of this
+    // one.
     std::fill_n(padded_.data() + size_, simdjson::SIMDJSON_PADDING, ' ');
     has_escapes_ = text.find('\\') != std::string_view::npos;
     ++opened_;
@@ -60,8 +61,9 @@ class JsonBody::Reader {
     Value value;
   };
 
-  // The parser walks past its last token in a text that closes too few brackets, so the text is
-  // followed by tokens at which every walk fails. Empty: the text is no object and no array.
+  // If a text closes too few brackets, simdjson walks past its last token. This returns tokens to
+  // append, at which every walk fails. The result is empty if the text is neither an object nor an
+  // array.
   static std::string_view fence_for(std::string_view text) {
     constexpr std::string_view kSpace = " \t\r\n";
     const std::size_t first = text.find_first_not_of(kSpace);
@@ -73,20 +75,20 @@ class JsonBody::Reader {
   }
 
   bool scan() {
-    stumbled_ = false;
+    needs_rescan_ = false;
     return passes(parser_.iterate(padded_.data(), size_, padded_.size())
                       .get(static_cast<json::document&>(document_)));
   }
 
   bool passes(simdjson::error_code error) {
-    stumbled_ |= error != simdjson::SUCCESS && error != simdjson::INCORRECT_TYPE;
+    needs_rescan_ |= error != simdjson::SUCCESS && error != simdjson::INCORRECT_TYPE;
     return error == simdjson::SUCCESS;
   }
 
-  // Not inlined, so that a value that is known costs little.
+  // This is not inlined, so that the lookup of a cached value stays cheap.
   [[gnu::noinline]] Value walk(const Field& field) {
-    work_ += kWalkWork + (stumbled_ ? size_ * kRescannedByteWork : 0);
-    if (stumbled_ && !scan()) return {};
+    work_ += kWalkWork + (needs_rescan_ ? size_ * kRescannedByteWork : 0);
+    if (needs_rescan_ && !scan()) return {};
     document_.rewind();
     const std::uint32_t* first = document_.token();
     const Value value = follow(field);
@@ -159,8 +161,8 @@ class JsonBody::Reader {
     return {};
   }
 
-  // The parser writes over its strings after a rewind. No string grows by being decoded, so each
-  // has room at the offset that it has in the text.
+  // simdjson overwrites its decoded strings after a rewind, so they are copied. Decoding never
+  // makes a string longer, so each copy fits at the offset that the string has in the text.
   Value decode_text(json::value at) {
     char* place = decoded_.data() + (at.raw_json_token().data() - padded_.data());
     std::string_view text;
@@ -175,9 +177,9 @@ class JsonBody::Reader {
   std::size_t size_ = 0;
   bool has_escapes_ = false;
   bool is_json_ = false;
-  bool stumbled_ = false;  // the document has met a mistake, and cannot be rewound
+  bool needs_rescan_ = false;  // After a syntax error the document cannot be rewound.
   std::uint64_t opened_ = 0;
-  std::uint64_t work_ = 0;  // not yet charged
+  std::uint64_t work_ = 0;  // Work that has not been charged to the budget yet.
   std::array<Known, 1024> known_{};
 };
 

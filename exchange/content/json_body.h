@@ -8,9 +8,9 @@
 
 namespace leveret::exchange {
 
-// Finds values in one JSON text after the other, with simdjson's On Demand: the text is scanned
-// once for its structure, and only what is asked for is decoded. So a mistake in a part that is
-// skipped may go unnoticed. Keeps its memory from text to text. One thread.
+// Finds values in one JSON text at a time, with simdjson's On Demand API. The text is scanned once
+// for its structure, and only the requested values are decoded. A syntax error in a skipped part
+// may therefore go unnoticed. Buffers are reused for the next text. The class is not thread-safe.
 class JsonBody {
  public:
   JsonBody();
@@ -18,8 +18,9 @@ class JsonBody {
 
   // Both functions charge their work to the budget.
   void open(std::string_view text, config::rule::WorkBudget& budget);
-  // NULL if the text is no JSON or has nothing there; of two members with one name, the first.
-  // The field, and text in the result, live until the next open().
+  // Returns NULL if the text is not JSON or lacks the field. Of two members with the same name, the
+  // first counts. `field` must stay valid until the next open(), and text in the result stays valid
+  // that long.
   config::rule::Value find(const config::rule::Field& field, config::rule::WorkBudget& budget);
 
  private:

@@ -10,18 +10,20 @@
 
 namespace leveret::exchange {
 
-// A message as rules see it. Properties and body are read when the first rule asks, once for all
-// routers on the message's way. One for each Router.
+// Gives rules access to the fields of a message. The properties and the body are parsed when the
+// first rule needs them, and only once for all x-router exchanges that the message passes. Each
+// Router has one instance.
 class MessageFields final : public config::rule::FieldSource {
  public:
-  // Another message follows, on which rules may spend so much.
+  // Starts a new message, on which rules may spend `work_max` units of work.
   void forget(std::uint64_t work_max = config::rule::kMessageWorkMax) {
     budget() = config::rule::WorkBudget(work_max);
     properties_.reset();
     is_utf8_.reset();
     json_opened_ = false;
   }
-  // Before the rules of each router. The request must live as long as fields are asked for.
+  // Must be called before the rules of each exchange are evaluated. `request` must stay valid while
+  // get() is used.
   void show(const RouteRequest& request, std::uint64_t body_bytes_max) {
     request_ = &request;
     body_too_large_ = request.body.size() > body_bytes_max;
@@ -30,7 +32,7 @@ class MessageFields final : public config::rule::FieldSource {
 
   config::rule::Value get(const config::rule::Field& field) override;
   protocol::FieldTable headers() const { return request_->headers; }
-  // Since show() a rule has got NULL for a body that is too large.
+  // Whether a rule has got NULL since the last show() because the body is too large.
   bool refused_body() const { return body_asked_for_ && body_too_large_; }
 
  private:

@@ -7,11 +7,13 @@
 
 namespace leveret::exchange {
 
-// What an x-router has met since it was declared or the broker started. Any thread.
+// The counters of an x-router since its declaration or the broker's start. Any thread may use them.
 struct RouterCounters {
-  std::atomic<std::uint64_t> bodies_too_large{0};   // for a rule that asked for them
-  std::atomic<std::uint64_t> without_recipient{0};  // messages that no alternate exchange got
-  std::atomic<std::uint64_t> malformed{0};          // control messages
+  // Bodies that a rule needed but that exceed the size limit.
+  std::atomic<std::uint64_t> bodies_too_large{0};
+  // Unroutable messages that no alternate exchange got.
+  std::atomic<std::uint64_t> without_recipient{0};
+  std::atomic<std::uint64_t> malformed{0};  // Invalid control messages.
   CostlyRuleRecord costly_rule;
 };
 

@@ -23,7 +23,7 @@ constexpr std::uint64_t kLookUpWork = 24;
 constexpr std::uint64_t kRecipientWork = 24;
 constexpr std::uint64_t kTextBytesPerUnit = 8;
 
-// A value that outlives the rule that it came from.
+// A copy of a constant that owns its text, so that it can outlive its rule.
 struct Constant {
   explicit Constant(const Value& of) : text(of.text), value(of) { value.text = text.view(); }
 
@@ -31,7 +31,7 @@ struct Constant {
   Value value;
 };
 
-// The same for values that compare equal, and independent for all others.
+// Values that compare equal have the same hash. The hashes of other values are independent.
 std::uint64_t hash_of(Value value, unsigned round) {
   using Kind = Value::Kind;
   if (value.kind == Kind::kReal && value.real >= -0x1p63 && value.real < 0x1p63 &&
@@ -46,19 +46,23 @@ std::uint64_t hash_of(Value value, unsigned round) {
   return hash_bytes({bytes.data(), bytes.size()}, salt);
 }
 
-// One path of a recipient, on its way into the index or out of it.
+// The insertion or removal of one path of a recipient.
 struct Change {
   const IndexPath& path;
   Recipients<double>::Id id;
-  const std::shared_ptr<const Recipient>& added;  // null: out of it
+  const std::shared_ptr<const Recipient>& added;  // Null for a removal.
 
   template <typename Bound>
   void apply(const Bound& low, const Bound& high, Recipients<Bound>* to) const {
-    added ? to->insert(low, high, id, added) : to->erase(low, id);
+    if (added) {
+      to->insert(low, high, id, added);
+    } else {
+      to->erase(low, id);
+    }
   }
 };
 
-// Returns how many it has visited.
+// Returns the number of recipients that it has visited.
 template <typename Bound, typename Point>
 std::uint64_t collect(const Recipients<Bound>& from, const Point& at,
                       RuleIndex::Candidates* found) {
@@ -72,10 +76,10 @@ std::uint64_t collect(const Recipients<Bound>& from, const Point& at,
 
 }  // namespace
 
-// The rules whose equalities up to here a message has met.
+// A node holds the rules for which a message has met all equalities on the way from the root.
 class RuleIndex::Node : public RefCounted {
  public:
-  // Makes the node if there is none, and drops it if nothing is left in it.
+  // Creates the node if it is missing, and removes it if it becomes empty.
   static void change(Ref<Node>* slot, const Change& change, std::size_t depth) {
     if (!*slot) *slot = new Node;
     Node& node = unshared(slot);
@@ -90,7 +94,7 @@ class RuleIndex::Node : public RefCounted {
     }
   }
 
-  // Returns how many it has visited.
+  // Returns the number of recipients that it has visited.
   std::uint64_t find_here(Candidates* found) const {
     const std::size_t before = found->matching.size();
     matching_.for_each_at(false,
@@ -104,7 +108,7 @@ class RuleIndex::Node : public RefCounted {
     for (const auto& header : headers_.empty() ? protocol::FieldTable() : message.headers()) {
       if (!message.budget().spend(kLookUpWork + header.name.size() / kTextBytesPerUnit)) break;
       const Branch* branch = headers_.find(header.name);
-      // Of two headers with one name the first counts.
+      // If two headers have the same name, the first one counts.
       if (branch == nullptr || !found->seen.insert(branch)) continue;
       follow(*branch, Value::of_header(header.value), message, found);
     }
@@ -127,7 +131,7 @@ class RuleIndex::Node : public RefCounted {
     }
     static std::uint64_t hash(const Lookup& value, unsigned round) { return hash_of(value, round); }
   };
-  // What depends on one field.
+  // The children and ranges that test one field.
   struct Branch {
     std::shared_ptr<const Field> field;
     PersistentMap<ByConstant> equal;
@@ -165,7 +169,7 @@ class RuleIndex::Node : public RefCounted {
       budget.spend(kLookUpWork + collect(branch.numbers, value.real, found) * kRecipientWork);
     }
     if (value.kind == Value::Kind::kText && !branch.texts.empty()) {
-      // A comparison with a bound ends where the shorter of the two does.
+      // Comparing with a bound reads no more bytes than the shorter of the two texts has.
       const std::uint64_t work =
           kRecipientWork + std::min(value.text.size(), config::rule::kRuleBytesMax) / 32;
       budget.spend((1 + collect(branch.texts, std::min(value.text, kAboveAllText), found)) * work);
@@ -201,7 +205,7 @@ class RuleIndex::Node : public RefCounted {
     if (found->stopped_at == nullptr && !among.empty()) found->stopped_at = among.any().get();
   }
 
-  // Those with no further condition to look up, so all at one point.
+  // Recipients without a further condition to look up. All are stored at the same point.
   Recipients<bool> matching_;
   Recipients<bool> undecided_;
   StringMap<Branch> headers_;

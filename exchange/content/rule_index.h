@@ -19,17 +19,18 @@ struct Recipient {
   Destination destination;
   std::int64_t ordinal = 0;
   std::uint64_t id = 0;  // see BoundKey
-  // To name the binding in a report.
+  // These two fields identify the binding in reports.
   SharedString arguments = {};
   SharedString destination_name = {};
 };
 
-// Finds the bindings that may match a message without looking at the others. A tree: each step
-// down is an equality, found by hash, and a rule stands where its equalities lead, in an ordered
-// structure if it has a range, too (index_paths.h). A value: copies are free and independent.
+// Finds the bindings that may match a message, without examining the others. The index is a tree in
+// which each edge is an equality that is looked up by hash. A rule is stored at the node to which
+// its equalities lead, in an ordered structure if it also has a range (see index_paths.h). Copies
+// of the index are cheap and independent of each other.
 class RuleIndex {
  public:
-  // What is found for one message, and working memory for one thread.
+  // The result of a search for one message. A thread reuses it as working memory.
   struct Candidates {
     struct HashOfAddress {
       std::uint64_t operator()(const void* at) const {
@@ -45,21 +46,24 @@ class RuleIndex {
     }
 
     std::vector<const Recipient*> matching;
-    std::vector<const Recipient*> undecided;  // each once; their rules are to be evaluated
+    // Distinct recipients whose rules must still be evaluated.
+    std::vector<const Recipient*> undecided;
     EpochSet<const void*, HashOfAddress> seen;
-    // If the search has exceeded the message's budget: one whose rule it was working on.
+    // If the search has exceeded the message's budget, this is a recipient whose rule it was
+    // working on.
     const Recipient* stopped_at = nullptr;
   };
 
-  // `key` counts for a recipient without a rule.
+  // `key` is used only for a recipient without a rule.
   void add(const std::shared_ptr<const Recipient>& recipient, const SharedString& key);
-  // REQUIRES: one with the same rule, key and id was added.
+  // REQUIRES: a recipient with the same rule, key and id was added.
   void remove(const Recipient& recipient, const SharedString& key);
 
-  // Adds those without a rule that have this key.
+  // Adds to *found the recipients that have this key and no rule.
   void find_by_key(std::string_view key, Candidates* found) const;
-  // Adds all whose rule holds, and as undecided some whose rule does not. Charges the message's
-  // budget, and stops when that is exceeded.
+  // Adds to *found every recipient whose rule is true, either as matching or as undecided. The rule
+  // of an undecided recipient may also be false. The search charges the message's budget, and stops
+  // when that is exceeded.
   void find_by_rule(MessageFields& message, Candidates* found) const;
 
  private:
@@ -67,7 +71,7 @@ class RuleIndex {
   friend void intrusive_ptr_add_ref(const Node* node);
   friend void intrusive_ptr_release(const Node* node);
 
-  // `added`: null to remove it.
+  // Adds the recipient, or removes it if `added` is null.
   void change(const Recipient& recipient, const SharedString& key,
               const std::shared_ptr<const Recipient>& added);
 

@@ -7,7 +7,7 @@ namespace {
 
 std::string rule_or_key(std::string_view arguments, std::string_view key) {
   config::RouterBinding terms;
-  // Only valid bindings come here.
+  // The arguments were validated when the binding was made.
   static_cast<void>(config::read_router_binding(protocol::FieldTable(arguments), &terms));
   return terms.rule ? fingerprint(*terms.rule) : "key " + std::string(key);
 }
@@ -21,12 +21,12 @@ RuleRegister::Entry RuleRegister::entry_of(const BindingRecord& record) {
 
 void RuleRegister::add(const BindingRecord& record) {
   by_rule_.insert(entry_of(record));
-  if (record.expires_at_ms != 0) by_end_.emplace(record.expires_at_ms, &record);
+  if (record.expires_at_ms != 0) by_expiry_.emplace(record.expires_at_ms, &record);
 }
 
 void RuleRegister::remove(const BindingRecord& record) {
   by_rule_.erase(entry_of(record));
-  by_end_.erase({record.expires_at_ms, &record});
+  by_expiry_.erase({record.expires_at_ms, &record});
 }
 
 std::vector<Binding> RuleRegister::find(const ExchangeRecord* router, const Binding& like,
@@ -46,7 +46,7 @@ std::vector<Binding> RuleRegister::find(const ExchangeRecord* router, const Bind
 
 std::vector<Binding> RuleRegister::expired(std::int64_t wall_ms) const {
   std::vector<Binding> found;
-  for (const auto& [end, record] : by_end_) {
+  for (const auto& [end, record] : by_expiry_) {
     if (end > wall_ms) break;
     found.push_back(record->to_binding());
   }

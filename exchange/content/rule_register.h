@@ -11,22 +11,22 @@
 
 namespace leveret::exchange {
 
-// The bindings of a vhost's routers by their rules, and by the time at which they end.
-//
-// Used by its owner's thread alone. Lifetime: a record is removed here before it goes.
+// Indexes the bindings of a vhost's x-router exchanges by rule and by expiry time. Only its owner's
+// thread may use it. A record must be removed from here before it is destroyed.
 class RuleRegister {
  public:
   void add(const BindingRecord& record);
   void remove(const BindingRecord& record);
 
-  // Those of the router whose rule is that of `like` but for its spelling, or that have no rule and
-  // the same key: all to `destination`, or if that is null, one to anywhere.
+  // Finds bindings of `router` that have the same rule as `like`, apart from its spelling. If
+  // `like` has no rule, it finds bindings with the same key and no rule. Returns all such bindings
+  // to `destination`. If `destination` is null, returns at most one binding, to any destination.
   std::vector<Binding> find(const ExchangeRecord* router, const Binding& like,
                             const Endpoint* destination) const;
   std::vector<Binding> expired(std::int64_t wall_ms) const;
-  // INT64_MAX: never.
+  // Returns INT64_MAX if no binding expires.
   std::int64_t next_expiry_ms() const {
-    return by_end_.empty() ? INT64_MAX : by_end_.begin()->first;
+    return by_expiry_.empty() ? INT64_MAX : by_expiry_.begin()->first;
   }
 
  private:
@@ -35,7 +35,7 @@ class RuleRegister {
   static Entry entry_of(const BindingRecord& record);
 
   std::set<Entry> by_rule_;
-  std::set<std::pair<std::int64_t, const BindingRecord*>> by_end_;
+  std::set<std::pair<std::int64_t, const BindingRecord*>> by_expiry_;
 };
 
 }  // namespace leveret::exchange

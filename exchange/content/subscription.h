@@ -9,24 +9,26 @@
 #include "exchange/route_builder.h"
 #include "protocol/amqp_error.h"
 
-// A subscription is a binding with a rule, known by its queue and that rule.
+// A subscription is a binding with a rule. Its queue and its rule identify it.
 namespace leveret::exchange {
 
-// What a control message does to the bindings of its router: first these go, then those come.
+// The changes that a control message makes to its router's bindings. `unbind` is applied first.
 struct SubscriptionChange {
   std::vector<Binding> unbind;
   std::vector<Binding> bind;
-  std::optional<protocol::AmqpError> conflict;  // then nothing changes
+  std::optional<protocol::AmqpError> conflict;  // If this is set, nothing changes.
 };
 
-// 406 if the router has x-conflict reject and another destination has the binding's rule, or, of a
-// binding without one, its key. A destination may always repeat what it has.
+// Returns error 406 if the router's x-conflict is reject and another destination already has the
+// binding's rule. For a binding without a rule, the keys are compared. A destination may always
+// repeat its own binding.
 std::optional<protocol::AmqpError> check_conflict(const RouteBuilder& routes,
                                                   const ExchangeSpec& router,
                                                   const Binding& binding);
 
-// The queue need not exist yet. Doing a message twice comes to the same as doing it once, and so
-// does doing a run of subscribes twice: that is what a crash before their acknowledgement causes.
+// The queue need not exist yet. Applying a message twice has the same result as applying it once,
+// and so has repeating a run of subscribes. A crash before their acknowledgement causes such
+// repeats.
 SubscriptionChange plan_subscription(const RouteBuilder& routes, const ExchangeSpec& router,
                                      const ControlMessage& message, std::int64_t wall_ms);
 

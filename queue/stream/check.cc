@@ -19,12 +19,12 @@ DiskFailure verify_segment(Disk& disk, const Segment& segment, store::VerifiedQu
   for (Offset next = segment.begin; next < segment.frontier.end;) {
     const auto read = read_chunks(disk, segment, {next}, Unreadable::kIsDamage);
     if (!read) return read.error();
-    // Damage behind the last chunk of one read is met again by the next.
+    // Damage after the last chunk of one read is reported again by the next read.
     for (const Damage& it : read->damages) {
       if (damages.empty() || damages.back().file != it.file || damages.back().offset != it.offset)
         damages.push_back(it);
     }
-    next = read->chunks.empty() ? read->from : read->chunks.back()->frontier.end;
+    next = read->end();
     for (const ChunkRef& chunk : read->chunks) {
       messages += chunk->count;
       for (std::size_t at = 0; at < chunk->items.size();) {
@@ -38,7 +38,7 @@ DiskFailure verify_segment(Disk& disk, const Segment& segment, store::VerifiedQu
   return std::nullopt;
 }
 
-// `begin`: so that it also stands for the offsets that are missing before it.
+// The new segment starts at `begin`, so that it also covers offsets that are missing before it.
 DiskFailure repair_segment(Disk& disk, const Segment& segment, Offset begin, std::uint64_t salt) {
   Rewrite rewrite(disk, {segment.stream, begin, segment.generation + 1, salt},
                   [](Offset, const Message&) { return true; });

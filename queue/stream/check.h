@@ -6,14 +6,14 @@
 #include "queue/store/verify.h"
 #include "queue/stream/survey.h"
 
-// The streams' part of --verify and --repair, for a directory that nobody uses.
+// The stream checks of --verify and --repair. No broker may be using the data directory.
 
 namespace leveret::queue::stream {
 
-// Reads every chunk, and adds messages, files and damage to what the store has found.
+// Reads every chunk, and adds the streams' messages, files and damage to *found.
 DiskFailure verify_streams(Disk& disk, store::Verification* found);
-// Writes the segments that `found` names anew with what can be read, and renames the damaged files
-// as the store does.
+// Rewrites each segment that `found` reports as damaged, keeping what can be read. The damaged
+// files are renamed in the same way as those of the queue store.
 DiskFailure repair_streams(Disk& disk, const store::Verification& found,
                            const std::function<std::uint64_t()>& random);
 

@@ -15,7 +15,8 @@ using store::get_u32, store::get_u64, store::put_u32, store::put_u64;
 constexpr std::size_t kItemHeadBytes = 20;
 constexpr std::uint16_t kHasHeaders = 0x2000;
 
-// Where in the properties the headers stand, or would: behind the flags and two short strings.
+// Returns the position that the headers have or would have in the properties. They follow the flags
+// and up to two short strings.
 std::size_t headers_at(std::string_view properties) {
   std::size_t at = 2;
   for (const unsigned flag : {0x8000U, 0x4000U}) {
@@ -45,7 +46,7 @@ void add_item_head(std::string& items, Offset offset, std::int64_t time_ms,
   items.append(head.data(), head.size());
 }
 
-// It has been read from a stream, and is published again.
+// Removes x-stream-offset from a message that was read from a stream and is published again.
 MessageRef without_offset(const Message& message) {
   protocol::FieldTableBuilder others;
   for (const auto& [name, value] : headers_in(message)) {
@@ -115,7 +116,7 @@ void Chunk::append(const Message& message, std::uint64_t seq, std::int64_t time_
       had_headers ? headers.find(kFilterHeader).value_or(protocol::FieldValue()).string()
                   : std::nullopt));
 
-  // The size of the table, and its first entry.
+  // These bytes are the size of the header table and its first entry.
   std::array<char, 4 + 1 + kOffsetHeader.size() + 1 + 8> start;
   protocol::store_u32(start.data(),
                       static_cast<std::uint32_t>(start.size() - 4 + headers.bytes().size()));

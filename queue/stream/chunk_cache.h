@@ -9,20 +9,24 @@
 
 namespace leveret::queue::stream {
 
-// The chunks that the streams of one loop have read or written last, so that consumers who are
-// close to each other share a read. One thread.
+// Caches the chunks that the streams of one loop have read or written most recently, so that
+// consumers at nearby offsets share a disk read. Only that loop's thread may use it.
 class ChunkCache {
  public:
-  // The oldest go as far as it takes to keep within so many bytes.
+  // Adds the chunk, and evicts the oldest ones until the cache has at most `budget` bytes.
   void add(std::uint64_t stream, const ChunkRef& chunk, std::uint64_t budget) {
     const Key key{stream, chunk->frontier.end};
     if (chunk->count == 0 || size_of(*chunk) > budget || !chunks_.emplace(key, chunk).second)
       return;
     by_age_.push_back(key);
-    for (bytes_ += size_of(*chunk); bytes_ > budget; by_age_.pop_front()) erase(by_age_.front());
+    bytes_ += size_of(*chunk);
+    while (bytes_ > budget) {
+      erase(by_age_.front());
+      by_age_.pop_front();
+    }
   }
 
-  // Null: none has that offset.
+  // Returns null if no cached chunk has that offset.
   ChunkRef find(std::uint64_t stream, Offset offset) const {
     const auto at = chunks_.upper_bound({stream, offset});
     return at != chunks_.end() && at->first.first == stream && at->second->begin <= offset
@@ -38,7 +42,7 @@ class ChunkCache {
   }
 
  private:
-  using Key = std::pair<std::uint64_t, Offset>;  // stream, and end
+  using Key = std::pair<std::uint64_t, Offset>;  // The stream's id and the chunk's end.
 
   static std::uint64_t size_of(const Chunk& chunk) {
     return 2 * sizeof chunk + chunk.items.capacity();

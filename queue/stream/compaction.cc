@@ -8,19 +8,19 @@ std::optional<std::string> Compaction::key_of(const Message& message) const {
   if (plan_.key_header.empty()) return std::string(message.routing_key());
   const auto value = header_of(message, plan_.key_header);
   if (!value || value->is_void()) return std::nullopt;
-  // Clients choose the width of a number by themselves.
+  // Client libraries choose the width of an integer, so the width must not be part of the key.
   if (const auto number = value->integer()) return 'l' + std::to_string(*number);
   return (value->string() ? 'S' : value->type) + std::string(value->payload);
 }
 
-DiskResult<Compaction::Step> Compaction::learn() {
+DiskResult<Compaction::Step> Compaction::scan_keys() {
   constexpr std::uint64_t kBytesOfAnEntry = 64;
   const auto segment =
       std::partition_point(plan_.segments.begin(), plan_.segments.end(),
-                           [this](const Segment& it) { return it.frontier.end <= learnt_end_; });
-  const auto read = read_chunks(disk_, *segment, {learnt_end_});
+                           [this](const Segment& it) { return it.frontier.end <= scanned_end_; });
+  const auto read = read_chunks(disk_, *segment, {scanned_end_});
   if (!read) return read.error();
-  learnt_end_ = read->chunks.empty() ? read->from : read->chunks.back()->frontier.end;
+  scanned_end_ = read->end();
   for (const ChunkRef& chunk : read->chunks) {
     for (std::size_t at = 0; at < chunk->items.size();) {
       const Chunk::Item item = chunk->next(&at);
@@ -45,14 +45,15 @@ void Compaction::begin_rewrite() {
 
 DiskResult<Compaction::Step> Compaction::step() {
   const std::vector<Segment>& all = plan_.segments;
-  if (learnt_end_ < all.back().frontier.end && key_bytes_ <= plan_.key_memory) return learn();
+  if (scanned_end_ < all.back().frontier.end && key_bytes_ <= plan_.key_memory) return scan_keys();
   if (!rewrite_) begin_rewrite();
   const auto copied = rewrite_->copy_some(all[copying_]);
   if (!copied) return copied.error();
   Step done{.damages = std::exchange(rewrite_->damages, {})};
   // Damage is reported before the segment that has it is replaced.
   if (!*copied || !done.damages.empty()) return done;
-  if (all[copying_++].frontier.end >= learnt_end_) done.clean_end = learnt_end_;
+  if (all[copying_].frontier.end >= scanned_end_) done.clean_end = scanned_end_;
+  ++copying_;
   // Segments that have become small are joined.
   if (!done.clean_end && rewrite_->bytes() < plan_.segment_bytes / 2) return done;
   if (auto error = rewrite_->finish()) return *error;

@@ -20,8 +20,10 @@ void IndexEntry::append_to(std::string& bytes, std::uint64_t salt) const {
   std::array<char, kBytes> entry{};
   char* at = entry.data();
   for (const std::uint64_t number : {from, to, messages, frontier.end, frontier.seq,
-                                     static_cast<std::uint64_t>(frontier.time_ms)})
-    store::put_u64(std::exchange(at, at + 8), number);
+                                     static_cast<std::uint64_t>(frontier.time_ms)}) {
+    store::put_u64(at, number);
+    at += sizeof number;
+  }
   std::memcpy(&entry[kEntryFilterAt], filter.bytes.data(), sizeof filter);
   store::put_u64(&entry[kEntrySumAt], entry_sum(entry.data(), salt));
   bytes.append(entry.data(), entry.size());
@@ -29,8 +31,9 @@ void IndexEntry::append_to(std::string& bytes, std::uint64_t salt) const {
 
 std::optional<IndexEntry> Index::at(std::uint64_t number) {
   const std::uint64_t within = number * IndexEntry::kBytes % block_.size();
-  if (const std::uint64_t start = number * IndexEntry::kBytes - within;
-      std::exchange(block_at_, start) != start) {
+  const std::uint64_t start = number * IndexEntry::kBytes - within;
+  if (block_at_ != start) {
+    block_at_ = start;
     const auto got = file_->read_at(start, block_);
     std::fill(block_.begin() + (got ? *got : 0), block_.end(), '\0');
   }
@@ -47,7 +50,7 @@ std::optional<IndexEntry> Index::at(std::uint64_t number) {
 std::pair<IndexEntry, std::uint64_t> Index::last_where(
     const std::function<bool(const Frontier&)>& passed) {
   std::pair<IndexEntry, std::uint64_t> best;
-  // The end is tried first, since that is what a start asks for.
+  // This binary search tries the last entry first, because startup asks for that one.
   for (std::uint64_t low = 0, high = entries_, middle = high - 1; low < high;
        middle = (low + high) / 2) {
     std::uint64_t number = middle;

@@ -14,31 +14,32 @@
 
 namespace leveret::queue::stream {
 
-// One chunk of a segment. It is written when that chunk is durable, and is a hint only: where
-// entries are missing or damaged, the segment is read in their place.
+// Describes one chunk of a segment. The entry is written once the chunk is durable. It is only a
+// hint: where entries are missing or damaged, the segment itself is read.
 struct IndexEntry {
   static constexpr std::size_t kBytes = 128;
 
   void append_to(std::string& bytes, std::uint64_t salt) const;
 
-  std::uint64_t from = 0;  // bytes of the segment
+  std::uint64_t from = 0;  // The chunk's range of bytes in the segment is [from, to).
   std::uint64_t to = 0;
-  std::uint64_t messages = 0;  // in the segment, up to here
+  std::uint64_t messages = 0;  // The number of messages in this chunk and in those before it.
   Frontier frontier;
   FilterBits filter = {};
 };
 
-// Reads the index of a segment. Blocks.
+// Reads the index file of a segment. All reads block.
 class Index {
  public:
-  // `file`: null if there is none.
+  // `file` is null if the segment has no index.
   Index(std::unique_ptr<store::File> file, std::uint64_t salt, std::uint64_t entries)
       : file_(std::move(file)), salt_(salt), entries_(file_ ? entries : 0) {}
 
   std::uint64_t size() const { return entries_; }
-  // Empty: it is not sound.
+  // Returns nothing if the entry is missing or damaged.
   std::optional<IndexEntry> at(std::uint64_t number);
-  // The last sound entry for which passed() is true, and the number behind it; else zeros.
+  // Returns the last valid entry for which passed() is true, and the number of the entry after it.
+  // Both are zero if there is no such entry.
   // REQUIRES: passed() is true up to some entry, and false from there on.
   std::pair<IndexEntry, std::uint64_t> last_where(
       const std::function<bool(const Frontier&)>& passed);

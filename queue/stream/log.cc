@@ -4,9 +4,9 @@
 
 namespace leveret::queue::stream {
 
-Log::Log(LoopStreams& home, std::uint64_t id, std::deque<Segment> segments,
+Log::Log(LoopStreams& shared, std::uint64_t id, std::deque<Segment> segments,
          config::QueueSettings settings, std::function<void(std::uint64_t)> on_stored)
-    : home_(home),
+    : shared_(shared),
       id_(id),
       settings_(std::move(settings)),
       on_stored_(std::move(on_stored)),
@@ -16,7 +16,7 @@ Log::Log(LoopStreams& home, std::uint64_t id, std::deque<Segment> segments,
     stored_ = segment.frontier;
     stored_messages_ += segment.messages;
     stored_bytes_ += segment.bytes;
-    // A pass may have ended within the last segment that it has written.
+    // The last compaction pass may have ended within the last segment that it wrote.
     if (segment.generation > 0) clean_end_ = segment.begin;
     generation_ = std::max(generation_, segment.generation);
   }
@@ -25,24 +25,25 @@ Log::Log(LoopStreams& home, std::uint64_t id, std::deque<Segment> segments,
 }
 
 void Log::append(const Message& message, std::uint64_t seq, std::int64_t time_ms) {
-  // What an item adds to an image, at most.
+  // An item is at most so many bytes larger than its message.
   constexpr std::size_t kItemBytes = 49;
   if (tail_.size() > full_chunks_ &&
       tail_.back()->items.size() + message.image().size() + kItemBytes > kChunkBytes)
     close_chunk();
   if (tail_.size() == full_chunks_) {
     tail_.push_back(std::make_shared<Chunk>(Chunk{frontier().end, frontier()}));
-    // Only a busy stream is likely to fill it.
+    // Only a busy stream is likely to fill the chunk, so the others reserve little.
     tail_.back()->items.reserve(
         std::max(full_chunks_ > 0 ? chunk_bytes_ : 0, message.image().size() + kItemBytes));
-    chunk_opened_at_ = home_.clock.now_ms();
+    chunk_opened_at_ = shared_.clock.now_ms();
   }
   tail_.back()->append(message, seq, time_ms);
   if (tail_.back()->items.size() >= chunk_bytes_) close_chunk();
 }
 
 void Log::close_chunk() {
-  home_.unwritten_bytes += bytes_on_disk(*tail_[full_chunks_++]);
+  shared_.unwritten_bytes += bytes_on_disk(*tail_[full_chunks_]);
+  ++full_chunks_;
 }
 
 void Log::commit(Offset end) {
@@ -60,14 +61,15 @@ void Log::plan_write() {
   if (write_ || full_chunks_ == 0 || tail_.front()->frontier.end > committed_) return;
   const bool begins = segments_.empty() || (segments_.back().begin < stored_.end &&
                                             (rolls_ || segments_.back().bytes >= segment_bytes()));
-  write_ = {begins ? Segment{id_, stored_.end, 0, home_.store.options.random()} : segments_.back(),
-            {}};
+  write_ = {
+      begins ? Segment{id_, stored_.end, 0, shared_.store.options.random()} : segments_.back(), {}};
   if (write_->to.messages == 0) segment_began_ms_ = tail_.front()->frontier.time_ms;
   rolls_ = false;
   for (std::uint64_t i = 0, size = 0; i < full_chunks_ && tail_[i]->frontier.end <= committed_;
        ++i) {
-    size += bytes_on_disk(*write_->chunks.emplace_back(tail_[i]));
-    if (size >= std::min(kWriteBytes, home_.budget / 2) ||
+    write_->chunks.push_back(tail_[i]);
+    size += bytes_on_disk(*tail_[i]);
+    if (size >= std::min(kWriteBytes, shared_.budget / 2) ||
         write_->to.bytes + size >= segment_bytes())
       break;
   }
@@ -77,27 +79,32 @@ void Log::plan_write() {
 void Log::start_write() {
   write_failed_ = false;
   run_on(
-      home_.store.writer,
-      [&disk = home_.store.disk, write = *write_] {
+      shared_.store.writer,
+      [&disk = shared_.store.disk, write = *write_] {
         return append_chunks(disk, write.to, write.chunks);
       },
-      [this](const DiskResult<Segment>& longer) {
-        if (longer) return finish_write(*longer);
-        write_failed_ = longer.error().no_space();
-        home_.store.report(longer.error());
+      [this](const DiskResult<Segment>& extended) {
+        if (extended) return finish_write(*extended);
+        write_failed_ = extended.error().no_space();
+        shared_.store.report(extended.error());
       });
 }
 
-void Log::finish_write(const Segment& longer) {
+void Log::finish_write(const Segment& extended) {
   const Write done = *std::exchange(write_, std::nullopt);
-  (done.to.bytes == 0 ? segments_.emplace_back() : segments_.back()) = longer;
-  stored_ = longer.frontier;
-  stored_messages_ += longer.messages - done.to.messages;
-  stored_bytes_ += longer.bytes - done.to.bytes;
-  home_.unwritten_bytes -= longer.bytes - done.to.bytes;
+  const bool is_new_segment = done.to.bytes == 0;
+  if (is_new_segment) {
+    segments_.push_back(extended);
+  } else {
+    segments_.back() = extended;
+  }
+  stored_ = extended.frontier;
+  stored_messages_ += extended.messages - done.to.messages;
+  stored_bytes_ += extended.bytes - done.to.bytes;
+  shared_.unwritten_bytes -= extended.bytes - done.to.bytes;
   full_chunks_ -= done.chunks.size();
   for (const ChunkRef& chunk : done.chunks) {
-    home_.cache.add(id_, chunk, home_.budget);
+    shared_.cache.add(id_, chunk, shared_.budget);
     tail_.pop_front();
   }
   plan_write();
@@ -106,7 +113,7 @@ void Log::finish_write(const Segment& longer) {
 }
 
 ChunkRef Log::find(Offset offset) const {
-  if (offset < stored_.end) return home_.cache.find(id_, offset);
+  if (offset < stored_.end) return shared_.cache.find(id_, offset);
   const auto at = std::partition_point(tail_.begin(), tail_.end(), [offset](const auto& chunk) {
     return chunk->frontier.end <= offset;
   });
@@ -123,43 +130,45 @@ const Segment* Log::segment_for(const Wanted& wanted) const {
 void Log::read(const Wanted& wanted, const std::function<void(const ChunksRead*)>& then) {
   const Segment segment = *segment_for(wanted);
   run_on(
-      home_.store.reader,
-      [&disk = home_.store.disk, segment, wanted] { return read_chunks(disk, segment, wanted); },
+      shared_.store.reader,
+      [&disk = shared_.store.disk, segment, wanted] { return read_chunks(disk, segment, wanted); },
       [this, wanted, then, salt = segment.salt](const DiskResult<ChunksRead>& found) {
-        // Retention or compaction may have taken the file meanwhile.
+        // Retention or compaction may have removed the file during the read.
         if (const Segment* now = segment_for(wanted); now == nullptr || now->salt != salt) {
           const ChunksRead nothing;
           return then(&nothing);
         }
         if (!found) {
-          home_.store.options.on_disk_trouble(found.error().what);
+          shared_.store.options.on_disk_trouble(found.error().what);
           return then(nullptr);
         }
         report(found->damages);
-        for (const ChunkRef& chunk : found->chunks) home_.cache.add(id_, chunk, home_.budget);
+        for (const ChunkRef& chunk : found->chunks) shared_.cache.add(id_, chunk, shared_.budget);
         then(&*found);
       });
 }
 
 void Log::report(const std::vector<Damage>& damages) {
   for (const Damage& it : damages) {
-    if (std::exchange(last_damage_, {it.file, it.offset}) != std::pair(it.file, it.offset))
-      home_.store.options.on_damage(it);
+    if (last_damage_ == std::pair(it.file, it.offset)) continue;
+    last_damage_ = {it.file, it.offset};
+    shared_.store.options.on_damage(it);
   }
 }
 
 void Log::destroy() {
-  for (std::size_t i = 0; i < full_chunks_; ++i) home_.unwritten_bytes -= bytes_on_disk(*tail_[i]);
+  for (std::size_t i = 0; i < full_chunks_; ++i)
+    shared_.unwritten_bytes -= bytes_on_disk(*tail_[i]);
   if (compaction_) {
     end_compaction();
     // The step that is running may add a segment of which this log never learns.
-    home_.store.find_and_remove({id_});
+    shared_.store.find_and_remove({id_});
   } else {
     std::vector<Segment> segments(segments_.begin(), segments_.end());
     if (write_) segments.push_back(write_->to);
-    home_.store.remove_stream(id_, std::move(segments));
+    shared_.store.remove_stream(id_, std::move(segments));
   }
-  home_.cache.forget(id_);
+  shared_.cache.forget(id_);
   destroyed_ = true;
 }
 

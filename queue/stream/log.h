@@ -18,35 +18,38 @@
 
 namespace leveret::queue::stream {
 
-// What the streams of one loop share. It outlives them.
+// The state that the streams of one loop share. It must outlive them.
 struct LoopStreams {
-  // Publishers should wait for the disk.
+  // Whether so much is unwritten that publishers should be throttled.
   bool is_behind() const { return unwritten_bytes > budget; }
 
   StreamStore& store;
   const Clock& clock;
-  std::function<void(std::function<void()>)> post;  // to this loop, from any thread
-  // Bytes for each of: the cache, chunks that wait for the disk, the keys of a compaction.
+  // Runs a task on this loop. Any thread may call it.
+  std::function<void(std::function<void()>)> post;
+  // The memory limit in bytes. It applies separately to the cache, to chunks that wait for the
+  // disk, and to the keys of a compaction.
   std::uint64_t budget = 8U << 20;
-  std::uint64_t unwritten_bytes = 0;  // of chunks that are full
-  bool compacting = false;            // one at a time does
+  std::uint64_t unwritten_bytes = 0;  // The size of the closed chunks that wait for the disk.
+  bool compacting = false;            // Only one stream of a loop is compacted at a time.
   ChunkCache cache = {};
 };
 
-// The messages of one stream: segments on the disk, and behind them a tail in memory. The journal
-// has each message until its segment is durable. Used on its loop alone; nothing here blocks.
+// The messages of one stream: segments on the disk, followed by a tail of chunks in memory. The
+// journal keeps each message until its segment is durable. Only the stream's loop may use the log,
+// and no function blocks.
 class Log : public std::enable_shared_from_this<Log> {
  public:
-  // on_stored(seq): the segments have all messages up to that one.
-  Log(LoopStreams& home, std::uint64_t id, std::deque<Segment> segments,
+  // on_stored(seq) is called when the segments have all messages up to and including `seq`.
+  Log(LoopStreams& shared, std::uint64_t id, std::deque<Segment> segments,
       config::QueueSettings settings, std::function<void(std::uint64_t)> on_stored);
 
   void append(const Message& message, std::uint64_t seq, std::int64_t time_ms);
-  // The journal has the messages before that offset for good. Only then are they read or written,
-  // since a crash would give their offsets to others.
+  // Records that the messages before `end` are durable in the journal. Only committed messages are
+  // delivered or written to segments, because a crash could give the other offsets to new messages.
   void commit(Offset end);
-  // The tail has so much that the next messages had better wait.
-  bool is_full() const { return home_.is_behind() && full_chunks_ > 0; }
+  // Whether the caller should stop appending until the disk has caught up.
+  bool is_full() const { return shared_.is_behind() && full_chunks_ > 0; }
 
   Offset begin() const { return segments_.empty() ? 0 : segments_.front().begin; }
   Offset committed() const { return committed_; }
@@ -55,25 +58,29 @@ class Log : public std::enable_shared_from_this<Log> {
   std::uint64_t bytes() const;
   std::size_t segment_count() const { return segments_.size(); }
 
-  // The chunk in memory that has the offset; null: it has to be read. The last one still grows.
+  // Returns the chunk with that offset, or null if it must be read from the disk. The last chunk of
+  // the tail may still grow.
   ChunkRef find(Offset offset) const;
-  // The segment to read; null: what is wanted lies in the tail, from stored_end() on.
+  // Returns the segment to read, or null if the wanted messages are in the tail, which begins at
+  // stored_end().
   const Segment* segment_for(const Wanted& wanted) const;
   Offset stored_end() const { return stored_.end; }
-  // then(null): it has failed, and may be tried later. REQUIRES: segment_for(wanted).
+  // Reads on a worker thread, and calls `then` on the loop. Its argument is null if the read has
+  // failed, and the caller may try again later.
+  // REQUIRES: segment_for(wanted) is not null.
   void read(const Wanted& wanted, const std::function<void(const ChunksRead*)>& then);
 
-  // log_upkeep.cc: what goes, and when.
+  // Applies new retention limits at once. Retention and compaction are in log_upkeep.cc.
   void apply_settings(const config::QueueSettings& settings);
-  // How many messages would go at once with these.
+  // Returns how many messages these settings would remove at once.
   std::uint64_t would_drop(const config::QueueSettings& settings) const;
-  // To be called about once a second while needs_ticks().
+  // Must be called about once a second while needs_ticks() is true.
   void tick();
   bool needs_ticks() const {
     return !tail_.empty() ||
            (stored_messages_ > 0 && (settings_.max_age_ms || settings_.key_ttl_ms));
   }
-  // Removes its files. Nothing else may be called afterwards.
+  // Removes the stream's files. Nothing else may be called afterwards.
   void destroy();
 
  private:
@@ -82,10 +89,11 @@ class Log : public std::enable_shared_from_this<Log> {
     std::vector<ChunkRef> chunks;
   };
 
-  // Runs work() on the worker, and then(its result) on the loop if this log is still there.
+  // Runs work() on the worker, and passes its result to then() on the loop if this log still
+  // exists.
   template <typename Work, typename Then>
   void run_on(store::Worker& worker, Work work, Then then) {
-    worker.post([work, then, post = home_.post, self = weak_from_this()] {
+    worker.post([work, then, post = shared_.post, self = weak_from_this()] {
       post([then, self, result = work()] {
         if (const auto log = self.lock(); log && !log->destroyed_) then(result);
       });
@@ -95,24 +103,24 @@ class Log : public std::enable_shared_from_this<Log> {
   void close_chunk();
   void plan_write();
   void start_write();
-  void finish_write(const Segment& longer);
+  void finish_write(const Segment& extended);
   void report(const std::vector<Damage>& damages);
 
   std::uint64_t segment_bytes() const;
-  // From the front.
+  // Returns how many of the oldest segments exceed the retention limits.
   std::size_t segments_to_drop(const config::QueueSettings& settings) const;
-  // Takes those from `from` to before `to` out of the list, and off the disk.
+  // Removes the segments with the indexes [from, to) from the list and from the disk.
   void drop_segments(std::size_t from, std::size_t to);
   void drop_old();
   bool is_time_to_roll() const;
-  // Whether so many of the first segments have enough that is new to pay for a pass.
+  // Whether the first `count` segments have enough uncompacted data to justify a pass.
   bool is_worth_compacting(std::size_t count) const;
   void begin_compaction();
   void continue_compaction();
   void end_compaction();
   void replace_with(const Segment& made);
 
-  LoopStreams& home_;
+  LoopStreams& shared_;
   const std::uint64_t id_;
   config::QueueSettings settings_;
   const std::function<void(std::uint64_t)> on_stored_;
@@ -123,18 +131,21 @@ class Log : public std::enable_shared_from_this<Log> {
   std::uint64_t stored_messages_ = 0;
   std::uint64_t stored_bytes_ = 0;
   std::deque<std::shared_ptr<Chunk>> tail_;
-  std::size_t full_chunks_ = 0;  // of the tail; at most one follows them
+  // The number of closed chunks in the tail. At most one open chunk follows them.
+  std::size_t full_chunks_ = 0;
   Offset committed_ = 0;
   MonotonicMs chunk_opened_at_ = 0;
 
-  std::optional<Write> write_;  // under way, or failed
+  std::optional<Write> write_;  // The write that is running, or that has failed.
   bool write_failed_ = false;
-  bool rolls_ = false;                 // the next write begins a segment
-  std::int64_t segment_began_ms_ = 0;  // since 1970: when the last one got its first message
+  bool rolls_ = false;  // The next write begins a new segment.
+  // When the last segment got its first message, in milliseconds since 1970.
+  std::int64_t segment_began_ms_ = 0;
   std::shared_ptr<Compaction> compaction_;
-  MonotonicMs compact_from_ = 0;  // not before
+  MonotonicMs compact_from_ = 0;  // No compaction begins before this time.
   Offset clean_end_ = 0;
-  std::uint32_t generation_ = 0;  // of the last pass, be it one that has failed
+  // The generation of the last compaction pass, even if that pass failed.
+  std::uint32_t generation_ = 0;
   std::pair<std::string, std::uint64_t> last_damage_;
   bool destroyed_ = false;
 };

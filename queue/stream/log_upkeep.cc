@@ -7,19 +7,20 @@
 
 #include "queue/stream/log.h"
 
-// When segments begin, are dropped, and are compacted.
+// The maintenance of a log: beginning new segments, retention and compaction.
 
 namespace leveret::queue::stream {
 
 std::uint64_t Log::segment_bytes() const {
-  // RabbitMQ's default, unless the stream could then be far above its limit.
+  // The default is RabbitMQ's. It is lowered where the stream could otherwise grow far beyond its
+  // size limit.
   const std::int64_t usual = std::clamp<std::int64_t>(
       settings_.max_length_bytes.value_or(INT64_MAX) / 8, 1'000'000, 500'000'000);
-  // Each costs two files and a sync.
-  constexpr std::int64_t kLeast = 1000;
+  // Segments have a minimum size, because each costs two files and a sync.
+  constexpr std::int64_t kBytesMin = 1000;
   return std::min(
-      static_cast<std::uint64_t>(std::max(settings_.segment_bytes.value_or(usual), kLeast)),
-      home_.store.options.segment_bytes_max);
+      static_cast<std::uint64_t>(std::max(settings_.segment_bytes.value_or(usual), kBytesMin)),
+      shared_.store.options.segment_bytes_max);
 }
 
 void Log::apply_settings(const config::QueueSettings& settings) {
@@ -28,24 +29,25 @@ void Log::apply_settings(const config::QueueSettings& settings) {
   drop_old();
 }
 
-// The last one always stays: it knows which offset comes next.
+// The last segment is never dropped, because it records the next offset.
 std::size_t Log::segments_to_drop(const config::QueueSettings& settings) const {
   std::size_t count = 0;
-  for (std::uint64_t size = stored_bytes_; count + 1 < segments_.size();
-       size -= segments_[count++].bytes) {
+  std::uint64_t size = stored_bytes_;
+  for (; count + 1 < segments_.size(); ++count) {
     const bool too_old = settings.max_age_ms && segments_[count].frontier.time_ms <
-                                                    home_.clock.wall_ms() - *settings.max_age_ms;
+                                                    shared_.clock.wall_ms() - *settings.max_age_ms;
     if (!too_old && std::cmp_less_equal(size, settings.max_length_bytes.value_or(INT64_MAX))) break;
+    size -= segments_[count].bytes;
   }
   return count;
 }
 
 std::uint64_t Log::would_drop(const config::QueueSettings& settings) const {
   std::size_t count = segments_to_drop(settings);
-  if (settings.max_age_ms && stored_.time_ms < home_.clock.wall_ms() - *settings.max_age_ms)
+  if (settings.max_age_ms && stored_.time_ms < shared_.clock.wall_ms() - *settings.max_age_ms)
     count = segments_.size();
   std::uint64_t sum = 0;
-  while (count > 0) sum += segments_[--count].messages;
+  for (std::size_t i = 0; i < count; ++i) sum += segments_[i].messages;
   return sum;
 }
 
@@ -58,7 +60,7 @@ void Log::drop_segments(std::size_t from, std::size_t to) {
     stored_messages_ -= segment.messages;
     stored_bytes_ -= segment.bytes;
   }
-  home_.store.remove(gone);
+  shared_.store.remove(gone);
 }
 
 void Log::drop_old() {
@@ -67,7 +69,7 @@ void Log::drop_old() {
 
 bool Log::is_time_to_roll() const {
   if (write_ || segments_.empty() || segments_.back().messages == 0) return false;
-  const std::int64_t age = home_.clock.wall_ms() - segment_began_ms_;
+  const std::int64_t age = shared_.clock.wall_ms() - segment_began_ms_;
   if (settings_.max_age_ms && age >= std::max<std::int64_t>(*settings_.max_age_ms / 4, 60'000))
     return true;
   return settings_.key_ttl_ms && age >= *settings_.key_ttl_ms &&
@@ -75,19 +77,20 @@ bool Log::is_time_to_roll() const {
 }
 
 void Log::tick() {
-  // The journal has the messages meanwhile, and larger chunks cost fewer syncs.
+  // A chunk stays open for a while, because larger chunks need fewer syncs. Until then the journal
+  // keeps the messages safe.
   constexpr MonotonicMs kChunkOpenMs = 1500;
   if (write_failed_) start_write();
   rolls_ = rolls_ || is_time_to_roll();
-  // A chunk without messages lets a stream at rest begin a segment.
+  // An idle stream needs an empty chunk to begin a new segment.
   if (rolls_ && tail_.empty())
     tail_.push_back(std::make_shared<Chunk>(Chunk{stored_.end, stored_}));
   if (tail_.size() > full_chunks_ &&
-      (rolls_ || home_.clock.now_ms() - chunk_opened_at_ >= kChunkOpenMs))
+      (rolls_ || shared_.clock.now_ms() - chunk_opened_at_ >= kChunkOpenMs))
     close_chunk();
   plan_write();
   drop_old();
-  if (settings_.key_ttl_ms && !home_.compacting && home_.clock.now_ms() >= compact_from_)
+  if (settings_.key_ttl_ms && !shared_.compacting && shared_.clock.now_ms() >= compact_from_)
     begin_compaction();
 }
 
@@ -95,39 +98,44 @@ bool Log::is_worth_compacting(std::size_t count) const {
   constexpr std::uint64_t kCheapBytes = 1U << 20;
   std::uint64_t clean = 0;
   std::uint64_t dirty = 0;
-  for (std::size_t i = 0; i < count; ++i)
-    (segments_[i].frontier.end <= clean_end_ ? clean : dirty) += segments_[i].bytes;
+  for (std::size_t i = 0; i < count; ++i) {
+    if (segments_[i].frontier.end <= clean_end_) {
+      clean += segments_[i].bytes;
+    } else {
+      dirty += segments_[i].bytes;
+    }
+  }
   return dirty > 0 && 2 * dirty + kCheapBytes >= clean;
 }
 
 void Log::begin_compaction() {
   std::size_t count = 0;
   while (count + 1 < segments_.size() &&
-         segments_[count].frontier.time_ms <= home_.clock.wall_ms() - *settings_.key_ttl_ms)
+         segments_[count].frontier.time_ms <= shared_.clock.wall_ms() - *settings_.key_ttl_ms)
     ++count;
   if (!is_worth_compacting(count)) return;
   compaction_ = std::make_shared<Compaction>(
-      home_.store.disk,
+      shared_.store.disk,
       Compaction::Plan{{segments_.begin(), segments_.begin() + static_cast<std::ptrdiff_t>(count)},
                        clean_end_,
                        settings_.key_header,
                        segment_bytes(),
-                       home_.budget,
+                       shared_.budget,
                        ++generation_,
-                       home_.store.options.random()});
-  home_.compacting = true;
+                       shared_.store.options.random()});
+  shared_.compacting = true;
   continue_compaction();
 }
 
-// Each step comes back to the loop, so writes get their turn and a shutdown waits for none.
+// Each step returns to the loop, so that neither writes nor a shutdown wait for a whole pass.
 void Log::continue_compaction() {
   constexpr MonotonicMs kAfterFailureMs = 60'000;
   run_on(
-      home_.store.writer, [pass = compaction_] { return pass->step(); },
+      shared_.store.writer, [pass = compaction_] { return pass->step(); },
       [this](const DiskResult<Compaction::Step>& step) {
         if (!step) {
-          home_.store.options.on_disk_trouble(step.error().what);
-          compact_from_ = home_.clock.now_ms() + kAfterFailureMs;
+          shared_.store.options.on_disk_trouble(step.error().what);
+          compact_from_ = shared_.clock.now_ms() + kAfterFailureMs;
           return end_compaction();
         }
         report(step->damages);
@@ -139,22 +147,22 @@ void Log::continue_compaction() {
 }
 
 void Log::end_compaction() {
-  home_.store.writer.post([pass = std::move(compaction_)] { pass->abandon(); });
-  home_.compacting = false;
+  shared_.store.writer.post([pass = std::move(compaction_)] { pass->abandon(); });
+  shared_.compacting = false;
 }
 
 void Log::replace_with(const Segment& made) {
-  const auto place = [this](Offset offset) {
+  const auto index_of = [this](Offset offset) {
     return std::partition_point(segments_.begin(), segments_.end(),
                                 [offset](const Segment& it) { return it.begin < offset; }) -
            segments_.begin();
   };
-  drop_segments(static_cast<std::size_t>(place(made.begin)),
-                static_cast<std::size_t>(place(made.frontier.end)));
-  segments_.insert(segments_.begin() + place(made.begin), made);
+  drop_segments(static_cast<std::size_t>(index_of(made.begin)),
+                static_cast<std::size_t>(index_of(made.frontier.end)));
+  segments_.insert(segments_.begin() + index_of(made.begin), made);
   stored_messages_ += made.messages;
   stored_bytes_ += made.bytes;
-  home_.cache.forget(id_);
+  shared_.cache.forget(id_);
 }
 
 }  // namespace leveret::queue::stream

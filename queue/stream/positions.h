@@ -10,14 +10,14 @@
 
 namespace leveret::queue::stream {
 
-// Where consumers that resume go on, by their tags.
+// The offsets at which resuming consumers continue, by consumer tag.
 using Positions = std::map<std::string, Offset>;
 
 std::string positions_file(std::uint64_t stream);
 std::string encode_positions(const Positions& positions);
-// Empty: the bytes are damaged.
+// Returns nothing if the bytes are damaged.
 std::optional<Positions> parse_positions(std::string_view bytes);
-// All or nothing, whenever the power goes. Blocks.
+// Replaces the file atomically, even across a power failure. The call blocks.
 DiskFailure write_positions(Disk& disk, std::uint64_t stream, const Positions& positions);
 
 }  // namespace leveret::queue::stream

@@ -22,18 +22,21 @@ Readers::Reader* Readers::find(std::uint64_t id) {
 
 ConsumerId Readers::add(Terms terms, Offset end, std::int64_t wall_ms) {
   using Start = config::StreamReading::Start;
-  while (find(++last_id_) != nullptr) {
-  }
-  Reader& reader = *(readers_[last_id_ & kIdMask] =
-                         std::make_unique<Reader>(Reader{std::move(terms), ConsumerId(last_id_)}));
-  ++present_;
+  // A delivery's seq has only the low bits of the id, so those must be unique.
+  ++last_id_;
+  while (find(last_id_) != nullptr) ++last_id_;
+  std::unique_ptr<Reader>& slot = readers_[last_id_ & kIdMask];
+  slot = std::make_unique<Reader>(Reader{std::move(terms), ConsumerId(last_id_)});
+  Reader& reader = *slot;
+  ++consumer_count_;
   const config::StreamReading& reading = reader.reading;
-  Wanted& wanted = reader.wanted = {end};
+  Wanted& wanted = reader.wanted;
+  wanted.offset = end;
   if (reading.start == Start::kLast) wanted.offset -= std::min<Offset>(end, 1);
   if (reading.start == Start::kOffset)
     wanted.offset = std::min(end, static_cast<Offset>(reading.at));
   if (reading.start == Start::kAge) wanted = {0, wall_ms - reading.at};
-  // As in RabbitMQ, a time or an offset that is still to come means the next message.
+  // As in RabbitMQ, a time or an offset in the future means the next message.
   if (reading.start == Start::kTime && reading.at <= wall_ms) wanted = {0, reading.at};
   for (const std::string& value : reading.filter)
     wanted.filter.push_back(FilterBits::places_of(value));
@@ -45,20 +48,21 @@ ConsumerId Readers::add(Terms terms, Offset end, std::int64_t wall_ms) {
           std::min_element(positions_.begin(), positions_.end(),
                            [](const auto& a, const auto& b) { return a.second < b.second; }));
     Offset& position = positions_[reader.tag];
-    wanted.offset = position = std::min(position, end);
+    position = std::min(position, end);
+    wanted.offset = position;
     reader.active = false;
     groups_[reader.tag].members.push_back(&reader);
     elect(reader.tag);
   }
-  list(reader);
+  schedule(reader);
   return reader.id;
 }
 
 void Readers::remove(ConsumerId id) {
   Reader& reader = *find(id.value);
-  reader.gone = true;
+  reader.removed = true;
   reader.chunk = nullptr;
-  --present_;
+  --consumer_count_;
   at_end_.erase(id.value);
   if (reader.resumes()) {
     std::erase(groups_[reader.tag].members, &reader);
@@ -68,12 +72,13 @@ void Readers::remove(ConsumerId id) {
 }
 
 void Readers::forget_if_done(const Reader& reader) {
-  if (reader.gone && reader.unacked == 0) readers_.erase(reader.id.value & kIdMask);
+  if (reader.removed && reader.unacked == 0) readers_.erase(reader.id.value & kIdMask);
 }
 
-void Readers::note_position(const Reader& reader) {
+void Readers::update_position(const Reader& reader) {
   positions_[reader.tag] =
-      std::min(reader.wanted.offset, reader.open.empty() ? UINT64_MAX : *reader.open.begin());
+      std::min(reader.wanted.offset,
+               reader.unacked_offsets.empty() ? UINT64_MAX : *reader.unacked_offsets.begin());
 }
 
 void Readers::elect(const std::string& tag) {
@@ -81,27 +86,28 @@ void Readers::elect(const std::string& tag) {
   Reader* chosen = group.members.empty() ? nullptr : group.members[share_ % group.members.size()];
   if (Reader* holder = group.holder; holder != nullptr && holder != chosen) {
     holder->active = false;
-    note_position(*holder);
-    // One that was cancelled may never settle, so its successor does not wait.
-    if (holder->unacked > 0 && (!holder->gone || chosen == nullptr)) return;
+    update_position(*holder);
+    // A cancelled consumer may never settle, so its successor does not wait for it.
+    if (holder->unacked > 0 && (!holder->removed || chosen == nullptr)) return;
   }
   if (chosen == nullptr) {
     groups_.erase(tag);
     return;
   }
-  if (std::exchange(group.holder, chosen) != chosen) {
+  if (group.holder != chosen) {
+    group.holder = chosen;
     chosen->wanted.offset = positions_[tag];
     chosen->chunk = nullptr;
   }
   chosen->active = true;
-  if (at_end_.erase(chosen->id.value) > 0) chosen->listed = false;
-  list(*chosen);
+  if (at_end_.erase(chosen->id.value) > 0) chosen->scheduled = false;
+  schedule(*chosen);
 }
 
 void Readers::set_paused(ConsumerId id, bool paused) {
   Reader& reader = *find(id.value);
   reader.paused = paused;
-  list(reader);
+  schedule(reader);
 }
 
 void Readers::settle(MessageSeq seq, bool done) {
@@ -109,14 +115,14 @@ void Readers::settle(MessageSeq seq, bool done) {
   if (reader == nullptr || reader->unacked == 0) return;
   const Offset offset = stream_offset_of(seq, log_.committed());
   --reader->unacked;
-  if (!reader->open.empty()) reader->open.extract(offset);
+  if (!reader->unacked_offsets.empty()) reader->unacked_offsets.extract(offset);
   if (!done && offset < reader->wanted.offset) {
     reader->wanted.offset = offset;
     reader->chunk = nullptr;
-    if (at_end_.erase(reader->id.value) > 0) reader->listed = false;
+    if (at_end_.erase(reader->id.value) > 0) reader->scheduled = false;
   }
   if (!reader->active && reader->unacked == 0) elect(reader->tag);
-  list(*reader);
+  schedule(*reader);
   forget_if_done(*reader);
 }
 
@@ -125,9 +131,9 @@ bool Readers::resumes(MessageSeq seq) {
   return reader != nullptr && reader->resumes();
 }
 
-void Readers::list(Reader& reader) {
-  if (reader.listed || !reader.may_take()) return;
-  reader.listed = true;
+void Readers::schedule(Reader& reader) {
+  if (reader.scheduled || !reader.may_take()) return;
+  reader.scheduled = true;
   ready_.push_back(reader.id.value);
   on_ready_();
 }
@@ -141,7 +147,7 @@ void Readers::wake() {
 bool Readers::has_item(Reader& reader) {
   Offset& offset = reader.wanted.offset;
   while (true) {
-    // The last chunk may grow, so a reader at the end keeps its place in it.
+    // The last chunk may grow, so a reader at the end keeps its position in that chunk.
     if (offset >= log_.committed()) {
       if (offset <= log_.stored_end()) reader.chunk = nullptr;
       at_end_.insert(reader.id.value);
@@ -150,10 +156,9 @@ bool Readers::has_item(Reader& reader) {
     if (reader.chunk && reader.at < reader.chunk->items.size()) return true;
     offset = std::max({offset, reader.chunk ? reader.chunk->frontier.end : 0, log_.begin()});
     reader.chunk = log_.find(offset);
-    reader.at = reader.chunk && reader.wanted.is_beyond(reader.chunk->frontier) &&
-                        offset < log_.stored_end()
-                    ? SIZE_MAX
-                    : 0;
+    const bool skips_chunk = reader.chunk && reader.wanted.is_beyond(reader.chunk->frontier) &&
+                             offset < log_.stored_end();
+    reader.at = skips_chunk ? SIZE_MAX : 0;
     if (reader.chunk || offset >= log_.committed()) continue;
     waiting_.push_back(reader.id.value);
     read_for_next();
@@ -161,7 +166,7 @@ bool Readers::has_item(Reader& reader) {
   }
 }
 
-// One read at a time, since what it brings may be what the next one waits for.
+// Only one read runs at a time, because its chunks may also serve the next waiting reader.
 void Readers::read_for_next() {
   for (; !reading_ && !waiting_.empty(); waiting_.pop_front()) {
     Reader* reader = find(waiting_.front());
@@ -182,7 +187,12 @@ void Readers::read_for_next() {
                   same->chunk = found->chunks.empty() ? nullptr : found->chunks.front();
                   same->at = 0;
                 }
-                found == nullptr ? void(at_end_.insert(id)) : ready_.push_back(id);
+                if (found == nullptr) {
+                  // The next wake() retries the failed read.
+                  at_end_.insert(id);
+                } else {
+                  ready_.push_back(id);
+                }
                 reading_ = false;
                 read_for_next();
                 on_ready_();
@@ -190,7 +200,7 @@ void Readers::read_for_next() {
   }
 }
 
-Readers::Filtered Readers::wants(const Reader& reader, const Message& message) {
+Readers::Filtered Readers::apply_filters(const Reader& reader, const Message& message) {
   if (!reader.reading.filter.empty()) {
     const auto value = filter_value_of(message);
     if (value ? !reader.reading.filter.contains(*value) : !reader.reading.match_unfiltered)
@@ -203,23 +213,23 @@ bool Readers::next(std::size_t* budget, Effect* delivery) {
   constexpr std::size_t kBurst = 256;
   while (*budget > 0 && !ready_.empty()) {
     Reader* reader = find(ready_.front());
-    const bool goes_on = reader != nullptr && reader->may_take() && ++burst_ <= kBurst;
-    if (!goes_on || !has_item(*reader)) {
+    const bool keeps_turn = reader != nullptr && reader->may_take() && ++burst_ <= kBurst;
+    if (!keeps_turn || !has_item(*reader)) {
       ready_.pop_front();
       burst_ = 0;
-      if (goes_on || reader == nullptr) continue;
-      reader->listed = false;
-      list(*reader);
+      if (keeps_turn || reader == nullptr) continue;
+      reader->scheduled = false;
+      schedule(*reader);
       continue;
     }
     const Chunk::Item item = reader->chunk->next(&reader->at);
-    // A large message takes as long as many small ones.
+    // A large message costs as much time as many small ones.
     *budget -= std::min(*budget, 1 + item.image.size() / 256);
     if (item.offset < reader->wanted.offset) continue;
     reader->wanted.offset = item.offset + 1;
     MessageRef message = item.time_ms < reader->wanted.since_ms ? nullptr : item.message();
     if (!message) continue;
-    const Filtered filtered = wants(*reader, *message);
+    const Filtered filtered = apply_filters(*reader, *message);
     *budget -= std::min(*budget, filtered.cost);
     burst_ += filtered.cost;
     if (!filtered.accepted && !filtered.too_costly) continue;
@@ -238,25 +248,27 @@ bool Readers::next(std::size_t* budget, Effect* delivery) {
                                item.offset % (1ULL << kStreamOffsetBits));
     if (delivery->withheld) return true;
     ++reader->unacked;
-    if (reader->resumes()) reader->open.insert(reader->open.end(), item.offset);
+    if (reader->resumes())
+      reader->unacked_offsets.insert(reader->unacked_offsets.end(), item.offset);
     return true;
   }
   return false;
 }
 
-std::vector<Readers::Place> Readers::places() const {
-  std::vector<Place> all;
+std::vector<Readers::Progress> Readers::progress() const {
+  std::vector<Progress> all;
   for (const auto& [key, it] : readers_) {
-    if (!it->gone)
+    if (!it->removed)
       all.push_back({it->id, std::max(it->wanted.offset, log_.begin()), it->unacked, it->active});
   }
-  std::sort(all.begin(), all.end(), [](const Place& a, const Place& b) { return a.id < b.id; });
+  std::sort(all.begin(), all.end(),
+            [](const Progress& a, const Progress& b) { return a.id < b.id; });
   return all;
 }
 
 const Positions& Readers::positions() {
   for (const auto& [tag, group] : groups_) {
-    if (group.holder != nullptr) note_position(*group.holder);
+    if (group.holder != nullptr) update_position(*group.holder);
   }
   return positions_;
 }

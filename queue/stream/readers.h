@@ -19,59 +19,63 @@
 
 namespace leveret::queue::stream {
 
-// The consumers of one stream, each at its own place. Those that resume under one tag are a group,
-// of which one reads at a time. Used on the log's loop.
+// The consumers of one stream, each with its own offset. Consumers that resume under the same tag
+// form a group, in which only one member is active at a time. Only the log's loop may use this
+// class.
 class Readers {
  public:
-  // A stream remembers so many tags; beyond that it forgets the one that is furthest behind.
+  // The limit of stored positions. A new tag beyond it replaces the tag that is furthest behind.
   static constexpr std::size_t kTagsMax = 10'000;
 
-  // What a consumer's filter says about a message.
+  // The result of a consumer's filter for one message.
   struct Filtered {
     bool accepted = true;
-    bool too_costly = false;  // it could not decide
+    bool too_costly = false;  // The filter reached its work limit before it had a result.
     std::size_t cost = 0;     // in the unit of next()'s budget
   };
   struct Terms {
     ConsumerSpec spec;
     config::StreamReading reading;
     std::string tag;
-    std::function<Filtered(const Message&)> accepts;  // empty: all
+    // If this is empty, all messages are accepted.
+    std::function<Filtered(const Message&)> accepts;
   };
-  struct Place {
+  struct Progress {
     ConsumerId id;
     Offset next = 0;
     std::uint32_t unacked = 0;
     bool active = false;
   };
 
-  // `share` chooses who of a group reads, so that streams with consecutive ones spread over it.
-  // on_ready(): next() may have something again.
+  // `share` chooses the active member of each group. Streams with consecutive values choose
+  // different members, which spreads the load. on_ready() is called when next() may have a delivery
+  // again.
   Readers(Log& log, Positions positions, std::uint64_t share, std::function<void()> on_ready);
 
-  // `end`: behind the last message that was published, be it not yet in the log.
+  // `end` is the offset after the last published message, even if that is not in the log yet.
   ConsumerId add(Terms terms, Offset end, std::int64_t wall_ms);
-  // What it has got may still be settled.
+  // The consumer's unacked deliveries may still be settled afterwards.
   void remove(ConsumerId id);
   void set_paused(ConsumerId id, bool paused);
-  // Gives credit back. Unless it is `done`, its consumer goes on from that message.
+  // Returns credit to the consumer. If `done` is false, the consumer goes back to that message.
   void settle(MessageSeq seq, bool done);
   // Whether that delivery went to a consumer whose position is stored under its tag.
   bool resumes(MessageSeq seq);
-  // More is committed, or a read that has failed may be tried again.
+  // Must be called when more messages are committed, and to retry reads that have failed.
   void wake();
 
-  // Fills in a kDeliver. Each message that is looked at takes one of *budget. False: there is none,
-  // or no budget. Fills in a kCancelConsumer if a filter is too costly: the caller removes that
-  // consumer, whose position stays before the message.
+  // Fills in the next kDeliver effect, and charges *budget for each message that it examines.
+  // Returns false if there is no delivery or no budget. If a filter is too costly, the effect is a
+  // kCancelConsumer instead. The caller must then remove that consumer, whose position stays before
+  // the message.
   bool next(std::size_t* budget, Effect* delivery);
 
-  std::size_t size() const { return present_; }
-  // None is there, and none has anything to settle.
+  std::size_t size() const { return consumer_count_; }
+  // Whether there are no consumers and no unacked deliveries of removed ones.
   bool idle() const { return readers_.empty(); }
-  // By id.
-  std::vector<Place> places() const;
-  // Of the tags, as of now: the first offset that is not acknowledged.
+  // The result is sorted by consumer id.
+  std::vector<Progress> progress() const;
+  // Returns the first unacknowledged offset of each tag.
   const Positions& positions();
 
  private:
@@ -79,45 +83,47 @@ class Readers {
     ConsumerId id = {};
     Wanted wanted = {};
     ChunkRef chunk = {};
-    std::size_t at = 0;  // in the chunk
+    std::size_t at = 0;  // The position of the next item in `chunk`, in bytes.
     std::uint32_t unacked = 0;
-    std::multiset<Offset> open = {};  // the same, of one that resumes
+    std::multiset<Offset> unacked_offsets = {};  // Only a consumer that resumes records these.
     bool paused = false;
-    bool gone = false;
+    bool removed = false;
     bool active = true;
-    bool listed = false;  // in one of ready_, at_end_ and waiting_, or being read for
+    // The reader is in ready_, at_end_ or waiting_, or its disk read is running.
+    bool scheduled = false;
 
     bool resumes() const { return reading.start == config::StreamReading::Start::kResume; }
-    bool may_take() const { return active && !paused && !gone && unacked < spec.prefetch; }
+    bool may_take() const { return active && !paused && !removed && unacked < spec.prefetch; }
   };
   struct Group {
     std::vector<Reader*> members;
-    Reader* holder = nullptr;  // of the position; it may be gone, or about to hand over
+    // The member that owns the position. It may have been removed, or be about to hand over.
+    Reader* holder = nullptr;
   };
 
   Reader* find(std::uint64_t id);
-  void list(Reader& reader);
+  void schedule(Reader& reader);
   void forget_if_done(const Reader& reader);
-  // False: it has to wait, and is listed for that.
+  // Returns false if the reader has to wait. The reader is then in at_end_ or waits for the disk.
   bool has_item(Reader& reader);
-  static Filtered wants(const Reader& reader, const Message& message);
+  static Filtered apply_filters(const Reader& reader, const Message& message);
   void read_for_next();
-  // Lets the member whose turn it is read, once the one before has nothing open.
+  // Activates the chosen member of the group, once the previous one has no unacked deliveries.
   void elect(const std::string& tag);
-  void note_position(const Reader& reader);
+  void update_position(const Reader& reader);
 
   Log& log_;
   Positions positions_;
   const std::uint64_t share_;
   const std::function<void()> on_ready_;
-  boost::unordered_flat_map<std::uint64_t, std::unique_ptr<Reader>>
-      readers_;  // by the low bits of their ids
+  // The key is the low bits of the reader's id.
+  boost::unordered_flat_map<std::uint64_t, std::unique_ptr<Reader>> readers_;
   std::map<std::string, Group> groups_;
-  std::deque<std::uint64_t> ready_, waiting_;  // ids; the latter wait for the disk
+  std::deque<std::uint64_t> ready_, waiting_;  // Reader ids. Those in waiting_ wait for the disk.
   std::set<std::uint64_t> at_end_;
   std::uint64_t last_id_ = 0;
-  std::size_t present_ = 0;
-  std::size_t burst_ = 0;  // messages that the first of ready_ has had in a row
+  std::size_t consumer_count_ = 0;
+  std::size_t burst_ = 0;  // How many messages the first reader of ready_ has had in a row.
   bool reading_ = false;
 };
 

@@ -10,10 +10,11 @@ DiskResult<bool> Rewrite::copy_some(const Segment& from, Unreadable unreadable) 
     const auto read = read_chunks(disk_, from, {next_}, unreadable);
     if (!read) return read.error();
     damages.insert(damages.end(), read->damages.begin(), read->damages.end());
-    next_ = read->chunks.empty() ? read->from : read->chunks.back()->frontier.end;
+    next_ = read->end();
     for (const ChunkRef& chunk : read->chunks) {
-      if (auto error = open_.items.size() >= kChunkBytes / 2 ? write_open() : std::nullopt)
-        return *error;
+      if (open_.items.size() >= kChunkBytes / 2) {
+        if (auto error = write_open()) return *error;
+      }
       for (std::size_t at = 0; at < chunk->items.size();) {
         const Chunk::Item item = chunk->next(&at);
         if (const MessageRef message = item.message(); message && keeps_(item.offset, *message))
@@ -28,9 +29,9 @@ DiskResult<bool> Rewrite::copy_some(const Segment& from, Unreadable unreadable) 
 }
 
 DiskFailure Rewrite::write_open() {
-  const auto longer = append_chunks(
-      disk_, out_,
-      {std::make_shared<Chunk>(std::exchange(open_, {open_.frontier.end, open_.frontier}))});
+  const auto full = std::make_shared<Chunk>(std::move(open_));
+  open_ = {full->frontier.end, full->frontier};
+  const auto longer = append_chunks(disk_, out_, {full});
   if (!longer) return longer.error();
   out_ = *longer;
   return std::nullopt;

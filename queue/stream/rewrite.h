@@ -9,13 +9,14 @@
 
 namespace leveret::queue::stream {
 
-// Copies consecutive segments into one that takes their place, without what cannot be read and what
-// keeps() does not want. Offsets stay. Blocks.
+// Copies consecutive segments into one new segment that replaces them. It leaves out unreadable
+// messages and those for which keeps() is false. The other messages keep their offsets. All
+// functions block.
 class Rewrite {
  public:
   using Keeps = std::function<bool(Offset, const Message&)>;
 
-  // `draft`: the name of the new one.
+  // `draft` has the fields that make up the new segment's file name.
   Rewrite(Disk& disk, const Segment& draft, Keeps keeps)
       : disk_(disk),
         keeps_(std::move(keeps)),
@@ -25,9 +26,9 @@ class Rewrite {
     out_.draft = true;
   }
 
-  // Copies a part of it. True: that was the last.
+  // Copies the next part of `from`. Returns true if that was its last part.
   DiskResult<bool> copy_some(const Segment& from, Unreadable unreadable = Unreadable::kIsError);
-  // The old ones may go once this has succeeded.
+  // Makes the new segment durable. The old segments may be removed once this has succeeded.
   DiskFailure finish();
   const Segment& result() const { return out_; }
   std::uint64_t bytes() const { return out_.bytes + open_.items.size(); }

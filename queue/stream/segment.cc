@@ -21,19 +21,18 @@ DiskResult<std::unique_ptr<store::File>> open_or_create(Disk& disk, const std::s
   return disk.open(name, Disk::OpenMode::kCreate);
 }
 
-// The bytes to read, with the offset that stands behind them.
-IndexEntry choose_stretch(Index index, const Segment& segment, const Wanted& wanted) {
+// Returns the range of bytes to read, with the frontier at its end.
+IndexEntry choose_read_range(Index index, const Segment& segment, const Wanted& wanted) {
   auto [before, number] = index.last_where(std::bind_front(&Wanted::is_beyond, &wanted));
-  IndexEntry stretch{before.to, before.to, 0, before.frontier};
+  IndexEntry range{before.to, before.to, 0, before.frontier};
   for (; number < index.size(); ++number) {
     const std::optional<IndexEntry> entry = index.at(number);
     if (!entry) continue;
-    const bool useless = entry->from == stretch.to && !entry->filter.may_have_any(wanted.filter);
-    if (stretch.from < stretch.to && (useless || entry->to - stretch.from > kReadBytes))
-      return stretch;
-    stretch = {useless ? entry->to : stretch.from, entry->to, 0, entry->frontier};
+    const bool useless = entry->from == range.to && !entry->filter.may_have_any(wanted.filter);
+    if (range.from < range.to && (useless || entry->to - range.from > kReadBytes)) return range;
+    range = {useless ? entry->to : range.from, entry->to, 0, entry->frontier};
   }
-  return {stretch.from, segment.bytes, 0, segment.frontier};
+  return {range.from, segment.bytes, 0, segment.frontier};
 }
 
 }  // namespace
@@ -95,14 +94,19 @@ DiskResult<Segment> append_chunks(Disk& disk, Segment segment,
     if (auto error = (*file)->write_at(segment.bytes, parts)) return *error;
     segment.extend(*chunk, segment.bytes).append_to(entries, segment.salt);
   }
-  if (auto error = segment.draft ? std::nullopt : (*file)->sync()) return *error;
-  if (auto error = is_new && !segment.draft ? disk.sync_directory() : std::nullopt) return *error;
+  if (!segment.draft) {
+    if (auto error = (*file)->sync()) return *error;
+    if (is_new) {
+      if (auto error = disk.sync_directory()) return *error;
+    }
+  }
   write_index(disk, segment, std::move(entries));
   return segment;
 }
 
 void write_index(Disk& disk, const Segment& segment, std::string entries) {
-  // A start reads the chunks whose entries a power cut has taken, so those must be few.
+  // Startup must read the chunks whose index entries were lost in a power failure. An occasional
+  // sync keeps their number small.
   constexpr std::uint64_t kSyncedEvery = 256 * IndexEntry::kBytes;
   const std::uint64_t end = segment.chunks * IndexEntry::kBytes;
   const std::uint64_t at = end - entries.size();
@@ -126,7 +130,8 @@ DiskFailure remove_segments(Disk& disk, const std::vector<Segment>& segments) {
     for (const std::string& name : {segment.log_file(), segment.file(".index")}) {
       if (auto error = disk.remove(name); error && error->code != ENOENT) return error;
     }
-    // One by one, or a power cut could bring an older one back without a newer.
+    // Each removal is synced. Otherwise a power failure could bring back an older segment without
+    // the newer one, which would leave a gap.
     if (auto error = disk.sync_directory()) return error;
   }
   return std::nullopt;
@@ -137,17 +142,17 @@ DiskResult<ChunksRead> read_chunks(Disk& disk, const Segment& segment, const Wan
   const auto file = disk.open(segment.log_file(), Disk::OpenMode::kRead);
   if (!file) return file.error();
   auto index = disk.open(segment.file(".index"), Disk::OpenMode::kRead);
-  const IndexEntry stretch = choose_stretch(
+  const IndexEntry range = choose_read_range(
       {index ? std::move(*index) : nullptr, segment.salt, segment.chunks}, segment, wanted);
   ChunksRead result;
   const auto note = [&](const Damage& it) {
     result.damages.push_back({segment.log_file(), it.offset, it.bytes, it.what});
   };
-  store::RecordReader records(**file, segment.record_salt(), stretch.from, stretch.to, note);
-  for (std::uint64_t bytes = 0; bytes < kReadBytes && records.sound_end() < stretch.to;) {
+  store::RecordReader records(**file, segment.record_salt(), range.from, range.to, note);
+  for (std::uint64_t bytes = 0; bytes < kReadBytes && records.sound_end() < range.to;) {
     const auto record = records.next();
     if (!record) {
-      note({"", records.sound_end(), stretch.to - records.sound_end(),
+      note({"", records.sound_end(), range.to - records.sound_end(),
             "checksum does not match, or the file ends early"});
       break;
     }
@@ -157,7 +162,7 @@ DiskResult<ChunksRead> read_chunks(Disk& disk, const Segment& segment, const Wan
     bytes += record->payload.size();
   }
   if (records.read_failure() && unreadable == Unreadable::kIsError) return *records.read_failure();
-  result.from = result.chunks.empty() ? stretch.frontier.end : result.chunks.front()->begin;
+  result.from = result.chunks.empty() ? range.frontier.end : result.chunks.front()->begin;
   return result;
 }
 

@@ -9,48 +9,52 @@
 #include "queue/store/record_reader.h"
 #include "queue/stream/index.h"
 
-// The files of a stream; README.md draws their bytes. All that takes a Disk blocks, and leaves no
-// file open.
+// The files of a stream; README.md describes their format. Every function that takes a Disk blocks,
+// and leaves no file open.
 
 namespace leveret::queue::stream {
 
 using store::Damage, store::Disk, store::DiskFailure, store::DiskResult;
 
-// The chunks of one write begin within so many bytes, which bounds what a power cut can tear.
+// All chunks of one write begin within so many bytes. This bounds the size of a torn write.
 inline constexpr std::uint64_t kWriteBytes = 8U << 20;
 
-// A file of chunks and its index, as far as they are durable.
+// Describes the durable part of a file of chunks and of its index.
 struct Segment {
-  // The name's part of it. Empty: that is no file of a segment.
+  // Returns a segment with the fields that the file name encodes, or nothing if the name is not
+  // that of a segment's file.
   static std::optional<Segment> named(std::string_view name);
   std::string file(std::string_view ending) const;
   std::string log_file() const { return file(draft ? ".new" : ".log"); }
   store::FileName record_salt() const { return {store::FileKind::kSegment, generation, salt}; }
-  // Takes note of the next chunk, which lies from that byte on.
+  // Accounts for one more chunk, which begins at byte `from`, and returns its index entry.
   IndexEntry extend(const Chunk& chunk, std::uint64_t from);
 
-  std::uint64_t stream = 0;  // its store id
+  std::uint64_t stream = 0;  // The stream's store id.
   Offset begin = 0;
-  std::uint32_t generation = 0;  // above that of all which it has replaced
+  // Greater than the generation of every segment that this one replaces.
+  std::uint32_t generation = 0;
   std::uint64_t salt = 0;
 
   Frontier frontier = {};
   std::uint64_t bytes = 0;
   std::uint64_t chunks = 0;
   std::uint64_t messages = 0;
-  bool draft = false;  // it counts, and is synced, only with publish_draft()
+  bool draft = false;  // A draft is neither synced nor part of the stream until publish_draft().
 };
 
 std::uint64_t bytes_on_disk(const Chunk& chunk);
 
-// Returns the longer segment once they are durable. After a failure only the same call may follow.
+// Returns the extended segment once the chunks are durable. After a failure, the next call for this
+// segment must have the same arguments.
 DiskResult<Segment> append_chunks(Disk& disk, Segment segment, const std::vector<ChunkRef>& chunks);
-// `entries`: the last ones of the segment. A failure costs only time, and is not told.
+// Writes the last entries of the segment's index. A failure is not reported, because missing
+// entries only make reads slower.
 void write_index(Disk& disk, const Segment& segment, std::string entries);
 DiskFailure publish_draft(Disk& disk, Segment* segment);
 DiskFailure remove_segments(Disk& disk, const std::vector<Segment>& segments);
 
-// What somebody wants to read.
+// Selects the messages that a reader wants.
 struct Wanted {
   bool is_beyond(const Frontier& frontier) const {
     return frontier.end <= offset || frontier.time_ms < since_ms;
@@ -62,16 +66,21 @@ struct Wanted {
 };
 
 struct ChunksRead {
+  // The offset at which the next read continues.
+  Offset end() const { return chunks.empty() ? from : chunks.back()->frontier.end; }
+
   std::vector<ChunkRef> chunks;
-  // Nothing that is wanted lies before it. Without chunks it is beyond the wanted offset.
+  // No wanted message lies before this offset. If there are no chunks, it is greater than the
+  // wanted offset.
   Offset from = 0;
   std::vector<Damage> damages;
 };
 
-// What the disk does not give now it may give later, so only a repair is led past it.
+// How to treat a read error. The error may be temporary, so only a repair skips the data as damage.
 enum class Unreadable : std::uint8_t { kIsError, kIsDamage };
 
-// The next few hundred KiB that may hold what is wanted. REQUIRES: that is not beyond the segment.
+// Reads the next few hundred KiB that may contain wanted messages.
+// REQUIRES: !wanted.is_beyond(segment.frontier).
 DiskResult<ChunksRead> read_chunks(Disk& disk, const Segment& segment, const Wanted& wanted,
                                    Unreadable unreadable = Unreadable::kIsError);
 

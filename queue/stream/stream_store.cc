@@ -73,7 +73,12 @@ void StreamStore::find_and_remove(std::set<std::uint64_t> ids) {
 }
 
 void StreamStore::report(const DiskFailure& error) const {
-  if (error) (error->no_space() ? options.on_disk_trouble : options.on_failed)(error->what);
+  if (!error) return;
+  if (error->no_space()) {
+    options.on_disk_trouble(error->what);
+  } else {
+    options.on_failed(error->what);
+  }
 }
 
 void StreamStore::remove(const std::vector<Segment>& segments) {

@@ -14,36 +14,38 @@
 
 namespace leveret::queue::stream {
 
-// What all streams of a broker share: the disk, two workers, and what the start has found. Any
-// thread.
+// The state that all streams of a broker share: the disk, two worker threads, and the streams that
+// were found at startup. Any thread may use it.
 class StreamStore {
  public:
   struct Options {
     std::uint64_t segment_bytes_max = UINT64_MAX;
     std::function<std::uint64_t()> random;
     std::function<void(const Damage&)> on_damage;
-    std::function<void(const std::string&)> on_disk_trouble;  // it is tried again
-    std::function<void(const std::string&)> on_failed;  // nothing can be made durable any more
+    std::function<void(const std::string&)> on_disk_trouble;  // The operation will be retried.
+    std::function<void(const std::string&)> on_failed;  // Nothing can be made durable any more.
   };
 
-  // Readers have a worker of their own, so that they never wait for a sync. Throws
-  // std::runtime_error.
+  // Reads have their own worker, so that they never wait for a sync. Throws std::runtime_error if
+  // the streams in the data directory cannot be opened.
   StreamStore(Disk& files, store::Worker& writes, store::Worker& reads, Options given);
 
-  // Once for each; empty if nothing is known.
+  // Hands out what was found of a stream at startup. The result is empty for an unknown stream and
+  // for a second call.
   StoredStream take(std::uint64_t id);
   // Removes the streams that nobody has taken, and returns how many messages they had.
   std::uint64_t drop_unclaimed();
-  // Removes all files of a stream that has no other segments than these, behind the jobs that the
-  // writer has.
+  // Removes all files of a stream, after the writer's earlier jobs. `segments` must list all its
+  // segments.
   void remove_stream(std::uint64_t id, std::vector<Segment> segments);
-  // The same for streams whose files are not known. Lists the whole data directory.
+  // As remove_stream(), for streams whose files are not known. It lists the whole data directory.
   void find_and_remove(std::set<std::uint64_t> ids);
-  // Removes some segments. Those that cannot be removed now go before the next ones.
+  // Removes segments. Those that cannot be removed now are retried first by the next call.
   void remove(const std::vector<Segment>& segments);
-  // The greatest that the start has seen.
+  // The greatest stream id that was found at startup.
   std::uint64_t last_id() const { return last_id_; }
-  // Of a write: a full disk may pass, all else ends the broker.
+  // Reports a failed write. A full disk is treated as temporary, and any other error stops the
+  // broker.
   void report(const DiskFailure& error) const;
 
   Disk& disk;
@@ -55,7 +57,7 @@ class StreamStore {
   Mutex mutex_;
   std::map<std::uint64_t, StoredStream> unclaimed_ LV_GUARDED_BY(mutex_);
   std::uint64_t last_id_ = 0;
-  std::vector<Segment> to_remove_;  // of the writer
+  std::vector<Segment> to_remove_;  // Only the writer thread uses this.
 };
 
 }  // namespace leveret::queue::stream

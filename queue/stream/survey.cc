@@ -34,10 +34,10 @@ class Surveyor {
       }
     }
     for (auto& [id, segments] : logs) {
-      if (auto error = line_up(segments, survey_.streams[id].segments)) return *error;
+      if (auto error = select_segments(segments, survey_.streams[id].segments)) return *error;
     }
     if (!mend_ || (logs.empty() && left_over_.empty())) return std::move(survey_);
-    // A process that was killed may have left to the kernel what takes their place.
+    // A killed process may not have synced the files that replace the left-over ones.
     if (auto error = disk_.sync_directory()) return *error;
     for (const std::string& name : left_over_) {
       if (auto error = disk_.remove(name); error && error->code != ENOENT) return *error;
@@ -68,7 +68,8 @@ class Surveyor {
     return size ? *size : 0;
   }
 
-  DiskFailure line_up(std::vector<Segment>& found, std::deque<Segment>& kept) {
+  DiskFailure select_segments(std::vector<Segment>& found, std::deque<Segment>& kept) {
+    // The order is by first offset, and then by descending generation.
     std::sort(found.begin(), found.end(), [](const Segment& a, const Segment& b) {
       return std::tie(a.begin, b.generation) < std::tie(b.begin, a.generation);
     });
@@ -78,7 +79,7 @@ class Surveyor {
           (segment.begin < kept.back().frontier.end || segment.begin == kept.back().begin);
       const bool is_last = &segment == &found.back();
       DiskFailure error = replaced ? std::nullopt : measure(segment, is_last);
-      // Without the last one nobody knows which offset comes next.
+      // The last segment is required, because it records the next offset.
       if (error && (is_last || error->shut_out() || error->no_space())) return error;
       if (!error && segment.chunks > 0) {
         if (!kept.empty() && kept.back().frontier.end < segment.begin)
@@ -104,18 +105,23 @@ class Surveyor {
           Index(std::move(*index), segment.salt, entries).last_where([](const Frontier&) {
             return true;
           });
-      std::tie(segment.frontier, segment.bytes, segment.messages, segment.chunks) =
-          std::tie(last.frontier, last.to, last.messages, count);
+      segment.frontier = last.frontier;
+      segment.bytes = last.to;
+      segment.messages = last.messages;
+      segment.chunks = count;
     }
     const auto file =
         disk_.open(segment.log_file(), mend_ ? Disk::OpenMode::kReadWrite : Disk::OpenMode::kRead);
     const auto size = file ? (*file)->size() : file.error();
     if (!size) return size.error();
-    return *size > segment.bytes ? adopt_rest(**file, *size, segment, is_last) : std::nullopt;
+    return *size > segment.bytes ? recover_unindexed(**file, *size, segment, is_last)
+                                 : std::nullopt;
   }
 
-  // Behind a hole in the last write nothing counts: the journal still has all of that write.
-  DiskFailure adopt_rest(store::File& file, std::uint64_t size, Segment& segment, bool is_last) {
+  // Adds the chunks that the index lacks to the segment. Chunks after a hole in the last write are
+  // discarded, because the journal still has all messages of that write.
+  DiskFailure recover_unindexed(store::File& file, std::uint64_t size, Segment& segment,
+                                bool is_last) {
     std::string entries;
     const std::uint64_t indexed = segment.chunks;
     std::deque<Segment> before_holes;
@@ -136,12 +142,11 @@ class Surveyor {
     if (records.read_failure()) return records.read_failure();
     if (!before_holes.empty()) segment = before_holes.front();
     if (!mend_) return std::nullopt;
-    if (auto error =
-            is_last ? make_durable(file,
-                                   entries.empty() ? segment.bytes : store::get_u64(entries.data()),
-                                   segment.bytes)
-                    : std::nullopt)
-      return error;
+    if (is_last) {
+      // An index entry begins with the position of its chunk.
+      const std::uint64_t from = entries.empty() ? segment.bytes : store::get_u64(entries.data());
+      if (auto error = make_durable(file, from, segment.bytes)) return error;
+    }
     write_index(disk_, segment, entries.substr(0, (segment.chunks - indexed) * IndexEntry::kBytes));
     return std::nullopt;
   }

@@ -19,9 +19,9 @@ struct Survey {
   std::vector<Damage> damages;
 };
 
-// Finds the streams of a directory. Of each segment it reads the end of the index, and the chunks
-// that are not in it yet. `mend`: makes those durable, cuts what a crash has torn, and removes what
-// it has left over; else nothing is changed.
+// Finds the streams in a data directory. For each segment it reads the end of the index, and the
+// chunks that are not indexed yet. With `mend`, it makes those chunks durable, truncates torn
+// writes, and removes the files that a crash has left over. Without it, nothing is changed.
 DiskResult<Survey> survey_streams(Disk& disk, bool mend);
 
 }  // namespace leveret::queue::stream

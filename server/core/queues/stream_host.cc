@@ -146,7 +146,7 @@ void StreamHost::report(QueueState* state) {
                                                                 {},
                                                                 readers_.positions(),
                                                                 costly_rule_.last()});
-  for (const auto& place : readers_.places()) {
+  for (const auto& place : readers_.progress()) {
     state->unacked_by_consumer.emplace_back(place.id, place.unacked);
     if (place.active) stream->places.emplace(place.id, place.next);
   }
