@@ -9,10 +9,10 @@
 namespace leveret::server {
 namespace {
 
-// Deliveries that one queue makes before others get their turn: more than the messages of 16 bytes
-// that a turn reads, so that a backlog shrinks while its consumers keep up.
+// The number of deliveries that one queue makes before the others are served. It exceeds the number
+// of 16-byte messages that one loop iteration reads, so a backlog shrinks while consumers keep up.
 constexpr std::size_t kPumpBudget = 32768;
-// About 8 ms. One message may reach many streams, each of which has costly filters.
+// About 8 ms of rule work. One message may reach many streams that all have costly filters.
 constexpr std::uint64_t kFilterWorkPerTurn = 8'000'000;
 constexpr MonotonicMs kLeasePollMs = 2;
 
@@ -55,28 +55,28 @@ void HomeQueues::set_lease(const std::atomic<MonotonicMs>& until) {
   loop_.at(Step::kRead, [this] { check_lease(); });
 }
 
-// Loop::now() may be from before a pause.
+// This reads the clock, because the process may have been paused since Loop::now() was set.
 bool HomeQueues::has_lease() const {
   return loop_.clock().now_ms() < lease_until_->load(std::memory_order_relaxed);
 }
 
 void HomeQueues::hold_for_lease() {
   lease_expired_ = true;
-  for_each([](QueueHost& host) { host.follow_lease(); });
+  for_each([](QueueHost& host) { host.on_lease_changed(); });
   loop_.call_at(loop_.now() + kLeasePollMs, [this](Loop&) { await_lease(); });
 }
 
 void HomeQueues::await_lease() {
-  // The clients of a broker that stops are gone, and a basic.get without ack would lose a message.
+  // During shutdown the clients are gone, so answering a no-ack basic.get would lose a message.
   if (loop_.loops().stopping()) return;
   if (!has_lease())
     return loop_.call_at(loop_.now() + kLeasePollMs, [this](Loop&) { await_lease(); });
   lease_expired_ = false;
-  for_each([](QueueHost& host) { host.follow_lease(); });
-  for_each([](QueueHost& host) { host.serve_getters(); });
+  for_each([](QueueHost& host) { host.on_lease_changed(); });
+  for_each([](QueueHost& host) { host.resume_deliveries(); });
 }
 
-// A delivery is not given out before its record can be written.
+// Deliveries wait while the journal cannot write the records that they cause.
 bool HomeQueues::may_deliver() const {
   return !dirty_.empty() && !journal_of(loop_).is_stuck();
 }

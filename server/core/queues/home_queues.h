@@ -13,8 +13,8 @@
 
 namespace leveret::server {
 
-// Sees what happens in the queues of a loop, just before it does. The simulator keeps its books by
-// it.
+// Observes each publish and each effect in the queues of a loop, just before it happens. The
+// simulator uses this to track what must survive a crash.
 class QueueWatcher {
  public:
   virtual ~QueueWatcher() = default;
@@ -22,27 +22,27 @@ class QueueWatcher {
   virtual void carries_out(QueueHost& host, const queue::Effect& effect) = 0;
 };
 
-// The part of a loop that owns the queues which live there, takes their mail and has them deliver.
+// Owns the queues of one loop, handles their mail, and schedules their deliveries.
 //
 // Home loop: the one given, which needs TurnJournal, LoopRoutes and Paging, too.
 class HomeQueues {
  public:
-  // The queue has lost its last consumer and is auto-delete, or (true) was unused for its
-  // x-expires.
+  // Called when a queue should be deleted. `expired` is true if it was unused for its x-expires,
+  // and false if it is auto-delete and has lost its last consumer.
   using OnIdle = std::function<void(const QueueIdentity&, bool expired)>;
 
   HomeQueues(Loop& loop, OnIdle on_idle, QueueWatcher* watcher = nullptr);
 
-  // Null: the queue is gone. REQUIRES: it is one of this loop.
+  // Returns null if the queue has been deleted. REQUIRES: id.loop is this loop.
   QueueHost* find(const QueueId& id) const {
     loop_.assert_home();
     QueueHost* host = id.index < queues_.size() ? queues_[id.index].get() : nullptr;
     return host != nullptr && host->id().generation == id.generation ? host : nullptr;
   }
-  // A stored queue gets its messages back.
+  // Creates the host. A durable queue gets the messages that the store has recovered for it.
   void add(const QueueIdentity& identity, const config::QueueSettings& settings);
   void remove(const QueueId& id);
-  // Calls visit(QueueHost&) for each.
+  // Calls visit(QueueHost&) for each queue.
   template <typename Visit>
   void for_each(Visit visit) const {
     loop_.assert_home();
@@ -50,7 +50,7 @@ class HomeQueues {
       if (host) visit(*host);
     }
   }
-  // Of all queues that have ever lived here, as far as they have reported.
+  // The sums of what QueueHost::report() has collected on this loop, deleted queues included.
   TotalsByType& totals() { return totals_; }
   DeadLetters& dead_letters() { return dead_letters_; }
   DuplicateConfirms& duplicate_confirms() { return duplicate_confirms_; }
@@ -68,12 +68,12 @@ class HomeQueues {
 
   // For the hosts.
 
-  // The queue has ready messages and consumers with credit: it delivers before the turn ends.
+  // Schedules a QueueHost::pump() before the end of this loop iteration.
   void mark_dirty(QueueHost& host) {
     if (host.set_dirty()) dirty_.push_back(host.id());
   }
-  // A stream's filter has spent so many units of rule work. After much of that, the queues that
-  // have not delivered yet wait for the next turn.
+  // Counts the rule work of a stream's filter. Above a limit, the remaining dirty queues wait for
+  // the next loop iteration.
   void note_filter_work(std::uint64_t units) { filter_work_ += units; }
   void report_idle(const QueueIdentity& queue, bool expired) const { on_idle_(queue, expired); }
   QueueWatcher* watcher() const { return watcher_; }
@@ -98,7 +98,7 @@ class HomeQueues {
   std::vector<std::unique_ptr<queue::Effects>> idle_effects_;
   std::vector<QueueId> dirty_;
   std::vector<QueueId> delivering_;
-  std::uint64_t filter_work_ = 0;                   // in this turn
+  std::uint64_t filter_work_ = 0;                   // in this loop iteration
   std::vector<std::unique_ptr<QueueHost>> queues_;  // by QueueId::index
 };
 

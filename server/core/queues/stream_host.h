@@ -4,30 +4,31 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
-#include <optional>
-#include <utility>
 
+#include "queue/message_queue.h"
 #include "queue/stream/readers.h"
-#include "server/core/queues/queue_state.h"
 
 namespace leveret::server {
 
 class Loop;
 class QueueHost;
-struct Consumer;
 
-// What makes a queue a stream. The queue's core is only the way in, so that publishes, confirms,
-// fan-out and dead letters work as for any queue. This is the core's one consumer: it appends each
-// message to the log, and acknowledges it when a segment has it. Clients read from the log.
+// Keeps the log of a stream and the stored positions of its consumers.
 //
-// Home loop: its QueueHost's, which owns it.
+// Messages enter a stream through an ordinary queue core, so publishes, confirms, fan-out and dead
+// letters work as for any queue. The log is that core's only consumer: this class appends each
+// message to the log, and acknowledges it once a segment file has it. StreamDispatcher delivers
+// from the log to clients.
+//
+// Home loop: that of the QueueHost which owns it.
 class StreamHost {
  public:
-  // Before the core is restored: raises its seq to that of the log.
+  // Must run before the core is restored, because it raises restored->last_seq to that of the log.
   StreamHost(Loop& loop, QueueHost& host, const config::QueueSettings& settings,
              queue::RestoredQueue* restored);
 
-  // Of the core, which must neither drop nor refuse.
+  // Returns the settings for the core. A stream's size limit applies to its log only, because the
+  // core must neither drop nor reject messages.
   static config::QueueSettings core_settings(config::QueueSettings settings) {
     if (settings.type == config::QueueType::kStream) settings.max_length_bytes.reset();
     return settings;
@@ -36,53 +37,56 @@ class StreamHost {
   queue::stream::Log& log() { return *log_; }
   queue::stream::Readers& readers() { return readers_; }
   queue::QueueCounts counts() const;
-  void report(QueueState* state);
+  // The offset that the next published message will get.
+  queue::stream::Offset next_offset() const { return log_->frontier().end + not_yet_appended(); }
 
-  // Once the core is restored.
+  // Begins to consume from the core. REQUIRES: the core is restored.
   void start();
-  // A delivery of the core.
-  void take(const queue::Effect& delivery);
-  // The error for a consumer that cannot be had.
-  std::optional<protocol::AmqpError> check(const Consumer& consumer,
-                                           std::uint16_t global_prefetch) const;
-  // REQUIRES: check() has passed, or it is the broker itself, which resumes.
-  ConsumerId add_reader(const Consumer& consumer, const queue::ConsumerSpec& terms);
-  // Tells the log and the diagnosis that the consumer is cancelled for its x-rule.
-  void report_costly_filter(const Consumer& consumer);
+  // Executes a kDeliver effect of the core.
+  void append(const queue::Effect& delivery);
   void apply_settings(const config::QueueSettings& settings);
-  // Has them written if they have changed.
+  // Has the writer thread store the consumers' positions, if they have changed.
   void save_positions();
+  // Starts the periodic work: flushing, retention and saving positions. It runs once a second
+  // until the stream is idle.
+  void schedule_tick();
 
  private:
+  struct SeqRange {
+    std::uint64_t begin;
+    std::uint64_t end;  // Exclusive.
+  };
+
   StreamHost(Loop& loop, QueueHost& host, const config::QueueSettings& settings,
              queue::stream::StoredStream stored);
 
-  // Messages of the core that the log is still to get.
-  std::uint64_t coming() const;
-  void await_journal();
-  // The core may forget all up to that seq.
-  void release(std::uint64_t seq);
-  void keep_ticking();
+  // The number of messages that wait in the core.
+  std::uint64_t not_yet_appended() const;
+  void schedule_commit();
+  // Commits the messages that the log has now, once the journal has made them durable.
+  void commit_when_durable();
+  // Acknowledges the messages up to and including `seq`, which are now in segment files.
+  void ack_stored(std::uint64_t seq);
   void tick();
+  // The writer thread holds a reference to the flag until it has finished a save.
+  bool is_saving() const { return save_failed_.use_count() > 1; }
 
   Loop& loop_;
   QueueHost& host_;
   const std::shared_ptr<queue::stream::Log> log_;
   queue::stream::Readers readers_;
-  queue::stream::Positions saved_;
-  exchange::CostlyRuleRecord costly_rule_;
+  queue::stream::Positions saved_positions_;
 
   const std::shared_ptr<std::atomic<bool>> save_failed_ = std::make_shared<std::atomic<bool>>();
-  ConsumerId intake_;
-  std::deque<std::pair<std::uint64_t, std::uint64_t>>
-      taken_;  // runs of seqs: first, and behind the last
+  ConsumerId log_consumer_;
+  std::deque<SeqRange> unacked_;  // The core's deliveries to the log, oldest first.
   std::uint64_t stored_seq_ = 0;
-  std::int64_t wall_minus_monotonic_ = 0;
-  bool awaits_journal_ = false;
-  bool ticking_ = false;
+  std::int64_t wall_minus_monotonic_ = 0;  // In milliseconds.
+  bool commit_scheduled_ = false;
+  bool tick_scheduled_ = false;
 };
 
-// The loop's part that they need; before HomeQueues.
+// Adds the state that the streams of a loop share. Must be called before HomeQueues is added.
 void add_stream_part(Loop& loop, queue::stream::StreamStore& store);
 queue::stream::LoopStreams& streams_of(const Loop& loop);
 

@@ -1,0 +1,38 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "protocol/amqp_error.h"
+#include "protocol/base/ids.h"
+#include "queue/consumer_set.h"
+#include "server/runtime/loop/mail.h"
+
+namespace leveret::server {
+
+// Why a consumer is paused. Several reasons can apply at once, so each is a bit.
+enum PauseReason : std::uint8_t {
+  kPausedByOutput = 1,    // Its socket has unsent bytes.
+  kPausedByPrefetch = 2,  // Its channel has reached the global prefetch limit.
+  kPausedByWindow = 4,    // Too many bytes are in flight to its loop.
+  kPausedByMemory = 8,    // Memory is low, and the consumer has many unacked bytes.
+};
+
+// A consumer as its channel describes it to the queue.
+struct Consumer {
+  ChannelAddress to;
+  ConsumerKey key = 0;
+  std::string tag;
+  queue::ConsumerSpec terms;
+  std::string arguments = {};  // The encoded field table of basic.consume.
+};
+
+// A queue's answer to a new consumer. The other fields are valid only if there is no error.
+struct ConsumeResult {
+  std::optional<protocol::AmqpError> error;
+  ConsumerId id;
+  std::int64_t ack_timeout_ms = 0;  // See QueueHost::ack_timeout_ms().
+};
+
+}  // namespace leveret::server

@@ -1,0 +1,129 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+
+#include <boost/unordered/unordered_flat_map.hpp>
+
+#include "queue/effects.h"
+#include "server/core/queues/consumer.h"
+#include "server/core/queues/queue_state.h"
+#include "server/core/queues/receiver.h"
+#include "server/runtime/loop/mail.h"
+
+namespace leveret::server {
+
+class Loop;
+class QueueHost;
+
+// A registered consumer. The cookie of each delivery points to its link.
+struct ConsumerLink : Consumer {
+  ConsumerId id = {};
+  Receiver* local = nullptr;          // Null for a consumer on another loop.
+  std::uint8_t paused = 0;            // PauseReason bits.
+  std::uint64_t bytes_in_flight = 0;  // Sent to another loop, and not yet in the socket's buffer.
+  bool memory_pause_logged = false;
+};
+
+// Serves the consumers of one queue or stream.
+//
+// This base class does what is the same for both: it registers consumers, tracks why they are
+// paused, and sends deliveries to their loops. A subclass decides which message goes to which
+// consumer, and what a settlement means. The subclasses are QueueDispatcher and StreamDispatcher.
+//
+// Calls that name a consumer which has been cancelled do nothing.
+//
+// Home loop: that of the QueueHost which owns it.
+class ConsumerDispatcher {
+ public:
+  ConsumerDispatcher(const ConsumerDispatcher&) = delete;
+  ConsumerDispatcher& operator=(const ConsumerDispatcher&) = delete;
+  virtual ~ConsumerDispatcher() = default;
+
+  bool has_consumers() const { return !links_.empty(); }
+
+  // Deliveries begin with the next pump(), so that consume-ok is sent first. `local` must live
+  // until the consumer is cancelled. It is null for a consumer on another loop, which gets
+  // DeliverMail.
+  ConsumeResult consume(const Consumer& consumer, Receiver* local, std::uint16_t global_prefetch);
+  void cancel(ConsumerId id);
+  // Makes the broker itself the exclusive consumer, and cancels the consumers of clients.
+  void consume_inner(std::shared_ptr<InnerConsumer> consumer);
+  // Messages that the broker has not acknowledged become ready again.
+  void cancel_inner();
+  // Sends basic.cancel to each consumer, but leaves the consumers registered.
+  void announce_cancel_to_all();
+  // Sends basic.cancel to a consumer that the queue's core has already removed, and forgets it.
+  void drop(ConsumerId id);
+
+  void pause(ConsumerId id, PauseReason reason);
+  void resume(ConsumerId id, PauseReason reason);
+  // So many bytes of deliveries have arrived on the consumer's loop.
+  void return_window(ConsumerId id, std::uint64_t bytes);
+  // Sends QueueHost::ack_timeout_ms() to the consumers' channels, which enforce it.
+  void announce_ack_timeout();
+  // Fills in the consumers, and the fields that depend on the queue type.
+  void report(QueueState* state);
+
+  // Makes about `budget` deliveries at most. Returns true if it stopped because of the budget.
+  virtual bool pump(std::size_t budget) = 0;
+  virtual void settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) = 0;
+  // Sets the global prefetch limit of the consumer's channel; 0 means no limit. Without it, the
+  // queue could send messages that the channel has to give back.
+  virtual void set_global_prefetch(ConsumerId id, std::uint16_t count) = 0;
+  // Must be called when HomeQueues::lease_expired() has changed, even in the middle of a command.
+  virtual void on_lease_changed() = 0;
+  // Resumes the consumers with kPausedByMemory: all of them if memory is no longer low, otherwise
+  // those that have acknowledged enough.
+  virtual void review_memory_pauses() = 0;
+
+ protected:
+  using Links =
+      boost::unordered_flat_map<ConsumerId, std::unique_ptr<ConsumerLink>, std::hash<ConsumerId>>;
+
+  ConsumerDispatcher(Loop& loop, QueueHost& host) : loop_(loop), host_(host) {}
+
+  // Returns the lower of two prefetch limits, where 0 means no limit.
+  static std::uint16_t stricter_prefetch(std::uint16_t a, std::uint16_t b);
+  static ConsumerLink& link_of(const queue::Effect& delivery) {
+    return *static_cast<ConsumerLink*>(delivery.cookie);
+  }
+  const Links& links() const { return links_; }
+  // Returns null if the consumer has been cancelled.
+  ConsumerLink* find_link(ConsumerId id) const;
+  bool has_inner_consumer() const { return inner_ != nullptr; }
+  // Counts a kDeliver effect and passes it to its consumer. May move the message out of the effect.
+  void send(queue::Effect& delivery);
+  void announce_cancel(const ConsumerLink& link);
+
+  Loop& loop_;
+  QueueHost& host_;
+
+ private:
+  // Returns the error if the consumer's arguments are invalid or conflict with other consumers.
+  virtual std::optional<protocol::AmqpError> check_consumer(
+      const Consumer& consumer, std::uint16_t global_prefetch) const = 0;
+  // `terms` replaces consumer.terms: it has the cookie and the limits that really apply.
+  // REQUIRES: check_consumer() has passed, or the consumer is the broker itself.
+  virtual ConsumerId add_consumer(const Consumer& consumer, const queue::ConsumerSpec& terms) = 0;
+  // The caller executes the effects after it has destroyed the link.
+  virtual void remove_consumer(const ConsumerLink& link, queue::Effects* effects) = 0;
+  // Takes back a delivery as if it had not happened.
+  virtual void undeliver(MessageSeq seq) = 0;
+  // The consumer has got its first reason to pause.
+  virtual void on_paused(ConsumerId id) = 0;
+  // `reason` was the consumer's last reason to pause.
+  virtual void on_resumed(ConsumerId id, PauseReason reason) = 0;
+  virtual void report_details(QueueState* state) = 0;
+
+  ConsumerId add_link(const Consumer& consumer, Receiver* local, std::uint16_t global_prefetch);
+
+  Links links_;
+  std::shared_ptr<InnerConsumer> inner_;  // If set, it has the only link.
+};
+
+}  // namespace leveret::server

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+
+#include "queue/message_queue.h"
+
+namespace leveret::server {
+
+class Loop;
+class QueueHost;
+
+// Answers the basic.get requests of one queue in the order of their arrival. A request waits while
+// the store reads or marks the next message, and while the cluster leader has no lease.
+//
+// Home loop: that of the QueueHost which owns it.
+class GetRequests {
+ public:
+  // The argument is empty if the queue has no message or no longer exists.
+  using Answer = std::function<void(std::optional<queue::MessageQueue::Got>)>;
+  struct Request {
+    bool no_ack;
+    std::uint32_t frame_max;
+    Answer answer;
+  };
+
+  GetRequests(Loop& loop, QueueHost& host) : loop_(loop), host_(host) {}
+
+  // Answers before it returns, unless the request has to wait.
+  void add(Request request);
+  // Answers as many of the waiting requests as possible.
+  void serve();
+  // Answers all waiting requests without a message.
+  void abandon();
+  bool empty() const { return waiting_.empty(); }
+
+ private:
+  // Returns false if the request has to wait.
+  bool try_answer(const Request& request);
+
+  Loop& loop_;
+  QueueHost& host_;
+  std::deque<Request> waiting_;
+};
+
+}  // namespace leveret::server

@@ -1,0 +1,179 @@
+#include "server/core/queues/queue_dispatcher.h"
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "protocol/properties.h"
+#include "server/core/queues/delivery_count.h"
+#include "server/core/queues/effects_lease.h"
+#include "server/core/queues/home_queues.h"
+#include "server/core/queues/paging.h"
+#include "server/core/queues/queue_host.h"
+#include "server/runtime/loop/ask.h"
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::server {
+
+QueueDispatcher::QueueDispatcher(Loop& loop, QueueHost& host)
+    : ConsumerDispatcher(loop, host), core_(host.core()) {}
+
+std::optional<protocol::AmqpError> QueueDispatcher::check_consumer(
+    const Consumer& consumer, std::uint16_t /*global_prefetch*/) const {
+  const QueueIdentity& identity = host_.identity();
+  config::ConsumerArguments ignored;
+  if (auto error = config::parse_consumer_arguments(
+          {identity.vhost, identity.name}, protocol::FieldTable(consumer.arguments), &ignored))
+    return error;
+  const bool is_shared = has_consumers() || core_.settings().single_active_consumer;
+  if (core_.has_exclusive_consumer() || (consumer.terms.exclusive && is_shared))
+    return identity.error(protocol::ReplyCode::kAccessRefused, "in exclusive use");
+  return std::nullopt;
+}
+
+ConsumerId QueueDispatcher::add_consumer(const Consumer& /*consumer*/,
+                                         const queue::ConsumerSpec& terms) {
+  return core_.add_consumer(terms, loop_.now());
+}
+
+void QueueDispatcher::remove_consumer(const ConsumerLink& link, queue::Effects* effects) {
+  if ((link.paused & kPausedByMemory) != 0) --paused_by_memory_;
+  if (core_.settings().single_active_consumer && !link.terms.no_ack && link.bytes_in_flight > 0)
+    begin_handover(link.to.loop);
+  core_.remove_consumer(link.id, loop_.now(), effects);
+}
+
+bool QueueDispatcher::pump(std::size_t budget) {
+  loop_.assert_home();
+  return host_.pump_core(budget);
+}
+
+void QueueDispatcher::deliver(queue::Effect& delivery) {
+  loop_.assert_home();
+  // As in RabbitMQ 3.10, a consumer is not told a delivery count of 0.
+  if (delivery.delivery_count > 0 && host_.counts_deliveries() && !delivery.withheld)
+    delivery.message = with_delivery_count(*delivery.message, delivery.delivery_count);
+  if (paging_of(loop_).holds_deliveries() && !delivery.withheld) [[unlikely]]
+    pause_for_memory(link_of(delivery));
+  send(delivery);
+}
+
+void QueueDispatcher::settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) {
+  loop_.assert_home();
+  EffectsLease effects(loop_);
+  switch (kind) {
+    case SettleMail::Kind::kAck:
+      host_.statistics().count(Count::kAck, seqs.size());
+      for (MessageSeq seq : seqs) core_.ack(seq, effects.get());
+      break;
+    case SettleMail::Kind::kReject:
+      for (MessageSeq seq : seqs) core_.reject(seq, effects.get());
+      break;
+    case SettleMail::Kind::kNack:
+    case SettleMail::Kind::kRequeue:
+      core_.requeue(seqs, effects.get());
+      break;
+    case SettleMail::Kind::kRelease:
+      core_.release(seqs, effects.get());
+      break;
+    case SettleMail::Kind::kUndeliver:
+      for (MessageSeq seq : seqs) core_.undeliver(seq);
+      break;
+  }
+  host_.execute(*effects);
+  review_memory_pauses();
+  if (core_.counts().ready == 0) return;
+  // As in RabbitMQ, returned credit is used before the client's next method is handled. A cancel
+  // that follows an ack therefore does not prevent the next delivery.
+  if (kind == SettleMail::Kind::kAck || kind == SettleMail::Kind::kReject)
+    host_.pump_core(seqs.size());
+  queues_of(loop_).mark_dirty(host_);
+}
+
+void QueueDispatcher::on_resumed(ConsumerId id, PauseReason reason) {
+  core_.resume_consumer(id);
+  if (core_.counts().ready == 0) return;
+  // Credit under a global prefetch limit goes to the consumer that is resumed first, not to the one
+  // whose queue is pumped first.
+  if (reason == kPausedByPrefetch) host_.pump_core(1);
+  queues_of(loop_).mark_dirty(host_);
+}
+
+void QueueDispatcher::set_global_prefetch(ConsumerId id, std::uint16_t count) {
+  loop_.assert_home();
+  const ConsumerLink* link = find_link(id);
+  if (link == nullptr) return;
+  core_.set_prefetch(id, stricter_prefetch(link->terms.prefetch, count));
+  queues_of(loop_).mark_dirty(host_);
+}
+
+void QueueDispatcher::report_details(QueueState* state) {
+  if (const queue::Entry* first = core_.front()) {
+    protocol::BasicProperties properties;
+    protocol::parse_properties(first->message->properties(), &properties);
+    state->head_is_dead_letter = properties.headers && properties.headers->find("x-death");
+    state->head_timestamp = properties.timestamp;
+    state->head_age_ms = loop_.now() - first->published_at;
+  }
+  if (!has_consumers()) return;
+  const ConsumerLink& oldest = *find_link(core_.consumers().all().front()->id);
+  if (oldest.terms.exclusive) state->exclusive_tag = oldest.tag;
+  if (core_.settings().single_active_consumer) state->active_tag = oldest.tag;
+  for (const auto& consumer : core_.consumers().all()) {
+    state->unacked_by_consumer.emplace_back(consumer->id, consumer->unacked);
+  }
+}
+
+void QueueDispatcher::pause_for_memory(ConsumerLink& link) {
+  if (link.terms.no_ack || (link.paused & kPausedByMemory) != 0) return;
+  const std::uint64_t unacked = core_.unacked_bytes(link.id);
+  if (unacked < kUnackedAlways) return;
+  pause(link.id, kPausedByMemory);
+  ++paused_by_memory_;
+  if (std::exchange(link.memory_pause_logged, true)) return;
+  log_of(LogArea::kQueue)
+      .warn(
+          "memory is short, and consumer '{}' of queue '{}' in vhost '{}' has {} MiB "
+          "unacknowledged: it gets no more until it acknowledges; a prefetch count avoids this",
+          link.tag, host_.identity().name, host_.identity().vhost, unacked >> 20);
+}
+
+void QueueDispatcher::end_memory_pauses() {
+  loop_.assert_home();
+  const bool memory_is_low = paging_of(loop_).holds_deliveries();
+  std::vector<ConsumerId> resumed;
+  for (const auto& [id, link] : links()) {
+    if ((link->paused & kPausedByMemory) == 0) continue;
+    if (!memory_is_low || core_.unacked_bytes(id) < kUnackedAlways) resumed.push_back(id);
+  }
+  paused_by_memory_ -= resumed.size();
+  for (const ConsumerId id : resumed) resume(id, kPausedByMemory);
+}
+
+void QueueDispatcher::begin_handover(std::uint16_t consumer_loop) {
+  constexpr MonotonicMs kTimeoutMs = 1000;
+  in_handover_ = true;
+  update_hold();
+  const auto end = [this, id = host_.id(), number = ++last_handover_](Loop& home) {
+    // The dispatcher lives as long as its queue.
+    if (queues_of(home).find(id) != nullptr) end_handover(number);
+  };
+  // Mail keeps its order, so the answer arrives after the deliveries that were given back.
+  round_trip(loop_, consumer_loop, end);
+  // A full disk can delay the answer, and only consumers can free that disk.
+  loop_.call_at(loop_.now() + kTimeoutMs, end);
+}
+
+void QueueDispatcher::end_handover(std::uint64_t number) {
+  if (number != last_handover_) return;
+  in_handover_ = false;
+  update_hold();
+  queues_of(loop_).mark_dirty(host_);
+}
+
+void QueueDispatcher::update_hold() {
+  loop_.assert_home();
+  core_.hold_deliveries(in_handover_ || queues_of(loop_).lease_expired());
+}
+
+}  // namespace leveret::server

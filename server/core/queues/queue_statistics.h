@@ -1,0 +1,50 @@
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+#include "protocol/base/clock.h"
+#include "server/core/counters/counts.h"
+#include "server/core/queues/queue_state.h"
+
+namespace leveret::server {
+
+// The counters of one queue. They are used on the queue's loop only.
+class QueueStatistics {
+ public:
+  explicit QueueStatistics(MonotonicMs now) : created_at_(now) {}
+
+  void count(Count what, std::uint64_t number = 1) { unreported_[what] += number; }
+  void count_delivery(Count kind, bool redelivered) { unreported_.add_delivery(kind, redelivered); }
+  // `change` is positive for messages that enter the store, and negative for those that leave it.
+  void count_persistent(std::int64_t change) { persistent_ += change; }
+  void set_persistent(std::uint64_t messages) { persistent_ = static_cast<std::int64_t>(messages); }
+
+  // The time of the last delivery to a consumer or to a basic.get; 0 if there was none.
+  MonotonicMs delivered_at() const { return delivered_at_; }
+  void set_delivered_at(MonotonicMs now) { delivered_at_ = now; }
+
+  // Fills in the counters and times of *state, and returns what was counted since the last call.
+  // REQUIRES: state->depth is set.
+  Counts report(QueueState* state) {
+    reported_ += unreported_;
+    state->counts = reported_;
+    state->counts[Count::kReady] = state->depth.ready;
+    state->counts[Count::kUnacked] = state->depth.unacked;
+    state->persistent = static_cast<std::uint64_t>(
+        std::clamp<std::int64_t>(persistent_, 0, kDepth.of(state->counts)));
+    state->created_at = created_at_;
+    state->delivered_at = delivered_at_;
+    return std::exchange(unreported_, {});
+  }
+
+ private:
+  Counts unreported_;
+  Counts reported_;
+  std::int64_t persistent_ = 0;
+  MonotonicMs delivered_at_ = 0;
+  const MonotonicMs created_at_;
+};
+
+}  // namespace leveret::server
