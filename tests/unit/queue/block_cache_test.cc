@@ -1,7 +1,10 @@
 #include "queue/block_cache.h"
 
+#include <algorithm>
+#include <cstdint>
 #include <cstring>
 #include <gtest/gtest.h>
+#include <malloc.h>
 #include <set>
 #include <thread>
 #include <vector>
@@ -37,28 +40,52 @@ TEST(BlockCache, BlocksInUseAreDistinct) {
   }
 }
 
+// The sanitizers replace malloc and turn the cache off. This count then stays constant, and they
+// detect leaks themselves.
+std::int64_t bytes_taken_from_malloc() {
+  return static_cast<std::int64_t>(mallinfo2().uordblks);
+}
+
+constexpr std::size_t kBlockBytes = 1024;
+constexpr std::int64_t kKeptMax = BlockCache::kKeptMax;
+// Covers the overhead of malloc for each block and each thread.
+constexpr std::int64_t kMallocSlack = kKeptMax / 8;
+
+std::vector<void*> allocate_blocks(std::size_t total_bytes) {
+  std::vector<void*> blocks(total_bytes / kBlockBytes);
+  for (void*& block : blocks)
+    block = std::memset(BlockCache::allocate(kBlockBytes), 1, kBlockBytes);
+  return blocks;
+}
+
+void release_blocks(const std::vector<void*>& blocks) {
+  for (void* block : blocks) BlockCache::release(block, kBlockBytes);
+}
+
 TEST(BlockCache, MoreThanItKeepsGoesBackAndNothingIsLost) {
-  constexpr std::size_t kBlocks = 3 * BlockCache::kKeptMax / 1024;
-  for (int round = 0; round < 3; ++round) {
-    std::vector<void*> blocks;
-    for (std::size_t i = 0; i < kBlocks; ++i) {
-      blocks.push_back(BlockCache::allocate(1024));
-      std::memset(blocks.back(), round, 1024);
+  // A new thread begins with an empty cache.
+  std::thread([] {
+    const std::int64_t before = bytes_taken_from_malloc();
+    for (int round = 0; round < 3; ++round) {
+      const std::vector<void*> blocks = allocate_blocks(3 * kKeptMax);
+      const std::int64_t in_use = bytes_taken_from_malloc() - before;
+      EXPECT_LE(in_use, 3 * kKeptMax + kMallocSlack) << "cached blocks are not reused";
+      release_blocks(blocks);
+      const std::int64_t kept = bytes_taken_from_malloc() - before;
+      EXPECT_LE(kept, kKeptMax + kMallocSlack) << "the cache exceeds its limit";
+      EXPECT_GE(kept, std::min(in_use, kKeptMax)) << "the cache keeps too little";
     }
-    for (void* block : blocks) BlockCache::release(block, 1024);
-  }
+  }).join();
 }
 
 TEST(BlockCache, BlocksMayBeFreedOnAnotherThreadThatEnds) {
-  for (int round = 0; round < 20; ++round) {
+  const std::int64_t before = bytes_taken_from_malloc();
+  for (int round = 0; round < 4; ++round) {
     std::vector<void*> blocks;
-    for (int i = 0; i < 100; ++i) blocks.push_back(BlockCache::allocate(128));
-    std::thread([&] {
-      for (void* block : blocks) BlockCache::release(block, 128);
-      void* mine = BlockCache::allocate(128);
-      BlockCache::release(mine, 128);
-    }).join();
+    std::thread([&] { blocks = allocate_blocks(kKeptMax / 2); }).join();
+    std::thread([&] { release_blocks(blocks); }).join();
   }
+  EXPECT_LE(bytes_taken_from_malloc() - before, kMallocSlack) << "an ended thread keeps blocks";
 }
 
 }  // namespace

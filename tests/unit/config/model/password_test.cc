@@ -1,8 +1,23 @@
 #include "config/model/password.h"
 
+#include <cstddef>
+#include <dlfcn.h>
 #include <gtest/gtest.h>
+#include <openssl/evp.h>
 #include <rapidcheck.h>
 #include <string>
+
+namespace {
+thread_local std::size_t bytes_digested = 0;
+}  // namespace
+
+// Counts the input of OpenSSL's function, so that a test can compare work without measuring time.
+extern "C" int EVP_Digest(const void* data, std::size_t count, unsigned char* md,
+                          unsigned int* size, const EVP_MD* type, ENGINE* impl) {
+  static const auto real = reinterpret_cast<decltype(&EVP_Digest)>(dlsym(RTLD_NEXT, "EVP_Digest"));
+  bytes_digested += count;
+  return real(data, count, md, size, type, impl);
+}
 
 namespace leveret::config {
 namespace {
@@ -63,10 +78,22 @@ TEST(Password, HashesCarryFreshSalt) {
   EXPECT_EQ(hash_password("same").size(), 48u);
 }
 
-TEST(Password, VerifyNothingAcceptsAnything) {
-  verify_nothing("");
-  verify_nothing("x");
-  verify_nothing(std::string(100000, 'x'));
+// Otherwise the time of a failed login would reveal whether the user exists.
+TEST(Password, VerifyNothingHashesAsMuchAsARealVerification) {
+  const auto bytes_hashed_by = [](const auto& call) {
+    const std::size_t before = bytes_digested;
+    call();
+    return bytes_digested - before;
+  };
+  verify_nothing("the first call also makes the stand-in hash");
+  for (const std::string& password : {std::string("x"), std::string(100000, 'x')}) {
+    const std::size_t real =
+        bytes_hashed_by([&] { verify_password(user(kSha256Test12), password); });
+    EXPECT_GT(real, password.size());
+    EXPECT_EQ(bytes_hashed_by([&] { verify_nothing(password); }), real);
+    EXPECT_EQ(bytes_hashed_by([&] { verify_password(user(""), password); }), real);
+  }
+  EXPECT_GT(bytes_hashed_by([] { verify_nothing(""); }), 0u);
 }
 
 TEST(Password, CheckTellsWhatIsWrongWithAHash) {
