@@ -27,19 +27,24 @@ inline std::uint64_t load_u64(const char* at) {
   return __builtin_bswap64(v);
 }
 
-inline void store_u16(char* at, std::uint16_t v) {
+// The store functions return the position after the bytes that they have written.
+
+inline char* store_u16(char* at, std::uint16_t v) {
   v = __builtin_bswap16(v);
   std::memcpy(at, &v, sizeof v);
+  return at + sizeof v;
 }
 
-inline void store_u32(char* at, std::uint32_t v) {
+inline char* store_u32(char* at, std::uint32_t v) {
   v = __builtin_bswap32(v);
   std::memcpy(at, &v, sizeof v);
+  return at + sizeof v;
 }
 
-inline void store_u64(char* at, std::uint64_t v) {
+inline char* store_u64(char* at, std::uint64_t v) {
   v = __builtin_bswap64(v);
   std::memcpy(at, &v, sizeof v);
+  return at + sizeof v;
 }
 
 }  // namespace leveret::protocol

@@ -16,6 +16,9 @@ namespace {
 
 using protocol::kFrameEnd;
 using protocol::kFrameHeaderBytes;
+using protocol::store_u16;
+using protocol::store_u32;
+using protocol::store_u64;
 
 // class, weight, body size: what a header frame's payload has before the properties.
 constexpr std::size_t kHeaderFixed = 12;
@@ -25,21 +28,6 @@ constexpr std::size_t kBodyRoomFirst = 1024 * 1024;
 constexpr std::size_t kChannelAt = 1;
 constexpr std::uint16_t kVerifiedSender = 1;
 
-char* put16(char* at, std::uint16_t value) {
-  protocol::store_u16(at, value);
-  return at + sizeof value;
-}
-
-char* put32(char* at, std::uint32_t value) {
-  protocol::store_u32(at, value);
-  return at + sizeof value;
-}
-
-char* put64(char* at, std::uint64_t value) {
-  protocol::store_u64(at, value);
-  return at + sizeof value;
-}
-
 char* put_short_string(char* at, std::string_view text) {
   *at++ = static_cast<char>(text.size());
   return at + text.copy(at, text.size());
@@ -47,7 +35,7 @@ char* put_short_string(char* at, std::string_view text) {
 
 char* put_frame_header(char* at, protocol::FrameType type, std::uint64_t size) {
   *at++ = static_cast<char>(type);
-  return put32(put16(at, 0), static_cast<std::uint32_t>(size));
+  return store_u32(store_u16(at, 0), static_cast<std::uint32_t>(size));
 }
 
 }  // namespace
@@ -95,10 +83,10 @@ MessageRef Message::create(const Parts& parts) {
   at = put_short_string(at, parts.routing_key);
   *at++ = kFrameEnd;
   at = put_frame_header(at, protocol::FrameType::kHeader, kHeaderFixed + parts.properties.size());
-  if (parts.verified_sender) put16(message->bytes() + start + kChannelAt, kVerifiedSender);
-  at = put16(at, 60);  // class basic
-  at = put16(at, 0);   // weight
-  at = put64(at, parts.body_size);
+  if (parts.verified_sender) store_u16(message->bytes() + start + kChannelAt, kVerifiedSender);
+  at = store_u16(at, 60);  // class basic
+  at = store_u16(at, 0);   // weight
+  at = store_u64(at, parts.body_size);
   at += parts.properties.copy(at, parts.properties.size());
   *at++ = kFrameEnd;
   if (parts.body_size > 0) {
@@ -145,8 +133,8 @@ MessageRef Message::from_frames(const Frames& frames, const Parts& parts) {
   at += frames.names.copy(at, frames.names.size());
   *at++ = kFrameEnd;
   frames.content.copy(at, frames.content.size());
-  put16(at + kChannelAt, 0);
-  if (parts.body_size > 0) put16(at + frames.header_size + kChannelAt, 0);
+  store_u16(at + kChannelAt, 0);
+  if (parts.body_size > 0) store_u16(at + frames.header_size + kChannelAt, 0);
   return MessageRef(message);
 }
 

@@ -46,7 +46,6 @@ class MetadataFile {
 
   Statements& statements(Kind kind);
   void apply(const Change& change, Meta* meta);
-  void write_meta(const Meta& meta);
 
   sqlite::Database database_;
   Meta meta_;

@@ -23,7 +23,7 @@ bool same_secret(std::string_view a, std::string_view b);
 // REQUIRES: the key has 32 bytes, and encrypts no other text.
 std::string apply_cipher(std::string_view key, std::string_view bytes);
 
-// A password_hash with a new salt. REQUIRES: is_hashing_algorithm().
+// A password_hash with a new salt. REQUIRES: the algorithm is known; empty means SHA-256.
 std::string hash_password(std::string_view password, std::string_view algorithm = kSaltedSha256);
 
 // Constant in time for equal lengths; false for a user without a password, and for the empty
@@ -32,9 +32,6 @@ bool verify_password(const UserDefinition& user, std::string_view password);
 
 // The time of one verification, for a user that does not exist: so that an answer does not tell.
 void verify_nothing(std::string_view password);
-
-// Whether a user's hashing_algorithm is known; empty stands for SHA-256.
-bool is_hashing_algorithm(std::string_view name);
 
 // Empty if `hash` is the base64 of a salt and a digest of that algorithm; else what is wrong with
 // either of them.

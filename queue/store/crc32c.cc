@@ -138,10 +138,6 @@ const bool kHasInstruction = detect_instruction();
 
 }  // namespace
 
-bool crc32c_has_instruction() {
-  return kHasInstruction;
-}
-
 std::uint32_t crc32c(std::uint32_t seed, const void* data, std::size_t size) {
   return kHasInstruction ? by_instruction(seed, data, size) : crc32c_by_table(seed, data, size);
 }

@@ -12,7 +12,4 @@ std::uint32_t crc32c(std::uint32_t seed, const void* data, std::size_t size);
 // The same without the instruction: 0.4 GB a second where it does 23 with it.
 std::uint32_t crc32c_by_table(std::uint32_t seed, const void* data, std::size_t size);
 
-// Whether crc32c() uses an instruction of this CPU.
-bool crc32c_has_instruction();
-
 }  // namespace leveret::queue::store

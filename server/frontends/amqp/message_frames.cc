@@ -2,6 +2,7 @@
 
 #include <cstring>
 
+#include "protocol/big_endian.h"
 #include "protocol/frame.h"
 #include "protocol/limits.h"
 #include "protocol/methods.h"
@@ -10,20 +11,9 @@ namespace leveret::server {
 namespace {
 
 using protocol::kFrameHeaderBytes;
-
-char* put16(char* at, std::uint16_t v) {
-  at[0] = static_cast<char>(v >> 8);
-  at[1] = static_cast<char>(v);
-  return at + 2;
-}
-
-char* put32(char* at, std::uint32_t v) {
-  return put16(put16(at, static_cast<std::uint16_t>(v >> 16)), static_cast<std::uint16_t>(v));
-}
-
-char* put64(char* at, std::uint64_t v) {
-  return put32(put32(at, static_cast<std::uint32_t>(v >> 32)), static_cast<std::uint32_t>(v));
-}
+using protocol::store_u16;
+using protocol::store_u32;
+using protocol::store_u64;
 
 // Of the method frame without exchange, routing key and frame end, which follow.
 std::size_t start_bytes(const DeliverStart& start) {
@@ -35,13 +25,13 @@ std::size_t start_bytes(const DeliverStart& start) {
 char* put_start(char* at, ChannelId channel, const DeliverStart& start, std::size_t names_and_end) {
   const std::size_t payload = start_bytes(start) - kFrameHeaderBytes + names_and_end - 1;
   *at++ = static_cast<char>(protocol::FrameType::kMethod);
-  at = put16(at, channel.value);
-  at = put32(at, static_cast<std::uint32_t>(payload));
-  at = put16(at, protocol::BasicDeliver::class_id);
-  at = put16(at, protocol::BasicDeliver::method_id);
+  at = store_u16(at, channel.value);
+  at = store_u32(at, static_cast<std::uint32_t>(payload));
+  at = store_u16(at, protocol::BasicDeliver::class_id);
+  at = store_u16(at, protocol::BasicDeliver::method_id);
   *at++ = static_cast<char>(start.consumer_tag.size());
   std::memcpy(at, start.consumer_tag.data(), start.consumer_tag.size());
-  at = put64(at + start.consumer_tag.size(), start.delivery_tag);
+  at = store_u64(at + start.consumer_tag.size(), start.delivery_tag);
   *at++ = start.redelivered ? 1 : 0;
   return at;
 }
@@ -61,7 +51,7 @@ void write_body_frames(OutputQueue& output, std::uint32_t frame_max, ChannelId c
     Buffer& out = output.buffer();
     char* at = out.prepare(kFrameHeaderBytes);
     *at = static_cast<char>(protocol::FrameType::kBody);
-    put32(put16(at + 1, channel.value), static_cast<std::uint32_t>(piece.size()));
+    store_u32(store_u16(at + 1, channel.value), static_cast<std::uint32_t>(piece.size()));
     out.commit(kFrameHeaderBytes);
     if (piece.size() >= OutputQueue::kBorrowFrom) {
       output.borrow(message, piece);
@@ -87,8 +77,8 @@ void write_message_frames(OutputQueue& output, std::uint32_t frame_max, ChannelI
   char* at = out.prepare(start_bytes(start) + copied);
   at = put_start(at, channel, start, header_at);
   std::memcpy(at, image.data(), copied);
-  put16(at + header_at + 1, channel.value);
-  if (whole && body_at < image.size()) put16(at + body_at + 1, channel.value);
+  store_u16(at + header_at + 1, channel.value);
+  if (whole && body_at < image.size()) store_u16(at + body_at + 1, channel.value);
   out.commit(start_bytes(start) + copied);
   if (!whole) write_body_frames(output, frame_max, channel, message);
 }
@@ -104,8 +94,8 @@ void write_relayed_frames(OutputQueue& output, ChannelId channel,
   at += names.size();
   *at++ = protocol::kFrameEnd;
   std::memcpy(at, publish.content.data(), publish.content.size());
-  put16(at + 1, channel.value);
-  if (!publish.body.empty()) put16(at + publish.header_size + 1, channel.value);
+  store_u16(at + 1, channel.value);
+  if (!publish.body.empty()) store_u16(at + publish.header_size + 1, channel.value);
   out.commit(bytes);
 }
 
@@ -117,7 +107,7 @@ void write_content_frames(OutputQueue& output, std::uint32_t frame_max, ChannelI
   Buffer& out = output.buffer();
   char* at = out.prepare(header_size);
   std::memcpy(at, image.data() + header_at, header_size);
-  put16(at + 1, channel.value);
+  store_u16(at + 1, channel.value);
   out.commit(header_size);
   write_body_frames(output, frame_max, channel, message);
 }
