@@ -13,9 +13,9 @@ inline constexpr std::size_t kRuleBytesMax = 8192;
 // The nesting limit for parentheses, for operators, and for a path into JSON.
 inline constexpr std::size_t kRuleDepthMax = 64;
 
-// Parses a condition in the syntax of SQL-92, as exchange/ROUTERS.md describes it. For an invalid
-// rule, returns nothing and sets *error to a text such as "column 7: expected a value, found the
-// end". Columns count characters from 1.
+// Parses a condition in the syntax of SQL-92, as docs/content-routing.md describes it. For an
+// invalid rule, returns nothing and sets *error to a text such as "column 7: expected a value,
+// found the end". Columns count characters from 1.
 std::optional<Expression> parse(std::string_view text, std::string* error);
 
 }  // namespace leveret::config::rule
