@@ -20,6 +20,7 @@ if(LEVERET_FUZZ)
   target_link_libraries(fuzz_json_table PRIVATE leveret_boost_json)
   leveret_fuzzer(proxy_header leveret_net)
   leveret_fuzzer(token leveret_auth)
+  leveret_fuzzer(command_line leveret_ctl)
   # These sources need few of the rooms that the rest of the API would have built.
   leveret_fuzzer(definitions leveret_json)
   target_link_libraries(fuzz_definitions PRIVATE leveret_shovels)
