@@ -138,9 +138,9 @@ config::StoredDefinitions Broker::load_database() {
 
 void Broker::start() {
   auto positions = stored_shovel_positions(load_database());
-  node_.reset(new Node{loops_, *registry_, *alarms_, *store_, node_name(configuration_.settings),
-                       source_.file, control_loop().now(), configuration_.settings,
-                       replication_.controls});
+  node_.reset(new NodeContext{
+      loops_, *registry_, *alarms_, *store_, node_name(configuration_.settings), source_.file,
+      control_loop().now(), configuration_.settings, replication_.controls});
   history_ = std::make_unique<History>(*node_);
   shovels_ = std::make_unique<Shovels>(loops_, *registry_, node_->users, std::move(positions));
   publish_settings();

@@ -5,7 +5,7 @@
 
 #include "server/frontends/amqp/session.h"
 #include "server/management/prometheus/metrics.h"
-#include "server/management/ui/page.h"
+#include "server/management/ui/serve.h"
 #include "server/runtime/process/memory.h"
 
 namespace leveret::server {
@@ -30,7 +30,7 @@ Services::~Services() {
 HttpPlan Services::plan_management(const HttpRequest& request) {
   if (!request.path.empty() && request.path.front() == "api") return api_.plan(request);
   return HttpTask{&files_, request.peer.host, kHttpSmallBody, [](const HttpRequest& whole) {
-                    auto file = answer_for_page(whole);
+                    auto file = serve_ui_file(whole);
                     return file ? std::move(*file) : error_response(ApiError::not_found());
                   }};
 }

@@ -8,8 +8,8 @@
 
 namespace leveret::server {
 
-// What is counted of a queue, a channel, an exchange, a connection, or of all together. Each has
-// those that make sense for it, and 0 for the rest.
+// The counts of a queue, channel, exchange or connection, or of the whole broker. A count that does
+// not apply to an object stays 0.
 enum class Count : std::uint8_t {
   kPublish,
   kRouted,  // copies given to queues
@@ -25,12 +25,12 @@ enum class Count : std::uint8_t {
   kAck,
   kReceivedBytes,
   kSentBytes,
-  // These two go up and down.
+  // These two are gauges. All counts above only increase.
   kReady,
   kUnacked,
 };
 
-// The same of the process.
+// The counts of the process.
 enum class NodeCount : std::uint8_t {
   kConnectionCreated,
   kConnectionClosed,
@@ -43,7 +43,7 @@ enum class NodeCount : std::uint8_t {
   kWrittenBytes,
   kSyncs,
   kSyncMicroseconds,
-  // These go up and down.
+  // These three are gauges. All counts above only increase.
   kMemory,
   kDiskFree,
   kDescriptors,
@@ -82,11 +82,11 @@ struct SocketCounts {
   }
 };
 
-// The sum of some counts.
-class Figure {
+// Selects one or more counts. of() returns their sum.
+class CountSelector {
  public:
   template <typename... Which>
-  requires(std::is_enum_v<Which>&&...) constexpr Figure(Which... which)
+  requires(std::is_enum_v<Which>&&...) constexpr CountSelector(Which... which)
       : bits_((0U | ... | (1U << static_cast<unsigned>(which)))) {}
 
   std::int64_t of(const Counts& counts) const {
@@ -99,8 +99,8 @@ class Figure {
   unsigned bits_;
 };
 
-inline constexpr Figure kDeliveredAnyhow{Count::kDeliver, Count::kDeliverNoAck, Count::kGet,
-                                         Count::kGetNoAck};
-inline constexpr Figure kDepth{Count::kReady, Count::kUnacked};
+inline constexpr CountSelector kAllDeliveries{Count::kDeliver, Count::kDeliverNoAck, Count::kGet,
+                                              Count::kGetNoAck};
+inline constexpr CountSelector kDepth{Count::kReady, Count::kUnacked};
 
 }  // namespace leveret::server

@@ -7,8 +7,8 @@
 
 namespace leveret::server {
 
-// How many values were at most each bound, and above the one before it. The last bucket has the
-// rest.
+// Bucket i counts the values above bound i - 1 and up to bound i. The last bucket counts the values
+// above all bounds.
 template <std::uint64_t... bounds>
 struct Histogram {
   static constexpr std::array kBounds{bounds...};

@@ -19,14 +19,15 @@ class RouterTotals {
     std::uint64_t malformed = 0;
   };
 
-  // The counters of a new router.
+  // Registers the counters of a new router.
   void add(std::shared_ptr<const exchange::RouterCounters> counters);
   Sum sum() const;
 
  private:
   std::vector<std::shared_ptr<const exchange::RouterCounters>> counters_;
-  Sum retired_;                // of the counters that nobody else holds any more
-  std::size_t retire_at_ = 0;  // the size of counters_ at which to look for those
+  Sum retired_;  // the final counts of deleted routers
+  // Deleted routers are moved into retired_ when counters_ reaches this size.
+  std::size_t retire_at_ = 0;
 };
 
 }  // namespace leveret::server

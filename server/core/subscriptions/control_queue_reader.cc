@@ -19,7 +19,7 @@ constexpr MonotonicMs kRetryMs = 250;
 ControlQueueReader::ControlQueueReader(Loop& loop, QueueHost& queue, RouterName router)
     : loop_(loop), queue_(queue), router_(std::move(router)) {}
 
-auto ControlQueueReader::later(void (ControlQueueReader::*member)()) {
+auto ControlQueueReader::weak_callback(void (ControlQueueReader::*member)()) {
   return [weak = weak_from_this(), member](const auto&...) {
     if (const auto self = weak.lock()) ((*self).*member)();
   };
@@ -28,9 +28,9 @@ auto ControlQueueReader::later(void (ControlQueueReader::*member)()) {
 Receiver::Taken ControlQueueReader::deliver(const queue::Effect& delivery) {
   loop_.assert_home();
   deliveries_.push_back({delivery.seq, delivery.message, delivery.appended});
-  // The queue is in the middle of its deliveries, and more may follow.
+  // Start the step later, because the queue is still delivering and more messages may follow.
   if (!std::exchange(busy_, true)) {
-    loop_.send(loop_.index(), Task(later(&ControlQueueReader::begin_step)));
+    loop_.send(loop_.index(), Task(weak_callback(&ControlQueueReader::begin_step)));
   }
   return Taken::kYes;
 }
@@ -50,16 +50,16 @@ void ControlQueueReader::begin_step() {
   for (const Delivery& delivery : deliveries_) {
     ControlRequest request =
         read_control_request(*delivery.message, router_, *loop_.part<Users>().table);
-    const bool goes_alone = request.message.op != exchange::ControlMessage::Op::kSubscribe;
-    if (!goes_alone || requests.empty()) requests.push_back(std::move(request));
-    if (goes_alone) break;
+    const bool needs_own_step = request.message.op != exchange::ControlMessage::Op::kSubscribe;
+    if (!needs_own_step || requests.empty()) requests.push_back(std::move(request));
+    if (needs_own_step) break;
   }
   in_step_ = requests.size();
   using Answer = std::optional<ControlRequests>;
   ask<Answer>(
       loop_, loop_.loops().control_index(),
       [router = router_, id = queue_.id(), requests](Loop& control, const Reply<Answer>& reply) {
-        control.part<Routers>().follow(router, id, requests, reply);
+        control.part<Routers>().apply_requests(router, id, requests, reply);
       },
       [weak = weak_from_this()](Loop&, const Answer& answer) {
         if (const auto self = weak.lock()) self->on_answer(answer);
@@ -67,14 +67,15 @@ void ControlQueueReader::begin_step() {
 }
 
 void ControlQueueReader::on_answer(const std::optional<ControlRequests>& answer) {
-  if (!answer) return loop_.call_at(loop_.now() + kRetryMs, later(&ControlQueueReader::begin_step));
+  if (!answer)
+    return loop_.call_at(loop_.now() + kRetryMs, weak_callback(&ControlQueueReader::begin_step));
   parts_left_ = 1;
   for (std::size_t i = 0; i < in_step_; ++i) {
     const std::optional<Refusal>& refusal = (*answer)[i].refusal;
     if (!refusal) continue;
     ++parts_left_;
-    pass_on_refused(loop_, router_, *deliveries_[i].message, *refusal,
-                    later(&ControlQueueReader::finish_part));
+    forward_refused(loop_, router_, *deliveries_[i].message, *refusal,
+                    weak_callback(&ControlQueueReader::finish_part));
   }
   finish_part();
 }
@@ -93,7 +94,7 @@ void ControlQueueReader::end_step() {
   }
   queue_.settle(SettleMail::Kind::kAck, seqs);
   if (!stored) return begin_step();
-  store_of(loop_).when_durable(later(&ControlQueueReader::begin_step));
+  store_of(loop_).when_durable(weak_callback(&ControlQueueReader::begin_step));
 }
 
 }  // namespace leveret::server

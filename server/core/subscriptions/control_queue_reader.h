@@ -29,8 +29,8 @@ class ControlQueueReader final : public InnerConsumer,
     bool stored = false;
   };
 
-  // A function that calls the member, whatever its own arguments, unless this is gone by then.
-  auto later(void (ControlQueueReader::*member)());
+  // Returns a callback that ignores its arguments and calls `member` if this object still exists.
+  auto weak_callback(void (ControlQueueReader::*member)());
   void begin_step();
   void on_answer(const std::optional<ControlRequests>& answer);
   void finish_part();
@@ -41,8 +41,8 @@ class ControlQueueReader final : public InnerConsumer,
   const RouterName router_;
   std::deque<Delivery> deliveries_;
   bool busy_ = false;
-  std::size_t in_step_ = 0;     // the first of deliveries_
-  std::size_t parts_left_ = 0;  // until these may be acknowledged
+  std::size_t in_step_ = 0;     // how many of the first deliveries_ are in this step
+  std::size_t parts_left_ = 0;  // pending operations before the step is acknowledged
 };
 
 }  // namespace leveret::server

@@ -21,9 +21,9 @@ struct RouterName {
   friend auto operator<=>(const RouterName&, const RouterName&) = default;
 };
 
-// Why a control message is not followed.
+// The reason why a control message is refused.
 struct Refusal {
-  // For programs: malformed, unknown-user, access-refused, no-queue or conflict. A literal.
+  // A string literal for programs: malformed, unknown-user, access-refused, no-queue or conflict.
   std::string_view reason;
   std::string text;  // for people
 };
@@ -32,12 +32,12 @@ struct Refusal {
 struct ControlRequest {
   exchange::ControlMessage message;
   std::string user;
-  bool may_declare = false;        // the queue that it names
-  std::optional<Refusal> refusal;  // then nothing is done for it
+  bool may_declare = false;        // the user may declare the message's queue
+  std::optional<Refusal> refusal;  // if set, the request has no effect
 };
 using ControlRequests = std::vector<ControlRequest>;
-// The requests with their refusals, once all others are stored and in force. Empty: nothing could
-// be done now. Called on any loop.
+// Receives the requests with their refusals, once the accepted ones are stored and in effect. An
+// empty value means that nothing was done and the caller must retry. It is called on any loop.
 using ControlAnswer = std::function<void(Loop&, std::optional<ControlRequests>)>;
 
 // Parses the message, and refuses it unless its publisher could make the binding with queue.bind.

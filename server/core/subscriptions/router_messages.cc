@@ -16,7 +16,7 @@
 namespace leveret::server {
 namespace {
 
-// False: no queue takes it, and then() does not run.
+// Returns false if no queue takes the message. then() is not called in that case.
 bool publish(Loop& loop, const VhostView& vhost, std::string_view exchange,
              const queue::MessageRef& message, protocol::FieldTable headers,
              const std::function<void()>& then) {
@@ -25,7 +25,7 @@ bool publish(Loop& loop, const VhostView& vhost, std::string_view exchange,
                                        headers,  message->properties(),  message->body()};
   route_message(loop, vhost, MessageSource::kBroker, request, &queues).remember(message);
   if (queues.empty()) return false;
-  // The message goes as a dead letter does, but leaves no queue.
+  // The message is delivered like a dead letter, but there is no source queue to remove it from.
   JointLetter letter;
   letter.message = message;
   letter.moved = [] {};
@@ -76,7 +76,7 @@ void announce(Loop& loop, const RouterName& router, const config::RouterSettings
   publish(loop, *vhost, exchange, message, {}, [] {});
 }
 
-void pass_on_refused(Loop& loop, const RouterName& router, const queue::Message& message,
+void forward_refused(Loop& loop, const RouterName& router, const queue::Message& message,
                      const Refusal& refusal, const std::function<void()>& then) {
   const auto vhost = routes_of(loop).find(router.vhost);
   const exchange::Exchange* own =

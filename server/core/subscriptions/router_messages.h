@@ -7,7 +7,7 @@
 #include "queue/message.h"
 #include "server/core/subscriptions/control_request.h"
 
-// Messages that a router publishes itself. Not for the control loop.
+// Messages that a router publishes itself. Do not call these functions on the control loop.
 namespace leveret::server {
 
 // Asks recipients to announce themselves. `event`: started or declared.
@@ -15,9 +15,10 @@ namespace leveret::server {
 void announce(Loop& loop, const RouterName& router, const config::RouterSettings& settings,
               std::string_view event);
 
-// Gives a control message to the router's alternate exchange, with headers that say why it was
-// refused, or else tells the log. then() runs on this loop once it is safe there, perhaps at once.
-void pass_on_refused(Loop& loop, const RouterName& router, const queue::Message& message,
+// Publishes a refused control message to the router's alternate exchange, with headers that give
+// the reason. If no queue takes it, the refusal is logged. then() runs on this loop when the
+// message is safely stored or logged, which may be before this function returns.
+void forward_refused(Loop& loop, const RouterName& router, const queue::Message& message,
                      const Refusal& refusal, const std::function<void()>& then);
 
 }  // namespace leveret::server

@@ -15,9 +15,9 @@
 namespace leveret::server {
 namespace {
 
-constexpr std::int64_t kTickMostMs = 1000;
+constexpr std::int64_t kTickIntervalMaxMs = 1000;
 // Subscriptions that end at about the same time share a transaction.
-constexpr std::int64_t kTickLeastMs = 10;
+constexpr std::int64_t kTickIntervalMinMs = 10;
 constexpr MonotonicMs kCountsIntervalMs = 10000;
 
 }  // namespace
@@ -28,7 +28,7 @@ Routers::Routers(Control& control) : loop_(control.loop), control_(control) {
 
 ErrorResult Routers::prepare(Vhost& vhost, const ExchangeDeclaration& wanted) {
   loop_.assert_home();
-  return provide_control_queue(vhost, wanted.name, wanted.router);
+  return ensure_control_queue(vhost, wanted.name, wanted.router);
 }
 
 const ExchangeRecord* Routers::find(const RouterName& name) {
@@ -48,8 +48,8 @@ ErrorResult Routers::create_durable_queue(Vhost& vhost, const std::string& name)
   return create_queue(control_, vhost, wanted);
 }
 
-ErrorResult Routers::provide_control_queue(Vhost& vhost, const std::string& exchange,
-                                           const config::RouterSettings& settings) {
+ErrorResult Routers::ensure_control_queue(Vhost& vhost, const std::string& exchange,
+                                          const config::RouterSettings& settings) {
   const std::string& name = settings.control_queue;
   if (name.empty()) return std::nullopt;
   const auto queue = vhost.queues.find(name);
@@ -74,41 +74,42 @@ void Routers::note_queue_gone(const QueueId& id) {
 
 void Routers::finish_turn() {
   loop_.assert_home();
-  // What ended while the broker was down gets no message.
+  // At startup, remove the subscriptions that expired during the downtime before they get a
+  // message.
   if (!control_.turn.started()) {
     for (auto& [name, vhost] : control_.vhosts.all()) expire_subscriptions(*vhost);
   }
-  for (const RouterName& name : std::exchange(changed_, {})) review(name);
+  for (const RouterName& name : std::exchange(changed_, {})) reconcile(name);
 }
 
-void Routers::review(const RouterName& name) {
+void Routers::reconcile(const RouterName& name) {
   const ExchangeRecord* router = find(name);
-  Known& known = known_[name];
+  RouterState& state = routers_[name];
   if (router == nullptr) {
-    move_reader(name, &known, std::nullopt);
-    known_.erase(name);
+    move_reader(name, &state, std::nullopt);
+    routers_.erase(name);
     return;
   }
   const config::RouterSettings& settings = router->spec.router;
-  const bool is_new = std::exchange(known.counters, router->spec.counters) != router->spec.counters;
-  const config::RouterSettings before = std::exchange(known.settings, settings);
-  move_reader(name, &known, find_control_queue(name, &known));
-  if (is_new) tick_by(control_.vhosts.find(name.vhost)->routes.next_expiry_ms());
-  const bool is_news = is_new || before.control_queue != settings.control_queue ||
-                       before.announce_exchange != settings.announce_exchange;
-  if (!is_news || !settings.announce_exchange) return;
+  const bool is_new = std::exchange(state.counters, router->spec.counters) != router->spec.counters;
+  const config::RouterSettings before = std::exchange(state.settings, settings);
+  move_reader(name, &state, find_control_queue(name, &state));
+  if (is_new) schedule_tick(control_.vhosts.find(name.vhost)->routes.next_expiry_ms());
+  const bool must_announce = is_new || before.control_queue != settings.control_queue ||
+                             before.announce_exchange != settings.announce_exchange;
+  if (!must_announce || !settings.announce_exchange) return;
   control_.turn.wait([name, settings, event = control_.turn.started() ? "declared" : "started"](
                          Loop& loop) { announce(loop, name, settings, event); },
                      [](const protocol::AmqpError&) {});
 }
 
-std::optional<QueueId> Routers::find_control_queue(const RouterName& name, Known* known) {
-  if (known->settings.control_queue.empty()) return std::nullopt;
+std::optional<QueueId> Routers::find_control_queue(const RouterName& name, RouterState* state) {
+  if (state->settings.control_queue.empty()) return std::nullopt;
   Vhost& vhost = *control_.vhosts.find(name.vhost);
   if (vhost.leaving) return std::nullopt;
-  const ErrorResult error = provide_control_queue(vhost, name.exchange, known->settings);
-  const std::string before = std::exchange(known->trouble, error ? error->text : "");
-  if (!error) return vhost.queues.at(known->settings.control_queue).id;
+  const ErrorResult error = ensure_control_queue(vhost, name.exchange, state->settings);
+  const std::string before = std::exchange(state->last_error, error ? error->text : "");
+  if (!error) return vhost.queues.at(state->settings.control_queue).id;
   if (before != error->text) {
     log_of(LogArea::kDefinitions)
         .error("router '{}' in vhost '{}' has no control queue: {}", name.exchange, name.vhost,
@@ -117,8 +118,8 @@ std::optional<QueueId> Routers::find_control_queue(const RouterName& name, Known
   return std::nullopt;
 }
 
-void Routers::move_reader(const RouterName& name, Known* known, std::optional<QueueId> to) {
-  const std::optional<QueueId> from = std::exchange(known->control_queue, to);
+void Routers::move_reader(const RouterName& name, RouterState* state, std::optional<QueueId> to) {
+  const std::optional<QueueId> from = std::exchange(state->control_queue, to);
   if (from == to) return;
   if (from) {
     readers_.erase(*from);
@@ -142,9 +143,9 @@ void Routers::move_reader(const RouterName& name, Known* known, std::optional<Qu
   control_.turn.changed(*vhost);
 }
 
-void Routers::tick_by(std::int64_t wall_ms) {
+void Routers::schedule_tick(std::int64_t wall_ms) {
   const MonotonicMs due =
-      loop_.now() + std::clamp(wall_ms - loop_.wall_ms(), kTickLeastMs, kTickMostMs);
+      loop_.now() + std::clamp(wall_ms - loop_.wall_ms(), kTickIntervalMinMs, kTickIntervalMaxMs);
   if (tick_at_ && *tick_at_ <= due) return;
   tick_at_ = due;
   loop_.call_at(due, [this, due](Loop&) {
@@ -154,25 +155,25 @@ void Routers::tick_by(std::int64_t wall_ms) {
 
 void Routers::tick() {
   tick_at_.reset();
-  if (known_.empty() || loop_.loops().stopping()) return;
+  if (routers_.empty() || loop_.loops().stopping()) return;
   for (auto& [name, vhost] : control_.vhosts.all()) {
     expire_subscriptions(*vhost);
-    tick_by(vhost->routes.next_expiry_ms());
+    schedule_tick(vhost->routes.next_expiry_ms());
   }
-  for (auto& [name, known] : known_) {
-    log_counts(name, &known);
-    // A control queue that could not be had, or not be stored, is tried again.
-    if (!known.settings.control_queue.empty()) changed_.insert(name);
+  for (auto& [name, state] : routers_) {
+    log_counts(name, &state);
+    // Retry a control queue that could not be declared or stored.
+    if (!state.settings.control_queue.empty()) changed_.insert(name);
   }
 }
 
-void Routers::log_counts(const RouterName& name, Known* known) {
-  const exchange::RouterCounters& counters = *known->counters;
+void Routers::log_counts(const RouterName& name, RouterState* state) {
+  const exchange::RouterCounters& counters = *state->counters;
   const std::array counts{counters.without_recipient.load(), counters.malformed.load(),
                           counters.bodies_too_large.load()};
-  if (counts == known->logged_counts || loop_.now() < known->log_again_at) return;
-  known->logged_counts = counts;
-  known->log_again_at = loop_.now() + kCountsIntervalMs;
+  if (counts == state->logged_counts || loop_.now() < state->log_again_at) return;
+  state->logged_counts = counts;
+  state->log_again_at = loop_.now() + kCountsIntervalMs;
   log_of(LogArea::kDefinitions)
       .warn(
           "router '{}' in vhost '{}' so far: {} messages without a recipient, {} malformed control "

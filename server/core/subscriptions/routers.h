@@ -12,8 +12,8 @@
 
 namespace leveret::server {
 
-// What x-router exchanges need beyond their bindings: a control queue with its reader,
-// announcements, subscriptions and their end, and a word in the log about what they count.
+// Manages what x-router exchanges need beyond their bindings: the control queue and its reader,
+// announcements, subscriptions and their expiry, and log lines about their counters.
 //
 // Home loop: control.
 class Routers final : public ExchangeWatcher {
@@ -25,46 +25,46 @@ class Routers final : public ExchangeWatcher {
   void note_queue_gone(const QueueId& id) override;
   void finish_turn() override;
 
-  // Does what the messages from that queue ask for, in one transaction (subscriptions.cc).
-  void follow(const RouterName& name, const QueueId& control_queue, ControlRequests requests,
-              const ControlAnswer& answer);
+  // Applies the requests from a control queue in one transaction. Defined in subscriptions.cc.
+  void apply_requests(const RouterName& name, const QueueId& control_queue,
+                      ControlRequests requests, const ControlAnswer& answer);
 
  private:
-  // A router as it was last seen.
-  struct Known {
-    // The counters also tell the router from an earlier one of that name.
+  // The state of a router at its last reconcile().
+  struct RouterState {
+    // The pointer also distinguishes the router from an earlier one with the same name.
     std::shared_ptr<exchange::RouterCounters> counters;
     config::RouterSettings settings;
-    std::optional<QueueId> control_queue;  // that has its reader
-    std::string trouble;                   // why it has none, as the log was told
+    std::optional<QueueId> control_queue;  // the queue that its reader consumes from
+    std::string last_error;                // the logged reason why it has no control queue
     std::array<std::uint64_t, 3> logged_counts{};
     MonotonicMs log_again_at = 0;
   };
 
   // Declares the control queue if it is missing, or says why the router cannot have it.
-  ErrorResult provide_control_queue(Vhost& vhost, const std::string& exchange,
-                                    const config::RouterSettings& settings);
-  // Null: the router is gone.
+  ErrorResult ensure_control_queue(Vhost& vhost, const std::string& exchange,
+                                   const config::RouterSettings& settings);
+  // Returns null if the router no longer exists.
   const ExchangeRecord* find(const RouterName& name);
-  void review(const RouterName& name);
-  std::optional<QueueId> find_control_queue(const RouterName& name, Known* known);
-  void move_reader(const RouterName& name, Known* known, std::optional<QueueId> to);
+  void reconcile(const RouterName& name);
+  std::optional<QueueId> find_control_queue(const RouterName& name, RouterState* state);
+  void move_reader(const RouterName& name, RouterState* state, std::optional<QueueId> to);
   ErrorResult create_durable_queue(Vhost& vhost, const std::string& name);
-  // Has tick() called at that time of the wall clock, or sooner.
-  void tick_by(std::int64_t wall_ms);
+  // Makes sure that tick() is called at this wall clock time or sooner.
+  void schedule_tick(std::int64_t wall_ms);
   void tick();
-  void log_counts(const RouterName& name, Known* known);
+  void log_counts(const RouterName& name, RouterState* state);
 
   // subscriptions.cc
-  std::optional<Refusal> follow_one(Vhost& vhost, const exchange::ExchangeSpec& router,
-                                    const ControlRequest& request);
-  std::optional<Refusal> provide_recipient(Vhost& vhost, const exchange::ExchangeSpec& router,
-                                           const ControlRequest& request);
+  std::optional<Refusal> apply_request(Vhost& vhost, const exchange::ExchangeSpec& router,
+                                       const ControlRequest& request);
+  std::optional<Refusal> ensure_recipient(Vhost& vhost, const exchange::ExchangeSpec& router,
+                                          const ControlRequest& request);
   void expire_subscriptions(Vhost& vhost);
 
   Loop& loop_;
   Control& control_;
-  std::map<RouterName, Known> known_;
+  std::map<RouterName, RouterState> routers_;
   std::set<RouterName> changed_;
   std::map<QueueId, RouterName> readers_;
   std::optional<MonotonicMs> tick_at_;

@@ -6,18 +6,19 @@
 #include "server/core/subscriptions/routers.h"
 #include "server/runtime/process/log_area.h"
 
-// Control messages become bindings, and bindings whose time is up go.
+// Turns control messages into bindings, and removes the bindings that have expired.
 namespace leveret::server {
 
-void Routers::follow(const RouterName& name, const QueueId& control_queue, ControlRequests requests,
-                     const ControlAnswer& answer) {
+void Routers::apply_requests(const RouterName& name, const QueueId& control_queue,
+                             ControlRequests requests, const ControlAnswer& answer) {
   loop_.assert_home();
   const auto not_now = [this, answer] { answer(loop_, std::nullopt); };
   const ExchangeRecord* router = find(name);
   const auto reader = readers_.find(control_queue);
   if (router == nullptr || reader == readers_.end() || reader->second != name) return not_now();
   Vhost& vhost = *control_.vhosts.find(name.vhost);
-  // The database has forgotten such a queue and its bindings, but it may still stay.
+  // A queue that is being deleted is already gone from the database, with its bindings. But the
+  // deletion may still fail, so requests for such a queue must wait.
   const auto is_leaving = [&vhost](const std::string& queue) {
     const auto at = vhost.queues.find(queue);
     return at != vhost.queues.end() && at->second.deleting;
@@ -27,14 +28,14 @@ void Routers::follow(const RouterName& name, const QueueId& control_queue, Contr
                   [&](const auto& one) { return is_leaving(one.message.queue); })) {
     return not_now();
   }
-  // A copy, since an auto-delete router goes with its last binding.
+  // Copy the spec, because an auto-delete router is deleted with its last binding.
   const exchange::ExchangeSpec spec = router->spec;
   std::uint64_t refused = 0;
   for (ControlRequest& request : requests) {
-    if (!request.refusal) request.refusal = follow_one(vhost, spec, request);
+    if (!request.refusal) request.refusal = apply_request(vhost, spec, request);
     if (request.refusal) ++refused;
   }
-  tick_by(vhost.routes.next_expiry_ms());
+  schedule_tick(vhost.routes.next_expiry_ms());
   control_.turn.wait(
       [answer, requests, refused, counters = spec.counters](Loop& loop) {
         counters->malformed += refused;
@@ -43,12 +44,12 @@ void Routers::follow(const RouterName& name, const QueueId& control_queue, Contr
       [not_now](const protocol::AmqpError&) { not_now(); });
 }
 
-std::optional<Refusal> Routers::follow_one(Vhost& vhost, const exchange::ExchangeSpec& router,
-                                           const ControlRequest& request) {
+std::optional<Refusal> Routers::apply_request(Vhost& vhost, const exchange::ExchangeSpec& router,
+                                              const ControlRequest& request) {
   const exchange::SubscriptionChange change =
       plan_subscription(vhost.routes, router, request.message, loop_.wall_ms());
   if (change.conflict) return Refusal{"conflict", change.conflict->text};
-  if (auto refusal = provide_recipient(vhost, router, request)) return refusal;
+  if (auto refusal = ensure_recipient(vhost, router, request)) return refusal;
   remove_bindings(control_, vhost, change.unbind, /*may_auto_delete=*/change.bind.empty());
   for (const exchange::Binding& binding : change.bind) {
     add_binding(control_, vhost, binding, config::Origin::kClient);
@@ -56,9 +57,8 @@ std::optional<Refusal> Routers::follow_one(Vhost& vhost, const exchange::Exchang
   return std::nullopt;
 }
 
-std::optional<Refusal> Routers::provide_recipient(Vhost& vhost,
-                                                  const exchange::ExchangeSpec& router,
-                                                  const ControlRequest& request) {
+std::optional<Refusal> Routers::ensure_recipient(Vhost& vhost, const exchange::ExchangeSpec& router,
+                                                 const ControlRequest& request) {
   const std::string& name = request.message.queue;
   Refusal forbidden{"access-refused",
                     config::refused_error("queue", name, vhost.name, request.user).text};

@@ -171,7 +171,7 @@ void ClusterProcess::run() {
 }
 
 void ClusterProcess::lead(const std::shared_ptr<cluster::ClusterDisk>& disk) {
-  std::vector<Node::Port> ports;
+  std::vector<NodeContext::Port> ports;
   std::string problem;
   TlsFiles tls_files;
   call_on(loops_.ports_loop(), [&](Loop&) {

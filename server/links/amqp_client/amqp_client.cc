@@ -52,7 +52,7 @@ AmqpClient::Event AmqpClient::wait() {
   for (const ClientStream::Deadline until = stream_.deadline();;) {
     if (std::optional<Event> event = next()) return std::move(*event);
     stream_.receive(until);
-    heard_ = std::chrono::steady_clock::now();
+    last_received_at_ = std::chrono::steady_clock::now();
   }
 }
 
@@ -74,15 +74,16 @@ void AmqpClient::try_close(std::chrono::milliseconds time) {
 
 bool AmqpClient::exchange(bool reads) {
   const auto now = std::chrono::steady_clock::now();
-  const bool beats = heartbeat_.count() > 0;
-  if (beats && now - beat_ >= heartbeat_ / 2 && stream_.output().empty()) {
+  const bool has_heartbeats = heartbeat_.count() > 0;
+  if (has_heartbeats && now - last_heartbeat_at_ >= heartbeat_ / 2 && stream_.output().empty()) {
     protocol::write_heartbeat(stream_.output());
-    beat_ = now;
+    last_heartbeat_at_ = now;
   }
-  const bool came = stream_.exchange(reads);
-  if (came || !reads) heard_ = now;
-  if (beats && now - heard_ > 3 * heartbeat_) throw std::runtime_error("missed heartbeats");
-  return came;
+  const bool received = stream_.exchange(reads);
+  if (received || !reads) last_received_at_ = now;
+  if (has_heartbeats && now - last_received_at_ > 3 * heartbeat_)
+    throw std::runtime_error("missed heartbeats");
+  return received;
 }
 
 std::optional<AmqpClient::Event> AmqpClient::next() {
@@ -96,7 +97,7 @@ std::optional<AmqpClient::Event> AmqpClient::next() {
     }
     if (cut.status == protocol::FrameParser::Status::kError || !protocol::well_formed(frame))
       throw std::runtime_error("the answer is not AMQP 0-9-1");
-    // The bytes stay where they are until the next read.
+    // `frame` stays valid, because consumed bytes are not overwritten before the next read.
     stream_.input().consume(cut.consumed);
     if (take(frame)) return std::exchange(event_, {});
   }
@@ -106,8 +107,8 @@ bool AmqpClient::take(const protocol::Frame& frame) {
   using protocol::FrameType;
   const auto type = static_cast<FrameType>(frame.type);
   if (type == FrameType::kHeartbeat) return false;
-  if (type == FrameType::kMethod) return take_method(frame.payload);
-  if (awaits_ != (type == FrameType::kHeader ? Awaits::kHeader : Awaits::kBody))
+  if (type == FrameType::kMethod) return handle_method(frame.payload);
+  if (expected_ != (type == FrameType::kHeader ? Expected::kHeader : Expected::kBody))
     throw std::runtime_error("content is out of order");
   if (type == FrameType::kHeader) {
     const protocol::ContentHeader header = protocol::parse_content_header(frame.payload).value();
@@ -118,11 +119,11 @@ bool AmqpClient::take(const protocol::Frame& frame) {
   }
   if (body_size_ > protocol::kBodySizeMax || event_.body.size() > body_size_)
     throw std::runtime_error("a body is too large");
-  awaits_ = event_.body.size() == body_size_ ? Awaits::kMethod : Awaits::kBody;
-  return awaits_ == Awaits::kMethod;
+  expected_ = event_.body.size() == body_size_ ? Expected::kMethod : Expected::kBody;
+  return expected_ == Expected::kMethod;
 }
 
-bool AmqpClient::take_method(std::string_view payload) {
+bool AmqpClient::handle_method(std::string_view payload) {
   Event method{protocol::load_u32(payload.data()), std::string(payload.substr(4)), "", ""};
   if (protocol::check_arguments(method.id >> 16, method.id & UINT16_MAX, method.arguments) !=
       protocol::WireError::kNone)
@@ -137,12 +138,12 @@ bool AmqpClient::take_method(std::string_view payload) {
     blocked_ = method.as<protocol::ConnectionBlocked>().has_value();
     return false;
   }
-  if (awaits_ != Awaits::kMethod) throw std::runtime_error("content is cut off");
+  if (expected_ != Expected::kMethod) throw std::runtime_error("content is cut off");
   if (method.as<protocol::BasicDeliver>() || method.as<protocol::BasicGetOk>() ||
       method.as<protocol::BasicReturn>())
-    awaits_ = Awaits::kHeader;
+    expected_ = Expected::kHeader;
   event_ = std::move(method);
-  return awaits_ == Awaits::kMethod;
+  return expected_ == Expected::kMethod;
 }
 
 }  // namespace leveret::server

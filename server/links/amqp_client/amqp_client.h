@@ -34,7 +34,7 @@ class AmqpClient {
   };
   // A method, with its content if it has any.
   struct Event {
-    // Views into this.
+    // Decodes the event if it is a `Method`. The result has views into this event.
     template <typename Method>
     std::optional<Method> as() const {
       if (id != (std::uint32_t{Method::class_id} << 16 | Method::method_id)) return std::nullopt;
@@ -50,7 +50,7 @@ class AmqpClient {
   // Logs in and opens the channel.
   AmqpClient(ClientStream stream, const Greeting& greeting);
 
-  // These two only add to the output.
+  // send() and publish() only append to the output buffer.
   template <typename Method>
   void send(const Method& method) {
     const bool of_connection = Method::class_id == protocol::ConnectionOpen::class_id;
@@ -65,14 +65,15 @@ class AmqpClient {
     return wait();
   }
   Event wait();
-  // After an AmqpRefusal that has closed it.
+  // Opens the channel again after an AmqpRefusal has closed it.
   void open_channel() { call(protocol::ChannelOpen{}); }
   // Returns when the broker has handled all that was sent.
   void close();
   // As close(), but waits at most `time` for each answer and ignores failures.
   void try_close(std::chrono::milliseconds time);
 
-  // For an owner with several: ClientStream::exchange() with heartbeats, and what that has brought.
+  // These two never wait, so one thread can serve several clients. exchange() does the socket I/O
+  // (see ClientStream::exchange()) and handles heartbeats. next() returns the next complete event.
   bool exchange(bool reads);
   std::optional<Event> next();
   ClientStream& stream() { return stream_; }
@@ -81,21 +82,21 @@ class AmqpClient {
 
  private:
   static constexpr ChannelId kChannel{1};
-  enum class Awaits : std::uint8_t { kMethod, kHeader, kBody };
+  enum class Expected : std::uint8_t { kMethod, kHeader, kBody };
 
-  // True: event_ is whole, and for the owner.
+  // Returns true if event_ is now complete and has to be returned to the caller.
   bool take(const protocol::Frame& frame);
-  bool take_method(std::string_view payload);
+  bool handle_method(std::string_view payload);
 
   ClientStream stream_;
   protocol::FrameParser parser_;
   Event event_;
-  Awaits awaits_ = Awaits::kMethod;
+  Expected expected_ = Expected::kMethod;
   std::uint64_t body_size_ = 0;
   bool blocked_ = false;
   bool peer_is_leveret_ = false;
   std::chrono::milliseconds heartbeat_{0};
-  std::chrono::steady_clock::time_point heard_, beat_;
+  std::chrono::steady_clock::time_point last_received_at_, last_heartbeat_at_;
 };
 
 }  // namespace leveret::server

@@ -22,7 +22,8 @@ struct StreamPosition {
     kOffset = 3,  // `offset` is the oldest message that the destination has not confirmed
   };
 
-  std::string source;  // what it was read from; it is void for another source
+  // Identifies the source. The position is not valid for any other source.
+  std::string source;
   Kind kind = Kind::kUnknown;
   std::int64_t offset = 0;
   std::int64_t since_s = 0;  // since 1970

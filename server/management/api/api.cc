@@ -15,12 +15,12 @@
 namespace leveret::server {
 namespace {
 
-// Browsers say where a request comes from, whatever its content type; other programs say nothing.
-bool is_from_foreign_page(const HttpRequest& request) {
+// Browsers send the origin of a request, whatever its content type. Other programs send none.
+bool is_cross_origin(const HttpRequest& request) {
   const std::string site = request.header("sec-fetch-site");
   if (!site.empty()) return site != "same-origin" && site != "none";
-  // A foreign page cannot send this header, because no preflight allows it. So it is proof where a
-  // proxy has changed Host.
+  // A page of another origin cannot send this header, because no preflight allows it. So the header
+  // proves the same origin even if a proxy has changed Host.
   if (request.headers.contains("x-requested-with")) return false;
   const std::string origin = request.header("origin");
   return !origin.empty() && origin != "http://" + request.header("host") &&
@@ -35,25 +35,25 @@ bool accepts_json(const HttpRequest& request) {
 
 HttpResponse login_failed(const HttpRequest& request) {
   HttpResponse response = error_response({401, "not_authorized", "Login failed"});
-  // The challenge would have a browser put its own dialog over a page's form.
+  // The management UI gets no challenge, because the browser would open its own login dialog.
   if (!request.headers.contains("x-requested-with"))
     response.headers["www-authenticate"] = "Basic realm=\"RabbitMQ Management\"";
   return response;
 }
 
-HttpResponse refuse_login(const HttpRequest& request, const HttpLogins::Verdict& verdict) {
-  if (verdict.busy.empty()) return login_failed(request);
-  HttpResponse response =
-      error_response({429, "too_many_requests",
-                      "The login was not checked: " + verdict.busy + ". Try again in a second."});
+HttpResponse refuse_login(const HttpRequest& request, const HttpLogins::Result& login_result) {
+  if (login_result.busy.empty()) return login_failed(request);
+  HttpResponse response = error_response(
+      {429, "too_many_requests",
+       "The login was not checked: " + login_result.busy + ". Try again in a second."});
   response.headers["retry-after"] = "1";
   return response;
 }
 
 HttpResponse allowed_methods(int status, const std::map<std::string, Match>& matches) {
   HttpResponse response(status);
-  std::string& allow = response.headers["allow"] =
-      matches.contains("GET") ? "HEAD, OPTIONS" : "OPTIONS";
+  std::string& allow = response.headers["allow"];
+  allow = matches.contains("GET") ? "HEAD, OPTIONS" : "OPTIONS";
   for (const auto& [method, match] : matches) allow.append(", ").append(method);
   return response;
 }
@@ -69,7 +69,7 @@ std::variant<HttpResponse, Match> route_request(const HttpRequest& request) {
   return std::move(match->second);
 }
 
-// False: the login needs neither a slow hash nor another server.
+// Returns false if the login needs neither a slow password hash nor another server.
 bool login_may_wait(const Users& users, const HttpRequest& request) {
   const std::string authorization = request.header("authorization");
   const auto [scheme, secret] = split_at(authorization, ' ');
@@ -80,9 +80,9 @@ bool login_may_wait(const Users& users, const HttpRequest& request) {
   return login_blocks(users, {std::string(name), std::string(password), {request.peer.host}});
 }
 
-// A request may have waited for its body or for a worker since its login. False: the user is gone,
-// or the token has expired.
-bool update_user(const Node& node, Identity& user) {
+// Reads the user's tags again, because the request may have waited for its body or for a worker
+// since its login. Returns false if the user was deleted or the token has expired.
+bool update_user(const NodeContext& node, Identity& user) {
   if (user.expires_at_s != 0 && user.expires_at_s <= node.clock().wall_ms() / 1000) return false;
   if (user.source != Identity::Source::kOwn) return true;
   const auto users = node.users.get();
@@ -91,7 +91,8 @@ bool update_user(const Node& node, Identity& user) {
   return own != nullptr;
 }
 
-// A page that is not served over TLS has no means to hash, so the verifier is made here.
+// The broker makes the PKCE verifier, because browsers offer no hash function to a page that is
+// served without TLS.
 std::string sign_on_offer(const TokenIssuer& issuer) {
   const auto secret = [] { return encode_base64url(config::random_bytes(32)); };
   return json_object([&, verifier = secret()](JsonWriter& out) {
@@ -102,7 +103,7 @@ std::string sign_on_offer(const TokenIssuer& issuer) {
 }
 
 void audit(Call& call, int status) {
-  // No other field is known to be free of secrets.
+  // Only these fields are logged, because any other field may contain a secret.
   static const JsonColumns kShown = JsonColumns::parse(
       "tags,configure,write,read,exchange,pattern,definition,priority,apply-to,type,durable,"
       "arguments,routing_key,destination,count,ackmode,dry_run");
@@ -130,8 +131,8 @@ void audit(Call& call, int status) {
 }  // namespace
 
 HttpPlan Api::plan(const HttpRequest& request) {
-  if (request.method != "GET" && request.method != "HEAD" && !is_invited(request) &&
-      is_from_foreign_page(request)) {
+  if (request.method != "GET" && request.method != "HEAD" && !is_origin_allowed(request) &&
+      is_cross_origin(request)) {
     return error_response({403, "forbidden",
                            "the request comes from a page that management.allowed_origins does not "
                            "name; with \"*\", a POST needs Content-Type: application/json"});
@@ -160,15 +161,16 @@ HttpCheck Api::login_check(const HttpRequest& request, const Match& match) {
                                                                           : "password ";
   return {waits ? &lanes_.slow_logins : &lanes_.quick_logins, kind + request.peer.host,
           [this, match](const HttpRequest& head) -> HttpDecision {
-            const HttpLogins::Verdict verdict = logins_.identify(head);
-            if (verdict.user) return task_of(match, verdict, "user " + verdict.user->name);
-            HttpResponse response = refuse_login(head, verdict);
-            response.delay_ms = verdict.delay_ms;
+            const HttpLogins::Result login_result = logins_.identify(head);
+            if (login_result.user)
+              return task_of(match, login_result, "user " + login_result.user->name);
+            HttpResponse response = refuse_login(head, login_result);
+            response.delay_ms = login_result.delay_ms;
             return with_api_headers(head, std::move(response));
           }};
 }
 
-HttpTask Api::task_of(const Match& match, const HttpLogins::Verdict& login, std::string owner) {
+HttpTask Api::task_of(const Match& match, const HttpLogins::Result& login, std::string owner) {
   return {&lanes_.of(match), std::move(owner), body_max_of(*match.endpoint),
           [this, match, user = login.user.value(),
            delay_ms = login.delay_ms](const HttpRequest& request) {
@@ -178,7 +180,7 @@ HttpTask Api::task_of(const Match& match, const HttpLogins::Verdict& login, std:
           }};
 }
 
-bool Api::is_invited(const HttpRequest& request) const {
+bool Api::is_origin_allowed(const HttpRequest& request) const {
   const std::string origin = request.header("origin");
   if (origin.empty()) return false;
   if (has_word(allowed_origins_, origin)) return true;
@@ -192,7 +194,7 @@ bool Api::is_invited(const HttpRequest& request) const {
 HttpResponse Api::with_api_headers(const HttpRequest& request, HttpResponse response) const {
   response.headers["cache-control"] = "no-cache, no-store";
   response.headers["vary"] = "accept, accept-encoding, origin";
-  if (is_invited(request)) {
+  if (is_origin_allowed(request)) {
     response.headers["access-control-allow-origin"] = request.header("origin");
     response.headers["access-control-allow-methods"] = "GET, PUT, POST, DELETE";
     response.headers["access-control-allow-headers"] = "authorization, content-type, x-reason";
@@ -219,7 +221,7 @@ HttpResponse Api::answer(const HttpRequest& request, const Match& match, Identit
     return error_response({503, "stopped", "the application is stopped; start it with start_app"});
   Call call(management_, request, std::move(user));
   HttpResponse response = run_endpoint(call, match);
-  if (endpoint.method != "GET" && endpoint.method != "ASK") audit(call, response.status);
+  if (endpoint.method != "GET" && !endpoint.is_read_only) audit(call, response.status);
   return response;
 }
 
@@ -233,18 +235,18 @@ HttpResponse Api::log_in_or_out(const HttpRequest& request) {
   const bool signs_on = issuer && issuer->offers_sign_on();
   if (request.method == "GET") return HttpResponse(200, signs_on ? sign_on_offer(*issuer) : "{}");
   const Query form = parse_query(request.body).value_or(Query());
-  const HttpLogins::Verdict verdict =
+  const HttpLogins::Result login_result =
       logins_.check(request, {value_or(form, "username"), signs_on && form.contains("code")
                                                               ? issuer->token_for(form)
                                                               : value_or(form, "password")});
-  response = refuse_login(request, verdict);
-  if (verdict.user) {
-    Call call(management_, request, *verdict.user);
+  response = refuse_login(request, login_result);
+  if (login_result.user) {
+    Call call(management_, request, *login_result.user);
     response = run_endpoint(call, find_endpoints({"api", "whoami"}).at("GET"));
     if (response.status == 200)
-      response.headers["set-cookie"] = logins_.open_session(request, verdict);
+      response.headers["set-cookie"] = logins_.open_session(request, login_result);
   }
-  response.delay_ms = verdict.delay_ms;
+  response.delay_ms = login_result.delay_ms;
   return response;
 }
 

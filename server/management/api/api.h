@@ -11,7 +11,8 @@
 
 namespace leveret::server {
 
-// The way of every request to the management API: origin, login, endpoint, audit log.
+// Takes each request to the management API through the origin check, the login, the endpoint and
+// the audit log.
 class Api {
  public:
   Api(Management management, std::vector<std::string> allowed_origins)
@@ -19,19 +20,19 @@ class Api {
         allowed_origins_(std::move(allowed_origins)),
         logins_(management_.node) {}
 
-  // For the management port; see HttpService.
+  // Decides how a request on the management port is handled. See HttpService.
   HttpPlan plan(const HttpRequest& request);
   // Waits for the requests of plan() that have begun, and begins no further ones.
   void stop() { lanes_.stop(); }
-  // For who has shown the key of a local socket, which stands for a login. Any thread that may
-  // block.
+  // Answers a request on the local socket with all permissions. The caller must have checked the
+  // socket's key, which replaces the login. Any thread that may block.
   HttpResponse answer_locally(const HttpRequest& request);
 
  private:
   HttpCheck login_check(const HttpRequest& request, const Match& match);
-  HttpTask task_of(const Match& match, const HttpLogins::Verdict& login, std::string owner);
+  HttpTask task_of(const Match& match, const HttpLogins::Result& login, std::string owner);
   HttpResponse answer(const HttpRequest& request, const Match& match, Identity user);
-  bool is_invited(const HttpRequest& request) const;
+  bool is_origin_allowed(const HttpRequest& request) const;
   HttpResponse with_api_headers(const HttpRequest& request, HttpResponse response) const;
   HttpResponse log_in_or_out(const HttpRequest& request);
 
@@ -41,7 +42,7 @@ class Api {
   ApiLanes lanes_;
 };
 
-// Empty: the request has the key.
+// Returns a 401 response unless the request carries `key` as its bearer token.
 std::optional<HttpResponse> refuse_without_key(const HttpRequest& request, const std::string& key);
 
 }  // namespace leveret::server

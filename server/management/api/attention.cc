@@ -9,13 +9,13 @@ namespace leveret::server {
 namespace {
 
 bool shows_finding(Call& call, const Finding& it) {
-  // An alarm concerns everybody who publishes.
+  // Every user may see alarms, because they block all publishers.
   if (it.kind == "node") return it.severity == Severity::kAlarm || call.has(Role::kMonitoring);
   if (!selects(call, "vhost", it.vhost)) return false;
   if (it.kind == "client") return call.sees(it.vhost);
   if (it.kind == "shovel" && !call.has(Role::kMonitoring) && !call.has(Role::kPolicymaker))
     return false;
-  return call.sees_into(it.vhost);
+  return call.sees_objects_in(it.vhost);
 }
 
 HttpResponse list_findings(Call& call, const std::vector<Finding>& findings) {
@@ -33,9 +33,9 @@ HttpResponse list_findings(Call& call, const std::vector<Finding>& findings) {
 }
 
 HttpResponse get_attention(Call& call) {
-  const Census census(call.node);
+  const StatsSnapshot stats(call.node);
   return list_findings(
-      call, all_findings(call.node, census, call.history, call.management.shovels,
+      call, all_findings(call.node, stats, call.history, call.management.shovels,
                          [&call](const std::string& user) { return call.sees_clients_of(user); }));
 }
 

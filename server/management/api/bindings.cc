@@ -14,7 +14,7 @@
 namespace leveret::server {
 namespace {
 
-// Names a binding between two ends.
+// Returns the key that identifies a binding among those with the same source and destination.
 std::string properties_key(const exchange::Binding& binding) {
   const std::string key = boost::replace_all_copy(percent_encode(binding.routing_key), "%20", "+");
   if (binding.arguments.empty()) return key.empty() ? "~" : key;
@@ -46,7 +46,7 @@ std::vector<ListedBinding> named_bindings(Call& call) {
   const char* end = call.part("queue") ? "queue" : call.part("exchange") ? "exchange" : "source";
   if (!call.part(end)) return binding_rows(call.node, {vhost});
   const Selection which{vhost, call.exchange(end)};
-  // Terraform takes an empty list, not 404, for a binding whose queue has gone.
+  // Terraform expects an empty list instead of 404 for a binding whose queue was deleted.
   if (call.request.path[1] != "bindings")
     require_found(call.part("queue") ? !QueueRows(call.node, which).empty()
                                      : !exchange_rows(call.node, which).empty());
@@ -59,7 +59,8 @@ std::vector<ListedBinding> named_bindings(Call& call) {
            (call.part("key") && call["key"] != properties_key(it) &&
             (call["key"] != it.routing_key || !it.arguments.empty()));
   });
-  // People write a.# for a.%23, which holds unless it is the key of another.
+  // The plain routing key (a.#) is accepted in place of its encoded form (a.%23). If that matches
+  // several bindings, only the exact properties key counts.
   if (call.part("key") && all.size() > 1)
     std::erase_if(all, [&](const ListedBinding& it) { return call["key"] != properties_key(it); });
   return all;
@@ -78,7 +79,7 @@ HttpResponse get_bindings(Call& call) {
         return check.bind(binding);
       }));
     };
-    if (call.sees_into(binding.vhost))
+    if (call.sees_objects_in(binding.vhost))
       list.add(write, binding.source + " " + binding.destination + " " + binding.routing_key);
   }
   return list.answer(call.parts.contains("key"));

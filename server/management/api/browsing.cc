@@ -23,7 +23,7 @@
 #include "server/management/api/sender.h"
 #include "server/runtime/loop/call.h"
 
-// Looking at waiting messages, and moving, copying, returning or deleting some of them.
+// Browses the ready messages of a queue, and moves, copies, redrives or removes some of them.
 
 namespace leveret::server {
 namespace {
@@ -47,17 +47,18 @@ QueueRows readable_queue(Call& call) {
   return rows;
 }
 
-// The messages that a look shows, each with its position from 0, and whether more would match.
-struct Sighting {
+// The messages that a peek returns, each with its position from 0, and whether more would match.
+struct PeekResult {
   std::deque<std::pair<std::uint64_t, queue::Entry>> shown;
   bool more = false;
 };
 
-// Forwards from a position, or the last ones before it.
-Sighting look_through(const Call& call, QueueBrowser browser, const MessageFilter& filter,
+// Returns the first matching messages from position `from` on, or with `backwards` the last ones
+// before it.
+PeekResult peek_queue(const Call& call, QueueBrowser browser, const MessageFilter& filter,
                       std::uint64_t count, std::uint64_t from, bool backwards,
                       bool by_offset = false) {
-  Sighting seen;
+  PeekResult result;
   std::uint64_t position = 0;
   std::uint64_t bytes = 0;
   for (auto batch = browser.next(); !batch.empty(); batch = browser.next()) {
@@ -65,32 +66,35 @@ Sighting look_through(const Call& call, QueueBrowser browser, const MessageFilte
       call.check_time();
       if (by_offset) position = entry.seq.value;
       const bool before = position++ < from;
-      if (backwards && !before) return seen;
-      if (backwards != before || !filter.takes(entry)) continue;
-      while (!seen.shown.empty() && (seen.shown.size() >= count || bytes >= messages_bytes_max())) {
-        seen.more = true;
-        if (!backwards) return seen;
-        bytes -= seen.shown.front().second.message->footprint();
-        seen.shown.pop_front();
+      if (backwards && !before) return result;
+      if (backwards != before || !filter.matches(entry)) continue;
+      while (!result.shown.empty() &&
+             (result.shown.size() >= count || bytes >= messages_bytes_max())) {
+        result.more = true;
+        if (!backwards) return result;
+        bytes -= result.shown.front().second.message->footprint();
+        result.shown.pop_front();
       }
       bytes += entry.message->footprint();
-      seen.shown.emplace_back(position - 1, entry);
-      if (seen.shown.size() == filter.most()) return seen;
+      result.shown.emplace_back(position - 1, entry);
+      if (result.shown.size() == filter.most()) return result;
     }
   }
-  return seen;
+  return result;
 }
 
-// The positions of a stream are its offsets, so the look need not begin at the front.
-Sighting look_into_stream(const Call& call, QueueBrowser browser, const StreamState& stream,
-                          const MessageFilter& filter, std::uint64_t count, std::uint64_t from,
-                          bool backwards) {
+// A stream's positions are offsets, so the search can start near `from`. A backward search widens
+// its range until it has enough messages or reaches the first offset.
+PeekResult peek_stream(const Call& call, QueueBrowser browser, const StreamState& stream,
+                       const MessageFilter& filter, std::uint64_t count, std::uint64_t from,
+                       bool backwards) {
   const std::uint64_t first = std::max(stream.first_offset, filter.least_id());
   from = std::max(first, std::min(from, stream.next_offset));
   for (std::uint64_t span = backwards ? count + 1 : 0;; span *= 8) {
     browser.seek(from - std::min(span, from - first));
-    Sighting seen = look_through(call, browser, filter, count, from, backwards, /*by_offset=*/true);
-    if (!backwards || seen.more || span >= from - first) return seen;
+    PeekResult result =
+        peek_queue(call, browser, filter, count, from, backwards, /*by_offset=*/true);
+    if (!backwards || result.more || span >= from - first) return result;
   }
 }
 
@@ -105,9 +109,9 @@ HttpResponse peek_messages(Call& call) {
   const std::uint64_t count = json.count_or("count", 10, 1000);
   const std::uint64_t from = json.count_or("position", backwards ? UINT64_MAX : 0);
   const auto& stream = rows.front().state.stream;
-  Sighting seen = stream ? look_into_stream(call, browser, *stream, filter, count, from, backwards)
-                         : look_through(call, browser, filter, count, from, backwards);
-  if (backwards) std::reverse(seen.shown.begin(), seen.shown.end());
+  PeekResult result = stream ? peek_stream(call, browser, *stream, filter, count, from, backwards)
+                             : peek_queue(call, browser, filter, count, from, backwards);
+  if (backwards) std::reverse(result.shown.begin(), result.shown.end());
   return call.object([&](JsonWriter& out) {
     const auto write = [&](std::uint64_t position, const queue::Entry& entry) {
       out.field("id", entry.seq.value)
@@ -119,30 +123,31 @@ HttpResponse peek_messages(Call& call) {
       format.write(out, entry.message->properties(), entry.message->body());
     };
     out.array("messages", [&] {
-      for (const auto& one : seen.shown) {
+      for (const auto& one : result.shown) {
         // The JSON of a message can be several times as large as the message.
         if (out.size() > 2 * messages_bytes_max()) {
-          seen.more = true;
+          result.more = true;
           break;
         }
         out.object([&] { write(one.first, one.second); });
       }
     });
-    out.field("more", seen.more);
+    out.field("more", result.more);
   });
 }
 
-// Two moves out of one queue at once would each deliver the same messages.
-class SoleMover {
+// Allows one move out of a queue at a time, because two would both deliver the same messages. The
+// constructor throws 409 if the queue is locked.
+class MoveLock {
  public:
-  explicit SoleMover(const QueueId& queue) : queue_(queue) {
+  explicit MoveLock(const QueueId& queue) : queue_(queue) {
     const Lock lock(mutex_);
     if (!busy_.insert(queue).second)
       throw ApiError(409, "conflict", "messages are being moved out of this queue already");
   }
-  SoleMover(const SoleMover&) = delete;
-  SoleMover& operator=(const SoleMover&) = delete;
-  ~SoleMover() {
+  MoveLock(const MoveLock&) = delete;
+  MoveLock& operator=(const MoveLock&) = delete;
+  ~MoveLock() {
     const Lock lock(mutex_);
     busy_.erase(queue_);
   }
@@ -153,8 +158,8 @@ class SoleMover {
   const QueueId queue_;
 };
 
-// One request to move, copy, redrive or remove. A message leaves its queue only when its copy is as
-// safe as a confirm would say, so a crash in between leaves one batch in both.
+// One request to move, copy, redrive or remove messages. A message leaves its queue only when its
+// copy is as safe as a confirmed message. A crash in between leaves one batch in both queues.
 class Relocation {
  public:
   explicit Relocation(Call& call)
@@ -167,20 +172,20 @@ class Relocation {
     if (verb_ != "copy" && readable_queue(call).front().state.stream)
       throw std::invalid_argument("no message leaves a stream; it can be copied");
     if (verb_ == "move" || verb_ == "copy") {
-      named_ = json_.name("destination");
-      const Target& to = target(named_);
+      destination_ = json_.name("destination");
+      const Target& to = target(destination_);
       if (to.problem != nullptr)
-        throw std::invalid_argument("queue '" + named_ + "' " + to.problem);
+        throw std::invalid_argument("queue '" + destination_ + "' " + to.problem);
     }
     if (verb_ != "remove" && !dry_run_) require_no_alarm(call.node);
   }
 
   HttpResponse run() {
-    std::optional<SoleMover> alone;
-    if (!dry_run_) alone.emplace(source_);
+    std::optional<MoveLock> move_lock;
+    if (!dry_run_) move_lock.emplace(source_);
     if (!dry_run_) call_.time_max_ms = kRelocationTimeMs;
     try {
-      go_through_queue();
+      process_queue();
     } catch (const ApiError& error) {
       if (dry_run_) throw;
       throw ApiError(error.status, error.error,
@@ -195,10 +200,10 @@ class Relocation {
     std::uint64_t consumers = 0;
     std::uint64_t matched = 0;
     std::uint64_t done = 0;
-    const char* problem = nullptr;  // then its messages stay
+    const char* problem = nullptr;  // if set, the messages for this target stay in the source
   };
 
-  void go_through_queue() {
+  void process_queue() {
     const MessageFilter filter(json_.object("filter"));
     const std::uint64_t most = std::min(json_.count_or("count", UINT64_MAX), filter.most());
     browser_.seek(filter.least_id());
@@ -208,20 +213,22 @@ class Relocation {
       std::map<std::string, std::vector<queue::Entry>> by_target;
       for (const queue::Entry& entry : batch) {
         call_.check_time();
-        if (matched_ == most || !filter.takes(entry)) continue;
+        if (matched_ == most || !filter.matches(entry)) continue;
         ++matched_;
-        by_target[verb_ == "redrive" ? std::string(death_of(entry).queue) : named_].push_back(
-            entry);
+        const std::string destination =
+            verb_ == "redrive" ? std::string(death_of(entry).queue) : destination_;
+        by_target[destination].push_back(entry);
       }
-      for (const auto& [name, entries] : by_target) carry_out(name, entries);
+      for (const auto& [name, entries] : by_target) process_batch(name, entries);
     }
-    // An earlier request may have taken the messages, and that may not be durable yet.
+    // Wait for the store even if nothing matched. An earlier request may have removed the messages,
+    // and that removal may not be durable yet.
     if (matched_ == 0 && !dry_run_) browser_.remove({});
   }
 
   // A permission may be withdrawn while the request runs.
   void check_source() {
-    call_.forget_rights();
+    call_.clear_cached_rights();
     if (call_.user.source == Identity::Source::kOwn) {
       const auto users = call_.node.users.get();
       const config::UserDefinition* own = users->table->find_user(call_.user.name);
@@ -260,7 +267,7 @@ class Relocation {
     }
     to = {rows.front().listed.id, rows.front().state.depth.consumers};
     if (to.id == source_) to.problem = "is where the messages are";
-    // A router would obey these messages in the name of whoever has published them.
+    // A router would execute these messages with the permissions of their original publisher.
     call_on(call_.node.loops.at(to.id.loop), [&](Loop& home) {
       const auto view = routes_of(home).find(call_["vhost"]);
       if (view && view->routes->tables().is_control_queue(to.id))
@@ -269,7 +276,7 @@ class Relocation {
     return to;
   }
 
-  void carry_out(const std::string& name, const std::vector<queue::Entry>& entries) {
+  void process_batch(const std::string& name, const std::vector<queue::Entry>& entries) {
     if (verb_ == "remove") {
       check_source();
       done_ += dry_run_ ? entries.size() : browser_.remove(entries);
@@ -296,7 +303,7 @@ class Relocation {
     std::size_t footprint = 0;
     std::size_t body_bytes = 0;
     for (const queue::Entry& entry : entries) {
-      if (footprint >= kBytesAtOnce || sender_.is_enough(messages.size(), body_bytes)) break;
+      if (footprint >= kBytesAtOnce || sender_.is_batch_full(messages.size(), body_bytes)) break;
       Sender::Origin origin{entry.message->exchange(), entry.message->routing_key()};
       if (verb_ == "redrive") {
         const RecordedDeath death = death_of(entry);
@@ -342,10 +349,10 @@ class Relocation {
   Call& call_;
   const JsonFields& json_ = call_.body();
   const std::string verb_ = call_.request.path.back();
-  const bool dry_run_ = json_.flag("dry_run") || call_.switch_or("dry_run", false);
+  const bool dry_run_ = json_.flag("dry_run") || call_.strict_flag_or("dry_run", false);
   const QueueId source_;
   QueueBrowser browser_;
-  std::string named_;
+  std::string destination_;
   Sender sender_{call_};
   std::map<std::string, Target> targets_;
   std::size_t missing_ = 0;
@@ -364,7 +371,7 @@ HttpResponse relocate_messages(Call& call) {
 Endpoints browsing_endpoints() {
   using enum Role;
   return {
-      {"ASK", "queues/:vhost/:name/peek", kManagement, peek_messages},
+      read_only({"POST", "queues/:vhost/:name/peek", kManagement, peek_messages}),
       {"POST", "queues/:vhost/:name/move", kManagement, relocate_messages},
       {"POST", "queues/:vhost/:name/copy", kManagement, relocate_messages},
       {"POST", "queues/:vhost/:name/redrive", kManagement, relocate_messages},

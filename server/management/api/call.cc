@@ -29,7 +29,7 @@ const JsonFields& Call::body() {
   return *body_;
 }
 
-bool Call::switch_or(const std::string& key, bool otherwise) const {
+bool Call::strict_flag_or(const std::string& key, bool otherwise) const {
   for (const auto& [name, value] : request.query) {
     if (!same_spelling(name, key)) continue;
     if (value == "1" || value == "0") return value == "1";

@@ -20,9 +20,9 @@
 
 namespace leveret::server {
 
-// What the API works on.
+// The components that the endpoints use.
 struct Management {
-  Node& node;
+  NodeContext& node;
   History& history;
   Shovels& shovels;
   std::function<void()> shut_down;
@@ -43,38 +43,41 @@ struct ApiError : std::runtime_error {
   const char* error;
 };
 
-// The tag that an endpoint asks for. An administrator has all, and each includes kManagement.
-// kAnyone needs no login, and its call has a user without a name.
+// The user tag that an endpoint requires. An administrator has every role, and every role includes
+// kManagement. kAnyone needs no login, and the user of such a call has an empty name.
 enum class Role : std::uint8_t { kManagement, kPolicymaker, kMonitoring, kAdministrator, kAnyone };
 
-// One request of a user who has logged in. It lives on a worker, and all of it may block.
+// One request of an authenticated user. It is used by one worker thread, and every member function
+// may block.
 class Call {
  public:
   using Write = std::function<void(JsonWriter&)>;
 
   Call(Management& of, const HttpRequest& http, Identity who);
 
-  // A part of the path, by its name in the endpoint's pattern.
+  // Returns a path parameter by its name in the endpoint's pattern.
   const std::string& operator[](const std::string& name) const { return parts.at(name); }
   std::optional<std::string> part(const std::string& name) const;
-  // The same, with amq.default as the empty name.
+  // Returns a path parameter that names an exchange. "amq.default" becomes the empty name.
   std::string exchange(const std::string& name) const {
     return parts.at(name) == "amq.default" ? "" : parts.at(name);
   }
   std::string query(std::string_view key) const { return value_or(request.query, key); }
   bool asks(std::string_view key) const { return query(key) == "true"; }
-  // For a switch whose misreading would do harm, such as dry_run. Throws std::invalid_argument for
-  // a value that is neither true nor false.
-  bool switch_or(const std::string& key, bool otherwise) const;
+  // Reads a boolean query parameter for which a typo would do harm, such as dry_run. Throws
+  // std::invalid_argument for a value that is neither true nor false.
+  bool strict_flag_or(const std::string& key, bool otherwise) const;
   const JsonFields& body();
 
   bool has(Role role) const;
   bool may_enter(const std::string& vhost);
-  // Whether the user sees its name, limits and totals.
+  // Whether the user may see the vhost's name, limits and totals.
   bool sees(const std::string& vhost) { return has(Role::kMonitoring) || may_enter(vhost); }
-  // Whether the user sees its queues, exchanges, bindings and policies, as in RabbitMQ.
-  bool sees_into(const std::string& vhost) { return has(Role::kAdministrator) || may_enter(vhost); }
-  bool sees(const ConnectionState& session) const { return sees_clients_of(session.user); }
+  // Whether the user may see the vhost's queues, exchanges, bindings and policies, as in RabbitMQ.
+  bool sees_objects_in(const std::string& vhost) {
+    return has(Role::kAdministrator) || may_enter(vhost);
+  }
+  bool sees(const ConnectionState& connection) const { return sees_clients_of(connection.user); }
   bool sees_clients_of(const std::string& name) const {
     return has(Role::kMonitoring) || name == user.name;
   }
@@ -83,28 +86,28 @@ class Call {
   // Whether the user has the permissions that an operation needs. May ask the auth service.
   bool passes(const std::string& vhost,
               const std::function<ErrorResult(const AccessCheck&)>& check);
-  // For long work: the functions above then follow the permissions of now.
-  void forget_rights() { rights_.clear(); }
-  // "may_configure", "may_write" and "may_read" of an object in the vhost of the path.
+  // Makes the functions above read the current permissions again. Long requests call it.
+  void clear_cached_rights() { rights_.clear(); }
+  // Writes "may_configure", "may_write" and "may_read" for an object in the vhost of the path.
   void write_rights(JsonWriter& out, std::string_view kind, std::string_view name,
                     bool accessible = true);
 
-  // For every step of long work. Throws 503 after the deadline, when the client has gone, and when
-  // the broker shuts down.
+  // Call it at every step of a long request. It throws 503 after the deadline, when the client has
+  // disconnected, and when the broker shuts down.
   void check_time() const;
 
-  // Acts as this user in the vhost of the path. Throws OperationRefused.
+  // Returns a client that acts as this user in the vhost of the path. Throws OperationRefused.
   BlockingClient client() const;
 
-  // An object, cut to `columns`.
+  // Returns a 200 response with one JSON object, reduced to the requested `columns`.
   HttpResponse object(const Write& write) const;
 
   Management& management;
-  Node& node;
+  NodeContext& node;
   const History& history;
   const HttpRequest& request;
   const Identity user;
-  const std::shared_ptr<const config::Catalog> catalog;  // as the request has found it
+  const std::shared_ptr<const config::Catalog> catalog;  // as of the start of the request
   const JsonColumns columns;
   std::map<std::string, std::string> parts;
   MonotonicMs started_at;
@@ -122,7 +125,7 @@ inline HttpResponse created_if(bool is_new) {
   return HttpResponse(is_new ? 201 : 204);
 }
 
-// These throw 404 for what is not there.
+// These two functions throw 404 if the object does not exist.
 inline void require_found(bool is_there) {
   if (!is_there) throw ApiError::not_found();
 }

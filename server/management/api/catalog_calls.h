@@ -8,11 +8,11 @@
 #include "server/management/api/lists.h"
 #include "server/management/api/shapes.h"
 
-// What the endpoints for users, vhosts, policies and parameters share.
+// Helpers for the endpoints of users, vhosts, policies and parameters.
 
 namespace leveret::server {
 
-// 201 if edit() returns true, else 204.
+// Changes the catalog. Answers 201 if edit() returns true (the object is new), and else 204.
 inline HttpResponse put_in_catalog(const Call& call,
                                    const std::function<bool(config::Catalog&)>& edit) {
   bool is_new = false;
@@ -20,14 +20,14 @@ inline HttpResponse put_in_catalog(const Call& call,
   return created_if(is_new);
 }
 
-// 404 unless edit() returns true.
+// Changes the catalog. Throws 404 if edit() returns false (the object does not exist).
 inline HttpResponse change_in_catalog(const Call& call,
                                       const std::function<bool(config::Catalog&)>& edit) {
   call.node.registry.change([&](config::Catalog& catalog) { require_found(edit(catalog)); });
   return HttpResponse();
 }
 
-// The part of the path is missing, or is this.
+// Whether the path parameter `part` is absent or equals `value`.
 inline bool selects(const Call& call, const std::string& part, const std::string& value) {
   return call.part(part).value_or(value) == value;
 }
@@ -40,7 +40,8 @@ std::vector<const Definition*> selected(const Call& call, const std::string& par
   return all.starting_with({name.value_or("")}, name ? 1 : 0);
 }
 
-// With explain=true: "declared_in", the file that alone can change it.
+// With explain=true, writes "declared_in" for an object of the configuration file. Only that file
+// can change such an object.
 template <typename Definition>
 void write_origin(JsonWriter& out, const Call& call,
                   config::Keyed<Definition> config::Catalog::*kind, const Definition& definition) {
@@ -50,7 +51,7 @@ void write_origin(JsonWriter& out, const Call& call,
     out.field("declared_in", call.node.config_file);
 }
 
-// For PUT and DELETE of a limit of a user or a vhost.
+// Handles PUT and DELETE for a limit of a user or a vhost.
 template <typename Definition>
 HttpResponse change_limit(Call& call, config::Keyed<Definition> config::Catalog::*kind,
                           const std::string& name) {
@@ -59,11 +60,12 @@ HttpResponse change_limit(Call& call, config::Keyed<Definition> config::Catalog:
   return change_in_catalog(call, [&](config::Catalog& catalog) {
     Definition changed = found((catalog.*kind).get({name}));
     set_limit(changed.limits, call["limit"], value);
-    return !(catalog.*kind).put(changed);
+    (catalog.*kind).put(changed);
+    return true;
   });
 }
 
-// `owner`: "user" or "vhost", in the path and in the rows.
+// `owner` is "user" or "vhost". It names both the path parameter and the field in each row.
 template <typename Definition>
 HttpResponse list_limits(Call& call, const config::Keyed<Definition>& all, const char* owner) {
   if (call.part(owner)) found(all.get({call[owner]}));

@@ -12,7 +12,7 @@ HttpResponse get_cluster(Call& call) {
       [&](JsonWriter& out) { write_cluster_status(out, call.node.replication_status()); });
 }
 
-// A change of members has begun, and GET shows when it is over.
+// Answers 202 when the change has begun. GET /api/cluster shows when it is complete.
 HttpResponse run_cluster_command(Call& call, const replication::Command& command) {
   if (!call.node.replication.command) throw std::invalid_argument("this broker is in no cluster");
   const std::string refusal = call.node.replication.command(command);

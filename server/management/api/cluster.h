@@ -5,7 +5,7 @@
 
 namespace leveret::server {
 
-// The fields of GET /api/cluster, which a process without a broker answers too.
+// Writes the fields of GET /api/cluster. Followers and warm standbys answer that request too.
 void write_cluster_status(JsonWriter& out, const replication::Status& status);
 
 }  // namespace leveret::server

@@ -5,7 +5,7 @@
 
 #include "server/management/api/endpoints.h"
 
-// The settings in effect, by the keys of the file. None that is named here holds a secret.
+// Reports the settings in effect under the keys of the configuration file. No secret is included.
 
 namespace leveret::server {
 namespace {
@@ -48,7 +48,7 @@ void write_access(JsonWriter& out, const config::Settings& settings) {
 
 HttpResponse get_configuration(Call& call) {
   const auto now = call.node.settings.get();
-  // A reload does not change these.
+  // The settings that are read from `first` do not change on a reload.
   const config::Settings& first = call.node.started_with;
   return call.object([&](JsonWriter& out) {
     out.field("data_dir", first.data_dir).field("loops", call.node.loops.count());

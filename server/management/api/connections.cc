@@ -20,19 +20,20 @@
 namespace leveret::server {
 namespace {
 
-std::string channel_name(const ConnectionState& session, const ChannelState& channel) {
-  return fmt::format("{} ({})", session.name, channel.number);
+std::string channel_name(const ConnectionState& connection, const ChannelState& channel) {
+  return fmt::format("{} ({})", connection.name, channel.number);
 }
 
-// Those that the path names. A user who may not see them gets 401 for one, and none in a list.
-std::vector<ConnectionState> named_sessions(Call& call) {
+// Returns the connections that the path selects. A connection that the user may not see is left out
+// of a list, and causes 401 if the path names it.
+std::vector<ConnectionState> named_connections(Call& call) {
   if (const auto channel = call.part("channel"))
     call.parts["name"] = channel->substr(0, channel->rfind(" ("));
   if (call.part("user") && !call.sees_clients_of(call["user"]))
     throw ApiError::not_authorised("User not authorised to access object");
   std::vector<ConnectionState> all =
-      call.part("name") ? session_states(call.node, connections_named(call.node, call["name"]))
-                        : session_states(call.node);
+      call.part("name") ? connection_states(call.node, connections_named(call.node, call["name"]))
+                        : connection_states(call.node);
   std::erase_if(all, [&](const ConnectionState& it) {
     return !selects(call, "vhost", it.vhost) || !selects(call, "name", it.name) ||
            !selects(call, "user", it.user);
@@ -46,8 +47,8 @@ std::vector<ConnectionState> named_sessions(Call& call) {
   return all;
 }
 
-// The sessions on one page of the list of all connections. Sets `size`.
-std::vector<ConnectionState> page_of_sessions(Call& call, ListSize* size) {
+// The connections on one page of the list of all connections. Sets `size`.
+std::vector<ConnectionState> page_of_connections(Call& call, ListSize* size) {
   const ListPaging paging(call);
   const bool reverse = call.asks("sort_reverse");
   std::vector<ConnectionId> ids;
@@ -59,16 +60,17 @@ std::vector<ConnectionState> page_of_sessions(Call& call, ListSize* size) {
     auto at = iterator_at(all, reverse ? all.size() - paging.first() - count : paging.first());
     for (; ids.size() < count; ++at) ids.push_back(at->second);
   });
-  std::vector<ConnectionState> sessions = session_states(call.node, std::move(ids));
-  if (reverse) std::reverse(sessions.begin(), sessions.end());
-  return sessions;
+  std::vector<ConnectionState> connections = connection_states(call.node, std::move(ids));
+  if (reverse) std::reverse(connections.begin(), connections.end());
+  return connections;
 }
 
-QueueRows queues_consumed_by(const Call& call, const ConnectionState& session,
+QueueRows queues_consumed_by(const Call& call, const ConnectionState& connection,
                              const ChannelState& channel) {
   std::vector<ObjectName> names;
   names.reserve(channel.consumers.size());
-  for (const ConsumerState& it : channel.consumers) names.push_back({session.vhost, it.queue_name});
+  for (const ConsumerState& it : channel.consumers)
+    names.push_back({connection.vhost, it.queue_name});
   return QueueRows::named(call.node, names);
 }
 
@@ -85,39 +87,42 @@ void write_tls(JsonWriter& out, const TlsFacts* tls) {
   out.field("peer_cert_validity", fact(&TlsFacts::validity));
 }
 
-void write_connection(JsonWriter& out, const Call& call, const ConnectionState& session) {
-  write_address(out, session);
-  if (!session.client_name().empty()) out.field("user_provided_name", session.client_name());
-  out.field("user", session.user).field("user_who_performed_action", session.user);
-  out.field("vhost", session.vhost).field("node", call.node.name).field("state", session.flow);
-  out.field("type", session.kind == ConnectionKind::kClient ? "network" : "direct");
-  out.field("protocol", session.protocol.name).field("auth_mechanism", session.mechanism);
-  out.field("host", session.peer.own_host).field("port", session.peer.own_port);
-  out.field("channels", session.channels.size()).field("channel_max", session.channel_max);
-  out.field("frame_max", session.frame_max).field("timeout", session.heartbeat_s);
-  out.field("connected_at", call.history.wall_of(session.created_at));
-  out.field("client_properties", protocol::FieldTable(session.client_properties));
-  out.field("recv_cnt", session.reads)
-      .field("send_cnt", session.writes)
-      .field("send_pend", session.output_bytes);
-  write_tls(out, session.peer.tls.get());
+void write_connection(JsonWriter& out, const Call& call, const ConnectionState& connection) {
+  write_address(out, connection);
+  if (!connection.client_name().empty()) out.field("user_provided_name", connection.client_name());
+  out.field("user", connection.user).field("user_who_performed_action", connection.user);
+  out.field("vhost", connection.vhost)
+      .field("node", call.node.name)
+      .field("state", connection.flow);
+  out.field("type", connection.kind == ConnectionKind::kClient ? "network" : "direct");
+  out.field("protocol", connection.protocol.name).field("auth_mechanism", connection.mechanism);
+  out.field("host", connection.peer.own_host).field("port", connection.peer.own_port);
+  out.field("channels", connection.channels.size()).field("channel_max", connection.channel_max);
+  out.field("frame_max", connection.frame_max).field("timeout", connection.heartbeat_s);
+  out.field("connected_at", call.history.wall_of(connection.created_at));
+  out.field("client_properties", protocol::FieldTable(connection.client_properties));
+  out.field("recv_cnt", connection.reads)
+      .field("send_cnt", connection.writes)
+      .field("send_pend", connection.output_bytes);
+  write_tls(out, connection.peer.tls.get());
 }
 
-void write_what_it_uses(JsonWriter& out, const ConnectionState& session) {
+void write_connection_usage(JsonWriter& out, const ConnectionState& connection) {
   std::set<std::string> queues;
   std::set<std::string> exchanges;
-  for (const ChannelState& channel : session.channels) {
+  for (const ChannelState& channel : connection.channels) {
     for (const ConsumerState& consumer : channel.consumers) queues.insert(consumer.queue_name);
     exchanges.insert(channel.exchanges.begin(), channel.exchanges.end());
   }
   constexpr std::size_t kChannelsShown = 10;
-  out.objects("first_channels",
-              std::span(session.channels).first(std::min(kChannelsShown, session.channels.size())),
-              [&](const ChannelState& it) {
-                out.field("number", it.number)
-                    .field("consumers", it.consumers.size())
-                    .field("unacked", it.counts[Count::kUnacked]);
-              });
+  out.objects(
+      "first_channels",
+      std::span(connection.channels).first(std::min(kChannelsShown, connection.channels.size())),
+      [&](const ChannelState& it) {
+        out.field("number", it.number)
+            .field("consumers", it.consumers.size())
+            .field("unacked", it.counts[Count::kUnacked]);
+      });
   out.field("consumes", std::vector(queues.begin(), queues.end()))
       .field("publishes_to", std::vector(exchanges.begin(), exchanges.end()));
 }
@@ -126,19 +131,19 @@ HttpResponse list_connections(Call& call) {
   const bool by_name = asks_page_by_name(call) && call.parts.empty() &&
                        call.query("name").empty() && call.has(Role::kMonitoring);
   ListSize size;
-  const std::vector<ConnectionState> sessions =
-      by_name ? page_of_sessions(call, &size) : named_sessions(call);
+  const std::vector<ConnectionState> connections =
+      by_name ? page_of_connections(call, &size) : named_connections(call);
   const Rates rates(call);
   Listing list(call, Listing::Pages::kOnRequest);
-  for (const ConnectionState& session : sessions) {
+  for (const ConnectionState& connection : connections) {
     const auto write = [&](JsonWriter& out) {
-      write_connection(out, call, session);
-      rates.bytes(out, call.history.of(session));
-      if (call.asks("explain")) write_what_it_uses(out, session);
+      write_connection(out, call, connection);
+      rates.bytes(out, call.history.of(connection));
+      if (call.asks("explain")) write_connection_usage(out, connection);
     };
-    list.add(write, call.asks("explain")
-                        ? fmt::format("{} {} {}", session.client_name(), session.user, session.name)
-                        : session.name);
+    list.add(write, call.asks("explain") ? fmt::format("{} {} {}", connection.client_name(),
+                                                       connection.user, connection.name)
+                                         : connection.name);
   }
   return by_name ? list.answer_page(size) : list.answer(call.parts.contains("name"));
 }
@@ -147,23 +152,26 @@ HttpResponse close_connections(Call& call) {
   std::set<ConnectionId> ids;
   if (!call.has(Role::kAdministrator) && !selects(call, "user", call.user.name))
     throw ApiError::not_authorised("Not administrator user");
-  for (const ConnectionState& session : named_sessions(call)) {
-    if (!call.has(Role::kAdministrator) && session.user != call.user.name)
+  for (const ConnectionState& connection : named_connections(call)) {
+    if (!call.has(Role::kAdministrator) && connection.user != call.user.name)
       throw ApiError::not_authorised("User not authorised to access object");
-    ids.insert(session.id);
+    ids.insert(connection.id);
   }
   std::string reason = value_or(call.request.query, "reason", call.request.header("x-reason"));
   if (reason.empty()) reason = "Closed via management plugin";
-  close_sessions(
-      call.node, [&ids](const Connection& session) { return ids.contains(session.id()); }, reason);
+  close_connections_if(
+      call.node, [&ids](const Connection& connection) { return ids.contains(connection.id()); },
+      reason);
   return HttpResponse();
 }
 
-void write_channel(JsonWriter& out, const Call& call, const ConnectionState& session,
+void write_channel(JsonWriter& out, const Call& call, const ConnectionState& connection,
                    const ChannelState& channel) {
-  out.field("name", channel_name(session, channel)).field("number", channel.number);
-  out.field("user", session.user).field("vhost", session.vhost).field("node", call.node.name);
-  out.field("state", "running").object("connection_details", [&] { write_address(out, session); });
+  out.field("name", channel_name(connection, channel)).field("number", channel.number);
+  out.field("user", connection.user).field("vhost", connection.vhost).field("node", call.node.name);
+  out.field("state", "running").object("connection_details", [&] {
+    write_address(out, connection);
+  });
   out.field("consumer_count", channel.consumers.size()).field("prefetch_count", channel.prefetch);
   out.field("global_prefetch_count", channel.global_prefetch);
   out.field("messages_unacknowledged", channel.counts[Count::kUnacked])
@@ -175,20 +183,20 @@ void write_channel(JsonWriter& out, const Call& call, const ConnectionState& ses
 }
 
 HttpResponse list_channels(Call& call) {
-  const std::vector<ConnectionState> sessions = named_sessions(call);
+  const std::vector<ConnectionState> connections = named_connections(call);
   const bool one = call.parts.contains("channel");
   const Rates rates(call);
   Listing list(call, Listing::Pages::kOnRequest);
-  for (const ConnectionState& session : sessions) {
-    for (const ChannelState& channel : session.channels) {
+  for (const ConnectionState& connection : connections) {
+    for (const ChannelState& channel : connection.channels) {
       const auto write = [&](JsonWriter& out) {
-        write_channel(out, call, session, channel);
-        const Trend trend = call.history.of(session, channel);
+        write_channel(out, call, connection, channel);
+        const Trend trend = call.history.of(connection, channel);
         rates.message_stats(out, trend);
         write_idle(out, trend);
         if (!one) return;
-        const QueueRows queues = queues_consumed_by(call, session, channel);
-        std::vector<ConsumerRow> consumers = consumer_rows(sessions, queues);
+        const QueueRows queues = queues_consumed_by(call, connection, channel);
+        std::vector<ConsumerRow> consumers = consumer_rows(connections, queues);
         std::erase_if(consumers, [&](const ConsumerRow& row) { return row.channel != &channel; });
         out.objects("consumer_details", consumers,
                     [&](const auto& row) { write_consumer(out, call, row); });
@@ -197,7 +205,7 @@ HttpResponse list_channels(Call& call) {
                     std::vector(channel.exchanges.begin(), channel.exchanges.end()));
         out.field("deliveries", kEmptyArray).field("publishes", kEmptyArray);
       };
-      const std::string name = channel_name(session, channel);
+      const std::string name = channel_name(connection, channel);
       if (selects(call, "channel", name)) list.add(write, name);
     }
   }
@@ -205,11 +213,11 @@ HttpResponse list_channels(Call& call) {
 }
 
 HttpResponse list_consumers(Call& call) {
-  const std::vector<ConnectionState> sessions = session_states(call.node);
+  const std::vector<ConnectionState> connections = connection_states(call.node);
   const QueueRows queues(call.node, {call.part("vhost")});
   Listing list(call);
-  for (const ConsumerRow& row : consumer_rows(sessions, queues)) {
-    if (call.sees(*row.session))
+  for (const ConsumerRow& row : consumer_rows(connections, queues)) {
+    if (call.sees(*row.connection))
       list.add([&call, row](JsonWriter& out) { write_consumer(out, call, row); },
                row.queue->name() + " " + row.consumer->tag);
   }
@@ -218,11 +226,11 @@ HttpResponse list_consumers(Call& call) {
 
 }  // namespace
 
-void close_sessions(Node& node, const std::function<bool(const Connection&)>& which,
-                    const std::string& reason) {
+void close_connections_if(NodeContext& node, const std::function<bool(const Connection&)>& which,
+                          const std::string& reason) {
   const protocol::AmqpError error =
       protocol::make_error(protocol::ReplyCode::kConnectionForced, reason);
-  // A session moves to another loop twice at most, and so cannot be between two in every round.
+  // A connection moves to another loop at most twice, so one of three rounds finds it.
   constexpr int kRounds = 3;
   for (int i = 0; i < kRounds * node.loops.count(); ++i) {
     call_on(node.loops.at(static_cast<std::uint16_t>(i % node.loops.count())), [&](Loop& loop) {
@@ -232,18 +240,19 @@ void close_sessions(Node& node, const std::function<bool(const Connection&)>& wh
   }
 }
 
-void write_address(JsonWriter& out, const ConnectionState& session) {
-  out.field("name", session.name)
-      .field("peer_host", session.peer.host)
-      .field("peer_port", session.peer.port);
+void write_address(JsonWriter& out, const ConnectionState& connection) {
+  out.field("name", connection.name)
+      .field("peer_host", connection.peer.host)
+      .field("peer_port", connection.peer.port);
 }
 
 void write_consumer(JsonWriter& out, const Call& call, const ConsumerRow& row) {
   const ConsumerState& consumer = *row.consumer;
-  const ConnectionState& session = *row.session;
+  const ConnectionState& connection = *row.connection;
   out.field("consumer_tag", consumer.tag)
       .field("arguments", protocol::FieldTable(consumer.arguments));
-  out.object("queue", [&] { out.field("name", row.queue->name()).field("vhost", session.vhost); });
+  out.object("queue",
+             [&] { out.field("name", row.queue->name()).field("vhost", connection.vhost); });
   out.field("ack_required", !consumer.terms.no_ack).field("exclusive", consumer.terms.exclusive);
   out.field("active", row.is_active())
       .field("activity_status", !row.is_active()              ? "waiting"
@@ -257,10 +266,11 @@ void write_consumer(JsonWriter& out, const Call& call, const ConsumerRow& row) {
   out.field("messages_unacknowledged", row.unacked());
   if (call.asks("explain")) out.field("ack_time_ms", ack_time_ms(row, call.history));
   out.object("channel_details", [&] {
-    out.field("name", channel_name(session, *row.channel)).field("number", row.channel->number);
-    out.field("connection_name", session.name).field("user_provided_name", session.client_name());
-    out.field("node", call.node.name).field("user", session.user);
-    out.field("peer_host", session.peer.host).field("peer_port", session.peer.port);
+    out.field("name", channel_name(connection, *row.channel)).field("number", row.channel->number);
+    out.field("connection_name", connection.name)
+        .field("user_provided_name", connection.client_name());
+    out.field("node", call.node.name).field("user", connection.user);
+    out.field("peer_host", connection.peer.host).field("peer_port", connection.peer.port);
   });
 }
 

@@ -9,12 +9,13 @@ namespace leveret::server {
 
 class Connection;
 
-// Closes with 320. which() runs on the sessions' loops.
-void close_sessions(Node& node, const std::function<bool(const Connection&)>& which,
-                    const std::string& reason);
+// Closes the connections for which which() is true, with reply code 320 (CONNECTION_FORCED).
+// which() runs on the event loops of the connections.
+void close_connections_if(NodeContext& node, const std::function<bool(const Connection&)>& which,
+                          const std::string& reason);
 
 void write_consumer(JsonWriter& out, const Call& call, const ConsumerRow& row);
-// "name", "peer_host" and "peer_port".
-void write_address(JsonWriter& out, const ConnectionState& session);
+// Writes "name", "peer_host" and "peer_port".
+void write_address(JsonWriter& out, const ConnectionState& connection);
 
 }  // namespace leveret::server

@@ -41,7 +41,7 @@ void export_catalog(JsonWriter& out, const Call& call) {
   config::Definitions all = config::definitions_of(catalog);
   if (!call.part("vhost")) {
     const auto write = [&](const auto& it) { write_fields(out, it); };
-    const bool with_passwords = call.switch_or("password_hashes", true);
+    const bool with_passwords = call.strict_flag_or("password_hashes", true);
     std::erase_if(all.parameters, [](const auto& it) { return !it.vhost.empty(); });
     out.objects("users", all.users, [&](const auto& it) { write_fields(out, it, with_passwords); })
         .objects("vhosts", all.vhosts, write)
@@ -49,7 +49,8 @@ void export_catalog(JsonWriter& out, const Call& call) {
     in_vhosts("permissions", all.permissions);
     in_vhosts("topic_permissions", all.topic_permissions);
   }
-  // The shovel of a former administrator must not get its rights back by a restore.
+  // Export each maker's current tags, so that a restore does not give the shovel of a former
+  // administrator its old permissions back.
   std::vector<config::ParameterDefinition> parameters = all_parameters(catalog);
   for (auto& parameter : parameters) parameter = with_present_tags(parameter, catalog.users);
   in_vhosts("parameters", parameters);
@@ -66,11 +67,14 @@ config::QueueDefinition with_explicit_type(config::QueueDefinition queue, const 
   return queue;
 }
 
-// What lasts only as long as a client, or comes by itself, is left out.
+// Leaves out exclusive queues, expiring bindings and the objects that the broker creates itself.
 void export_objects(JsonWriter& out, const Call& call) {
   const Selection which{call.part("vhost")};
   const auto write = [&](const auto& it) {
-    out.object([&] { write_fields(which.vhost ? out : out.field("vhost", it.vhost), it); });
+    out.object([&] {
+      if (!which.vhost) out.field("vhost", it.vhost);
+      write_fields(out, it);
+    });
   };
   std::set<config::CatalogKey> queues;
   out.array("queues", [&] {
@@ -87,7 +91,7 @@ void export_objects(JsonWriter& out, const Call& call) {
     }
   });
   std::vector<ListedBinding> bindings = binding_rows(call.node, which);
-  // A router may let its oldest binding win.
+  // Keep the order of creation, because a router may prefer its oldest binding.
   std::stable_sort(bindings.begin(), bindings.end(), [](const auto& a, const auto& b) {
     return std::tie(a.vhost, a.source, a.ordinal) < std::tie(b.vhost, b.source, b.ordinal);
   });
@@ -112,7 +116,7 @@ HttpResponse export_definitions(Call& call) {
   return response;
 }
 
-// The body, or the part "file" of a form.
+// Returns the request body, or the part "file" of a multipart form.
 std::string_view uploaded_text(const HttpRequest& request) {
   std::string_view body = request.body;
   if (!request.header("content-type").starts_with("multipart/form-data")) return body;
@@ -138,8 +142,8 @@ void declare_item(Control& control, const Import::Item& item, const Reply<ErrorR
                 [reply](Loop& loop, const QueueDeclared& result) { reply(loop, result.error); });
 }
 
-// Those of a batch share one transaction of the database.
-void declare_items(Node& node, std::span<Import::Item> items) {
+// Declares the items in batches. Each batch is one database transaction.
+void declare_items(NodeContext& node, std::span<Import::Item> items) {
   constexpr std::size_t kBatch = 500;
   while (!items.empty()) {
     const std::span batch = items.first(std::min(items.size(), kBatch));
@@ -204,7 +208,7 @@ HttpResponse import_definitions(Call& call) {
               {*registry.declared(), call.node.config_file,
                std::string(call.node.settings.get()->auth.password_hashing),
                call.user.source == Identity::Source::kOwn ? call.user.name : "", read_parameter});
-  const bool dry_run = call.switch_or("dry_run", false);
+  const bool dry_run = call.strict_flag_or("dry_run", false);
   config::Catalog before;
   config::Catalog wanted;
   registry.change([&](config::Catalog& catalog) {
@@ -212,7 +216,8 @@ HttpResponse import_definitions(Call& call) {
     wanted = plan.add_to(catalog);
     if (dry_run) return;
     catalog = wanted;
-    // Shovels come last, or they would declare their queues in their own way.
+    // Shovels are imported after the queues. Otherwise they would declare their queues first, with
+    // other arguments.
     catalog.parameters = before.parameters;
   });
   plan.plan(existing_objects(call));
@@ -232,8 +237,8 @@ HttpResponse import_definitions(Call& call) {
   for (const Import::Item& item : plan.items) {
     if (item.remark.empty()) continue;
     log_of(LogArea::kDefinitions).warn("import: {}: {}", item.object, item.remark);
-    (item.outcome == Import::Outcome::kRefused ? refused : remarks) +=
-        fmt::format("{}: {}; ", item.object, item.remark);
+    std::string& text = item.outcome == Import::Outcome::kRefused ? refused : remarks;
+    text += fmt::format("{}: {}; ", item.object, item.remark);
   }
   if (call.asks("report"))
     return call.object([&](JsonWriter& out) { write_report(out, plan.items); });

@@ -23,7 +23,7 @@ HttpResponse describe_endpoints(Call& call) {
   return call.object([](JsonWriter& out) {
     out.objects("endpoints", all_endpoints(), [&](const ParsedEndpoint& one) {
       const Endpoint& it = one.endpoint;
-      out.field("method", it.method == "ASK" ? "POST" : it.method).field("path", it.pattern);
+      out.field("method", it.method).field("path", it.pattern);
       out.field("tag", std::array{"management", "policymaker", "monitoring", "administrator",
                                   "none"}[static_cast<std::size_t>(it.role)]);
     });
@@ -53,7 +53,7 @@ const std::vector<ParsedEndpoint>& all_endpoints() {
                              queue_endpoints,
                              route_endpoints,
                              search_endpoints,
-                             several_endpoints,
+                             batch_endpoints,
                              unacked_endpoints,
                              user_endpoints,
                              vhost_endpoints}) {
@@ -127,8 +127,7 @@ std::map<std::string, Match> find_endpoints(const std::vector<std::string>& path
   for (const ParsedEndpoint& candidate : all_endpoints()) {
     const auto match = match_path(candidate, std::span(path).subspan(1));
     if (!match) continue;
-    Match& best = by_method[std::string(
-        candidate.endpoint.method == "ASK" ? "POST" : candidate.endpoint.method)];
+    Match& best = by_method[std::string(candidate.endpoint.method)];
     if (best.endpoint == nullptr || match->parts.size() < best.parts.size()) best = *match;
   }
   return by_method;

@@ -11,20 +11,28 @@
 namespace leveret::server {
 
 struct Endpoint {
-  // "ASK" is a POST that changes nothing, and so is not in the audit log.
   std::string_view method;
-  // Below /api. ":name" takes a part of the path, and ":name?" may be missing, with all behind it.
-  // The part called vhost must be a vhost that exists and in which the user has permissions. An
-  // administrator needs none.
+  // The path below /api. ":name" is a path parameter. A request's path may end before ":name?". The
+  // parameter "vhost" must name an existing vhost in which the user has permissions. An
+  // administrator needs no permissions.
   std::string_view pattern;
   Role role;
   std::function<HttpResponse(Call&)> answer;
-  // Who else passes that check. The endpoint must then leave out what the user may not see.
+  // Users with this role need no permissions in the vhost either. The endpoint must then leave out
+  // what the user may not see.
   Role in_any_vhost = Role::kAdministrator;
+  // The endpoint changes nothing although its method is not GET, so it is not in the audit log.
+  bool is_read_only = false;
 };
+
+// For a POST that only asks a question, and needs a request body for it.
+inline Endpoint read_only(Endpoint endpoint) {
+  endpoint.is_read_only = true;
+  return endpoint;
+}
 using Endpoints = std::vector<Endpoint>;
 
-// Each is the table at the end of the file of that name.
+// Each function returns the route table at the end of the source file for its subject.
 Endpoints attention_endpoints();
 Endpoints backup_endpoints();
 Endpoints binding_endpoints();
@@ -45,20 +53,21 @@ Endpoints policy_preview_endpoints();
 Endpoints queue_endpoints();
 Endpoints route_endpoints();
 Endpoints search_endpoints();
-Endpoints several_endpoints();
+Endpoints batch_endpoints();
 Endpoints unacked_endpoints();
 Endpoints user_endpoints();
 Endpoints vhost_endpoints();
 
-// Those whose pattern fits a path that begins with "api", by HTTP method. Where several patterns
-// fit, a word wins over a name.
+// An endpoint, and the path parameters of a request for it.
 struct Match {
   const Endpoint* endpoint = nullptr;
   std::map<std::string, std::string> parts;
 };
+// Returns the endpoints for a path that begins with "api", by HTTP method. If several patterns
+// match, the one with the fewest parameters wins.
 std::map<std::string, Match> find_endpoints(const std::vector<std::string>& path);
 
-// Checks the user's tags and the vhost, and has the endpoint answer. Errors become answers, too.
+// Checks the user's tags and the vhost, and runs the endpoint. Exceptions become error responses.
 HttpResponse run_endpoint(Call& call, const Match& match);
 
 HttpResponse error_response(const ApiError& error);

@@ -49,7 +49,7 @@ HttpResponse get_exchanges(Call& call) {
       out.field("incoming", kEmptyArray).field("outgoing", kEmptyArray);
       write_settings(out, exchange.policy, protocol::FieldTable(definition.arguments));
     };
-    if (call.sees_into(definition.vhost)) list.add(write, definition.name);
+    if (call.sees_objects_in(definition.vhost)) list.add(write, definition.name);
   }
   return page ? list.answer_page(page->size) : list.answer(one);
 }

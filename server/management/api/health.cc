@@ -14,8 +14,8 @@
 namespace leveret::server {
 namespace {
 
-// `failure`: null if all is well.
-HttpResponse health_verdict(
+// `failure` is the reason for a 503, or null if the check has passed.
+HttpResponse health_response(
     const char* failure, const Call::Write& more = [](JsonWriter&) {}) {
   return HttpResponse(failure == nullptr ? 200 : 503, json_object([&](JsonWriter& out) {
                         out.field("status", failure == nullptr ? "ok" : "failed");
@@ -24,11 +24,12 @@ HttpResponse health_verdict(
                       }));
 }
 
-// What RabbitMQ asks of the parts of a cluster holds for one broker when all of its loops turn.
+// Passes if every event loop responds. This stands in for RabbitMQ's checks of components that
+// Leveret does not have.
 HttpResponse check_loops(Call& call) {
   Loops& loops = call.node.loops;
   for (std::uint16_t i = 0; i <= loops.count(); ++i) call_on(loops.at(i), [](Loop&) {});
-  return health_verdict(loops.stopping() ? "The broker is shutting down" : nullptr);
+  return health_response(loops.stopping() ? "The broker is shutting down" : nullptr);
 }
 
 std::string why_not_current(const replication::PeerStatus& peer) {
@@ -50,7 +51,7 @@ HttpResponse check_quorum(Call& call) {
     reason += fmt::format(". Node {} {}", peer.name, why_not_current(peer));
   }
   if (names.empty()) reason += ". It has only two voting nodes";
-  return health_verdict(reason.c_str(), [&](JsonWriter& out) { out.field("nodes", names); });
+  return health_response(reason.c_str(), [&](JsonWriter& out) { out.field("nodes", names); });
 }
 
 HttpResponse check_alarms(Call& call) {
@@ -62,7 +63,7 @@ HttpResponse check_alarms(Call& call) {
   if (low.empty()) return check_loops(call);
   const char* reason = alarms.low_disks.empty() ? "There are alarms in effect on the node"
                                                 : "There are alarms in effect in the cluster";
-  return health_verdict(reason, [&](JsonWriter& out) {
+  return health_response(reason, [&](JsonWriter& out) {
     out.objects("alarms", low, [&](const auto& alarm) {
       out.field("node", alarm.first).field("resource", alarm.second);
     });
@@ -73,10 +74,10 @@ HttpResponse check_port(Call& call) {
   const auto wanted = whole_number<std::uint16_t>(call["port"]);
   if (!wanted) throw std::invalid_argument("Invalid port");
   std::set<std::uint16_t> ports;
-  for (const Node::Port& port : call.node.ports) ports.insert(port.where.port);
+  for (const NodeContext::Port& port : call.node.ports) ports.insert(port.where.port);
   if (ports.contains(*wanted))
-    return health_verdict(nullptr, [&](JsonWriter& out) { out.field("port", wanted); });
-  return health_verdict("No active listener", [&](JsonWriter& out) {
+    return health_response(nullptr, [&](JsonWriter& out) { out.field("port", wanted); });
+  return health_response("No active listener", [&](JsonWriter& out) {
     out.field("missing", wanted).field("ports", std::vector(ports.begin(), ports.end()));
   });
 }
@@ -86,16 +87,16 @@ HttpResponse check_protocols(Call& call) {
                       {"amqp0.9.1", "amqp"},  {"amqps", "amqp/ssl"},
                       {"management", "http"}, {"prometheus", "http/prometheus"}};
   std::set<std::string> protocols;
-  for (const Node::Port& port : call.node.ports) protocols.insert(port.protocol);
+  for (const NodeContext::Port& port : call.node.ports) protocols.insert(port.protocol);
   for (const std::string& wanted : split_words(call["protocols"], ",")) {
     if (protocols.contains(value_or(aliases, wanted, wanted))) continue;
-    return health_verdict("No active listener", [&](JsonWriter& out) {
+    return health_response("No active listener", [&](JsonWriter& out) {
       out.field("missing", wanted)
           .field("protocols", std::vector(protocols.begin(), protocols.end()));
     });
   }
-  return health_verdict(nullptr,
-                        [&](JsonWriter& out) { out.field("protocol", call["protocols"]); });
+  return health_response(nullptr,
+                         [&](JsonWriter& out) { out.field("protocol", call["protocols"]); });
 }
 
 HttpResponse check_certificates(Call& call) {
@@ -108,8 +109,8 @@ HttpResponse check_certificates(Call& call) {
       call.node.clock().wall_ms() / 1000 + *count * days.at(call["unit"]) * 86400;
   std::map<std::string, std::int64_t> ending = *call.node.certificate_expiries.get();
   std::erase_if(ending, [then](const auto& entry) { return entry.second > then; });
-  if (ending.empty()) return health_verdict(nullptr);
-  return health_verdict("Certificates expiring", [&](JsonWriter& out) {
+  if (ending.empty()) return health_response(nullptr);
+  return health_response("Certificates expiring", [&](JsonWriter& out) {
     out.objects("expired", ending, [&](const auto& it) {
       out.field("node", call.node.name).field("certfile", it.first).field("expires_at", it.second);
     });
@@ -121,7 +122,7 @@ HttpResponse check_connection_limit(Call& call) {
   std::size_t open = 0;
   call_on(call.node.loops.control(),
           [&open](Loop& loop) { open = loop.part<Control>().connections.client_count(); });
-  return most != 0 && open >= most ? health_verdict("The connection limit is reached")
+  return most != 0 && open >= most ? health_response("The connection limit is reached")
                                    : check_loops(call);
 }
 

@@ -61,7 +61,7 @@ std::string scraper_of(const HttpRequest& request) {
 
 std::uint64_t body_max_of(const Endpoint& endpoint) {
   if (is_import_endpoint(endpoint) || endpoint.pattern.ends_with("/publish")) return UINT64_MAX;
-  // A message of 1 MiB, also in base64.
+  // This is enough for a message of 1 MiB in base64.
   if (endpoint.pattern == "route") return 2 * kHttpMediumBody;
   return endpoint.method == "GET" ? kHttpSmallBody : kHttpMediumBody;
 }

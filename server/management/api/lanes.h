@@ -29,13 +29,14 @@ struct ApiLanes {
   HttpLane bulk{"api-bulk", threads_for_large_requests(), threads_for_large_requests() / 2};
 };
 
-// Whether it is a health check, or another question that never waits for more than the loops.
+// Whether the request is a health check, or another one that only waits for the event loops.
 bool is_health_request(const HttpRequest& request);
 
-// The owner of a request to the metrics port. The large views of a host do not delay its /metrics.
+// Returns the key under which a request to the metrics port is queued. The large views have their
+// own key, so that they do not delay the same host's requests for /metrics.
 std::string scraper_of(const HttpRequest& request);
 
-// Bytes. `management.max_body` holds as well.
+// Returns the largest request body for the endpoint, in bytes. `management.max_body` applies too.
 std::uint64_t body_max_of(const Endpoint& endpoint);
 
 }  // namespace leveret::server

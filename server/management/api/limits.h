@@ -9,18 +9,18 @@
 
 namespace leveret::server {
 
-// From when a worker begins with a request.
+// The time limit of a request, counted from when a worker starts it.
 inline constexpr MonotonicMs kRequestTimeMs = 60'000;
-// The same for move, copy, redrive and remove, which may have millions of messages to go through.
+// The time limit of move, copy, redrive and remove, which may process millions of messages.
 inline constexpr MonotonicMs kRelocationTimeMs = 600'000;
 
-// Bytes of the JSON of a list.
+// The largest JSON text of a list, in bytes.
 std::size_t list_bytes_max();
-// An answer takes no further message once it has so many bytes.
+// No further message is added to a response that has this many bytes.
 std::size_t messages_bytes_max();
-// Objects in one import of definitions.
+// The largest number of objects in one import of definitions.
 std::size_t import_objects_max();
-// Threads for a kind of request of which each may take tens of MiB.
+// The number of threads for requests that may each take tens of MiB.
 std::size_t threads_for_large_requests();
 
 }  // namespace leveret::server

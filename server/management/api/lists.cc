@@ -22,16 +22,21 @@ std::size_t paging_number(const std::string& text, std::int64_t most) {
   return static_cast<std::size_t>(*number);
 }
 
-// What is missing counts as 0.
-std::pair<double, std::string> sort_key(const std::string& json) {
-  if (json.find('[') != json.npos && json.find(":\"") > json.find('[')) return {0, json};
+}  // namespace
+
+SortKey read_sort_key(const std::string& json) {
+  // A bracket behind the start of a string value is part of that string.
+  const std::size_t bracket = json.find('[');
+  const bool is_array = bracket != json.npos && bracket < json.find(":\"");
+  if (is_array) return {0, json};
+
   const JsonFields fields = JsonFields::parse(json);
   protocol::FieldValue value{'F', fields.all().bytes()};
+  // Each level of a nested column is an object with one entry.
   while (value.table() && !value.payload.empty()) value = value.table()->begin()->value;
-  return {value.number().value_or(0), std::string(value.number() ? "" : value.payload)};
+  if (const auto number = value.number()) return {*number, ""};
+  return {0, std::string(value.payload)};
 }
-
-}  // namespace
 
 ListPaging::ListPaging(const Call& call)
     : page(paging_number(call.query("page"), INT32_MAX)),
@@ -47,7 +52,7 @@ NameFilter::NameFilter(const Call& call) : call_(call), wanted_(call.query("name
   if (!error.empty()) refuse_paging();
 }
 
-bool NameFilter::takes(const std::string& name) const {
+bool NameFilter::matches(const std::string& name) const {
   if (wanted_.empty()) return true;
   call_.check_time();
   return pattern_ ? pattern_->matches(name) : boost::icontains(name, wanted_);
@@ -66,12 +71,16 @@ void Listing::sort() {
     if (reverse) std::reverse(rows_.begin(), rows_.end());
     return;
   }
-  std::vector<std::pair<std::pair<double, std::string>, Row*>> keys;
+  // A row exists only as a function that writes JSON. So each row writes the sort column alone,
+  // and the key is read back from that text. Every field can be sorted by in this way.
+  std::vector<std::pair<SortKey, Row*>> keys;
   keys.reserve(rows_.size());
   std::size_t bytes = 0;
   for (Row& row : rows_) {
     call_.check_time();
-    bytes += keys.emplace_back(sort_key(json_object(row.write, &by)), &row).first.second.size();
+    SortKey key = read_sort_key(json_object(row.write, &by));
+    bytes += key.text.size();
+    keys.emplace_back(std::move(key), &row);
     if (bytes > call_.list_max)
       throw std::invalid_argument("the values to sort by are too large; sort by another field");
   }
@@ -90,7 +99,8 @@ void Listing::write_rows(JsonWriter& out, std::size_t first, std::size_t count) 
   out.array([&] {
     for (std::size_t i = 0; i < count; ++i) {
       call_.check_time();
-      // With room for the row that goes beyond the limit, so that the text is never copied.
+      // Estimate the size from the first rows. The margin covers the row that exceeds the limit, so
+      // the buffer does not have to be copied to grow.
       if (i == kSample) out.reserve(std::min(out.size() / kSample * count, most) * 3 / 2);
       if (out.size() > most) {
         throw std::invalid_argument(fmt::format(
@@ -103,13 +113,14 @@ void Listing::write_rows(JsonWriter& out, std::size_t first, std::size_t count) 
 
 HttpResponse Listing::page(ListSize size, std::size_t first) const {
   const ListPaging paging(call_);
-  // A list may shrink under a page that refreshes itself.
+  // The management UI sends paged=true and gets an empty page instead of an error, because a list
+  // may shrink between two refreshes.
   if (paging.page > 1 && paging.first() >= size.filtered && !call_.asks("paged")) {
     throw ApiError(400, "page_out_of_range",
                    fmt::format("page {} of {} rows", paging.page, size.filtered));
   }
   const std::size_t count = std::min(paging.size, rows_.size() - std::min(first, rows_.size()));
-  // `columns` concerns the items alone.
+  // `columns` applies only to the items, so the paging fields are written as raw JSON.
   JsonWriter out(&call_.columns);
   out.object([&] {
     out.value(
@@ -123,7 +134,7 @@ HttpResponse Listing::page(ListSize size, std::size_t first) const {
 }
 
 HttpResponse Listing::answer() {
-  // Lists that RabbitMQ never cuts stay whole unless the reader insists.
+  // A list that RabbitMQ does not page is returned complete, unless the request has paged=true.
   if (!call_.request.query.contains("page") || (pages_ == Pages::kNever && !call_.asks("paged"))) {
     sort();
     JsonWriter out(&call_.columns);
@@ -133,7 +144,7 @@ HttpResponse Listing::answer() {
   const ListPaging paging(call_);
   const std::size_t total = rows_.size();
   const NameFilter filter(call_);
-  std::erase_if(rows_, [&](const Row& row) { return !filter.takes(row.name); });
+  std::erase_if(rows_, [&](const Row& row) { return !filter.matches(row.name); });
   sort();
   return page({total, rows_.size()}, paging.first());
 }

@@ -10,12 +10,12 @@
 #include "config/model/pattern.h"
 #include "server/management/api/call.h"
 
-// Lists with RabbitMQ's `columns`, `sort`, `sort_reverse`, and for those with names `page`,
-// `page_size`, `name` and `use_regex`.
+// Lists support RabbitMQ's query parameters `columns`, `sort` and `sort_reverse`. Lists of named
+// objects also support `page`, `page_size`, `name` and `use_regex`.
 
 namespace leveret::server {
 
-// `page` and `page_size` of a request. Throws 400.
+// The parameters `page` and `page_size` of a request. The constructor throws 400 for bad values.
 struct ListPaging {
   explicit ListPaging(const Call& call);
   std::size_t first() const { return (page - 1) * size; }
@@ -24,17 +24,18 @@ struct ListPaging {
   std::size_t size;
 };
 
-// How many rows a list has, and how many of them pass `name`.
+// The number of rows in a list, before and after the filter `name`.
 struct ListSize {
   std::size_t total = 0;
   std::size_t filtered = 0;
 };
 
-// `name` and `use_regex` of a request. Throws 400, and what Call::check_time() throws.
+// The parameters `name` and `use_regex` of a request. The constructor throws 400 for bad values,
+// and matches() throws what Call::check_time() throws.
 class NameFilter {
  public:
   explicit NameFilter(const Call& call);
-  bool takes(const std::string& name) const;
+  bool matches(const std::string& name) const;
 
  private:
   const Call& call_;
@@ -45,23 +46,39 @@ class NameFilter {
 // Whether the request is for a page of a list in its own order, or sorted by name.
 bool asks_page_by_name(const Call& call);
 
+// The value by which a row is sorted. Rows compare by the number first, and then by the text.
+struct SortKey {
+  double number = 0;
+  std::string text;
+
+  auto operator<=>(const SortKey&) const = default;
+};
+
+// `json` is a row that was written with the sort column alone, such as {"a":{"b":1}} for sort=a.b.
+// A missing column sorts like the number 0, and an array sorts by its JSON text.
+SortKey read_sort_key(const std::string& json);
+
+// Collects the rows of a list, and then filters, sorts and pages them as the request asks.
 class Listing {
  public:
   enum class Pages : std::uint8_t { kNever, kOnRequest };
 
   explicit Listing(Call& call, Pages pages = Pages::kNever) : call_(call), pages_(pages) {}
 
-  // write() writes the row's fields, if and when they are needed.
+  // Adds a row. write() is called later, and only if the row is sorted or returned. The filter
+  // `name` is applied to `name`.
   void add(Call::Write write, std::string name = "") {
     rows_.push_back({std::move(write), std::move(name)});
   }
   bool empty() const { return rows_.empty(); }
   HttpResponse answer();
-  // For an endpoint whose path may name one: that one alone, or 404.
+  // If `one` is true, the path names a single object: returns the first row, or throws 404.
   HttpResponse answer(bool one) {
-    return one ? call_.object(found(empty() ? nullptr : rows_.data()).write) : answer();
+    if (!one) return answer();
+    require_found(!empty());
+    return call_.object(rows_.front().write);
   }
-  // For an endpoint that has cut the page itself, and has added its rows in order.
+  // Use this if the endpoint has added only the rows of the requested page, in their final order.
   HttpResponse answer_page(ListSize size) const { return page(size, 0); }
 
  private:
@@ -71,7 +88,7 @@ class Listing {
   };
 
   void sort();
-  // `first`: where the page begins in rows_.
+  // `first` is the index in rows_ at which the page begins.
   HttpResponse page(ListSize size, std::size_t first) const;
   void write_rows(JsonWriter& out, std::size_t first, std::size_t count) const;
 

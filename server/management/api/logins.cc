@@ -18,14 +18,15 @@
 namespace leveret::server {
 namespace {
 
-// Browsers send a cookie to all ports of a host, and people run several brokers on one.
-std::string cookie_start(const HttpRequest& request) {
+// The cookie's name depends on the port, because browsers send a cookie to all ports of a host, and
+// one host may run several brokers.
+std::string cookie_prefix(const HttpRequest& request) {
   return fmt::format("leveret-{:x}=", std::hash<std::string>()(request.header("host")) & 0xFFFFFF);
 }
 
 std::string session_cookie(const HttpRequest& request) {
   for (const std::string& cookie : split_words(request.header("cookie"), ";, ")) {
-    if (cookie.starts_with(cookie_start(request))) return cookie;
+    if (cookie.starts_with(cookie_prefix(request))) return cookie;
   }
   return "";
 }
@@ -36,7 +37,7 @@ std::string cipher_of_session(const std::string& cookie, std::string_view secret
   return config::apply_cipher(config::sha256("secret of " + cookie), secret);
 }
 
-// Changes when a login that has succeeded might now fail.
+// Returns a value that changes whenever an earlier successful login might now fail.
 std::string backend_state_of(const Users& users, const Identity& user) {
   if (user.source != Identity::Source::kOwn)
     return std::to_string(backend_generation(users, user.source));
@@ -44,8 +45,9 @@ std::string backend_state_of(const Users& users, const Identity& user) {
   return own == nullptr ? "" : own->password_hash;
 }
 
-// A foreign page can have its own name point to 127.0.0.1, and then try guest's password.
-Peer believed_peer(const HttpRequest& request) {
+// Guards against DNS rebinding: another site could point its own name to 127.0.0.1 and try guest's
+// password. So a browser counts as local only if Host is a local name.
+Peer effective_peer(const HttpRequest& request) {
   Peer peer = request.peer;
   if (!request.headers.contains("origin") && !request.header("user-agent").starts_with("Mozilla/"))
     return peer;
@@ -57,7 +59,7 @@ Peer believed_peer(const HttpRequest& request) {
 
 LoginResult log_in_request(const Users& users, const HttpRequest& request, Claim claim) {
   claim.requester = {request.peer.host, [&request] { return request.is_abandoned(); }};
-  return try_log_in(users, claim, believed_peer(request));
+  return try_log_in(users, claim, effective_peer(request));
 }
 
 }  // namespace
@@ -69,7 +71,7 @@ std::size_t HttpLogins::Session::bytes() const {
   return size;
 }
 
-HttpLogins::Verdict HttpLogins::check(const HttpRequest& request, const Claim& claim) {
+HttpLogins::Result HttpLogins::check(const HttpRequest& request, const Claim& claim) {
   const auto users = node_.users.get();
   // A token comes without a user's name.
   const bool allowed = claim.user.empty() || node_.settings.get()->management.basic_auth;
@@ -84,7 +86,7 @@ HttpLogins::Verdict HttpLogins::check(const HttpRequest& request, const Claim& c
   return {login.identity, delay, "", claim, backend_state_of(*users, *login.identity)};
 }
 
-HttpLogins::Verdict HttpLogins::identify(const HttpRequest& request) {
+HttpLogins::Result HttpLogins::identify(const HttpRequest& request) {
   const std::string authorization = request.header("authorization");
   const auto [scheme, secret] = split_at(authorization, ' ');
   if (boost::iequals(scheme, "bearer")) return check(request, {"", std::string(secret)});
@@ -96,9 +98,9 @@ HttpLogins::Verdict HttpLogins::identify(const HttpRequest& request) {
   return check(request, {std::string(name), std::string(password)});
 }
 
-std::string HttpLogins::open_session(const HttpRequest& request, const Verdict& login) {
+std::string HttpLogins::open_session(const HttpRequest& request, const Result& login) {
   const std::int64_t lifetime_ms = node_.settings.get()->management.session_timeout_ms;
-  const std::string cookie = cookie_start(request) + encode_base64url(config::random_bytes(32));
+  const std::string cookie = cookie_prefix(request) + encode_base64url(config::random_bytes(32));
   Session session{login.user.value(),
                   login.claim.user,
                   cipher_of_session(cookie, login.claim.password.value_or("")),
@@ -118,7 +120,7 @@ std::string HttpLogins::open_session(const HttpRequest& request, const Verdict& 
 std::string HttpLogins::close_session(const HttpRequest& request) {
   const Lock lock(mutex_);
   end_session(config::sha256(session_cookie(request)));
-  return cookie_start(request) + "; Path=/; Max-Age=0";
+  return cookie_prefix(request) + "; Path=/; Max-Age=0";
 }
 
 void HttpLogins::end_session(const std::string& key) {
@@ -144,7 +146,7 @@ void HttpLogins::make_room(std::size_t bytes) {
   }
 }
 
-HttpLogins::Verdict HttpLogins::resume_session(const HttpRequest& request) {
+HttpLogins::Result HttpLogins::resume_session(const HttpRequest& request) {
   const auto users = node_.users.get();
   const std::string cookie = session_cookie(request);
   const std::string key = config::sha256(cookie);

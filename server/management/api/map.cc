@@ -12,19 +12,19 @@
 #include "server/management/diagnosis/flow_map.h"
 #include "server/management/diagnosis/queue_diagnosis.h"
 
-// A vhost as boxes and lines: all of it, or the ways through what `q`, or `kind` with the names
-// from `first` to `last`, chooses.
+// Builds the flow map of a vhost. get_map() can reduce it to the paths through selected objects:
+// those whose name contains `q`, or those of one `kind` with names from `first` to `last`.
 
 namespace leveret::server {
 namespace {
 
-class MapSurvey {
+class FlowMapBuilder {
  public:
-  explicit MapSurvey(Call& call)
+  explicit FlowMapBuilder(Call& call)
       : history_(call.history),
-        sessions_(session_states(call.node)),
+        connections_(connection_states(call.node)),
         queues_(call.node, {call["vhost"]}) {
-    std::erase_if(sessions_, [&](const ConnectionState& it) {
+    std::erase_if(connections_, [&](const ConnectionState& it) {
       return it.vhost != call["vhost"] || !call.sees(it);
     });
     add_exchanges(exchange_rows(call.node, {call["vhost"]}));
@@ -34,10 +34,10 @@ class MapSurvey {
         connect({kExchange, it.source}, {it.to_exchange ? kExchange : kQueue, it.destination},
                 kBinding, {1, it.routing_key});
     }
-    for (const ConnectionState& session : sessions_) {
-      for (const ChannelState& channel : session.channels) add_publisher(session, channel);
+    for (const ConnectionState& connection : connections_) {
+      for (const ChannelState& channel : connection.channels) add_publisher(connection, channel);
     }
-    for (const ConsumerRow& row : consumer_rows(sessions_, queues_)) add_consumer(row);
+    for (const ConsumerRow& row : consumer_rows(connections_, queues_)) add_consumer(row);
     for (const std::string& queue : by_name_)
       connect({kExchange, ""}, {kQueue, queue}, kBinding, {1, ""});
     std::erase_if(map.boxes, [this](const std::pair<const FlowMap::Key, FlowMap::Box>& box) {
@@ -56,7 +56,7 @@ class MapSurvey {
 
   void connect(const FlowMap::Key& from, const FlowMap::Key& to, FlowMap::Way way,
                const FlowMap::Line& line) {
-    // What a setting names need not exist.
+    // An alternate exchange or a dead-letter exchange may not exist.
     if (!map.boxes.contains(from) || !map.boxes.contains(to)) return;
     map.lines[{from, to, way}] += line;
     sources_.insert(from);
@@ -85,7 +85,8 @@ class MapSurvey {
     box.in = trend.rate(Count::kPublish);
     const config::QueueSettings& settings = queue.listed.settings;
     if (!settings.dead_letter_exchange || settings.delays) return;
-    // What has left without being consumed has died, unless it was purged or moved.
+    // Messages that left without being consumed count as dead-lettered, although some may have been
+    // purged or moved.
     const double gone =
         std::max(box.in - trend.rate({Count::kAck, Count::kDeliverNoAck, Count::kGetNoAck,
                                       Count::kReady, Count::kUnacked}),
@@ -96,13 +97,13 @@ class MapSurvey {
     if (settings.dead_letter_exchange->empty()) by_name_.insert(key);
   }
 
-  void add_publisher(const ConnectionState& session, const ChannelState& channel) {
-    const FlowMap::Key client{kPublisher, session.label()};
-    const double rate = history_.of(session, channel).rate(Count::kPublish);
+  void add_publisher(const ConnectionState& connection, const ChannelState& channel) {
+    const FlowMap::Key client{kPublisher, connection.label()};
+    const double rate = history_.of(connection, channel).rate(Count::kPublish);
     for (const std::string& name : channel.exchanges) {
       const auto exchange = map.boxes.find({kExchange, name});
       if (exchange == map.boxes.end()) continue;
-      map.boxes[client].detail = session.name;
+      map.boxes[client].detail = connection.name;
       connect(client, exchange->first, kPublishes,
               {1, "", std::min(rate, exchange->second.in), channel.exchanges.size() == 1});
     }
@@ -116,22 +117,23 @@ class MapSurvey {
   }
 
   void add_consumer(const ConsumerRow& row) {
-    const FlowMap::Key client{kConsumer, row.session->label()};
-    map.boxes[client].detail = row.session->name;
-    const Figure delivered{Count::kDeliver, Count::kDeliverNoAck};
+    const FlowMap::Key client{kConsumer, row.connection->label()};
+    map.boxes[client].detail = row.connection->name;
+    const CountSelector delivered{Count::kDeliver, Count::kDeliverNoAck};
     const double rate = std::min(history_.of(*row.queue).rate(delivered),
-                                 history_.of(*row.session, *row.channel).rate(delivered));
+                                 history_.of(*row.connection, *row.channel).rate(delivered));
     connect(
         {kQueue, row.queue->name()}, client, kConsumes,
         {1, "", rate, row.queue->state.depth.consumers == 1 || row.channel->consumers.size() == 1});
   }
 
   const History& history_;
-  std::vector<ConnectionState> sessions_;
+  std::vector<ConnectionState> connections_;
   const QueueRows queues_;
   const std::unordered_map<QueueId, const QueueRow*> by_id_ = queues_.by_id();
   std::set<FlowMap::Key> sources_, targets_;
-  // The default exchange leads to every queue; only these are known to be reached that way.
+  // The default exchange routes to every queue. The map shows that only for the queues in this set,
+  // which are known to get messages from it.
   std::set<std::string> by_name_;
 };
 
@@ -146,7 +148,7 @@ HttpResponse get_map(Call& call) {
     return kind.empty() ? !text.empty() && boost::icontains(key.second, text)
                         : kind == kind_of(key) && first <= key.second && key.second <= last;
   };
-  FlowMap map = MapSurvey(call).map;
+  FlowMap map = FlowMapBuilder(call).map;
   if (!kind.empty() || !text.empty()) map.focus(chosen);
   map.group(kBoxesOfAKind, chosen);
   return call.object([&](JsonWriter& out) {

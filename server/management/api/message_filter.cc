@@ -22,7 +22,7 @@ protocol::FieldValue entry_of(protocol::FieldTable table, std::string_view key) 
   return table.find(key).value_or(protocol::FieldValue());
 }
 
-// A client may have written the header, so nothing in it is sure to be a name.
+// A client may have written the header, so a value may have any type and length.
 std::string_view as_name(const protocol::FieldValue& value) {
   return value.string().value_or("").substr(0, UINT8_MAX);
 }
@@ -67,7 +67,7 @@ MessageFilter::MessageFilter(JsonFields filter)
   }
 }
 
-bool MessageFilter::takes(const queue::Entry& entry) const {
+bool MessageFilter::matches(const queue::Entry& entry) const {
   const queue::Message& message = *entry.message;
   if (ids_ && !ids_->contains(static_cast<std::int64_t>(entry.seq.value))) return false;
   const protocol::FieldTable headers =

@@ -12,25 +12,27 @@
 
 namespace leveret::server {
 
-// One entry of a message's x-death header. Views into the message.
+// One entry of a message's x-death header. The members are views into the message.
 struct RecordedDeath {
   std::string_view queue, reason, exchange, routing_key;
 };
 
-// The last death, or that in the queue of the first. Empty: it is no dead letter.
+// Returns the latest entry of x-death, or with `first` the entry for x-first-death-queue. The
+// result is empty if the message is not a dead letter.
 std::optional<RecordedDeath> find_death(const queue::Message& message, bool first = false);
 
-// Which messages a request means: those that meet all conditions of its "filter". The constructor
-// throws std::invalid_argument, also for an unknown key, which would else select everything.
+// Selects the messages that meet all conditions in the "filter" object of a request. The
+// constructor throws std::invalid_argument for a bad filter. That includes an unknown key, because
+// ignoring it would select every message.
 class MessageFilter {
  public:
   explicit MessageFilter(JsonFields filter);
 
-  bool takes(const queue::Entry& entry) const;
-  // How many it can take at most.
+  bool matches(const queue::Entry& entry) const;
+  // The largest number of messages that can match.
   std::uint64_t most() const { return ids_ ? ids_->size() : UINT64_MAX; }
 
-  // It takes none with a lower id.
+  // No message with a lower id matches.
   std::uint64_t least_id() const {
     return ids_ && !ids_->empty()
                ? static_cast<std::uint64_t>(std::max<std::int64_t>(*ids_->begin(), 0))

@@ -12,13 +12,13 @@
 #include "protocol/utf8.h"
 #include "server/management/api/endpoints.h"
 
-// Publishing and getting, as a client would.
+// Publishes and gets messages with the same checks as an AMQP client.
 
 namespace leveret::server {
 namespace {
 
 // A control character takes six bytes in JSON, so a large body of zeros is better sent in base64.
-bool swells_as_text(std::string_view body) {
+bool is_smaller_in_base64(std::string_view body) {
   constexpr std::size_t kAlwaysText = std::size_t{256} * 1024;
   if (body.size() <= kAlwaysText) return false;
   const auto controls = std::count_if(body.begin(), body.end(), [](unsigned char c) {
@@ -86,7 +86,8 @@ void PayloadFormat::write(JsonWriter& out, std::string_view properties,
   protocol::parse_properties(properties, &parsed);
   out.field("properties", protocol::FieldTable(protocol::named_properties(parsed)))
       .field("payload_bytes", body.size());
-  if (always_base64_ || !protocol::valid_utf8(body) || swells_as_text(body.substr(0, truncate_))) {
+  if (always_base64_ || !protocol::valid_utf8(body) ||
+      is_smaller_in_base64(body.substr(0, truncate_))) {
     out.field("payload", encode_base64(body.substr(0, truncate_)))
         .field("payload_encoding", "base64");
   } else {
@@ -108,7 +109,7 @@ std::string read_payload(const JsonFields& json) {
 }
 
 std::string read_properties(const JsonFields& json) {
-  // No frame holds them, and they would be copied several times before that is found out.
+  // Refuse huge properties early. They fit no frame, and would be copied several times first.
   for (const char* key : {"properties", "headers"}) {
     if (json.has(key) && json.require(key).payload.size() > 1U << 20)
       throw std::invalid_argument(fmt::format("{} should be at most 1 MiB large", key));
@@ -121,7 +122,7 @@ std::string read_properties(const JsonFields& json) {
   return protocol::encode_properties(properties);
 }
 
-void require_no_alarm(Node& node) {
+void require_no_alarm(NodeContext& node) {
   const Alarms::State alarms = alarm_state(node);
   if (!alarms.memory_low && !alarms.disk_low) return;
   throw ApiError(

@@ -6,15 +6,15 @@
 
 #include "server/management/api/call.h"
 
-// Messages in JSON.
+// Converts messages from and to the JSON of the API.
 
 namespace leveret::server {
 
-// As "encoding" and "truncate" of a request ask.
+// Writes messages as the fields "encoding" and "truncate" of a request ask.
 class PayloadFormat {
  public:
   explicit PayloadFormat(const JsonFields& request);
-  // "properties", "payload", "payload_encoding" and "payload_bytes".
+  // Writes "properties", "payload", "payload_encoding" and "payload_bytes".
   void write(JsonWriter& out, std::string_view properties, std::string_view body) const;
 
  private:
@@ -22,12 +22,12 @@ class PayloadFormat {
   std::uint64_t truncate_;
 };
 
-// Of "payload" and "payload_encoding".
+// Returns the message body given by "payload" and "payload_encoding".
 std::string read_payload(const JsonFields& json);
-// Of "properties", with "headers" in them or beside them; encoded.
+// Returns "properties" in AMQP's encoding. "headers" may be inside "properties" or beside it.
 std::string read_properties(const JsonFields& json);
 
 // Throws 503 while publishers are blocked.
-void require_no_alarm(Node& node);
+void require_no_alarm(NodeContext& node);
 
 }  // namespace leveret::server

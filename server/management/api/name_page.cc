@@ -18,7 +18,7 @@ class NamePager {
       vhosts_.push_back(*vhost);
     } else {
       for (const auto& entry : call.catalog->vhosts) {
-        if (call.sees_into(entry.second.name)) vhosts_.push_back(entry.second.name);
+        if (call.sees_objects_in(entry.second.name)) vhosts_.push_back(entry.second.name);
       }
       std::sort(vhosts_.begin(), vhosts_.end());
     }
@@ -52,12 +52,13 @@ class NamePager {
   }
 
  private:
-  // Adds up to `count` names of a vhost, after `skip`, counted from the end if that is asked for.
-  // Returns how many objects the vhost has.
+  // Skips `skip` names of a vhost and adds up to `count` more. With sort_reverse it counts from the
+  // end. Returns how many objects the vhost has.
   std::size_t take(const Control& control, const std::string& vhost, std::size_t skip,
                    std::size_t count) {
     const std::size_t all = count_objects(control, kind_, vhost);
-    page_.size.filtered = page_.size.total += all;
+    page_.size.total += all;
+    page_.size.filtered = page_.size.total;
     if (skip >= all) return all;
     count = std::min(count, all - skip);
     std::vector<std::string> names =
@@ -90,7 +91,7 @@ class NamePager {
     for (ObjectName& it : object_names(call_.node, kind_, {call_.part("vhost")})) {
       if (!std::binary_search(vhosts_.begin(), vhosts_.end(), it.vhost)) continue;
       ++page_.size.total;
-      if (filter.takes(it.name)) page_.names.push_back(std::move(it));
+      if (filter.matches(it.name)) page_.names.push_back(std::move(it));
     }
     page_.size.filtered = page_.names.size();
   }

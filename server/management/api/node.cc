@@ -25,7 +25,7 @@
 namespace leveret::server {
 namespace {
 
-// Programs ask for these before they use a broker at all.
+// Some tools check for these feature flags before they use a broker.
 constexpr std::array kFeatureFlags{"drop_unroutable_metric",
                                    "empty_basic_get_metric",
                                    "implicit_default_bindings",
@@ -38,7 +38,7 @@ constexpr std::array kFeatureFlags{"drop_unroutable_metric",
 // The web listeners. As in RabbitMQ, only `monitoring` sees them.
 void write_contexts(JsonWriter& out, const Call& call, bool with_node) {
   out.array("contexts", [&] {
-    for (const Node::Port& port : call.node.ports) {
+    for (const NodeContext::Port& port : call.node.ports) {
       if (!port.protocol.starts_with("http") || !call.has(Role::kMonitoring)) continue;
       out.object([&] {
         if (with_node) out.field("node", call.node.name).field("ssl_opts", kEmptyArray);
@@ -52,7 +52,7 @@ void write_contexts(JsonWriter& out, const Call& call, bool with_node) {
   });
 }
 
-void write_common(JsonWriter& out, const Node& node) {
+void write_common(JsonWriter& out, const NodeContext& node) {
   out.field("rabbitmq_version", reported_version(node.settings.get()->compatibility))
       .field("erlang_version", "0")
       .field("erlang_full_version", "none");
@@ -62,30 +62,30 @@ void write_common(JsonWriter& out, const Node& node) {
   });
 }
 
-void write_object_totals(JsonWriter& out, Call& call, const Census& census) {
+void write_object_totals(JsonWriter& out, Call& call, const StatsSnapshot& stats) {
   std::map<std::string_view, std::uint64_t> totals{
       {"channels", 0}, {"connections", 0}, {"consumers", 0}, {"exchanges", 0}, {"queues", 0}};
-  for (const ConnectionState& session : census.sessions) {
-    if (!call.sees(session)) continue;
+  for (const ConnectionState& connection : stats.connections) {
+    if (!call.sees(connection)) continue;
     ++totals["connections"];
-    totals["channels"] += session.channels.size();
+    totals["channels"] += connection.channels.size();
   }
-  for (const QueueRow& queue : census.queues) {
+  for (const QueueRow& queue : stats.queues) {
     if (!call.sees(queue.vhost())) continue;
     ++totals["queues"];
     totals["consumers"] += queue.state.depth.consumers;
   }
-  for (const ListedExchange& exchange : census.exchanges)
+  for (const ListedExchange& exchange : stats.exchanges)
     totals["exchanges"] += call.sees(exchange.definition.vhost) ? 1 : 0;
   for (const auto& [name, count] : totals) out.field(name, count);
 }
 
 HttpResponse get_overview(Call& call) {
-  const Census census(call.node);
+  const StatsSnapshot stats(call.node);
   const Rates rates(call);
-  std::map<std::string, Counts> vhosts = census.by_vhost();
+  std::map<std::string, Counts> vhosts = stats.by_vhost();
   std::erase_if(vhosts, [&](const auto& entry) { return !call.sees(entry.first); });
-  const Trend trend = call.has(Role::kMonitoring) ? call.history.of_total(census.total())
+  const Trend trend = call.has(Role::kMonitoring) ? call.history.of_total(stats.total())
                                                   : call.history.of_vhosts(vhosts);
   return call.object([&](JsonWriter& out) {
     write_common(out, call.node);
@@ -104,10 +104,10 @@ HttpResponse get_overview(Call& call) {
         JsonWriter::Raw{R"({"global":[600,3600,86400],"basic":[60,3600,86400],"detailed":[60]})"});
     rates.message_stats(out, trend, /*always=*/true);
     out.object("queue_totals", [&] { rates.depths(out, trend); });
-    out.object("object_totals", [&] { write_object_totals(out, call, census); });
-    out.object("churn_rates", [&] { rates.churn(out, call.history.of(census.node)); });
+    out.object("object_totals", [&] { write_object_totals(out, call, stats); });
+    out.object("churn_rates", [&] { rates.churn(out, call.history.of(stats.node)); });
     if (!call.has(Role::kMonitoring)) return;
-    out.objects("listeners", call.node.ports, [&](const Node::Port& port) {
+    out.objects("listeners", call.node.ports, [&](const NodeContext::Port& port) {
       out.field("node", call.node.name)
           .field("protocol", port.protocol)
           .field("tls", port.where.tls);
@@ -118,7 +118,7 @@ HttpResponse get_overview(Call& call) {
   });
 }
 
-// In Erlang's categories: "binary" are messages, and "other_system" is all the rest.
+// Reports memory in Erlang's categories: "binary" is messages, and "other_system" is the rest.
 void write_memory(JsonWriter& out, const NodeState& state) {
   const std::uint64_t total = state.counts[NodeCount::kMemory];
   out.object("memory", [&] {
@@ -135,15 +135,15 @@ void write_memory(JsonWriter& out, const NodeState& state) {
   });
 }
 
-// `name`: with "rabbit@".
-bool has_disk_alarm(const Node& node, const Alarms::State& alarms, const std::string& name) {
+// `name` includes the prefix "rabbit@".
+bool has_disk_alarm(const NodeContext& node, const Alarms::State& alarms, const std::string& name) {
   if (alarms.low_disks.empty()) return alarms.disk_low && name == node.name;
   return std::any_of(alarms.low_disks.begin(), alarms.low_disks.end(),
                      [&name](const LowDisk& disk) { return "rabbit@" + disk.node == name; });
 }
 
 void write_node(JsonWriter& out, const Call& call, const NodeState& state) {
-  const Node& node = call.node;
+  const NodeContext& node = call.node;
   const auto settings = node.settings.get();
   const auto as_list = [](const std::string& file) { return split_words(file, ""); };
   write_common(out, call.node);
@@ -157,7 +157,7 @@ void write_node(JsonWriter& out, const Call& call, const NodeState& state) {
   out.field("processors", available_processors())
       .field("loops", node.loops.count())
       .field("run_queue", 0);
-  // Monitors divide the one by the other.
+  // Monitoring tools divide proc_used by proc_total, so the total must not be 0.
   out.field("proc_used", 0).field("proc_total", 1048576).field("net_ticktime", 60);
   out.field("mem_limit", state.alarms.memory_limit)
       .field("mem_alarm", state.alarms.memory_low)
@@ -196,7 +196,7 @@ HttpResponse get_nodes(Call& call) {
   Listing list(call);
   if (selects(call, "node", call.node.name))
     list.add([&](JsonWriter& out) { write_node(out, call, state); });
-  // The others run no broker, and so have no figures.
+  // The other nodes run no broker, so they have no statistics.
   const replication::Status cluster = call.node.replication_status();
   for (const replication::PeerStatus& peer : cluster.peers) {
     if (peer.role == "copy" || peer.name == cluster.node ||
@@ -266,18 +266,18 @@ HttpResponse get_process(Call& call) {
   });
 }
 
-void send_clients_away(Node& node) {
+void disconnect_all_clients(NodeContext& node) {
   for (std::uint16_t i = 0; i < node.loops.count(); ++i)
     call_on(node.loops.at(i),
             [](Loop& loop) { connections_of(loop).interrupt_all(shutdown_error()); });
-  // This finds the sessions that were moving between loops. They hold no messages.
-  close_sessions(
+  // This finds the connections that were moving between loops. They hold no messages.
+  close_connections_if(
       node, [](const Connection&) { return true; },
       "broker forced connection closure with reason 'shutdown'");
 }
 
-HttpResponse steer_process(Call& call) {
-  // No password is to be worth every message at one stroke.
+HttpResponse control_process(Call& call) {
+  // A reset deletes every message, so a stolen password must not be enough for these actions.
   if (call.user.source != Identity::Source::kLocal)
     throw ApiError::not_authorised("only over the local socket");
   const std::string& action = call["action"];
@@ -291,7 +291,7 @@ HttpResponse steer_process(Call& call) {
     require_found(action == "start_app" || action == "stop_app");
     call.node.serving = action == "start_app";
     call.management.shovels.set_running(call.node.serving);
-    if (!call.node.serving) send_clients_away(call.node);
+    if (!call.node.serving) disconnect_all_clients(call.node);
   }
   return HttpResponse();
 }
@@ -310,13 +310,13 @@ Endpoints node_endpoints() {
       {"PUT", "feature-flags/:name/enable", kAdministrator, enable_feature_flag},
       {"GET", "deprecated-features/:used?", kManagement, none},
       {"GET", "extensions", kManagement, list_extensions},
-      // There is no stream protocol, so nobody uses it.
+      // Leveret has neither the stream protocol nor federation, so these lists are always empty.
       {"GET", "stream/connections/:vhost?", kManagement, none},
       {"GET", "stream/publishers/:vhost?", kManagement, none},
       {"GET", "stream/consumers/:vhost?", kManagement, none},
       {"GET", "federation-links/:vhost?", kManagement, none},
       {"GET", "process", kManagement, get_process},
-      {"POST", "process/:action", kAdministrator, steer_process},
+      {"POST", "process/:action", kAdministrator, control_process},
   };
 }
 

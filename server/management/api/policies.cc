@@ -19,7 +19,7 @@ std::optional<std::string_view> strongest(const config::AppliedPolicies& policie
   return policies.empty() ? std::nullopt : std::optional<std::string_view>(policies.front()->name);
 }
 
-// What policies come to, whatever arguments say.
+// Merges the keys of the policies and operator policies. Arguments are ignored.
 std::map<std::string_view, protocol::FieldValue> merged_keys(
     const config::EffectivePolicy& policy) {
   std::map<std::string_view, protocol::FieldValue> keys;
@@ -32,7 +32,7 @@ std::map<std::string_view, protocol::FieldValue> merged_keys(
     }
   }
   for (const auto& [key, value] : of_operator) {
-    // A negative limit is none, and so the largest.
+    // A negative value means no limit, and the cast makes it the largest value.
     const auto bound = [](const protocol::FieldValue& of) {
       return static_cast<std::uint64_t>(of.integer().value_or(-1));
     };
@@ -41,12 +41,12 @@ std::map<std::string_view, protocol::FieldValue> merged_keys(
   return keys;
 }
 
-bool is_of_operator(const Call& call) {
+bool is_operator_policy(const Call& call) {
   return call.request.path[1] == "operator-policies";
 }
 
 auto policies_of(const Call& call) {
-  return is_of_operator(call) ? &Catalog::operator_policies : &Catalog::policies;
+  return is_operator_policy(call) ? &Catalog::operator_policies : &Catalog::policies;
 }
 
 HttpResponse list_policies(Call& call) {
@@ -54,7 +54,7 @@ HttpResponse list_policies(Call& call) {
   for (const auto& entry : (*call.catalog).*policies_of(call)) {
     const config::PolicyDefinition& policy = entry.second;
     if (!selects(call, "vhost", policy.vhost) || !selects(call, "name", policy.name) ||
-        !call.sees_into(policy.vhost))
+        !call.sees_objects_in(policy.vhost))
       continue;
     const auto write = [&](JsonWriter& out) {
       write_fields(out.field("vhost", policy.vhost), policy);
@@ -68,7 +68,8 @@ HttpResponse list_policies(Call& call) {
 HttpResponse put_policy(Call& call) {
   return put_in_catalog(call, [&](Catalog& catalog) {
     return (catalog.*policies_of(call))
-        .put(read_policy(catalog, call["vhost"], call["name"], call.body(), is_of_operator(call)));
+        .put(read_policy(catalog, call["vhost"], call["name"], call.body(),
+                         is_operator_policy(call)));
   });
 }
 
@@ -90,7 +91,7 @@ void write_policies(JsonWriter& out, const config::EffectivePolicy& policy) {
 
 void write_settings(JsonWriter& out, const config::EffectivePolicy& policy,
                     protocol::FieldTable arguments) {
-  // No policy can set these, so they hold as they are.
+  // No policy can set these arguments, so they are always in effect.
   constexpr auto kOwnArguments = std::to_array<std::string_view>(
       {"x-queue-type", "x-max-priority", "x-single-active-consumer", "x-delayed-type",
        "x-recent-history-length", "x-cache-size", "x-cache-ttl", "hash-header", "hash-property",

@@ -5,10 +5,11 @@
 
 namespace leveret::server {
 
-// "policy", "operator_policy" and "effective_policy_definition".
+// Writes "policy", "operator_policy" and "effective_policy_definition".
 void write_policies(JsonWriter& out, const config::EffectivePolicy& policy);
 
-// "settings": each key with the value in force and who has set it, and what is set to no effect.
+// Writes "settings": every key of the arguments and policies, with its value, its source and
+// whether it is in effect.
 void write_settings(JsonWriter& out, const config::EffectivePolicy& policy,
                     protocol::FieldTable arguments);
 

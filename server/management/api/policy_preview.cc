@@ -17,7 +17,8 @@
 #include "server/management/api/endpoints.h"
 #include "server/management/api/shapes.h"
 
-// What putting a policy, or with {"delete": true} deleting it, would change and cost.
+// Previews which objects a policy would change and how many messages it would drop. With {"delete":
+// true} it previews the deletion of the policy.
 
 namespace leveret::server {
 namespace {
@@ -46,15 +47,19 @@ class PolicyPreview {
     const config::PolicyDefinition policy =
         deletes ? found(policies.get({vhost_, call["name"]}))
                 : read_policy(catalog, vhost_, call["name"], call.body(), of_operator_);
-    deletes ? policies.remove({vhost_, policy.name}) : policies.put(policy);
+    if (deletes) {
+      policies.remove({vhost_, policy.name});
+    } else {
+      policies.put(policy);
+    }
     const config::Definitions all = config::definitions_of(catalog);
     after_ = config::PolicySet(all.policies, all.operator_policies);
     alone_ = config::PolicySet({policy}, {});
     for (const QueueRow& queue : QueueRows(call.node, {vhost_})) {
-      if (!queue.listed.settings.delays) look_at(queue);
+      if (!queue.listed.settings.delays) add_effect_on(queue);
     }
     for (const ListedExchange& exchange : exchange_rows(call.node, {vhost_})) {
-      if (!of_operator_ && !exchange.definition.name.empty()) look_at(exchange);
+      if (!of_operator_ && !exchange.definition.name.empty()) add_effect_on(exchange);
     }
     std::stable_sort(effects_.begin(), effects_.end(), [](const Effect& a, const Effect& b) {
       return std::pair(a.lost, a.changes) > std::pair(b.lost, b.changes);
@@ -72,7 +77,7 @@ class PolicyPreview {
       sums["expiring"] += it.expires ? 1 : 0;
     }
     for (const auto& [name, sum] : sums) out.field(name, sum);
-    out.field("lost_is_bound", looks_left_ <= 0);
+    out.field("lost_is_bound", scan_bytes_left_ <= 0);
     out.objects("objects", std::span(effects_).first(std::min(kShown, effects_.size())),
                 [&](const Effect& it) { write_effect(out, it); });
   }
@@ -86,7 +91,8 @@ class PolicyPreview {
     std::shared_ptr<const config::PolicyDefinition> outranked_by = {};
     std::uint64_t lost = 0;  // messages that would leave the queue at once
     bool dead_letters = false;
-    bool expires = false;  // nobody consumes from it, and it would be deleted sooner
+    // The queue has no consumer, and would expire sooner.
+    bool expires = false;
   };
 
   static void write_effect(JsonWriter& out, const Effect& it) {
@@ -106,7 +112,7 @@ class PolicyPreview {
     }
   }
 
-  // Null: the object is not concerned.
+  // Records the effect on one object. Returns null if the policy neither matches nor changes it.
   Effect* compare(config::PolicyTarget target, const auto& listed,
                   const config::EffectivePolicy& then) {
     const auto& object = listed.definition;
@@ -118,10 +124,11 @@ class PolicyPreview {
     const auto is_this = [this](const auto& one) { return one->name == call_["name"]; };
     if (!applied.empty() && std::none_of(applied.begin(), applied.end(), is_this))
       effect.outranked_by = applied.front();
-    return effect.matches || effect.changes ? &effects_.emplace_back(std::move(effect)) : nullptr;
+    if (!effect.matches && !effect.changes) return nullptr;
+    return &effects_.emplace_back(std::move(effect));
   }
 
-  void look_at(const ListedExchange& exchange) {
+  void add_effect_on(const ListedExchange& exchange) {
     constexpr auto kTarget = config::PolicyTarget::kExchange;
     const protocol::FieldTable arguments(exchange.definition.arguments);
     const std::optional<std::string> alternate(
@@ -133,7 +140,7 @@ class PolicyPreview {
                 .policy);
   }
 
-  void look_at(const QueueRow& queue) {
+  void add_effect_on(const QueueRow& queue) {
     const ListedQueue& listed = queue.listed;
     const auto target = config::target_of(listed.settings.type);
     config::QueueSettings declared;
@@ -154,7 +161,8 @@ class PolicyPreview {
                                                 listed.settings.expires_ms.value_or(INT64_MAX);
   }
 
-  // Ages and sizes take a look at the messages; beyond a budget all of them count as lost.
+  // Counts the messages that the new settings would drop. A TTL or a byte limit requires reading
+  // the messages. Once the budget for that is used up, all ready messages count as lost.
   std::uint64_t lost_of(const QueueRow& queue, const config::QueueSettings& then) {
     if (queue.state.stream) return stream_would_drop(call_.node.loops, queue.listed.id, then);
     const bool drops = then.overflow == config::Overflow::kDropHead;
@@ -169,11 +177,11 @@ class PolicyPreview {
                        ttl >= queue.listed.settings.message_ttl_ms.value_or(INT64_MAX)))
       return by_length;
     std::uint64_t lost = 0;
-    for (QueueBrowser browser(call_.node.loops, queue.listed.id); looks_left_ > 0;) {
+    for (QueueBrowser browser(call_.node.loops, queue.listed.id); scan_bytes_left_ > 0;) {
       const std::vector<queue::Entry> batch = browser.next();
       const std::uint64_t before = lost;
       for (const queue::Entry& entry : batch) {
-        looks_left_ -= static_cast<std::int64_t>(entry.message->footprint());
+        scan_bytes_left_ -= static_cast<std::int64_t>(entry.message->footprint());
         if (bytes <= limit(then.max_length_bytes) &&
             call_.node.clock().now_ms() - entry.published_at < ttl)
           continue;
@@ -190,7 +198,7 @@ class PolicyPreview {
   const bool of_operator_ = call_.request.path[1] == "operator-policies";
   config::PolicySet after_, alone_;
   std::vector<Effect> effects_;
-  std::int64_t looks_left_ = 64 << 20;  // bytes
+  std::int64_t scan_bytes_left_ = 64 << 20;  // bytes
 };
 
 HttpResponse preview_policy(Call& call) {
@@ -200,8 +208,9 @@ HttpResponse preview_policy(Call& call) {
 }  // namespace
 
 Endpoints policy_preview_endpoints() {
-  return {{"ASK", "policies/:vhost/:name/preview", Role::kPolicymaker, preview_policy},
-          {"ASK", "operator-policies/:vhost/:name/preview", Role::kAdministrator, preview_policy}};
+  return {read_only({"POST", "policies/:vhost/:name/preview", Role::kPolicymaker, preview_policy}),
+          read_only({"POST", "operator-policies/:vhost/:name/preview", Role::kAdministrator,
+                     preview_policy})};
 }
 
 }  // namespace leveret::server

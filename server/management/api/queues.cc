@@ -21,14 +21,15 @@ namespace {
 class QueueAnswer {
  public:
   explicit QueueAnswer(Call& call) : call_(call) {
-    if (with_stats_) sessions_ = read_sessions();
-    for (const ConnectionState& session : sessions_) owners_.emplace(session.id, &session);
+    if (with_stats_) connections_ = read_connections();
+    for (const ConnectionState& connection : connections_)
+      owners_.emplace(connection.id, &connection);
   }
 
   HttpResponse answer() {
     Listing list(call_, Listing::Pages::kOnRequest);
     for (const QueueRow& row : queues_) {
-      if (call_.sees_into(row.vhost()) &&
+      if (call_.sees_objects_in(row.vhost()) &&
           (only_.empty() || QueueDiagnosis(row, call_.history).is(only_)))
         list.add([this, &row](JsonWriter& out) { write(out, row); }, row.name());
     }
@@ -36,16 +37,16 @@ class QueueAnswer {
   }
 
  private:
-  std::vector<ConnectionState> read_sessions() const {
-    // Any session may be one of the publishers that `explain` names.
-    if (one_ && explains_ && !queues_.empty()) return session_states(call_.node);
+  std::vector<ConnectionState> read_connections() const {
+    // Any connection may be one of the publishers that `explain` names.
+    if (one_ && explains_ && !queues_.empty()) return connection_states(call_.node);
     std::vector<ConnectionId> ids;
     for (const QueueRow& row : queues_) {
       if (row.listed.exclusive_owner != ConnectionId()) ids.push_back(row.listed.exclusive_owner);
       const std::vector<ConnectionId>& consumers = row.state.consumer_connections;
       if (one_) ids.insert(ids.end(), consumers.begin(), consumers.end());
     }
-    return session_states(call_.node, std::move(ids));
+    return connection_states(call_.node, std::move(ids));
   }
 
   void write(JsonWriter& out, const QueueRow& row) const {
@@ -78,22 +79,22 @@ class QueueAnswer {
         .field("severity", name_of(diagnosis.severity()))
         .field("change_per_minute", diagnosis.change());
     if (!one_) return;
-    out.field("reason", diagnosis.reason(consumer_rows(sessions_, queues_)));
+    out.field("reason", diagnosis.reason(consumer_rows(connections_, queues_)));
     const bool shared = row.listed.exclusive_owner == ConnectionId();
     call_.write_rights(out, "queue", row.name(), shared);
     out.field("may_send", call_.may(row.vhost(), config::Access::kWrite, "exchange", ""));
     out.array("publishers", [&] {
-      for (const ConnectionState& session : sessions_) {
+      for (const ConnectionState& connection : connections_) {
         const auto sends_here = [&](const ChannelState& channel) {
           return channel.queues.contains(row.listed.id);
         };
-        if (!call_.sees(session) ||
-            std::none_of(session.channels.begin(), session.channels.end(), sends_here))
+        if (!call_.sees(connection) ||
+            std::none_of(connection.channels.begin(), connection.channels.end(), sends_here))
           continue;
         out.object([&] {
-          write_address(
-              out.field("user_provided_name", session.client_name()).field("user", session.user),
-              session);
+          write_address(out.field("user_provided_name", connection.client_name())
+                            .field("user", connection.user),
+                        connection);
         });
       }
     });
@@ -129,7 +130,7 @@ class QueueAnswer {
       out.object("owner_pid_details", [&] { write_address(out, *owner->second); });
     }
     if (!one_ && call_.request.path.back() != "detailed") return;
-    // Readers with strict types want what Erlang has to say.
+    // Clients with strict types require these Erlang fields.
     out.field("reductions", 0).object("garbage_collection", [&] {
       for (const char* key :
            {"minor_gcs", "fullsweep_after", "min_heap_size", "min_bin_vheap_size", "max_heap_size"})
@@ -152,7 +153,7 @@ class QueueAnswer {
   }
 
   void write_details(JsonWriter& out, const QueueRow& row) const {
-    out.objects("consumer_details", consumer_rows(sessions_, queues_),
+    out.objects("consumer_details", consumer_rows(connections_, queues_),
                 [&](const auto& one) { write_consumer(out, call_, one); });
     out.field("incoming", kEmptyArray).field("deliveries", kEmptyArray);
     write_settings(out, row.listed.policy, protocol::FieldTable(row.listed.definition.arguments));
@@ -170,7 +171,7 @@ class QueueAnswer {
   const QueueRows queues_ = page_
                                 ? QueueRows::named(call_.node, page_->names)
                                 : QueueRows(call_.node, {call_.part("vhost"), call_.part("name")});
-  std::vector<ConnectionState> sessions_;
+  std::vector<ConnectionState> connections_;
   std::unordered_map<ConnectionId, const ConnectionState*> owners_;
 };
 
@@ -223,7 +224,7 @@ Endpoints queue_endpoints() {
       {"PUT", "queues/:vhost/:name", kManagement, make_queue},
       {"DELETE", "queues/:vhost/:name", kManagement, drop_queue},
       {"DELETE", "queues/:vhost/:name/contents", kManagement, purge_queue},
-      // One node is in balance.
+      // All queues are on one node, so there is nothing to rebalance.
       {"POST", "rebalance/queues", kAdministrator, [](Call&) { return HttpResponse(); }},
   };
 }

@@ -27,14 +27,17 @@ Rates::Window Rates::window(const Call& call, const std::string& name) {
   return {step * 1000, age / step};
 }
 
-void Rates::write_samples(JsonWriter& out, const Trend& trend, Window window, Figure figure) {
-  // As in RabbitMQ, the present figure is stamped with the end of the step that is running.
+void Rates::write_samples(JsonWriter& out, const Trend& trend, Window window,
+                          CountSelector selector) {
+  // As in RabbitMQ, the timestamp of the current value is the end of the current step.
   const std::int64_t newest = (trend.now_ms / window.step_ms + 1) * window.step_ms;
   std::vector<std::pair<std::int64_t, std::int64_t>> samples;
   double sum = 0;
   for (std::int64_t i = 0; i <= window.steps; ++i) {
     const std::int64_t time = newest - i * window.step_ms;
-    sum += static_cast<double>(samples.emplace_back(time, trend.at(figure, time)).second);
+    const std::int64_t value = trend.at(selector, time);
+    samples.emplace_back(time, value);
+    sum += static_cast<double>(value);
   }
   out.objects("samples", samples, [&](const auto& one) {
     out.field("sample", one.second).field("timestamp", one.first);
@@ -44,11 +47,12 @@ void Rates::write_samples(JsonWriter& out, const Trend& trend, Window window, Fi
                             static_cast<double>(window.steps * window.step_ms));
 }
 
-void Rates::write_chart(JsonWriter& out, const Trend& trend, Kind kind, Figure figure) const {
-  // The census of the last tick may still be under way.
+void Rates::write_chart(JsonWriter& out, const Trend& trend, Kind kind,
+                        CountSelector selector) const {
+  // The sample of the latest tick may not be stored yet.
   const std::int64_t until = trend.now_ms - 500;
   const std::int64_t span =
-      std::min({chart_ms_, until - trend.born_ms, trend.tiers.back().span * kTickMs});
+      std::min({chart_ms_, until - trend.created_ms, trend.tiers.back().span * kTickMs});
   const std::int64_t step =
       kTickMs *
       std::find_if(trend.tiers.begin(), trend.tiers.end(), [span](const Series::Tier& tier) {
@@ -56,29 +60,33 @@ void Rates::write_chart(JsonWriter& out, const Trend& trend, Kind kind, Figure f
       })->step;
   // A rate needs the sample before it, which must lie within the tier, too.
   const std::int64_t first =
-      ((until - span) / step + (span < until - trend.born_ms ? 2 : 1)) * step;
+      ((until - span) / step + (span < until - trend.created_ms ? 2 : 1)) * step;
   out.field("first", first).field("step", step).field("now", trend.now_ms).array("values", [&] {
     for (std::int64_t time = first; time <= until; time += step) {
-      const std::int64_t level = trend.at(figure, time);
+      const std::int64_t level = trend.at(selector, time);
+      if (kind == Kind::kLevel) {
+        out.value(level);
+        continue;
+      }
       const auto gain =
-          static_cast<double>(std::max<std::int64_t>(level - trend.at(figure, time - step), 0));
-      kind == Kind::kLevel ? out.value(level)
-                           : out.value(std::round(gain * 1e5 / static_cast<double>(step)) / 100);
+          static_cast<double>(std::max<std::int64_t>(level - trend.at(selector, time - step), 0));
+      // The gain per second, rounded to two decimals.
+      out.value(std::round(gain * 1e5 / static_cast<double>(step)) / 100);
     }
   });
 }
 
 void Rates::write(JsonWriter& out, const Trend& trend, Window window, Kind kind,
-                  Named figures) const {
-  for (const auto& named : figures) {
-    const Figure figure = named.second;
-    out.field(named.first.substr(0, named.first.rfind('_')), figure.of(trend.now))
+                  Named selectors) const {
+  for (const auto& named : selectors) {
+    const CountSelector selector = named.second;
+    out.field(named.first.substr(0, named.first.rfind('_')), selector.of(trend.now))
         .object(named.first, [&] {
-          // The counter of a vhost falls when one of its queues goes.
-          const double rate = std::round(trend.rate(figure) * 10) / 10;
+          // A vhost's counter falls when one of its queues is deleted. That is no negative rate.
+          const double rate = std::round(trend.rate(selector) * 10) / 10;
           out.field("rate", kind == Kind::kCounter ? std::max(rate, 0.0) : rate);
-          if (window.steps > 0) write_samples(out, trend, window, figure);
-          if (chart_ms_ > 0) out.object("chart", [&] { write_chart(out, trend, kind, figure); });
+          if (window.steps > 0) write_samples(out, trend, window, selector);
+          if (chart_ms_ > 0) out.object("chart", [&] { write_chart(out, trend, kind, selector); });
         });
   }
 }
@@ -86,11 +94,11 @@ void Rates::write(JsonWriter& out, const Trend& trend, Window window, Kind kind,
 void Rates::message_stats(JsonWriter& out, const Trend& trend, bool always) const {
   using enum Count;
   const bool published = always || trend.now[kPublish] > 0;
-  const bool consumed = always || kDeliveredAnyhow.of(trend.now) > 0 || trend.now[kGetEmpty] > 0;
+  const bool consumed = always || kAllDeliveries.of(trend.now) > 0 || trend.now[kGetEmpty] > 0;
   if (!published && !consumed) return;
   out.object("message_stats", [&] {
     write(out, trend, messages_, Kind::kCounter, {{"publish_details", kPublish}});
-    if (always || Figure(kRouted, kReturned, kDropped).of(trend.now) > 0) {
+    if (always || CountSelector(kRouted, kReturned, kDropped).of(trend.now) > 0) {
       write(out, trend, messages_, Kind::kCounter,
             {{"confirm_details", kConfirm},
              {"return_unroutable_details", kReturned},
@@ -103,7 +111,7 @@ void Rates::message_stats(JsonWriter& out, const Trend& trend, bool always) cons
            {"get_details", kGet},
            {"get_no_ack_details", kGetNoAck},
            {"get_empty_details", kGetEmpty},
-           {"deliver_get_details", kDeliveredAnyhow},
+           {"deliver_get_details", kAllDeliveries},
            {"redeliver_details", kRedeliver},
            {"ack_details", kAck}});
   });

@@ -9,14 +9,15 @@
 
 namespace leveret::server {
 
-// Writes counts as RabbitMQ does: "x", and "x_details" with the rate, and with samples if the
-// request has an age and a step for them, such as lengths_age and lengths_incr. With chart=SECONDS
-// each has a "chart": levels, or rates, in the finest steps that are kept so far back.
+// Writes counts in RabbitMQ's format: the value as "x", and its rate in "x_details". The details
+// include samples if the request has an age and an increment, such as lengths_age and lengths_incr.
+// With chart=SECONDS they include a "chart" of levels or rates, at the finest resolution that is
+// stored for that period.
 class Rates {
  public:
   explicit Rates(const Call& call);
 
-  // "message_stats", unless nothing has happened and it may be left out.
+  // Writes "message_stats". Without `always`, it is left out if no message was counted.
   void message_stats(JsonWriter& out, const Trend& trend, bool always = false) const;
   void exchange_stats(JsonWriter& out, const Trend& trend) const;
   void depths(JsonWriter& out, const Trend& trend) const;
@@ -29,20 +30,21 @@ class Rates {
     std::int64_t step_ms = 0;
     std::int64_t steps = 0;  // 0: no samples
   };
-  // Names end with _details.
-  using Named = std::initializer_list<std::pair<std::string_view, Figure>>;
+  // Each name ends with "_details". The value is written under the name without that suffix.
+  using Named = std::initializer_list<std::pair<std::string_view, CountSelector>>;
   enum class Kind : std::uint8_t { kCounter, kLevel };
 
   static Window window(const Call& call, const std::string& name);
-  void write(JsonWriter& out, const Trend& trend, Window window, Kind kind, Named figures) const;
-  void write_chart(JsonWriter& out, const Trend& trend, Kind kind, Figure figure) const;
-  static void write_samples(JsonWriter& out, const Trend& trend, Window window, Figure figure);
+  void write(JsonWriter& out, const Trend& trend, Window window, Kind kind, Named selectors) const;
+  void write_chart(JsonWriter& out, const Trend& trend, Kind kind, CountSelector selector) const;
+  static void write_samples(JsonWriter& out, const Trend& trend, Window window,
+                            CountSelector selector);
 
   const Window messages_, lengths_, data_, node_;
   const std::int64_t chart_ms_;  // 0: none
 };
 
-// "idle_since", if it is idle.
+// Writes "idle_since" if the counts have not changed since the last sample.
 void write_idle(JsonWriter& out, const Trend& trend);
 
 }  // namespace leveret::server

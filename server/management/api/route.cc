@@ -22,7 +22,7 @@
 #include "server/management/api/shapes.h"
 #include "server/runtime/loop/call.h"
 
-// Where a message would go, and why. Nothing is published, and no exchange remembers the question.
+// Explains where a message would be routed. Nothing is published, and no exchange changes state.
 
 namespace leveret::server {
 namespace {
@@ -91,8 +91,8 @@ class RouteAnswer {
     return at - visited_.begin();
   }
 
-  static void write_setter(JsonWriter& out, const config::EffectivePolicy& policy,
-                           std::string_view name) {
+  static void write_policy_of_key(JsonWriter& out, const config::EffectivePolicy& policy,
+                                  std::string_view name) {
     const config::EffectiveKey* key = policy.find(name);
     if (key != nullptr && key->policy) out.field("policy", key->policy->name);
   }
@@ -113,7 +113,7 @@ class RouteAnswer {
     }
     out.object("dead_letters", [&] {
       out.field("exchange", request.exchange).field("routing_key", request.routing_key);
-      write_setter(out, queue.listed.policy, "dead-letter-exchange");
+      write_policy_of_key(out, queue.listed.policy, "dead-letter-exchange");
       if (++deaths_followed_ > kDeathsFollowed) return;
       out.array("queues", [&] {
         for (const auto& [name, row] : route(request)) out.value(name);
@@ -146,11 +146,11 @@ class RouteAnswer {
     out.object("alternate", [&] {
       out.field("exchange", step.spec.alternate_exchange)
           .field("exists", place_of(*step.spec.alternate_exchange).has_value());
-      write_setter(out, step.policy, "alternate-exchange");
+      write_policy_of_key(out, step.policy, "alternate-exchange");
     });
   }
 
-  Node& node_;
+  NodeContext& node_;
   const std::string vhost_;
   const QueueRows queues_;
   const std::unordered_map<QueueId, const QueueRow*> by_id_ = queues_.by_id();
@@ -164,7 +164,7 @@ class RouteAnswer {
 HttpResponse explain_route(Call& call) {
   const JsonFields& json = call.body();
   const std::string vhost = json.name_or("vhost", "/");
-  if (!call.sees_into(vhost))
+  if (!call.sees_objects_in(vhost))
     throw ApiError::not_authorised("User not authorised to access virtual host");
   const std::string name = json.name("exchange") == "amq.default" ? "" : json.name("exchange");
   const std::string key = json.name_or("routing_key", json.name_or("key"));
@@ -190,7 +190,7 @@ HttpResponse explain_route(Call& call) {
 }  // namespace
 
 Endpoints route_endpoints() {
-  return {{"ASK", "route", Role::kManagement, explain_route}};
+  return {read_only({"POST", "route", Role::kManagement, explain_route})};
 }
 
 }  // namespace leveret::server

@@ -11,7 +11,8 @@
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/endpoints.h"
 
-// Objects by a part of their name, shortest first; if there is none, those spelled nearly so.
+// Finds the objects whose name contains a text, shortest name first. If there are none, it finds
+// names with a similar spelling.
 
 namespace leveret::server {
 namespace {
@@ -28,7 +29,7 @@ std::vector<SearchHit> searchable(Call& call) {
   };
   std::vector<SearchHit> all;
   const auto add = [&](const char* kind, const auto& it) {
-    if (call.sees_into(it.vhost) && !it.name.empty())
+    if (call.sees_objects_in(it.vhost) && !it.name.empty())
       all.push_back({0, kind, it.vhost, it.name, it.name});
   };
   if (wanted("queue")) {
@@ -41,7 +42,7 @@ std::vector<SearchHit> searchable(Call& call) {
       add("exchange", it);
   }
   if (wanted("client")) {
-    for (const ConnectionState& it : session_states(call.node)) {
+    for (const ConnectionState& it : connection_states(call.node)) {
       if (call.sees(it) && selects(call, "vhost", it.vhost))
         all.push_back({0, "client", it.vhost, it.name, it.label()});
     }
@@ -55,8 +56,8 @@ std::vector<SearchHit> searchable(Call& call) {
 
 HttpResponse search_names(Call& call) {
   constexpr std::size_t kShown = 20;
-  constexpr std::size_t kSlips = 2;
-  // The distance costs the product of the lengths, and nobody types a longer name.
+  constexpr std::size_t kTyposMax = 2;
+  // The edit distance costs the product of both lengths, so it is skipped for longer search texts.
   constexpr std::size_t kTypedMax = 64;
   const std::string text = call.query("q").substr(0, UINT8_MAX);
   std::vector<SearchHit> hits = searchable(call);
@@ -66,13 +67,13 @@ HttpResponse search_names(Call& call) {
   };
   const bool guessed = std::all_of(hits.begin(), hits.end(), lacks_it);
   for (SearchHit& it : hits) {
-    it.distance = it.label == text ? 0 : kSlips + it.label.size();
-    if (guessed && text.size() <= kTypedMax && it.label.size() <= text.size() + kSlips)
+    it.distance = it.label == text ? 0 : kTyposMax + it.label.size();
+    if (guessed && text.size() <= kTypedMax && it.label.size() <= text.size() + kTyposMax)
       it.distance = edit_distance(it.label, text);
   }
-  std::erase_if(hits,
-                [&](const SearchHit& it) { return guessed ? it.distance > kSlips : lacks_it(it); });
-  // Of two that are as near, one with the same letters is the likelier.
+  std::erase_if(
+      hits, [&](const SearchHit& it) { return guessed ? it.distance > kTyposMax : lacks_it(it); });
+  // A name with the same letters in another order is the most likely typo, so it ranks first.
   const auto rank = [&](const SearchHit& it) {
     return std::pair(
         guessed && !std::is_permutation(text.begin(), text.end(), it.label.begin(), it.label.end()),

@@ -63,7 +63,7 @@ queue::MessageRef Sender::prepare(const queue::MessageRef& message, Origin origi
   return queue::with_properties(*result, properties);
 }
 
-bool Sender::is_enough(std::size_t messages, std::size_t body_bytes) const {
+bool Sender::is_batch_full(std::size_t messages, std::size_t body_bytes) const {
   const auto fills = [](const std::shared_ptr<TokenBucket>& bucket, std::size_t tokens) {
     constexpr std::int64_t kBurstsASecond = 1000 / TokenBucket::kBurstMs;
     return bucket && tokens > 0 && std::cmp_greater_equal(tokens, bucket->rate() / kBurstsASecond);

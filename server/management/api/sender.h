@@ -11,8 +11,8 @@
 
 namespace leveret::server {
 
-// Applies the rules for publishers to messages that a request puts straight into a queue of the
-// vhost of its path. For the thread of the call.
+// Applies the permissions and rate limits of a publisher to messages that a request puts directly
+// into a queue. It is used by the thread of the call.
 class Sender {
  public:
   explicit Sender(Call& call) : call_(call) {}
@@ -21,20 +21,20 @@ class Sender {
   // longer write to the default exchange.
   void refresh();
 
-  // Where a message says that it comes from.
+  // The exchange and routing key that a message is to carry.
   struct Origin {
     std::string_view exchange, routing_key;
-    bool is_claimed = false;  // by a header, which any client may have written
+    bool is_claimed = false;  // taken from a header, which any client can write
   };
-  // The message as this user may send it to the queue. It has that origin if the user could publish
-  // with it, and else comes from the default exchange. The `user_id` of another user is removed,
-  // unless this user is an administrator or an impersonator.
+  // Returns the message as this user may send it to the queue. It gets `origin` if the user may
+  // publish with that exchange and key, and else the default exchange. The `user_id` of another
+  // user is removed, unless this user is an administrator or an impersonator.
   queue::MessageRef prepare(const queue::MessageRef& message, Origin origin,
                             std::string_view queue);
 
   // Whether a batch of this size should take no further message, so that it stays within the burst
   // that the rate limits allow.
-  bool is_enough(std::size_t messages, std::size_t body_bytes) const;
+  bool is_batch_full(std::size_t messages, std::size_t body_bytes) const;
   // Charges a batch to the rate limits of user and vhost, and waits until they allow it. Throws
   // what Call::check_time() throws.
   void wait_for_rates(std::size_t messages, std::size_t body_bytes);

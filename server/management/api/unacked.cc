@@ -15,15 +15,15 @@ HttpResponse get_unacked(Call& call) {
   const QueueState& state = queues.front().state;
   std::uint64_t of_consumers = 0;
   for (const auto& [id, unacked] : state.unacked_by_consumer) of_consumers += unacked;
-  // Any session may hold a message by basic.get, or for a consumer that it has cancelled.
-  const std::vector<ConnectionState> sessions =
+  // Any connection may hold a message by basic.get, or for a consumer that it has cancelled.
+  const std::vector<ConnectionState> connections =
       of_consumers == state.depth.unacked && !state.stream
-          ? session_states(call.node, state.consumer_connections)
-          : session_states(call.node);
-  const std::vector<HeldMessage> all =
-      held_messages(call.node, sessions, queues.front().listed.id, kShown);
+          ? connection_states(call.node, state.consumer_connections)
+          : connection_states(call.node);
+  const std::vector<UnackedMessage> all =
+      oldest_unacked_messages(call.node, connections, queues.front().listed.id, kShown);
   Listing list(call, Listing::Pages::kOnRequest);
-  for (const HeldMessage& it : all) {
+  for (const UnackedMessage& it : all) {
     const auto write = [&it, &stream = queues.front().state.stream](JsonWriter& out) {
       // The stream may have grown since its state was taken.
       out.field("id", stream ? queue::stream_offset_of(it.seq, stream->next_offset + UINT32_MAX)
@@ -31,12 +31,12 @@ HttpResponse get_unacked(Call& call) {
           .field("held_ms", it.held_ms)
           .field("delivery_tag", it.delivery_tag)
           .field("consumer_tag", it.consumer);
-      out.field("connection_name", it.session->name)
-          .field("user_provided_name", it.session->client_name())
-          .field("user", it.session->user)
+      out.field("connection_name", it.connection->name)
+          .field("user_provided_name", it.connection->client_name())
+          .field("user", it.connection->user)
           .field("channel", it.channel);
     };
-    list.add(write, it.session->label() + " " + it.consumer);
+    list.add(write, it.connection->label() + " " + it.consumer);
   }
   return list.answer();
 }

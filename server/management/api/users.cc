@@ -68,10 +68,10 @@ HttpResponse delete_users(Call& call) {
     }
     return !gone.empty() || !call.part("user");
   });
-  const auto is_theirs = [&gone](const Connection& session) {
-    return session.client().is_own_user() && gone.contains(session.client().user());
+  const auto is_theirs = [&gone](const Connection& connection) {
+    return connection.client().is_own_user() && gone.contains(connection.client().user());
   };
-  close_sessions(
+  close_connections_if(
       call.node, is_theirs,
       gone.size() == 1 ? "user '" + *gone.begin() + "' is deleted" : "its user is deleted");
   return HttpResponse();
@@ -86,7 +86,7 @@ HttpResponse authenticate_user(Call& call) {
       [&](JsonWriter& out) { out.field("authenticated", login.identity.has_value()); });
 }
 
-// Whether one of the broker's own users could do something, and by which pattern.
+// Reports whether one of the broker's own users has a permission, and which pattern decides it.
 HttpResponse try_permission(Call& call) {
   constexpr std::array kAccesses{"configure", "write", "read"};
   found(call.catalog->users.get({call["user"]}));
@@ -180,8 +180,8 @@ Endpoints user_endpoints() {
       {"PUT", "users/:user", kAdmin, put_user},
       {"DELETE", "users/:user", kAdmin, delete_users},
       {"POST", "users/bulk-delete", kAdmin, delete_users},
-      {"ASK", "users/:user/may", kAdmin, try_permission},
-      {"ASK", "users/:user/authenticate", kAdmin, authenticate_user},
+      read_only({"POST", "users/:user/may", kAdmin, try_permission}),
+      read_only({"POST", "users/:user/authenticate", kAdmin, authenticate_user}),
       {"GET", "user-limits/:user?", kAdmin,
        [](Call& call) { return list_limits(call, call.catalog->users, "user"); }},
       {"PUT", "user-limits/:user/:limit", kAdmin, change_user_limit},

@@ -10,7 +10,7 @@ namespace {
 
 using config::Catalog;
 
-// False if no name at all would be allowed, as far as that can be told.
+// Returns false if the user is known to have no configure permission for any name in the vhost.
 bool may_declare(Call& call, const std::string& vhost) {
   if (!call.may_enter(vhost)) return false;
   if (call.user.source == Identity::Source::kToken)
@@ -23,7 +23,7 @@ bool may_declare(Call& call, const std::string& vhost) {
 HttpResponse list_vhosts(Call& call) {
   const bool with_stats = !call.asks("disable_stats");
   std::map<std::string, Counts> counts;
-  if (with_stats) counts = Census(call.node).by_vhost();
+  if (with_stats) counts = StatsSnapshot(call.node).by_vhost();
   const Rates rates(call);
   Listing list(call, Listing::Pages::kOnRequest);
   for (const auto* entry : selected(call, "vhost", call.catalog->vhosts)) {
@@ -74,7 +74,8 @@ HttpResponse protect_vhost(Call& call) {
   return change_in_catalog(call, [&](Catalog& catalog) {
     config::VhostDefinition vhost = found(catalog.vhosts.get({call["vhost"]}));
     vhost.protected_from_deletion = call.request.method == "POST";
-    return !catalog.vhosts.put(vhost);
+    catalog.vhosts.put(vhost);
+    return true;
   });
 }
 

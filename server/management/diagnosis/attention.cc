@@ -19,15 +19,16 @@ namespace {
 
 using Findings = std::vector<Finding>;
 
-std::function<std::string()> said(std::string_view key,
-                                  const std::map<std::string_view, TextValue>& values) {
-  return [=] { return say(key, values); };
+std::function<std::string()> deferred_text(std::string_view key,
+                                           const std::map<std::string_view, TextValue>& values) {
+  return [=] { return format_text(key, values); };
 }
 
-Finding of_node(const Node& node, Severity severity, std::string_view trouble,
+Finding of_node(const NodeContext& node, Severity severity, std::string_view trouble,
                 const std::map<std::string_view, TextValue>& values) {
-  return {severity, trouble,   "node",
-          "",       node.name, [=] { return say(fmt::format("attention.{}", trouble), values); },
+  return {severity,  trouble,
+          "node",    "",
+          node.name, [=] { return format_text(fmt::format("attention.{}", trouble), values); },
           INT64_MAX};
 }
 
@@ -35,10 +36,11 @@ Finding of_node(const Node& node, Severity severity, std::string_view trouble,
 Finding of_member(const std::string& member, Severity severity, std::string_view trouble,
                   std::string_view text, std::map<std::string_view, TextValue> values) {
   values.emplace("name", member);
-  return {severity, trouble, "node", "", "rabbit@" + member, said(text, values), INT64_MAX};
+  return {severity, trouble, "node", "", "rabbit@" + member, deferred_text(text, values),
+          INT64_MAX};
 }
 
-void add_near_limits(Findings& all, const Node& node, const NodeState& state,
+void add_near_limits(Findings& all, const NodeContext& node, const NodeState& state,
                      const replication::Status& status) {
   const auto warn = [&](std::string_view trouble, const TextValue& now, const TextValue& limit) {
     all.push_back(of_node(node, Severity::kWarning, trouble, {{"now", now}, {"limit", limit}}));
@@ -47,14 +49,14 @@ void add_near_limits(Findings& all, const Node& node, const NodeState& state,
   const std::uint64_t memory = state.counts[NodeCount::kMemory];
   const std::uint64_t disk = state.counts[NodeCount::kDiskFree];
   if (!alarms.memory_low && memory > alarms.memory_limit / 10 * 9)
-    warn("memory_near", say_bytes(memory), say_bytes(alarms.memory_limit));
+    warn("memory_near", bytes_text(memory), bytes_text(alarms.memory_limit));
   if (!alarms.disk_low && disk / 2 < alarms.disk_limit) {
     const std::vector<LowDisk> disks = find_low_disks(status, disk, 2 * alarms.disk_limit);
-    if (disks.empty()) warn("disk_near", say_bytes(disk), say_bytes(alarms.disk_limit));
+    if (disks.empty()) warn("disk_near", bytes_text(disk), bytes_text(alarms.disk_limit));
     for (const LowDisk& low : disks)
       all.push_back(
           of_member(low.node, Severity::kWarning, "disk_near", "attention.peer_disk_near",
-                    {{"now", say_bytes(low.free)}, {"limit", say_bytes(alarms.disk_limit)}}));
+                    {{"now", bytes_text(low.free)}, {"limit", bytes_text(alarms.disk_limit)}}));
   }
   if (state.counts[NodeCount::kDescriptors] > state.descriptors_max / 10 * 9)
     warn("files_near", state.counts[NodeCount::kDescriptors], state.descriptors_max);
@@ -65,27 +67,29 @@ void add_near_limits(Findings& all, const Node& node, const NodeState& state,
     if (left < kFortnightMs)
       all.push_back(of_node(node, Severity::kWarning,
                             left < 0 ? "certificate_expired" : "certificate_expires",
-                            {{"file", file}, {"time", say_duration(std::abs(left))}}));
+                            {{"file", file}, {"time", duration_text(std::abs(left))}}));
   }
 }
 
-// Null: it answers and keeps up.
+// Returns null if the peer is reachable and up to date.
 const char* trouble_of(const replication::PeerStatus& peer, const replication::Status& status) {
   constexpr std::int64_t kLagMs = 5000;
   const bool is_needed = peer.votes && status.is_critical();
-  if (!peer.reachable)
-    return peer.role == "copy" ? "copy_silent" : is_needed ? "peer_last" : "peer_silent";
+  if (!peer.reachable) {
+    if (peer.role == "copy") return "copy_silent";
+    return is_needed ? "peer_last" : "peer_silent";
+  }
   if (!peer.damage.empty()) return "peer_damaged";
   if (peer.ms_behind >= kLagMs) return "peer_behind";
   return is_needed && !peer.is_current ? "peer_not_current" : nullptr;
 }
 
-void add_peers(Findings& all, const Node& node, const replication::Status& status) {
+void add_peers(Findings& all, const NodeContext& node, const replication::Status& status) {
   for (const replication::PeerStatus& peer : status.peers) {
     const auto warn = [&](std::string_view trouble) {
       all.push_back(of_node(node, Severity::kWarning, trouble,
                             {{"name", peer.name},
-                             {"time", say_duration(peer.ms_behind)},
+                             {"time", duration_text(peer.ms_behind)},
                              {"damage", peer.damage},
                              {"keys", fmt::to_string(fmt::join(peer.differing_keys, ", "))}}));
       if (!status.cluster.empty() && peer.role != "copy") all.back().name = "rabbit@" + peer.name;
@@ -95,11 +99,11 @@ void add_peers(Findings& all, const Node& node, const replication::Status& statu
   }
 }
 
-void add_queues(Findings& all, const Census& census, const History& history) {
+void add_queues(Findings& all, const StatsSnapshot& stats, const History& history) {
   std::unordered_map<const QueueRow*, std::vector<ConsumerRow>> consumers;
-  for (const ConsumerRow& row : consumer_rows(census.sessions, census.queues))
+  for (const ConsumerRow& row : consumer_rows(stats.connections, stats.queues))
     consumers[row.queue].push_back(row);
-  for (const QueueRow& queue : census.queues) {
+  for (const QueueRow& queue : stats.queues) {
     const QueueDiagnosis diagnosis(queue, history);
     if (diagnosis.trouble().empty()) continue;
     all.push_back(
@@ -109,43 +113,44 @@ void add_queues(Findings& all, const Census& census, const History& history) {
   }
 }
 
-void add_exchanges(Findings& all, const Census& census, const History& history) {
-  for (const ListedExchange& exchange : census.exchanges) {
+void add_exchanges(Findings& all, const StatsSnapshot& stats, const History& history) {
+  for (const ListedExchange& exchange : stats.exchanges) {
     const std::int64_t lost = history.of(exchange).last_minute(Count::kDropped);
-    // Where nothing is bound, nobody may want to listen.
+    // An exchange without bindings may be meant to have no listener, so that is only a notice.
     if (lost > 0)
       all.push_back({exchange.bindings > 0 || exchange.definition.name.empty() ? Severity::kWarning
                                                                                : Severity::kNotice,
                      "unroutable", "exchange", exchange.definition.vhost, exchange.definition.name,
-                     said("attention.unroutable", {{"n", lost}}), lost});
+                     deferred_text("attention.unroutable", {{"n", lost}}), lost});
   }
 }
 
-void add_costly_rules(Findings& all, const Node& node, const Census& census) {
+void add_costly_rules(Findings& all, const NodeContext& node, const StatsSnapshot& stats) {
   using Event = exchange::CostlyRuleRecord::Event;
   // Longer than other findings, because a cancelled consumer does not repeat the event.
   constexpr MonotonicMs kShownMs = 600'000;
   const auto add = [&](const std::optional<Event>& event, std::string_view kind,
                        const std::string& vhost, const std::string& name, std::string_view text) {
     if (!event || node.clock().now_ms() - event->at > kShownMs) return;
-    all.push_back({Severity::kWarning, "costly_rule", kind, vhost, name,
-                   said(text, {{"n", event->count}, {"name", event->owner}, {"rule", event->rule}}),
-                   static_cast<std::int64_t>(event->count)});
+    all.push_back(
+        {Severity::kWarning, "costly_rule", kind, vhost, name,
+         deferred_text(text, {{"n", event->count}, {"name", event->owner}, {"rule", event->rule}}),
+         static_cast<std::int64_t>(event->count)});
   };
-  for (const ListedExchange& row : census.exchanges) {
+  for (const ListedExchange& row : stats.exchanges) {
     if (!row.spec.counters) continue;
     add(row.spec.counters->costly_rule.last(), "exchange", row.definition.vhost,
         row.definition.name, "attention.costly_rule");
   }
-  for (const QueueRow& row : census.queues) {
+  for (const QueueRow& row : stats.queues) {
     if (!row.state.stream) continue;
     add(row.state.stream->costly_rule, "queue", row.vhost(), row.name(), "attention.costly_filter");
   }
 }
 
-void add_clients(Findings& all, const Node& node, const Census& census,
+void add_clients(Findings& all, const NodeContext& node, const StatsSnapshot& stats,
                  const std::function<bool(const std::string&)>& sees) {
-  // A health check every ten seconds stays below it.
+  // The threshold is per minute. A health check that connects every ten seconds stays below it.
   constexpr std::int64_t kFlapping = 10;
   std::map<std::pair<std::string, std::string>, std::int64_t> visits;
   for (const ShortConnection& it : short_connections(node)) {
@@ -155,53 +160,54 @@ void add_clients(Findings& all, const Node& node, const Census& census,
   for (const auto& [who, count] : visits) {
     if (count >= kFlapping)
       all.push_back({Severity::kNotice, "flapping", "client", who.first, who.second,
-                     said("attention.flapping", {{"name", who.second}, {"n", count}})});
+                     deferred_text("attention.flapping", {{"name", who.second}, {"n", count}})});
   }
   std::map<std::string, std::vector<const ConnectionState*>> blocked;
-  for (const ConnectionState& session : census.sessions) {
-    if (std::string_view(session.flow) == "blocked" && sees(session.user))
-      blocked[session.vhost].push_back(&session);
+  for (const ConnectionState& connection : stats.connections) {
+    if (std::string_view(connection.flow) == "blocked" && sees(connection.user))
+      blocked[connection.vhost].push_back(&connection);
   }
   for (const auto& [vhost, some] : blocked)
     all.push_back({Severity::kWarning, "blocked", "client", vhost, some.front()->name,
-                   said(some.size() == 1 ? "attention.blocked" : "attention.many_blocked",
-                        {{"n", some.size()}, {"name", some.front()->label()}})});
+                   deferred_text(some.size() == 1 ? "attention.blocked" : "attention.many_blocked",
+                                 {{"n", some.size()}, {"name", some.front()->label()}})});
 }
 
 }  // namespace
 
-std::vector<Finding> alarm_findings(const Node& node, const NodeState& state) {
+std::vector<Finding> alarm_findings(const NodeContext& node, const NodeState& state) {
   Findings all;
   const auto raise = [&](std::string_view trouble, NodeCount now, std::uint64_t limit) {
     all.push_back(of_node(node, Severity::kAlarm, trouble,
-                          {{"now", say_bytes(state.counts[now])}, {"limit", say_bytes(limit)}}));
+                          {{"now", bytes_text(state.counts[now])}, {"limit", bytes_text(limit)}}));
   };
   if (state.alarms.disk_low && state.alarms.low_disks.empty())
     raise("disk", NodeCount::kDiskFree, state.alarms.disk_limit);
   for (const LowDisk& low : state.alarms.low_disks)
     all.push_back(
         of_member(low.node, Severity::kAlarm, "disk", "attention.peer_disk",
-                  {{"now", say_bytes(low.free)}, {"limit", say_bytes(state.alarms.disk_limit)}}));
+                  {{"now", bytes_text(low.free)}, {"limit", bytes_text(state.alarms.disk_limit)}}));
   if (state.alarms.memory_low) raise("memory", NodeCount::kMemory, state.alarms.memory_limit);
   return all;
 }
 
-std::vector<Finding> all_findings(const Node& node, const Census& census, const History& history,
-                                  Shovels& shovels,
+std::vector<Finding> all_findings(const NodeContext& node, const StatsSnapshot& stats,
+                                  const History& history, Shovels& shovels,
                                   const std::function<bool(const std::string&)>& sees) {
-  Findings all = alarm_findings(node, census.node);
+  Findings all = alarm_findings(node, stats.node);
   const replication::Status status = node.replication_status();
-  add_near_limits(all, node, census.node, status);
+  add_near_limits(all, node, stats.node, status);
   add_peers(all, node, status);
-  add_queues(all, census, history);
-  add_exchanges(all, census, history);
-  add_costly_rules(all, node, census);
-  add_clients(all, node, census, sees);
+  add_queues(all, stats, history);
+  add_exchanges(all, stats, history);
+  add_costly_rules(all, node, stats);
+  add_clients(all, node, stats, sees);
   for (const auto& shovel : shovels.list()) {
     const std::string reason = shovel->status()->reason;
     if (!reason.empty())
       all.push_back({Severity::kWarning, "down", "shovel", shovel->definition().vhost,
-                     shovel->definition().name, said("attention.shovel", {{"reason", reason}})});
+                     shovel->definition().name,
+                     deferred_text("attention.shovel", {{"reason", reason}})});
   }
   std::stable_sort(all.begin(), all.end(), [](const Finding& a, const Finding& b) {
     return std::tie(a.severity, a.weight) > std::tie(b.severity, b.weight);

@@ -7,15 +7,16 @@
 #include "server/management/diagnosis/finding.h"
 #include "server/management/statistics/history.h"
 
-// What needs attention. Findings point into what they were made from.
+// Finds the problems that need an operator's attention. A finding refers to the arguments that it
+// was made from, so those must outlive it.
 
 namespace leveret::server {
 
-// Why publishers are paused, if they are.
-std::vector<Finding> alarm_findings(const Node& node, const NodeState& state);
-// Everything, worst first. Of the clients only those count for whose user sees() is true.
-std::vector<Finding> all_findings(const Node& node, const Census& census, const History& history,
-                                  Shovels& shovels,
+// Returns the alarms that block publishers.
+std::vector<Finding> alarm_findings(const NodeContext& node, const NodeState& state);
+// Returns all findings, worst first. It considers only the clients for whose user sees() is true.
+std::vector<Finding> all_findings(const NodeContext& node, const StatsSnapshot& stats,
+                                  const History& history, Shovels& shovels,
                                   const std::function<bool(const std::string&)>& sees);
 
 }  // namespace leveret::server

@@ -18,11 +18,11 @@ inline const char* name_of(Severity severity) {
 // Something that needs attention.
 struct Finding {
   Severity severity = Severity::kNone;
-  std::string_view trouble;  // a word for programs
+  std::string_view trouble;  // a stable identifier of the problem
   std::string_view kind;     // of the object: "node", "queue", "exchange", "client" or "shovel"
   std::string vhost, name;
-  std::function<std::string()> text;  // of thousands, few are ever read
-  std::int64_t weight = 0;            // among those of one severity
+  std::function<std::string()> text;  // a function, because most findings are never shown
+  std::int64_t weight = 0;            // orders the findings of one severity, highest first
 };
 
 }  // namespace leveret::server

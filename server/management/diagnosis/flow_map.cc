@@ -18,15 +18,21 @@ void FlowMap::derive_rates() {
     Flow& target;
   };
   std::map<Key, Flow> flows;
-  for (const auto& [key, box] : boxes)
-    (key.first == Kind::kQueue ? flows[key].demand : flows[key].supply) = box.in;
+  for (const auto& [key, box] : boxes) {
+    if (key.first == Kind::kQueue) {
+      flows[key].demand = box.in;
+    } else {
+      flows[key].supply = box.in;
+    }
+  }
   std::vector<Route> routes;
   for (auto& [ends, line] : lines) {
     const auto& [from, to, way] = ends;
     if (way == Way::kDeadLetter) flows[to].supply += line.rate;
     if (from.first == Kind::kExchange) routes.push_back({to, line, flows[from], flows[to]});
   }
-  // Each round carries supply one exchange down and demand one up; circles end with the rounds.
+  // Each round moves supply one exchange downstream and demand one exchange upstream. The fixed
+  // number of rounds also ends cycles.
   constexpr int kRounds = 8;
   std::vector<Flow> carried(routes.size());
   for (int round = 0; round < kRounds; ++round) {
@@ -59,7 +65,9 @@ void FlowMap::focus(const std::function<bool(const Key&)>& chosen) {
       if (chosen(key)) open.push_back(key);
     }
     while (!open.empty()) {
-      const auto onward = next.extract(*kept.insert(open.back()).first);
+      kept.insert(open.back());
+      // Extracting the successors visits each box once, even in a cycle.
+      const auto onward = next.extract(open.back());
       open.pop_back();
       if (onward) open.insert(open.end(), onward.mapped().begin(), onward.mapped().end());
     }
@@ -79,8 +87,9 @@ void FlowMap::group(std::size_t most, const std::function<bool(const Key&)>& cho
     const std::vector<std::size_t> starts = group_starts(names, most);
     for (std::size_t i = 0; i < names.size(); ++i) {
       const Key key{set.first, names[i]};
-      const Key& first = group_of[key] = {
-          set.first, std::string(names[*(std::upper_bound(starts.begin(), starts.end(), i) - 1)])};
+      const std::size_t start = *std::prev(std::upper_bound(starts.begin(), starts.end(), i));
+      const Key first{set.first, names[start]};
+      group_of[key] = first;
       const Box& member = boxes.at(key);
       Box& box = groups.try_emplace(first, member).first->second;
       box.last = key.second;
@@ -113,7 +122,7 @@ std::vector<std::size_t> group_starts(const std::vector<std::string_view>& names
       starts.insert(starts.end(), cuts.begin(), cuts.end());
       continue;
     }
-    // Names that differ at once in too many ways are shared out evenly.
+    // This prefix length would give too many groups. If there is no split yet, split evenly.
     if (starts.size() > 1) break;
     for (std::size_t i = 1; i < most; ++i) starts.push_back(cuts[i * cuts.size() / most]);
     break;

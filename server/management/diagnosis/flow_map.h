@@ -15,7 +15,7 @@
 
 namespace leveret::server {
 
-// The ways that messages can take through a vhost. Rates are messages a second.
+// A graph of the paths that messages can take through a vhost. Rates are in messages per second.
 struct FlowMap {
   enum class Kind : std::uint8_t { kPublisher, kExchange, kQueue, kConsumer };
   static constexpr std::array kKinds{"publisher", "exchange", "queue", "consumer"};
@@ -23,14 +23,14 @@ struct FlowMap {
   static constexpr std::array kWays{"publishes", "binding", "alternate", "dead_letter", "consumes"};
 
   using Key = std::pair<Kind, std::string>;
-  // An object, or a group of those whose names reach from the key's to `last`.
+  // One object, or a group of objects with names from the name in its key up to `last`.
   struct Box {
     std::string last;
     std::uint64_t members = 1;
-    std::string detail;  // the type; the connection of a client
+    std::string detail;  // the type of an exchange or queue, or a client's connection name
     std::uint64_t waiting = 0;
     Severity severity = Severity::kNone;
-    double in = 0;  // of an exchange: from clients
+    double in = 0;  // the incoming rate; for an exchange, only from clients
   };
   struct Line {
     std::uint64_t count = 0;
@@ -44,20 +44,21 @@ struct FlowMap {
     }
   };
 
-  // Nothing counts messages by binding, which would cost every publish. So those rates are derived
-  // from what goes into exchanges and queues.
+  // Estimates the rates of bindings from the rates into exchanges and queues. Messages are not
+  // counted per binding, because that would slow down every publish.
   void derive_rates();
-  // Keeps the chosen boxes, and all that lie on ways to them or from them.
+  // Keeps only the chosen boxes and the boxes on paths to or from them.
   void focus(const std::function<bool(const Key&)>& chosen);
-  // Of each kind it leaves at most so many boxes for the chosen, and as many for the others.
+  // Merges boxes into groups. Each kind keeps at most `most` chosen boxes and `most` other boxes.
   void group(std::size_t most, const std::function<bool(const Key&)>& chosen);
 
   std::map<Key, Box> boxes;
   std::map<std::tuple<Key, Key, Way>, Line> lines;  // from, to
 };
 
-// The places, 0 among them, at which sorted names are cut into at most `most` groups: where
-// neighbours have least in common. REQUIRES: most >= 2.
+// Splits sorted names into at most `most` groups, between the neighbours with the shortest common
+// prefix. Returns the first index of each group.
+// REQUIRES: most >= 2.
 std::vector<std::size_t> group_starts(const std::vector<std::string_view>& names, std::size_t most);
 
 }  // namespace leveret::server

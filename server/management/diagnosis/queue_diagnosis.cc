@@ -15,7 +15,8 @@ constexpr std::int64_t kMinuteMs = 60'000;
 constexpr auto kTroubles = std::to_array<std::string_view>(
     {"full", "undeliverable", "stuck", "redelivers", "dead_letters", "no_consumer", "grows"});
 
-// Little's law. The short span follows a consumer that has just begun, the long one a slow one.
+// Applies Little's law. The short period suits a consumer that has just started, and the long
+// period suits a slow one.
 std::optional<std::int64_t> time_held_ms(const Trend& trend) {
   constexpr std::int64_t kShortMs = 10'000;
   double rate = trend.rate(Count::kAck, kShortMs);
@@ -30,14 +31,14 @@ QueueDiagnosis::QueueDiagnosis(const QueueRow& queue, const History& history)
     : queue_(queue),
       trend_(history.of(queue)),
       unserved_ms_(trend_.now_ms -
-                   std::max(trend_.born_ms, history.wall_of(queue.state.delivered_at))) {}
+                   std::max(trend_.created_ms, history.wall_of(queue.state.delivered_at))) {}
 
 QueueDiagnosis::QueueDiagnosis(const QueueRow& queue, Trend trend, std::int64_t unserved_ms)
     : queue_(queue), trend_(std::move(trend)), unserved_ms_(unserved_ms) {}
 
-bool QueueDiagnosis::is_waiting_room() const {
+bool QueueDiagnosis::is_delay_queue() const {
   return settings_.delays || (settings_.message_ttl_ms && settings_.dead_letter_exchange &&
-                              kDeliveredAnyhow.of(trend_.now) == 0 && depth_.consumers == 0);
+                              kAllDeliveries.of(trend_.now) == 0 && depth_.consumers == 0);
 }
 
 bool QueueDiagnosis::is_full() const {
@@ -65,14 +66,15 @@ bool QueueDiagnosis::is(std::string_view what) const {
   if (what != "grows")
     throw std::invalid_argument(
         fmt::format("only should be not_empty, {}", fmt::join(kTroubles, ", ")));
-  // A busy queue is a little longer or shorter at every look, and a burst may be draining already.
+  // The thresholds ignore the normal fluctuation of a busy queue. The current rate excludes a burst
+  // that is already draining.
   return depth_.ready >= 10 && change_ >= std::max<std::int64_t>(10, in_ / 50) &&
          trend_.rate(kDepth) >= 0;
 }
 
 std::string_view QueueDiagnosis::trouble() const {
   for (const std::string_view what : kTroubles) {
-    if (!is(what) || (is_waiting_room() && what != "full" && what != "undeliverable")) continue;
+    if (!is(what) || (is_delay_queue() && what != "full" && what != "undeliverable")) continue;
     if (what != "no_consumer" || trend_.last_minute({Count::kGet, Count::kGetNoAck}) == 0)
       return what;
   }
@@ -87,7 +89,7 @@ Severity QueueDiagnosis::severity() const {
 }
 
 std::int64_t QueueDiagnosis::weight() const {
-  // All of it fits the 53 bits of a number in JSON.
+  // The packed value fits the 53 bits that a JSON number holds exactly.
   constexpr std::int64_t kMost = (1 << 25) - 1;
   if (queue_.state.stream) return 0;
   const Severity how_bad = severity();
@@ -97,14 +99,14 @@ std::int64_t QueueDiagnosis::weight() const {
          std::min(static_cast<std::int64_t>(depth_.ready), kMost);
 }
 
-std::string QueueDiagnosis::about_flow(std::string_view key) const {
-  return say(key, {{"change", std::abs(change_)},
-                   {"in", in_},
-                   {"out", std::max<std::int64_t>(in_ - change_, 0)}});
+std::string QueueDiagnosis::describe_flow(std::string_view key) const {
+  return format_text(key, {{"change", std::abs(change_)},
+                           {"in", in_},
+                           {"out", std::max<std::int64_t>(in_ - change_, 0)}});
 }
 
-std::string QueueDiagnosis::about_consumers(const std::vector<ConsumerRow>& consumers) const {
-  if (consumers.empty()) return say("why.polled");
+std::string QueueDiagnosis::describe_consumers(const std::vector<ConsumerRow>& consumers) const {
+  if (consumers.empty()) return format_text("why.polled");
   std::uint64_t held = 0;
   std::uint64_t allowed = 0;
   bool bounded = true;
@@ -118,27 +120,27 @@ std::string QueueDiagnosis::about_consumers(const std::vector<ConsumerRow>& cons
   }
   const auto each = time_held_ms(trend_);
   const std::string who =
-      say(consumers.size() == 1 ? "why.one_consumer" : "why.consumers",
-          {{"n", consumers.size()}, {"name", consumers.front().session->label()}});
+      format_text(consumers.size() == 1 ? "why.one_consumer" : "why.consumers",
+                  {{"n", consumers.size()}, {"name", consumers.front().connection->label()}});
   const std::string holding =
-      say(bounded ? "why.held_of" : "why.held", {{"n", held}, {"allowed", allowed}});
-  return say(held == 0 ? "why.reads_slowly"
-             : each    ? "why.takes"
-                       : "why.no_ack",
-             {{"n", consumers.size()},
-              {"who", who},
-              {"held", holding},
-              {"time", say_duration(each.value_or(0))}});
+      format_text(bounded ? "why.held_of" : "why.held", {{"n", held}, {"allowed", allowed}});
+  return format_text(held == 0 ? "why.reads_slowly"
+                     : each    ? "why.takes"
+                               : "why.no_ack",
+                     {{"n", consumers.size()},
+                      {"who", who},
+                      {"held", holding},
+                      {"time", duration_text(each.value_or(0))}});
 }
 
 std::string QueueDiagnosis::reason(const std::vector<ConsumerRow>& consumers) const {
   if (const auto& stream = queue_.state.stream) {
     const bool is_bounded = settings_.max_age_ms || settings_.max_length_bytes;
-    return say(is_bounded ? "why.stream" : "why.endless_stream",
-               {{"n", depth_.ready}, {"size", say_bytes(depth_.ready_bytes)}}) +
+    return format_text(is_bounded ? "why.stream" : "why.endless_stream",
+                       {{"n", depth_.ready}, {"size", bytes_text(depth_.ready_bytes)}}) +
            " " +
-           say(stream->places.empty() ? "why.no_reader" : "why.readers",
-               {{"n", stream->places.size()}, {"lag", stream->greatest_lag()}});
+           format_text(stream->places.empty() ? "why.no_reader" : "why.readers",
+                       {{"n", stream->places.size()}, {"lag", stream->greatest_lag()}});
   }
   const std::string_view what = trouble();
   const std::map<std::string_view, TextValue> values{
@@ -147,33 +149,35 @@ std::string QueueDiagnosis::reason(const std::vector<ConsumerRow>& consumers) co
       {"kept", depth_.dead},
       {"acks", acks_},
       {"again", trend_.last_minute(Count::kRedeliver)},
-      {"time", say_duration(unserved_ms_)}};
-  if (what == "grows") return about_flow("why.grows") + " " + about_consumers(consumers);
-  if (what == "stuck") return say("why.stuck", values) + " " + about_consumers(consumers);
+      {"time", duration_text(unserved_ms_)}};
+  if (what == "grows") return describe_flow("why.grows") + " " + describe_consumers(consumers);
+  if (what == "stuck")
+    return format_text("why.stuck", values) + " " + describe_consumers(consumers);
   if (what == "full")
-    return say(settings_.overflow != config::Overflow::kDropHead ? "why.full_refuses"
-               : settings_.dead_letter_exchange                  ? "why.full_dead_letters"
-                                                                 : "why.full_drops",
-               values);
+    return format_text(settings_.overflow != config::Overflow::kDropHead ? "why.full_refuses"
+                       : settings_.dead_letter_exchange                  ? "why.full_dead_letters"
+                                                                         : "why.full_drops",
+                       values);
   if (what == "dead_letters")
-    return say(in_ > 0 ? "why.new_dead_letters" : "why.dead_letters", values);
+    return format_text(in_ > 0 ? "why.new_dead_letters" : "why.dead_letters", values);
   if (what == "no_consumer")
-    return say("why.no_consumer", values) + (is("grows") ? " " + about_flow("why.grows") : "");
+    return format_text("why.no_consumer", values) +
+           (is("grows") ? " " + describe_flow("why.grows") : "");
   if (!what.empty())
-    return say(what == "redelivers" ? "why.redelivers" : "why.undeliverable", values);
-  if (depth_.ready > 0 && is_waiting_room()) return say("why.waiting_room", values);
+    return format_text(what == "redelivers" ? "why.redelivers" : "why.undeliverable", values);
+  if (depth_.ready > 0 && is_delay_queue()) return format_text("why.waiting_room", values);
   if (const double rate = trend_.rate(kDepth); depth_.ready >= 10 && rate < 0)
-    return say(
+    return format_text(
         "why.shrinks",
         {{"n", depth_.ready},
-         {"time", say_duration(std::llround(static_cast<double>(depth_.ready) * 1000 / -rate))}});
+         {"time", duration_text(std::llround(static_cast<double>(depth_.ready) * 1000 / -rate))}});
   if (in_ == 0 && change_ == 0)
-    return say(queue_.state.messages() == 0 ? "why.idle" : "why.rests", values);
-  return about_flow("why.steady");
+    return format_text(queue_.state.messages() == 0 ? "why.idle" : "why.rests", values);
+  return describe_flow("why.steady");
 }
 
 std::optional<std::int64_t> ack_time_ms(const ConsumerRow& consumer, const History& history) {
-  return time_held_ms(history.of(*consumer.session, *consumer.channel));
+  return time_held_ms(history.of(*consumer.connection, *consumer.channel));
 }
 
 }  // namespace leveret::server

@@ -12,31 +12,32 @@
 
 namespace leveret::server {
 
-// What is the matter with a queue, judged by its last minute. The row must outlive it.
+// Diagnoses a queue from its statistics of the last minute. The QueueRow must outlive this object.
 class QueueDiagnosis {
  public:
   QueueDiagnosis(const QueueRow& queue, const History& history);
-  // `unserved_ms`: since its last delivery, or its beginning.
+  // `unserved_ms` is the time since the queue's last delivery, or since its creation.
   QueueDiagnosis(const QueueRow& queue, Trend trend, std::int64_t unserved_ms);
 
-  // The first that holds of "full", "undeliverable", "stuck", "redelivers", "dead_letters",
-  // "no_consumer" and "grows"; or empty.
+  // Returns the first problem that applies: "full", "undeliverable", "stuck", "redelivers",
+  // "dead_letters", "no_consumer" or "grows". The result is empty if none does.
   std::string_view trouble() const;
-  // One of those, or "not_empty". Throws std::invalid_argument for another word.
+  // Tests for one of these problems, or for "not_empty". Throws std::invalid_argument for any other
+  // word.
   bool is(std::string_view what) const;
   Severity severity() const;
-  // The worse, the more; then the fuller.
+  // A sort key that orders queues by severity, then by growth, then by ready messages.
   std::int64_t weight() const;
   std::int64_t change() const { return change_; }
-  // A sentence or two, also if all is well.
+  // Describes the state of the queue in a sentence or two, even if it has no problem.
   std::string reason(const std::vector<ConsumerRow>& consumers) const;
 
  private:
-  // Its messages are meant to expire into another queue, or to be due later.
-  bool is_waiting_room() const;
+  // Whether the queue only holds messages until they expire into another queue or become due.
+  bool is_delay_queue() const;
   bool is_full() const;
-  std::string about_flow(std::string_view key) const;
-  std::string about_consumers(const std::vector<ConsumerRow>& consumers) const;
+  std::string describe_flow(std::string_view key) const;
+  std::string describe_consumers(const std::vector<ConsumerRow>& consumers) const;
 
   const QueueRow& queue_;
   const queue::QueueCounts& depth_ = queue_.state.depth;
@@ -48,8 +49,8 @@ class QueueDiagnosis {
   const std::int64_t change_ = trend_.last_minute(kDepth);
 };
 
-// From delivery to acknowledgement on the consumer's channel, by what it holds and how fast it
-// acknowledges. Empty: it does not do both.
+// Estimates the time from delivery to acknowledgement on the consumer's channel, from its unacked
+// messages and its ack rate. The result is empty if either is 0.
 std::optional<std::int64_t> ack_time_ms(const ConsumerRow& consumer, const History& history);
 
 }  // namespace leveret::server

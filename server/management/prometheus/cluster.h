@@ -5,7 +5,7 @@
 
 namespace leveret::server {
 
-// All that a follower or a warm copy has to show, and a part of what a broker has.
+// Writes the replication metrics. Followers and warm standbys have no other metrics.
 void write_cluster_metrics(Exposition& out, const replication::Status& status);
 
 }  // namespace leveret::server

@@ -27,7 +27,11 @@ void Exposition::begin(std::string_view name, std::string_view help, std::string
 void Exposition::sample(std::string_view labels, double value, std::string_view suffix) {
   text_ += name_;
   if (!suffix.empty()) text_ += suffix;
-  if (!labels.empty()) ((text_ += '{') += labels) += '}';
+  if (!labels.empty()) {
+    text_ += '{';
+    text_ += labels;
+    text_ += '}';
+  }
   text_ += ' ';
   constexpr double kExactBelow = 1e15;
   const auto whole = static_cast<std::int64_t>(std::min(value, kExactBelow));
@@ -45,8 +49,8 @@ void Exposition::buckets(std::span<const std::uint64_t> bounds,
                          const std::string& labels) {
   double so_far = 0;
   for (std::size_t i = 0; i < counts.size(); ++i) {
-    // The dashboard asks for 100.0 and 1e+06, which Prometheus 3 makes of any spelling and 2 does
-    // not.
+    // RabbitMQ's dashboard queries bounds spelled like 100.0 and 1e+06. Prometheus 3 normalizes
+    // them to that form, but Prometheus 2 does not.
     std::string bound =
         i < bounds.size() ? fmt::format("{:g}", static_cast<double>(bounds[i]) / unit) : "+Inf";
     if (bound.find_first_of(".+") == bound.npos) bound += ".0";
@@ -60,7 +64,7 @@ std::string Exposition::labels(Labels pairs) {
   std::string text;
   for (const auto& [name, value] : pairs) {
     text.append(text.empty() ? "" : ",").append(name).append("=\"");
-    // One name that is not UTF-8 would have Prometheus refuse the whole answer.
+    // Prometheus would refuse the whole response if one label were not UTF-8.
     for (const char c : protocol::valid_utf8(value) ? std::string(value) : percent_encode(value)) {
       if (c == '\\' || c == '"' || c == '\n') text += '\\';
       text += c == '\n' ? 'n' : c;

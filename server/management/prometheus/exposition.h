@@ -11,19 +11,20 @@
 
 namespace leveret::server {
 
-// Prometheus's text format, for one of RabbitMQ's endpoints: that decides which families are
-// written, under which prefix, and whether objects are summed up.
+// Writes Prometheus's text format for one of RabbitMQ's metrics endpoints. The view decides which
+// families are written, their prefix, and whether objects are summed.
 class Exposition {
  public:
   enum class View : std::uint8_t { kAggregated, kPerObject, kDetailed };
   static constexpr const char* kContentType = "text/plain; version=0.0.4; charset=utf-8";
   using Labels = std::initializer_list<std::pair<std::string_view, std::string_view>>;
 
-  // `query`: of kDetailed, with its families and vhosts.
+  // `query` selects the families and vhosts of kDetailed. It must outlive this object.
   Exposition(View view, const Query& query) : view_(view), query_(query) {}
 
   View view() const { return view_; }
-  // Whether the family is to be written. The empty one is that of those which kDetailed never has.
+  // Whether the family is to be written. The empty name stands for the metrics that kDetailed never
+  // includes.
   bool wants(std::string_view family) const {
     return view_ != View::kDetailed || asks_for("family", family);
   }
@@ -34,7 +35,7 @@ class Exposition {
   // Begins a metric: a counter if its name ends with _total, else a gauge. A name that begins with
   // neither rabbitmq_ nor leveret_ gets the view's prefix.
   void begin(std::string_view name, std::string_view help, std::string_view type = "");
-  // `labels`: of labels().
+  // Writes one sample of the current metric. `labels` is a result of labels().
   void sample(std::string_view labels, double value, std::string_view suffix = "");
   void single(std::string_view name, std::string_view help, auto value,
               std::string_view labels = "") {

@@ -19,7 +19,7 @@ namespace {
 constexpr std::array kQueueTypeLabels{"rabbit_classic_queue", "rabbit_quorum_queue",
                                       "rabbit_stream_queue"};
 
-void write_identity(Exposition& out, const Node& node, const std::string& endpoint) {
+void write_identity(Exposition& out, const NodeContext& node, const std::string& endpoint) {
   const std::string id =
       config::global_text(*node.registry.in_force(), config::kClusterIdParameter);
   out.single("rabbitmq_identity_info", "Who answers", 1,
@@ -37,7 +37,7 @@ void write_identity(Exposition& out, const Node& node, const std::string& endpoi
                   {"product_version", LEVERET_VERSION}}));
 }
 
-void write_process(Exposition& out, const Node& node, const NodeState& state) {
+void write_process(Exposition& out, const NodeContext& node, const NodeState& state) {
   using enum NodeCount;
   const Counts& counts = state.counts;
   if (out.wants("node_coarse_metrics")) {
@@ -91,26 +91,26 @@ void write_message_totals(Exposition& out, const NodeState& state) {
   const auto published = [&](const char* what, const char* help, std::uint64_t value) {
     out.single(fmt::format("global_messages_{}_total", what), help, value, protocol_label());
   };
-  const Counts& counts = state.sessions.published;
+  const Counts& counts = state.connection_totals.published;
   published("received", "Messages that clients have published", counts[kPublish]);
   published("received_confirm", "Messages published for a confirm",
-            state.sessions.published_for_confirm);
+            state.connection_totals.published_for_confirm);
   published("confirmed", "Messages confirmed", counts[kConfirm]);
   published("routed", "Copies given to queues", counts[kRouted]);
   published("unroutable_dropped", "Messages that nobody got", counts[kDropped]);
   published("unroutable_returned", "Messages returned", counts[kReturned]);
-  out.histogram("message_size_bytes", "Sizes of published bodies", state.sessions.sizes, 1,
+  out.histogram("message_size_bytes", "Sizes of published bodies", state.connection_totals.sizes, 1,
                 protocol_label());
 
-  const auto consumed = [&](const char* what, const char* help, Figure figure) {
+  const auto consumed = [&](const char* what, const char* help, CountSelector selector) {
     out.begin(fmt::format("global_messages_{}_total", what), help);
     for (std::size_t type = 0; type < state.queues.size(); ++type) {
       out.sample(Exposition::labels(
                      {{"protocol", kAmqp091.metric_label}, {"queue_type", kQueueTypeLabels[type]}}),
-                 static_cast<double>(figure.of(state.queues[type].counts)));
+                 static_cast<double>(selector.of(state.queues[type].counts)));
     }
   };
-  consumed("delivered", "Deliveries and gets", kDeliveredAnyhow);
+  consumed("delivered", "Deliveries and gets", kAllDeliveries);
   consumed("delivered_consume_manual_ack", "Deliveries to be acknowledged", kDeliver);
   consumed("delivered_consume_auto_ack", "Deliveries without acknowledgement", kDeliverNoAck);
   consumed("delivered_get_manual_ack", "Gets to be acknowledged", kGet);
@@ -136,19 +136,19 @@ void write_deaths(Exposition& out, const TotalsByType& totals) {
   }
 }
 
-void write_present(Exposition& out, const Census& census) {
+void write_object_counts(Exposition& out, const StatsSnapshot& stats) {
   std::uint64_t channels = 0, publishers = 0, consumers = 0;
   MonotonicMs oldest = 0;
-  for (const ConnectionState& session : census.sessions) {
-    for (const ChannelState& channel : session.channels) {
+  for (const ConnectionState& connection : stats.connections) {
+    for (const ChannelState& channel : connection.channels) {
       ++channels;
       if (channel.counts[Count::kPublish] > 0) ++publishers;
       consumers += channel.consumers.size();
       oldest = std::max(oldest, channel.oldest_unacked_ms);
     }
   }
-  out.single("queues", "Queues", census.queues.size());
-  out.single("connections", "Open connections", census.sessions.size());
+  out.single("queues", "Queues", stats.queues.size());
+  out.single("connections", "Open connections", stats.connections.size());
   out.single("channels", "Open channels", channels);
   out.single("consumers", "Consumers", consumers);
   out.single("global_publishers", "Open channels that have published", publishers,
@@ -158,7 +158,7 @@ void write_present(Exposition& out, const Census& census) {
              static_cast<double>(oldest) / 1000);
 }
 
-void write_store_and_alarms(Exposition& out, const Node& node, const NodeState& state) {
+void write_store_and_alarms(Exposition& out, const NodeContext& node, const NodeState& state) {
   out.single("alarms_memory_used_watermark", "1 during a memory alarm", state.alarms.memory_low);
   out.single("alarms_free_disk_space_watermark", "1 during a disk alarm", state.alarms.disk_low);
   out.single("alarms_file_descriptor_limit", "1 if hardly a descriptor is left",
@@ -177,7 +177,7 @@ void write_store_and_alarms(Exposition& out, const Node& node, const NodeState& 
 
 }  // namespace
 
-HttpResponse answer_metrics(Node& node, const HttpRequest& request) {
+HttpResponse answer_metrics(NodeContext& node, const HttpRequest& request) {
   using enum Exposition::View;
   const std::map<std::string, Exposition::View> views{
       {"aggregated", kAggregated}, {"per-object", kPerObject}, {"detailed", kDetailed}};
@@ -186,19 +186,19 @@ HttpResponse answer_metrics(Node& node, const HttpRequest& request) {
   if (path.empty() || path.size() > 2 || path[0] != "metrics" || view == views.end())
     return HttpResponse(404);
   if (request.method != "GET" && request.method != "HEAD") return HttpResponse(405);
-  const Census census(node);
+  const StatsSnapshot stats(node);
   Exposition out(view->second, request.query);
   write_identity(out, node, view->first);
-  write_process(out, node, census.node);
+  write_process(out, node, stats.node);
   if (out.wants("auth_attempt_metrics")) write_logins(out, *node.users.get()->desk);
   if (out.wants("")) {
-    write_present(out, census);
-    write_message_totals(out, census.node);
-    write_deaths(out, census.node.queues);
-    write_store_and_alarms(out, node, census.node);
+    write_object_counts(out, stats);
+    write_message_totals(out, stats.node);
+    write_deaths(out, stats.node.queues);
+    write_store_and_alarms(out, node, stats.node);
     write_cluster_metrics(out, node.replication_status());
   }
-  write_object_metrics(out, node, census);
+  write_object_metrics(out, node, stats);
   return HttpResponse(200, out.take(), Exposition::kContentType);
 }
 

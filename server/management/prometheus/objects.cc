@@ -18,7 +18,8 @@ namespace {
 
 // What all objects have done since the start, including those that are gone.
 struct SinceStart {
-  SinceStart(Node& node, const NodeState& state) : published(state.sessions.published) {
+  SinceStart(NodeContext& node, const NodeState& state)
+      : published(state.connection_totals.published) {
     for (const QueueTotals& of_type : state.queues) queues += of_type.counts;
     call_on(node.loops.control(),
             [this](Loop& loop) { routers = loop.part<Control>().router_totals.sum(); });
@@ -48,15 +49,19 @@ class Objects {
     write_values(name, help,
                  [value](const Object& object) { return static_cast<double>(value(object)); });
   }
-  void count(std::string_view name, std::string_view help, Figure figure) {
-    write(name, help, [figure](const Object& object) { return figure.of(object.counts); });
+  void count(std::string_view name, std::string_view help, CountSelector selector) {
+    write(name, help, [selector](const Object& object) { return selector.of(object.counts); });
   }
   // A counter. The aggregated view shows `since_start`, which includes the objects that are gone.
   // The sum of the present ones would fall with each deletion, and Prometheus takes that for a
   // restart.
   void write_total(std::string_view name, std::string_view help, std::uint64_t since_start,
                    auto value) {
-    sums() ? out_.single(name, help, since_start) : write(name, help, value);
+    if (sums()) {
+      out_.single(name, help, since_start);
+    } else {
+      write(name, help, value);
+    }
   }
   void count_total(std::string_view name, std::string_view help, const Counts& since_start,
                    Count which) {
@@ -107,7 +112,8 @@ void write_queue_sizes(Objects<QueueState>& all) {
             [](auto& it) { return static_cast<double>(it.head_age_ms.value_or(0)) / 1000; });
 }
 
-// These follow from the others, and would add a third to every scrape of all objects.
+// These metrics can be derived from others. The per-object view omits them, because they would make
+// it a third larger.
 void write_derived_sizes(Objects<QueueState>& all) {
   all.write("queue_messages_ready_ram", "Ready messages in memory",
             [](auto& it) { return it.depth.ready - it.depth.paged; });
@@ -219,21 +225,21 @@ void write_exchange_metrics(Exposition& out, const std::vector<ListedExchange>& 
                 [](auto& it) { return it.bindings; });
 }
 
-void write_session_metrics(Exposition& out, const std::vector<ConnectionState>& sessions,
-                           const SinceStart& total) {
+void write_connection_metrics(Exposition& out, const std::vector<ConnectionState>& connections,
+                              const SinceStart& total) {
   Objects<ConnectionState> all(out);
   Objects<ChannelState> channels(out);
   Objects<ChannelState> publishers(out);
   Objects<ChannelState> receivers(out);
-  for (const ConnectionState& session : sessions) {
-    all.add(session.vhost, session, {{"channel", session.name}});
-    for (const ChannelState& channel : session.channels) {
-      const std::string name = fmt::format("{} ({})", session.name, channel.number);
-      channels.add(session.vhost, channel, {{"channel", name}});
+  for (const ConnectionState& connection : connections) {
+    all.add(connection.vhost, connection, {{"channel", connection.name}});
+    for (const ChannelState& channel : connection.channels) {
+      const std::string name = fmt::format("{} ({})", connection.name, channel.number);
+      channels.add(connection.vhost, channel, {{"channel", name}});
       if (channel.counts[Count::kPublish] > 0)
-        publishers.add(session.vhost, channel, {{"channel", name}, {"vhost", session.vhost}});
-      if (kDeliveredAnyhow.of(channel.counts) > 0 || channel.counts[Count::kGetEmpty] > 0)
-        receivers.add(session.vhost, channel, {{"channel", name}, {"vhost", session.vhost}});
+        publishers.add(connection.vhost, channel, {{"channel", name}, {"vhost", connection.vhost}});
+      if (kAllDeliveries.of(channel.counts) > 0 || channel.counts[Count::kGetEmpty] > 0)
+        receivers.add(connection.vhost, channel, {{"channel", name}, {"vhost", connection.vhost}});
     }
   }
   if (out.wants("channel_exchange_metrics"))
@@ -271,11 +277,11 @@ void write_session_metrics(Exposition& out, const std::vector<ConnectionState>& 
 
 }  // namespace
 
-void write_object_metrics(Exposition& out, Node& node, const Census& census) {
-  const SinceStart total(node, census.node);
-  write_session_metrics(out, census.sessions, total);
-  write_exchange_metrics(out, census.exchanges, total);
-  write_queue_metrics(out, census.queues, total);
+void write_object_metrics(Exposition& out, NodeContext& node, const StatsSnapshot& stats) {
+  const SinceStart total(node, stats.node);
+  write_connection_metrics(out, stats.connections, total);
+  write_exchange_metrics(out, stats.exchanges, total);
+  write_queue_metrics(out, stats.queues, total);
 }
 
 }  // namespace leveret::server

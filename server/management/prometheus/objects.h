@@ -1,11 +1,11 @@
 #pragma once
 
 #include "server/management/prometheus/exposition.h"
-#include "server/management/statistics/census.h"
+#include "server/management/statistics/stats_snapshot.h"
 
 namespace leveret::server {
 
-// The metrics of queues, exchanges, connections and channels: one by one, or their sums.
-void write_object_metrics(Exposition& out, Node& node, const Census& census);
+// Writes the metrics of queues, exchanges, connections and channels, per object or as sums.
+void write_object_metrics(Exposition& out, NodeContext& node, const StatsSnapshot& stats);
 
 }  // namespace leveret::server

@@ -9,7 +9,7 @@
 
 namespace leveret::server {
 
-History::History(Node& node)
+History::History(NodeContext& node)
     : node_(node),
       wall_minus_monotonic_(node.clock().wall_ms() - node.clock().now_ms()),
       started_at_(node.clock().now_ms()) {}
@@ -27,7 +27,8 @@ History::Key History::key_of(const std::string& vhost) {
   return {Kind::kVhost, std::hash<std::string>()(vhost), 0};
 }
 
-// A sample has 136 bytes. What never rests costs 30 KB, 15 KB, 4 KB and 2 KB with these.
+// A sample takes 136 bytes. For an object whose counts change at every tick, the four results cost
+// 30 KB (kFinest), 15 KB (kFine), 4 KB (kCoarse) and 2 KB (one minute only).
 std::span<const Series::Tier> History::tiers_of(Kind kind, std::size_t busy_queues) {
   constexpr std::int64_t kMinute = 60'000 / kTickMs, kHour = 60 * kMinute, kDay = 24 * kHour;
   static constexpr std::array<Series::Tier, 3> kFinest{
@@ -42,11 +43,11 @@ std::span<const Series::Tier> History::tiers_of(Kind kind, std::size_t busy_queu
   return std::span(kFine).first(1);
 }
 
-Trend History::trend(const Key& key, const Counts& now, MonotonicMs born) const {
+Trend History::trend(const Key& key, const Counts& now, MonotonicMs created_at) const {
   Trend result{now,
                {},
                wall_of(node_.clock().now_ms()),
-               wall_of(std::max(born, started_at_)),
+               wall_of(std::max(created_at, started_at_)),
                wall_of(started_at_),
                tiers_of(std::get<Kind>(key), busy_queues_)};
   const auto all = series_.get();
@@ -83,28 +84,29 @@ void History::sample_at(MonotonicMs time) {
 
 void History::sample(std::int64_t tick) {
   const auto before = series_.get();
-  const Census census(node_, [&](const QueueId& id) { return before->contains(key_of(id)); });
+  const StatsSnapshot stats(node_, [&](const QueueId& id) { return before->contains(key_of(id)); });
   busy_queues_ = static_cast<std::size_t>(std::distance(
       before->lower_bound({Kind::kQueue, 0, 0}), before->lower_bound({Kind::kExchange, 0, 0})));
   AllSeries all;
   const auto add = [&](const Key& key, const Counts& counts) {
     const auto known = before->find(key);
     if (known == before->end() && counts == Counts()) return;
-    auto& series = all[key] = known == before->end() ? std::make_shared<Series>() : known->second;
+    std::shared_ptr<const Series>& series = all[key];
+    series = known == before->end() ? std::make_shared<Series>() : known->second;
     if (series->last() == counts) return;
     auto longer = std::make_shared<Series>(*series);
     longer->add(tick, counts, tiers_of(std::get<Kind>(key), busy_queues_));
     series = std::move(longer);
   };
-  add({Kind::kNode, 0, 0}, census.node.counts);
-  add({Kind::kTotal, 0, 0}, census.total());
-  for (const auto& [vhost, counts] : census.by_vhost()) add(key_of(vhost), counts);
-  for (const QueueRow& queue : census.queues) add(key_of(queue.listed.id), queue.state.counts);
-  for (const ListedExchange& exchange : census.exchanges) add(key_of(exchange), exchange.counts);
-  for (const ConnectionState& session : census.sessions) {
-    add({Kind::kSession, session.id.value, 0}, session.counts);
-    for (const ChannelState& channel : session.channels)
-      add({Kind::kSession, session.id.value, channel.generation}, channel.counts);
+  add({Kind::kNode, 0, 0}, stats.node.counts);
+  add({Kind::kTotal, 0, 0}, stats.total());
+  for (const auto& [vhost, counts] : stats.by_vhost()) add(key_of(vhost), counts);
+  for (const QueueRow& queue : stats.queues) add(key_of(queue.listed.id), queue.state.counts);
+  for (const ListedExchange& exchange : stats.exchanges) add(key_of(exchange), exchange.counts);
+  for (const ConnectionState& connection : stats.connections) {
+    add({Kind::kConnection, connection.id.value, 0}, connection.counts);
+    for (const ChannelState& channel : connection.channels)
+      add({Kind::kConnection, connection.id.value, channel.generation}, channel.counts);
   }
   series_.set(std::move(all));
 }

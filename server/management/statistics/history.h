@@ -9,18 +9,19 @@
 #include <string>
 #include <tuple>
 
-#include "server/management/statistics/census.h"
+#include "server/management/statistics/stats_snapshot.h"
 #include "server/management/statistics/trend.h"
 
 namespace leveret::server {
 
-// Takes a census every five seconds on a worker, and keeps what has changed: a day of the broker
-// and its vhosts, of queues a day in coarser steps, and a minute of the rest. Any thread.
+// Samples the broker's counts every five seconds on a worker thread, and stores the changes. It
+// keeps one day for the broker and its vhosts, one day in coarser steps for queues, and one minute
+// for exchanges, connections and channels. Any thread.
 class History {
  public:
-  explicit History(Node& node);
+  explicit History(NodeContext& node);
 
-  // On the control loop.
+  // Call it on the control loop.
   void start() { sample_at(started_at_); }
   // REQUIRES: the loops have ended.
   void stop() { worker_.stop(); }
@@ -31,22 +32,24 @@ class History {
   Trend of(const ListedExchange& exchange) const {
     return trend(key_of(exchange), exchange.counts, 0);
   }
-  Trend of(const ConnectionState& session) const {
-    return trend({Kind::kSession, session.id.value, 0}, session.counts, session.created_at);
+  Trend of(const ConnectionState& connection) const {
+    return trend({Kind::kConnection, connection.id.value, 0}, connection.counts,
+                 connection.created_at);
   }
-  Trend of(const ConnectionState& session, const ChannelState& channel) const {
-    return trend({Kind::kSession, session.id.value, channel.generation}, channel.counts,
+  Trend of(const ConnectionState& connection, const ChannelState& channel) const {
+    return trend({Kind::kConnection, connection.id.value, channel.generation}, channel.counts,
                  channel.created_at);
   }
   Trend of(const NodeState& node) const { return trend({Kind::kNode, 0, 0}, node.counts, 0); }
   Trend of_total(const Counts& total) const { return trend({Kind::kTotal, 0, 0}, total, 0); }
-  // Their sum.
+  // Returns the sum of the trends of these vhosts.
   Trend of_vhosts(const std::map<std::string, Counts>& vhosts) const;
-  // By the wall clock as it was set at the start, so that history has no jumps.
+  // Converts to milliseconds since 1970. It uses the offset of the wall clock at the broker's
+  // start, so that setting the clock causes no jump in the history.
   std::int64_t wall_of(MonotonicMs time) const { return time + wall_minus_monotonic_; }
 
  private:
-  enum class Kind : std::uint8_t { kNode, kTotal, kVhost, kQueue, kExchange, kSession };
+  enum class Kind : std::uint8_t { kNode, kTotal, kVhost, kQueue, kExchange, kConnection };
   using Key = std::tuple<Kind, std::uint64_t, std::uint64_t>;
   using AllSeries = std::map<Key, std::shared_ptr<const Series>>;
 
@@ -54,15 +57,15 @@ class History {
   static Key key_of(const ListedExchange& exchange);
   static Key key_of(const std::string& vhost);
   static std::span<const Series::Tier> tiers_of(Kind kind, std::size_t busy_queues);
-  Trend trend(const Key& key, const Counts& now, MonotonicMs born) const;
+  Trend trend(const Key& key, const Counts& now, MonotonicMs created_at) const;
   void sample_at(MonotonicMs time);
   void sample(std::int64_t tick);
 
-  Node& node_;
+  NodeContext& node_;
   const std::int64_t wall_minus_monotonic_;
   const MonotonicMs started_at_;
   Latest<AllSeries> series_;
-  std::atomic<std::size_t> busy_queues_{0};  // those with a series
+  std::atomic<std::size_t> busy_queues_{0};  // the number of queues that have a series
   Workers worker_{"history", 1};
 };
 

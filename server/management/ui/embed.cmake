@@ -37,8 +37,8 @@ embed(dygraph.js ${library})
 embed(dygraph-licence.txt ${licence})
 file(WRITE page_files.cc "#include \"server/management/ui/files.h\"
 using namespace std::literals;
-std::span<const leveret::server::PageFile> leveret::server::page_files() {
-static constexpr PageFile kFiles[] = {\n${rows}};
+std::span<const leveret::server::UiFile> leveret::server::ui_files() {
+static constexpr UiFile kFiles[] = {\n${rows}};
 return kFiles;
 }
 ")

@@ -5,19 +5,19 @@
 
 namespace leveret::server {
 
-// One of web/, or of the chart library, as the build has put it into the program.
-struct PageFile {
+// A file of web/ or of the chart library, which the build has embedded in the program.
+struct UiFile {
   std::string_view name;
-  std::string_view version;  // a hash
+  std::string_view version;  // a hash of the content, used as the ETag
   std::string_view bytes;
 };
 
-// embed.cmake writes its definition.
-std::span<const PageFile> page_files();
+// Returns all embedded files. embed.cmake generates the definition of this function.
+std::span<const UiFile> ui_files();
 
-// Null: there is none.
-inline const PageFile* find_page_file(std::string_view name) {
-  for (const PageFile& file : page_files()) {
+// Returns null if no file has this name.
+inline const UiFile* find_ui_file(std::string_view name) {
+  for (const UiFile& file : ui_files()) {
     if (file.name == name) return &file;
   }
   return nullptr;

@@ -7,11 +7,12 @@
 #include <string_view>
 #include <utility>
 
-// The broker's own sentences come from web/texts.json, as those of the page do. Any thread.
+// Formats the sentences that the API returns for display. The templates are in web/texts.json,
+// together with those of the management UI. Any thread.
 
 namespace leveret::server {
 
-// A name as it is, or a count with its thousands set apart.
+// A value for a template: a string, or an integer formatted with thousands separators.
 struct TextValue {
   TextValue(std::string_view name) : text(name) {}
   TextValue(std::string name) : text(std::move(name)) {}
@@ -21,11 +22,13 @@ struct TextValue {
   std::string text;
 };
 
-// In a text {x} is that value, and {x|one|other} is one of the two, as x is 1 or not.
+// Fills in the template named `key`. {x} stands for the value x. {x|one|other} stands for "one" if
+// x is 1, and for "other" otherwise.
 // REQUIRES: the key is there, and so are the values that its text names.
-std::string say(std::string_view key, const std::map<std::string_view, TextValue>& values = {});
-// Rounded: "2.5 s", "1.8 GB".
-std::string say_duration(std::int64_t ms);
-std::string say_bytes(std::uint64_t bytes);
+std::string format_text(std::string_view key,
+                        const std::map<std::string_view, TextValue>& values = {});
+// These return a rounded amount with its unit, such as "2.5 s" or "1.8 GB".
+std::string duration_text(std::int64_t ms);
+std::string bytes_text(std::uint64_t bytes);
 
 }  // namespace leveret::server

@@ -1,4 +1,4 @@
-#include "server/management/statistics/census.h"
+#include "server/management/statistics/stats_snapshot.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -18,7 +18,8 @@
 namespace leveret::server {
 namespace {
 
-// Runs visit(item) on the loop for each; its result is how many objects that was.
+// Runs visit(item) on the loop for each item. visit() returns how many objects it has handled, and
+// the loop gets a break after each batch of objects.
 template <typename Item, typename Visit>
 void visit_in_batches(Loop& loop, const std::vector<Item>& items, Visit visit) {
   constexpr std::size_t kBatch = 256;
@@ -31,7 +32,7 @@ void visit_in_batches(Loop& loop, const std::vector<Item>& items, Visit visit) {
 
 std::uint64_t open_descriptors() {
   constexpr const char* kFolder = "/proc/self/fd";
-  // Linux has their number there since 6.2.
+  // Since Linux 6.2, the size of this directory is the number of open descriptors.
   struct stat folder {};
   if (::stat(kFolder, &folder) == 0 && folder.st_size > 0)
     return static_cast<std::uint64_t>(folder.st_size);
@@ -42,7 +43,7 @@ std::uint64_t open_descriptors() {
 
 // Appends what list(control, cursor) returns, step by step.
 template <typename Rows, typename List>
-void list_in_steps(Node& node, Rows* rows, List list) {
+void list_in_steps(NodeContext& node, Rows* rows, List list) {
   ListCursor cursor;
   do {
     decltype(list(std::declval<const Control&>(), &cursor)) step;
@@ -51,27 +52,31 @@ void list_in_steps(Node& node, Rows* rows, List list) {
   } while (cursor.next);
 }
 
-// Adds the states of those of the sessions that are open on this loop.
-void add_session_states(Loop& home, const std::vector<ConnectionId>& ids,
-                        std::vector<ConnectionState>* all) {
+// Adds the states of those of the connections that are open on this loop.
+void add_connection_states(Loop& home, const std::vector<ConnectionId>& ids,
+                           std::vector<ConnectionState>* all) {
   visit_in_batches(home, ids, [&](ConnectionId id) {
-    Connection* session = connections_of(home).find(id);
-    std::optional<ConnectionState> state = session == nullptr ? std::nullopt : session->report();
-    return 1 + (state ? all->emplace_back(std::move(*state)).channels.size() : 0);
+    Connection* connection = connections_of(home).find(id);
+    std::optional<ConnectionState> state =
+        connection == nullptr ? std::nullopt : connection->report();
+    const std::size_t objects = state ? 1 + state->channels.size() : 1;
+    if (state) all->push_back(std::move(*state));
+    return objects;
   });
 }
 
-// One step of asking the oldest `most` publishers of this loop, or all, to pass on their counts.
-// Returns how many are left. Those that are not here go into `elsewhere`.
-std::size_t ask_publishers(Loop& home, std::optional<std::size_t> most,
-                           std::vector<ConnectionId>* elsewhere) {
+// Makes one batch of this loop's publishers pass their counts on to the exchanges, oldest first.
+// `most` limits the publishers that remain to be asked, and the result is its next value. The ids
+// of publishers that are no longer on this loop are added to `elsewhere`.
+std::size_t collect_publisher_counts(Loop& home, std::optional<std::size_t> most,
+                                     std::vector<ConnectionId>* elsewhere) {
   constexpr std::size_t kBatch = 256;
   ConnectionCounters& tally = connections_of(home).counters();
   const std::size_t wanted = std::min(most.value_or(SIZE_MAX), tally.publishers.size());
   const std::size_t now = std::min(wanted, kBatch);
   for (std::size_t i = 0; i < now; ++i) {
-    if (Connection* session = connections_of(home).find(tally.publishers[i])) {
-      session->report();
+    if (Connection* connection = connections_of(home).find(tally.publishers[i])) {
+      connection->report();
     } else {
       elsewhere->push_back(tally.publishers[i]);
     }
@@ -82,10 +87,10 @@ std::size_t ask_publishers(Loop& home, std::optional<std::size_t> most,
   return wanted - now;
 }
 
-std::vector<ConnectionState> sessions_in_order(std::vector<ConnectionState> all) {
-  for (ConnectionState& session : all) {
-    session.name = session.peer.name();
-    std::sort(session.channels.begin(), session.channels.end(),
+std::vector<ConnectionState> sorted_connections(std::vector<ConnectionState> all) {
+  for (ConnectionState& connection : all) {
+    connection.name = connection.peer.name();
+    std::sort(connection.channels.begin(), connection.channels.end(),
               [](const auto& a, const auto& b) { return a.number < b.number; });
   }
   std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
@@ -97,7 +102,7 @@ std::vector<ConnectionState> sessions_in_order(std::vector<ConnectionState> all)
   return all;
 }
 
-// What comes into a queue is counted at its exchange already.
+// A published message is already counted at its exchange, so sums must not count it again.
 Counts without_publishes(Counts of_queue) {
   of_queue[Count::kPublish] = 0;
   return of_queue;
@@ -105,14 +110,14 @@ Counts without_publishes(Counts of_queue) {
 
 }  // namespace
 
-QueueRows::QueueRows(Node& node, const Selection& which) {
+QueueRows::QueueRows(NodeContext& node, const Selection& which) {
   list_in_steps(node, &listed_, [&](const Control& control, ListCursor* cursor) {
     return list_queues(control, which, cursor);
   });
   add_states(node);
 }
 
-QueueRows QueueRows::named(Node& node, const std::vector<ObjectName>& names) {
+QueueRows QueueRows::named(NodeContext& node, const std::vector<ObjectName>& names) {
   QueueRows rows;
   Loop& control = node.loops.control();
   visit_in_batches(control, names, [&](const ObjectName& it) {
@@ -124,7 +129,8 @@ QueueRows QueueRows::named(Node& node, const std::vector<ObjectName>& names) {
   return rows;
 }
 
-QueueRows QueueRows::with_counts(Node& node, const std::function<bool(const QueueId&)>& also) {
+QueueRows QueueRows::with_counts(NodeContext& node,
+                                 const std::function<bool(const QueueId&)>& also) {
   QueueRows rows;
   for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
     Loop& home = node.loops.at(i);
@@ -149,7 +155,7 @@ QueueRows QueueRows::with_counts(Node& node, const std::function<bool(const Queu
   return rows;
 }
 
-void QueueRows::add_states(Node& node) {
+void QueueRows::add_states(NodeContext& node) {
   reserve(listed_.size());
   std::map<std::uint16_t, std::vector<QueueRow*>> by_loop;
   for (const ListedQueue& queue : listed_)
@@ -169,29 +175,29 @@ std::unordered_map<QueueId, const QueueRow*> QueueRows::by_id() const {
   return all;
 }
 
-std::vector<ConnectionState> session_states(Node& node) {
+std::vector<ConnectionState> connection_states(NodeContext& node) {
   std::vector<ConnectionState> all;
   for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
     Loop& home = node.loops.at(i);
     std::vector<ConnectionId> ids;
     call_on(home, [&](Loop&) { ids = connections_of(home).ids(); });
     all.reserve(all.size() + ids.size());
-    add_session_states(home, ids, &all);
+    add_connection_states(home, ids, &all);
   }
   collect_exchange_counts(node);
-  return sessions_in_order(std::move(all));
+  return sorted_connections(std::move(all));
 }
 
-std::vector<ConnectionState> session_states(Node& node, std::vector<ConnectionId> ids) {
+std::vector<ConnectionState> connection_states(NodeContext& node, std::vector<ConnectionId> ids) {
   std::sort(ids.begin(), ids.end());
   ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
   std::vector<ConnectionState> all;
   for (std::uint16_t i = 0; i < node.loops.count(); ++i)
-    add_session_states(node.loops.at(i), ids, &all);
-  return sessions_in_order(std::move(all));
+    add_connection_states(node.loops.at(i), ids, &all);
+  return sorted_connections(std::move(all));
 }
 
-std::vector<ConnectionId> connections_named(Node& node, const std::string& name) {
+std::vector<ConnectionId> connections_named(NodeContext& node, const std::string& name) {
   std::vector<ConnectionId> ids;
   call_on(node.loops.control(), [&](Loop& loop) {
     const Connections::ByName& all = loop.part<Control>().connections.by_name();
@@ -202,26 +208,26 @@ std::vector<ConnectionId> connections_named(Node& node, const std::string& name)
   return ids;
 }
 
-void collect_exchange_counts(Node& node) {
+void collect_exchange_counts(NodeContext& node) {
   std::vector<ConnectionId> ids;
   for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
     Loop& home = node.loops.at(i);
-    // An id leaves the list in the same step in which its session reports. So a second caller, who
-    // finds the list empty, misses nothing.
+    // An id leaves the list in the same step in which its connection reports. So a second caller,
+    // who finds the list empty, misses nothing.
     std::optional<std::size_t> left;
     do {
-      call_on(home, [&](Loop&) { left = ask_publishers(home, left, &ids); });
+      call_on(home, [&](Loop&) { left = collect_publisher_counts(home, left, &ids); });
     } while (left > 0U);
   }
   if (ids.empty()) return;
-  // These have ended, or have moved to another loop.
-  session_states(node, std::move(ids));
+  // These connections have closed, or have moved to another loop.
+  connection_states(node, std::move(ids));
   for (std::uint16_t i = 0; i < node.loops.count(); ++i)
     call_on(node.loops.at(i),
             [](Loop& loop) { connections_of(loop).counters().send_exchange_counts(loop); });
 }
 
-std::vector<ListedExchange> exchange_rows(Node& node, const Selection& which) {
+std::vector<ListedExchange> exchange_rows(NodeContext& node, const Selection& which) {
   std::vector<ListedExchange> all;
   list_in_steps(node, &all, [&](const Control& control, ListCursor* cursor) {
     return list_exchanges(control, which, cursor);
@@ -229,7 +235,8 @@ std::vector<ListedExchange> exchange_rows(Node& node, const Selection& which) {
   return all;
 }
 
-std::vector<ListedExchange> exchange_rows_named(Node& node, const std::vector<ObjectName>& names) {
+std::vector<ListedExchange> exchange_rows_named(NodeContext& node,
+                                                const std::vector<ObjectName>& names) {
   std::vector<ListedExchange> all;
   Loop& control = node.loops.control();
   visit_in_batches(control, names, [&](const ObjectName& it) {
@@ -240,7 +247,7 @@ std::vector<ListedExchange> exchange_rows_named(Node& node, const std::vector<Ob
   return all;
 }
 
-std::vector<ObjectName> object_names(Node& node, ObjectKind kind, const Selection& which) {
+std::vector<ObjectName> object_names(NodeContext& node, ObjectKind kind, const Selection& which) {
   std::vector<ObjectName> all;
   list_in_steps(node, &all, [&](const Control& control, ListCursor* cursor) {
     return list_names(control, kind, which, cursor);
@@ -248,7 +255,7 @@ std::vector<ObjectName> object_names(Node& node, ObjectKind kind, const Selectio
   return all;
 }
 
-std::vector<ListedBinding> binding_rows(Node& node, const Selection& which, BindingEnd end) {
+std::vector<ListedBinding> binding_rows(NodeContext& node, const Selection& which, BindingEnd end) {
   std::vector<ListedBinding> all;
   Loop& control = node.loops.control();
   if (which.name) {
@@ -257,8 +264,8 @@ std::vector<ListedBinding> binding_rows(Node& node, const Selection& which, Bind
     const std::vector<ObjectName> sources = object_names(node, ObjectKind::kExchange, which);
     std::deque<std::vector<ListedBinding>> parts;
     visit_in_batches(control, sources, [&](const ObjectName& it) {
-      return 1 +
-             parts.emplace_back(list_bindings(control.part<Control>(), {it.vhost, it.name})).size();
+      parts.push_back(list_bindings(control.part<Control>(), {it.vhost, it.name}));
+      return 1 + parts.back().size();
     });
     for (; !parts.empty(); parts.pop_front())
       std::move(parts.front().begin(), parts.front().end(), std::back_inserter(all));
@@ -269,13 +276,13 @@ std::vector<ListedBinding> binding_rows(Node& node, const Selection& which, Bind
   return all;
 }
 
-Alarms::State alarm_state(Node& node) {
+Alarms::State alarm_state(NodeContext& node) {
   Alarms::State state;
   call_on(node.loops.control(), [&](Loop&) { state = node.alarms.state(); });
   return state;
 }
 
-std::vector<ShortConnection> short_connections(const Node& node) {
+std::vector<ShortConnection> short_connections(const NodeContext& node) {
   std::vector<ShortConnection> all;
   for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
     call_on(node.loops.at(i), [&](Loop& loop) {
@@ -292,47 +299,50 @@ std::uint32_t ConsumerRow::unacked() const {
   return at != all.end() && at->first == consumer->id ? at->second : 0;
 }
 
-std::vector<ConsumerRow> consumer_rows(const std::vector<ConnectionState>& sessions,
+std::vector<ConsumerRow> consumer_rows(const std::vector<ConnectionState>& connections,
                                        const QueueRows& queues) {
   const auto by_id = queues.by_id();
   std::vector<ConsumerRow> rows;
-  for (const ConnectionState& session : sessions) {
-    for (const ChannelState& channel : session.channels) {
+  for (const ConnectionState& connection : connections) {
+    for (const ChannelState& channel : connection.channels) {
       for (const ConsumerState& consumer : channel.consumers) {
         const auto queue = by_id.find(consumer.queue);
-        if (queue != by_id.end()) rows.push_back({&session, &channel, &consumer, queue->second});
+        if (queue != by_id.end()) rows.push_back({&connection, &channel, &consumer, queue->second});
       }
     }
   }
   return rows;
 }
 
-std::vector<HeldMessage> held_messages(Node& node, const std::vector<ConnectionState>& sessions,
-                                       const QueueId& queue, std::size_t most) {
-  std::vector<HeldMessage> all;
-  const auto collect = [&](Loop& home, const ConnectionState& session, const ChannelState& state) {
-    const Connection* connection = connections_of(home).find(session.id);
-    if (connection == nullptr) return;
-    const UnackedDeliveries* unacked = connection->unacked_of(
-        {session.id, home.index(), ChannelId(state.number), state.generation});
+std::vector<UnackedMessage> oldest_unacked_messages(NodeContext& node,
+                                                    const std::vector<ConnectionState>& connections,
+                                                    const QueueId& queue, std::size_t most) {
+  std::vector<UnackedMessage> all;
+  const auto collect = [&](Loop& home, const ConnectionState& connection,
+                           const ChannelState& state) {
+    const Connection* live = connections_of(home).find(connection.id);
+    if (live == nullptr) return;
+    const UnackedDeliveries* unacked =
+        live->unacked_of({connection.id, home.index(), ChannelId(state.number), state.generation});
     if (unacked == nullptr) return;
     unacked->find_oldest([&, end = all.size() + most](const UnackedDeliveries::Entry& entry) {
       if (entry.queue != queue) return false;
       const auto consumer =
           std::find_if(state.consumers.begin(), state.consumers.end(),
                        [&](const ConsumerState& it) { return it.key == entry.consumer; });
-      all.push_back({&session, state.number, consumer == state.consumers.end() ? "" : consumer->tag,
-                     entry.tag, entry.seq,
+      all.push_back({&connection, state.number,
+                     consumer == state.consumers.end() ? "" : consumer->tag, entry.tag, entry.seq,
                      static_cast<std::uint32_t>(home.now()) - entry.delivered_at});
       return all.size() == end;
     });
   };
-  for (const ConnectionState& session : sessions) {
-    for (const ChannelState& channel : session.channels) {
+  for (const ConnectionState& connection : connections) {
+    for (const ChannelState& channel : connection.channels) {
       if (channel.counts[Count::kUnacked] == 0 ||
           (all.size() == most && channel.oldest_unacked_ms < all.back().held_ms))
         continue;
-      call_on(node.loops.at(session.loop), [&](Loop& home) { collect(home, session, channel); });
+      call_on(node.loops.at(connection.loop),
+              [&](Loop& home) { collect(home, connection, channel); });
       std::stable_sort(all.begin(), all.end(),
                        [](const auto& a, const auto& b) { return a.held_ms > b.held_ms; });
       all.resize(std::min(all.size(), most));
@@ -341,14 +351,15 @@ std::vector<HeldMessage> held_messages(Node& node, const std::vector<ConnectionS
   return all;
 }
 
-NodeState::NodeState(Node& node) : alarms(alarm_state(node)), sync_times(node.store.sync_times()) {
+NodeState::NodeState(NodeContext& node)
+    : alarms(alarm_state(node)), sync_times(node.store.sync_times()) {
   call_on(node.loops.control(), [this](Loop& loop) { counts = loop.part<Control>().churn; });
   for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
     call_on(node.loops.at(i), [this](Loop& loop) {
       const ConnectionTotals& part = connections_of(loop).counters().totals;
-      sessions.published += part.published;
-      sessions.published_for_confirm += part.published_for_confirm;
-      sessions.sizes += part.sizes;
+      connection_totals.published += part.published;
+      connection_totals.published_for_confirm += part.published_for_confirm;
+      connection_totals.sizes += part.sizes;
       counts += part.churn;
       for (std::size_t type = 0; type < queues.size(); ++type)
         queues[type] += queues_of(loop).totals()[type];
@@ -362,7 +373,7 @@ NodeState::NodeState(Node& node) : alarms(alarm_state(node)), sync_times(node.st
   counts[NodeCount::kSyncMicroseconds] = sync_times.sum;
   counts[NodeCount::kMemory] = resident_memory();
   message_memory = static_cast<std::uint64_t>(std::clamp<std::int64_t>(
-      queue::Message::bytes_alive(), 0, Figure(NodeCount::kMemory).of(counts)));
+      queue::Message::bytes_alive(), 0, CountSelector(NodeCount::kMemory).of(counts)));
   if (const auto space = node.store.disk().space()) counts[NodeCount::kDiskFree] = space->free;
   counts[NodeCount::kDescriptors] = open_descriptors();
   rlimit limit{};
@@ -370,8 +381,8 @@ NodeState::NodeState(Node& node) : alarms(alarm_state(node)), sync_times(node.st
   descriptors_max = limit.rlim_cur;
 }
 
-Counts Census::total() const {
-  Counts sum = node.sessions.published;
+Counts StatsSnapshot::total() const {
+  Counts sum = node.connection_totals.published;
   for (const QueueTotals& of_type : node.queues) sum += without_publishes(of_type.counts);
   for (const QueueRow& queue : queues) {
     for (const Count depth : {Count::kReady, Count::kUnacked})
@@ -380,12 +391,12 @@ Counts Census::total() const {
   return sum;
 }
 
-std::map<std::string, Counts> Census::by_vhost() const {
+std::map<std::string, Counts> StatsSnapshot::by_vhost() const {
   std::map<std::string, Counts> sums;
   for (const ListedExchange& exchange : exchanges)
     sums[exchange.definition.vhost] += exchange.counts;
   for (const QueueRow& queue : queues) sums[queue.vhost()] += without_publishes(queue.state.counts);
-  for (const ConnectionState& session : sessions) sums[session.vhost] += session.counts;
+  for (const ConnectionState& connection : connections) sums[connection.vhost] += connection.counts;
   return sums;
 }
 

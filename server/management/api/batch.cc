@@ -8,8 +8,8 @@
 #include "server/management/api/endpoints.h"
 #include "server/runtime/http/gzip.h"
 
-// Several GETs in one request, so that a page refreshes with one: ?NAME=PATH&... gives {NAME:
-// {status, body}, ...}.
+// GET /api/several runs several GET requests at once, so that the management UI refreshes with one
+// request. The query NAME=PATH&... returns {NAME: {status, body}, ...}.
 
 namespace leveret::server {
 namespace {
@@ -32,7 +32,7 @@ HttpResponse answer_part(Call& call, const std::string& target, std::size_t byte
   return run_endpoint(inner, matches.at("GET"));
 }
 
-HttpResponse get_several(Call& call) {
+HttpResponse get_batch(Call& call) {
   if (call.request.query.size() > 10) throw std::invalid_argument("several takes 10 paths at most");
   const std::size_t most = std::min<std::size_t>(call.list_max / 2, 16U << 20);
   HttpResponse response = call.object([&](JsonWriter& out) {
@@ -42,7 +42,8 @@ HttpResponse get_several(Call& call) {
         throw std::invalid_argument(
             fmt::format("the answers are larger than {} MiB; ask for each by itself", most >> 20));
       }
-      // A part is copied once, so it gets half of what a list may have.
+      // Each part is copied into the response, so it may take only half of the size limit of a
+      // list.
       const HttpResponse part = answer_part(call, target, call.list_max / 2);
       out.object(name, [&] {
         out.field("status", part.status).field("body", JsonWriter::Raw{part.body});
@@ -55,8 +56,8 @@ HttpResponse get_several(Call& call) {
 
 }  // namespace
 
-Endpoints several_endpoints() {
-  return {{"GET", "several", Role::kManagement, get_several}};
+Endpoints batch_endpoints() {
+  return {{"GET", "several", Role::kManagement, get_batch}};
 }
 
 }  // namespace leveret::server

@@ -1,4 +1,4 @@
-#include "server/management/ui/page.h"
+#include "server/management/ui/serve.h"
 
 #include <fmt/format.h>
 #include <string>
@@ -9,8 +9,8 @@
 
 namespace leveret::server {
 
-std::optional<HttpResponse> answer_for_page(const HttpRequest& request) {
-  const PageFile* file = find_page_file(
+std::optional<HttpResponse> serve_ui_file(const HttpRequest& request) {
+  const UiFile* file = find_ui_file(
       request.path.empty() ? "index.html" : fmt::to_string(fmt::join(request.path, "/")));
   if (file == nullptr || (request.method != "GET" && request.method != "HEAD")) return std::nullopt;
   const Query types{{"html", "text/html"},

@@ -14,15 +14,16 @@
 
 namespace leveret::server {
 
-// The broker as workers see it. Any thread, but for `alarms`, which belongs to the control loop.
-struct Node {
+// Gives worker threads access to the components and settings of the running broker. Any thread may
+// use it, except for `alarms`, which belongs to the control loop.
+struct NodeContext {
   struct Port {
     std::string protocol;  // in RabbitMQ's words: "amqp", "amqp/ssl", "http/prometheus"
     config::Listener where;
   };
 
   std::string cluster_name() const;
-  // It may block.
+  // Returns an empty status without replication. This call may block.
   replication::Status replication_status() const;
   const Clock& clock() const { return loops.control().clock(); }
 
@@ -30,7 +31,8 @@ struct Node {
   Registry& registry;
   Alarms& alarms;
   RunningStore& store;
-  // These are fixed before the first request.
+  // These members are set before the first request. After that, only the Latest and atomic members
+  // change.
   std::string name;
   std::string config_file;
   MonotonicMs started_at = 0;
@@ -44,8 +46,8 @@ struct Node {
   std::atomic<bool> serving{true};  // false between stop_app and start_app
 };
 
-// RABBITMQ_NODENAME, else rabbit@HOST, which dashboards and scripts expect. In a cluster it is
-// rabbit@NODE.
+// Returns RABBITMQ_NODENAME, or else rabbit@HOST, which dashboards and scripts expect. In a cluster
+// it returns rabbit@NODE.
 std::string node_name(const config::Settings& settings);
 
 }  // namespace leveret::server
