@@ -16,3 +16,6 @@ test_batch(runtime/process/log_sink core/queues/under_way core/rate_limits/token
            ha/replication/database_on_disk ha/replication/entry_log ha/replication/manifest ha/replication/operation
            ha/replication/warm_copy core/control/control core/control/vhosts)
 test_batch(tools/ctl/command_table tools/ctl/errors tools/ctl/rabbitmqadmin tools/ctl/terminal tools/ctl/views)
+test_batch(links/shovels/maker links/shovels/outbox links/shovels/position links/shovels/properties
+           management/api/endpoints management/api/lists management/api/message_filter
+           management/statistics/low_disks management/statistics/trend)
