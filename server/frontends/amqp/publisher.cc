@@ -34,6 +34,12 @@ void Publisher::begin_publish(std::string_view exchange, std::string_view routin
   incoming_.exchange.assign(exchange);
   incoming_.routing_key.assign(routing_key);
   incoming_.mandatory = mandatory;
+  if (!session_.fixed_queue().empty()) [[unlikely]] {
+    incoming_.kept_exchange.swap(incoming_.exchange);
+    incoming_.kept_routing_key.swap(incoming_.routing_key);
+    incoming_.exchange.clear();
+    incoming_.routing_key = session_.fixed_queue();
+  }
 }
 
 // The short way, for a publish that came in one piece and is like the one before it.
@@ -89,6 +95,13 @@ void Publisher::on_content_header(const protocol::ContentHeader& header, bool co
     if (auto error = read_properties(header.properties, &parts)) {
       return refuse_publish(std::move(*error), complete);
     }
+  }
+  if (!session_.fixed_queue().empty()) [[unlikely]] {
+    parts.exchange = incoming_.kept_exchange;
+    parts.routing_key = incoming_.kept_routing_key;
+    // The queues that a CC header names got their copies when the message was first published.
+    incoming_.extra_keys.clear();
+    incoming_.repeatable = incoming_.require_all = false;
   }
   if (parts.persistent && !journal_of(session_.loop()).commit_point().has_room(header.body_size)) {
     // At once: a full disk may keep the rest from being read.

@@ -82,6 +82,8 @@ class Publisher {
   struct Incoming {
     std::string exchange;
     std::string routing_key;
+    // With Session::fixed_queue(), the two above lead to that queue, and the message keeps these.
+    std::string kept_exchange, kept_routing_key;
     std::string properties;  // only if they had to be rewritten
     bool mandatory = false;
     queue::MessageRef message;

@@ -51,6 +51,8 @@ class Session : public std::enable_shared_from_this<Session> {
   }
   bool is_own_user() const { return client_.identity.source == Identity::Source::kOwn; }
   bool is_shovel() const { return client_.kind == SessionKind::kShovel; }
+  // If not empty, every publish goes to this queue alone, whatever its exchange and keys are.
+  const std::string& fixed_queue() const { return client_.fixed_queue; }
   // The session ends because the broker stops, or because the client's cluster node is lost.
   bool is_interrupted() const {
     return interrupted_ || loop_->loops().stopping() || transport_->lost_with_its_node();
@@ -67,9 +69,10 @@ class Session : public std::enable_shared_from_this<Session> {
   // For Sessions.
 
   // Before start(): the other end is in this process, and is this user whatever its login says.
-  void vouch_for(const Identity& user, SessionKind kind) {
+  void vouch_for(const Identity& user, SessionKind kind, const std::string& queue = "") {
     client_.identity = user;
     client_.kind = kind;
+    client_.fixed_queue = queue;
   }
   // Begins to read; the handshake's time runs from here.
   void start();
@@ -199,6 +202,7 @@ class Session : public std::enable_shared_from_this<Session> {
   struct Client {
     Identity identity;
     SessionKind kind = SessionKind::kClient;
+    std::string fixed_queue;
     std::string mechanism;
     std::shared_ptr<const config::Rights> access;
     MonotonicMs access_since = 0;

@@ -15,7 +15,8 @@
 namespace leveret::server {
 
 ClientStream open_inner_stream(Loops& loops, const Identity& user, SessionKind kind,
-                               const std::string& host, Patience patience) {
+                               const std::string& host, Patience patience,
+                               const std::string& fixed_queue) {
   // Listeners count from 1.
   static std::atomic<std::uint64_t> last_id{std::uint64_t{1} << 48};
   const ConnectionId id(++last_id);
@@ -31,7 +32,7 @@ ClientStream open_inner_stream(Loops& loops, const Identity& user, SessionKind k
   loops.at(static_cast<std::uint16_t>(id.value % loops.count())).post([=](Loop& loop) {
     if (loop.loops().stopping()) return;
     const auto session = std::make_shared<Session>(loop, id, std::move(*transport));
-    session->vouch_for(user, kind);
+    session->vouch_for(user, kind, fixed_queue);
     sessions_of(loop).add(session);
     session->start();
   });

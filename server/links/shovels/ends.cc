@@ -47,11 +47,12 @@ ClientStream open_remote_stream(const Url& uri, const std::atomic<bool>& give_up
 }  // namespace
 
 AmqpClient connect_shovel_end(Loops& loops, const std::string& name, const Url& uri,
-                              const ShovelRights& rights, const std::atomic<bool>& give_up) {
+                              const ShovelRights& rights, const std::atomic<bool>& give_up,
+                              const std::string& fixed_queue) {
   AmqpClient::Greeting greeting{config::vhost_of(uri), "Shovel " + name};
   if (uri.host.empty()) {
     return {open_inner_stream(loops, rights.identity_for(uri), SessionKind::kShovel, rights.host(),
-                              {.give_up = &give_up}),
+                              {.give_up = &give_up}, fixed_queue),
             greeting};
   }
   ClientStream stream = open_remote_stream(uri, give_up);

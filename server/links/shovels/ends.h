@@ -13,9 +13,11 @@
 
 namespace leveret::server {
 
-// Logs in to the broker that the URI names. `name`: of the shovel.
+// Logs in to the broker that the URI names. `name`: of the shovel. `fixed_queue`: if not empty, the
+// queue of this broker that gets every message, with the exchange and routing key it was sent with.
 AmqpClient connect_shovel_end(Loops& loops, const std::string& name, const Url& uri,
-                              const ShovelRights& rights, const std::atomic<bool>& give_up);
+                              const ShovelRights& rights, const std::atomic<bool>& give_up,
+                              const std::string& fixed_queue);
 
 struct ProvidedQueue {
   std::uint32_t ready = 0;

@@ -179,7 +179,19 @@ void ShovelRights::check_loopback_login(const Url& uri) const {
                   *uri.user));
 }
 
+bool keeps_routing(const config::ShovelSettings& shovel) {
+  return value_or(shovel.destination.uris.front().query, "keep_routing") == "true";
+}
+
 std::string ShovelRights::check(const config::ShovelSettings& shovel) const {
+  if (keeps_routing(shovel)) {
+    const config::ShovelSettings::End& to = shovel.destination;
+    if (!to.queue || to.uris.size() != 1 || !to.uris.front().host.empty())
+      throw ShovelNotAllowed("keep_routing needs dest-queue, and one dest-uri without a host");
+    // A message could otherwise claim an exchange that the maker may not publish to.
+    if (!is_unrestricted())
+      throw ShovelNotAllowed("only an administrator's shovel may use keep_routing");
+  }
   std::string granted;
   for (const auto* end : {&shovel.source, &shovel.destination}) {
     for (const Url& uri : end->uris) {

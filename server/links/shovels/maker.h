@@ -70,5 +70,8 @@ class ShovelRights {
 
 // Whether the URI logs in with a client certificate instead of a password.
 bool uses_external_login(const Url& uri);
+// Whether messages keep their exchange and routing key in the destination queue: the URI option
+// keep_routing. ShovelRights::check() refuses the option where it cannot work.
+bool keeps_routing(const config::ShovelSettings& shovel);
 
 }  // namespace leveret::server

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <stdexcept>
 
+#include "server/links/shovels/maker.h"
 #include "server/links/shovels/properties.h"
 
 namespace leveret::server {
@@ -14,6 +15,11 @@ std::size_t held_bytes(const ShovelMessage& message) {
 }
 
 }  // namespace
+
+ShovelOutbox::ShovelOutbox(const config::ShovelSettings& settings, OnConfirm on_confirm)
+    : settings_(settings),
+      keeps_routing_(keeps_routing(settings)),
+      on_confirm_(std::move(on_confirm)) {}
 
 void ShovelOutbox::add(ShovelMessage message) {
   bytes_ += held_bytes(message);
@@ -51,6 +57,7 @@ void ShovelOutbox::start_over() {
 protocol::BasicPublish ShovelOutbox::method_for(const ShovelMessage& message) const {
   const config::ShovelSettings::End& to = settings_.destination;
   // Without `mandatory` the destination would confirm and drop what it cannot route.
+  if (keeps_routing_) return {0, message.exchange, message.routing_key, /*mandatory=*/true};
   if (to.queue) return {0, "", *to.queue, /*mandatory=*/true};
   return {0, to.exchange ? *to.exchange : message.exchange, to.key ? *to.key : message.routing_key,
           /*mandatory=*/!settings_.drop_unroutable};

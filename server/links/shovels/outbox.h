@@ -30,8 +30,7 @@ class ShovelOutbox {
   using OnConfirm = std::function<void(const ShovelMessage&, bool was_oldest)>;
 
   // `settings` must outlive this object.
-  ShovelOutbox(const config::ShovelSettings& settings, OnConfirm on_confirm)
-      : settings_(settings), on_confirm_(std::move(on_confirm)) {}
+  ShovelOutbox(const config::ShovelSettings& settings, OnConfirm on_confirm);
 
   // An empty outbox has room for a message of any size.
   bool has_room() const { return held_.size() < kMessagesMax && bytes_ < kBytesMax; }
@@ -79,6 +78,7 @@ class ShovelOutbox {
   void schedule_retry(std::string reason);
 
   const config::ShovelSettings& settings_;
+  const bool keeps_routing_;
   const OnConfirm on_confirm_;
   std::map<std::uint64_t, ShovelMessage> held_;  // numbered in the order of their delivery
   std::uint64_t last_number_ = 0;

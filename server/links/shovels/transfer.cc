@@ -32,7 +32,10 @@ Transfer::Transfer(Loops& loops, const Latest<Users>& users,
 AmqpClient Transfer::open_end(const Url& uri, const std::atomic<bool>& give_up,
                               bool is_destination) const {
   const ShovelRights rights(definition_, *users_.get());
-  AmqpClient client = connect_shovel_end(loops_, definition_.name, uri, rights, give_up);
+  const std::string fixed_queue =
+      is_destination && keeps_routing(settings_) ? settings_.destination.queue.value_or("") : "";
+  AmqpClient client =
+      connect_shovel_end(loops_, definition_.name, uri, rights, give_up, fixed_queue);
   client.stream().set_patience({.give_up = &give_up});
   if (is_destination) prepare_destination(client, settings_.destination);
   client.stream().set_patience({.give_up = &loops_.ended()});
