@@ -33,6 +33,12 @@ Shovel::~Shovel() {
   thread_.join();
 }
 
+std::optional<std::int64_t> Shovel::next_offset() const {
+  const StreamPosition position = position_->get();
+  if (position.kind != StreamPosition::Kind::kOffset) return std::nullopt;
+  return position.offset;
+}
+
 void Shovel::run() {
   while (!position_->try_acquire()) {
     if (stop_) return;
@@ -51,8 +57,15 @@ void Shovel::run() {
 
 void Shovel::transfer() {
   Transfer transfer(loops_, users_, definition_, settings_, *position_, progress_);
+  std::optional<std::chrono::steady_clock::time_point> drain_until;
   while (!stop_ && progress_.remaining != 0) {
+    if (drain_ && !drain_until) {
+      drain_until = std::chrono::steady_clock::now() + kDrainTimeMax;
+      transfer.drain();
+    }
     const bool busy = transfer.step(rights_changed_);
+    if (drain_until && (transfer.is_drained() || std::chrono::steady_clock::now() >= *drain_until))
+      break;
     const Transfer::Condition condition = transfer.condition();
     const std::string_view state = condition.state;
     if (state != own_status_.state || condition.reason != own_status_.reason) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <system_error>
@@ -34,6 +35,12 @@ class Shovel {
   ~Shovel();
 
   void stop() { stop_ = true; }
+  // Stops when the messages that the source has sent are forwarded, or after kDrainTimeMax.
+  void drain() { drain_ = true; }
+  bool is_stopped() const { return drain_ && ended_; }
+  // The first offset of a source stream that the destination has not confirmed. It is up to a
+  // second old, and final once the shovel is_stopped(). Empty: unknown, or not a stream.
+  std::optional<std::int64_t> next_offset() const;
   // Has the shovel check its permissions before it publishes again.
   void note_rights_changed() { rights_changed_ = true; }
   bool has_ended() const { return ended_; }
@@ -43,6 +50,8 @@ class Shovel {
   std::shared_ptr<const Status> status() const { return status_.get(); }
 
  private:
+  static constexpr std::chrono::seconds kDrainTimeMax{10};
+
   void run();
   void transfer();
   void become(const Transfer::Condition& condition);
@@ -62,6 +71,7 @@ class Shovel {
   bool logged_running_ = false;
   std::atomic<bool> rights_changed_{false};
   std::atomic<bool> stop_{false};
+  std::atomic<bool> drain_{false};
   std::atomic<bool> ended_{false};
   std::thread thread_;
 };

@@ -85,6 +85,14 @@ bool Shovels::restart(const std::string& vhost, const std::string& name) {
   return true;
 }
 
+bool Shovels::stop(const std::string& vhost, const std::string& name) {
+  const Lock lock(mutex_);
+  const auto at = shovels_.find({vhost, config::ParameterDefinition::kShovel, name});
+  if (at == shovels_.end()) return false;
+  at->second->drain();
+  return true;
+}
+
 bool Shovels::any_ending() {
   const Lock lock(mutex_);
   return !std::all_of(ending_.begin(), ending_.end(), std::mem_fn(&Shovel::has_ended));

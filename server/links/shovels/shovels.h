@@ -29,6 +29,9 @@ class Shovels {
   void follow();
   // False: there is none.
   bool restart(const std::string& vhost, const std::string& name);
+  // Drains the shovel. It stays stopped until it is restarted or changed, or the broker restarts.
+  // False: there is none.
+  bool stop(const std::string& vhost, const std::string& name);
   // Some that were stopped are still waiting for their last confirms.
   bool any_ending();
   std::vector<std::shared_ptr<const Shovel>> list();

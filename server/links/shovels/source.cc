@@ -169,13 +169,25 @@ void ShovelSource::consume(AmqpClient& client, bool at_position) {
   consume.queue = queue_;
   consume.consumer_tag = tag;
   consume.arguments = protocol::FieldTable(arguments.bytes());
-  client.call(consume);
+  const AmqpClient::Event answer = client.call(consume);
+  const auto accepted = answer.as<protocol::BasicConsumeOk>();
+  if (!accepted) throw std::runtime_error("expected basic.consume-ok");
+  consumer_tag_ = accepted->consumer_tag;
   subscribed_ = true;
   if (at_position) requested_ = position_;
   last_offset_ = -1;
 }
 
+void ShovelSource::cancel(AmqpClient& client) {
+  if (!consumer_tag_.empty()) client.send(protocol::BasicCancel{consumer_tag_, false});
+  consumer_tag_.clear();
+}
+
 std::optional<ShovelMessage> ShovelSource::take(AmqpClient& client, AmqpClient::Event event) {
+  if (event.as<protocol::BasicCancelOk>()) {
+    cancelled_ = true;
+    return std::nullopt;
+  }
   const auto delivery = event.as<protocol::BasicDeliver>();
   if (!delivery) throw std::runtime_error("the broker has cancelled the consumer");
   ShovelMessage message{std::string(delivery->exchange), std::string(delivery->routing_key),
@@ -241,7 +253,8 @@ void ShovelSource::flush(AmqpClient& client) {
 }
 
 void ShovelSource::forget_connection() {
-  subscribed_ = false;
+  subscribed_ = cancelled_ = false;
+  consumer_tag_.clear();
   requested_.reset();
   start_noted_at_.reset();
   ack_up_to_ = 0;

@@ -40,6 +40,9 @@ class ShovelSource {
   // The consumer cannot start right after prepare(), so a stream may grow meanwhile.
   void note_late_start() { start_noted_at_.reset(); }
   bool is_subscribed() const { return subscribed_; }
+  // Asks the source to deliver no more. is_cancelled() is true after its last delivery.
+  void cancel(AmqpClient& client);
+  bool is_cancelled() const { return cancelled_; }
   // Returns the message to forward. Empty: it needs no forwarding, and is acknowledged.
   std::optional<ShovelMessage> take(AmqpClient& client, AmqpClient::Event event);
   // The destination has confirmed `message`. `oldest`: the oldest message that is still held, or
@@ -80,7 +83,9 @@ class ShovelSource {
 
   // Of the current connection.
   std::string queue_;
+  std::string consumer_tag_;  // empty once cancel() has sent it
   bool subscribed_ = false;
+  bool cancelled_ = false;
   bool tracks_offsets_ = false;
   std::optional<StreamPosition> requested_;  // what the consumer was asked to start at
   std::int64_t last_offset_ = -1;

@@ -135,7 +135,10 @@ bool Transfer::read_source() {
                                                         settings_.source.queue.value_or(""));
       });
     }
-    if (!source_.is_subscribed() && outbox_.size() == 0 && destination_link_.client() != nullptr) {
+    if (draining_) {
+      source_.cancel(*client);
+    } else if (!source_.is_subscribed() && outbox_.size() == 0 &&
+               destination_link_.client() != nullptr) {
       source_.subscribe(*client);
       source_link_.clear_problem();
     }

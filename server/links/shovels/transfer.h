@@ -37,6 +37,12 @@ class Transfer {
   bool step(std::atomic<bool>& rights_changed);
   // Waits for the sockets, a quarter of a second at most.
   void wait();
+  // From now on step() takes no new messages, and forwards those that the source has sent.
+  void drain() { draining_ = true; }
+  // After drain(): close() would return no message to the source.
+  bool is_drained() const {
+    return outbox_.size() == 0 && (!source_.is_subscribed() || source_.is_cancelled());
+  }
   // Waits briefly for the last confirms, closes both ends, and stores the position.
   void close();
 
@@ -67,6 +73,7 @@ class Transfer {
   std::string granted_;      // the last result of ShovelRights::check()
   std::string not_allowed_;  // why that check has failed, or empty
   bool asks_auth_service_ = false;
+  bool draining_ = false;
   Time check_rights_at_, save_at_;
   // Last, because their threads use the members above.
   ShovelLink source_link_;

@@ -109,10 +109,12 @@ HttpResponse put_cluster_name(Call& call) {
 
 void write_shovel(JsonWriter& out, const Call& call, const Shovel& shovel) {
   const auto status = shovel.status();
+  // Read before the offset and the counts, so that those are final if the state is "stopped".
+  const bool stopped = shovel.is_stopped();
   out.field("node", call.node.name)
       .field("vhost", shovel.definition().vhost)
       .field("name", shovel.definition().name);
-  out.field("type", "dynamic").field("state", status->state);
+  out.field("type", "dynamic").field("state", stopped ? "stopped" : status->state);
   out.field("timestamp", fmt::format("{:%F %T}", fmt::gmtime(status->since_ms / 1000)));
   if (!status->reason.empty()) out.field("reason", status->reason);
   const auto write_end = [&](const std::string& side, const config::ShovelSettings::End& end,
@@ -128,6 +130,7 @@ void write_shovel(JsonWriter& out, const Call& call, const Shovel& shovel) {
   out.field("forwarded", progress.forwarded.load()).field("pending", progress.pending.load());
   out.field("blocked_status", progress.blocked ? "blocked" : "running");
   if (progress.remaining >= 0) out.field("remaining", progress.remaining.load());
+  if (const auto offset = shovel.next_offset()) out.field("next_offset", *offset);
   write_origin(out, call, &Catalog::parameters, shovel.definition());
 }
 
@@ -148,6 +151,11 @@ HttpResponse restart_shovel(Call& call) {
   return HttpResponse();
 }
 
+HttpResponse stop_shovel(Call& call) {
+  require_found(call.management.shovels.stop(call["vhost"], call["name"]));
+  return HttpResponse();
+}
+
 }  // namespace
 
 Endpoints parameter_endpoints() {
@@ -165,6 +173,7 @@ Endpoints parameter_endpoints() {
       {"GET", "shovels/vhost/:vhost/:name", kMonitoring, list_shovels},
       {"DELETE", "shovels/vhost/:vhost/:name", kPolicymaker, delete_parameter},
       {"DELETE", "shovels/vhost/:vhost/:name/restart", kPolicymaker, restart_shovel},
+      {"POST", "shovels/vhost/:vhost/:name/stop", kPolicymaker, stop_shovel},
   };
 }
 
