@@ -45,7 +45,7 @@ module(management/api backup replication diagnosis shovels statistics amqp_clien
 
 module(tools/ping net)
 module(tools/store_check replication durability loop)
-module(tools/ctl backup durability http net process json)
+module(tools/ctl amqp_client backup durability http net process json)
 
 include(management/ui/embed.cmake)
 include(toolchain/commit.cmake)

@@ -1,0 +1,60 @@
+#include "server/tools/ctl/migrate/queue_facts.h"
+
+#include <algorithm>
+#include <array>
+#include <fmt/format.h>
+#include <utility>
+
+#include "protocol/base/words.h"
+
+namespace leveret::ctl::migration {
+
+std::string QueueName::shown(std::string_view kind) const {
+  return fmt::format("{} '{}' in vhost '{}'", kind, name, vhost);
+}
+
+QueueFacts::QueueFacts(JsonFields row)
+    : row_(std::move(row)), id_{row_.text("vhost"), row_.name("name")} {}
+
+bool QueueFacts::is_temporary() const {
+  return is_exclusive() || row_.flag("auto_delete") || id_.name.starts_with("amq.");
+}
+
+bool QueueFacts::is_down() const {
+  return has_word(std::array{"down", "crashed", "stopped", "minority"}, row_.text_or("state"));
+}
+
+std::int64_t QueueFacts::figure(std::string_view column) const {
+  return row_.find(column).value_or(protocol::FieldValue()).integer().value_or(0);
+}
+
+std::optional<std::int64_t> QueueFacts::limit(const std::string& key) const {
+  const auto number = [](const JsonFields& table, const std::string& name) {
+    return table.find(name).value_or(protocol::FieldValue()).integer().value_or(-1);
+  };
+  const std::int64_t argument = number(row_.object("arguments"), "x-" + key);
+  const std::int64_t policy = number(row_.object("effective_policy_definition"), key);
+  if (argument < 0 && policy < 0) return std::nullopt;
+  return argument < 0 || policy < 0 ? std::max(argument, policy) : std::min(argument, policy);
+}
+
+bool QueueFacts::sets(const std::string& key) const {
+  return row_.object("arguments").has("x-" + key) ||
+         row_.object("effective_policy_definition").has(key);
+}
+
+bool QueueFacts::only_rejects_when_full() const {
+  constexpr std::string_view kReject = "reject-publish";
+  return sets("overflow") && row_.object("arguments").text_or("x-overflow", kReject) == kReject &&
+         row_.object("effective_policy_definition").text_or("overflow", kReject) == kReject;
+}
+
+Rows rows_of(const std::string& json) {
+  return JsonFields::parse("{\"rows\":" + json + "}").objects("rows");
+}
+
+std::string counted(std::int64_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
+}  // namespace leveret::ctl::migration

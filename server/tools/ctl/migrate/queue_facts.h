@@ -1,0 +1,67 @@
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+
+#include "server/tools/ctl/invocation.h"
+
+// What both brokers say about a queue, and the words in which the migration reports it.
+
+namespace leveret::ctl::migration {
+
+// A broker cannot be reached or cannot answer at the moment. Trying again may help.
+struct Outage : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+struct QueueName {
+  std::string vhost, name;
+
+  auto operator<=>(const QueueName&) const = default;
+  // "queue 'jobs' in vhost '/'"
+  std::string shown(std::string_view kind = "queue") const;
+};
+
+// One row of GET /api/queues. RabbitMQ's figures are several seconds old, and 0 for a new queue.
+class QueueFacts {
+ public:
+  static constexpr std::string_view kColumns =
+      "columns=vhost,name,type,state,auto_delete,exclusive,arguments,effective_policy_definition,"
+      "messages,messages_ready,messages_dlx,message_bytes,next_offset";
+
+  QueueFacts() = default;
+  explicit QueueFacts(JsonFields row);
+
+  const QueueName& id() const { return id_; }
+  std::string type() const { return row_.text_or("type", "classic"); }
+  std::string shown() const { return id_.shown(is_stream() ? "stream" : "queue"); }
+  bool is_stream() const { return type() == "stream"; }
+  bool is_exclusive() const { return row_.flag("exclusive"); }
+  // It belongs to its clients, and is not moved. A shovel would even delete an auto-delete queue.
+  bool is_temporary() const;
+  // Its process or its majority is missing, so its message count means nothing.
+  bool is_down() const;
+  // A column with a number; 0 if it is missing.
+  std::int64_t figure(std::string_view column) const;
+  // The lower of the argument "x-KEY" and the policy key KEY. Negative values mean no limit.
+  std::optional<std::int64_t> limit(const std::string& key) const;
+  // Whether the argument "x-KEY" or the policy key KEY is set.
+  bool sets(const std::string& key) const;
+  // Whether a full queue refuses a message and does nothing else with it.
+  bool only_rejects_when_full() const;
+
+ private:
+  JsonFields row_;
+  QueueName id_;
+};
+
+// The objects of a JSON array. Throws std::invalid_argument.
+Rows rows_of(const std::string& json);
+// "1 queue", "2 queues"
+std::string counted(std::int64_t count, std::string_view noun);
+
+}  // namespace leveret::ctl::migration

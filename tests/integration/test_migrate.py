@@ -1,0 +1,197 @@
+"""leveretctl migrate, from one Leveret to another. tests/interop/migration.py does the same with RabbitMQ."""
+import signal
+import subprocess
+
+import pytest
+from daemon import binary
+from management import EVERYTHING, QUICK_HASHES, Api, address_of, eventually
+from shovel_tools import FULL_AT_THREE, STREAM, await_state, definition, fill, put_shovel, status, take
+
+PASSWORD = "s3cret/word"
+
+
+class Brokers:
+    def __init__(self, start_daemon, connect, folder):
+        self.old, self.new = Api(start_daemon(QUICK_HASHES)), Api(start_daemon(QUICK_HASHES))
+        self.old("PUT", "users/mover", {"password": PASSWORD, "tags": "administrator"})
+        self.old("PUT", "permissions/%2F/mover", EVERYTHING)
+        self.connect, self.folder, self.running = connect, folder, []
+        self.url = "http://mover:s3cret%2Fword@{}:{}".format(*address_of(self.old.daemon))
+
+    def channel(self, api, **login):
+        return self.connect(api.daemon.address, **login).channel()
+
+    def start(self, *options, url=None, target=None):
+        with (self.folder / "output").open("w") as output:
+            self.running.append(subprocess.Popen(
+                [binary().with_name("leveretctl"), *(target or ["--data-dir", self.new.daemon.data]), "migrate",
+                 url or self.url, "--quiet-period", "0", *options],
+                stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT))
+        return self.running[-1]
+
+    def output(self):
+        return (self.folder / "output").read_text()
+
+    def await_output(self, text):
+        eventually(lambda: self.running[-1].poll() is not None or text in self.output())
+        assert text in self.output()
+
+    def end(self, code=0):
+        assert self.running[-1].wait(120) == code, self.output()
+        assert "s3cret" not in self.output() and "\x1b" not in self.output()
+        return self.output()
+
+    def run(self, *options, code=0, **where):
+        self.start(*options, **where)
+        return self.end(code)
+
+    def await_depth(self, queue, count):
+        eventually(lambda: self.new.send("GET", "queues/%2F/" + queue)[1].get("messages") == count)
+
+
+@pytest.fixture
+def brokers(start_daemon, connect, tmp_path):
+    pair = Brokers(start_daemon, connect, tmp_path)
+    yield pair
+    for process in pair.running:
+        process.kill()
+        process.wait()
+
+
+def test_an_interrupted_migration_loses_nothing_and_copies_no_stream_twice(brokers):
+    old = brokers.channel(brokers.old)
+    for queue, arguments in {"jobs": {"x-queue-type": "quorum"}, "log": STREAM}.items():
+        old.queue(queue, durable=True, arguments=arguments)
+
+    def publish_and_await(numbers):
+        fill(old, "jobs", numbers)
+        fill(old, "log", numbers)
+        brokers.await_depth("jobs", numbers.stop)
+        brokers.await_depth("log", numbers.stop)
+
+    command = brokers.start()
+    publish_and_await(range(5))
+    brokers.await_output("RabbitMQ has 1 client connection")
+    command.send_signal(signal.SIGINT)
+    assert "Run the command again" in brokers.end(75)
+    assert brokers.new("GET", "shovels") == []
+
+    command = brokers.start()
+    publish_and_await(range(5, 10))
+    command.kill()
+    brokers.new.daemon.stop()
+    brokers.new.daemon.start()
+
+    brokers.start()
+    brokers.await_output("definitions are imported")
+    old.queue("late", durable=True)
+    fill(old, "late", [7])
+    publish_and_await(range(10, 15))
+    old.connection.close()
+    assert "safe to switch it off" in brokers.end()
+    assert "Moved 0 messages in this run" in brokers.run()
+
+    new = brokers.channel(brokers.new)
+    assert (new.bodies("jobs"), new.bodies("late")) == ([str(it) for it in range(15)], ["7"])
+    assert new.ready("log") == 15
+    new.call("basic.qos", prefetch_count=100)
+    new.consume("log", arguments={"x-stream-offset": "first"})
+    assert [int(it.body) for it in new.deliveries(15, timeout=60)] == list(range(15))
+    assert brokers.new("GET", "parameters") == [] and "s3cret" not in brokers.new.daemon.output()
+
+
+def test_messages_keep_their_route_and_wait_for_consumers_and_for_room(brokers):
+    old = brokers.channel(brokers.old)
+    old.exchange("events", "topic", durable=True)
+    for queue, arguments in {"a": {}, "b": {}, "busy": {}, "short": {"x-max-length": 2}}.items():
+        old.queue(queue, durable=True, arguments=arguments)
+    old.bind("a", "events", "order.*")
+    old.bind("b", "events", "b")
+    old.publish("events", "order.paid", b"1", headers={"CC": ["b"]}, user_id="guest")
+    fill(old, "busy", range(3))
+    fill(old, "short", [2, 3])
+    old.call("basic.qos", prefetch_count=1)
+    old.consume("busy", exclusive=True)
+    # The old queue is older than its vhost's default type, and the command's own user has another password there.
+    brokers.old("PUT", "vhosts/%2F", {"default_queue_type": "quorum"})
+    brokers.new("PUT", "users/mover", {"password": "other", "tags": "administrator"})
+    new = brokers.channel(brokers.new)
+    new.queue("short", durable=True, arguments={"x-max-length": 2})
+    fill(new, "short", [1])
+
+    target = ["--url", "http://mover:other@{}:{}".format(*address_of(brokers.new.daemon))]
+    brokers.start("--parallel", "1", target=target)
+    brokers.await_output("'busy' in vhost '/' moves when its consumers have left")
+    brokers.await_output("'short' in vhost '/' would exceed its length limit")
+    assert (new.ready("busy"), take(new, "short", 3)) == (0, [1, 2, 3])
+    old.connection.close()
+    assert "User 'mover' keeps its Leveret password" in brokers.end()
+    assert new.bodies("busy") == list("012")
+    for queue in "ab":
+        [message] = new.empty(queue)
+        assert (message.exchange, message.routing_key) == ("events", "order.paid")
+        assert message.properties["user_id"] == "guest"
+    assert brokers.new("GET", "queues/%2F/a")["type"] == "classic"
+
+
+def test_the_check_refuses_before_anything_is_changed(brokers):
+    old = brokers.channel(brokers.old)
+    old.queue("jobs", durable=True)
+    fill(old, "jobs", range(3))
+    (brokers.folder / "password").write_text(PASSWORD + "\n")
+    bare = brokers.url.replace(":s3cret%2Fword", "")
+    assert "To move: 3 messages in 1 queue" in brokers.run("--dry-run", "--password-file", brokers.folder / "password",
+                                                           url=bare + "/#/queues")
+    for code, text, options, url in [
+            (64, "--password-file", [], bare),
+            (64, "%2F", [], brokers.url.replace("%2F", "/")),
+            (64, "--parallel is a number", ["--parallel", "0"], None),
+            (64, "no vhost 'shop'", ["-p", "shop"], None),
+            (64, "is to receive the messages", [], "http://guest:guest@{}:{}".format(*address_of(brokers.new.daemon))),
+            (64, "not the same broker",
+             ["-t", "1", "--amqp-url", "amqp://guest:guest@{}:{}".format(*brokers.new.daemon.address)], None),
+            (77, "refuses user 'mover'", [], brokers.url.replace("word", "ward"))]:
+        assert text in brokers.run(*options, code=code, url=url)
+    brokers.old("PUT", "permissions/%2F/mover", EVERYTHING | {"read": "^other"})
+    assert "rabbitmqctl set_permissions" in brokers.run("--force", code=77)
+    brokers.old("PUT", "permissions/%2F/mover", EVERYTHING)
+
+    old.queue("gone\x1b[2J", auto_delete=True)
+    fill(old, "gone\x1b[2J", [1])
+    old.queue("fragile", durable=True, arguments={"x-queue-type": "quorum", "x-delivery-limit": 0})
+    old.queue("other", durable=True)
+    brokers.new("PUT", "queues/%2F/other", {"durable": False})
+    brokers.old("PUT", "parameters/shovel/%2F/s", definition(src_queue="other", dest_queue="jobs"))
+    output = brokers.run(code=65)
+    for text in ["4 problems", "is auto-delete", "delivery limit of 0", "durable is false", "shovel 's'"]:
+        assert text in output
+    assert [it["name"] for it in brokers.new("GET", "queues")] == ["other"] and old.ready("jobs") == 3
+    assert [it["name"] for it in brokers.new("GET", "users")] == ["guest"]
+
+    brokers.old("DELETE", "parameters/shovel/%2F/s")
+    old.connection.close()
+    output = brokers.run("--force", code=70)
+    assert "Left behind: The queue 'gone" in output and "not safe" in output
+    brokers.await_depth("jobs", 3)
+
+
+def test_a_stopped_shovel_forwards_what_it_holds_and_only_an_administrator_keeps_the_routing(start_daemon, connect):
+    api = Api(start_daemon(QUICK_HASHES))
+    client = connect(api.daemon.address).channel()
+    client.queue("a", durable=True)
+    client.queue("small", durable=True, arguments=FULL_AT_THREE)
+    fill(client, "a", range(6))
+    put_shovel(api, src_queue="a", dest_queue="small")
+    eventually(lambda: status(api)["pending"] == 3)
+    api("POST", "shovels/vhost/%2F/s/stop")
+    assert sorted(take(client, "small", 6)) == list(range(6))
+    await_state(api, "stopped")
+    fill(client, "a", [6])
+    assert client.ready("a") == 1
+    api("DELETE", "shovels/vhost/%2F/s/restart")
+    assert take(client, "small", 1) == [6]
+
+    for user, destination, reason in [(api.add_user("app", "policymaker"), {"dest_queue": "small"}, "administrator"),
+                                      (api, {"dest_exchange": "amq.direct"}, "needs dest-queue")]:
+        shovel = definition(src_queue="a", dest_uri="amqp://?keep_routing=true", **destination)
+        assert reason in user.send("PUT", "parameters/shovel/%2F/t", shovel)[1]["reason"]
