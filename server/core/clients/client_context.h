@@ -75,6 +75,11 @@ class ClientContext {
   void count_channels(std::int64_t change);
 
   void set_identity(const Identity& identity);
+  // Unless it is empty, every publish goes to this queue alone, and its message keeps the exchange
+  // and routing key that it names. Those two are not checked, so this is for an administrator's
+  // shovel.
+  const std::string& fixed_queue() const { return fixed_queue_; }
+  void set_fixed_queue(const std::string& queue) { fixed_queue_ = queue; }
   // Checks the user's access and the connection limits. On success, the connection is open.
   void open_vhost(const std::string& vhost, std::string client_name, Callback<ErrorResult> then);
   // After a move to another loop. False: the vhost has been deleted.
@@ -149,6 +154,7 @@ class ClientContext {
   Connection& connection_;
   Identity identity_;
   std::string client_name_;
+  std::string fixed_queue_;
   std::shared_ptr<const VhostView> vhost_;
   std::shared_ptr<const config::Rights> rights_;
   PublishThrottle throttle_;

@@ -30,8 +30,24 @@ ErrorResult IncomingPublish::check(std::string_view properties, std::uint64_t bo
   require_all_ = false;
   *parts = {exchange_, routing_key_, properties, body_size};
   // Two zero bytes: no property at all, the usual case of a light publisher.
-  if (properties == std::string_view("\0\0", 2)) return std::nullopt;
-  return read_properties(properties, reply_address, parts);
+  if (properties != std::string_view("\0\0", 2)) {
+    if (auto error = read_properties(properties, reply_address, parts)) return error;
+  }
+  if (has_fixed_queue()) [[unlikely]] {
+    parts->exchange = named_exchange_;
+    parts->routing_key = named_routing_key_;
+    // The queues that a CC header names got their copies when the message was first published.
+    extra_keys_.clear();
+    repeatable_ = require_all_ = false;
+  }
+  return std::nullopt;
+}
+
+void IncomingPublish::redirect_to_fixed_queue() {
+  named_exchange_.swap(exchange_);
+  named_routing_key_.swap(routing_key_);
+  exchange_.clear();
+  routing_key_ = connection_.client().fixed_queue();
 }
 
 ErrorResult IncomingPublish::authorize() const {

@@ -30,6 +30,8 @@ class IncomingPublish {
     exchange_.assign(exchange);
     routing_key_.assign(routing_key);
     mandatory_ = mandatory;
+    if (has_fixed_queue()) [[unlikely]]
+      redirect_to_fixed_queue();
   }
   // Checks the size, the permissions and the properties, before the body is needed. Fills *parts
   // with views into this object and into `properties`. `reply_address` replaces kReplyTo in the
@@ -78,6 +80,8 @@ class IncomingPublish {
   const std::vector<QueueId>* cached_route() const {
     return route_cache_.find(exchange_, routing_key_, route_versions());
   }
+  bool has_fixed_queue() const { return !connection_.client().fixed_queue().empty(); }
+  void redirect_to_fixed_queue();
   ErrorResult authorize() const;
   ErrorResult read_properties(std::string_view raw, std::string_view reply_address,
                               queue::Message::Parts* parts);
@@ -89,6 +93,9 @@ class IncomingPublish {
   RouteCache route_cache_;
   std::string exchange_;
   std::string routing_key_;
+  // With a fixed queue, the two above lead to that queue, and the message gets these.
+  std::string named_exchange_;
+  std::string named_routing_key_;
   std::string properties_;  // only if they had to be rewritten
   std::string headers_;
   std::vector<std::string> extra_keys_;

@@ -13,7 +13,7 @@
 namespace leveret::server {
 
 ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::string& host,
-                               Patience patience) {
+                               Patience patience, const std::string& fixed_queue) {
   const ConnectionId id = next_internal_connection_id();
   std::array<int, 2> ends{};
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0) {
@@ -27,6 +27,7 @@ ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::st
     const auto session =
         std::make_shared<Session>(loop, id, std::move(*transport), ConnectionKind::kShovel);
     session->client().set_identity(user);
+    session->client().set_fixed_queue(fixed_queue);
     connections_of(loop).accept(session);
   });
   return {ends[1], patience};

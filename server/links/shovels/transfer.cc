@@ -32,7 +32,10 @@ Transfer::Transfer(Loops& loops, const Latest<Users>& users,
 AmqpClient Transfer::open_end(const Url& uri, const std::atomic<bool>& give_up,
                               bool is_destination) const {
   const ShovelRights rights(definition_, *users_.get());
-  AmqpClient client = connect_shovel_end(loops_, definition_.name, uri, rights, give_up);
+  const std::string fixed_queue =
+      is_destination && keeps_routing(settings_) ? settings_.destination.queue.value_or("") : "";
+  AmqpClient client =
+      connect_shovel_end(loops_, definition_.name, uri, rights, give_up, fixed_queue);
   client.stream().set_patience({.give_up = &give_up});
   if (is_destination) prepare_destination(client, settings_.destination);
   client.stream().set_patience({.give_up = &loops_.ended()});
@@ -132,7 +135,10 @@ bool Transfer::read_source() {
                                                         settings_.source.queue.value_or(""));
       });
     }
-    if (!source_.is_subscribed() && outbox_.size() == 0 && destination_link_.client() != nullptr) {
+    if (draining_) {
+      source_.cancel(*client);
+    } else if (!source_.is_subscribed() && outbox_.size() == 0 &&
+               destination_link_.client() != nullptr) {
       source_.subscribe(*client);
       source_link_.clear_problem();
     }

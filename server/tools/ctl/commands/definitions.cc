@@ -4,6 +4,7 @@
 #include "server/tools/ctl/errors.h"
 #include "server/tools/ctl/files.h"
 #include "server/tools/ctl/interaction.h"
+#include "server/tools/ctl/migrate/migrate.h"
 #include "server/tools/ctl/table.h"
 
 namespace leveret::ctl {
@@ -86,6 +87,27 @@ CommandGroup definition_commands() {
        .example = "import_definitions definitions.json --dry-run",
        .options = {{"dry-run", "", "Report what would change, and change nothing."}},
        .run = import_definitions},
+      {.usage = "migrate URL",
+       .summary = "Move a running RabbitMQ to this broker",
+       .description = "URL is RabbitMQ's management URL. The command checks both brokers, imports "
+                      "the definitions, moves the messages and copies the streams. It ends when "
+                      "RabbitMQ can be switched off. It can be interrupted and run again.",
+       .example =
+           "migrate http://admin@rabbit.example:15672 --password-file password.txt --dry-run",
+       .options = {{"dry-run", "", "Stop after the check."},
+                   {"force", "", "Continue even if the check has found problems."},
+                   {"password-file", "FILE",
+                    "Read RabbitMQ's password from this file. `-` is standard input."},
+                   {"amqp-url", "URL",
+                    "RabbitMQ's AMQP address. Default: taken from its listeners."},
+                   {"source-ca", "FILE", "Trust these CA certificates for RabbitMQ."},
+                   {"source-cert", "FILE", "Present this client certificate to RabbitMQ."},
+                   {"source-key", "FILE", "The private key for `--source-cert`."},
+                   {"source-insecure", "", "Do not verify RabbitMQ's certificate."},
+                   {"parallel", "NUMBER", "Move this many queues at the same time. Default: 32."},
+                   {"quiet-period", "SECONDS",
+                    "How long RabbitMQ must be unused before the command ends. Default: 10."}},
+       .run = migrate},
   };
   return {"Backup and migration", std::move(commands)};
 }
