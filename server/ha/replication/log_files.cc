@@ -16,6 +16,8 @@ namespace store = queue::store;
 
 constexpr std::size_t kHeadBytes = 32;
 constexpr std::size_t kSparesMax = 4;
+// A start reads at most this many files that end before the checkpoint, which bounds its duration.
+constexpr std::size_t kEarlierFilesMax = 4;
 
 struct Head {
   Place place;
@@ -112,6 +114,27 @@ bool has_place(const FoundLog& log, const Place& place) {
   return count <= log.entries.size() && log.entries[count - 1].entry.place == place;
 }
 
+// Adds the files that were kept for lagging nodes to the front of the log. Without them such a node
+// would have to fetch a snapshot, and the cluster may need that node for its majority. The search
+// ends at a file that is damaged or does not lead up to the log.
+void prepend_earlier_files(Disk& disk, std::vector<LogFile> earlier, FoundLog* found) {
+  for (std::size_t count = 0; count < kEarlierFilesMax && !earlier.empty(); ++count) {
+    FoundLog part;
+    part.base = earlier.back().before;
+    read_entries(disk, earlier.back(), &part);
+    if (part.last() != found->base) break;
+    found->entries.insert(found->entries.begin(), part.entries.begin(), part.entries.end());
+    found->files.push_front(earlier.back());
+    found->base = part.base;
+    earlier.pop_back();
+  }
+  std::uint64_t bytes = 0;
+  for (LoggedEntry& logged : found->entries) {
+    bytes += logged.size;
+    logged.bytes_up_to = bytes;
+  }
+}
+
 // Of all sound records, also those behind damage.
 Place greatest_place(Disk& disk, const std::vector<LogFile>& files) {
   Place greatest;
@@ -189,10 +212,14 @@ void for_each_entry(Disk& disk, const std::deque<LoggedEntry>& log, std::uint64_
 FoundLog read_log(Disk& disk, const Place& checkpoint) {
   const std::vector<LogFile> all = list_log_files(disk);
   const std::uint32_t next_number = all.empty() ? 1 : all.back().salt.number + 1;
+  std::vector<LogFile> earlier;
   std::vector<LogFile> wanted;
   for (LogFile file : all) {
     if (!read_before(disk, &file)) continue;
-    if (file.before.index <= checkpoint.index) wanted.clear();
+    if (file.before.index <= checkpoint.index) {
+      earlier.insert(earlier.end(), wanted.begin(), wanted.end());
+      wanted.clear();
+    }
     wanted.push_back(file);
   }
   FoundLog found;
@@ -201,8 +228,11 @@ FoundLog read_log(Disk& disk, const Place& checkpoint) {
     if (file.before != found.last()) break;
     read_entries(disk, found.files.emplace_back(file), &found);
   }
-  if (!has_place(found, checkpoint))
+  if (has_place(found, checkpoint)) {
+    prepend_earlier_files(disk, std::move(earlier), &found);
+  } else {
     found = {.base = checkpoint, .entries = {}, .files = {}, .synced = {}};
+  }
   found.synced = std::max(read_note(disk, kSyncedFile), read_note(disk, kSecuredFile));
   // After a power cut the note may be older than the log was.
   if (found.synced > found.last()) found.synced = std::max(found.synced, greatest_place(disk, all));
@@ -266,6 +296,9 @@ void LogWriter::cut(const LoggedEntry& first, const std::vector<LogFile>& later)
 void LogWriter::retire(const std::vector<LogFile>& files) {
   for (const LogFile& file : files) {
     if (spares_.size() < kSparesMax) {
+      // Without its first record the next start does not spend time on reading the file.
+      const auto spare = must(disk_.open(file.name(), Disk::OpenMode::kReadWrite));
+      must(write_bytes(*spare, 0, std::string(logged_bytes(0), '\0')));
       spares_.push_back(file);
     } else {
       must(disk_.remove(file.name()));

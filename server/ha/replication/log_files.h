@@ -63,7 +63,8 @@ struct FoundLog {
   Place synced;  // the log has been durable up to there, at least
 };
 
-// Reads the log from the file with the checkpoint on, as far as it is valid. Changes nothing.
+// Reads the log as far as it is valid. It begins with the file that has the checkpoint, or with up
+// to four earlier files that were not retired. Changes nothing.
 FoundLog read_log(Disk& disk, const Place& checkpoint);
 // Also makes that part durable, and removes all other files of the log.
 FoundLog open_log(Disk& disk, const Place& checkpoint);

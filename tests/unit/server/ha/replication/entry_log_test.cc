@@ -95,6 +95,42 @@ RC_GTEST_PROP(EntryLog, KnowsOfEveryEntryThatAFlippedBitHasTakenEvenAfterAPowerC
   }
 }
 
+// Writes 30 entries into files of three, and retires the files up to entry `retired`.
+void write_thirty_entries(FakeDisk& disk, Random& random, std::uint64_t retired) {
+  Rig rig(disk, random);
+  EntryLog log(rig.around, {});
+  for (std::uint64_t index = 1; index <= 30; ++index) append(log, 1, index, std::string(240, 'x'));
+  log.flush([] {});
+  rig.settle();
+  log.trim(retired);
+  rig.settle();
+}
+
+TEST(EntryLog, KeepsEntriesForALaggingNodeAcrossARestart) {
+  Random random(1);
+  FakeDisk disk;
+  write_thirty_entries(disk, random, /*retired=*/21);
+  for (int start = 0; start < 2; ++start) {
+    Rig rig(disk, random);
+    const EntryLog log(rig.around, {1, 29});
+    ASSERT_EQ(log.base().index, 21U);
+    EXPECT_EQ(log.bytes_after(21), 9 * 240U);
+    EXPECT_EQ(load_entries(disk, log.run(21, 30)).size(), 9U);
+  }
+}
+
+TEST(EntryLog, ReadsAtMostFourFilesBeforeTheCheckpointAndStopsAtDamage) {
+  Random random(1);
+  FakeDisk disk;
+  write_thirty_entries(disk, random, /*retired=*/0);
+  const FoundLog intact = read_log(disk, {1, 29});
+  ASSERT_EQ(intact.base.index, 15U);
+  must(open_if_there(disk, intact.files[1].name())->truncate(500));
+  const FoundLog damaged = read_log(disk, {1, 29});
+  EXPECT_EQ(damaged.base.index, 21U);
+  EXPECT_EQ(damaged.last().index, 30U);
+}
+
 TEST(TwinFile, OutlivesDamageToEitherCopyAndRefusesToGuessWhenBothAreDamaged) {
   Random random(1);
   FakeDisk disk;
