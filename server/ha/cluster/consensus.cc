@@ -23,6 +23,7 @@ Consensus::Consensus(const replication::Surroundings& around, replication::Repli
       replica_(replica),
       ballot_(ballot),
       calls_(std::move(calls)),
+      election_ticks_(election_ticks),
       members_(members_in(replica.applied().members)),
       applied_(replica.applied().place.index) {
   // An image may be of a term that this node has not heard of.
@@ -36,8 +37,23 @@ Consensus::Consensus(const replication::Surroundings& around, replication::Repli
 }
 
 void Consensus::tick() {
+  ++ticks_;
   engine_->tick();
   take_ready();
+}
+
+// A leader that can send but not receive steps down only after up to two election timeouts. Its
+// heartbeats would keep the followers from starting an election for all that time. So the leader
+// withholds them after half a timeout of silence, and resumes when it hears a majority again.
+bool Consensus::hears_majority() const {
+  std::size_t heard = 0;
+  for (const Member& member : members_.all) {
+    const auto contact = heard_at_tick_.find(member.id);
+    const bool is_recent =
+        contact != heard_at_tick_.end() && ticks_ - contact->second <= election_ticks_ / 2;
+    if (member.votes && (is_recent || member.id == ballot_.id)) ++heard;
+  }
+  return heard >= majority_of(members_.voters());
 }
 
 bool Consensus::is_wanted(const RaftMessage& message) const {
@@ -56,6 +72,7 @@ bool Consensus::is_wanted(const RaftMessage& message) const {
 
 void Consensus::receive(const RaftMessage& message) {
   if (!is_wanted(message)) return;
+  note_contact(message.header.from);
   engine_->step(message);
   take_ready(message.entries);
 }
@@ -114,6 +131,10 @@ void Consensus::store_and_send(const Engine::Ready& ready) {
   for (const Engine::Outgoing& outgoing : ready.messages) {
     const RaftHeader& header = outgoing.header;
     if (header.asks_for_vote() && !calls_.may_campaign()) continue;
+    if (header.type == RaftHeader::Type::kHeartbeat) {
+      withholds_heartbeats_ = !hears_majority();
+      if (withholds_heartbeats_) continue;
+    }
     // The answer to a heartbeat speaks of no entry, and a slow disk must not pass for a dead node.
     // A lone voter leads before its term is stored, and must not show entries of it to a learner.
     const bool waits = outgoing.waits_for_disk && header.type != RaftHeader::Type::kHeartbeatAnswer;

@@ -37,12 +37,16 @@ class Consensus {
   void transfer(std::uint64_t to);
   void probe(std::uint64_t id);
   void offer_log(std::uint64_t id);
+  // Records that a message other than a Raft message has arrived from that node.
+  void note_contact(std::uint64_t id) { heard_at_tick_[id] = ticks_; }
 
   const Engine::State& state() const { return state_; }
   bool leads() const { return state_.leader == ballot_.id; }
   bool may_propose() const { return leads() && !state_.transfers; }
   std::uint64_t matched(std::uint64_t id) const { return engine_->matched(id); }
   const Members& members() const { return members_; }
+  // True if this leader has dropped its latest heartbeat because it hears no majority.
+  bool withholds_heartbeats() const { return leads() && withholds_heartbeats_; }
 
  private:
   // A message whose entries may still have to be read from the disk.
@@ -59,16 +63,22 @@ class Consensus {
   void send_loaded(const RaftHeader& header, std::vector<replication::Entry> entries) const;
   void apply(std::uint64_t up_to);
   bool is_wanted(const RaftMessage& message) const;
+  bool hears_majority() const;
 
   const replication::Surroundings& around_;
   replication::Replica& replica_;
   Ballot& ballot_;
   const Calls calls_;
+  const std::uint64_t election_ticks_;
   Members members_;
   std::uint64_t applied_;
   std::unique_ptr<Engine> engine_;
   Engine::State state_;
   std::map<std::uint64_t, int> reads_;  // messages that wait for the read worker, by receiver
+  // Silence is counted in ticks, so that a pause of this process does not look like silence.
+  std::uint64_t ticks_ = 0;
+  std::map<std::uint64_t, std::uint64_t> heard_at_tick_;  // by node id
+  bool withholds_heartbeats_ = false;
   int unstored_ballots_ = 0;
   int unstored_readies_ = 0;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();

@@ -21,6 +21,7 @@ struct RaftHeader {
   enum class Type : std::uint64_t {
     kAppend = 3,
     kVote = 5,
+    kHeartbeat = 8,
     kHeartbeatAnswer = 9,
     kTimeoutNow = 14,
     kPreVote = 17

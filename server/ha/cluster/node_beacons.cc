@@ -42,6 +42,9 @@ Beacon Node::beacon() const {
   own.members = consensus_->members();
   own.term = consensus_->state().term;
   own.leads = consensus_->leads();
+  // The followers' election timers run on while heartbeats are withheld, so the echo of this
+  // message must not extend the lease.
+  if (consensus_->withholds_heartbeats()) own.sent_at = 1;
   own.serves = reign_ && reign_->serves;
   if (own.leads) own.lags = lags();
   if (const Peer* leading = leader(); leading != nullptr && leading->beacon.term == own.term)
@@ -104,6 +107,7 @@ void Node::take_beacon(const std::string& route, Beacon heard) {
   notice_divergence(heard);
   if (ballot_.has_diverged) return;
   notice_restore(heard);
+  if (member != nullptr) consensus_->note_contact(other.id);
   extend_lease(&heard);
   // The leader needs the echo at once, for its lease.
   const bool wants_answer = !heard.is_answer && (is_stranger || (heard.leads && consensus_));
