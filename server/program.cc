@@ -17,9 +17,9 @@
 #include "server/ha/backup/watched_database.h"
 #include "server/ha/cluster/founding.h"
 #include "server/ha/roles/cluster_process.h"
-#include "server/ha/roles/copy_source.h"
-#include "server/ha/roles/follow.h"
 #include "server/ha/roles/promotion.h"
+#include "server/ha/roles/standby_process.h"
+#include "server/ha/roles/standby_source.h"
 #include "server/runtime/loop/system_clock.h"
 #include "server/runtime/options/options.h"
 #include "server/runtime/process/logging.h"
@@ -71,7 +71,7 @@ int serve_alone(leveret::config::Configuration configuration,
       leveret::replication::must(leveret::queue::store::open_posix_disk(settings.data_dir)));
   leveret::backup::WatchedDatabase database(disk);
   leveret::server::Replication files{{&disk, nullptr}, &database};
-  std::optional<leveret::server::CopySource> copies;
+  std::optional<leveret::server::StandbySource> copies;
   if (settings.replication && settings.replication->listen)
     files = copies.emplace(settings, clock, disk).for_broker();
   files.controls.take_snapshot = [&disk] { return disk.take_snapshot(); };
@@ -119,7 +119,7 @@ int serve(const Options& options) {
       as_read};
   try {
     if (options.follow)
-      return leveret::server::follow(configuration.settings, *options.follow, clock, signals);
+      return leveret::server::run_standby(configuration.settings, *options.follow, clock, signals);
     if (!configuration.settings.cluster)
       return serve_alone(std::move(configuration), source, clock, signals, options.force_promote);
     if (options.force_promote) spdlog::warn("--force-promote has no effect on a node of a cluster");

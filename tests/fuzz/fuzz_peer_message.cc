@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "protocol/base/assert.h"
-#include "server/ha/cluster/ballot.h"
+#include "server/ha/cluster/hard_state.h"
 #include "server/ha/cluster/messages.h"
 #include "server/ha/network/tunnel.h"
 #include "server/ha/replication/checkpoint_file.h"
@@ -38,8 +38,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   namespace cluster = leveret::cluster;
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   check_as_each<ListRequest, Listing, BlockRequest, Block, Pull, Pulled, StoredCheckpoint,
-                cluster::Beacon, cluster::RaftMessage, cluster::Members, cluster::Ballot,
-                leveret::server::TunnelRequest>(input);
+                cluster::StatusHeartbeat, cluster::RaftMessage, cluster::Members,
+                cluster::HardState, leveret::server::TunnelRequest>(input);
   if (const auto manifest = Manifest::parse(input)) {
     LEVERET_ASSERT(Manifest::parse(manifest->bytes()).value().bytes() == manifest->bytes());
     for (const std::string& name : manifest->names()) LEVERET_ASSERT(name.find('/') == name.npos);

@@ -23,11 +23,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (!line.empty() && !rest.empty()) continue;
     const LogFile file{{store::FileKind::kJournal, ++number, 0x5A17}, {}};
     batch.seal(file.salt, 0);
-    must(create_anew(disk, file.name())->write_at(0, batch.parts()));
+    must(recreate_file(disk, file.name())->write_at(0, batch.parts()));
     batch.clear();
   }
-  const Place checkpoint{1, 1};
-  const FoundLog log = open_log(disk, checkpoint);
+  const LogId checkpoint{1, 1};
+  const RecoveredLog log = open_log(disk, checkpoint);
   LEVERET_ASSERT(log.base.index <= checkpoint.index && checkpoint.index <= log.last().index);
   for (const LoggedEntry& logged : log.entries)
     LEVERET_ASSERT(load_entries(disk, {&logged, 1}).front().payload->size() == logged.size);

@@ -159,7 +159,7 @@ void ArchiveReader::take_file(std::string_view payload) {
   require(size_ <= INT64_MAX, "a file is too large");
   data_end_ = 0;
   ++files_;
-  if (calls_.file) calls_.file(name_, size_);
+  if (callbacks_.file) callbacks_.file(name_, size_);
 }
 
 void ArchiveReader::take_data(std::string_view payload) {
@@ -169,7 +169,7 @@ void ArchiveReader::take_data(std::string_view payload) {
   require(offset >= data_end_ && offset <= size_ && bytes.size() <= size_ - offset,
           "data lies outside of its file, or is out of order");
   data_end_ = offset + bytes.size();
-  if (calls_.data) calls_.data(offset, bytes);
+  if (callbacks_.data) callbacks_.data(offset, bytes);
 }
 
 void ArchiveReader::require(bool condition, const char* otherwise) const {

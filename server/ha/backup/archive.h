@@ -46,14 +46,14 @@ class ArchiveWriter {
 class ArchiveReader {
  public:
   // Both may be null. They get only what has passed its checksum.
-  struct Calls {
+  struct Callbacks {
     // is_data_file() holds for the name, and names ascend.
     std::function<void(const std::string& name, std::uint64_t size)> file;
     // The bytes lie within that file, and behind those of the previous call.
     std::function<void(std::uint64_t offset, std::string_view bytes)> data;
   };
 
-  explicit ArchiveReader(Calls calls = {}) : calls_(std::move(calls)) {}
+  explicit ArchiveReader(Callbacks callbacks = {}) : callbacks_(std::move(callbacks)) {}
 
   void feed(std::string_view bytes);
   // The input has ended. Throws unless the archive is complete.
@@ -74,7 +74,7 @@ class ArchiveReader {
   void take_data(std::string_view payload);
   void require(bool condition, const char* otherwise) const;
 
-  const Calls calls_;
+  const Callbacks callbacks_;
   std::string buffer_;
   std::uint64_t position_ = 0;
   std::uint32_t checksum_ = 0;

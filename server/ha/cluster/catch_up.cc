@@ -9,19 +9,19 @@
 namespace leveret::cluster {
 
 using replication::Tolerance;
-using Stage = replication::ImageFetch::Stage;
+using Stage = replication::SnapshotFetch::Stage;
 
 void CatchUp::tick(const std::vector<std::string>& sources, std::size_t others) {
-  if (installs_) return;
+  if (is_installing_) return;
   // What has been fetched is worth some patience.
-  constexpr MonotonicMs kPatienceMs = 3000;
+  constexpr MonotonicMs kTimeoutMs = 3000;
   if (fetch_ && !has_word(sources, fetch_->source()) &&
-      (!fetches_at() || fetch_->waited_ms() > kPatienceMs))
+      (!fetches_at() || fetch_->waited_ms() > kTimeoutMs))
     abandon();
-  if (!fetch_ && !sources.empty() && around_.clock.now_ms() >= next_attempt_at_) {
-    fetch_.emplace(around_, sources[attempts_++ % sources.size()], tolerance(others),
-                   ballot_.damaged);
-    repairs_ = ballot_.damaged;
+  if (!fetch_ && !sources.empty() && env_.clock.now_ms() >= next_attempt_at_) {
+    fetch_.emplace(env_, sources[attempts_++ % sources.size()], tolerance(others),
+                   hard_state_.damaged);
+    repairs_ = hard_state_.damaged;
   }
   if (fetch_) fetch_->tick();
   advance();
@@ -36,7 +36,7 @@ Tolerance CatchUp::tolerance(std::size_t others) const {
   const auto insists = [](const auto& source) { return source.second >= 3; };
   const bool all_insist =
       refusals_.size() >= others && std::all_of(refusals_.begin(), refusals_.end(), insists);
-  if (!refusals_.empty() && (all_insist || around_.clock.now_ms() - first_refusal_at_ > kAwayMs))
+  if (!refusals_.empty() && (all_insist || env_.clock.now_ms() - first_refusal_at_ > kAwayMs))
     return Tolerance::kDamaged;
   return torn_sources_ < kTornMax ? Tolerance::kNone : Tolerance::kTorn;
 }
@@ -47,10 +47,10 @@ void CatchUp::receive(std::string_view message) {
 }
 
 void CatchUp::advance() {
-  if (!fetch_ || installs_) return;
+  if (!fetch_ || is_installing_) return;
   switch (fetch_->stage()) {
     case Stage::kListed:
-      if (!calls_.will_do(fetch_->checkpoint())) return abandon();
+      if (!callbacks_.is_acceptable(fetch_->checkpoint())) return abandon();
       server::log_of(config::LogArea::kCluster)
           .info("comparing files with {}, and fetching those that differ", fetch_->source());
       replica_.set_paused(true);
@@ -58,9 +58,9 @@ void CatchUp::advance() {
     case Stage::kComplete:
       // A checkpoint that was under way may have trimmed the log meanwhile.
       if (replica_.is_busy()) return;
-      return calls_.will_do(fetch_->checkpoint()) ? install() : abandon();
+      return callbacks_.is_acceptable(fetch_->checkpoint()) ? install() : abandon();
     case Stage::kDamaged:
-      if (refusals_.empty()) first_refusal_at_ = around_.clock.now_ms();
+      if (refusals_.empty()) first_refusal_at_ = env_.clock.now_ms();
       ++refusals_[fetch_->source()];
       return abandon();
     case Stage::kTorn:
@@ -77,53 +77,53 @@ void CatchUp::advance() {
 void CatchUp::abandon() {
   constexpr MonotonicMs kPauseMs = 100;
   fetch_.reset();
-  next_attempt_at_ = around_.clock.now_ms() + kPauseMs;
+  next_attempt_at_ = env_.clock.now_ms() + kPauseMs;
   replica_.set_paused(false);
 }
 
 void CatchUp::install() {
-  installs_ = true;
+  is_installing_ = true;
   replica_.install(fetch_->staging(), fetch_->listing(), [this] {
     server::log_of(config::LogArea::kCluster)
         .info("the files are those of {}; {} bytes were fetched", fetch_->source(),
               fetch_->bytes_fetched());
     if (!repairs_.empty()) end_repair(fetch_->staging().replaces(repairs_));
-    installs_ = false;
+    is_installing_ = false;
     attempts_ = 0;
     torn_sources_ = 0;
     refusals_.clear();
     abandon();
-    calls_.installed();
+    callbacks_.installed();
   });
 }
 
-void CatchUp::note_damage(const std::string& file, std::function<void()> then) {
-  if (ballot_.damaged.empty() && !has_word(ballot_.beyond_repair, file)) {
+void CatchUp::note_damage(const std::string& file, std::function<void()> done) {
+  if (hard_state_.damaged.empty() && !has_word(hard_state_.beyond_repair, file)) {
     server::log_of(config::LogArea::kCluster)
         .error("damage in {}: this node does not lead before it has fetched the file from another",
                file);
-    ballot_.damaged = file;
+    hard_state_.damaged = file;
   }
-  store_ballot(std::move(then));
+  store_hard_state(std::move(done));
 }
 
-void CatchUp::end_repair(bool mended) {
+void CatchUp::end_repair(bool repaired) {
   constexpr std::size_t kRememberedMax = 1000;
-  std::vector<std::string>& known = ballot_.beyond_repair;
-  if (!mended) known.push_back(ballot_.damaged);
+  std::vector<std::string>& known = hard_state_.beyond_repair;
+  if (!repaired) known.push_back(hard_state_.damaged);
   if (known.size() > kRememberedMax) known.erase(known.begin());
-  ballot_.damaged.clear();
-  store_ballot([] {});
+  hard_state_.damaged.clear();
+  store_hard_state([] {});
 }
 
-void CatchUp::store_ballot(std::function<void()> then) {
-  replica_.log().add_job([&disk = around_.disk, ballot = ballot_] { ballot.write(disk); });
-  replica_.log().flush(std::move(then));
+void CatchUp::store_hard_state(std::function<void()> done) {
+  replica_.log().add_job([&disk = env_.disk, hard_state = hard_state_] { hard_state.write(disk); });
+  replica_.log().flush(std::move(done));
 }
 
 std::optional<std::uint64_t> CatchUp::fetches_at() const {
   if (!fetch_ || fetch_->stage() == Stage::kAsking) return std::nullopt;
-  return fetch_->checkpoint().place.index;
+  return fetch_->checkpoint().log_id.index;
 }
 
 }  // namespace leveret::cluster

@@ -9,9 +9,9 @@
 #include <string_view>
 #include <vector>
 
-#include "server/ha/cluster/ballot.h"
-#include "server/ha/replication/image_fetch.h"
+#include "server/ha/cluster/hard_state.h"
 #include "server/ha/replication/replica.h"
+#include "server/ha/replication/snapshot_fetch.h"
 
 namespace leveret::cluster {
 
@@ -20,24 +20,24 @@ namespace leveret::cluster {
 // the next is asked.
 class CatchUp {
  public:
-  struct Calls {
-    std::function<bool(const replication::Checkpoint&)> will_do;
+  struct Callbacks {
+    std::function<bool(const replication::Checkpoint&)> is_acceptable;
     std::function<void()> installed;
   };
 
-  // Keeps `ballot` up to date as to damage, and stores it.
-  CatchUp(const replication::Surroundings& around, replication::Replica& replica, Ballot& ballot,
-          Calls calls)
-      : around_(around), replica_(replica), ballot_(ballot), calls_(std::move(calls)) {}
+  // Keeps `hard_state` up to date as to damage, and stores it.
+  CatchUp(const replication::Environment& env, replication::Replica& replica, HardState& hard_state,
+          Callbacks callbacks)
+      : env_(env), replica_(replica), hard_state_(hard_state), callbacks_(std::move(callbacks)) {}
 
   // `sources`: routes to the nodes that can be asked now; none if no image is needed.
   // `others`: how many there would be if all were up.
   void tick(const std::vector<std::string>& sources, std::size_t others);
   void receive(std::string_view message);
-  // then() runs when that is stored.
-  void note_damage(const std::string& file, std::function<void()> then);
+  // done() runs when that is stored.
+  void note_damage(const std::string& file, std::function<void()> done);
   // There is no other node to ask.
-  void give_up_repair() { end_repair(/*mended=*/false); }
+  void give_up_repair() { end_repair(/*repaired=*/false); }
 
   bool is_active() const { return fetch_.has_value(); }
   // The index of the image that is being fetched.
@@ -48,15 +48,15 @@ class CatchUp {
   void advance();
   void abandon();
   void install();
-  void end_repair(bool mended);
-  void store_ballot(std::function<void()> then);
+  void end_repair(bool repaired);
+  void store_hard_state(std::function<void()> done);
 
-  const replication::Surroundings& around_;
+  const replication::Environment& env_;
   replication::Replica& replica_;
-  Ballot& ballot_;
-  const Calls calls_;
-  std::optional<replication::ImageFetch> fetch_;
-  bool installs_ = false;
+  HardState& hard_state_;
+  const Callbacks callbacks_;
+  std::optional<replication::SnapshotFetch> fetch_;
+  bool is_installing_ = false;
   std::string repairs_;  // the damaged file, as it was known when the fetch began
   std::size_t attempts_ = 0;
   std::map<std::string, int> refusals_;  // for damage, by source

@@ -17,7 +17,7 @@ class ClusterDisk::OpenFile final : public File {
   DiskFailure write_at(std::uint64_t offset, std::span<const iovec> parts) override {
     std::uint64_t bytes = 0;
     for (const iovec& part : parts) bytes += part.iov_len;
-    if (auto error = offset + bytes > allocated_ ? disk_.check_room(name_, bytes) : std::nullopt)
+    if (auto error = offset + bytes > allocated_ ? disk_.check_space(name_, bytes) : std::nullopt)
       return error;
     const auto add = [&](std::string* batch) {
       replication::add_write(name_, offset, parts, batch);
@@ -26,7 +26,7 @@ class ClusterDisk::OpenFile final : public File {
     return std::nullopt;
   }
   DiskFailure allocate(std::uint64_t size) override {
-    if (auto error = disk_.check_room(name_, size)) return error;
+    if (auto error = disk_.check_space(name_, size)) return error;
     allocated_ = size;
     disk_.record({Operation::Type::kAllocate, name_, size});
     return std::nullopt;
@@ -37,19 +37,19 @@ class ClusterDisk::OpenFile final : public File {
   }
   DiskFailure sync() override { return disk_.sync_directory(); }
   DiskResult<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
-    return look<std::size_t>([&](File& file) { return file.read_at(offset, into); });
+    return read_local<std::size_t>([&](File& file) { return file.read_at(offset, into); });
   }
   DiskResult<std::uint64_t> size() override {
-    return look<std::uint64_t>([](File& file) { return file.size(); });
+    return read_local<std::uint64_t>([](File& file) { return file.size(); });
   }
   std::uint64_t unwritten_from() override {
-    const auto from = look<std::uint64_t>([](File& file) { return file.unwritten_from(); });
+    const auto from = read_local<std::uint64_t>([](File& file) { return file.unwritten_from(); });
     return from ? *from : UINT64_MAX;
   }
 
  private:
   template <typename Result>
-  DiskResult<Result> look(const auto& at) {
+  DiskResult<Result> read_local(const auto& at) {
     disk_.await_file(name_);
     if (local_) return at(*local_);
     const auto file = disk_.local_.open(name_, OpenMode::kRead);
@@ -124,10 +124,10 @@ DiskResult<Disk::Space> ClusterDisk::space() {
 // Once a change is in the log no node can refuse it, so a full disk has to be foreseen. The
 // journal, states and definitions get more room than the rest, since nothing is freed without them:
 // for those it is enough that this node has it.
-DiskFailure ClusterDisk::check_room(const std::string& name, std::uint64_t bytes) {
+DiskFailure ClusterDisk::check_space(const std::string& name, std::uint64_t bytes) {
   const bool can_wait = name.starts_with("segment-") || name.starts_with("stream-");
-  const auto room = can_wait ? space() : space_without(2 * sizes_.checkpoint, UINT64_MAX);
-  if (!room || room->free >= 2 * bytes) return std::nullopt;
+  const auto available = can_wait ? space() : space_without(2 * sizes_.checkpoint, UINT64_MAX);
+  if (!available || available->free >= 2 * bytes) return std::nullopt;
   return queue::store::disk_error("write", name, ENOSPC);
 }
 
@@ -178,18 +178,18 @@ void ClusterDisk::await_file(std::string_view name) {
 void ClusterDisk::await(const Position& reached, Position wanted, Lock& lock) {
   if (wanted > taken_) want();
   while (reached < wanted) {
-    if (!calls_.pass_time) {
+    if (!callbacks_.pass_time) {
       moved_.wait(lock.native());
       continue;
     }
     lock.native().unlock();
-    calls_.pass_time();
+    callbacks_.pass_time();
     lock.native().lock();
   }
 }
 
 void ClusterDisk::want() {
-  if (!std::exchange(wanted_, true)) calls_.wake();
+  if (!std::exchange(wanted_, true)) callbacks_.wake();
 }
 
 std::optional<ClusterDisk::Batch> ClusterDisk::take(bool all) {
@@ -233,7 +233,7 @@ void ClusterDisk::report_damage(const std::string& name) {
   const Lock lock(mutex_);
   if (std::exchange(closed_, true)) return;
   damaged_ = file;
-  calls_.wake();
+  callbacks_.wake();
 }
 
 std::optional<std::string> ClusterDisk::damaged() const {

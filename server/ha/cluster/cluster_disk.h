@@ -14,8 +14,8 @@
 
 #include "protocol/base/mutex.h"
 #include "server/ha/replication/entry.h"
+#include "server/ha/replication/environment.h"
 #include "server/ha/replication/operation.h"
-#include "server/ha/replication/surroundings.h"
 
 namespace leveret::cluster {
 
@@ -36,7 +36,7 @@ class ClusterDisk final : public Disk {
     std::vector<replication::Entry> entries = {};  // in their place, once they are not
     Position end = 0;
   };
-  struct Calls {
+  struct Callbacks {
     std::function<void()> wake;  // take() or damaged() has something
     // In a simulation: lets others work while a caller waits.
     std::function<void()> pass_time = nullptr;
@@ -44,11 +44,11 @@ class ClusterDisk final : public Disk {
 
   // `beyond_repair`: see report_damage().
   ClusterDisk(Disk& local, const replication::Sizes& sizes, std::vector<std::string> beyond_repair,
-              Calls calls)
+              Callbacks callbacks)
       : local_(local),
         sizes_(sizes),
         beyond_repair_(std::move(beyond_repair)),
-        calls_(std::move(calls)) {}
+        callbacks_(std::move(callbacks)) {}
 
   DiskResult<std::unique_ptr<File>> open(const std::string& name, OpenMode mode) override;
   DiskFailure rename(const std::string& from, const std::string& to) override;
@@ -82,7 +82,7 @@ class ClusterDisk final : public Disk {
               const std::function<void(std::string*)>& add);
   void record(const replication::Operation& operation);
   DiskResult<Space> space_without(std::uint64_t kept, std::uint64_t most);
-  DiskFailure check_room(const std::string& name, std::uint64_t bytes);
+  DiskFailure check_space(const std::string& name, std::uint64_t bytes);
   void await_file(std::string_view name);
   void await(const Position& reached, Position wanted, Lock& lock) LV_REQUIRES(mutex_);
   void want() LV_REQUIRES(mutex_);
@@ -90,7 +90,7 @@ class ClusterDisk final : public Disk {
   Disk& local_;
   const replication::Sizes sizes_;
   const std::vector<std::string> beyond_repair_;
-  const Calls calls_;
+  const Callbacks callbacks_;
   std::atomic<std::uint64_t> free_bytes_{UINT64_MAX};
 
   mutable Mutex mutex_;

@@ -6,7 +6,7 @@
 namespace leveret::cluster {
 namespace {
 
-using replication::Entry, replication::Place;
+using replication::Entry, replication::LogId;
 
 Members members_in(const std::string& payload) {
   auto members = replication::decode<Members>(payload);
@@ -16,22 +16,22 @@ Members members_in(const std::string& payload) {
 
 }  // namespace
 
-Consensus::Consensus(const replication::Surroundings& around, replication::Replica& replica,
-                     Ballot& ballot, std::uint64_t commit, std::uint64_t election_ticks,
-                     Calls calls)
-    : around_(around),
+Consensus::Consensus(const replication::Environment& env, replication::Replica& replica,
+                     HardState& hard_state, std::uint64_t commit, std::uint64_t election_ticks,
+                     Callbacks callbacks)
+    : env_(env),
       replica_(replica),
-      ballot_(ballot),
-      calls_(std::move(calls)),
+      hard_state_(hard_state),
+      callbacks_(std::move(callbacks)),
       election_ticks_(election_ticks),
       members_(members_in(replica.applied().members)),
-      applied_(replica.applied().place.index) {
+      applied_(replica.applied().log_id.index) {
   // An image may be of a term that this node has not heard of.
-  const Place last = replica.log().last();
-  const std::uint64_t term = std::max(ballot.term, last.term);
-  engine_ = make_engine({ballot.id, term, term == ballot.term ? ballot.vote : 0,
+  const LogId last = replica.log().last();
+  const std::uint64_t term = std::max(hard_state.term, last.term);
+  engine_ = make_engine({hard_state.id, term, term == hard_state.term ? hard_state.vote : 0,
                          std::clamp(commit, applied_, last.index), applied_, election_ticks,
-                         around.sizes.entry, around.random()},
+                         env.sizes.entry, env.random()},
                         members_, replica.log());
   take_ready();
 }
@@ -51,20 +51,21 @@ bool Consensus::hears_majority() const {
     const auto contact = heard_at_tick_.find(member.id);
     const bool is_recent =
         contact != heard_at_tick_.end() && ticks_ - contact->second <= election_ticks_ / 2;
-    if (member.votes && (is_recent || member.id == ballot_.id)) ++heard;
+    if (member.votes && (is_recent || member.id == hard_state_.id)) ++heard;
   }
   return heard >= majority_of(members_.voters());
 }
 
 bool Consensus::is_wanted(const RaftMessage& message) const {
   const RaftHeader& header = message.header;
-  if (message.origin != replica_.applied().origin || header.to != ballot_.id) return false;
-  if (header.type == RaftHeader::Type::kTimeoutNow) return calls_.may_campaign();
+  if (message.cluster_id != replica_.applied().cluster_id || header.to != hard_state_.id)
+    return false;
+  if (header.type == RaftHeader::Type::kTimeoutNow) return callbacks_.may_campaign();
   // This node votes as if it still had the entries that it has once answered for.
   if (header.asks_for_vote())
-    return Place{header.log_term, header.index} >= replica_.log().lost().value_or(Place());
+    return LogId{header.log_term, header.index} >= replica_.log().lost().value_or(LogId());
   std::uint64_t index = header.index;
-  const auto follows = [&index](const Entry& entry) { return entry.place.index == ++index; };
+  const auto follows = [&index](const Entry& entry) { return entry.log_id.index == ++index; };
   return message.entries.empty() ||
          (std::all_of(message.entries.begin(), message.entries.end(), follows) &&
           !replica_.is_congested());
@@ -78,7 +79,7 @@ void Consensus::receive(const RaftMessage& message) {
 }
 
 void Consensus::propose(Entry entry) {
-  entry.place = {state_.term, replica_.log().last().index + 1};
+  entry.log_id = {state_.term, replica_.log().last().index + 1};
   engine_->propose(entry);
   take_ready({std::move(entry)});
 }
@@ -89,11 +90,11 @@ void Consensus::transfer(std::uint64_t to) {
 }
 
 void Consensus::probe(std::uint64_t id) {
-  if (leads() && id != ballot_.id) engine_->probe(id);
+  if (is_leader() && id != hard_state_.id) engine_->probe(id);
 }
 
 void Consensus::offer_log(std::uint64_t id) {
-  if (leads()) engine_->offer_log(id);
+  if (is_leader()) engine_->offer_log(id);
 }
 
 void Consensus::take_ready(const std::vector<Entry>& offered) {
@@ -105,32 +106,34 @@ void Consensus::take_ready(const std::vector<Entry>& offered) {
 }
 
 void Consensus::append(const Engine::Ready& ready, const std::vector<Entry>& offered) {
-  for (const Place& place : ready.entries) {
-    const std::uint64_t at = offered.empty() ? 0 : place.index - offered.front().place.index;
-    const bool is_offered = at < offered.size() && offered[at].place == place;
+  for (const LogId& log_id : ready.entries) {
+    const std::uint64_t at = offered.empty() ? 0 : log_id.index - offered.front().log_id.index;
+    const bool is_offered = at < offered.size() && offered[at].log_id == log_id;
     // The only entry that the engine makes by itself is a new leader's first.
-    if (!is_offered && !leads())
+    if (!is_offered && !is_leader())
       throw replication::ReplicaError("the consensus engine has an entry that nobody gave it");
-    replica_.log().append(
-        is_offered ? offered[at] : Entry{place, Entry::Type::kBatch, replication::make_payload("")},
-        state_.commit);
+    replica_.log().append(is_offered
+                              ? offered[at]
+                              : Entry{log_id, Entry::Type::kBatch, replication::make_payload("")},
+                          state_.commit);
   }
 }
 
 void Consensus::store_and_send(const Engine::Ready& ready) {
-  const bool votes_anew =
-      std::pair(state_.term, state_.vote) != std::pair(ballot_.term, ballot_.vote);
-  if (votes_anew) {
-    ballot_.term = state_.term;
-    ballot_.vote = state_.vote;
-    replica_.log().add_job([&disk = around_.disk, ballot = ballot_] { ballot.write(disk); });
-    ++unstored_ballots_;
+  const bool hard_state_changed =
+      std::pair(state_.term, state_.vote) != std::pair(hard_state_.term, hard_state_.vote);
+  if (hard_state_changed) {
+    hard_state_.term = state_.term;
+    hard_state_.vote = state_.vote;
+    replica_.log().add_job(
+        [&disk = env_.disk, hard_state = hard_state_] { hard_state.write(disk); });
+    ++unstored_hard_states_;
   }
-  const bool stores = votes_anew || !ready.entries.empty() || unstored_readies_ > 0;
+  const bool stores = hard_state_changed || !ready.entries.empty() || unstored_readies_ > 0;
   std::vector<Outbound> held;
   for (const Engine::Outgoing& outgoing : ready.messages) {
     const RaftHeader& header = outgoing.header;
-    if (header.asks_for_vote() && !calls_.may_campaign()) continue;
+    if (header.asks_for_vote() && !callbacks_.may_campaign()) continue;
     if (header.type == RaftHeader::Type::kHeartbeat) {
       withholds_heartbeats_ = !hears_majority();
       if (withholds_heartbeats_) continue;
@@ -139,24 +142,24 @@ void Consensus::store_and_send(const Engine::Ready& ready) {
     // A lone voter leads before its term is stored, and must not show entries of it to a learner.
     const bool waits = outgoing.waits_for_disk && header.type != RaftHeader::Type::kHeartbeatAnswer;
     Outbound message{header, replica_.log().run(header.index, header.index + outgoing.entries)};
-    if (unstored_ballots_ > 0 || (waits && stores)) {
+    if (unstored_hard_states_ > 0 || (waits && stores)) {
       held.push_back(std::move(message));
     } else {
       send(std::move(message));
     }
   }
   if (!stores) return engine_->persisted(ready.number);
-  if (!votes_anew && ready.entries.empty() && held.empty()) return;
+  if (!hard_state_changed && ready.entries.empty() && held.empty()) return;
   ++unstored_readies_;
-  replica_.log().flush([this, alive = std::weak_ptr(alive_), votes_anew, number = ready.number,
-                        held = std::move(held)] {
+  replica_.log().flush([this, alive = std::weak_ptr(alive_), hard_state_changed,
+                        number = ready.number, held = std::move(held)] {
     if (alive.expired()) return;
     --unstored_readies_;
-    unstored_ballots_ -= votes_anew ? 1 : 0;
+    unstored_hard_states_ -= hard_state_changed ? 1 : 0;
     for (const Outbound& message : held) send(message);
     engine_->persisted(number);
     take_ready();
-    calls_.changed();
+    callbacks_.changed();
   });
 }
 
@@ -166,9 +169,9 @@ void Consensus::send(Outbound message) {
   // A follower refuses entries that overtake earlier ones.
   const bool must_queue = header.type == RaftHeader::Type::kAppend && reads_[header.to] > 0;
   if (!must_queue && replication::EntryLog::is_in_memory(message.entries))
-    return send_loaded(header, replication::load_entries(around_.disk, message.entries));
+    return send_loaded(header, replication::load_entries(env_.disk, message.entries));
   // A message that was held may name entries that a new leader has replaced since.
-  if (!message.entries.empty() && !log.has(message.entries.back().entry.place)) return;
+  if (!message.entries.empty() && !log.has(message.entries.back().entry.log_id)) return;
   ++reads_[header.to];
   log.read(std::move(message.entries), [this, header, alive = std::weak_ptr(alive_)](auto loaded) {
     if (alive.expired()) return;
@@ -181,9 +184,9 @@ void Consensus::send_loaded(const RaftHeader& header, std::vector<Entry> entries
   constexpr std::size_t kHeadBytes = 64;
   std::size_t bytes = kHeadBytes;
   for (const Entry& entry : entries) bytes += kHeadBytes + entry.payload->size();
-  const RaftMessage message{replica_.applied().origin, header, std::move(entries)};
-  calls_.send(header.to, replication::encode(message, bytes),
-              /*is_urgent=*/header.type != RaftHeader::Type::kAppend);
+  const RaftMessage message{replica_.applied().cluster_id, header, std::move(entries)};
+  callbacks_.send(header.to, replication::encode(message, bytes),
+                  /*is_urgent=*/header.type != RaftHeader::Type::kAppend);
 }
 
 void Consensus::apply(std::uint64_t up_to) {

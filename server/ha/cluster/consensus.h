@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "server/ha/cluster/ballot.h"
 #include "server/ha/cluster/engine.h"
+#include "server/ha/cluster/hard_state.h"
 #include "server/ha/replication/replica.h"
 
 namespace leveret::cluster {
@@ -18,7 +18,7 @@ namespace leveret::cluster {
 // replication::ReplicaError.
 class Consensus {
  public:
-  struct Calls {
+  struct Callbacks {
     // An urgent message has no entries, and may overtake the others.
     std::function<void(std::uint64_t to, const std::string& message, bool is_urgent)> send;
     std::function<bool()> may_campaign;
@@ -26,9 +26,10 @@ class Consensus {
     std::function<void()> changed;
   };
 
-  // All up to `commit` is known to be committed. `ballot` is kept up to date, and stored.
-  Consensus(const replication::Surroundings& around, replication::Replica& replica, Ballot& ballot,
-            std::uint64_t commit, std::uint64_t election_ticks, Calls calls);
+  // All up to `commit` is known to be committed. `hard_state` is kept up to date, and stored.
+  Consensus(const replication::Environment& env, replication::Replica& replica,
+            HardState& hard_state, std::uint64_t commit, std::uint64_t election_ticks,
+            Callbacks callbacks);
 
   void tick();
   void receive(const RaftMessage& message);
@@ -41,12 +42,12 @@ class Consensus {
   void note_contact(std::uint64_t id) { heard_at_tick_[id] = ticks_; }
 
   const Engine::State& state() const { return state_; }
-  bool leads() const { return state_.leader == ballot_.id; }
-  bool may_propose() const { return leads() && !state_.transfers; }
+  bool is_leader() const { return state_.leader == hard_state_.id; }
+  bool may_propose() const { return is_leader() && !state_.transfers; }
   std::uint64_t matched(std::uint64_t id) const { return engine_->matched(id); }
   const Members& members() const { return members_; }
   // True if this leader has dropped its latest heartbeat because it hears no majority.
-  bool withholds_heartbeats() const { return leads() && withholds_heartbeats_; }
+  bool withholds_heartbeats() const { return is_leader() && withholds_heartbeats_; }
 
  private:
   // A message whose entries may still have to be read from the disk.
@@ -65,10 +66,10 @@ class Consensus {
   bool is_wanted(const RaftMessage& message) const;
   bool hears_majority() const;
 
-  const replication::Surroundings& around_;
+  const replication::Environment& env_;
   replication::Replica& replica_;
-  Ballot& ballot_;
-  const Calls calls_;
+  HardState& hard_state_;
+  const Callbacks callbacks_;
   const std::uint64_t election_ticks_;
   Members members_;
   std::uint64_t applied_;
@@ -79,7 +80,7 @@ class Consensus {
   std::uint64_t ticks_ = 0;
   std::map<std::uint64_t, std::uint64_t> heard_at_tick_;  // by node id
   bool withholds_heartbeats_ = false;
-  int unstored_ballots_ = 0;
+  int unstored_hard_states_ = 0;
   int unstored_readies_ = 0;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
 };

@@ -43,7 +43,7 @@ class Engine {
   };
   struct Ready {
     std::uint64_t number = 0;
-    std::vector<replication::Place> entries;  // for the log, before any other call
+    std::vector<replication::LogId> entries;  // for the log, before any other call
     std::vector<Outgoing> messages;
     std::uint64_t apply_up_to = 0;  // committed, and on this disk; 0: nothing new
   };

@@ -6,35 +6,35 @@
 
 #include "queue/store/recovery.h"
 #include "queue/stream/survey.h"
-#include "server/ha/cluster/ballot.h"
+#include "server/ha/cluster/hard_state.h"
 #include "server/ha/replication/replica.h"
 
 namespace leveret::cluster {
 
 using replication::must, replication::ReplicaError;
 
-std::optional<Members> first_members(const Beacon& own, Peers& peers) {
+std::optional<Members> first_members(const StatusHeartbeat& own, PeerTable& peers) {
   for (const Peer* peer : peers.all()) {
-    if (peer->beacon.origin != 0) return std::nullopt;
+    if (peer->status.cluster_id != 0) return std::nullopt;
   }
   Members members = own.members;
   std::vector<std::string> with_data;
   for (Member& member : members.all) {
-    const Peer* peer = peers.find_blank(member.name);
+    const Peer* peer = peers.find_unjoined(member.name);
     if (peer == nullptr && member.name != own.self.name) return std::nullopt;
-    const Beacon& beacon = member.name == own.self.name ? own : peer->beacon;
-    if (beacon.members.all != own.members.all) {
-      peers.complain(
+    const StatusHeartbeat& status = member.name == own.self.name ? own : peer->status;
+    if (status.members.all != own.members.all) {
+      peers.warn_once(
           fmt::format("no cluster is founded while node {} has other cluster.nodes than this one",
                       member.name));
       return std::nullopt;
     }
-    member.id = beacon.self.id;
+    member.id = status.self.id;
     member.votes = true;
-    if (beacon.has_data) with_data.push_back(member.name);
+    if (status.has_data) with_data.push_back(member.name);
   }
   if (with_data.size() > 1) {
-    peers.complain(
+    peers.warn_once(
         fmt::format("no cluster is founded while more than one node has data: {}; empty the data "
                     "directories of all but one",
                     fmt::join(with_data, ", ")));
@@ -61,23 +61,25 @@ void found_cluster(replication::Disk& disk, const Members& members,
 std::string recover_from(replication::Disk& disk,
                          const std::optional<config::ClusterSettings>& settings,
                          const std::function<std::uint64_t()>& random) {
-  if (!Ballot::read(disk) || !replication::is_replica(disk))
+  if (!HardState::read(disk) || !replication::is_replica(disk))
     throw ReplicaError("is not that of a node of a cluster");
-  const replication::WholeLog log = replication::apply_whole_log(disk);
+  const replication::AppliedLog log = replication::apply_entire_log(disk);
   replication::end_replica(disk);
   std::string report = fmt::format(
       "This node had the log up to entry {} of term {}{}.\n"
       "What the others have confirmed beyond that, while it was behind or away, is lost.\n"
       "Messages that were never confirmed, and some that were acknowledged, may be there.\n",
-      log.reached.place.index, log.reached.place.term,
+      log.reached.log_id.index, log.reached.log_id.term,
       log.had_lost_entries ? ", and damage had taken later ones" : "");
   if (!log.difference.empty())
     report += "Warning: its files are damaged, and data may be missing: " + log.difference + ".\n";
   if (!settings) return report + "The directory is now that of a single broker.\n";
-  const Ballot ballot{random() | 1, settings->node};
-  ballot.write(disk);
-  found_cluster(disk, {1, {{ballot.id, ballot.name, settings->nodes.at(ballot.name).text(), true}}},
-                random);
+  const HardState hard_state{random() | 1, settings->node};
+  hard_state.write(disk);
+  found_cluster(
+      disk,
+      {1, {{hard_state.id, hard_state.name, settings->nodes.at(hard_state.name).text(), true}}},
+      random);
   return report +
          "It is now the only member. Start it, start the others with empty data directories, "
          "and\n`leveret cluster add` each.\n";

@@ -17,7 +17,7 @@ namespace leveret::cluster {
 // configuration, none of which is in a cluster yet: so nodes that have lost their disks never found
 // a second one beside a survivor. The founder is the one with a single broker's data, else the
 // first by name. `own`: this node's beacon.
-std::optional<Members> first_members(const Beacon& own, Peers& peers);
+std::optional<Members> first_members(const StatusHeartbeat& own, PeerTable& peers);
 
 // The rest blocks, and throws replication::ReplicaError.
 

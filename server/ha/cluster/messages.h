@@ -41,9 +41,9 @@ struct RaftHeader {
 
 struct RaftMessage {
   static constexpr replication::Kind kKind = replication::Kind::kRaft;
-  static void fields(auto& self, auto& visit) { visit(self.origin, self.header, self.entries); }
+  static void fields(auto& self, auto& visit) { visit(self.cluster_id, self.header, self.entries); }
 
-  std::uint64_t origin = 0;
+  std::uint64_t cluster_id = 0;
   RaftHeader header;
   std::vector<replication::Entry> entries;
 };
@@ -65,20 +65,20 @@ struct Lag {
 
 // The last committed entry that a member has reported as applied.
 struct Reached {
-  static void fields(auto& self, auto& visit) { visit(self.id, self.place); }
+  static void fields(auto& self, auto& visit) { visit(self.id, self.log_id); }
 
   std::uint64_t id = 0;
-  replication::Place place;
+  replication::LogId log_id;
 };
 
 // What a node says of itself, several times an election timeout. Once the cluster is founded, no
 // promise rests on it.
-struct Beacon {
-  static constexpr replication::Kind kKind = replication::Kind::kBeacon;
+struct StatusHeartbeat {
+  static constexpr replication::Kind kKind = replication::Kind::kStatusHeartbeat;
   static void fields(auto& self, auto& visit) {
-    visit(self.protocol, self.version, self.cluster, self.origin, self.self, self.life,
-          self.is_answer, self.has_data, self.members, self.term, self.leads, self.serves,
-          self.is_fit, self.fetches_files, self.base, self.needs_from, self.applied,
+    visit(self.protocol, self.version, self.cluster, self.cluster_id, self.self, self.incarnation,
+          self.is_answer, self.has_data, self.members, self.term, self.is_leader, self.is_serving,
+          self.is_eligible, self.fetches_files, self.base, self.needs_after, self.applied,
           self.free_bytes, self.digests, self.lags);
     visit.added(self.sent_at, self.echo, self.applied_term, self.reached, self.damage,
                 self.is_leaving, self.preferred, self.files_differ, self.applied_fingerprint,
@@ -88,19 +88,19 @@ struct Beacon {
   std::uint64_t protocol = kProtocol;
   std::string version;
   std::string cluster;
-  std::uint64_t origin = 0;  // 0: it is in no cluster yet
+  std::uint64_t cluster_id = 0;  // 0: it is in no cluster yet
   Member self;
-  std::uint64_t life = 0;  // see Replica::life()
-  bool is_answer = false;  // to a stranger's
-  bool has_data = false;   // of a single broker
-  Members members;         // without an origin: those of its configuration
+  std::uint64_t incarnation = 0;  // see Replica::life()
+  bool is_answer = false;         // to a stranger's
+  bool has_data = false;          // of a single broker
+  Members members;                // without an origin: those of its configuration
   std::uint64_t term = 0;
-  bool leads = false;
-  bool serves = false;
-  bool is_fit = false;  // to lead
+  bool is_leader = false;
+  bool is_serving = false;
+  bool is_eligible = false;  // to lead
   bool fetches_files = false;
-  replication::Place base;       // of its log
-  std::uint64_t needs_from = 0;  // it will want the entries behind this one
+  replication::LogId base;        // of its log
+  std::uint64_t needs_after = 0;  // it will want the entries behind this one
   std::uint64_t applied = 0;
   std::uint64_t free_bytes = 0;
   std::vector<Digest> digests;

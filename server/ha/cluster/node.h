@@ -19,7 +19,7 @@
 #include "server/ha/cluster/peer_table.h"
 #include "server/ha/replication/audit.h"
 #include "server/ha/replication/controls.h"
-#include "server/ha/replication/feed.h"
+#include "server/ha/replication/standby_tracker.h"
 
 namespace leveret::cluster {
 
@@ -38,10 +38,10 @@ class Node {
 
   struct Events {
     // The files have all that was ever committed, and a broker is to start on this disk.
-    std::function<void(std::shared_ptr<ClusterDisk>)> leads;
+    std::function<void(std::shared_ptr<ClusterDisk>)> is_leader;
     // That broker will never be heard again: the process is to send its clients away, and end.
     std::function<void(const std::string& why)> deposed;
-    std::function<void()> pass_time = nullptr;  // see ClusterDisk::Calls
+    std::function<void()> pass_time = nullptr;  // see ClusterDisk::Callbacks
     // The leader does not hear that follower, which has closed the clients that it relayed.
     // Repeated while the silence lasts.
     std::function<void(const Member&)> follower_lost = [](const Member&) {};
@@ -49,14 +49,14 @@ class Node {
     std::function<void(const std::string& name)> prefers = [](const std::string&) {};
   };
 
-  // Blocks. `around` must outlive it.
-  Node(const replication::Surroundings& around, config::ClusterSettings settings, Events events);
+  // Blocks. `env` must outlive it.
+  Node(const replication::Environment& env, config::ClusterSettings settings, Events events);
 
   void tick();
   void receive(const std::string& route, std::string_view message);
-  // Compares the files with the log. then() gets Replica::difference().
-  void check_files(std::function<void(const std::string&)> then) {
-    replica_.check_files([this, then = std::move(then)] { then(replica_.difference()); });
+  // Compares the files with the log. done() gets Replica::difference().
+  void check_files(std::function<void(const std::string&)> done) {
+    replica_.check_files([this, done = std::move(done)] { done(replica_.difference()); });
   }
   // The broker takes clients, or not any more.
   void set_serving(bool serving);
@@ -64,9 +64,9 @@ class Node {
   void set_digests(std::vector<Digest> digests) { digests_ = std::move(digests); }
   // Closes the broker's disk, and has that node lead, or else the one that is furthest.
   void hand_over(const std::string& name, const std::string& why);
-  // Leaves the others alone from now on; then() runs when the files have all that it knows to be
+  // Leaves the others alone from now on; done() runs when the files have all that it knows to be
   // committed.
-  void stop(std::function<void()> then);
+  void stop(std::function<void()> done);
 
   // Returns why it is refused, or nothing. Of a handover it says only that.
   std::string command(const replication::Command& command);
@@ -81,14 +81,14 @@ class Node {
 
  private:
   // The one time that this process leads.
-  struct Reign {
+  struct Leadership {
     std::uint64_t term = 0;
     std::shared_ptr<ClusterDisk> disk;
     std::deque<replication::Entry> unproposed =
         {};  // the rest of a batch, and nothing may come between
     // The last entry of each batch.
     std::deque<std::pair<std::uint64_t, ClusterDisk::Position>> uncommitted = {}, unapplied = {};
-    bool serves = false;
+    bool is_serving = false;
     std::string why_ends = {};
     MonotonicMs ends_at = INT64_MAX;
     bool is_over = false;
@@ -97,11 +97,11 @@ class Node {
     MonotonicMs report_lost_at = 0;
     // Since when the node of cluster.prefer has been ready to lead, and in which of its lives.
     std::optional<MonotonicMs> preferred_since = {};
-    std::uint64_t preferred_life = 0;
+    std::uint64_t preferred_incarnation = 0;
   };
 
   // node.cc
-  void open_ballot();
+  void open_hard_state();
   void start_consensus();
   void send_to(std::uint64_t id, const std::string& message, bool is_urgent) const;
   // Answers a ListRequest, BlockRequest or Pull. False: the message is none of these.
@@ -110,40 +110,40 @@ class Node {
   void answer_pull(const std::string& route, const replication::Pull& pull,
                    replication::Replica::Reply reply);
   void found();
-  std::vector<std::string> image_sources() const;
-  bool will_do(const replication::Checkpoint& image) const;
+  std::vector<std::string> snapshot_sources() const;
+  bool is_acceptable(const replication::Checkpoint& snapshot) const;
   void on_damage(const std::string& file);
   replication::Audit::Witnesses witnesses() const;
   void repair_files(bool has_sources);
   bool has_bad_files() const;
   // False for a member whose checkpoint was deleted: its log shows that the files were fetched.
   bool has_own_data() const { return has_data_ && !replica_.log().lost(); }
-  bool is_fit() const;
+  bool is_eligible() const;
   // After every event.
   void review();
 
   // node_beacons.cc
-  Beacon beacon() const;
-  void send_beacons();
-  void take_beacon(const std::string& route, Beacon heard);
-  void complain_about(const Beacon& heard, bool is_stranger);
-  bool contradicts(const Beacon& heard) const;
-  void notice_divergence(const Beacon& heard);
-  void notice_restore(const Beacon& heard);
+  StatusHeartbeat own_status() const;
+  void send_status();
+  void receive_status(const std::string& route, StatusHeartbeat heard);
+  void warn_about(const StatusHeartbeat& heard, bool is_non_member);
+  bool contradicts(const StatusHeartbeat& heard) const;
+  void notice_divergence(const StatusHeartbeat& heard);
+  void notice_restore(const StatusHeartbeat& heard);
   const Peer* leader() const;
   std::vector<Lag> lags() const;
 
   // node_status.cc
   bool is_removed() const;
-  replication::PeerStatus status_of(const Member& member, const Beacon& own) const;
+  replication::PeerStatus status_of(const Member& member, const StatusHeartbeat& own) const;
 
   // node_leading.cc
-  void begin_reign();
-  void advance_reign(bool proposes_all);
-  void end_reign(const std::string& why);
+  void begin_leadership();
+  void advance_leadership(bool proposes_all);
+  void end_leadership(const std::string& why);
   void tick_as_leader();
   void share_free_space();
-  void extend_lease(const Beacon* heard);
+  void extend_lease(const StatusHeartbeat* heard);
   void report_lost_followers();
   void consider_preferred();
   bool is_ready(const Member& member) const;
@@ -153,20 +153,20 @@ class Node {
   std::string remove(const replication::Command& command);
   void propose_members(std::vector<Member> all);
 
-  const replication::Surroundings& around_;
+  const replication::Environment& env_;
   const config::ClusterSettings settings_;
   const Events events_;
   replication::Replica replica_;
-  Ballot ballot_;
+  HardState hard_state_;
   bool has_data_ = false;  // of a single broker, before the cluster is founded
-  Peers peers_;
+  PeerTable peers_;
   CatchUp catch_up_;
   replication::Audit audit_;
-  replication::Feed feed_;
+  replication::StandbyTracker standbys_;
   std::unique_ptr<Consensus> consensus_;
-  std::optional<Reign> reign_;
+  std::optional<Leadership> leadership_;
   bool starts_consensus_ = false;  // it waits for the disk, and does nothing meanwhile
-  bool stops_ = false;
+  bool is_stopping_ = false;
   // The terms for which a check of the files has been asked for, and has ended.
   std::uint64_t checking_term_ = 0, checked_term_ = 0;
   MonotonicMs has_sources_at_;  // the last time that the files were valid, or could be fetched
@@ -175,7 +175,7 @@ class Node {
   std::map<std::uint64_t, std::uint64_t> diverged_;
   std::string preferred_;  // cluster.prefer
   std::atomic<MonotonicMs> lease_until_{0};
-  MonotonicMs beacons_at_ = 0;
+  MonotonicMs send_status_at_ = 0;
   MonotonicMs upkeep_at_ = 0;
   // As the log was last told.
   std::pair<std::uint64_t, std::uint64_t> known_leader_;  // term and id

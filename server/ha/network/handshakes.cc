@@ -17,12 +17,13 @@ constexpr std::size_t kTunnelRequestMax = 256 * 1024;
 constexpr MonotonicMs kFirstMessageMs = 5000;
 constexpr MonotonicMs kLinkConnectMs = 1000;
 constexpr MonotonicMs kLinkHandshakeMs = 3000;
-constexpr MonotonicMs kRivalMs = 100;
+constexpr MonotonicMs kSecondAttemptMs = 100;
 
 }  // namespace
 
-Handshakes::Handshakes(Loop& loop, const std::shared_ptr<const TlsContext>& tls, Calls calls)
-    : loop_(loop), tls_(tls), calls_(std::move(calls)), dialer_(loop, tls) {
+Handshakes::Handshakes(Loop& loop, const std::shared_ptr<const TlsContext>& tls,
+                       Callbacks callbacks)
+    : loop_(loop), tls_(tls), callbacks_(std::move(callbacks)), dialer_(loop, tls) {
   loop.sleep_in(events_);
   loop.at(Step::kRead, [this] {
     while (const SocketEvents::Event* event = events_.next()) {
@@ -68,7 +69,7 @@ void Handshakes::serve_incoming(ConnectionId id, Incoming& incoming) {
   if (input.size() <= 4) return;
   if (input.view()[4] != static_cast<char>(TunnelRequest::kKind)) {
     Incoming link = take_incoming(id);
-    return calls_.link(
+    return callbacks_.link(
         std::make_shared<OpenedLink>(OpenedLink{std::move(link.transport), std::move(link.input)}));
   }
   const std::size_t size = queue::store::get_u32(input.data());
@@ -91,8 +92,8 @@ void Handshakes::open_tunnel(const TunnelRequest& request,
                              std::unique_ptr<TlsTransport> transport) {
   OutputQueue answer;
   answer.buffer().append(&kTunnelOpen, 1);
-  if (calls_.takes_tunnels() && transport->write(answer).status == Transport::Status::kMore)
-    calls_.tunnel(request, std::move(transport));
+  if (callbacks_.takes_tunnels() && transport->write(answer).status == Transport::Status::kMore)
+    callbacks_.tunnel(request, std::move(transport));
 }
 
 Handshakes::Incoming Handshakes::take_incoming(ConnectionId id) {
@@ -121,7 +122,7 @@ void Handshakes::add_outgoing(Outgoing outgoing) {
 }
 
 void Handshakes::check_later(ConnectionId id) {
-  loop_.call_at(loop_.now() + kRivalMs, [this, id](Loop&) {
+  loop_.call_at(loop_.now() + kSecondAttemptMs, [this, id](Loop&) {
     const auto at = outgoing_.find(id);
     if (at == outgoing_.end()) return;
     Outgoing& outgoing = at->second;
@@ -130,8 +131,8 @@ void Handshakes::check_later(ConnectionId id) {
       return fail_outgoing(id, "no answer");
     if (!outgoing.is_connected) {
       std::string ignored;
-      outgoing.rival = dialer_.dial(outgoing.to, &ignored);
-      if (outgoing.rival) events_.watch(outgoing.rival->descriptor(), id);
+      outgoing.second_attempt = dialer_.dial(outgoing.to, &ignored);
+      if (outgoing.second_attempt) events_.watch(outgoing.second_attempt->descriptor(), id);
     }
     check_later(id);
   });
@@ -140,10 +141,10 @@ void Handshakes::check_later(ConnectionId id) {
 void Handshakes::serve_outgoing(ConnectionId id, Outgoing& outgoing) {
   if (!outgoing.is_connected) {
     if (is_connecting(outgoing.transport->descriptor())) {
-      if (!outgoing.rival || is_connecting(outgoing.rival->descriptor())) return;
-      std::swap(outgoing.transport, outgoing.rival);
+      if (!outgoing.second_attempt || is_connecting(outgoing.second_attempt->descriptor())) return;
+      std::swap(outgoing.transport, outgoing.second_attempt);
     }
-    outgoing.rival.reset();
+    outgoing.second_attempt.reset();
     if (!is_established(outgoing.transport->descriptor()))
       return fail_outgoing(id, "nothing listens there");
     outgoing.is_connected = true;

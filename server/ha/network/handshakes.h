@@ -28,17 +28,17 @@ struct OpenedLink {
 class Handshakes {
  public:
   using OnLink = std::function<void(std::shared_ptr<OpenedLink>)>;
-  struct Calls {
+  struct Callbacks {
     OnLink link;  // an incoming one
     std::function<bool()> takes_tunnels;
     std::function<void(const TunnelRequest&, std::unique_ptr<Transport>)> tunnel;
   };
 
-  Handshakes(Loop& loop, const std::shared_ptr<const TlsContext>& tls, Calls calls);
+  Handshakes(Loop& loop, const std::shared_ptr<const TlsContext>& tls, Callbacks callbacks);
 
   // Any thread. Takes ownership of the socket.
   void accept(int descriptor);
-  // Any thread. Calls `done` exactly once, unless the loop stops first.
+  // Any thread. Callbacks `done` exactly once, unless the loop stops first.
   void dial(const config::PeerAddress& to, OnLink done);
 
  private:
@@ -53,7 +53,7 @@ class Handshakes {
     std::unique_ptr<TlsTransport> transport = nullptr;
     // TCP repeats a lost SYN only after a second. So until one socket is connected, a second one
     // races the first and is replaced frequently. The first one wins on a slow network.
-    std::unique_ptr<TlsTransport> rival = nullptr;
+    std::unique_ptr<TlsTransport> second_attempt = nullptr;
     bool is_connected = false;
   };
 
@@ -71,7 +71,7 @@ class Handshakes {
 
   Loop& loop_;
   const std::shared_ptr<const TlsContext> tls_;
-  const Calls calls_;
+  const Callbacks callbacks_;
   SocketEvents events_;
   Dialer dialer_;
   std::uint64_t last_id_ = 0;

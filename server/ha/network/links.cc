@@ -18,7 +18,7 @@ constexpr std::size_t kRepeatedMessageMin = 4096;
 constexpr MonotonicMs kDialAgainMs = 50;
 constexpr MonotonicMs kStallCheckMs = 20;
 // Nodes send a status heartbeat at least five times in this time.
-constexpr MonotonicMs kWayBackMs = 1000;
+constexpr MonotonicMs kReverseLinkMs = 1000;
 
 // The first message of every link. It shows the other side at once that this is no tunnel. Version
 // 0.1.0 ignores it as an unknown kind.
@@ -92,9 +92,9 @@ void Links::send(const std::string& to, Lane lane, std::string_view message) {
   dial(to, lane);
   // Entries wait for a connection that is about to open, or they would arrive out of order.
   const bool may_divert = lane == Lane::kUrgent || outlet.has_failed;
-  if (may_divert && loop_.now() - destination.heard_at < kWayBackMs &&
-      works(destination.way_back)) {
-    enqueue(destination.way_back, lane, message);
+  if (may_divert && loop_.now() - destination.heard_at < kReverseLinkMs &&
+      works(destination.reverse_link)) {
+    enqueue(destination.reverse_link, lane, message);
   } else if (links_.contains(outlet.link)) {
     enqueue(outlet.link, lane, message);
   } else if (outlet.is_dialing) {
@@ -120,7 +120,7 @@ void Links::heard(const std::string& address, const std::string& route) {
   if (at == incoming_.end()) return;
   Destination& destination = destinations_[address];
   destination.heard_at = loop_.now();
-  if (std::exchange(destination.way_back, at->second) == at->second) return;
+  if (std::exchange(destination.reverse_link, at->second) == at->second) return;
   destination.source_host = links_.at(at->second).transport->peer().host;
   // A new connection from that node shows that it has started, or that the network has recovered.
   for (Outlet& outlet : destination.outlets) {
@@ -163,7 +163,7 @@ void Links::on_dialed(const std::string& address, Lane lane, OpenedLink& opened)
   // The stalled connection has recovered in the meantime.
   if (works(outlet.link)) return;
   outlet.has_failed = !opened.transport;
-  if (outlet.has_failed) return note_trouble(address, opened.problem);
+  if (outlet.has_failed) return log_link_error(address, opened.problem);
   if (const auto stalled = links_.find(outlet.link); stalled != links_.end()) {
     discard_on_close(stalled->second.transport->descriptor());
     links_.erase(stalled);
@@ -172,7 +172,7 @@ void Links::on_dialed(const std::string& address, Lane lane, OpenedLink& opened)
   if (!links_.contains(outlet.link)) return;
   enqueue(outlet.link, lane, {&kLinkHello, 1});
   links_.at(outlet.link).output.bytes.buffer().append(waiting.bytes.buffer().view());
-  if (!std::exchange(destination.trouble, "").empty())
+  if (!std::exchange(destination.last_error, "").empty())
     log_of(LogArea::kCluster).info("{} is reached", address);
 }
 
@@ -217,15 +217,15 @@ void Links::write(ConnectionId id) {
 
 void Links::close(ConnectionId id, const std::string& why) {
   const std::string route = std::move(links_.extract(id).mapped().route);
-  if (!route.starts_with('(')) return note_trouble(route, why);
+  if (!route.starts_with('(')) return log_link_error(route, why);
   if (const auto at = incoming_.find(route); at != incoming_.end() && at->second == id)
     incoming_.erase(at);
 }
 
-void Links::note_trouble(const std::string& address, const std::string& what) {
-  std::string& trouble = destinations_.at(address).trouble;
-  if (what.empty() || what == trouble) return;
-  trouble = what;
+void Links::log_link_error(const std::string& address, const std::string& what) {
+  std::string& last_error = destinations_.at(address).last_error;
+  if (what.empty() || what == last_error) return;
+  last_error = what;
   log_of(LogArea::kCluster).warn("{} is not reached: {}", address, what);
 }
 

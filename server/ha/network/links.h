@@ -68,9 +68,9 @@ class Links {
     Outlet& outlet(Lane lane) { return outlets.at(static_cast<std::size_t>(lane)); }
 
     std::array<Outlet, 2> outlets;
-    std::string trouble;  // as it was logged
+    std::string last_error;  // as it was logged
     // The incoming connection on which that node was last heard.
-    ConnectionId way_back;
+    ConnectionId reverse_link;
     MonotonicMs heard_at = 0;
     std::string source_host;
   };
@@ -86,7 +86,7 @@ class Links {
   bool take_messages(ConnectionId id, Link& link);
   void write(ConnectionId id);
   void close(ConnectionId id, const std::string& why);
-  void note_trouble(const std::string& address, const std::string& what);
+  void log_link_error(const std::string& address, const std::string& what);
 
   Loop& loop_;
   Handshakes& handshakes_;

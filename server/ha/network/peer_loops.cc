@@ -24,8 +24,8 @@ replication::Sizes sizes_for(queue::store::Disk& disk) {
 }  // namespace
 
 PeerLoops::PeerLoops(const Clock& clock, const std::string& data_dir, const std::string& secret,
-                     MonotonicMs tick_ms, Calls calls)
-    : calls_(std::move(calls)),
+                     MonotonicMs tick_ms, Callbacks callbacks)
+    : callbacks_(std::move(callbacks)),
       tick_ms_(tick_ms),
       tls_(std::make_shared<TlsContext>(SharedSecret{secret})),
       disk_(std::make_unique<backup::SnapshotDisk>(
@@ -33,37 +33,38 @@ PeerLoops::PeerLoops(const Clock& clock, const std::string& data_dir, const std:
       loops_(3, clock),
       handshakes_(handshakes_loop(), tls_,
                   {[this](std::shared_ptr<OpenedLink> opened) { links_.accept(std::move(opened)); },
-                   calls_.links.takes_tunnels,
+                   callbacks_.links.takes_tunnels,
                    [this](const TunnelRequest& request, std::unique_ptr<Transport> link) {
-                     calls_.links.tunnel(request.service, tunnels_->open(std::move(link), request));
+                     callbacks_.links.tunnel(request.service,
+                                             tunnels_->open(std::move(link), request));
                    }}),
       // A leader may send a full window at once, which has to fit with its headers.
-      links_(home(), handshakes_, 2 * sizes_for(*disk_).window,
+      links_(replica_loop(), handshakes_, 2 * sizes_for(*disk_).window,
              [this](const std::string& route, std::string_view message) {
-               guarded([&] { calls_.links.receive(route, message); });
+               guarded([&] { callbacks_.links.receive(route, message); });
              }),
       relay_(relay_loop(), tls_),
-      around_{*disk_,
-              clock,
-              *log_worker_,
-              *apply_worker_,
-              *sync_worker_,
-              *read_worker_,
-              sizes_for(*disk_),
-              [this](std::function<void()> task) {
-                home().post([this, task = std::move(task)](Loop&) { guarded(task); });
-              },
-              queue::store::draw_random,
-              [this](const std::string& to, const std::string& message) {
-                links_.send(to, Links::Lane::kBulk, message);
-              },
-              [this](const std::string& what) { fail(what); },
-              [this](const std::string& to, const std::string& message) {
-                links_.send(to, Links::Lane::kUrgent, message);
-              },
-              [this](const std::string& address, const std::string& route) {
-                links_.heard(address, route);
-              }} {
+      env_{*disk_,
+           clock,
+           *log_worker_,
+           *apply_worker_,
+           *sync_worker_,
+           *read_worker_,
+           sizes_for(*disk_),
+           [this](std::function<void()> task) {
+             replica_loop().post([this, task = std::move(task)](Loop&) { guarded(task); });
+           },
+           queue::store::draw_random,
+           [this](const std::string& to, const std::string& message) {
+             links_.send(to, Links::Lane::kBulk, message);
+           },
+           [this](const std::string& what) { fail(what); },
+           [this](const std::string& to, const std::string& message) {
+             links_.send(to, Links::Lane::kUrgent, message);
+           },
+           [this](const std::string& address, const std::string& route) {
+             links_.heard(address, route);
+           }} {
   ports_loop().add_part<AsioEvents>(ports_loop());
 }
 
@@ -81,8 +82,8 @@ std::string PeerLoops::listen(const config::PeerAddress& where) {
 }
 
 void PeerLoops::start(bool with_relay) {
-  if (calls_.tick) home().post([this](Loop&) { tick(); });
-  home().start("peers");
+  if (callbacks_.tick) replica_loop().post([this](Loop&) { tick(); });
+  replica_loop().start("peers");
   ports_loop().start("ports");
   handshakes_loop().start("handshakes");
   if (with_relay) relay_loop().start("relay");
@@ -99,8 +100,8 @@ void PeerLoops::stop() {
 
 // A process that has stood still makes up for no ticks, or it would depose a sound leader.
 void PeerLoops::tick() {
-  home().call_at(home().now() + tick_ms_, [this](Loop&) { tick(); });
-  guarded(calls_.tick);
+  replica_loop().call_at(replica_loop().now() + tick_ms_, [this](Loop&) { tick(); });
+  guarded(callbacks_.tick);
 }
 
 void PeerLoops::guarded(const std::function<void()>& task) {
@@ -112,7 +113,7 @@ void PeerLoops::guarded(const std::function<void()>& task) {
 }
 
 void PeerLoops::fail(const std::string& what) {
-  if (!std::exchange(failed_, true)) calls_.failed(what);
+  if (!std::exchange(failed_, true)) callbacks_.failed(what);
 }
 
 // Thousands of sockets may have to be shut down, which is no work for the consensus thread.
@@ -132,7 +133,7 @@ void PeerLoops::post_to_relay(const std::function<void(Relay&)>& task) {
 
 void PeerLoops::call(const std::function<void()>& task) {
   bool done = false;
-  call_on(home(), [&](Loop&) {
+  call_on(replica_loop(), [&](Loop&) {
     guarded(task);
     done = !failed_;
   });

@@ -10,7 +10,7 @@
 #include "server/ha/network/links.h"
 #include "server/ha/network/relay.h"
 #include "server/ha/network/tunnel_ends.h"
-#include "server/ha/replication/surroundings.h"
+#include "server/ha/replication/environment.h"
 
 namespace leveret::server {
 
@@ -21,7 +21,7 @@ class Listener;
 // and the workers.
 class PeerLoops {
  public:
-  struct LinkCalls {
+  struct LinkCallbacks {
     Links::Receive receive;
     // Whether tunnels are taken now, and where they go. These two run on the handshakes' loop, and
     // must not throw.
@@ -30,18 +30,18 @@ class PeerLoops {
   };
   // The others run at home, and may throw replication::ReplicaError. After failed() none of them
   // runs any more.
-  struct Calls {
-    LinkCalls links;
+  struct Callbacks {
+    LinkCallbacks links;
     std::function<void()> tick;
     std::function<void(const std::string& what)> failed;
   };
 
   // Throws std::runtime_error.
   PeerLoops(const Clock& clock, const std::string& data_dir, const std::string& secret,
-            MonotonicMs tick_ms, Calls calls);
+            MonotonicMs tick_ms, Callbacks callbacks);
   ~PeerLoops();
 
-  const replication::Surroundings& around() const { return around_; }
+  const replication::Environment& env() const { return env_; }
   const std::shared_ptr<const TlsContext>& tls() const { return tls_; }
   Loop& ports_loop() const { return loops_.control(); }
 
@@ -62,18 +62,18 @@ class PeerLoops {
   void call(const std::function<void()>& task);
   // The replica's files between two runs of entries, for a backup. Blocks; not on a loop.
   std::shared_ptr<backup::Snapshot> take_snapshot() {
-    return disk_->take_snapshot_on(around_.apply_worker);
+    return disk_->take_snapshot_on(env_.apply_worker);
   }
 
  private:
-  Loop& home() const { return loops_.at(0); }
+  Loop& replica_loop() const { return loops_.at(0); }
   Loop& relay_loop() const { return loops_.at(1); }
   Loop& handshakes_loop() const { return loops_.at(2); }
   void guarded(const std::function<void()>& task);
   void fail(const std::string& what);
   void tick();
 
-  const Calls calls_;
+  const Callbacks callbacks_;
   const MonotonicMs tick_ms_;
   const std::shared_ptr<const TlsContext> tls_;
   const std::unique_ptr<backup::SnapshotDisk> disk_;
@@ -85,7 +85,7 @@ class PeerLoops {
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::optional<queue::store::ThreadWorker> log_worker_{"replica-log"},
       apply_worker_{"replica-apply"}, sync_worker_{"replica-sync"}, read_worker_{"replica-read"};
-  const replication::Surroundings around_;
+  const replication::Environment env_;
   bool failed_ = false;
 };
 

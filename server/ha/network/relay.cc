@@ -11,9 +11,9 @@ namespace {
 
 constexpr MonotonicMs kGreetingMs = 10'000;
 constexpr MonotonicMs kHoldMs = 5000;
-constexpr MonotonicMs kLookMs = 20;
+constexpr MonotonicMs kRelayPollMs = 20;
 // A leader that hands over says good-bye to its clients meanwhile.
-constexpr MonotonicMs kFarewellMs = 300;
+constexpr MonotonicMs kHandoverGraceMs = 300;
 // For a leader that throttles the client, and so reads the end of its stream late.
 constexpr MonotonicMs kTunnelClosingMs = 30'000;
 // Tunnels being opened at a time. The leader's other handshakes wait behind no more than these.
@@ -56,9 +56,9 @@ void Relay::set_leader(const std::string& address) {
   for (auto& [id, pair] : pairs_) {
     if (pair.phase == Pair::Phase::kDialing) wait_for_turn(id, pair);
     if (pair.phase != Pair::Phase::kSplicing) continue;
-    set_deadline(
-        id, pair,
-        pair.dialed == leader_ ? kNoDeadline : std::min(pair.until, loop_.now() + kFarewellMs));
+    set_deadline(id, pair,
+                 pair.dialed == leader_ ? kNoDeadline
+                                        : std::min(pair.until, loop_.now() + kHandoverGraceMs));
   }
 }
 
@@ -67,12 +67,12 @@ void Relay::serve(ConnectionId id) {
   const auto at = pairs_.find(id);
   if (at == pairs_.end()) return;
   Pair& pair = at->second;
-  bool goes_on = true;
-  if (pair.phase == Pair::Phase::kGreeting) goes_on = greet(id, pair);
+  bool is_open = true;
+  if (pair.phase == Pair::Phase::kGreeting) is_open = greet(id, pair);
   if (pair.phase == Pair::Phase::kDialing) await_tunnel(id, pair);
-  if (pair.phase == Pair::Phase::kSplicing) goes_on = splice(id, pair);
-  if (pair.phase == Pair::Phase::kClosing) goes_on = close_tunnel(id, pair);
-  if (!goes_on) remove(id);
+  if (pair.phase == Pair::Phase::kSplicing) is_open = splice(id, pair);
+  if (pair.phase == Pair::Phase::kClosing) is_open = close_tunnel(id, pair);
+  if (!is_open) remove(id);
 }
 
 bool Relay::greet(ConnectionId id, Pair& pair) {
@@ -100,7 +100,7 @@ void Relay::dial_waiting() {
     pair.leader = dialer_.dial(*address, &problem);
     if (!pair.leader || !events_.watch(pair.leader->descriptor(), id)) {
       pair.leader.reset();
-      dial_at_ = loop_.now() + kLookMs;
+      dial_at_ = loop_.now() + kRelayPollMs;
       return;
     }
     waiting_.erase(id);
@@ -131,16 +131,16 @@ void Relay::await_tunnel(ConnectionId id, Pair& pair) {
     set_deadline(id, pair, kNoDeadline);
   } else if (result.status != Transport::Status::kWait) {
     wait_for_turn(id, pair);
-    dial_at_ = loop_.now() + kLookMs;
+    dial_at_ = loop_.now() + kRelayPollMs;
   }
 }
 
 bool Relay::splice(ConnectionId id, Pair& pair) {
-  const Carried down = carry(id, *pair.leader, pair.to_client, *pair.client);
-  if (down == Carried::kSourceEnded) return false;
-  if (down == Carried::kGoesOn) {
-    const Carried up = carry(id, *pair.client, pair.to_leader, *pair.leader);
-    if (up != Carried::kSourceEnded) return up == Carried::kGoesOn;
+  const CopyResult down = copy_bytes(id, *pair.leader, pair.to_client, *pair.client);
+  if (down == CopyResult::kSourceEnded) return false;
+  if (down == CopyResult::kOpen) {
+    const CopyResult up = copy_bytes(id, *pair.client, pair.to_leader, *pair.leader);
+    if (up != CopyResult::kSourceEnded) return up == CopyResult::kOpen;
   }
   pair.phase = Pair::Phase::kClosing;
   pair.client.reset();
@@ -148,18 +148,19 @@ bool Relay::splice(ConnectionId id, Pair& pair) {
   return true;
 }
 
-Relay::Carried Relay::carry(ConnectionId id, Transport& from, OutputQueue& queue, Transport& to) {
+Relay::CopyResult Relay::copy_bytes(ConnectionId id, Transport& from, OutputQueue& queue,
+                                    Transport& to) {
   for (int i = 0; i < kRelayReadsMax; ++i) {
     const Transport::Status written =
         queue.empty() ? Transport::Status::kMore : to.write(queue).status;
     if (written != Transport::Status::kMore)
-      return written == Transport::Status::kWait ? Carried::kGoesOn : Carried::kTargetEnded;
+      return written == Transport::Status::kWait ? CopyResult::kOpen : CopyResult::kTargetEnded;
     const Transport::Result read = read_for_relay(queue, from);
     if (read.bytes == 0)
-      return read.status == Transport::Status::kWait ? Carried::kGoesOn : Carried::kSourceEnded;
+      return read.status == Transport::Status::kWait ? CopyResult::kOpen : CopyResult::kSourceEnded;
   }
   events_.again(id);
-  return Carried::kGoesOn;
+  return CopyResult::kOpen;
 }
 
 // Closing the socket while deliveries still arrive would reset the connection, and the leader would
@@ -197,7 +198,7 @@ void Relay::set_deadline(ConnectionId id, Pair& pair, MonotonicMs until) {
 // Waiting pairs have deadlines, so this timer also wakes the loop when a pause in dialing is over.
 void Relay::check_soon() {
   if (!deadlines_.empty() && !std::exchange(checks_soon_, true))
-    loop_.call_at(loop_.now() + kLookMs, [this](Loop&) { check_deadlines(); });
+    loop_.call_at(loop_.now() + kRelayPollMs, [this](Loop&) { check_deadlines(); });
 }
 
 void Relay::check_deadlines() {

@@ -50,14 +50,14 @@ class Relay {
     MonotonicMs dialed_at = 0;
     OutputQueue request = {}, to_leader = {}, to_client = {};
   };
-  enum class Carried : std::uint8_t { kGoesOn, kSourceEnded, kTargetEnded };
+  enum class CopyResult : std::uint8_t { kOpen, kSourceEnded, kTargetEnded };
 
   void serve(ConnectionId id);
   // These return false if the pair is over.
   bool greet(ConnectionId id, Pair& pair);
   bool splice(ConnectionId id, Pair& pair);
   bool close_tunnel(ConnectionId id, Pair& pair);
-  Carried carry(ConnectionId id, Transport& from, OutputQueue& queue, Transport& to);
+  CopyResult copy_bytes(ConnectionId id, Transport& from, OutputQueue& queue, Transport& to);
 
   void wait_for_turn(ConnectionId id, Pair& pair);
   void dial_waiting();

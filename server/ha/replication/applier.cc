@@ -5,7 +5,7 @@
 namespace leveret::replication {
 
 std::optional<std::vector<Operation>> BatchReader::read(const Entry& entry) {
-  if (std::exchange(term_of_pieces_, entry.place.term) != entry.place.term) pieces_ = {};
+  if (std::exchange(term_of_pieces_, entry.log_id.term) != entry.log_id.term) pieces_ = {};
   if (entry.type == Entry::Type::kPiece) {
     pieces_ += *entry.payload;
     return std::nullopt;
@@ -15,7 +15,7 @@ std::optional<std::vector<Operation>> BatchReader::read(const Entry& entry) {
   if (!joined_.empty()) joined_ += *entry.payload;
   auto operations = parse_batch(joined_.empty() ? *entry.payload : joined_);
   if (!operations || entry.type != Entry::Type::kBatch)
-    throw ReplicaError("entry " + std::to_string(entry.place.index) +
+    throw ReplicaError("entry " + std::to_string(entry.log_id.index) +
                        " is of a later release of Leveret");
   return operations;
 }
@@ -26,16 +26,16 @@ void Applier::apply(const Entry& entry) {
   if (entry.type == Entry::Type::kMembers) position_.members = *entry.payload;
   for (const Operation& operation : *operations) {
     carry_out(operation);
-    if (manifest_ && !manifest_->record(operation, entry.place.index)) manifest_.reset();
+    if (manifest_ && !manifest_->record(operation, entry.log_id.index)) manifest_.reset();
   }
   batches_.release();
-  position_.place = entry.place;
+  position_.log_id = entry.log_id;
 }
 
 void Applier::adopt_files() {
   // Another program may have replaced a file that is open here.
   open_.clear();
-  manifest_ = Manifest::adopt(disk_, position_.place.index);
+  manifest_ = Manifest::adopt(disk_, position_.log_id.index);
   for (std::string& name : manifest_->names()) unsynced_.insert(std::move(name));
 }
 
@@ -44,7 +44,7 @@ File* Applier::file_to_change(const std::string& name) {
   unsynced_.insert(name);
   if (const auto at = open_.find(name); at != open_.end()) return at->second.get();
   if (open_.size() >= kOpenMax) open_.clear();
-  auto file = open_if_there(disk_, name);
+  auto file = open_if_exists(disk_, name);
   missed_file_ = missed_file_ || !file;
   return file ? (open_[name] = std::move(file)).get() : nullptr;
 }
@@ -56,7 +56,7 @@ void Applier::carry_out(const Operation& operation) {
     case kCreate:
       open_.erase(name);
       unsynced_.insert(name);
-      create_anew(disk_, name);
+      recreate_file(disk_, name);
       return;
     case kWrite:
       if (File* file = file_to_change(name))
@@ -71,7 +71,7 @@ void Applier::carry_out(const Operation& operation) {
     case kRemove:
       open_.erase(name);
       unsynced_.erase(name);
-      return remove_if_there(disk_, name);
+      return remove_if_exists(disk_, name);
     case kRename:
       // Earlier entries that are applied again do not find the file under its new name.
       if (File* file = file_to_change(name)) {

@@ -15,32 +15,33 @@ constexpr MonotonicMs kFirstPassMs = 2000;
 constexpr MonotonicMs kShortestRestMs = 15'000;
 constexpr MonotonicMs kLongestRestMs = 3'600'000;
 constexpr MonotonicMs kBetweenBlocksMs = 50;
-constexpr MonotonicMs kWitnessPatienceMs = 3000;
+constexpr MonotonicMs kWitnessTimeoutMs = 3000;
 constexpr MonotonicMs kUnlimitedMs = INT64_MAX / 2;
 constexpr std::string_view kNoSuchFile = "none";
 
 }  // namespace
 
-Audit::Audit(const Surroundings& around, Replica& replica, std::function<Witnesses()> witnesses)
-    : around_(around),
+Audit::Audit(const Environment& env, Replica& replica, std::function<Witnesses()> witnesses)
+    : env_(env),
       replica_(replica),
       find_witnesses_(std::move(witnesses)),
-      deadline_(around.clock.now_ms() + kFirstPassMs),
+      deadline_(env.clock.now_ms() + kFirstPassMs),
       rest_ms_(kShortestRestMs),
-      serial_(around.random() / 2 + 1) {}
+      serial_(env.random() / 2 + 1) {}
 
 void Audit::enter(Stage stage, MonotonicMs limit_ms) {
   stage_ = stage;
-  deadline_ = around_.clock.now_ms() + limit_ms;
+  deadline_ = env_.clock.now_ms() + limit_ms;
 }
 
 void Audit::tick() {
-  if (stage_ != Stage::kResting && (replica_.life() != life_ || !replica_.difference().empty()))
+  if (stage_ != Stage::kResting &&
+      (replica_.incarnation() != incarnation_ || !replica_.difference().empty()))
     return end_pass(/*is_complete=*/false);
-  if (stage_ == Stage::kConfirming && replica_.applied().place.index >= accuser_.position &&
-      around_.clock.now_ms() >= confirm_at_)
+  if (stage_ == Stage::kConfirming && replica_.applied().log_id.index >= accuser_.position &&
+      env_.clock.now_ms() >= confirm_at_)
     return confirm();
-  if (around_.clock.now_ms() < deadline_) return;
+  if (env_.clock.now_ms() < deadline_) return;
   switch (stage_) {
     case Stage::kResting:
       return begin_pass();
@@ -59,21 +60,21 @@ void Audit::tick() {
 }
 
 void Audit::begin_pass() {
-  if (!replica_.exists() || !replica_.is_whole() || !replica_.difference().empty())
+  if (!replica_.exists() || !replica_.is_consistent() || !replica_.difference().empty())
     return enter(Stage::kResting, kFirstPassMs);
-  began_at_ = around_.clock.now_ms();
-  life_ = replica_.life();
+  began_at_ = env_.clock.now_ms();
+  incarnation_ = replica_.incarnation();
   replica_.check_files([] {});
   rules_ = find_witnesses_();
-  enter(Stage::kListing, rules_.addresses.empty() ? 0 : kWitnessPatienceMs);
+  enter(Stage::kListing, rules_.addresses.empty() ? 0 : kWitnessTimeoutMs);
   for (const std::string& address : rules_.addresses) {
     witnesses_.push_back({.address = address, .awaited = ++serial_});
-    around_.send(address, encode(ListRequest{serial_, /*names_only=*/true}));
+    env_.send(address, encode(ListRequest{serial_, /*names_only=*/true}));
   }
 }
 
 void Audit::end_listing() {
-  std::erase_if(witnesses_, [](const Witness& it) { return !it.life; });
+  std::erase_if(witnesses_, [](const Witness& it) { return !it.incarnation; });
   if (witnesses_.size() < rules_.needed) return end_pass(/*is_complete=*/false);
   // The first witness is asked about every block, so they take turns.
   std::swap(witnesses_.front(), witnesses_[passes_ % witnesses_.size()]);
@@ -95,17 +96,17 @@ void Audit::end_pass(bool is_complete) {
   witnesses_.clear();
   names_.clear();
   offset_ = 0;
-  const MonotonicMs took = around_.clock.now_ms() - began_at_;
+  const MonotonicMs took = env_.clock.now_ms() - began_at_;
   if (!is_complete) return enter(Stage::kResting, kShortestRestMs);
   ++passes_;
   enter(Stage::kResting, std::max(9 * took, rest_ms_));
   rest_ms_ = std::min(2 * rest_ms_, kLongestRestMs);
 }
 
-void Audit::inspect(std::function<void(const Applier&)> job, std::function<void()> then) {
+void Audit::inspect(std::function<void(const Applier&)> job, std::function<void()> done) {
   enter(Stage::kReading, kUnlimitedMs);
-  replica_.inspect(std::move(job), [this, attempt = attempts_, then = std::move(then)] {
-    if (attempt == attempts_ && replica_.life() == life_) then();
+  replica_.inspect(std::move(job), [this, attempt = attempts_, done = std::move(done)] {
+    if (attempt == attempts_ && replica_.incarnation() == incarnation_) done();
   });
 }
 
@@ -113,14 +114,14 @@ Audit::OwnBlock Audit::read_own(const Applier& applier, const std::string& name,
                                 std::uint64_t offset) const {
   OwnBlock own;
   if (applier.manifest()) own.changed_at = applier.manifest()->changed_at(name);
-  const auto file = around_.disk.open(name, Disk::OpenMode::kRead);
+  const auto file = env_.disk.open(name, Disk::OpenMode::kRead);
   if (!file) {
     // A lack of descriptors says nothing about the file.
     if (file.error().code != ENOENT) own.changed_at = UINT64_MAX;
     return own;
   }
   own.exists = true;
-  if (const auto bytes = read_bytes(**file, offset, around_.sizes.block)) {
+  if (const auto bytes = read_bytes(**file, offset, env_.sizes.block)) {
     own.size = bytes->size();
     own.digest = digest_of_block(*bytes);
   }
@@ -140,17 +141,17 @@ void Audit::read_block() {
 
 void Audit::begin_vote(bool is_strict) {
   is_strict_ = is_strict;
-  for (Witness& witness : witnesses_) witness = {witness.address, witness.life};
+  for (Witness& witness : witnesses_) witness = {witness.address, witness.incarnation};
   ask(witnesses_.front());
 }
 
 void Audit::ask(Witness& witness) {
-  enter(Stage::kAsking, (is_strict_ ? 10 : 1) * kWitnessPatienceMs);
+  enter(Stage::kAsking, (is_strict_ ? 10 : 1) * kWitnessTimeoutMs);
   witness.was_asked = true;
   witness.awaited = ++serial_;
-  around_.send(
+  env_.send(
       witness.address,
-      encode(BlockRequest{serial_, *witness.life, *names_.begin(), offset_, around_.sizes.block,
+      encode(BlockRequest{serial_, *witness.incarnation, *names_.begin(), offset_, env_.sizes.block,
                           own_.digest, is_strict_ ? Tolerance::kNone : Tolerance::kDamaged}));
 }
 
@@ -167,9 +168,9 @@ bool Audit::receive(std::string_view message) {
     if (witness == witnesses_.end()) return false;
     witness->awaited = 0;
     const Checkpoint& position = listing->checkpoint;
-    if (position.origin == replica_.applied().origin &&
-        position.place.index >= position.whole_from) {
-      witness->life = listing->life;
+    if (position.cluster_id == replica_.applied().cluster_id &&
+        position.log_id.index >= position.consistent_from) {
+      witness->incarnation = listing->incarnation;
       for (const std::string& name : listing->names) {
         if (is_listed(name)) names_.insert(name);
       }
@@ -181,17 +182,17 @@ bool Audit::receive(std::string_view message) {
   const auto witness = asked_with(block ? block->serial : 0);
   if (witness == witnesses_.end()) return false;
   take(*witness, *block);
-  std::erase_if(witnesses_, [](const Witness& it) { return !it.life; });
+  std::erase_if(witnesses_, [](const Witness& it) { return !it.incarnation; });
   if (std::none_of(witnesses_.begin(), witnesses_.end(), is_awaited)) count_votes();
   return true;
 }
 
 void Audit::take(Witness& witness, const Block& block) {
   witness.awaited = 0;
-  witness.position = block.whole_from;
-  if (block.status == Block::Status::kAskAnew) witness.life.reset();
+  witness.position = block.consistent_from;
+  if (block.status == Block::Status::kRestarted) witness.incarnation.reset();
   // A witness that lags has an older version of the file.
-  if (block.whole_from < own_.changed_at) return;
+  if (block.consistent_from < own_.changed_at) return;
   if (block.status == Block::Status::kGone && own_.exists) witness.content = kNoSuchFile;
   if (block.status == Block::Status::kBytes)
     witness.content = fmt::format("{} {}", block.size, queue::store::payload_crc(block.bytes));
@@ -218,8 +219,8 @@ void Audit::count_votes() {
     if (votes < rules_.needed) continue;
     // A single broker writes a file before it logs the write, so that entry may be yet to come.
     constexpr MonotonicMs kLoggingMs = 1000;
-    confirm_at_ = around_.clock.now_ms() + (rules_.is_source ? kLoggingMs : 0);
-    return enter(Stage::kConfirming, kWitnessPatienceMs);
+    confirm_at_ = env_.clock.now_ms() + (rules_.is_source ? kLoggingMs : 0);
+    return enter(Stage::kConfirming, kWitnessTimeoutMs);
   }
   advance(/*skips_file=*/false);
 }
@@ -237,7 +238,7 @@ void Audit::confirm() {
       [this, result, name, offset = offset_, own = own_](const Applier& applier) {
         result->differs = read_own(applier, name, offset) == own;
         if (!result->differs || !own.exists) return;
-        const auto file = open_if_there(around_.disk, name, Disk::OpenMode::kRead);
+        const auto file = open_if_exists(env_.disk, name, Disk::OpenMode::kRead);
         result->is_valid = file && passes_checksums(name, *file).value_or(false);
       },
       [this, result, name] {
@@ -261,7 +262,7 @@ void Audit::confirm() {
 }
 
 void Audit::advance(bool skips_file) {
-  const bool is_last = skips_file || own_.size < around_.sizes.block;
+  const bool is_last = skips_file || own_.size < env_.sizes.block;
   offset_ = is_last ? 0 : offset_ + own_.size;
   if (is_last) names_.erase(names_.begin());
   enter(Stage::kPacing, kBetweenBlocksMs);

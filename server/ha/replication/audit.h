@@ -33,7 +33,7 @@ class Audit {
   };
 
   // `witnesses` is called at the beginning of each pass.
-  Audit(const Surroundings& around, Replica& replica, std::function<Witnesses()> witnesses);
+  Audit(const Environment& env, Replica& replica, std::function<Witnesses()> witnesses);
 
   // Every few milliseconds.
   void tick();
@@ -44,11 +44,11 @@ class Audit {
   enum class Stage : std::uint8_t { kResting, kListing, kPacing, kReading, kAsking, kConfirming };
   struct Witness {
     std::string address;
-    std::optional<std::uint64_t> life = {};  // empty: it has not listed whole files
-    std::uint64_t awaited = 0;               // the serial of the open request; 0: none
-    bool was_asked = false;                  // about the present block
-    std::string content = {};                // identifies its version, if that is another
-    std::uint64_t position = 0;              // at which it has read that version
+    std::optional<std::uint64_t> incarnation = {};  // empty: it has not listed whole files
+    std::uint64_t awaited = 0;                      // the serial of the open request; 0: none
+    bool was_asked = false;                         // about the present block
+    std::string content = {};                       // identifies its version, if that is another
+    std::uint64_t position = 0;                     // at which it has read that version
   };
   struct OwnBlock {
     bool operator==(const OwnBlock&) const = default;
@@ -63,8 +63,8 @@ class Audit {
   void end_listing();
   void end_pass(bool is_complete);
   void enter(Stage stage, MonotonicMs limit_ms);
-  // Runs job() on the apply worker, and then() unless the pass has ended meanwhile.
-  void inspect(std::function<void(const Applier&)> job, std::function<void()> then);
+  // Runs job() on the apply worker, and done() unless the pass has ended meanwhile.
+  void inspect(std::function<void(const Applier&)> job, std::function<void()> done);
   OwnBlock read_own(const Applier& applier, const std::string& name, std::uint64_t offset) const;
   void read_block();
   // `is_strict`: the witnesses verify the checksums of the whole file before they answer.
@@ -75,7 +75,7 @@ class Audit {
   void confirm();
   void advance(bool skips_file);
 
-  const Surroundings& around_;
+  const Environment& env_;
   Replica& replica_;
   const std::function<Witnesses()> find_witnesses_;
   Stage stage_ = Stage::kResting;
@@ -87,7 +87,7 @@ class Audit {
   std::uint64_t attempts_ = 0;
 
   // Of the present pass.
-  std::uint64_t life_ = 0;
+  std::uint64_t incarnation_ = 0;
   Witnesses rules_;
   std::vector<Witness> witnesses_;
   std::set<std::string> names_;  // the first is being compared

@@ -3,15 +3,15 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/ha/replication/twin_file.h"
+#include "server/ha/replication/mirrored_file.h"
 
 namespace leveret::replication {
 namespace {
 
-constexpr const char* kOriginTwin = "replica.origin";
+constexpr const char* kClusterIdFile = "replica.origin";
 
-struct StoredOrigin {
-  static constexpr Kind kKind = Kind::kOrigin;
+struct StoredClusterId {
+  static constexpr Kind kKind = Kind::kClusterId;
   static void fields(auto& self, auto& visit) { visit(self.number); }
 
   std::uint64_t number = 0;
@@ -31,7 +31,7 @@ void Backlog::close_batch() {
   const std::uint64_t end = bytes_ + batch_.size();
   batch_.shrink_to_fit();
   for (Entry& entry : cut_into_entries(std::exchange(batch_, {}), sizes_.entry)) {
-    entry.place = {base_.term, last() + 1};
+    entry.log_id = {base_.term, last() + 1};
     bytes_ += entry.payload->size();
     entries_.push_back({std::move(entry), bytes_, end});
   }
@@ -52,7 +52,7 @@ Checkpoint Backlog::position() {
   close_batch();
   if (base_.term == 0) base_.term = random_() | 1;
   furthest_ = last();
-  return {origin_, {base_.term, last()}, last()};
+  return {cluster_id_, {base_.term, last()}, last()};
 }
 
 Pulled Backlog::answer(const Pull& pull) {
@@ -64,7 +64,7 @@ Pulled Backlog::answer(const Pull& pull) {
       base_.term == 0 || pull.after.term != base_.term || has < base_.index || has > last(),
       {},
       0};
-  if (answer.needs_image) return answer;
+  if (answer.needs_snapshot) return answer;
   furthest_ = std::max(furthest_, has);
   for (std::uint64_t i = has - base_.index, bytes = 0;
        i < entries_.size() && bytes < 4 * sizes_.entry; ++i) {
@@ -74,14 +74,14 @@ Pulled Backlog::answer(const Pull& pull) {
   return answer;
 }
 
-std::uint64_t origin_of(Disk& disk, const std::function<std::uint64_t()>& random) {
-  const auto stored = decode<StoredOrigin>(read_twin(disk, kOriginTwin).value_or(""));
-  return stored ? stored->number : renew_origin(disk, random);
+std::uint64_t cluster_id_of(Disk& disk, const std::function<std::uint64_t()>& random) {
+  const auto stored = decode<StoredClusterId>(read_mirrored(disk, kClusterIdFile).value_or(""));
+  return stored ? stored->number : renew_cluster_id(disk, random);
 }
 
-std::uint64_t renew_origin(Disk& disk, const std::function<std::uint64_t()>& random) {
-  const StoredOrigin drawn{random() | 1};
-  write_twin(disk, kOriginTwin, encode(drawn));
+std::uint64_t renew_cluster_id(Disk& disk, const std::function<std::uint64_t()>& random) {
+  const StoredClusterId drawn{random() | 1};
+  write_mirrored(disk, kClusterIdFile, encode(drawn));
   return drawn.number;
 }
 

@@ -7,8 +7,8 @@
 #include <string>
 
 #include "protocol/base/mutex.h"
+#include "server/ha/replication/environment.h"
 #include "server/ha/replication/messages.h"
-#include "server/ha/replication/surroundings.h"
 
 namespace leveret::replication {
 
@@ -17,14 +17,14 @@ namespace leveret::replication {
 // Any thread.
 class Backlog {
  public:
-  Backlog(std::uint64_t origin, const Sizes& sizes, std::function<std::uint64_t()> random)
-      : origin_(origin), sizes_(sizes), random_(std::move(random)) {}
+  Backlog(std::uint64_t cluster_id, const Sizes& sizes, std::function<std::uint64_t()> random)
+      : cluster_id_(cluster_id), sizes_(sizes), random_(std::move(random)) {}
 
   // REQUIRES: no copy has asked yet.
-  void set_origin(std::uint64_t origin) { origin_ = origin; }
+  void set_cluster_id(std::uint64_t cluster_id) { cluster_id_ = cluster_id; }
   // add() appends operations that have been carried out, if anybody wants them.
   void record(const std::function<void(std::string* batch)>& add);
-  // For an ImageSource. Operations are kept from now on.
+  // For an SnapshotSource. Operations are kept from now on.
   Checkpoint position();
   Pulled answer(const Pull& pull);
 
@@ -38,11 +38,11 @@ class Backlog {
   void close_batch() LV_REQUIRES(mutex_);
   std::uint64_t last() const LV_REQUIRES(mutex_) { return base_.index + entries_.size(); }
 
-  std::atomic<std::uint64_t> origin_;
+  std::atomic<std::uint64_t> cluster_id_;
   const Sizes sizes_;
   const std::function<std::uint64_t()> random_;
   Mutex mutex_;
-  Place base_ LV_GUARDED_BY(mutex_);  // term 0: nothing is kept
+  LogId base_ LV_GUARDED_BY(mutex_);  // term 0: nothing is kept
   std::deque<Kept> entries_ LV_GUARDED_BY(mutex_);
   std::string batch_ LV_GUARDED_BY(mutex_);
   std::uint64_t bytes_ LV_GUARDED_BY(mutex_) = 0;
@@ -50,8 +50,8 @@ class Backlog {
 };
 
 // The number by which copies know this directory. Throws ReplicaError.
-std::uint64_t origin_of(Disk& disk, const std::function<std::uint64_t()>& random);
+std::uint64_t cluster_id_of(Disk& disk, const std::function<std::uint64_t()>& random);
 // Draws and stores another number, so that copies refuse to replace their files with these.
-std::uint64_t renew_origin(Disk& disk, const std::function<std::uint64_t()>& random);
+std::uint64_t renew_cluster_id(Disk& disk, const std::function<std::uint64_t()>& random);
 
 }  // namespace leveret::replication

@@ -13,7 +13,7 @@
 
 namespace leveret::replication {
 
-inline constexpr const char* kCheckpointTwin = "replica.checkpoint";
+inline constexpr const char* kCheckpointFile = "replica.checkpoint";
 
 struct StoredCheckpoint {
   static constexpr Kind kKind = Kind::kCheckpoint;
@@ -31,13 +31,13 @@ struct StoredCheckpoint {
 void write_checkpoint(Disk& disk, const StoredCheckpoint& stored,
                       const std::set<std::string>& unsynced);
 // Replaces the files with the staged image that has these files.
-void install_image(Disk& disk, StoredCheckpoint stored, std::vector<std::string> names);
-// Completes an interrupted install_image(). A directory without a checkpoint has origin 0.
+void install_snapshot(Disk& disk, StoredCheckpoint stored, std::vector<std::string> names);
+// Completes an interrupted install_snapshot(). A directory without a checkpoint has origin 0.
 StoredCheckpoint open_checkpoint(Disk& disk);
 
 // What the files of a stopped replica must be, given that the entries behind the checkpoint may or
-// may not have been applied. Empty: that is not known. `synced`: see FoundLog.
+// may not have been applied. Empty: that is not known. `synced`: see RecoveredLog.
 std::optional<Manifest> expected_files(Disk& disk, const StoredCheckpoint& stored,
-                                       const std::deque<LoggedEntry>& log, const Place& synced);
+                                       const std::deque<LoggedEntry>& log, const LogId& synced);
 
 }  // namespace leveret::replication

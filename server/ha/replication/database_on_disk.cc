@@ -15,7 +15,7 @@ std::string name_in(const std::string& path) {
 }
 
 // A disk may put changes off until somebody looks at the file. The caller will look by its path.
-bool look_at(Disk& disk, const std::string& name) {
+bool await_changes(Disk& disk, const std::string& name) {
   return disk.open(name, Disk::OpenMode::kRead).has_value();
 }
 
@@ -42,7 +42,7 @@ File& file_of(sqlite3_file* opened) {
 int close_file(sqlite3_file* opened) {
   const auto* own = static_cast<SqliteFile*>(opened);
   delete own->file;
-  look_at(*own->disk, name_in(own->path));
+  await_changes(*own->disk, name_in(own->path));
   return SQLITE_OK;
 }
 
@@ -120,7 +120,7 @@ int delete_file(sqlite3_vfs* vfs, const char* path, int syncs) {
   Disk& disk = disk_of(vfs);
   if (const auto error = disk.remove(name_in(path)))
     return error->code == ENOENT ? SQLITE_IOERR_DELETE_NOENT : SQLITE_IOERR_DELETE;
-  look_at(disk, name_in(path));
+  await_changes(disk, name_in(path));
   return syncs != 0 ? code_of(disk.sync_directory(), SQLITE_IOERR_DIR_FSYNC) : SQLITE_OK;
 }
 
@@ -156,17 +156,17 @@ DatabaseOnDisk::~DatabaseOnDisk() {
 void DatabaseOnDisk::create(const std::string& path) {
   const auto file = disk_.open(name_in(path), Disk::OpenMode::kCreate);
   if (!file) throw config::DatabaseError(file.error().what);
-  look_at(disk_, name_in(path));
+  await_changes(disk_, name_in(path));
 }
 
 void DatabaseOnDisk::remove(const std::string& path) {
   throw_unless_missing(disk_.remove(name_in(path)));
-  look_at(disk_, name_in(path));
+  await_changes(disk_, name_in(path));
 }
 
 void DatabaseOnDisk::rename(const std::string& from, const std::string& to) {
   throw_unless_missing(disk_.rename(name_in(from), name_in(to)));
-  look_at(disk_, name_in(to));
+  await_changes(disk_, name_in(to));
 }
 
 // The directory's own name is that of no file in it.

@@ -11,10 +11,10 @@
 namespace leveret::replication {
 
 // Names an entry. A single broker draws a term whenever it begins to keep entries.
-struct Place {
+struct LogId {
   static void fields(auto& self, auto& visit) { visit(self.term, self.index); }
   // As Raft compares logs.
-  auto operator<=>(const Place&) const = default;
+  auto operator<=>(const LogId&) const = default;
 
   std::uint64_t term = 0;
   std::uint64_t index = 0;
@@ -27,9 +27,9 @@ struct Entry {
     kMembers,  // who is in the cluster from here on
   };
 
-  static void fields(auto& self, auto& visit) { visit(self.place, self.type, self.payload); }
+  static void fields(auto& self, auto& visit) { visit(self.log_id, self.type, self.payload); }
 
-  Place place;
+  LogId log_id;
   Type type = Type::kBatch;
   Payload payload;
 };
@@ -48,18 +48,19 @@ inline std::vector<Entry> cut_into_entries(std::string batch, std::uint64_t byte
 struct Checkpoint {
   static constexpr Kind kKind = Kind::kCheckpoint;
   static void fields(auto& self, auto& visit) {
-    visit(self.origin, self.place, self.whole_from, self.members, self.installs, self.image);
+    visit(self.cluster_id, self.log_id, self.consistent_from, self.members, self.is_installing,
+          self.snapshot_files);
   }
 
-  std::uint64_t origin =
-      0;        // drawn once for a broker or a cluster, so that none is taken for another
-  Place place;  // they have all up to this entry
+  std::uint64_t cluster_id =
+      0;         // drawn once for a broker or a cluster, so that none is taken for another
+  LogId log_id;  // they have all up to this entry
   // They may have parts of later entries, up to this index; a broker can use them only from there
   // on.
-  std::uint64_t whole_from = 0;
-  std::string members = {};  // the payload of the last kMembers
-  bool installs = false;     // these files are taking the place of the old ones
-  std::vector<std::string> image = {};
+  std::uint64_t consistent_from = 0;
+  std::string members = {};    // the payload of the last kMembers
+  bool is_installing = false;  // these files are taking the place of the old ones
+  std::vector<std::string> snapshot_files = {};
 };
 
 }  // namespace leveret::replication

@@ -7,12 +7,12 @@
 
 namespace leveret::replication {
 
-EntryLog::EntryLog(const Surroundings& around, const Place& checkpoint)
-    : around_(around), writer_(around.disk, around.sizes.log_file) {
-  FoundLog found = open_log(around.disk, checkpoint);
+EntryLog::EntryLog(const Environment& env, const LogId& checkpoint)
+    : env_(env), writer_(env.disk, env.sizes.log_file) {
+  RecoveredLog found = open_log(env.disk, checkpoint);
   base_ = found.base;
   entries_ = std::move(found.entries);
-  for (LoggedEntry& logged : entries_) logged.came_at = around.clock.now_ms();
+  for (LoggedEntry& logged : entries_) logged.received_at = env.clock.now_ms();
   files_ = std::move(found.files);
   next_number_ = found.next_number;
   durable_ = uncached_ = last().index;
@@ -22,7 +22,7 @@ EntryLog::EntryLog(const Surroundings& around, const Place& checkpoint)
 
 std::optional<std::uint64_t> EntryLog::term_of(std::uint64_t index) const {
   if (index < base_.index || index > last().index) return std::nullopt;
-  return index == base_.index ? base_.term : at(index).entry.place.term;
+  return index == base_.index ? base_.term : at(index).entry.log_id.term;
 }
 
 std::uint64_t EntryLog::bytes_after(std::uint64_t index) const {
@@ -38,14 +38,14 @@ std::size_t EntryLog::files_after(std::uint64_t index) const {
 }
 
 void EntryLog::append(const Entry& entry, std::uint64_t commit) {
-  const std::uint64_t index = entry.place.index;
+  const std::uint64_t index = entry.log_id.index;
   LEVERET_ASSERT(index > base_.index && index <= last().index + 1);
-  if (index <= last().index) cut(index);
+  if (index <= last().index) truncate_from(index);
   const std::uint64_t size = entry.payload->size();
-  if (file_end_ == 0 || file_end_ + logged_bytes(size) > around_.sizes.log_file) begin_file();
+  if (file_end_ == 0 || file_end_ + logged_bytes(size) > env_.sizes.log_file) begin_file();
   const std::uint64_t before = entries_.empty() ? 0 : entries_.back().bytes_up_to;
   entries_.push_back({entry, size, files_.back().salt, file_end_, before + size,
-                      around_.clock.now_ms(), fingerprint_of(*entry.payload)});
+                      env_.clock.now_ms(), fingerprint_of(*entry.payload)});
   file_end_ += logged_bytes(size);
   add_job([this, logged = entries_.back(), known = std::min(commit, index)] {
     writer_.append(logged, known);
@@ -53,12 +53,12 @@ void EntryLog::append(const Entry& entry, std::uint64_t commit) {
 }
 
 void EntryLog::begin_file() {
-  files_.push_back({{queue::store::FileKind::kJournal, next_number_++, around_.random()}, last()});
+  files_.push_back({{queue::store::FileKind::kJournal, next_number_++, env_.random()}, last()});
   file_end_ = logged_bytes(0);
   add_job([this, file = files_.back()] { writer_.begin(file); });
 }
 
-void EntryLog::cut(std::uint64_t from) {
+void EntryLog::truncate_from(std::uint64_t from) {
   const LoggedEntry first = at(from);
   std::vector<LogFile> later;
   for (; files_.back().salt != first.file; files_.pop_back()) later.push_back(files_.back());
@@ -66,32 +66,32 @@ void EntryLog::cut(std::uint64_t from) {
   file_end_ = 0;
   durable_ = std::min(durable_, from - 1);
   uncached_ = std::min(uncached_, from - 1);
-  ++cuts_;
-  add_job([this, first, later, note = to_note()] {
+  ++truncations_;
+  add_job([this, first, later, note = durable_mark()] {
     writer_.sync();
     // A start must not take the entries that are cut for lost.
-    writer_.note_synced(note, /*durably=*/true);
-    writer_.cut(first, later);
+    writer_.write_durable_mark(note, /*durably=*/true);
+    writer_.truncate_from(first, later);
   });
 }
 
-void EntryLog::reset(const Place& base) {
+void EntryLog::reset(const LogId& base) {
   base_ = base;
   entries_.clear();
   files_.clear();
   file_end_ = 0;
   durable_ = uncached_ = base.index;
-  ++cuts_;
+  ++truncations_;
   add_job([this] { writer_.remove_all(); });
 }
 
-void EntryLog::trim(std::uint64_t up_to) {
+void EntryLog::compact(std::uint64_t up_to) {
   std::vector<LogFile> old;
   for (; files_.size() > 1 && files_[1].before.index <= std::min(up_to, durable_);
        files_.pop_front())
     old.push_back(files_.front());
   if (old.empty()) return;
-  const Place base = files_.front().before;
+  const LogId base = files_.front().before;
   entries_.erase(entries_.begin(),
                  entries_.begin() + static_cast<std::ptrdiff_t>(base.index - base_.index));
   base_ = base;
@@ -100,46 +100,46 @@ void EntryLog::trim(std::uint64_t up_to) {
   flush([] {});
 }
 
-void EntryLog::secure_note() {
-  if (std::exchange(secured_, durable_) == durable_) return;
-  secures_ = true;
+void EntryLog::sync_durable_mark() {
+  if (std::exchange(synced_mark_, durable_) == durable_) return;
+  syncs_mark_ = true;
   flush([] {});
 }
 
-void EntryLog::flush(std::function<void()> then) {
-  waiting_.push_back(std::move(then));
+void EntryLog::flush(std::function<void()> done) {
+  waiting_.push_back(std::move(done));
   if (!busy_since_) start_jobs();
 }
 
 void EntryLog::start_jobs() {
-  busy_since_ = around_.clock.now_ms();
-  around_.run(
-      around_.log_worker,
-      [this, jobs = std::exchange(jobs_, {}), note = to_note(),
-       durably = std::exchange(secures_, false)] {
+  busy_since_ = env_.clock.now_ms();
+  env_.run(
+      env_.log_worker,
+      [this, jobs = std::exchange(jobs_, {}), note = durable_mark(),
+       durably = std::exchange(syncs_mark_, false)] {
         for (const auto& job : jobs) job();
         writer_.sync();
-        writer_.note_synced(note, durably);
+        writer_.write_durable_mark(note, durably);
       },
-      [this, written = last(), cuts = cuts_, waiting = std::exchange(waiting_, {})] {
-        if (cuts == cuts_) note_durable(written);
-        for (const auto& then : waiting) then();
+      [this, written = last(), truncations = truncations_, waiting = std::exchange(waiting_, {})] {
+        if (truncations == truncations_) note_durable(written);
+        for (const auto& done : waiting) done();
         busy_since_.reset();
         if (!waiting_.empty()) start_jobs();
       });
 }
 
-void EntryLog::note_durable(const Place& written) {
+void EntryLog::note_durable(const LogId& written) {
   durable_ = written.index;
   if (lost_ && written >= *lost_) lost_.reset();
-  while (uncached_ < durable_ && bytes_after(uncached_ + 1) > around_.sizes.cache) {
+  while (uncached_ < durable_ && bytes_after(uncached_ + 1) > env_.sizes.cache) {
     Entry& entry = entries_[uncached_++ - base_.index].entry;
     if (entry.type != Entry::Type::kMembers) entry.payload = nullptr;
   }
 }
 
-void EntryLog::note_lost(const Place& place) {
-  if (place > to_note()) lost_ = place;
+void EntryLog::note_lost(const LogId& log_id) {
+  if (log_id > durable_mark()) lost_ = log_id;
 }
 
 std::vector<LoggedEntry> EntryLog::run(std::uint64_t after, std::uint64_t up_to,
@@ -155,24 +155,25 @@ bool EntryLog::is_in_memory(const std::vector<LoggedEntry>& run) {
                      [](const LoggedEntry& logged) { return logged.entry.payload != nullptr; });
 }
 
-void EntryLog::read(std::vector<LoggedEntry> run, std::function<void(Loaded)> then) const {
+void EntryLog::read(std::vector<LoggedEntry> run, std::function<void(Loaded)> done) const {
   const auto loaded = std::make_shared<Loaded>();
   const auto problem = std::make_shared<std::string>();
   const auto wanted = std::make_shared<const std::vector<LoggedEntry>>(std::move(run));
-  const auto load = [&disk = around_.disk, wanted, loaded, problem] {
+  const auto load = [&disk = env_.disk, wanted, loaded, problem] {
     try {
       *loaded = load_entries(disk, *wanted);
     } catch (const ReplicaError& error) {
       *problem = error.what();
     }
   };
-  around_.run(around_.read_worker, load,
-              [this, wanted, loaded, problem, cuts = cuts_, then = std::move(then)] {
-                // A cut or a trim may have removed the file meanwhile, which is not damage.
-                if (!*loaded && cuts == cuts_ && wanted->front().entry.place.index > base_.index)
-                  throw ReplicaError(*problem);
-                then(std::move(*loaded));
-              });
+  env_.run(env_.read_worker, load,
+           [this, wanted, loaded, problem, truncations = truncations_, done = std::move(done)] {
+             // A cut or a trim may have removed the file meanwhile, which is not damage.
+             if (!*loaded && truncations == truncations_ &&
+                 wanted->front().entry.log_id.index > base_.index)
+               throw ReplicaError(*problem);
+             done(std::move(*loaded));
+           });
 }
 
 }  // namespace leveret::replication

@@ -36,27 +36,27 @@ std::vector<std::string> list_replicated(Disk& disk) {
   return names;
 }
 
-std::unique_ptr<File> open_if_there(Disk& disk, const std::string& name, Disk::OpenMode mode) {
+std::unique_ptr<File> open_if_exists(Disk& disk, const std::string& name, Disk::OpenMode mode) {
   auto file = disk.open(name, mode);
   return !file && file.error().code == ENOENT ? nullptr : must(std::move(file));
 }
 
 std::unique_ptr<File> open_or_create(Disk& disk, const std::string& name) {
-  auto file = open_if_there(disk, name);
+  auto file = open_if_exists(disk, name);
   return file ? std::move(file) : must(disk.open(name, Disk::OpenMode::kCreate));
 }
 
-std::unique_ptr<File> create_anew(Disk& disk, const std::string& name) {
-  remove_if_there(disk, name);
+std::unique_ptr<File> recreate_file(Disk& disk, const std::string& name) {
+  remove_if_exists(disk, name);
   return must(disk.open(name, Disk::OpenMode::kCreate));
 }
 
-void remove_if_there(Disk& disk, const std::string& name) {
+void remove_if_exists(Disk& disk, const std::string& name) {
   if (const DiskFailure error = disk.remove(name); error && error->code != ENOENT) must(error);
 }
 
-void sync_if_there(Disk& disk, const std::string& name) {
-  if (const auto file = open_if_there(disk, name)) must(file->sync());
+void sync_if_exists(Disk& disk, const std::string& name) {
+  if (const auto file = open_if_exists(disk, name)) must(file->sync());
 }
 
 DiskFailure write_bytes(File& file, std::uint64_t offset, std::string_view bytes) {
@@ -75,7 +75,7 @@ DiskResult<std::string> read_bytes(File& file, std::uint64_t offset, std::uint64
   return bytes;
 }
 
-DiskResult<std::string> read_whole(Disk& disk, const std::string& name) {
+DiskResult<std::string> read_entire_file(Disk& disk, const std::string& name) {
   const auto file = disk.open(name, Disk::OpenMode::kRead);
   if (!file) return file.error();
   return read_bytes(**file, 0, UINT64_MAX);

@@ -48,16 +48,16 @@ Value must(DiskResult<Value> result) {
 }
 
 // Null: it is not there.
-std::unique_ptr<File> open_if_there(Disk& disk, const std::string& name,
-                                    Disk::OpenMode mode = Disk::OpenMode::kReadWrite);
+std::unique_ptr<File> open_if_exists(Disk& disk, const std::string& name,
+                                     Disk::OpenMode mode = Disk::OpenMode::kReadWrite);
 std::unique_ptr<File> open_or_create(Disk& disk, const std::string& name);
 // Empty, whatever was there.
-std::unique_ptr<File> create_anew(Disk& disk, const std::string& name);
-void remove_if_there(Disk& disk, const std::string& name);
-void sync_if_there(Disk& disk, const std::string& name);
+std::unique_ptr<File> recreate_file(Disk& disk, const std::string& name);
+void remove_if_exists(Disk& disk, const std::string& name);
+void sync_if_exists(Disk& disk, const std::string& name);
 DiskFailure write_bytes(File& file, std::uint64_t offset, std::string_view bytes);
 // Fewer at the end of the file.
 DiskResult<std::string> read_bytes(File& file, std::uint64_t offset, std::uint64_t most);
-DiskResult<std::string> read_whole(Disk& disk, const std::string& name);
+DiskResult<std::string> read_entire_file(Disk& disk, const std::string& name);
 
 }  // namespace leveret::replication

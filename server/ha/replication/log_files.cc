@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "queue/store/record_reader.h"
-#include "server/ha/replication/twin_file.h"
+#include "server/ha/replication/mirrored_file.h"
 
 namespace leveret::replication {
 namespace {
@@ -20,7 +20,7 @@ constexpr std::size_t kSparesMax = 4;
 constexpr std::size_t kEarlierFilesMax = 4;
 
 struct Head {
-  Place place;
+  LogId log_id;
   std::uint64_t commit = 0;
   Entry::Type type = Entry::Type::kBatch;
 };
@@ -45,8 +45,8 @@ void write_record(File& file, const store::FileName& salt, std::uint64_t offset,
   std::array<char, store::kRecordHeaderBytes + kHeadBytes> front{};
   std::array<char, store::kRecordAlignment> padding{};
   char* at = &front[store::kRecordHeaderBytes];
-  store::put_u64(at, head.place.term);
-  store::put_u64(at + 8, head.place.index);
+  store::put_u64(at, head.log_id.term);
+  store::put_u64(at + 8, head.log_id.index);
   store::put_u64(at + 16, head.commit);
   at[24] = static_cast<char>(head.type);
   store::encode_record_header(
@@ -80,11 +80,11 @@ bool read_before(Disk& disk, LogFile* log) {
   const auto file = must(disk.open(log->name(), Disk::OpenMode::kRead));
   auto records = read_records(*file, log->salt, 0, std::min(logged_bytes(0), must(file->size())));
   const auto head = head_of(records.next(), 0);
-  if (head) log->before = head->place;
+  if (head) log->before = head->log_id;
   return head.has_value();
 }
 
-void read_entries(Disk& disk, const LogFile& log, FoundLog* found) {
+void read_entries(Disk& disk, const LogFile& log, RecoveredLog* found) {
   const auto file = must(disk.open(log.name(), Disk::OpenMode::kRead));
   std::uint64_t offset = logged_bytes(0);
   auto records = read_records(*file, log.salt, offset, must(file->size()));
@@ -92,11 +92,11 @@ void read_entries(Disk& disk, const LogFile& log, FoundLog* found) {
   for (std::uint64_t index = log.before.index + 1;; ++index) {
     const auto record = records.next();
     const auto head = head_of(record, offset);
-    if (!head || head->place.index != index) return;
+    if (!head || head->log_id.index != index) return;
     const std::uint64_t size = record->payload.size() - kHeadBytes;
     const std::uint64_t before = found->entries.empty() ? 0 : found->entries.back().bytes_up_to;
     const Payload payload = head->type == Entry::Type::kMembers ? payload_of(*record) : nullptr;
-    found->entries.push_back({{head->place, head->type, payload},
+    found->entries.push_back({{head->log_id, head->type, payload},
                               size,
                               log.salt,
                               offset,
@@ -108,18 +108,18 @@ void read_entries(Disk& disk, const LogFile& log, FoundLog* found) {
   }
 }
 
-bool has_place(const FoundLog& log, const Place& place) {
-  const std::uint64_t count = place.index - log.base.index;
-  if (count == 0) return log.base == place;
-  return count <= log.entries.size() && log.entries[count - 1].entry.place == place;
+bool has_log_id(const RecoveredLog& log, const LogId& log_id) {
+  const std::uint64_t count = log_id.index - log.base.index;
+  if (count == 0) return log.base == log_id;
+  return count <= log.entries.size() && log.entries[count - 1].entry.log_id == log_id;
 }
 
 // Adds the files that were kept for lagging nodes to the front of the log. Without them such a node
 // would have to fetch a snapshot, and the cluster may need that node for its majority. The search
 // ends at a file that is damaged or does not lead up to the log.
-void prepend_earlier_files(Disk& disk, std::vector<LogFile> earlier, FoundLog* found) {
+void prepend_earlier_files(Disk& disk, std::vector<LogFile> earlier, RecoveredLog* found) {
   for (std::size_t count = 0; count < kEarlierFilesMax && !earlier.empty(); ++count) {
-    FoundLog part;
+    RecoveredLog part;
     part.base = earlier.back().before;
     read_entries(disk, earlier.back(), &part);
     if (part.last() != found->base) break;
@@ -136,23 +136,23 @@ void prepend_earlier_files(Disk& disk, std::vector<LogFile> earlier, FoundLog* f
 }
 
 // Of all sound records, also those behind damage.
-Place greatest_place(Disk& disk, const std::vector<LogFile>& files) {
-  Place greatest;
+LogId greatest_log_id(Disk& disk, const std::vector<LogFile>& files) {
+  LogId greatest;
   for (const LogFile& log : files) {
     const auto file = must(disk.open(log.name(), Disk::OpenMode::kRead));
     auto records = read_records(*file, log.salt, 0, must(file->size()));
     while (const auto record = records.next())
-      greatest = std::max(greatest, head_of(record, record->offset).value_or(Head()).place);
+      greatest = std::max(greatest, head_of(record, record->offset).value_or(Head()).log_id);
   }
   return greatest;
 }
 
-Place read_note(Disk& disk, const char* name) {
-  const auto bytes = read_whole(disk, name);
+LogId read_durable_mark(Disk& disk, const char* name) {
+  const auto bytes = read_entire_file(disk, name);
   const std::string note = bytes ? unseal(*bytes).value_or("") : "";
-  Place place;
-  Decoder{note}(place);
-  return place;
+  LogId log_id;
+  Decoder{note}(log_id);
+  return log_id;
 }
 
 }  // namespace
@@ -191,7 +191,7 @@ std::vector<Entry> load_entries(Disk& disk, std::span<const LoggedEntry> run) {
       const auto record = records.next();
       if (!head_of(record, at->offset))
         throw ReplicaError("damage in " + name + " at offset " + std::to_string(at->offset));
-      entries.push_back({at->entry.place, at->entry.type, payload_of(*record)});
+      entries.push_back({at->entry.log_id, at->entry.type, payload_of(*record)});
     }
   }
   return entries;
@@ -203,13 +203,13 @@ void for_each_entry(Disk& disk, const std::deque<LoggedEntry>& log, std::uint64_
   for (auto at = log.begin(); at != log.end();) {
     std::vector<LoggedEntry> run;
     for (std::uint64_t bytes = 0; at != log.end() && bytes < kRunBytes; ++at) {
-      if (at->entry.place.index > after) bytes += logged_bytes(run.emplace_back(*at).size);
+      if (at->entry.log_id.index > after) bytes += logged_bytes(run.emplace_back(*at).size);
     }
     for (const Entry& entry : load_entries(disk, run)) visit(entry);
   }
 }
 
-FoundLog read_log(Disk& disk, const Place& checkpoint) {
+RecoveredLog read_log(Disk& disk, const LogId& checkpoint) {
   const std::vector<LogFile> all = list_log_files(disk);
   const std::uint32_t next_number = all.empty() ? 1 : all.back().salt.number + 1;
   std::vector<LogFile> earlier;
@@ -222,28 +222,31 @@ FoundLog read_log(Disk& disk, const Place& checkpoint) {
     }
     wanted.push_back(file);
   }
-  FoundLog found;
+  RecoveredLog found;
   if (!wanted.empty()) found.base = wanted.front().before;
   for (const LogFile& file : wanted) {
     if (file.before != found.last()) break;
     read_entries(disk, found.files.emplace_back(file), &found);
   }
-  if (has_place(found, checkpoint)) {
+  if (has_log_id(found, checkpoint)) {
     prepend_earlier_files(disk, std::move(earlier), &found);
   } else {
     found = {.base = checkpoint, .entries = {}, .files = {}, .synced = {}};
   }
-  found.synced = std::max(read_note(disk, kSyncedFile), read_note(disk, kSecuredFile));
+  found.synced =
+      std::max(read_durable_mark(disk, kSyncedFile), read_durable_mark(disk, kSecuredFile));
   // After a power cut the note may be older than the log was.
-  if (found.synced > found.last()) found.synced = std::max(found.synced, greatest_place(disk, all));
+  if (found.synced > found.last())
+    found.synced = std::max(found.synced, greatest_log_id(disk, all));
   found.next_number = next_number;
   found.commit = std::max(found.commit, checkpoint.index);
   return found;
 }
 
-FoundLog open_log(Disk& disk, const Place& checkpoint) {
-  FoundLog found = read_log(disk, checkpoint);
-  if (found.synced > found.last()) LogWriter(disk, 0).note_synced(found.synced, /*durably=*/true);
+RecoveredLog open_log(Disk& disk, const LogId& checkpoint) {
+  RecoveredLog found = read_log(disk, checkpoint);
+  if (found.synced > found.last())
+    LogWriter(disk, 0).write_durable_mark(found.synced, /*durably=*/true);
   for (const LogFile& log : found.files) {
     const auto file = must(disk.open(log.name(), Disk::OpenMode::kReadWrite));
     // The next entry begins a new file, so the space that this one has reserved is given back.
@@ -279,12 +282,12 @@ void LogWriter::begin(const LogFile& file) {
 
 void LogWriter::append(const LoggedEntry& logged, std::uint64_t commit) {
   const Entry& entry = logged.entry;
-  write_record(*file_, logged.file, logged.offset, {entry.place, commit, entry.type},
+  write_record(*file_, logged.file, logged.offset, {entry.log_id, commit, entry.type},
                *entry.payload);
   unsynced_ = true;
 }
 
-void LogWriter::cut(const LoggedEntry& first, const std::vector<LogFile>& later) {
+void LogWriter::truncate_from(const LoggedEntry& first, const std::vector<LogFile>& later) {
   sync();
   for (const LogFile& file : later) must(disk_.remove(file.name()));
   must(disk_.sync_directory());
@@ -318,10 +321,10 @@ void LogWriter::sync() {
   if (std::exchange(unsynced_, false)) must(file_->sync());
 }
 
-void LogWriter::note_synced(const Place& place, bool durably) {
+void LogWriter::write_durable_mark(const LogId& log_id, bool durably) {
   if (!note_) note_ = open_or_create(disk_, kSyncedFile);
   std::string note;
-  Encoder{note}(place);
+  Encoder{note}(log_id);
   must(write_bytes(*note_, 0, seal(note)));
   if (!durably) return;
   must(note_->sync());

@@ -25,7 +25,7 @@ struct LogFile {
   std::string name() const;
 
   queue::store::FileName salt;  // with the number
-  Place before;                 // the entry in front of its first
+  LogId before;                 // the entry in front of its first
 };
 
 struct LoggedEntry {
@@ -34,7 +34,7 @@ struct LoggedEntry {
   queue::store::FileName file;
   std::uint64_t offset = 0;
   std::uint64_t bytes_up_to = 0;  // of all payloads since the start, with this one
-  MonotonicMs came_at = 0;
+  MonotonicMs received_at = 0;
   std::uint32_t fingerprint = 0;  // see fingerprint_of()
 };
 
@@ -52,22 +52,22 @@ void for_each_entry(Disk& disk, const std::deque<LoggedEntry>& log, std::uint64_
 // Of the record of an entry with such a payload. A file begins with an empty one.
 std::uint64_t logged_bytes(std::uint64_t payload);
 
-struct FoundLog {
-  const Place& last() const { return entries.empty() ? base : entries.back().entry.place; }
+struct RecoveredLog {
+  const LogId& last() const { return entries.empty() ? base : entries.back().entry.log_id; }
 
-  Place base;  // the entry in front of the first
+  LogId base;  // the entry in front of the first
   std::deque<LoggedEntry> entries;
   std::deque<LogFile> files;
   std::uint32_t next_number = 1;
   std::uint64_t commit = 0;
-  Place synced;  // the log has been durable up to there, at least
+  LogId synced;  // the log has been durable up to there, at least
 };
 
 // Reads the log as far as it is valid. It begins with the file that has the checkpoint, or with up
 // to four earlier files that were not retired. Changes nothing.
-FoundLog read_log(Disk& disk, const Place& checkpoint);
+RecoveredLog read_log(Disk& disk, const LogId& checkpoint);
 // Also makes that part durable, and removes all other files of the log.
-FoundLog open_log(Disk& disk, const Place& checkpoint);
+RecoveredLog open_log(Disk& disk, const LogId& checkpoint);
 
 // Used by one thread at a time.
 class LogWriter {
@@ -78,14 +78,14 @@ class LogWriter {
   // `commit` stands in the same record, so that no entry is ever found without it.
   void append(const LoggedEntry& logged, std::uint64_t commit);
   // The entry goes with all behind it, and so do these files. begin() comes next.
-  void cut(const LoggedEntry& first, const std::vector<LogFile>& later);
+  void truncate_from(const LoggedEntry& first, const std::vector<LogFile>& later);
   // Some are kept to be written over, which spares syncs the file system's notes of new space.
   void retire(const std::vector<LogFile>& files);
   // begin() comes next.
   void remove_all();
   void sync();
-  // For FoundLog::synced.
-  void note_synced(const Place& place, bool durably);
+  // For RecoveredLog::synced.
+  void write_durable_mark(const LogId& log_id, bool durably);
 
  private:
   Disk& disk_;

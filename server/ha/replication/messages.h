@@ -26,12 +26,12 @@ struct ListRequest {
 struct Listing {
   static constexpr Kind kKind = Kind::kListing;
   static void fields(auto& self, auto& visit) {
-    visit(self.serial, self.life, self.checkpoint, self.names);
+    visit(self.serial, self.incarnation, self.checkpoint, self.names);
     visit.added(self.manifest);
   }
 
   std::uint64_t serial = 0;
-  std::uint64_t life = 0;  // changes whenever the source's files may have gone back in time
+  std::uint64_t incarnation = 0;  // changes whenever the source's files may have gone back in time
   Checkpoint checkpoint;
   std::vector<std::string> names;
   std::string manifest = {};  // Manifest::bytes() at the checkpoint; empty: none
@@ -47,11 +47,12 @@ enum class Tolerance : std::uint8_t {
 struct BlockRequest {
   static constexpr Kind kKind = Kind::kBlockRequest;
   static void fields(auto& self, auto& visit) {
-    visit(self.serial, self.life, self.name, self.offset, self.size, self.digest, self.tolerance);
+    visit(self.serial, self.incarnation, self.name, self.offset, self.size, self.digest,
+          self.tolerance);
   }
 
   std::uint64_t serial = 0;
-  std::uint64_t life = 0;
+  std::uint64_t incarnation = 0;
   std::string name;
   std::uint64_t offset = 0;
   std::uint64_t size = 0;
@@ -60,41 +61,41 @@ struct BlockRequest {
 };
 
 struct Block {
-  enum class Status : std::uint8_t { kBytes, kSame, kGone, kDamaged, kTorn, kAskAnew };
+  enum class Status : std::uint8_t { kBytes, kSame, kGone, kDamaged, kTorn, kRestarted };
 
   static constexpr Kind kKind = Kind::kBlock;
   static void fields(auto& self, auto& visit) {
-    visit(self.serial, self.status, self.size, self.bytes, self.whole_from);
+    visit(self.serial, self.status, self.size, self.bytes, self.consistent_from);
   }
 
   std::uint64_t serial = 0;
   Status status = Status::kBytes;
   std::uint64_t size = 0;  // less than was asked for: the file ends there
   std::string bytes;       // without the zeros at their end
-  std::uint64_t whole_from = 0;
+  std::uint64_t consistent_from = 0;
 };
 
 // A warm copy asks for entries.
 struct Pull {
   static constexpr Kind kKind = Kind::kPull;
   static void fields(auto& self, auto& visit) {
-    visit(self.name, self.origin, self.after, self.fetches_files);
+    visit(self.name, self.cluster_id, self.after, self.fetches_files);
   }
 
   std::string name;  // for people
-  std::uint64_t origin = 0;
-  Place after;
+  std::uint64_t cluster_id = 0;
+  LogId after;
   bool fetches_files = false;
 };
 
 struct Pulled {
   static constexpr Kind kKind = Kind::kPulled;
   static void fields(auto& self, auto& visit) {
-    visit(self.after, self.needs_image, self.entries, self.bytes_left);
+    visit(self.after, self.needs_snapshot, self.entries, self.bytes_left);
   }
 
-  Place after;
-  bool needs_image = false;  // the source does not have that entry, or not any more
+  LogId after;
+  bool needs_snapshot = false;  // the source does not have that entry, or not any more
   std::vector<Entry> entries;
   std::uint64_t bytes_left = 0;
 };

@@ -25,7 +25,7 @@ DiskFailure add_rename(Disk& disk, const std::string& from, const std::string& t
     add_operation({kRename, from, 0, to}, batch);
     return std::nullopt;
   }
-  const auto content = read_whole(disk, from);
+  const auto content = read_entire_file(disk, from);
   if (!content) return content.error();
   add_operation({kCreate, to}, batch);
   add_operation({kWrite, to, 0, *content}, batch);

@@ -17,46 +17,45 @@ std::uint64_t free_bytes_of(Disk& disk) {
 
 }  // namespace
 
-Replica::Replica(const Surroundings& around, Events events)
-    : Replica(around, std::move(events), open_checkpoint(around.disk)) {}
+Replica::Replica(const Environment& env, Events events)
+    : Replica(env, std::move(events), open_checkpoint(env.disk)) {}
 
-Replica::Replica(const Surroundings& around, Events events, const StoredCheckpoint& stored)
-    : around_(around),
+Replica::Replica(const Environment& env, Events events, const StoredCheckpoint& stored)
+    : env_(env),
       events_(std::move(events)),
       applied_(stored.position),
-      log_(around, applied_.place),
-      life_(around.random()),
-      applier_(std::in_place, around.disk, applied_, Manifest::parse(stored.manifest)),
-      source_(around.disk, life_,
-              {[this] {
-                 Checkpoint position = applier_->position();
-                 position.whole_from = std::max(position.place.index, served_whole_from_);
-                 return position;
-               },
-               [this](const std::string& name) {
-                 around_.post([this, name] { events_.damaged(name); });
-               },
-               [this] { return applier_->manifest() ? applier_->manifest()->bytes() : ""; }}),
-      maybe_applied_(log_.highest_index()),
-      given_(applied_.place.index),
-      saved_(given_),
-      saved_at_(around.clock.now_ms()),
-      free_bytes_(free_bytes_of(around.disk)) {
+      log_(env, applied_.log_id),
+      incarnation_(env.random()),
+      applier_(std::in_place, env.disk, applied_, Manifest::parse(stored.manifest)),
+      source_(
+          env.disk, incarnation_,
+          {[this] {
+             Checkpoint position = applier_->position();
+             position.consistent_from = std::max(position.log_id.index, served_consistent_from_);
+             return position;
+           },
+           [this](const std::string& name) { env_.post([this, name] { events_.damaged(name); }); },
+           [this] { return applier_->manifest() ? applier_->manifest()->bytes() : ""; }}),
+      maybe_applied_index_(log_.highest_index()),
+      dispatched_index_(applied_.log_id.index),
+      checkpoint_index_(dispatched_index_),
+      saved_at_(env.clock.now_ms()),
+      free_bytes_(free_bytes_of(env.disk)) {
   // A broker would write format 1, which lets earlier releases in.
-  if (exists() && !open_if_there(around.disk, queue::store::kFormatFileName, Disk::OpenMode::kRead))
-    must(queue::store::write_format_file(around.disk, queue::store::kReplicaFormat));
+  if (exists() && !open_if_exists(env.disk, queue::store::kFormatFileName, Disk::OpenMode::kRead))
+    must(queue::store::write_format_file(env.disk, queue::store::kReplicaFormat));
   // Only now can an old copy of a file be recognized: the log is about to write its newest part.
   const auto expected =
-      expected_files(around.disk, stored, log_.entries(), log_.lost().value_or(Place()));
+      expected_files(env.disk, stored, log_.entries(), log_.lost().value_or(LogId()));
   set_difference(stored.difference);
-  if (expected && difference_.empty()) set_difference(check_and_set_aside(around.disk, *expected));
+  if (expected && difference_.empty()) set_difference(check_and_set_aside(env.disk, *expected));
 }
 
 void Replica::tick() {
   // A start applies the log from the checkpoint, and the node cannot lead meanwhile.
   constexpr MonotonicMs kCheckpointEveryMs = 10'000;
-  if (must_save_ || applied_.place.index <= saved_ ||
-      around_.clock.now_ms() - saved_at_ < kCheckpointEveryMs)
+  if (must_save_ || applied_.log_id.index <= checkpoint_index_ ||
+      env_.clock.now_ms() - saved_at_ < kCheckpointEveryMs)
     return;
   must_save_ = true;
   proceed();
@@ -78,9 +77,9 @@ void Replica::note_difference(const std::string& what) {
   proceed();
 }
 
-void Replica::check_files(std::function<void()> then) {
+void Replica::check_files(std::function<void()> done) {
   wants_check_ = true;
-  checking_.push_back(std::move(then));
+  check_waiters_.push_back(std::move(done));
   proceed();
 }
 
@@ -97,60 +96,60 @@ void Replica::run_check() {
   const auto result = std::make_shared<Result>();
   const bool accepts = std::exchange(accepts_files_, false);
   wants_check_ = false;
-  applying_since_ = around_.clock.now_ms();
-  around_.run(
-      around_.apply_worker,
+  applying_since_ = env_.clock.now_ms();
+  env_.run(
+      env_.apply_worker,
       [this, result, accepts] {
         result->has_adopted = accepts || !applier_->manifest();
         if (result->has_adopted) return applier_->adopt_files();
-        result->difference = check_and_set_aside(around_.disk, *applier_->manifest());
+        result->difference = check_and_set_aside(env_.disk, *applier_->manifest());
       },
-      [this, result, accepts, waiting = std::exchange(checking_, {})] {
+      [this, result, accepts, waiting = std::exchange(check_waiters_, {})] {
         applying_since_.reset();
         if (accepts) difference_.clear();
         must_save_ = must_save_ || result->has_adopted;
         set_difference(result->difference);
-        for (const auto& then : waiting) then();
+        for (const auto& done : waiting) done();
         proceed();
         events_.applied();
       });
 }
 
-void Replica::inspect(std::function<void(const Applier&)> job, std::function<void()> then) {
-  around_.run(
-      around_.apply_worker, [this, job = std::move(job)] { job(*applier_); }, std::move(then));
+void Replica::inspect(std::function<void(const Applier&)> job, std::function<void()> done) {
+  env_.run(
+      env_.apply_worker, [this, job = std::move(job)] { job(*applier_); }, std::move(done));
 }
 
 void Replica::measure_free_space() {
   if (std::exchange(measuring_, true)) return;
   const auto bytes = std::make_shared<std::uint64_t>();
-  around_.run(
-      around_.read_worker, [this, bytes] { *bytes = free_bytes_of(around_.disk); },
+  env_.run(
+      env_.read_worker, [this, bytes] { *bytes = free_bytes_of(env_.disk); },
       [this, bytes] {
         measuring_ = false;
         free_bytes_ = *bytes;
       });
 }
 
-std::uint64_t Replica::whole_from() const {
+std::uint64_t Replica::consistent_from() const {
   // Entries that were cut from the log have never been applied.
-  return std::max(applied_.whole_from, std::min(maybe_applied_, log_.highest_index()));
+  return std::max(applied_.consistent_from, std::min(maybe_applied_index_, log_.highest_index()));
 }
 
 bool Replica::is_congested() const {
-  const std::uint64_t unapplied =
-      log_.bytes_after(given_) - log_.bytes_after(std::max(given_, target_));
-  return log_.bytes_after(log_.durable()) > around_.sizes.window ||
-         (!paused_ && unapplied > 4 * around_.sizes.window);
+  const std::uint64_t unapplied = log_.bytes_after(dispatched_index_) -
+                                  log_.bytes_after(std::max(dispatched_index_, apply_target_));
+  return log_.bytes_after(log_.durable()) > env_.sizes.window ||
+         (!paused_ && unapplied > 4 * env_.sizes.window);
 }
 
 void Replica::apply_up_to(std::uint64_t index) {
-  target_ = std::max(target_, index);
+  apply_target_ = std::max(apply_target_, index);
   proceed();
 }
 
-void Replica::settle(std::function<void()> then) {
-  settling_.push_back(std::move(then));
+void Replica::apply_and_checkpoint(std::function<void()> done) {
+  checkpoint_waiters_.push_back(std::move(done));
   proceed();
 }
 
@@ -160,38 +159,39 @@ void Replica::set_paused(bool paused) {
 }
 
 bool Replica::wants_checkpoint(bool idle) const {
-  const std::uint64_t applied = applied_.place.index;
-  if (must_save_ || applied <= saved_) return must_save_;
+  const std::uint64_t applied = applied_.log_id.index;
+  if (must_save_ || applied <= checkpoint_index_) return must_save_;
   // Small entries take more of the log, and of memory, than their payloads.
   constexpr std::uint64_t kBytesOfAnEntry = 1024;
-  const std::uint64_t unsaved =
-      log_.bytes_after(saved_) - log_.bytes_after(applied) + (applied - saved_) * kBytesOfAnEntry;
+  const std::uint64_t unsaved = log_.bytes_after(checkpoint_index_) - log_.bytes_after(applied) +
+                                (applied - checkpoint_index_) * kBytesOfAnEntry;
   // Each start begins a log file, however little the last one holds.
-  const std::uint64_t files = log_.files_after(saved_) - log_.files_after(applied);
-  return std::max(unsaved, files * around_.sizes.log_file) >= around_.sizes.checkpoint ||
-         (idle && !settling_.empty());
+  const std::uint64_t files = log_.files_after(checkpoint_index_) - log_.files_after(applied);
+  return std::max(unsaved, files * env_.sizes.log_file) >= env_.sizes.checkpoint ||
+         (idle && !checkpoint_waiters_.empty());
 }
 
 void Replica::proceed() {
   if (applying_since_) return;
   if (install_ && !saving_) return std::exchange(install_, nullptr)();
-  if (wants_check_ && !paused_ && exists() && is_whole()) return run_check();
-  const bool idle = paused_ || given_ >= target_;
+  if (wants_check_ && !paused_ && exists() && is_consistent()) return run_check();
+  const bool idle = paused_ || dispatched_index_ >= apply_target_;
   if (!saving_ && !paused_ && wants_checkpoint(idle)) save_checkpoint();
   if (!idle) return apply_some();
   if (saving_) return;
-  for (const auto& then : std::exchange(settling_, {})) then();
+  for (const auto& done : std::exchange(checkpoint_waiters_, {})) done();
 }
 
 void Replica::apply_some() {
-  std::vector<LoggedEntry> entries = log_.run(given_, target_, 4 * around_.sizes.entry);
-  given_ += entries.size();
-  applying_since_ = around_.clock.now_ms();
+  std::vector<LoggedEntry> entries =
+      log_.run(dispatched_index_, apply_target_, 4 * env_.sizes.entry);
+  dispatched_index_ += entries.size();
+  applying_since_ = env_.clock.now_ms();
   const auto reached = std::make_shared<std::pair<Checkpoint, bool>>();
-  around_.run(
-      around_.apply_worker,
+  env_.run(
+      env_.apply_worker,
       [this, reached, entries = std::move(entries)] {
-        for (const Entry& entry : load_entries(around_.disk, entries)) applier_->apply(entry);
+        for (const Entry& entry : load_entries(env_.disk, entries)) applier_->apply(entry);
         *reached = {applier_->position(), applier_->take_missed_file() || !applier_->manifest()};
       },
       [this, reached] {
@@ -211,37 +211,39 @@ void Replica::save_checkpoint() {
   const auto stored =
       std::make_shared<StoredCheckpoint>(StoredCheckpoint{applied_, "", difference_});
   const auto unsynced = std::make_shared<std::set<std::string>>();
-  const auto saved = [this, index = applied_.place.index] {
+  const auto saved = [this, index = applied_.log_id.index] {
     saving_ = false;
-    saved_ = index;
-    saved_at_ = around_.clock.now_ms();
-    trim_log();
+    checkpoint_index_ = index;
+    saved_at_ = env_.clock.now_ms();
+    compact_log();
     proceed();
   };
-  around_.run(
-      around_.apply_worker,
+  env_.run(
+      env_.apply_worker,
       [this, stored, unsynced] {
         *unsynced = applier_->take_unsynced();
         if (applier_->manifest()) stored->manifest = applier_->manifest()->bytes();
       },
       [this, stored, unsynced, saved] {
-        around_.run(
-            around_.sync_worker, [=, this] { write_checkpoint(around_.disk, *stored, *unsynced); },
+        env_.run(
+            env_.sync_worker, [=, this] { write_checkpoint(env_.disk, *stored, *unsynced); },
             saved);
       });
 }
 
-void Replica::trim_log() {
-  const std::uint64_t kept = std::min(around_.sizes.kept, free_bytes_ / 4);
-  const bool fits = log_.bytes_after(wanted_from_) <= log_.bytes_after(saved_) + kept &&
-                    saved_ - std::min(saved_, wanted_from_) <= kept / 1024;
+void Replica::compact_log() {
+  const std::uint64_t kept = std::min(env_.sizes.kept, free_bytes_ / 4);
+  const bool fits = log_.bytes_after(retain_after_) <= log_.bytes_after(checkpoint_index_) + kept &&
+                    checkpoint_index_ - std::min(checkpoint_index_, retain_after_) <= kept / 1024;
   // Who is too far behind for the log fetches an image, and then needs only what is newer.
-  log_.trim(fits && wanted_from_ >= log_.base().index ? std::min(saved_, wanted_from_) : saved_);
+  log_.compact(fits && retain_after_ >= log_.base().index
+                   ? std::min(checkpoint_index_, retain_after_)
+                   : checkpoint_index_);
 }
 
 void Replica::serve(std::string_view message, Reply reply) {
   const auto list = decode<ListRequest>(message);
-  if (!list || list->names_only || !exists() || !is_whole() || paused_)
+  if (!list || list->names_only || !exists() || !is_consistent() || paused_)
     return answer(message, std::move(reply));
   // An image must not carry the damage of these files to another node.
   check_files(
@@ -251,60 +253,60 @@ void Replica::serve(std::string_view message, Reply reply) {
 void Replica::answer(std::string_view message, Reply reply) {
   if (!exists() || !difference_.empty()) return reply(std::nullopt);
   const auto answer = std::make_shared<std::optional<std::string>>();
-  around_.run(
-      around_.apply_worker,
-      [this, answer, request = std::string(message), whole_from = whole_from()] {
-        served_whole_from_ = std::max(whole_from, applier_->position().whole_from);
+  env_.run(
+      env_.apply_worker,
+      [this, answer, request = std::string(message), consistent_from = consistent_from()] {
+        served_consistent_from_ = std::max(consistent_from, applier_->position().consistent_from);
         *answer = source_.answer(request);
       },
       [answer, reply = std::move(reply)] { reply(std::move(*answer)); });
 }
 
-void Replica::install(const Staging& staging, const Listing& image, std::function<void()> then) {
-  const std::uint64_t life = around_.random();
-  const Checkpoint& checkpoint = image.checkpoint;
-  const auto swap = [this, stored = StoredCheckpoint{checkpoint, image.manifest}, life,
+void Replica::install(const Staging& staging, const Listing& snapshot, std::function<void()> done) {
+  const std::uint64_t incarnation = env_.random();
+  const Checkpoint& checkpoint = snapshot.checkpoint;
+  const auto swap = [this, stored = StoredCheckpoint{checkpoint, snapshot.manifest}, incarnation,
                      names = staging.names()] {
-    applier_.emplace(around_.disk, stored.position, Manifest::parse(stored.manifest));
-    source_.begin_life(life);
-    install_image(around_.disk, stored, names);
+    applier_.emplace(env_.disk, stored.position, Manifest::parse(stored.manifest));
+    source_.set_incarnation(incarnation);
+    install_snapshot(env_.disk, stored, names);
   };
-  const auto swapped = [this, checkpoint, life, then = std::move(then)] {
+  const auto swapped = [this, checkpoint, incarnation, done = std::move(done)] {
     applying_since_.reset();
-    life_ = life;
+    incarnation_ = incarnation;
     begin_at(checkpoint);
-    then();
+    done();
   };
   install_ = [this, swap, swapped] {
-    applying_since_ = around_.clock.now_ms();
-    around_.run(around_.apply_worker, swap, swapped);
+    applying_since_ = env_.clock.now_ms();
+    env_.run(env_.apply_worker, swap, swapped);
   };
   proceed();
 }
 
-void Replica::begin_with(std::function<void()> job, std::function<void()> then) {
+void Replica::begin_with(std::function<void()> job, std::function<void()> done) {
   const auto first = std::make_shared<Checkpoint>();
-  around_.run(
-      around_.apply_worker,
+  env_.run(
+      env_.apply_worker,
       [this, first, job = std::move(job)] {
         job();
-        *first = open_checkpoint(around_.disk).position;
-        applier_.emplace(around_.disk, *first);
+        *first = open_checkpoint(env_.disk).position;
+        applier_.emplace(env_.disk, *first);
       },
-      [this, first, then = std::move(then)] {
+      [this, first, done = std::move(done)] {
         begin_at(*first);
-        then();
+        done();
       });
 }
 
 void Replica::begin_at(const Checkpoint& checkpoint) {
   applied_ = checkpoint;
-  target_ = given_ = saved_ = checkpoint.place.index;
-  maybe_applied_ = 0;
+  apply_target_ = dispatched_index_ = checkpoint_index_ = checkpoint.log_id.index;
+  maybe_applied_index_ = 0;
   difference_.clear();
   must_save_ = false;
   wants_check_ = true;
-  if (!log_.has(checkpoint.place)) log_.reset(checkpoint.place);
+  if (!log_.has(checkpoint.log_id)) log_.reset(checkpoint.log_id);
 }
 
 }  // namespace leveret::replication

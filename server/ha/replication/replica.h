@@ -12,7 +12,7 @@
 #include "server/ha/replication/applier.h"
 #include "server/ha/replication/checkpoint_file.h"
 #include "server/ha/replication/entry_log.h"
-#include "server/ha/replication/image_source.h"
+#include "server/ha/replication/snapshot_source.h"
 #include "server/ha/replication/staging.h"
 
 namespace leveret::replication {
@@ -30,23 +30,24 @@ class Replica {
   // Gets the encoded answer, or nothing if there is none.
   using Reply = std::function<void(std::optional<std::string>)>;
 
-  // Blocks, and throws ReplicaError. `around` must outlive it.
-  Replica(const Surroundings& around, Events events);
+  // Blocks, and throws ReplicaError. `env` must outlive it.
+  Replica(const Environment& env, Events events);
 
   // False: the directory has never had an image.
-  bool exists() const { return applied_.origin != 0; }
+  bool exists() const { return applied_.cluster_id != 0; }
   EntryLog& log() { return log_; }
   const EntryLog& log() const { return log_; }
   const Checkpoint& applied() const { return applied_; }
-  bool is_whole() const { return applied_.place.index >= whole_from(); }
+  bool is_consistent() const { return applied_.log_id.index >= consistent_from(); }
   // Changes with each start and each image.
-  std::uint64_t life() const { return life_; }
+  std::uint64_t incarnation() const { return incarnation_; }
   // Entries wait for the log's disk, or for the files, in such number that more had better not
   // come.
   bool is_congested() const;
   // It is still applying entries that an earlier process has committed.
   bool is_replaying() const {
-    return applied_.place.index < std::min(maybe_applied_, target_) && (applying_since_ || paused_);
+    return applied_.log_id.index < std::min(maybe_applied_index_, apply_target_) &&
+           (applying_since_ || paused_);
   }
   // As last measured; UINT64_MAX: unknown.
   std::uint64_t free_bytes() const { return free_bytes_; }
@@ -55,7 +56,7 @@ class Replica {
   bool is_busy() const { return applying_since_ || saving_; }
   // How long the files have been busy with the same entries.
   MonotonicMs busy_for() const {
-    return applying_since_ ? around_.clock.now_ms() - *applying_since_ : 0;
+    return applying_since_ ? env_.clock.now_ms() - *applying_since_ : 0;
   }
 
   // Now and then.
@@ -65,33 +66,33 @@ class Replica {
   // over a restart, until an image is installed. No files are served meanwhile.
   const std::string& difference() const { return difference_; }
   void note_difference(const std::string& what);
-  // Compares the files with the manifest as soon as they are whole. then() can ask difference().
-  void check_files(std::function<void()> then);
+  // Compares the files with the manifest as soon as they are whole. done() can ask difference().
+  void check_files(std::function<void()> done);
   // Takes the files as they are to be correct, because no other node has them.
   void accept_files();
-  // Runs job() on the apply worker, between two entries, and then() at home.
-  void inspect(std::function<void(const Applier&)> job, std::function<void()> then);
+  // Runs job() on the apply worker, between two entries, and done() at home.
+  void inspect(std::function<void(const Applier&)> job, std::function<void()> done);
 
   // REQUIRES: they are durable, and final.
   void apply_up_to(std::uint64_t index);
   // Others may still want the entries behind this one.
-  void keep_log_from(std::uint64_t index) { wanted_from_ = index; }
-  // then() runs when all that may be applied is, and a checkpoint says so.
-  void settle(std::function<void()> then);
-  // REQUIRES: ImageSource::is_request().
+  void retain_log_after(std::uint64_t index) { retain_after_ = index; }
+  // done() runs when all that may be applied is, and a checkpoint says so.
+  void apply_and_checkpoint(std::function<void()> done);
+  // REQUIRES: SnapshotSource::is_request().
   void serve(std::string_view message, Reply reply);
 
   // REQUIRES: !exists(). job() calls begin_replica(), on a worker.
-  void begin_with(std::function<void()> job, std::function<void()> then);
+  void begin_with(std::function<void()> job, std::function<void()> done);
   // Nothing is applied while an image is fetched.
   void set_paused(bool paused);
   // REQUIRES: paused, and the staging is complete. The log stays if it has the checkpoint's entry.
-  void install(const Staging& staging, const Listing& image, std::function<void()> then);
+  void install(const Staging& staging, const Listing& snapshot, std::function<void()> done);
 
  private:
-  Replica(const Surroundings& around, Events events, const StoredCheckpoint& stored);
+  Replica(const Environment& env, Events events, const StoredCheckpoint& stored);
 
-  std::uint64_t whole_from() const;
+  std::uint64_t consistent_from() const;
   void begin_at(const Checkpoint& checkpoint);
   void set_difference(const std::string& what);
   void run_check();
@@ -100,24 +101,24 @@ class Replica {
   void proceed();
   void apply_some();
   void save_checkpoint();
-  void trim_log();
+  void compact_log();
 
-  const Surroundings& around_;
+  const Environment& env_;
   const Events events_;
   Checkpoint applied_;
   EntryLog log_;
-  std::uint64_t life_;
+  std::uint64_t incarnation_;
   // These three are the apply worker's.
   std::optional<Applier> applier_;
-  std::uint64_t served_whole_from_ = 0;
-  ImageSource source_;
+  std::uint64_t served_consistent_from_ = 0;
+  SnapshotSource source_;
 
-  std::uint64_t maybe_applied_;  // by an earlier process
-  std::uint64_t target_ = 0;
-  std::uint64_t given_;  // to the applier
-  std::uint64_t saved_;  // the index of the checkpoint on the disk
+  std::uint64_t maybe_applied_index_;  // by an earlier process
+  std::uint64_t apply_target_ = 0;
+  std::uint64_t dispatched_index_;  // to the applier
+  std::uint64_t checkpoint_index_;  // the index of the checkpoint on the disk
   MonotonicMs saved_at_;
-  std::uint64_t wanted_from_ = UINT64_MAX;
+  std::uint64_t retain_after_ = UINT64_MAX;
   std::optional<MonotonicMs> applying_since_;
   std::uint64_t free_bytes_;
   bool measuring_ = false;
@@ -127,8 +128,8 @@ class Replica {
   std::string difference_;
   bool wants_check_ = true;
   bool accepts_files_ = false;
-  std::vector<std::function<void()>> checking_;
-  std::vector<std::function<void()>> settling_;
+  std::vector<std::function<void()>> check_waiters_;
+  std::vector<std::function<void()>> checkpoint_waiters_;
   std::function<void()> install_;  // waits for the workers
 };
 
@@ -138,17 +139,17 @@ class Replica {
 bool is_replica(Disk& disk);
 // Makes the files as they are the first state of a replica.
 void begin_replica(Disk& disk, const Checkpoint& checkpoint);
-struct WholeLog {
+struct AppliedLog {
   Checkpoint reached;
   bool had_lost_entries = false;  // to damage
   // How the files differ from what the log has written, as a sentence; empty: they do not.
   std::string difference = {};
 };
 // Applies all that the log has, final or not, and makes it durable.
-WholeLog apply_whole_log(Disk& disk);
+AppliedLog apply_entire_log(Disk& disk);
 // How the files differ from what the log has written. Changes nothing.
 std::vector<Difference> compare_with_log(Disk& disk);
-// Leaves the directory of a single broker. REQUIRES: apply_whole_log().
+// Leaves the directory of a single broker. REQUIRES: apply_entire_log().
 void end_replica(Disk& disk);
 
 }  // namespace leveret::replication

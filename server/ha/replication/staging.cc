@@ -5,7 +5,7 @@
 
 #include "queue/store/record.h"
 #include "queue/stream/segment.h"
-#include "server/ha/replication/image_source.h"
+#include "server/ha/replication/snapshot_source.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::replication {
@@ -34,7 +34,7 @@ std::optional<BlockRequest> Staging::next() {
     must(disk_.sync_directory());
     return std::nullopt;
   }
-  if (offset_ == 0) old_ = open_if_there(disk_, wanted_.front());
+  if (offset_ == 0) old_ = open_if_exists(disk_, wanted_.front());
   BlockRequest request{
       .name = wanted_.front(), .offset = offset_, .size = block_bytes_, .digest = ""};
   if (!old_ || request.name == corrupt_) return request;
@@ -49,7 +49,7 @@ std::optional<BlockRequest> Staging::next() {
 void Staging::take(const Block& block) {
   const std::string name = wanted_.front();
   if (block.status == Block::Status::kGone) {
-    remove_if_there(disk_, staged_name(name));
+    remove_if_exists(disk_, staged_name(name));
     // The entry that has renamed it will find nothing to rename here.
     if (const auto draft = queue::stream::Segment::named(name);
         draft && name.ends_with(".new") && !done_.contains(draft->log_file()))
@@ -92,7 +92,7 @@ bool Staging::old_is_better() {
 
 // All before this block was the same.
 void Staging::stage() {
-  staged_ = create_anew(disk_, staged_name(wanted_.front()));
+  staged_ = recreate_file(disk_, staged_name(wanted_.front()));
   for (std::uint64_t at = 0; at < offset_; at += block_bytes_)
     must(write_bytes(*staged_, at, must(read_bytes(*old_, at, block_bytes_))));
 }

@@ -1,8 +1,8 @@
 #include <algorithm>
 
 #include "queue/store/format_file.h"
+#include "server/ha/replication/mirrored_file.h"
 #include "server/ha/replication/replica.h"
-#include "server/ha/replication/twin_file.h"
 
 // The functions of replica.h for a directory that no process uses.
 
@@ -11,7 +11,7 @@ namespace leveret::replication {
 bool is_replica(Disk& disk) {
   const std::vector<std::string> names = must(disk.list());
   return std::any_of(names.begin(), names.end(), [](const std::string& name) {
-    return name.starts_with(kCheckpointTwin) ||
+    return name.starts_with(kCheckpointFile) ||
            (name.starts_with(kOwnPrefix) && name.ends_with(".log"));
   });
 }
@@ -22,19 +22,19 @@ void begin_replica(Disk& disk, const Checkpoint& checkpoint) {
   write_checkpoint(disk, {checkpoint}, {names.begin(), names.end()});
 }
 
-WholeLog apply_whole_log(Disk& disk) {
+AppliedLog apply_entire_log(Disk& disk) {
   const StoredCheckpoint stored = open_checkpoint(disk);
-  if (stored.position.origin == 0)
+  if (stored.position.cluster_id == 0)
     throw ReplicaError("was still fetching its first files, and has none");
-  const FoundLog log = open_log(disk, stored.position.place);
+  const RecoveredLog log = open_log(disk, stored.position.log_id);
   std::string difference = stored.difference;
   if (const auto expected = expected_files(disk, stored, log.entries, log.synced);
       expected && difference.empty())
     difference = check_and_set_aside(disk, *expected);
   Applier applier(disk, stored.position, Manifest::parse(stored.manifest));
-  for_each_entry(disk, log.entries, stored.position.place.index,
+  for_each_entry(disk, log.entries, stored.position.log_id.index,
                  [&applier](const Entry& entry) { applier.apply(entry); });
-  if (applier.position().place.index < applier.position().whole_from)
+  if (applier.position().log_id.index < applier.position().consistent_from)
     throw ReplicaError("was still catching up, and its files are not whole");
   const bool had_lost_entries = log.synced > log.last();
   const std::optional<Manifest>& manifest = applier.manifest();
@@ -46,19 +46,20 @@ WholeLog apply_whole_log(Disk& disk) {
 }
 
 std::vector<Difference> compare_with_log(Disk& disk) {
-  const auto stored = decode<StoredCheckpoint>(peek_twin(disk, kCheckpointTwin).value_or(""));
+  const auto stored = decode<StoredCheckpoint>(peek_mirrored(disk, kCheckpointFile).value_or(""));
   if (!stored) {
-    if (has_twin(disk, kCheckpointTwin)) return {{kCheckpointTwin, "is corrupt in both copies"}};
+    if (has_mirrored(disk, kCheckpointFile))
+      return {{kCheckpointFile, "is corrupt in both copies"}};
     // The first image is not installed yet.
     if (list_replicated(disk).empty()) return {};
-    return {{kCheckpointTwin, "is missing"}};
+    return {{kCheckpointFile, "is missing"}};
   }
-  const FoundLog log = read_log(disk, stored->position.place);
+  const RecoveredLog log = read_log(disk, stored->position.log_id);
   const auto expected = expected_files(disk, *stored, log.entries, log.synced);
   std::vector<Difference> differences;
   if (expected) differences = expected->compare(disk, Manifest::Depth::kAll);
   if (differences.empty() && !stored->difference.empty())
-    differences.push_back({kCheckpointTwin, "records that " + stored->difference});
+    differences.push_back({kCheckpointFile, "records that " + stored->difference});
   return differences;
 }
 
@@ -66,7 +67,7 @@ void end_replica(Disk& disk) {
   // Without its other files the checkpoint still says what the directory is, so it goes last.
   for (const bool last : {false, true}) {
     for (const std::string& name : must(disk.list())) {
-      if (name.starts_with(kOwnPrefix) && name.starts_with(kCheckpointTwin) == last)
+      if (name.starts_with(kOwnPrefix) && name.starts_with(kCheckpointFile) == last)
         must(disk.remove(name));
     }
     must(queue::store::write_format_file(disk, queue::store::kDirectoryFormat));

@@ -127,13 +127,13 @@ enum class Kind : std::uint8_t {
   kBlock = 4,
   kPull = 5,
   kPulled = 6,
-  kBeacon = 7,
+  kStatusHeartbeat = 7,
   kRaft = 8,
   kTunnel = 9,
   kMembers = 10,
   kCheckpoint = 11,
-  kBallot = 12,
-  kOrigin = 13,
+  kHardState = 12,
+  kClusterId = 13,
   kHello = 15,
 };
 

@@ -23,7 +23,7 @@ namespace leveret::server {
 namespace {
 
 // In this time clients get their connection.close, and the next leader this node's vote.
-constexpr MonotonicMs kLastWordsMs = 60;
+constexpr MonotonicMs kShutdownGraceMs = 60;
 // For the last checkpoint, without which the next start only takes longer.
 constexpr MonotonicMs kLastCheckpointMs = 5000;
 
@@ -101,17 +101,17 @@ ClusterProcess::ClusterProcess(config::Configuration configuration, Configuratio
               node_.receive(route, message);
               note_leader();
             },
-            [this] { return serves_.load(); },
+            [this] { return is_serving_.load(); },
             [this](Service service, std::unique_ptr<Transport> tunnel) {
               if (service == Service::kAmqp || service == Service::kManagement)
                 return broker_.load()->accept(service, std::move(tunnel));
               on_ports_loop([this, shared = std::make_shared<decltype(tunnel)>(std::move(tunnel))] {
-                desk_.accept_forwarded(std::move(*shared));
+                admin_.accept_forwarded(std::move(*shared));
               });
             }},
            [this] { tick(); },
            std::bind_front(&ClusterProcess::on_failed, this)}),
-      node_(loops_.around(), *settings_.cluster,
+      node_(loops_.env(), *settings_.cluster,
             {[this](std::shared_ptr<cluster::ClusterDisk> disk) {
                const Lock lock(mutex_);
                disk_ = std::move(disk);
@@ -122,7 +122,7 @@ ClusterProcess::ClusterProcess(config::Configuration configuration, Configuratio
              std::bind_front(&ClusterProcess::hand_over_to, this)}),
       sockets_(loops_.ports_loop(), settings_, credentials_,
                std::bind_front(&ClusterProcess::accept, this)),
-      desk_(
+      admin_(
           settings_, clock, sockets_.local_key(),
           {[this] { return status(); }, [this] { on_ports_loop([this] { take_signal(SIGTERM); }); },
            std::bind_front(&ClusterProcess::ask_broker, this)}),
@@ -145,7 +145,7 @@ void ClusterProcess::run() {
   sockets_.start();
   loops_.start(/*with_relay=*/true);
   const Signals::Receiver receiver(signals_, [this](int signal) {
-    if (signal != SIGHUP) stops_ = true;
+    if (signal != SIGHUP) is_stopping_ = true;
     on_ports_loop([this, signal] { take_signal(signal); });
   });
   // It may have to wait for the others for any time.
@@ -160,11 +160,11 @@ void ClusterProcess::run() {
     spdlog::critical("{}", error.what());
     exit_code_ = 1;
   }
-  serves_ = false;
-  if (exit_code_ != 0) stops_ = true;
+  is_serving_ = false;
+  if (exit_code_ != 0) is_stopping_ = true;
   lock.lock();
-  loops_.around().post([this, successor = successor_] {
-    node_.hand_over(successor, stops_ ? "it stops" : "it was asked to hand over");
+  loops_.env().post([this, successor = successor_] {
+    node_.hand_over(successor, is_stopping_ ? "it stops" : "it was asked to hand over");
   });
   lock.unlock();
   while (true) ::pause();
@@ -203,11 +203,11 @@ void ClusterProcess::lead(const std::shared_ptr<cluster::ClusterDisk>& disk) {
   broker.start();
   broker_ = &broker;
   on_ports_loop([this] {
-    if (stops_) return broker_.load()->stop_for_handover();
-    serves_ = true;
+    if (is_stopping_) return broker_.load()->stop_for_handover();
+    is_serving_ = true;
     sockets_.start();
-    loops_.around().post([this] {
-      node_.set_serving(serves_);
+    loops_.env().post([this] {
+      node_.set_serving(is_serving_);
       note_leader();
     });
   });
@@ -230,9 +230,9 @@ void ClusterProcess::note_leader() {
 
 void ClusterProcess::on_deposed(const std::string& why) {
   log_of(LogArea::kCluster)
-      .log(stops_ ? spdlog::level::info : spdlog::level::warn,
+      .log(is_stopping_ ? spdlog::level::info : spdlog::level::warn,
            "this node does not lead any more: {}", why);
-  on_ports_loop([this] { end_soon(kLastWordsMs); });
+  on_ports_loop([this] { end_soon(kShutdownGraceMs); });
 }
 
 // Space may come back, and the next start finds damage in the log and gets those entries again.
@@ -249,8 +249,8 @@ void ClusterProcess::on_failed(const std::string& what) {
 
 void ClusterProcess::accept(Service service, std::unique_ptr<Transport> transport) {
   if (service == Service::kMetrics || service == Service::kLocal)
-    return desk_.accept(service, std::move(transport));
-  if (serves_) return broker_.load()->accept(service, std::move(transport));
+    return admin_.accept(service, std::move(transport));
+  if (is_serving_) return broker_.load()->accept(service, std::move(transport));
   loops_.post_to_relay([service, client = std::shared_ptr(std::move(transport))](Relay& relay) {
     relay.accept(service, client);
   });
@@ -265,7 +265,7 @@ void ClusterProcess::take_signal(int signal) {
   }
   spdlog::info("{} received, shutting down", signal == SIGTERM ? "SIGTERM" : "SIGINT");
   notify_systemd("STOPPING=1");
-  stops_ = true;
+  is_stopping_ = true;
   sockets_.stop();
   if (stop_broker()) return;
   // A broker that is starting, or has stopped, is on its way to the end already.
@@ -283,7 +283,7 @@ void ClusterProcess::reload() {
     fresh.settings.cluster = settings_.cluster;
     fresh.settings.durability = settings_.durability;
     set_log_levels(fresh.settings.log);
-    loops_.around().post([this, digests = digests_of(fresh), preferred] {
+    loops_.env().post([this, digests = digests_of(fresh), preferred] {
       node_.set_digests(digests);
       node_.set_preferred(preferred);
     });
@@ -296,12 +296,12 @@ void ClusterProcess::reload() {
 }
 
 void ClusterProcess::end_soon(MonotonicMs delay_ms) {
-  serves_ = false;
+  is_serving_ = false;
   if (Broker* broker = broker_) broker->send_clients_away();
   Loop& loop = loops_.ports_loop();
   loop.call_at(loop.now() + delay_ms, [this](Loop& same) {
-    if (!stops_) end();
-    loops_.around().post([this] { node_.stop([this] { on_ports_loop([this] { end(); }); }); });
+    if (!is_stopping_) end();
+    loops_.env().post([this] { node_.stop([this] { on_ports_loop([this] { end(); }); }); });
     same.call_at(same.now() + kLastCheckpointMs, [this](Loop&) { end(); });
   });
 }
@@ -310,7 +310,7 @@ void ClusterProcess::end() {
   // A disk that hangs holds up the end of the process, and clients must not queue for it.
   sockets_.stop();
   signals_.leave_pending();
-  if (!stops_) {
+  if (!is_stopping_) {
     spdlog::critical("cannot restart: {}", restart());
     exit_code_ = 1;
   }
@@ -373,8 +373,8 @@ void ClusterProcess::hand_over_to(const std::string& name) {
 }
 
 bool ClusterProcess::stop_broker() {
-  if (!serves_.exchange(false)) return false;
-  loops_.around().post([this] { node_.set_serving(false); });
+  if (!is_serving_.exchange(false)) return false;
+  loops_.env().post([this] { node_.set_serving(false); });
   broker_.load()->stop_for_handover();
   return true;
 }
@@ -383,7 +383,7 @@ std::optional<HttpResponse> ClusterProcess::ask_broker(Service service,
                                                        const HttpRequest& request) {
   for (const MonotonicMs until = clock_.now_ms() + 5000;;
        std::this_thread::sleep_for(std::chrono::milliseconds(20))) {
-    if (serves_) return broker_.load()->answer(service, request);
+    if (is_serving_) return broker_.load()->answer(service, request);
     if (service == Service::kMetrics || clock_.now_ms() >= until) return std::nullopt;
     const auto leader = config::PeerAddress::parse(*leader_.get());
     if (auto answer = leader ? ask_leader(*leader, loops_.tls(), settings_.cluster->node, request)

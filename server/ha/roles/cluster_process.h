@@ -11,7 +11,7 @@
 #include "server/ha/cluster/node.h"
 #include "server/ha/network/peer_loops.h"
 #include "server/ha/replication/database_on_disk.h"
-#include "server/ha/roles/front_desk.h"
+#include "server/ha/roles/admin_server.h"
 #include "server/runtime/process/service_notice.h"
 #include "server/runtime/process/signals.h"
 #include "server/sockets.h"
@@ -74,12 +74,12 @@ class ClusterProcess {
   PeerLoops loops_;
   cluster::Node node_;
   Sockets sockets_;
-  FrontDesk desk_;
+  AdminServer admin_;
   std::optional<replication::DatabaseOnDisk> database_;
   std::optional<Broker> own_broker_;
   std::atomic<Broker*> broker_{nullptr};  // once it has started
-  std::atomic<bool> serves_{false};       // it takes new clients
-  std::atomic<bool> stops_{false};        // the process exits instead of starting anew
+  std::atomic<bool> is_serving_{false};   // it takes new clients
+  std::atomic<bool> is_stopping_{false};  // the process exits instead of starting anew
   std::atomic<int> exit_code_{0};
   Latest<std::string> leader_;
 

@@ -7,9 +7,9 @@
 #include <thread>
 
 #include "queue/store/posix_disk.h"
-#include "server/ha/cluster/ballot.h"
+#include "server/ha/cluster/hard_state.h"
+#include "server/ha/replication/mirrored_file.h"
 #include "server/ha/replication/replica.h"
-#include "server/ha/replication/twin_file.h"
 #include "server/runtime/net/client_stream.h"
 #include "server/runtime/process/log_area.h"
 
@@ -24,7 +24,7 @@ std::unique_ptr<queue::store::Disk> open_data_disk(const std::string& data_dir) 
 
 // Empty: the record is damaged, or the standby is older than such records.
 std::optional<config::PeerAddress> recorded_source(queue::store::Disk& disk) {
-  const auto bytes = replication::read_whole(disk, kSourceRecord);
+  const auto bytes = replication::read_entire_file(disk, kSourceRecord);
   const auto text = bytes ? replication::unseal(*bytes) : std::nullopt;
   return text ? config::PeerAddress::parse(*text) : std::nullopt;
 }
@@ -69,7 +69,7 @@ void promote_standby(const std::string& data_dir, bool forced) {
   const auto disk = open_data_disk(data_dir);
   // A standby that has never reached its source has only the record. An older release ignores the
   // record, and may have started a broker next to it.
-  const bool is_waiting_standby = replication::open_if_there(*disk, kSourceRecord) &&
+  const bool is_waiting_standby = replication::open_if_exists(*disk, kSourceRecord) &&
                                   replication::list_replicated(*disk).empty();
   if (!replication::is_replica(*disk) && !is_waiting_standby) return;
   refuse_cluster_node(data_dir);
@@ -82,7 +82,7 @@ void promote_standby(const std::string& data_dir, bool forced) {
         fmt::format("data directory {}: {}. To keep it a standby, start with --follow {}. {}",
                     data_dir, problem, address, advice));
   };
-  if (!replication::has_twin(*disk, replication::kCheckpointTwin)) {
+  if (!replication::has_mirrored(*disk, replication::kCheckpointFile)) {
     object("this warm standby has never synchronised with its source, and has no data",
            "To start an empty broker instead, add --force-promote");
   } else {
@@ -93,7 +93,7 @@ void promote_standby(const std::string& data_dir, bool forced) {
              "To take over, stop the source first. To run both as separate brokers, add "
              "--force-promote");
     }
-    const replication::WholeLog applied = replication::apply_whole_log(*disk);
+    const replication::AppliedLog applied = replication::apply_entire_log(*disk);
     if (!applied.difference.empty()) {
       object("the files of this warm standby are not those of its source: " + applied.difference,
              "To take over with these files, which may lack data, add --force-promote");
@@ -107,7 +107,8 @@ void promote_standby(const std::string& data_dir, bool forced) {
 
 void refuse_cluster_node(const std::string& data_dir) {
   const auto disk = open_data_disk(data_dir);
-  if (!replication::is_replica(*disk) || !replication::has_twin(*disk, cluster::Ballot::kFileName))
+  if (!replication::is_replica(*disk) ||
+      !replication::has_mirrored(*disk, cluster::HardState::kFileName))
     return;
   throw std::runtime_error(
       "data directory " + data_dir +

@@ -111,7 +111,7 @@ void Brokers::boot(Broker& broker) {
   current_ = &broker;
   ++takeovers_;
   Workload(*broker.life, random_, clock_, broker.books.plan).open_queues();
-  broker.machine->at_home([](cluster::Node& node) { node.set_serving(true); });
+  broker.machine->post_to_node([](cluster::Node& node) { node.set_serving(true); });
 }
 
 void Brokers::check_fence(const Broker& broker) {

@@ -42,7 +42,7 @@ struct IdleCluster {
   Machine* leader() {
     for (Machine& machine : machines) {
       const auto* consensus = machine.node() == nullptr ? nullptr : machine.node()->consensus();
-      if (consensus != nullptr && consensus->leads()) return &machine;
+      if (consensus != nullptr && consensus->is_leader()) return &machine;
     }
     return nullptr;
   }

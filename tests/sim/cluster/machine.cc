@@ -20,7 +20,7 @@ void Machine::start() {
   shared_.network.forget_from(address());
   process_ = std::make_unique<Process>();
   Process& own = *process_;
-  own.around.emplace(replication::Surroundings{
+  own.env.emplace(replication::Environment{
       *disk, shared_.clock, own.log, own.apply, own.sync, own.read, shared_.sizes,
       [&own](std::function<void()> task) { own.tasks.push_back(std::move(task)); },
       [this] { return shared_.random(); },
@@ -30,13 +30,13 @@ void Machine::start() {
       [](const std::string& what) { throw replication::ReplicaError(what); }});
   if (!follows_.empty()) {
     own.copy.emplace(
-        *own.around, name(), follows_,
-        replication::WarmCopy::Events{
+        *own.env, name(), follows_,
+        replication::WarmStandby::Events{
             [] {}, [](const std::string& why) { throw std::logic_error("the copy " + why); }});
     return;
   }
   own.node.emplace(
-      *own.around, settings,
+      *own.env, settings,
       cluster::Node::Events{
           [this, &own](auto of_cluster) {
             shared_.leads(*this, own.node->consensus()->state().term, std::move(of_cluster));
@@ -56,7 +56,7 @@ void Machine::receive(Network::Packet packet) {
   });
 }
 
-void Machine::at_home(const std::function<void(cluster::Node&)>& task) {
+void Machine::post_to_node(const std::function<void(cluster::Node&)>& task) {
   if (cluster::Node* own = node()) process_->tasks.emplace_back([own, task] { task(*own); });
 }
 

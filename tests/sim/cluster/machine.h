@@ -7,7 +7,7 @@
 #include <string>
 
 #include "server/ha/cluster/node.h"
-#include "server/ha/replication/warm_copy.h"
+#include "server/ha/replication/warm_standby.h"
 #include "tests/sim/cluster/network.h"
 #include "tests/sim/manual_worker.h"
 #include "tests/unit/store/fake_disk.h"
@@ -41,7 +41,7 @@ class Machine {
   void receive(Network::Packet packet);
   // Whatever its threads do in one step of time.
   void work(bool ticks);
-  void at_home(const std::function<void(cluster::Node&)>& task);
+  void post_to_node(const std::function<void(cluster::Node&)>& task);
   void kill(MonotonicMs down_ms);
   void cut_power(MonotonicMs down_ms);
 
@@ -57,9 +57,9 @@ class Machine {
   struct Process {
     ManualWorker log, apply, sync, read;
     std::deque<std::function<void()>> tasks;
-    std::optional<replication::Surroundings> around;
+    std::optional<replication::Environment> env;
     std::optional<cluster::Node> node;
-    std::optional<replication::WarmCopy> copy;
+    std::optional<replication::WarmStandby> copy;
     MonotonicMs ends_at = INT64_MAX;
   };
 

@@ -9,7 +9,7 @@ using queue::store::below, queue::store::FakeDisk, replication::must;
 Snapshot snapshot_of(FakeDisk& disk) {
   Snapshot files;
   for (const std::string& name : must(disk.list()))
-    files[name] = must(replication::read_whole(disk, name));
+    files[name] = must(replication::read_entire_file(disk, name));
   return files;
 }
 
@@ -23,7 +23,7 @@ std::string tamper(FakeDisk& disk, const Snapshot& old, bool is_running, Random&
   const std::vector<std::string> names = replication::list_replicated(disk);
   if (names.empty()) return "nothing";
   const std::string& name = names[below(random, names.size())];
-  const std::string bytes = must(replication::read_whole(disk, name));
+  const std::string bytes = must(replication::read_entire_file(disk, name));
   switch (below(random, is_running ? 2 : 5)) {
     case 0:
       must(disk.remove(name));

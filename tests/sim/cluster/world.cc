@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "server/ha/replication/twin_file.h"
+#include "server/ha/replication/mirrored_file.h"
 #include "tests/sim/inspect.h"
 #include "tests/sim/trace.h"
 
@@ -33,7 +33,7 @@ replication::Sizes draw_sizes(Random& random) {
 std::map<std::string, std::string> files_of(FakeDisk& disk) {
   std::map<std::string, std::string> files;
   for (const std::string& name : replication::list_replicated(disk))
-    files[name] = must(replication::read_whole(disk, name));
+    files[name] = must(replication::read_entire_file(disk, name));
   return files;
 }
 
@@ -149,7 +149,7 @@ void World::inject_fault() {
   } else if (&machine != &machines_.front() && may_lose_data_) {
     rot(machine);
   }
-  if (&machine == &machines_.front()) check_copy_is_usable();
+  if (&machine == &machines_.front()) check_standby_is_usable();
 }
 
 void World::cut_network(const Machine& machine) {
@@ -179,15 +179,16 @@ void World::rot(Machine& machine) {
   }
   machine.disk->crash_after(0);
   // Bits do not rot within the second after they were written.
-  if (const auto note = replication::read_whole(*machine.disk, replication::kSyncedFile);
+  if (const auto note = replication::read_entire_file(*machine.disk, replication::kSyncedFile);
       note && replication::unseal(*note))
     machine.disk->put(replication::kSecuredFile, *note);
   const std::vector<std::string> names = must(machine.disk->list());
-  const auto place = machine.disk->flip_bit(random_, chance(30) ? names[below(names.size())] : "");
-  if (!place) return;
-  trace("a bit flips in %s of %s at %lu", place->name.c_str(), machine.name().c_str(),
-        place->offset);
-  rotten_file_ = place->name;
+  const auto flipped =
+      machine.disk->flip_bit(random_, chance(30) ? names[below(names.size())] : "");
+  if (!flipped) return;
+  trace("a bit flips in %s of %s at %lu", flipped->name.c_str(), machine.name().c_str(),
+        flipped->offset);
+  rotten_file_ = flipped->name;
   machine.has_rotted = brokers_.expects_damage = true;
   awaits_audit_ = chance(30);
 }
@@ -204,7 +205,7 @@ void World::tamper_with_files() {
   }
   // Files that a node has never recorded are taken as they are.
   const auto stored = replication::decode<replication::StoredCheckpoint>(
-      replication::peek_twin(*machine.disk, replication::kCheckpointTwin).value_or(""));
+      replication::peek_mirrored(*machine.disk, replication::kCheckpointFile).value_or(""));
   if (!stored || stored->manifest.empty()) return;
   const cluster::Node* node = machine.node();
   const bool keeps_running = chance(30) && node != nullptr && node->consensus() != nullptr &&
@@ -247,7 +248,7 @@ void World::operate() {
   } else if (healed_) {
     return;
   } else if (chance(15)) {
-    return brokers_.leader()->at_home(
+    return brokers_.leader()->post_to_node(
         [name = other.name()](cluster::Node& node) { node.hand_over(name, "asked"); });
   } else if (members()->find(machines_.back().name()) == nullptr && chance(70)) {
     command = {Command::Type::kAdd, machines_.back().name()};
@@ -257,7 +258,7 @@ void World::operate() {
     add_machine("n" + std::to_string(machines_.size() - 1));
   }
   if (!command) return;
-  brokers_.leader()->at_home([command, voters = members()->voters()](cluster::Node& node) {
+  brokers_.leader()->post_to_node([command, voters = members()->voters()](cluster::Node& node) {
     // The operator would not go below three by two commands in one moment.
     if (node.consensus() == nullptr || node.consensus()->members().voters() != voters) return;
     const std::string refusal = node.command(*command);
@@ -290,14 +291,14 @@ void World::check_logs() {
       has_found_difference_ = true;
     }
     const std::uint64_t term = consensus->state().term;
-    if (consensus->leads() &&
+    if (consensus->is_leader() &&
         leaders_.try_emplace(term, machine.name()).first->second != machine.name())
       throw std::logic_error("two leaders in term " + std::to_string(term));
     const replication::EntryLog& log = machine.node()->replica().log();
     std::uint64_t& checked = checked_[machine.name()];
     for (checked = std::max(checked, log.base().index); checked < consensus->state().commit;) {
       const replication::LoggedEntry& logged = log.at(++checked);
-      const std::pair own(logged.entry.place.term, logged.size);
+      const std::pair own(logged.entry.log_id.term, logged.size);
       const auto [first, is_new] = committed_.try_emplace(checked, own);
       if (first->second != own)
         throw std::logic_error(machine.name() + " has committed another entry " +
@@ -309,24 +310,24 @@ void World::check_logs() {
 }
 
 // As if the power failed now, and somebody took over with the copy.
-void World::check_copy_is_usable() {
+void World::check_standby_is_usable() {
   Machine& copy = machines_.front();
   if (!rotten_file_.empty()) return;
   copy.cut_power(0);
   FakeDisk clone;
   for (const std::string& name : must(copy.disk->list()))
-    clone.put(name, must(replication::read_whole(*copy.disk, name)));
+    clone.put(name, must(replication::read_entire_file(*copy.disk, name)));
   try {
     const bool verifies = replication::compare_with_log(clone).empty();
-    const std::string found = replication::apply_whole_log(clone).difference;
+    const std::string found = replication::apply_entire_log(clone).difference;
     if (!has_tampered_ && (!verifies || !found.empty()))
       throw std::logic_error("the copy wrongly finds a difference: " + found);
     if (!found.empty()) return;
   } catch (const replication::ReplicaError& error) {
-    if (copy_was_usable_) throw std::logic_error(std::string("the copy ") + error.what());
+    if (standby_was_usable_) throw std::logic_error(std::string("the copy ") + error.what());
     return;
   }
-  copy_was_usable_ = true;
+  standby_was_usable_ = true;
   if (inspect(clone).damage_reported) throw std::logic_error("the copy is damaged");
 }
 

@@ -37,7 +37,7 @@ class World {
   void operate();
   void heal();
   void check_logs();
-  void check_copy_is_usable();
+  void check_standby_is_usable();
   // Empty: all members and the copy have the leader's files.
   std::string difference();
 
@@ -69,7 +69,7 @@ class World {
   bool has_found_difference_ = false;
   Machine* wiped_ = nullptr;
   std::uint64_t wiped_id_ = 0;
-  bool copy_was_usable_ = false;
+  bool standby_was_usable_ = false;
   std::uint64_t faults_ = 0;
 
   std::map<std::uint64_t, std::pair<std::uint64_t, std::uint64_t>>

@@ -55,10 +55,10 @@ namespace {
 using replication::Entry, replication::EntryLog;
 
 abi::Entry head_of(const Entry& entry, std::uint64_t size) {
-  return {entry.place.term, entry.place.index, size, entry.type == Entry::Type::kMembers};
+  return {entry.log_id.term, entry.log_id.index, size, entry.type == Entry::Type::kMembers};
 }
 
-abi::Log calls_into(const EntryLog& log) {
+abi::Log log_callbacks(const EntryLog& log) {
   return {&log,
           [](const void* context) { return static_cast<const EntryLog*>(context)->base().index; },
           [](const void* context) { return static_cast<const EntryLog*>(context)->last().index; },
@@ -70,27 +70,27 @@ abi::Log calls_into(const EntryLog& log) {
           }};
 }
 
-void require_sound(bool sound) {
-  if (!sound)
+void require_success(bool is_valid) {
+  if (!is_valid)
     throw replication::ReplicaError("the consensus engine has met a state that cannot be");
 }
 
 class RaftEngine final : public Engine {
  public:
   explicit RaftEngine(abi::Node* node) : node_(node, abi::lr_free) {
-    require_sound(node != nullptr);
+    require_success(node != nullptr);
   }
 
-  void tick() override { require_sound(lr_tick(node_.get())); }
+  void tick() override { require_success(lr_tick(node_.get())); }
   void step(const RaftMessage& message) override {
     std::vector<abi::Entry> heads;
     heads.reserve(message.entries.size());
     for (const Entry& entry : message.entries)
       heads.push_back(head_of(entry, entry.payload->size()));
-    require_sound(lr_step(node_.get(), &message.header, heads.data(), heads.size()));
+    require_success(lr_step(node_.get(), &message.header, heads.data(), heads.size()));
   }
   void propose(const Entry& entry) override {
-    require_sound(
+    require_success(
         lr_propose(node_.get(), entry.payload->size(), entry.type == Entry::Type::kMembers));
   }
   std::optional<Ready> ready() override {
@@ -103,23 +103,23 @@ class RaftEngine final : public Engine {
                      static_cast<Ready*>(context)->messages.push_back({*header, entries, waits});
                    },
                    0, 0};
-    require_sound(lr_ready(node_.get(), &sink));
+    require_success(lr_ready(node_.get(), &sink));
     if (sink.number == 0) return std::nullopt;
     ready.number = sink.number;
     ready.apply_up_to = sink.apply_up_to;
     return ready;
   }
   void persisted(std::uint64_t number) override {
-    require_sound(lr_persisted(node_.get(), number));
+    require_success(lr_persisted(node_.get(), number));
   }
-  void applied(std::uint64_t index) override { require_sound(lr_applied(node_.get(), index)); }
+  void applied(std::uint64_t index) override { require_success(lr_applied(node_.get(), index)); }
   void change(const Member& member, bool removes) override {
     const abi::Member plain{member.id, member.votes};
-    require_sound(lr_change(node_.get(), &plain, removes));
+    require_success(lr_change(node_.get(), &plain, removes));
   }
-  void transfer(std::uint64_t to) override { require_sound(lr_transfer(node_.get(), to)); }
-  void probe(std::uint64_t id) override { require_sound(lr_probe(node_.get(), id)); }
-  void offer_log(std::uint64_t id) override { require_sound(lr_offer_log(node_.get(), id)); }
+  void transfer(std::uint64_t to) override { require_success(lr_transfer(node_.get(), to)); }
+  void probe(std::uint64_t id) override { require_success(lr_probe(node_.get(), id)); }
+  void offer_log(std::uint64_t id) override { require_success(lr_offer_log(node_.get(), id)); }
   std::uint64_t matched(std::uint64_t id) const override { return lr_matched(node_.get(), id); }
   State state() const override {
     State now;
@@ -142,8 +142,8 @@ std::unique_ptr<Engine> make_engine(const Engine::Start& start, const Members& m
   std::vector<abi::Member> plain;
   plain.reserve(members.all.size());
   for (const Member& member : members.all) plain.push_back({member.id, member.votes});
-  const abi::Log calls = calls_into(log);
-  return std::make_unique<RaftEngine>(abi::lr_new(&start, &calls, plain.data(), plain.size()));
+  const abi::Log callbacks = log_callbacks(log);
+  return std::make_unique<RaftEngine>(abi::lr_new(&start, &callbacks, plain.data(), plain.size()));
 }
 
 }  // namespace leveret::cluster

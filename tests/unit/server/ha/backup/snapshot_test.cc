@@ -16,7 +16,7 @@ using replication::must;
 Contents contents_of(Disk& disk) {
   Contents all;
   for (const std::string& name : must(disk.list()))
-    all[name] = must(replication::read_whole(disk, name));
+    all[name] = must(replication::read_entire_file(disk, name));
   return all;
 }
 
@@ -72,7 +72,8 @@ TEST(ASnapshot, KeepsTheFilesOfItsMomentWhateverChangesLater) {
 TEST(ASnapshot, FailsWhenItWouldExceedALimit) {
   queue::store::FakeDisk disk;
   const std::string name = "definitions.db";
-  must(replication::write_bytes(*replication::create_anew(disk, name), 0, std::string(2000, 'x')));
+  must(
+      replication::write_bytes(*replication::recreate_file(disk, name), 0, std::string(2000, 'x')));
   const Snapshot::Source source{
       [&] { return disk.list(); },
       [&](const std::string& wanted) -> DiskResult<std::shared_ptr<File>> {

@@ -29,7 +29,7 @@ TEST(TheDefinitions, ChangeOnlyThroughTheDiskAlsoWhenADamagedCopyIsRestored) {
     config::VhostDefinition vhost;
     vhost.name = std::to_string(life);
     database.commit({config::put_vhost(vhost, config::Origin::kClient)});
-    for (const Entry& entry : backlog.answer({"copy", 1, applier.position().place}).entries)
+    for (const Entry& entry : backlog.answer({"copy", 1, applier.position().log_id}).entries)
       applier.apply(entry);
     EXPECT_EQ(files_of(copy), files_of(*local));
     must(write_bytes(*must(local->open(config::kPrimaryFile, Disk::OpenMode::kReadWrite)), 0,

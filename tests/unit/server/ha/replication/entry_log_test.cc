@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "rig.h"
-#include "server/ha/replication/twin_file.h"
+#include "server/ha/replication/mirrored_file.h"
 
 namespace leveret::replication {
 namespace {
@@ -19,7 +19,7 @@ Naive read_all(const EntryLog& log, Disk& disk) {
   Naive all;
   for (std::uint64_t index = 1; index <= log.last().index; ++index) {
     const Entry entry = load_entries(disk, log.run(index - 1, index)).front();
-    all.emplace_back(entry.place.term, *entry.payload);
+    all.emplace_back(entry.log_id.term, *entry.payload);
   }
   return all;
 }
@@ -40,7 +40,7 @@ RC_GTEST_PROP(EntryLog, HasAfterAPowerCutAllThatWasDurableAndNothingThatWasNever
   std::vector<Naive> histories{{}};
   for (std::uint64_t life = 0, term = 1; life < 6; ++life) {
     Rig rig(disk, random);
-    EntryLog log(rig.around, {});
+    EntryLog log(rig.env, {});
     Naive now = read_all(log, disk);
     RC_ASSERT(begins_with(now, durable));
     RC_ASSERT(std::any_of(histories.begin(), histories.end(),
@@ -60,7 +60,7 @@ RC_GTEST_PROP(EntryLog, HasAfterAPowerCutAllThatWasDurableAndNothingThatWasNever
         histories.push_back(now);
         if (below(random, 3) != 0) continue;
         log.flush([&] { durable = now; });
-        if (below(random, 3) == 0) log.secure_note();
+        if (below(random, 3) == 0) log.sync_durable_mark();
         rig.settle();
         RC_ASSERT(read_all(log, disk) == now);
       }
@@ -76,13 +76,13 @@ RC_GTEST_PROP(EntryLog, KnowsOfEveryEntryThatAFlippedBitHasTakenEvenAfterAPowerC
   FakeDisk disk(seed);
   {
     Rig rig(disk, random);
-    EntryLog log(rig.around, {});
+    EntryLog log(rig.env, {});
     for (std::uint64_t index = 1; index <= 30; ++index) {
       append(log, 1, index, std::string(200, 'x'));
       log.flush([] {});
       rig.settle();
       if (index != 20) continue;
-      log.secure_note();
+      log.sync_durable_mark();
       rig.settle();
       disk.flip_bit(random, LogFile{log.at(1 + below(random, 15)).file, {}}.name());
     }
@@ -90,7 +90,7 @@ RC_GTEST_PROP(EntryLog, KnowsOfEveryEntryThatAFlippedBitHasTakenEvenAfterAPowerC
   for (int start = 0; start < 2; ++start) {
     disk.crash(random);
     Rig rig(disk, random);
-    const EntryLog log(rig.around, {});
+    const EntryLog log(rig.env, {});
     RC_ASSERT(log.lost().value_or(log.last()).index == 30U);
   }
 }
@@ -98,11 +98,11 @@ RC_GTEST_PROP(EntryLog, KnowsOfEveryEntryThatAFlippedBitHasTakenEvenAfterAPowerC
 // Writes 30 entries into files of three, and retires the files up to entry `retired`.
 void write_thirty_entries(FakeDisk& disk, Random& random, std::uint64_t retired) {
   Rig rig(disk, random);
-  EntryLog log(rig.around, {});
+  EntryLog log(rig.env, {});
   for (std::uint64_t index = 1; index <= 30; ++index) append(log, 1, index, std::string(240, 'x'));
   log.flush([] {});
   rig.settle();
-  log.trim(retired);
+  log.compact(retired);
   rig.settle();
 }
 
@@ -112,7 +112,7 @@ TEST(EntryLog, KeepsEntriesForALaggingNodeAcrossARestart) {
   write_thirty_entries(disk, random, /*retired=*/21);
   for (int start = 0; start < 2; ++start) {
     Rig rig(disk, random);
-    const EntryLog log(rig.around, {1, 29});
+    const EntryLog log(rig.env, {1, 29});
     ASSERT_EQ(log.base().index, 21U);
     EXPECT_EQ(log.bytes_after(21), 9 * 240U);
     EXPECT_EQ(load_entries(disk, log.run(21, 30)).size(), 9U);
@@ -123,25 +123,25 @@ TEST(EntryLog, ReadsAtMostFourFilesBeforeTheCheckpointAndStopsAtDamage) {
   Random random(1);
   FakeDisk disk;
   write_thirty_entries(disk, random, /*retired=*/0);
-  const FoundLog intact = read_log(disk, {1, 29});
+  const RecoveredLog intact = read_log(disk, {1, 29});
   ASSERT_EQ(intact.base.index, 15U);
-  must(open_if_there(disk, intact.files[1].name())->truncate(500));
-  const FoundLog damaged = read_log(disk, {1, 29});
+  must(open_if_exists(disk, intact.files[1].name())->truncate(500));
+  const RecoveredLog damaged = read_log(disk, {1, 29});
   EXPECT_EQ(damaged.base.index, 21U);
   EXPECT_EQ(damaged.last().index, 30U);
 }
 
-TEST(TwinFile, OutlivesDamageToEitherCopyAndRefusesToGuessWhenBothAreDamaged) {
+TEST(MirroredFile, SurvivesDamageToOneCopyAndThrowsWhenBothAreDamaged) {
   Random random(1);
   FakeDisk disk;
-  EXPECT_EQ(read_twin(disk, "vote"), std::nullopt);
-  write_twin(disk, "vote", "for b");
+  EXPECT_EQ(read_mirrored(disk, "vote"), std::nullopt);
+  write_mirrored(disk, "vote", "for b");
   for (const char* copy : {"vote.a", "vote.b"}) {
     disk.flip_bit(random, copy);
-    EXPECT_EQ(read_twin(disk, "vote"), "for b");
+    EXPECT_EQ(read_mirrored(disk, "vote"), "for b");
   }
   for (const char* copy : {"vote.a", "vote.b"}) disk.flip_bit(random, copy);
-  EXPECT_THROW(read_twin(disk, "vote"), ReplicaError);
+  EXPECT_THROW(read_mirrored(disk, "vote"), ReplicaError);
 }
 
 }  // namespace

@@ -92,9 +92,10 @@ TEST(Manifest, SetsExtraFilesAsideOnlyIfNothingElseDiffers) {
 
 TEST(Manifest, IsAbsentFromTheCheckpointOfAnEarlierRelease) {
   const auto stored = decode<StoredCheckpoint>(encode(Checkpoint{7, {1, 2}}));
-  EXPECT_EQ(stored.value().position.origin, 7U);
+  EXPECT_EQ(stored.value().position.cluster_id, 7U);
   EXPECT_FALSE(Manifest::parse(stored->manifest));
-  EXPECT_EQ(decode<Checkpoint>(encode(StoredCheckpoint{{7, {1, 2}}, "x", "y"})).value().origin, 7U);
+  EXPECT_EQ(decode<Checkpoint>(encode(StoredCheckpoint{{7, {1, 2}}, "x", "y"})).value().cluster_id,
+            7U);
 }
 
 }  // namespace

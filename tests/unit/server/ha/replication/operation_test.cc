@@ -5,26 +5,26 @@
 
 #include "rig.h"
 #include "server/ha/replication/applier.h"
-#include "server/ha/replication/image_source.h"
+#include "server/ha/replication/snapshot_source.h"
 
 namespace leveret::replication {
 namespace {
 
 using enum Operation::Type;
 
-RC_GTEST_PROP(PeerMessage, ComesBackAsItWasAndNoPartOfItPassesForIt,
+RC_GTEST_PROP(PeerMessage, IsDecodedUnchangedAndNoPrefixIsAccepted,
               (std::uint64_t number, const std::vector<std::string>& names)) {
   const std::string bytes = encode(Listing{number, ~number, {1, {2, 3}, 4}, names});
   // A later release may add fields.
   const Listing back = decode<Listing>(bytes + "more").value();
-  RC_ASSERT(back.serial == number && back.life == ~number && back.names == names);
+  RC_ASSERT(back.serial == number && back.incarnation == ~number && back.names == names);
   RC_ASSERT(!decode<Listing>(bytes.substr(0, *rc::gen::inRange<std::size_t>(0, bytes.size()))));
   RC_ASSERT(!decode<Block>(bytes));
 }
 
 TEST(AnotherNode, CanNeitherChangeNorReadAFileThatIsNotReplicated) {
   queue::store::FakeDisk disk;
-  ImageSource source(disk, 1, {[] { return Checkpoint(); }, nullptr});
+  SnapshotSource source(disk, 1, {[] { return Checkpoint(); }, nullptr});
   for (const char* name : {"../journal-1", "journal-1/../x", "leveret.yaml", "replica.ballot.a",
                            "FORMAT", "stream-notes.txt", "definitions.json", ""}) {
     for (const Operation& operation :
@@ -37,7 +37,7 @@ TEST(AnotherNode, CanNeitherChangeNorReadAFileThatIsNotReplicated) {
   }
 }
 
-TEST(ABatchInPieces, IsCarriedOutWholeOrIfItsLeaderDiesNotAtAll) {
+TEST(ABatchInPieces, IsAppliedCompletelyOrNotAtAllIfItsLeaderDies) {
   std::string batch;
   add_operation({kCreate, "journal-1"}, &batch);
   add_operation({kWrite, "journal-1", 0, "0123456789"}, &batch);
@@ -46,12 +46,12 @@ TEST(ABatchInPieces, IsCarriedOutWholeOrIfItsLeaderDiesNotAtAll) {
   Applier applier(disk, {});
   std::uint64_t index = 0;
   const auto apply = [&](std::uint64_t term, Entry entry) {
-    entry.place = {term, ++index};
+    entry.log_id = {term, ++index};
     applier.apply(entry);
   };
   apply(1, pieces[0]);
   apply(1, pieces[1]);
-  EXPECT_EQ(applier.position().place.index, 0U);
+  EXPECT_EQ(applier.position().log_id.index, 0U);
   apply(2, {{}, Entry::Type::kBatch, make_payload("")});
   EXPECT_EQ(files_of(disk), Files());
   for (const Entry& piece : pieces) apply(2, piece);

@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "server/ha/replication/environment.h"
 #include "server/ha/replication/staging.h"
-#include "server/ha/replication/surroundings.h"
 
 namespace leveret::replication {
 
@@ -16,7 +16,7 @@ namespace leveret::replication {
 // each receive() and tick(), and may drop it at any time.
 //
 // REQUIRES: the replica is paused from begin() on.
-class ImageFetch {
+class SnapshotFetch {
  public:
   enum class Stage : std::uint8_t {
     kAsking,
@@ -29,8 +29,8 @@ class ImageFetch {
   };
 
   // `corrupt`: see Staging.
-  ImageFetch(const Surroundings& around, std::string source, Tolerance tolerance,
-             std::string corrupt = "");
+  SnapshotFetch(const Environment& env, std::string source, Tolerance tolerance,
+                std::string corrupt = "");
 
   void begin();
   void receive(std::string_view message);
@@ -42,9 +42,7 @@ class ImageFetch {
   const Checkpoint& checkpoint() const { return listing_.checkpoint; }
   // REQUIRES: kComplete.
   const Staging& staging() const { return **staging_; }
-  MonotonicMs waited_ms() const {
-    return request_.empty() ? 0 : around_.clock.now_ms() - asked_at_;
-  }
+  MonotonicMs waited_ms() const { return request_.empty() ? 0 : env_.clock.now_ms() - asked_at_; }
   std::uint64_t bytes_fetched() const { return bytes_fetched_; }
 
  private:
@@ -52,7 +50,7 @@ class ImageFetch {
   // Runs step() on the worker, and then asks for the next block.
   void advance(const std::function<void(std::optional<Staging>&)>& step);
 
-  const Surroundings& around_;
+  const Environment& env_;
   const std::string source_;
   const Tolerance tolerance_;
   const std::string corrupt_;

@@ -1,4 +1,4 @@
-#include "server/ha/roles/front_desk.h"
+#include "server/ha/roles/admin_server.h"
 
 #include <algorithm>
 #include <unistd.h>
@@ -38,78 +38,78 @@ std::optional<HttpResponse> refuse_as_outsider(const replication::Status& status
 
 }  // namespace
 
-FrontDesk::FrontDesk(const config::Settings& settings, const Clock& clock,
-                     const std::string& local_key, Calls calls)
+AdminServer::AdminServer(const config::Settings& settings, const Clock& clock,
+                         const std::string& local_key, Callbacks callbacks)
     : node_name_(node_name(settings)),
       local_key_(local_key),
-      calls_(std::move(calls)),
-      metrics_{std::bind_front(&FrontDesk::plan_metrics, this), 0, settings.metrics.timeout_ms},
-      local_{std::bind_front(&FrontDesk::plan_local, this), settings.management.max_body,
+      callbacks_(std::move(callbacks)),
+      metrics_{std::bind_front(&AdminServer::plan_metrics, this), 0, settings.metrics.timeout_ms},
+      local_{std::bind_front(&AdminServer::plan_local, this), settings.management.max_body,
              settings.management.timeout_ms},
-      forwarded_{std::bind_front(&FrontDesk::plan_forwarded, this), settings.management.max_body,
+      forwarded_{std::bind_front(&AdminServer::plan_forwarded, this), settings.management.max_body,
                  settings.management.timeout_ms},
       server_(clock, std::min<std::uint64_t>(available_memory(), 512U << 20)) {}
 
-FrontDesk::~FrontDesk() {
+AdminServer::~AdminServer() {
   for (HttpLane* lane : {&own_, &scrapes_, &broker_health_, &broker_work_}) lane->workers.stop();
 }
 
-HttpPlan FrontDesk::plan_metrics(const HttpRequest& request) {
+HttpPlan AdminServer::plan_metrics(const HttpRequest& request) {
   const bool is_probe = !request.path.empty() && request.path.front() == "health";
   return HttpTask{is_probe ? &own_ : &scrapes_, scraper_of(request), 0,
-                  std::bind_front(&FrontDesk::answer_metrics, this)};
+                  std::bind_front(&AdminServer::answer_metrics, this)};
 }
 
-HttpPlan FrontDesk::plan_local(const HttpRequest& request) {
+HttpPlan AdminServer::plan_local(const HttpRequest& request) {
   if (auto refusal = refuse_without_key(request, local_key_)) return std::move(*refusal);
   const std::vector<std::string>& path = request.path;
   HttpLane* lane = is_health_request(request) ? &broker_health_ : &broker_work_;
   if (path.size() >= 2 && (path[1] == "process" || (path[1] == "cluster" && path.size() == 2)))
     lane = &own_;
-  return HttpTask{lane, "local", UINT64_MAX, std::bind_front(&FrontDesk::answer_locally, this)};
+  return HttpTask{lane, "local", UINT64_MAX, std::bind_front(&AdminServer::answer_locally, this)};
 }
 
-HttpPlan FrontDesk::plan_forwarded(const HttpRequest& request) {
+HttpPlan AdminServer::plan_forwarded(const HttpRequest& request) {
   return HttpTask{is_health_request(request) ? &broker_health_ : &broker_work_, "forwarded",
-                  UINT64_MAX, std::bind_front(&FrontDesk::answer_of_broker, this)};
+                  UINT64_MAX, std::bind_front(&AdminServer::answer_of_broker, this)};
 }
 
-void FrontDesk::accept(Service service, std::unique_ptr<Transport> transport) {
+void AdminServer::accept(Service service, std::unique_ptr<Transport> transport) {
   server_.accept(std::move(transport), service == Service::kMetrics ? metrics_ : local_);
 }
 
-void FrontDesk::accept_forwarded(std::unique_ptr<Transport> transport) {
+void AdminServer::accept_forwarded(std::unique_ptr<Transport> transport) {
   server_.accept(std::move(transport), forwarded_);
 }
 
-HttpResponse FrontDesk::answer_metrics(const HttpRequest& request) const {
+HttpResponse AdminServer::answer_metrics(const HttpRequest& request) const {
   const std::vector<std::string>& path = request.path;
   if (request.method != "GET" && request.method != "HEAD") return HttpResponse(405);
   if (path.size() == 2 && path[0] == "health" && (path[1] == "leader" || path[1] == "serving")) {
-    const replication::Status status = calls_.status();
+    const replication::Status status = callbacks_.status();
     const bool passes = status.serving && (path[1] == "serving" || status.role == "leader");
     return HttpResponse(passes ? 200 : 503, status.role + "\n", "text/plain");
   }
-  if (auto answer = calls_.ask_broker(Service::kMetrics, request)) return std::move(*answer);
+  if (auto answer = callbacks_.ask_broker(Service::kMetrics, request)) return std::move(*answer);
   if (path.empty() || path[0] != "metrics") return HttpResponse(404);
   Exposition out(Exposition::View::kAggregated, request.query);
-  write_cluster_metrics(out, calls_.status());
+  write_cluster_metrics(out, callbacks_.status());
   return HttpResponse(200, out.take(), Exposition::kContentType);
 }
 
-HttpResponse FrontDesk::answer_locally(const HttpRequest& request) const {
+HttpResponse AdminServer::answer_locally(const HttpRequest& request) const {
   using Path = std::vector<std::string>;
   const Path& path = request.path;
   if (path == Path{"api", "cluster"})
     return HttpResponse(
-        200, json_object([&](JsonWriter& out) { write_cluster_status(out, calls_.status()); }));
+        200, json_object([&](JsonWriter& out) { write_cluster_status(out, callbacks_.status()); }));
   if (path.size() > 2 && path[1] == "cluster") {
-    if (auto refusal = refuse_as_outsider(calls_.status())) return std::move(*refusal);
+    if (auto refusal = refuse_as_outsider(callbacks_.status())) return std::move(*refusal);
   }
   if (path.size() < 2 || path[1] != "process") return answer_of_broker(request);
   if (path.size() == 2) {
     // This stays a success, because `leveretctl shutdown` asks it, too.
-    const replication::Status status = calls_.status();
+    const replication::Status status = callbacks_.status();
     return HttpResponse(200, json_object([&](JsonWriter& out) {
                           out.field("node", node_name_)
                               .field("pid", ::getpid())
@@ -120,12 +120,12 @@ HttpResponse FrontDesk::answer_locally(const HttpRequest& request) const {
   if (path[2] != "stop" || request.method != "POST")
     return error_response(
         {400, "bad_request", "that is for a single broker; see `leveret cluster`"});
-  calls_.stop();
+  callbacks_.stop();
   return HttpResponse();
 }
 
-HttpResponse FrontDesk::answer_of_broker(const HttpRequest& request) const {
-  if (auto answer = calls_.ask_broker(Service::kLocal, request)) return std::move(*answer);
+HttpResponse AdminServer::answer_of_broker(const HttpRequest& request) const {
+  if (auto answer = callbacks_.ask_broker(Service::kLocal, request)) return std::move(*answer);
   return error_response(
       {503, "no_broker",
        "this is a warm standby, or a node that knows of no leader; see `leveret cluster status`"});

@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "server/ha/replication/audit.h"
-#include "server/ha/replication/image_fetch.h"
 #include "server/ha/replication/replica.h"
+#include "server/ha/replication/snapshot_fetch.h"
 #include "server/ha/replication/status.h"
 
 namespace leveret::replication {
@@ -16,7 +16,7 @@ namespace leveret::replication {
 // behind. From its first image on the directory is one that a broker can start from, whenever
 // either side dies: a new image takes the place of the old files only with all entries that make it
 // whole.
-class WarmCopy {
+class WarmStandby {
  public:
   struct Events {
     // An image is in place and whole. It runs on the apply worker, so the files stand still.
@@ -26,37 +26,37 @@ class WarmCopy {
   };
 
   // Blocks. Throws ReplicaError, also if the directory has data that is no copy.
-  WarmCopy(const Surroundings& around, std::string name, std::string source, Events events);
+  WarmStandby(const Environment& env, std::string name, std::string source, Events events);
 
   // Every few milliseconds, which is how often an idle source is asked.
   void tick();
   void receive(std::string_view message);
-  // then() runs when the files have all that has come, durably. Nothing is asked for any more.
-  void stop(const std::function<void()>& then);
+  // done() runs when the files have all that has come, durably. Nothing is asked for any more.
+  void stop(const std::function<void()>& done);
   Status status() const;
 
  private:
   void pull();
   void take(const Pulled& pulled);
-  void need_image();
+  void request_snapshot();
   void advance_fetch();
   void install();
-  void check_when_whole();
+  void check_when_consistent();
   // The log is that of the image, or of the files.
   bool has_log() const;
 
-  const Surroundings& around_;
+  const Environment& env_;
   const std::string name_;
   const std::string source_;
   const Events events_;
   Replica replica_;
   Audit audit_;
-  std::optional<ImageFetch> fetch_;
-  bool needs_image_ = false;
+  std::optional<SnapshotFetch> fetch_;
+  bool needs_snapshot_ = false;
   bool waits_for_workers_ = false;
   bool unchecked_ = false;
   bool stopped_ = false;
-  int damaged_images_ = 0;
+  int damaged_snapshots_ = 0;
   MonotonicMs pull_at_ = 0;
   MonotonicMs fetch_at_ = 0;
   std::optional<MonotonicMs> heard_at_;

@@ -22,10 +22,11 @@ std::optional<bool> passes_checksums(const std::string& name, File& file);
 // so one that is slow or gone costs nothing.
 //
 // Used by one thread at a time. It blocks.
-class ImageSource {
+class SnapshotSource {
  public:
-  struct Calls {
-    // Nothing up to its place is missing from the files, and they have nothing behind `whole_from`.
+  struct Callbacks {
+    // Nothing up to its place is missing from the files, and they have nothing behind
+    // `consistent_from`.
     std::function<Checkpoint()> position;
     // Hears of a file that fails its checksums, which is not sent then. Null: files are not
     // checked, since another thread writes to them.
@@ -34,23 +35,23 @@ class ImageSource {
     std::function<std::string()> manifest = nullptr;
   };
 
-  ImageSource(Disk& disk, std::uint64_t life, Calls calls)
-      : disk_(disk), life_(life), calls_(std::move(calls)) {}
+  SnapshotSource(Disk& disk, std::uint64_t incarnation, Callbacks callbacks)
+      : disk_(disk), incarnation_(incarnation), callbacks_(std::move(callbacks)) {}
 
   static bool is_request(std::string_view message);
   // Empty: it is malformed. Throws ReplicaError if the directory cannot be listed.
   std::optional<std::string> answer(std::string_view request);
   // The files were replaced.
-  void begin_life(std::uint64_t life) { life_ = life; }
+  void set_incarnation(std::uint64_t incarnation) { incarnation_ = incarnation; }
 
  private:
   Listing list(const ListRequest& request);
   Block read(const BlockRequest& request);
-  bool is_sound(const std::string& name, File& file);
+  bool is_valid(const std::string& name, File& file);
 
   Disk& disk_;
-  std::uint64_t life_;
-  const Calls calls_;
+  std::uint64_t incarnation_;
+  const Callbacks callbacks_;
   std::set<std::string> checked_;  // files that were found valid since the last listing
 };
 

@@ -10,7 +10,7 @@ namespace leveret::server {
 
 // The process of `leveret --follow`. Runs until a signal or a failure, and returns the exit code.
 // The data directory must be locked. Throws std::runtime_error.
-int follow(const config::Settings& settings, const config::PeerAddress& source, const Clock& clock,
-           Signals& signals);
+int run_standby(const config::Settings& settings, const config::PeerAddress& source,
+                const Clock& clock, Signals& signals);
 
 }  // namespace leveret::server

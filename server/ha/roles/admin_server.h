@@ -13,10 +13,10 @@ namespace leveret::server {
 
 // Answers leveretctl and Prometheus in a process that may have no broker: a warm copy, or a node of
 // a cluster. What concerns the process itself never goes to a broker, which may be another node's.
-class FrontDesk {
+class AdminServer {
  public:
   // Any thread that may block.
-  struct Calls {
+  struct Callbacks {
     std::function<replication::Status()> status;
     std::function<void()> stop;
     // For kMetrics and kLocal. Empty: there is no broker to ask.
@@ -24,9 +24,9 @@ class FrontDesk {
   };
 
   // `local_key`: see Sockets. It is known before the first request.
-  FrontDesk(const config::Settings& settings, const Clock& clock, const std::string& local_key,
-            Calls calls);
-  ~FrontDesk();
+  AdminServer(const config::Settings& settings, const Clock& clock, const std::string& local_key,
+              Callbacks callbacks);
+  ~AdminServer();
 
   // kMetrics or kLocal. Both always from the same thread.
   void accept(Service service, std::unique_ptr<Transport> transport);
@@ -43,7 +43,7 @@ class FrontDesk {
 
   const std::string node_name_;
   const std::string& local_key_;
-  const Calls calls_;
+  const Callbacks callbacks_;
   // What concerns this process never waits behind requests that a broker answers.
   HttpLane own_{"desk", 4, 2};
   HttpLane scrapes_{"metrics", 2, 1};

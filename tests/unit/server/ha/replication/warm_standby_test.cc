@@ -1,4 +1,4 @@
-#include "server/ha/replication/warm_copy.h"
+#include "server/ha/replication/warm_standby.h"
 
 #include <gtest/gtest.h>
 #include <optional>
@@ -23,8 +23,8 @@ class Source {
   void restart() {
     backlog_.emplace(7, Rig::kSmall, [this] { return random_(); });
     tapped_.emplace(disk, *backlog_);
-    images_.emplace(disk, random_(),
-                    ImageSource::Calls{[this] { return backlog_->position(); }, nullptr});
+    snapshots_.emplace(disk, random_(),
+                       SnapshotSource::Callbacks{[this] { return backlog_->position(); }, nullptr});
   }
 
   void change() {
@@ -54,7 +54,7 @@ class Source {
 
   std::string answer(const std::string& request) {
     const auto pull = decode<Pull>(request);
-    return pull ? encode(backlog_->answer(*pull)) : images_->answer(request).value();
+    return pull ? encode(backlog_->answer(*pull)) : snapshots_->answer(request).value();
   }
 
   FakeDisk disk;
@@ -64,17 +64,18 @@ class Source {
   Random& random_;
   std::optional<Backlog> backlog_;
   std::optional<TappedDisk> tapped_;
-  std::optional<ImageSource> images_;
+  std::optional<SnapshotSource> snapshots_;
   std::uint64_t drafts_ = 0;
 };
 
 // Empty: a broker would refuse to start from it.
 std::optional<Files> after_takeover(FakeDisk& disk) {
   FakeDisk clone;
-  for (const std::string& name : must(disk.list())) clone.put(name, must(read_whole(disk, name)));
+  for (const std::string& name : must(disk.list()))
+    clone.put(name, must(read_entire_file(disk, name)));
   try {
     // Nothing but the log has changed these files.
-    RC_ASSERT(apply_whole_log(clone).difference == "");
+    RC_ASSERT(apply_entire_log(clone).difference == "");
   } catch (const ReplicaError&) {
     return std::nullopt;
   }
@@ -83,21 +84,21 @@ std::optional<Files> after_takeover(FakeDisk& disk) {
   return files_of(clone);
 }
 
-RC_GTEST_PROP(WarmCopy, IsAtEveryPowerCutTheSourceOfSomeMomentAndInTheEndTheSourceAsItIs,
+RC_GTEST_PROP(WarmStandby, IsAtEveryPowerCutTheSourceOfSomeMomentAndInTheEndTheSourceAsItIs,
               (std::uint64_t seed)) {
   spdlog::set_level(spdlog::level::warn);
   Random random(seed);
   Source source(random);
   FakeDisk disk(seed);
-  bool was_whole = false;
+  bool was_consistent = false;
   constexpr int kLives = 8;
   for (int life = 1; life <= kLives; ++life) {
     const bool is_last = life == kLives;
     disk.crash_after(is_last ? 0 : 1 + below(random, 200));
     try {
       Rig rig(disk, random);
-      WarmCopy copy(rig.around, "copy", "source",
-                    {[] {}, [](const std::string& why) { RC_FAIL(why); }});
+      WarmStandby copy(rig.env, "copy", "source",
+                       {[] {}, [](const std::string& why) { RC_FAIL(why); }});
       for (int i = 0; i < (is_last ? 2000 : 80); ++i) {
         // A burst is more than the source keeps.
         for (std::uint64_t n = is_last                  ? 0
@@ -116,8 +117,8 @@ RC_GTEST_PROP(WarmCopy, IsAtEveryPowerCutTheSourceOfSomeMomentAndInTheEndTheSour
     }
     disk.crash(random);
     const std::optional<Files> files = after_takeover(disk);
-    RC_ASSERT((files ? source.moments.contains(*files) : !was_whole));
-    was_whole = files.has_value();
+    RC_ASSERT((files ? source.moments.contains(*files) : !was_consistent));
+    was_consistent = files.has_value();
     if (is_last) RC_ASSERT(files == files_of(source.disk));
   }
 }
@@ -131,11 +132,11 @@ TEST(Backlog, KeepsNothingWhileNobodyFollows) {
   };
   backlog.record(add);
   EXPECT_EQ(recorded, 0);
-  const Place begin = backlog.position().place;
+  const LogId begin = backlog.position().log_id;
   for (int i = 0; i < 1000; ++i) backlog.record(add);
   EXPECT_GT(recorded, 0);
   EXPECT_LT(recorded, 20);
-  EXPECT_TRUE(backlog.answer({"copy", 7, begin}).needs_image);
+  EXPECT_TRUE(backlog.answer({"copy", 7, begin}).needs_snapshot);
 }
 
 }  // namespace

@@ -12,13 +12,13 @@
 namespace leveret::replication {
 
 // Durable when it returns.
-void write_twin(Disk& disk, const std::string& name, std::string_view value);
+void write_mirrored(Disk& disk, const std::string& name, std::string_view value);
 // Empty: it was never written whole. Throws if both files are there and neither is sound. Leaves
 // both sound and durable.
-std::optional<std::string> read_twin(Disk& disk, const std::string& name);
+std::optional<std::string> read_mirrored(Disk& disk, const std::string& name);
 // Reads without repairing. Empty: neither copy is valid.
-std::optional<std::string> peek_twin(Disk& disk, const std::string& name);
-bool has_twin(Disk& disk, const std::string& name);
+std::optional<std::string> peek_mirrored(Disk& disk, const std::string& name);
+bool has_mirrored(Disk& disk, const std::string& name);
 
 // A value behind its size and checksum, and back. Empty: the bytes are not sound.
 std::string seal(std::string_view value);

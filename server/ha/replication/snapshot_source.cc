@@ -1,4 +1,4 @@
-#include "server/ha/replication/image_source.h"
+#include "server/ha/replication/snapshot_source.h"
 
 #include <cerrno>
 #include <openssl/sha.h>
@@ -22,47 +22,47 @@ std::optional<bool> passes_checksums(const std::string& name, File& file) {
     salt = segment->record_salt();
   const auto size = file.size();
   if (!salt || !size) return std::nullopt;
-  bool sound = true;
+  bool is_valid = true;
   queue::store::RecordReader records(file, *salt, 0, *size,
-                                     [&sound](const auto&) { sound = false; });
+                                     [&is_valid](const auto&) { is_valid = false; });
   while (records.next()) {
   }
-  return sound && records.tail_bytes() == 0;
+  return is_valid && records.tail_bytes() == 0;
 }
 
-bool ImageSource::is_request(std::string_view message) {
+bool SnapshotSource::is_request(std::string_view message) {
   return message.starts_with(static_cast<char>(ListRequest::kKind)) ||
          message.starts_with(static_cast<char>(BlockRequest::kKind));
 }
 
-std::optional<std::string> ImageSource::answer(std::string_view request) {
+std::optional<std::string> SnapshotSource::answer(std::string_view request) {
   constexpr std::uint64_t kBlockMax = 4U << 20;
   if (const auto wanted = decode<ListRequest>(request)) return encode(list(*wanted));
   const auto wanted = decode<BlockRequest>(request);
   if (!wanted || !is_replicated(wanted->name) || wanted->size > kBlockMax) return std::nullopt;
   Block block = read(*wanted);
   block.serial = wanted->serial;
-  block.whole_from = calls_.position().whole_from;
+  block.consistent_from = callbacks_.position().consistent_from;
   return encode(block);
 }
 
-Listing ImageSource::list(const ListRequest& request) {
-  const Checkpoint position = calls_.position();
+Listing SnapshotSource::list(const ListRequest& request) {
+  const Checkpoint position = callbacks_.position();
   // One reading may miss a file that is being renamed.
   std::set<std::string> names;
   for (int i = 0; i < 2; ++i) {
     for (std::string& name : list_replicated(disk_)) names.insert(std::move(name));
   }
-  Listing listing{request.serial, life_, position, {names.begin(), names.end()}};
+  Listing listing{request.serial, incarnation_, position, {names.begin(), names.end()}};
   checked_.clear();
-  if (calls_.manifest && !request.names_only) listing.manifest = calls_.manifest();
+  if (callbacks_.manifest && !request.names_only) listing.manifest = callbacks_.manifest();
   return listing;
 }
 
-Block ImageSource::read(const BlockRequest& request) {
+Block SnapshotSource::read(const BlockRequest& request) {
   using enum Block::Status;
   const auto only = [](Block::Status status) { return Block{0, status, 0, "", 0}; };
-  if (request.life != life_) return only(kAskAnew);
+  if (request.incarnation != incarnation_) return only(kRestarted);
   const auto file = disk_.open(request.name, Disk::OpenMode::kRead);
   if (!file) return only(file.error().code == ENOENT ? kGone : kDamaged);
   auto bytes = read_bytes(**file, request.offset, request.size);
@@ -70,20 +70,20 @@ Block ImageSource::read(const BlockRequest& request) {
   const std::uint64_t size = bytes->size();
   if (!request.digest.empty() && request.digest == digest_of_block(*bytes))
     return {0, kSame, size, "", 0};
-  const Checkpoint now = calls_.position();
-  const bool is_whole = now.place.index >= now.whole_from;
-  if (request.tolerance < (is_whole ? Tolerance::kDamaged : Tolerance::kTorn) &&
-      !is_sound(request.name, **file)) {
-    if (is_whole) calls_.on_damage(request.name);
-    return only(is_whole ? kDamaged : kTorn);
+  const Checkpoint now = callbacks_.position();
+  const bool is_consistent = now.log_id.index >= now.consistent_from;
+  if (request.tolerance < (is_consistent ? Tolerance::kDamaged : Tolerance::kTorn) &&
+      !is_valid(request.name, **file)) {
+    if (is_consistent) callbacks_.on_damage(request.name);
+    return only(is_consistent ? kDamaged : kTorn);
   }
   bytes->erase(bytes->find_last_not_of('\0') + 1);
   return {0, kBytes, size, std::move(*bytes), 0};
 }
 
 // The files without checksums have a second copy, or can be rebuilt.
-bool ImageSource::is_sound(const std::string& name, File& file) {
-  if (!calls_.on_damage || checked_.contains(name)) return true;
+bool SnapshotSource::is_valid(const std::string& name, File& file) {
+  if (!callbacks_.on_damage || checked_.contains(name)) return true;
   if (!passes_checksums(name, file).value_or(true)) return false;
   checked_.insert(name);
   return true;

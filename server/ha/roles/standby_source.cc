@@ -1,4 +1,4 @@
-#include "server/ha/roles/copy_source.h"
+#include "server/ha/roles/standby_source.h"
 
 #include <algorithm>
 #include <chrono>
@@ -8,58 +8,60 @@
 
 namespace leveret::server {
 
-CopySource::CopySource(const config::Settings& settings, const Clock& clock,
-                       queue::store::Disk& disk)
+StandbySource::StandbySource(const config::Settings& settings, const Clock& clock,
+                             queue::store::Disk& disk)
     : loops_(clock, settings.data_dir, settings.replication->secret, 0,
-             {{std::bind_front(&CopySource::receive, this)},
+             {{std::bind_front(&StandbySource::receive, this)},
               nullptr,
               [](const std::string& what) {
                 log_of(LogArea::kCluster).error("copies cannot follow any more: {}", what);
               }}),
-      backlog_(replication::origin_of(loops_.around().disk, queue::store::draw_random),
-               loops_.around().sizes, queue::store::draw_random),
+      backlog_(replication::cluster_id_of(loops_.env().disk, queue::store::draw_random),
+               loops_.env().sizes, queue::store::draw_random),
       disk_(disk, backlog_),
       database_(disk_),
-      images_(loops_.around().disk, queue::store::draw_random(),
-              {[this] { return backlog_.position(); }, nullptr}),
-      feed_(clock) {
+      snapshots_(loops_.env().disk, queue::store::draw_random(),
+                 {[this] { return backlog_.position(); }, nullptr}),
+      standbys_(clock) {
   const std::vector<std::string> names = replication::list_replicated(disk);
   const auto is_definitions = [](const std::string& name) { return name.ends_with(".db"); };
   const auto is_store = [](const std::string& name) { return name.starts_with("journal-"); };
   // A copy that knows this directory has seen it with both kinds of files.
   if (std::none_of(names.begin(), names.end(), is_definitions) ||
       std::none_of(names.begin(), names.end(), is_store))
-    backlog_.set_origin(replication::renew_origin(loops_.around().disk, queue::store::draw_random));
+    backlog_.set_cluster_id(
+        replication::renew_cluster_id(loops_.env().disk, queue::store::draw_random));
   log_of(LogArea::kCluster)
       .info("copies may follow on {}", loops_.listen(*settings.replication->listen));
   loops_.start(/*with_relay=*/false);
 }
 
-CopySource::~CopySource() {
+StandbySource::~StandbySource() {
   constexpr int kPolls = 200;
-  const std::uint64_t last = backlog_.position().place.index;
-  std::uint64_t wanted_from = 0;
-  for (int i = 0; i < kPolls && wanted_from < last; ++i) {
+  const std::uint64_t last = backlog_.position().log_id.index;
+  std::uint64_t retain_after = 0;
+  for (int i = 0; i < kPolls && retain_after < last; ++i) {
     if (i > 0) std::this_thread::sleep_for(std::chrono::milliseconds(10));
-    loops_.call([&] { wanted_from = feed_.wanted_from(); });
+    loops_.call([&] { retain_after = standbys_.retain_after(); });
   }
   loops_.stop();
 }
 
-Replication CopySource::for_broker() {
+Replication StandbySource::for_broker() {
   return {{&disk_, nullptr, [this] { note_loss(); }},
           &database_,
           {[this] { return status(); }, nullptr}};
 }
 
 // After a restart of the broker its copies fetch its files, and would lose what it has lost.
-void CopySource::note_loss() {
-  if (serves_ || has_lost_data_.exchange(true)) return;
+void StandbySource::note_loss() {
+  if (is_serving_ || has_lost_data_.exchange(true)) return;
   try {
-    backlog_.set_origin(replication::renew_origin(loops_.around().disk, queue::store::draw_random));
+    backlog_.set_cluster_id(
+        replication::renew_cluster_id(loops_.env().disk, queue::store::draw_random));
   } catch (const replication::ReplicaError&) {
     // The disk is full or failing. The copies are then protected until the next start.
-    backlog_.set_origin(queue::store::draw_random() | 1);
+    backlog_.set_cluster_id(queue::store::draw_random() | 1);
   }
   log_of(LogArea::kCluster)
       .error(
@@ -67,19 +69,19 @@ void CopySource::note_loss() {
           "with one of them, or empty them so that they follow again");
 }
 
-void CopySource::receive(const std::string& route, std::string_view message) {
-  if (!serves_) return;
-  const replication::Surroundings& around = loops_.around();
+void StandbySource::receive(const std::string& route, std::string_view message) {
+  if (!is_serving_) return;
+  const replication::Environment& env = loops_.env();
   if (const auto pull = replication::decode<replication::Pull>(message)) {
     const replication::Pulled answer = backlog_.answer(*pull);
-    feed_.note(route, *pull, answer);
-    return around.send(route, replication::encode(answer));
+    standbys_.note(route, *pull, answer);
+    return env.send(route, replication::encode(answer));
   }
-  if (!replication::ImageSource::is_request(message)) return;
-  around.apply_worker.post([this, &around, route, request = std::string(message)] {
+  if (!replication::SnapshotSource::is_request(message)) return;
+  env.apply_worker.post([this, &env, route, request = std::string(message)] {
     try {
-      if (auto answer = images_.answer(request))
-        around.post([&around, route, bytes = std::move(*answer)] { around.send(route, bytes); });
+      if (auto answer = snapshots_.answer(request))
+        env.post([&env, route, bytes = std::move(*answer)] { env.send(route, bytes); });
     } catch (const replication::ReplicaError& error) {
       // The copy asks again, and the broker has its own way with a disk that fails.
       log_of(LogArea::kCluster).warn("a copy gets no answer: {}", error.what());
@@ -87,9 +89,9 @@ void CopySource::receive(const std::string& route, std::string_view message) {
   });
 }
 
-replication::Status CopySource::status() {
+replication::Status StandbySource::status() {
   replication::Status status;
-  loops_.call([&] { feed_.add_status(&status.peers); });
+  loops_.call([&] { standbys_.add_status(&status.peers); });
   return status;
 }
 

@@ -5,14 +5,14 @@
 #include <string>
 #include <vector>
 
-#include "server/ha/replication/twin_file.h"
+#include "server/ha/replication/mirrored_file.h"
 #include "server/ha/replication/wire.h"
 
 namespace leveret::cluster {
 
 // What a node stores that is its own, and no other node's.
-struct Ballot {
-  static constexpr replication::Kind kKind = replication::Kind::kBallot;
+struct HardState {
+  static constexpr replication::Kind kKind = replication::Kind::kHardState;
   static constexpr const char* kFileName = "replica.ballot";
   static void fields(auto& self, auto& visit) {
     visit(self.id, self.name, self.term, self.vote, self.damaged, self.beyond_repair);
@@ -20,11 +20,11 @@ struct Ballot {
   }
 
   // Both block, and throw replication::ReplicaError. Empty: the directory was never a node's.
-  static std::optional<Ballot> read(replication::Disk& disk) {
-    return replication::decode<Ballot>(replication::read_twin(disk, kFileName).value_or(""));
+  static std::optional<HardState> read(replication::Disk& disk) {
+    return replication::decode<HardState>(replication::read_mirrored(disk, kFileName).value_or(""));
   }
   void write(replication::Disk& disk) const {
-    replication::write_twin(disk, kFileName, replication::encode(*this));
+    replication::write_mirrored(disk, kFileName, replication::encode(*this));
   }
 
   std::uint64_t id = 0;

@@ -1,4 +1,4 @@
-#include "server/ha/roles/follow.h"
+#include "server/ha/roles/standby_process.h"
 
 #include <atomic>
 #include <csignal>
@@ -9,8 +9,8 @@
 #include "protocol/base/words.h"
 #include "queue/stream/check.h"
 #include "server/ha/network/peer_loops.h"
-#include "server/ha/replication/warm_copy.h"
-#include "server/ha/roles/front_desk.h"
+#include "server/ha/replication/warm_standby.h"
+#include "server/ha/roles/admin_server.h"
 #include "server/ha/roles/promotion.h"
 #include "server/runtime/process/log_area.h"
 #include "server/runtime/process/service_notice.h"
@@ -21,7 +21,7 @@ namespace {
 
 using replication::must;
 
-void verify_copy(queue::store::Disk& disk) {
+void verify_standby(queue::store::Disk& disk) {
   spdlog::logger& log = log_of(LogArea::kCluster);
   queue::store::Verification found = must(queue::store::verify(disk, [](auto, auto) {}));
   if (found.refusal) return log.error("the copy cannot be checked: {}", *found.refusal);
@@ -32,28 +32,30 @@ void verify_copy(queue::store::Disk& disk) {
   if (found.sound()) log.info("the copy is checked and sound: {} messages", found.messages());
 }
 
-class Follower {
+class StandbyProcess {
  public:
-  Follower(const config::Settings& settings, const config::PeerAddress& source, const Clock& clock)
+  StandbyProcess(const config::Settings& settings, const config::PeerAddress& source,
+                 const Clock& clock)
       : data_dir_(settings.data_dir),
         credentials_(settings, clock),
-        loops_(clock, data_dir_,
-               settings.replication ? settings.replication->secret : settings.cluster->secret, 10,
-               {{[this](const std::string&, std::string_view message) { copy_.receive(message); }},
-                [this] { tick(); },
-                [this](const std::string& what) { fail(what); }}),
-        copy_(loops_.around(), std::string(split_at(node_name({}), '@').second) + ":" + data_dir_,
-              source.text(),
-              {[this] { verify_copy(loops_.around().disk); },
-               [this](const std::string& why) { fail(why); }}),
+        loops_(
+            clock, data_dir_,
+            settings.replication ? settings.replication->secret : settings.cluster->secret, 10,
+            {{[this](const std::string&, std::string_view message) { standby_.receive(message); }},
+             [this] { tick(); },
+             [this](const std::string& what) { fail(what); }}),
+        standby_(loops_.env(), std::string(split_at(node_name({}), '@').second) + ":" + data_dir_,
+                 source.text(),
+                 {[this] { verify_standby(loops_.env().disk); },
+                  [this](const std::string& why) { fail(why); }}),
         sockets_(loops_.ports_loop(), settings, credentials_,
                  [this](Service service, auto transport) {
-                   desk_.accept(service, std::move(transport));
+                   admin_.accept(service, std::move(transport));
                  }),
-        desk_(settings, clock, sockets_.local_key(),
-              {[this] { return status(); }, [this] { stop(); },
-               [](Service, const HttpRequest&) { return std::nullopt; }}) {}
-  ~Follower() { loops_.stop(); }
+        admin_(settings, clock, sockets_.local_key(),
+               {[this] { return status(); }, [this] { stop(); },
+                [](Service, const HttpRequest&) { return std::nullopt; }}) {}
+  ~StandbyProcess() { loops_.stop(); }
 
   int run(Signals& signals) {
     sockets_.open({Service::kMetrics, Service::kLocal});
@@ -68,13 +70,13 @@ class Follower {
 
  private:
   void tick() {
-    constexpr MonotonicMs kTellMs = 10'000;
-    copy_.tick();
-    const MonotonicMs now = loops_.around().clock.now_ms();
+    constexpr MonotonicMs kLogIntervalMs = 10'000;
+    standby_.tick();
+    const MonotonicMs now = loops_.env().clock.now_ms();
     watchdog_.feed(now);
-    if (now < tell_at_) return;
-    tell_at_ = now + kTellMs;
-    const replication::PeerStatus own = copy_.status().peers.back();
+    if (now < log_lag_at_) return;
+    log_lag_at_ = now + kLogIntervalMs;
+    const replication::PeerStatus own = standby_.status().peers.back();
     const bool lags = own.ms_behind > 1000;
     if (std::exchange(lagged_, lags) || lags)
       log_of(LogArea::kCluster)
@@ -84,12 +86,12 @@ class Follower {
 
   replication::Status status() {
     replication::Status now;
-    loops_.call([&] { now = copy_.status(); });
+    loops_.call([&] { now = standby_.status(); });
     return now;
   }
 
   void stop() {
-    loops_.around().post([this] { copy_.stop([this] { end(0); }); });
+    loops_.env().post([this] { standby_.stop([this] { end(0); }); });
   }
 
   void fail(const std::string& what) {
@@ -104,26 +106,26 @@ class Follower {
   const std::string data_dir_;
   Credentials credentials_;
   PeerLoops loops_;
-  replication::WarmCopy copy_;
+  replication::WarmStandby standby_;
   Sockets sockets_;
-  FrontDesk desk_;
+  AdminServer admin_;
   std::promise<int> exit_code_;
   // At the replica's home:
   Watchdog watchdog_;
-  MonotonicMs tell_at_ = 0;
+  MonotonicMs log_lag_at_ = 0;
   bool lagged_ = false;
   bool ended_ = false;
 };
 
 }  // namespace
 
-int follow(const config::Settings& settings, const config::PeerAddress& source, const Clock& clock,
-           Signals& signals) {
+int run_standby(const config::Settings& settings, const config::PeerAddress& source,
+                const Clock& clock, Signals& signals) {
   refuse_cluster_node(settings.data_dir);
   // This refuses a broker's own directory, which must not get the record of a source.
-  Follower follower(settings, source, clock);
+  StandbyProcess process(settings, source, clock);
   remember_source(settings.data_dir, source);
-  return follower.run(signals);
+  return process.run(signals);
 }
 
 }  // namespace leveret::server

@@ -34,17 +34,17 @@ struct Sizes {
 
 // All that a replica needs of its process. Its parts live on one thread, their home, and leave
 // whatever blocks to the workers.
-struct Surroundings {
-  // Runs job() on the worker and then() at home. Nothing runs after a failure.
+struct Environment {
+  // Runs job() on the worker and done() at home. Nothing runs after a failure.
   void run(queue::store::Worker& worker, std::function<void()> job,
-           std::function<void()> then) const {
-    worker.post([this, job = std::move(job), then = std::move(then)] {
+           std::function<void()> done) const {
+    worker.post([this, job = std::move(job), done = std::move(done)] {
       try {
         job();
       } catch (const ReplicaError& error) {
         return post([this, what = std::string(error.what())] { fail(what); });
       }
-      post(then);
+      post(done);
     });
   }
 

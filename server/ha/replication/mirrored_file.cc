@@ -1,4 +1,4 @@
-#include "server/ha/replication/twin_file.h"
+#include "server/ha/replication/mirrored_file.h"
 
 #include <cerrno>
 #include <cstddef>
@@ -11,7 +11,7 @@ namespace {
 constexpr std::size_t kSealBytes = 8;
 
 std::optional<std::string> read_copy(Disk& disk, const std::string& name) {
-  auto bytes = read_whole(disk, name);
+  auto bytes = read_entire_file(disk, name);
   if (!bytes && (bytes.error().code == ENOENT || bytes.error().code == EIO)) return std::nullopt;
   return unseal(must(std::move(bytes)));
 }
@@ -36,7 +36,7 @@ std::optional<std::string> unseal(std::string_view bytes) {
 }
 
 void write_sealed(Disk& disk, const std::string& name, std::string_view value) {
-  auto file = open_if_there(disk, name);
+  auto file = open_if_exists(disk, name);
   const bool is_new = !file;
   if (is_new) file = must(disk.open(name, Disk::OpenMode::kCreate));
   must(write_bytes(*file, 0, seal(value)));
@@ -44,38 +44,38 @@ void write_sealed(Disk& disk, const std::string& name, std::string_view value) {
   if (is_new) must(disk.sync_directory());
 }
 
-void write_twin(Disk& disk, const std::string& name, std::string_view value) {
+void write_mirrored(Disk& disk, const std::string& name, std::string_view value) {
   write_sealed(disk, name + ".a", value);
   write_sealed(disk, name + ".b", value);
 }
 
-std::optional<std::string> read_twin(Disk& disk, const std::string& name) {
+std::optional<std::string> read_mirrored(Disk& disk, const std::string& name) {
   auto first = read_copy(disk, name + ".a");
   auto second = read_copy(disk, name + ".b");
   if (!first && !second) {
-    if (open_if_there(disk, name + ".b"))
+    if (open_if_exists(disk, name + ".b"))
       throw ReplicaError("both copies of " + name + " are damaged");
     return std::nullopt;
   }
   // A process that was killed may have left the sound one to the kernel.
-  sync_if_there(disk, name + (first ? ".a" : ".b"));
+  sync_if_exists(disk, name + (first ? ".a" : ".b"));
   must(disk.sync_directory());
   if (first == second) {
-    sync_if_there(disk, name + ".b");
+    sync_if_exists(disk, name + ".b");
   } else {
     write_sealed(disk, name + (first ? ".b" : ".a"), first ? *first : *second);
   }
   return first ? std::move(first) : std::move(second);
 }
 
-std::optional<std::string> peek_twin(Disk& disk, const std::string& name) {
+std::optional<std::string> peek_mirrored(Disk& disk, const std::string& name) {
   auto first = read_copy(disk, name + ".a");
   return first ? std::move(first) : read_copy(disk, name + ".b");
 }
 
-bool has_twin(Disk& disk, const std::string& name) {
-  return open_if_there(disk, name + ".a", Disk::OpenMode::kRead) ||
-         open_if_there(disk, name + ".b", Disk::OpenMode::kRead);
+bool has_mirrored(Disk& disk, const std::string& name) {
+  return open_if_exists(disk, name + ".a", Disk::OpenMode::kRead) ||
+         open_if_exists(disk, name + ".b", Disk::OpenMode::kRead);
 }
 
 }  // namespace leveret::replication

@@ -13,18 +13,18 @@
 namespace leveret::replication {
 
 // The warm copies that follow this process, known by their pulls. Used by one thread.
-class Feed {
+class StandbyTracker {
  public:
-  explicit Feed(const Clock& clock) : clock_(clock) {}
+  explicit StandbyTracker(const Clock& clock) : clock_(clock) {}
 
   void note(const std::string& route, const Pull& pull, const Pulled& answer);
   // The oldest entry behind which a copy goes on.
-  std::uint64_t wanted_from() const;
+  std::uint64_t retain_after() const;
   // One that is silent stays for an hour, so that somebody notices.
   void add_status(std::vector<PeerStatus>* peers) const;
 
  private:
-  struct Copy {
+  struct Standby {
     std::string route;
     std::uint64_t has = 0;
     std::uint64_t bytes_behind = 0;
@@ -34,7 +34,7 @@ class Feed {
   };
 
   const Clock& clock_;
-  std::map<std::string, Copy> copies_;
+  std::map<std::string, Standby> standbys_;
 };
 
 }  // namespace leveret::replication

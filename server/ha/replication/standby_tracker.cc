@@ -1,0 +1,46 @@
+#include "server/ha/replication/standby_tracker.h"
+
+#include <algorithm>
+
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::replication {
+namespace {
+
+constexpr MonotonicMs kStandbySilentMs = 3000;
+constexpr MonotonicMs kStandbyForgottenMs = 3'600'000;
+
+}  // namespace
+
+void StandbyTracker::note(const std::string& route, const Pull& pull, const Pulled& answer) {
+  const MonotonicMs now = clock_.now_ms();
+  std::erase_if(standbys_,
+                [now](const auto& it) { return now - it.second.heard_at > kStandbyForgottenMs; });
+  const auto [at, is_new] = standbys_.try_emplace(pull.name);
+  Standby& standby = at->second;
+  if (standby.route != route)
+    server::log_of(config::LogArea::kCluster).info("the copy {} follows from {}", pull.name, route);
+  const bool fetches = pull.fetches_files || answer.needs_snapshot;
+  const bool current = is_new || (answer.bytes_left == 0 && !fetches);
+  standby = {
+      route, pull.after.index, answer.bytes_left, fetches, now, current ? now : standby.current_at};
+}
+
+std::uint64_t StandbyTracker::retain_after() const {
+  std::uint64_t least = UINT64_MAX;
+  for (const auto& [name, standby] : standbys_) {
+    if (clock_.now_ms() - standby.heard_at < kStandbySilentMs) least = std::min(least, standby.has);
+  }
+  return least;
+}
+
+void StandbyTracker::add_status(std::vector<PeerStatus>* peers) const {
+  const MonotonicMs now = clock_.now_ms();
+  for (const auto& [name, standby] : standbys_) {
+    if (now - standby.heard_at > kStandbyForgottenMs) continue;
+    peers->push_back({name, standby.route, "copy", false, now - standby.heard_at < kStandbySilentMs,
+                      standby.fetches_files, standby.bytes_behind, now - standby.current_at});
+  }
+}
+
+}  // namespace leveret::replication
