@@ -18,7 +18,9 @@ set(message_path_exceptions
     queue/stream/survey.cc server/frontends/amqp/methods/exchange.cc server/frontends/amqp/methods/queue.cc
     server/frontends/amqp/server_properties.cc server/frontends/amqp/session_login.cc
     server/frontends/amqp/session_rights.cc server/ha/cluster/catch_up.cc server/ha/cluster/founding.cc
-    server/ha/cluster/status_exchange.cc server/core/durability/data_directory.cc
+    server/ha/cluster/status_exchange.cc server/ha/cluster/status_report.cc
+    server/ha/cluster/file_repair.cc server/ha/cluster/history_check.cc server/ha/cluster/membership.cc
+    server/core/durability/data_directory.cc
     server/core/durability/running_store.cc server/runtime/loop/asio_events.cc server/runtime/net/listen
     server/runtime/net/local_socket.cc server/runtime/net/tls_context.cc server/ha/network/dialer.cc
     server/ha/replication/database_on_disk.cc server/ha/replication/snapshot_)

@@ -16,7 +16,7 @@ void CatchUp::tick(const std::vector<std::string>& sources, std::size_t others) 
   // What has been fetched is worth some patience.
   constexpr MonotonicMs kTimeoutMs = 3000;
   if (fetch_ && !has_word(sources, fetch_->source()) &&
-      (!fetches_at() || fetch_->waited_ms() > kTimeoutMs))
+      (!snapshot_index() || fetch_->waited_ms() > kTimeoutMs))
     abandon();
   if (!fetch_ && !sources.empty() && env_.clock.now_ms() >= next_attempt_at_) {
     fetch_.emplace(env_, sources[attempts_++ % sources.size()], tolerance(others),
@@ -121,7 +121,7 @@ void CatchUp::store_hard_state(std::function<void()> done) {
   replica_.log().flush(std::move(done));
 }
 
-std::optional<std::uint64_t> CatchUp::fetches_at() const {
+std::optional<std::uint64_t> CatchUp::snapshot_index() const {
   if (!fetch_ || fetch_->stage() == Stage::kAsking) return std::nullopt;
   return fetch_->checkpoint().log_id.index;
 }

@@ -41,7 +41,7 @@ class CatchUp {
 
   bool is_active() const { return fetch_.has_value(); }
   // The index of the image that is being fetched.
-  std::optional<std::uint64_t> fetches_at() const;
+  std::optional<std::uint64_t> snapshot_index() const;
 
  private:
   replication::Tolerance tolerance(std::size_t others) const;

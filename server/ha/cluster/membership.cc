@@ -1,0 +1,93 @@
+#include "server/ha/cluster/membership.h"
+
+#include <fmt/format.h>
+#include <utility>
+#include <vector>
+
+namespace leveret::cluster {
+namespace {
+
+void propose_members(NodeContext& node, std::vector<Member> all) {
+  const Members members{node.replica.log().last().index + 1, std::move(all)};
+  node.consensus->propose({{},
+                           replication::Entry::Type::kMembers,
+                           replication::make_payload(replication::encode(members))});
+}
+
+}  // namespace
+
+bool is_up_to_date(const NodeContext& node, const Member& member) {
+  const Peer* peer = node.peers.find(member.id);
+  if (peer == nullptr || !peer->status.is_eligible) return false;
+  const replication::EntryLog& log = node.replica.log();
+  const std::uint64_t matched = node.consensus->matched(member.id);
+  return matched >= log.base().index && log.bytes_after(matched) <= node.env.sizes.window;
+}
+
+const Member* find_successor(const NodeContext& node, const std::string& name) {
+  const Consensus& consensus = *node.consensus;
+  const Member* best = nullptr;
+  for (const Member& member : consensus.members().all) {
+    if (!member.votes || !is_up_to_date(node, member)) continue;
+    if (!name.empty() && member.name != name) continue;
+    if (best == nullptr || consensus.matched(member.id) > consensus.matched(best->id))
+      best = &member;
+  }
+  return best;
+}
+
+std::string add_member(NodeContext& node, const replication::Command& command) {
+  Members members = node.consensus->members();
+  if (members.find(command.name) != nullptr)
+    return "node " + command.name +
+           " is a member already; one that has lost its data has to be removed first";
+  if (members.all.size() >= config::kNodesMax)
+    return fmt::format("a cluster has {} nodes at most", config::kNodesMax);
+  const Peer* peer = node.peers.find_unjoined(command.name);
+  if (peer == nullptr)
+    return "no new node " + command.name +
+           " is heard: start it with an empty data directory, this cluster's name and secret, and "
+           "these members under cluster.nodes";
+  if (peer->status.has_data)
+    return "node " + command.name + " has data of its own; empty its data directory";
+  const auto address = config::PeerAddress::parse(
+      command.address.empty() ? peer->status.self.address : command.address);
+  if (!address || address->port == 0) return "the address is not HOST or HOST:PORT";
+  for (const Member& member : members.all) {
+    if (member.address == address->text()) return "node " + member.name + " has that address";
+  }
+  members.all.push_back({peer->status.self.id, command.name, address->text()});
+  propose_members(node, std::move(members.all));
+  return "";
+}
+
+std::string remove_member(NodeContext& node, const replication::Command& command) {
+  const Member* leaving = node.consensus->members().find(command.name);
+  if (leaving == nullptr) return "node " + command.name + " is no member";
+  Members rest = node.consensus->members();
+  std::erase(rest.all, *leaving);
+  std::size_t available = 0;
+  for (const Member& member : rest.all) {
+    if (member.votes && (member.id == node.hard_state.id || is_up_to_date(node, member)))
+      ++available;
+  }
+  if (available < majority_of(rest.voters())) return "the rest would have no majority";
+  if (leaving->votes && available == majority_of(rest.voters()) && !command.forced)
+    return "the remaining nodes could not survive another failure. Add a node first, or repeat the "
+           "command with --yes, as is needed to replace a node under the same name";
+  if (leaving->id == node.hard_state.id) return "node " + command.name + " leads; hand over first";
+  propose_members(node, std::move(rest.all));
+  return "";
+}
+
+void promote_learner(NodeContext& node) {
+  std::vector<Member> all = node.consensus->members().all;
+  for (Member& member : all) {
+    if (member.votes || !is_up_to_date(node, member)) continue;
+    member.votes = true;
+    propose_members(node, all);
+    return;
+  }
+}
+
+}  // namespace leveret::cluster

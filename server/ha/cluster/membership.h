@@ -1,0 +1,28 @@
+#pragma once
+
+#include <string>
+
+#include "server/ha/cluster/node_context.h"
+#include "server/ha/replication/controls.h"
+
+// The leader's rules for choosing a successor and for changing the members. Every function requires
+// that the node has a Consensus.
+
+namespace leveret::cluster {
+
+// True if that other member is reachable, is eligible to lead, and has nearly all of the log.
+bool is_up_to_date(const NodeContext& node, const Member& member);
+// Returns the up-to-date voter with the longest log, or null if there is none. A `name` that is not
+// empty restricts the choice to that node.
+const Member* find_successor(const NodeContext& node, const std::string& name);
+
+// The remaining functions propose at most one membership change. They require that the node may
+// propose, and that no other change is in progress.
+
+// These two return the reason for refusing the command, or an empty string.
+std::string add_member(NodeContext& node, const replication::Command& command);
+std::string remove_member(NodeContext& node, const replication::Command& command);
+// Makes a learner a voter, if one has caught up.
+void promote_learner(NodeContext& node);
+
+}  // namespace leveret::cluster

@@ -1,0 +1,53 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "config/cluster_settings.h"
+#include "server/ha/cluster/consensus.h"
+#include "server/ha/cluster/peer_table.h"
+
+namespace leveret::cluster {
+
+// The state that the components of one Node share. Only the replica's thread uses it.
+struct NodeContext {
+  // Opens the replica. Blocks, and throws replication::ReplicaError.
+  NodeContext(const replication::Environment& environment, config::ClusterSettings node_settings,
+              replication::Replica::Events events)
+      : env(environment),
+        settings(std::move(node_settings)),
+        replica(env, std::move(events)),
+        peers(env.clock, 2 * settings.election_timeout_ms),
+        preferred(settings.preferred) {}
+
+  MonotonicMs now() const { return env.clock.now_ms(); }
+  // Returns 0 while this node belongs to no cluster.
+  std::uint64_t cluster_id() const { return replica.applied().cluster_id; }
+  std::string own_address() const { return settings.nodes.at(settings.node).text(); }
+  // Returns null if this node is the leader, knows no leader, or does not hear it.
+  const Peer* leader_peer() const {
+    const Peer* peer = consensus ? peers.find(consensus->state().leader) : nullptr;
+    return peer != nullptr && peer->status.is_leader ? peer : nullptr;
+  }
+  // True if a data file is corrupt, or if the files differ from what the log has written.
+  bool has_bad_files() const {
+    return !hard_state.damaged.empty() || !replica.difference().empty();
+  }
+  // True if joining a cluster would overwrite a single broker's data. A member whose checkpoint was
+  // deleted also has data files, but its log shows that they came from the cluster.
+  bool has_own_data() const { return has_data && !replica.log().lost(); }
+
+  const replication::Environment& env;
+  const config::ClusterSettings settings;
+  replication::Replica replica;
+  HardState hard_state;
+  PeerTable peers;
+  // Null before the node has joined a cluster, while it switches to a snapshot, and after stop().
+  std::unique_ptr<Consensus> consensus;
+  std::string preferred;  // the current value of cluster.prefer
+  bool has_data = false;  // the directory has data files, and the node has not joined a cluster
+};
+
+}  // namespace leveret::cluster

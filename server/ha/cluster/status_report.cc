@@ -1,0 +1,92 @@
+#include "server/ha/cluster/status_report.h"
+
+#include <algorithm>
+
+namespace leveret::cluster {
+namespace {
+
+// Returns the newest list of members that this node has, or that another node has sent.
+Members newest_members(const NodeContext& node, const StatusHeartbeat& own) {
+  const Members* newest = &own.members;
+  for (const Peer* peer : node.peers.all()) {
+    if (peer->status.cluster_id != 0 && peer->status.members.index > newest->index)
+      newest = &peer->status.members;
+  }
+  return *newest;
+}
+
+const char* role_name(const NodeContext& node, const Member& member, bool is_self, bool is_leader) {
+  if (is_self && node.consensus && node.consensus->state().is_candidate) return "candidate";
+  if (member.id == 0 || (is_self && !node.consensus)) return "joining";
+  if (is_leader) return "leader";
+  return member.votes ? "follower" : "learner";
+}
+
+replication::PeerStatus describe_member(const NodeContext& node, const Member& member,
+                                        const StatusHeartbeat& own) {
+  const bool is_self =
+      member.name == own.self.name && (member.id == own.self.id || !node.consensus);
+  const Peer* peer =
+      member.id != 0 ? node.peers.find(member.id) : node.peers.find_unjoined(member.name);
+  const StatusHeartbeat* heard = peer == nullptr ? nullptr : &peer->status;
+  if (is_self) heard = &own;
+  const bool is_leader = node.consensus ? node.consensus->state().leader == member.id
+                                        : heard != nullptr && heard->is_leader;
+  replication::PeerStatus row{member.name, member.address,
+                              role_name(node, member, is_self, is_leader), member.votes,
+                              /*reachable=*/heard != nullptr};
+  // Only the leader knows the lags. Without a leader, this node's own status has none.
+  const Peer* leader = node.leader_peer();
+  const StatusHeartbeat& reference = leader == nullptr ? own : leader->status;
+  for (const Lag& lag : reference.lags) {
+    if (lag.id != member.id) continue;
+    row.bytes_behind = lag.bytes;
+    row.ms_behind = static_cast<std::int64_t>(lag.ms);
+  }
+  if (heard == nullptr) return row;
+  row.fetches_files = heard->fetches_files;
+  row.version = heard->version;
+  if (heard->free_bytes != UINT64_MAX) row.free_bytes = heard->free_bytes;
+  if (reference.is_leader) row.differing_keys = differing_keys(reference.digests, heard->digests);
+  row.damage = heard->damage;
+  // Under load every follower is slightly behind. One that lags more than this would delay confirms
+  // if the majority needed it.
+  constexpr MonotonicMs kLagMaxMs = 500;
+  const MonotonicMs election_timeout_ms = node.settings.election_timeout_ms;
+  const bool keeps_up = row.ms_behind <= std::max(kLagMaxMs, election_timeout_ms) &&
+                        row.bytes_behind <= node.env.sizes.window &&
+                        heard->applied >= reference.base.index;
+  const bool answers = is_self || node.now() - peer->heard_at <= election_timeout_ms;
+  row.is_current = answers && !heard->is_leaving && reference.is_leader &&
+                   (is_leader || (heard->is_eligible && keeps_up));
+  return row;
+}
+
+}  // namespace
+
+replication::Status make_status_report(const NodeContext& node, const StatusHeartbeat& own) {
+  replication::Status report;
+  report.cluster = node.settings.name;
+  report.node = node.settings.node;
+  report.role = "joining";
+  report.term = own.term;
+  report.log_bytes = node.replica.log().bytes_after(0);
+  report.preferred = node.preferred;
+  // A node that is not a member yet shows the cluster as the members describe it.
+  const Members newest = newest_members(node, own);
+  Members members = node.consensus ? own.members : newest;
+  if (!node.consensus && members.find(own.self.name) == nullptr) members.all.push_back(own.self);
+  for (const Member& member : members.all) {
+    const auto& row = report.peers.emplace_back(describe_member(node, member, own));
+    if (row.role == "leader") report.leader = member.name;
+    if (member.id == own.self.id) report.role = row.role;
+  }
+  if (node.consensus) {
+    report.commit = node.consensus->state().commit;
+    // A removed node may never receive the entry that removes it, so the others' lists count too.
+    if (newest.find(own.self.id) == nullptr) report.role = "removed";
+  }
+  return report;
+}
+
+}  // namespace leveret::cluster
