@@ -1,7 +1,7 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,86 +12,89 @@
 #include "server/ha/network/peer_loops.h"
 #include "server/ha/replication/database_on_disk.h"
 #include "server/ha/roles/admin_server.h"
+#include "server/ha/roles/leader_forwarder.h"
+#include "server/ha/roles/node_configuration.h"
+#include "server/ha/roles/node_lifecycle.h"
 #include "server/runtime/process/service_notice.h"
 #include "server/runtime/process/signals.h"
 #include "server/sockets.h"
 
 namespace leveret::server {
 
-// The daemon as a node of a cluster. It owns the ports for as long as it lives, and sends clients
-// to the leader, or, when that is this node, to a Broker on the cluster's disk. Once it does not
-// lead any more it executes itself anew; so the broker, whose threads may wait for commits that
-// never come, is never destroyed.
+// The daemon as a node of a cluster. It connects the node, the listening ports and the broker, and
+// carries out the transitions of NodeLifecycle.
+//
+// The process owns the ports for its entire life. It relays clients to the leader, or passes them
+// to its own Broker while it leads. When it stops leading it executes itself again. The broker is
+// never destroyed, because its threads may be waiting for commits that never come.
 class ClusterProcess {
  public:
-  // The data directory is locked. `arguments`: of the program, for the next start. Throws
+  // The data directory must be locked. `arguments` are the program's own, for the restart. Throws
   // std::runtime_error.
   ClusterProcess(config::Configuration configuration, ConfigurationSource source,
                  std::vector<std::string> arguments, const Clock& clock, Signals& signals);
-
-  // Only after a start that has failed.
+  // Runs only after a failed start.
   ~ClusterProcess();
 
-  // Runs the broker on this thread when its time has come.
+  // Starts the node, and runs the broker on the calling thread once the node is elected.
   [[noreturn]] void run();
 
  private:
-  // On the main thread.
-  void lead(const std::shared_ptr<cluster::ClusterDisk>& disk);
+  // These two run in the constructor, and only bind `this`.
+  PeerLoops::Callbacks network_callbacks();
+  cluster::Node::Events node_events();
 
-  // At the node's home.
+  // Runs on the main thread until the broker has stopped. Returns the broker's exit code.
+  int run_broker(const std::shared_ptr<cluster::ClusterDisk>& disk);
+
+  // These run on the replica's thread.
   void tick();
-  void note_leader();
+  void update_leader();
   void on_deposed(const std::string& why);
   void on_failed(const std::string& what);
 
-  // On the ports' loop.
-  void accept(Service service, std::unique_ptr<Transport> transport);
-  void take_signal(int signal);
-  void reload();
-  void end_soon(MonotonicMs delay_ms);
-  [[noreturn]] void end();
-  // Returns only if it fails, with the reason.
-  std::string restart();
+  // Runs on the loop of the TLS handshakes.
+  void accept_tunnel(Service service, std::unique_ptr<Transport> tunnel);
 
-  // Any thread that may block.
+  // These run on the loop of the listening ports.
+  void accept(Service service, std::unique_ptr<Transport> transport);
+  void begin_serving();
+  void reload();
+  void shut_down(int signal);
+  void end_after(MonotonicMs delay_ms);
+  [[noreturn]] void end();
+
+  // These block, so they must not run on an event loop.
   replication::Status status();
   std::string command(const replication::Command& command);
   std::optional<HttpResponse> ask_broker(Service service, const HttpRequest& request);
-  // Throws BackupError if the files are not what the log has written.
+  // Throws BackupError if the files differ from what the log has written.
   std::shared_ptr<backup::Snapshot> take_snapshot();
-  void hand_over_to(const std::string& name);
-  // False: none serves.
-  bool stop_broker();
+
+  // Any thread. Stops the broker for a handover, and returns false if no broker is serving.
+  bool begin_handover(const std::string& successor);
+  // Any thread.
   void on_ports_loop(const std::function<void()>& task);
 
-  const ConfigurationSource source_;
   const std::vector<std::string> arguments_;
-  const config::Settings settings_;  // as at the start
   const Clock& clock_;
   Signals& signals_;
-  Credentials credentials_;  // the ports' loop's
+  NodeLifecycle lifecycle_;
+  NodeConfiguration configuration_;
+  const config::Settings& settings_;  // as they were at the start
   PeerLoops loops_;
+  LeaderForwarder forwarder_;
   cluster::Node node_;
   Sockets sockets_;
   AdminServer admin_;
   std::optional<replication::DatabaseOnDisk> database_;
   std::optional<Broker> own_broker_;
-  std::atomic<Broker*> broker_{nullptr};  // once it has started
-  std::atomic<bool> is_serving_{false};   // it takes new clients
-  std::atomic<bool> is_stopping_{false};  // the process exits instead of starting anew
-  std::atomic<int> exit_code_{0};
-  Latest<std::string> leader_;
+  std::atomic<Broker*> broker_{
+      nullptr};  // shows `own_broker_` to other threads once it has started
 
-  Mutex mutex_;
-  std::condition_variable elected_;
-  config::Configuration configuration_ LV_GUARDED_BY(mutex_);  // as last read
-  std::shared_ptr<cluster::ClusterDisk> disk_ LV_GUARDED_BY(mutex_);
-  std::string successor_ LV_GUARDED_BY(mutex_);
-
-  // At the node's home.
+  // Only the replica's thread uses these.
   Watchdog watchdog_;
-  bool was_ready_ = false;
+  bool has_logged_startup_ = false;
 };
 
 }  // namespace leveret::server

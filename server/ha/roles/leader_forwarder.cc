@@ -1,0 +1,50 @@
+#include "server/ha/roles/leader_forwarder.h"
+
+#include <chrono>
+
+#include "server/runtime/http/client.h"
+
+namespace leveret::server {
+
+void LeaderForwarder::set_leader(const std::string& address) {
+  if (address == *leader_.get()) return;
+  leader_.set(address);
+  loops_.post_to_relay([address](Relay& target) { target.set_leader(address); });
+}
+
+void LeaderForwarder::relay(Service service, std::unique_ptr<Transport> client) {
+  loops_.post_to_relay([service, shared = std::shared_ptr(std::move(client))](Relay& target) {
+    target.accept(service, shared);
+  });
+}
+
+std::optional<HttpResponse> LeaderForwarder::forward(const HttpRequest& request) const {
+  const auto leader = config::PeerAddress::parse(*leader_.get());
+  if (!leader) return std::nullopt;
+  std::optional<ClientStream> stream;
+  try {
+    stream.emplace(leader->host, leader->port, loops_.tls(), Patience{std::chrono::seconds(1)});
+    append_framed(replication::encode(TunnelRequest{Service::kLocal, {}, {}, node_name_}),
+                  stream->output());
+    stream->receive(stream->deadline());
+  } catch (const std::runtime_error&) {
+    return std::nullopt;
+  }
+  if (stream->input().empty()) return std::nullopt;
+  stream->input().consume(1);
+  stream->set_patience({std::chrono::minutes(10)});
+  HttpRequest forwarded;
+  forwarded.method = request.method;
+  forwarded.target = request.target;
+  forwarded.body = request.body;
+  for (const auto& [name, value] : request.headers) {
+    if (name == "content-type" || name.starts_with("x-")) forwarded.headers[name] = value;
+  }
+  HttpResponse answer = fetch(*stream, std::move(forwarded), 1U << 30);
+  // These describe the connection to the leader. The other headers belong to the answer.
+  for (const char* name : {"connection", "content-length", "keep-alive", "transfer-encoding"})
+    answer.headers.erase(name);
+  return answer;
+}
+
+}  // namespace leveret::server
