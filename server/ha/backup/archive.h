@@ -8,7 +8,7 @@
 
 #include "server/ha/backup/snapshot.h"
 
-// The bytes of a backup archive. docs/backup.md describes them.
+// The format of a backup archive. docs/backup-and-upgrade.md describes it.
 
 namespace leveret::backup {
 
@@ -49,7 +49,7 @@ class ArchiveReader {
   struct Callbacks {
     // is_data_file() holds for the name, and names ascend.
     std::function<void(const std::string& name, std::uint64_t size)> file;
-    // The bytes lie within that file, and behind those of the previous call.
+    // The bytes lie within that file, after those of the previous call.
     std::function<void(std::uint64_t offset, std::string_view bytes)> data;
   };
 
@@ -62,7 +62,7 @@ class ArchiveReader {
   bool is_complete() const { return is_complete_; }
   std::int64_t created_ms() const { return created_ms_; }
   std::uint64_t files() const { return files_; }
-  std::uint64_t bytes() const { return position_; }  // of the archive, checked so far
+  std::uint64_t bytes() const { return position_; }  // the archive bytes checked so far
 
  private:
   // These return how many bytes they have used; 0: more are needed.
@@ -82,7 +82,7 @@ class ArchiveReader {
   bool is_complete_ = false;
   std::int64_t created_ms_ = 0;
   std::uint64_t files_ = 0;
-  // Of the current file:
+  // These describe the current file.
   std::string name_;
   std::uint64_t size_ = 0;
   std::uint64_t data_end_ = 0;

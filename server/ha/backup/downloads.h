@@ -23,11 +23,11 @@ class Downloads {
   // nobody has asked for a part for `idle_timeout`. `now_ms`: milliseconds since 1970.
   std::optional<std::string> begin(std::shared_ptr<Snapshot> snapshot, std::int64_t now_ms,
                                    std::chrono::seconds idle_timeout);
-  // Parts count from 0, and have a few MiB. The latest one may be requested again. Returns an empty
-  // string behind the last part, and nothing if the download has ended. Throws
-  // std::invalid_argument for another number, and BackupError, which ends the download.
+  // Returns a part of a few MiB. Parts are numbered from 0, and the latest one may be requested
+  // again. Returns an empty string after the last part, and nothing if the download has ended.
+  // Throws std::invalid_argument for any other number. Throws BackupError, which ends the download.
   std::optional<std::string> part(const std::string& id, std::uint64_t number);
-  // False: there is no such download.
+  // Returns false if there is no such download.
   bool end(const std::string& id);
 
  private:

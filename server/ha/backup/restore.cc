@@ -22,7 +22,8 @@ namespace {
 
 using replication::must;
 
-// It is durable before the first data file is created, and is removed when the last one is durable.
+// This marker is durable before the first data file is created, and is removed when the last one is
+// durable.
 constexpr const char* kIncompleteMarker = "RESTORE.incomplete";
 
 // These hold no data. A broker or a restore may have left them.

@@ -107,7 +107,7 @@ class Snapshot {
 
   const Source source_;
   const Limits limits_;
-  // Of the reader:
+  // Only the reading thread uses these two.
   bool has_begun_ = false;
   std::string current_;
 

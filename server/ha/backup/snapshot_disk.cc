@@ -86,7 +86,7 @@ std::shared_ptr<Snapshot> SnapshotDisk::take_snapshot_on(queue::store::Worker& w
 }
 
 void SnapshotDisk::drop(Snapshot* snapshot) {
-  // It closes its files after the unlock.
+  // The snapshot closes its files after the lock is released.
   const std::unique_ptr<Snapshot> owned(snapshot);
   const Lock lock(mutex_);
   std::erase(snapshots_, snapshot);

@@ -12,7 +12,7 @@ namespace leveret::backup {
 // and so keeps the locks that protect the definitions of a running broker from other programs.
 class WatchedDatabase final : public config::DatabaseFiles {
  public:
-  // `disk`: of the directory that all paths lead into. It must outlive this object.
+  // `disk` is the directory that contains all database paths. It must outlive this object.
   explicit WatchedDatabase(SnapshotDisk& disk);
   // REQUIRES: its databases are closed.
   ~WatchedDatabase() override;

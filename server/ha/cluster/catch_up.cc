@@ -13,7 +13,8 @@ using Stage = replication::SnapshotFetch::Stage;
 
 void CatchUp::tick(const std::vector<std::string>& sources, std::size_t others) {
   if (is_installing_) return;
-  // What has been fetched is worth some patience.
+  // A fetch that has begun waits this long for its source to return, so that the work is not
+  // wasted.
   constexpr MonotonicMs kTimeoutMs = 3000;
   if (fetch_ && !has_word(sources, fetch_->source()) &&
       (!snapshot_index() || fetch_->waited_ms() > kTimeoutMs))
@@ -27,11 +28,12 @@ void CatchUp::tick(const std::vector<std::string>& sources, std::size_t others) 
   advance();
 }
 
-// A source that has refused gets its own file mended meanwhile, if anybody has it whole. The one
-// that has may be away for a moment.
+// Corrupt files are accepted only as a last resort. A source that refuses repairs its own file in
+// the meantime if any node has a valid copy, and the node with that copy may be away for a while.
 Tolerance CatchUp::tolerance(std::size_t others) const {
   constexpr MonotonicMs kAwayMs = 60'000;
-  // A source that is not whole may need this very node to commit what makes it so.
+  // A source whose files are not consistent yet may need this node to commit the entries that it
+  // lacks.
   constexpr int kTornMax = 10;
   const auto insists = [](const auto& source) { return source.second >= 3; };
   const bool all_insist =
@@ -56,7 +58,8 @@ void CatchUp::advance() {
       replica_.set_paused(true);
       return fetch_->begin();
     case Stage::kComplete:
-      // A checkpoint that was under way may have trimmed the log meanwhile.
+      // The snapshot is checked again, because a checkpoint may have compacted the log during the
+      // fetch.
       if (replica_.is_busy()) return;
       return callbacks_.is_acceptable(fetch_->checkpoint()) ? install() : abandon();
     case Stage::kDamaged:

@@ -15,9 +15,9 @@
 
 namespace leveret::cluster {
 
-// Gets a node the files of another: when it is new, when the leader's log does not go back far
-// enough for it, and when one of its own is damaged. A source that has damage itself refuses, and
-// the next is asked.
+// Fetches and installs a snapshot from another node. That is needed when this node is new, when the
+// leader's log does not go back far enough, and when a local file is damaged. A source whose own
+// copy is corrupt refuses, and the next source is asked.
 class CatchUp {
  public:
   struct Callbacks {
@@ -25,22 +25,22 @@ class CatchUp {
     std::function<void()> installed;
   };
 
-  // Keeps `hard_state` up to date as to damage, and stores it.
+  // Records damaged files in `hard_state`, and stores it after each such change.
   CatchUp(const replication::Environment& env, replication::Replica& replica, HardState& hard_state,
           Callbacks callbacks)
       : env_(env), replica_(replica), hard_state_(hard_state), callbacks_(std::move(callbacks)) {}
 
-  // `sources`: routes to the nodes that can be asked now; none if no image is needed.
-  // `others`: how many there would be if all were up.
+  // `sources` are the addresses of the nodes that can be asked now. The list is empty if no
+  // snapshot is needed. `others` is the number of other nodes, reachable or not.
   void tick(const std::vector<std::string>& sources, std::size_t others);
   void receive(std::string_view message);
-  // done() runs when that is stored.
+  // Records that the file is corrupt. done() runs when the record is durable.
   void note_damage(const std::string& file, std::function<void()> done);
-  // There is no other node to ask.
+  // Marks the damaged file as beyond repair, because there is no other node to ask.
   void give_up_repair() { end_repair(/*repaired=*/false); }
 
   bool is_active() const { return fetch_.has_value(); }
-  // The index of the image that is being fetched.
+  // The log index of the snapshot that is being fetched. Empty until a source has listed its files.
   std::optional<std::uint64_t> snapshot_index() const;
 
  private:
@@ -59,7 +59,7 @@ class CatchUp {
   bool is_installing_ = false;
   std::string repairs_;  // the damaged file, as it was known when the fetch began
   std::size_t attempts_ = 0;
-  std::map<std::string, int> refusals_;  // for damage, by source
+  std::map<std::string, int> refusals_;  // how often each source has refused because of damage
   int torn_sources_ = 0;
   MonotonicMs first_refusal_at_ = 0;
   MonotonicMs next_attempt_at_ = 0;

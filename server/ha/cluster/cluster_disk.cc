@@ -59,8 +59,10 @@ class ClusterDisk::OpenFile final : public File {
 
   ClusterDisk& disk_;
   const std::string name_;
-  std::uint64_t allocated_ = 0;        // before the first write
-  const std::unique_ptr<File> local_;  // null: it was created with this, and was not there yet
+  // The size from allocate(). Writes within it need no check for free space.
+  std::uint64_t allocated_ = 0;
+  // Null if this handle created the file, which did not exist locally at that time.
+  const std::unique_ptr<File> local_;
 };
 
 DiskResult<std::unique_ptr<File>> ClusterDisk::open(const std::string& name, OpenMode mode) {
@@ -112,7 +114,7 @@ DiskResult<Disk::Space> ClusterDisk::space_without(std::uint64_t kept, std::uint
   if (!space) return space;
   space->free = std::min(space->free, most);
   const Lock lock(mutex_);
-  // What is under way goes to the log and to its file.
+  // A pending change takes space twice: in the log and in its file.
   space->free -= std::min(space->free, kept + 2 * (recorded_ - applied_));
   return space;
 }
@@ -121,9 +123,9 @@ DiskResult<Disk::Space> ClusterDisk::space() {
   return space_without(4 * sizes_.checkpoint, free_bytes_);
 }
 
-// Once a change is in the log no node can refuse it, so a full disk has to be foreseen. The
-// journal, states and definitions get more room than the rest, since nothing is freed without them:
-// for those it is enough that this node has it.
+// No node can refuse a change that is in the log, so a full disk must be detected beforehand. The
+// journal, the queue states and the definitions may use more space than segments, because nothing
+// can be deleted without writing them. For those files only this node's free space counts.
 DiskFailure ClusterDisk::check_space(const std::string& name, std::uint64_t bytes) {
   const bool can_wait = name.starts_with("segment-") || name.starts_with("stream-");
   const auto available = can_wait ? space() : space_without(2 * sizes_.checkpoint, UINT64_MAX);
@@ -139,7 +141,8 @@ void ClusterDisk::record(const Operation& operation) {
 void ClusterDisk::record(std::initializer_list<std::string_view> names, std::uint64_t bytes,
                          const std::function<void(std::string*)>& add) {
   constexpr std::uint64_t kHeadBytesMax = 128;
-  // The node must not wait for the copying of a large message, or it would miss its heartbeats.
+  // A large message is copied outside the lock. Otherwise the consensus thread would wait for the
+  // copy and miss its heartbeats.
   Batch large;
   if (bytes > sizes_.entry) {
     std::string operations;
@@ -148,7 +151,7 @@ void ClusterDisk::record(std::initializer_list<std::string_view> names, std::uin
     large.entries = replication::cut_into_entries(std::move(operations), sizes_.entry);
   }
   Lock lock(mutex_);
-  // To its writers a cluster that cannot keep up is a slow disk.
+  // Backpressure: a writer waits while more than one window of changes has not been applied.
   if (recorded_ > sizes_.window) await(applied_, recorded_ - sizes_.window, lock);
   if (!large.entries.empty()) {
     large.end = recorded_ += large.end;

@@ -21,24 +21,28 @@ namespace leveret::cluster {
 
 using replication::Disk, replication::DiskFailure, replication::DiskResult, replication::File;
 
-// The disk of the broker on a leader. It changes no file: a change becomes part of an entry, and
-// every node, this one too, carries it out once it is committed. A sync returns when all changes
-// before it are committed, so whatever a broker says only after a sync needs a majority. Who looks
-// at a file waits until this node has carried out the changes to it.
+// The Disk that the leader's broker uses. It changes no file itself. Each change becomes part of a
+// log entry, and every node, including this one, applies the entry once it is committed.
 //
-// Any thread. Once it is closed, whoever has to wait waits until the process ends.
+// A sync returns when all earlier changes are committed. So every answer that the broker sends
+// after a sync is backed by a majority. A read waits until this node has applied the changes to
+// that file.
+//
+// Any thread. After close(), a call that has to wait may block until the process ends.
 class ClusterDisk final : public Disk {
  public:
-  // Counts the bytes of all operations.
+  // An offset in the stream of all encoded operations, in bytes.
   using Position = std::uint64_t;
   struct Batch {
-    std::string operations;                        // that are still being collected
-    std::vector<replication::Entry> entries = {};  // in their place, once they are not
+    std::string operations;  // the encoded operations, while more can be added
+    // Replaces `operations` once the batch is complete.
+    std::vector<replication::Entry> entries = {};
     Position end = 0;
   };
   struct Callbacks {
-    std::function<void()> wake;  // take() or damaged() has something
-    // In a simulation: lets others work while a caller waits.
+    // Tells the node that take() or damaged() has a result. Called on any thread.
+    std::function<void()> wake;
+    // Only for simulations: lets the other simulated threads run while a caller waits.
     std::function<void()> pass_time = nullptr;
   };
 
@@ -55,18 +59,19 @@ class ClusterDisk final : public Disk {
   DiskFailure remove(const std::string& name) override;
   DiskFailure sync_directory() override;
   DiskResult<std::vector<std::string>> list() override;
-  // Less what the log may still take, and no more than the other voters have.
+  // The local free space minus a reserve for the log, but no more than any other voter has.
   DiskResult<Space> space() override;
-  // So nobody writes zeros ahead, which would only be sent around.
+  // This keeps the store from filling files with zeros in advance, which would all be replicated.
   bool copies_on_write() override { return true; }
 
-  // Closes the disk, so that what the broker makes of the damage reaches no other node. Not for a
-  // file that is beyond repair.
+  // Closes the disk, so that the broker's reaction to the damage reaches no other node. Does
+  // nothing for a file that is known to be beyond repair.
   void report_damage(const std::string& name);
 
-  // For the node.
+  // Only Leadership calls the following functions.
 
-  // What is waited for, or large; `all`: whatever there is.
+  // Removes and returns the oldest batch. Without `all`, it does so only if a writer is waiting or
+  // much data has accumulated.
   std::optional<Batch> take(bool all);
   void committed(Position up_to);
   void applied(Position up_to);
@@ -77,7 +82,7 @@ class ClusterDisk final : public Disk {
  private:
   class OpenFile;
 
-  // `bytes`: about as many as add() appends.
+  // Appends operations on the files in `names`. `bytes` estimates how much add() appends.
   void record(std::initializer_list<std::string_view> names, std::uint64_t bytes,
               const std::function<void(std::string*)>& add);
   void record(const replication::Operation& operation);
@@ -96,13 +101,14 @@ class ClusterDisk final : public Disk {
   mutable Mutex mutex_;
   std::condition_variable moved_;
   std::deque<Batch> batches_ LV_GUARDED_BY(mutex_);
-  std::map<std::string, Position, std::less<>> last_change_
-      LV_GUARDED_BY(mutex_);  // not yet applied
+  // By file name: the position of the last change that has not been applied yet.
+  std::map<std::string, Position, std::less<>> last_change_ LV_GUARDED_BY(mutex_);
   Position recorded_ LV_GUARDED_BY(mutex_) = 0;
   Position taken_ LV_GUARDED_BY(mutex_) = 0;
   Position committed_ LV_GUARDED_BY(mutex_) = 0;
   Position applied_ LV_GUARDED_BY(mutex_) = 0;
-  std::uint64_t expected_bytes_ LV_GUARDED_BY(mutex_) = 0;  // of a batch, which need not grow then
+  // The size of the previous batch, which is reserved for the next one.
+  std::uint64_t expected_bytes_ LV_GUARDED_BY(mutex_) = 0;
   bool wanted_ LV_GUARDED_BY(mutex_) = false;
   bool closed_ LV_GUARDED_BY(mutex_) = false;
   std::optional<std::string> damaged_ LV_GUARDED_BY(mutex_);

@@ -26,7 +26,7 @@ Consensus::Consensus(const replication::Environment& env, replication::Replica& 
       election_ticks_(election_ticks),
       members_(members_in(replica.applied().members)),
       applied_(replica.applied().log_id.index) {
-  // An image may be of a term that this node has not heard of.
+  // An installed snapshot may come from a later term than the stored one.
   const LogId last = replica.log().last();
   const std::uint64_t term = std::max(hard_state.term, last.term);
   engine_ = make_engine({hard_state.id, term, term == hard_state.term ? hard_state.vote : 0,
@@ -61,7 +61,7 @@ bool Consensus::is_wanted(const RaftMessage& message) const {
   if (message.cluster_id != replica_.applied().cluster_id || header.to != hard_state_.id)
     return false;
   if (header.type == RaftHeader::Type::kTimeoutNow) return callbacks_.may_campaign();
-  // This node votes as if it still had the entries that it has once answered for.
+  // A node that has lost acknowledged entries votes as if it still had them.
   if (header.asks_for_vote())
     return LogId{header.log_term, header.index} >= replica_.log().lost().value_or(LogId());
   std::uint64_t index = header.index;
@@ -109,7 +109,7 @@ void Consensus::append(const Engine::Ready& ready, const std::vector<Entry>& off
   for (const LogId& log_id : ready.entries) {
     const std::uint64_t at = offered.empty() ? 0 : log_id.index - offered.front().log_id.index;
     const bool is_offered = at < offered.size() && offered[at].log_id == log_id;
-    // The only entry that the engine makes by itself is a new leader's first.
+    // The engine creates only one kind of entry itself: the empty first entry of a new leader.
     if (!is_offered && !is_leader())
       throw replication::ReplicaError("the consensus engine has an entry that nobody gave it");
     replica_.log().append(is_offered
@@ -138,8 +138,10 @@ void Consensus::store_and_send(const Engine::Ready& ready) {
       withholds_heartbeats_ = !hears_majority();
       if (withholds_heartbeats_) continue;
     }
-    // The answer to a heartbeat speaks of no entry, and a slow disk must not pass for a dead node.
-    // A lone voter leads before its term is stored, and must not show entries of it to a learner.
+    // A heartbeat response acknowledges no entry, so it does not wait for the log. Otherwise a slow
+    // disk would look like a dead node. Every message waits for the hard state: a single voter
+    // becomes leader before its term is stored, and must not send entries of that term to a
+    // learner.
     const bool waits = outgoing.waits_for_disk && header.type != RaftHeader::Type::kHeartbeatAnswer;
     Outbound message{header, replica_.log().run(header.index, header.index + outgoing.entries)};
     if (unstored_hard_states_ > 0 || (waits && stores)) {

@@ -13,27 +13,30 @@
 
 namespace leveret::cluster {
 
-// The engine on a replica's log, with the rules that Raft leaves to its user: what is stored before
-// which message leaves, and what is applied when. It lives at the replica's home, and throws
-// replication::ReplicaError.
+// Runs the Raft engine on a replica's log. It implements the rules that the Raft library leaves to
+// its user: what must be durable before a message is sent, and when an entry is applied.
+//
+// Only the replica's thread uses it. Every function may throw replication::ReplicaError.
 class Consensus {
  public:
   struct Callbacks {
     // An urgent message has no entries, and may overtake the others.
     std::function<void(std::uint64_t to, const std::string& message, bool is_urgent)> send;
     std::function<bool()> may_campaign;
-    // The state has moved after a sync, outside of any call.
+    // Reports that a completed sync has changed the state, outside of any call by the owner.
     std::function<void()> changed;
   };
 
-  // All up to `commit` is known to be committed. `hard_state` is kept up to date, and stored.
+  // `commit` is an index that is known to be committed. This class keeps the term and the vote in
+  // `hard_state` up to date, and stores them.
   Consensus(const replication::Environment& env, replication::Replica& replica,
             HardState& hard_state, std::uint64_t commit, std::uint64_t election_ticks,
             Callbacks callbacks);
 
   void tick();
   void receive(const RaftMessage& message);
-  // It gets the next index. REQUIRES: may_propose(), and for kMembers !state().changes_members.
+  // Appends the entry at the next index.
+  // REQUIRES: may_propose(), and for kMembers !state().changes_members.
   void propose(replication::Entry entry);
   void transfer(std::uint64_t to);
   void probe(std::uint64_t id);
@@ -56,7 +59,8 @@ class Consensus {
     std::vector<replication::LoggedEntry> entries;
   };
 
-  // `offered`: the entries that the engine has just been shown.
+  // Handles all pending output of the engine. `offered` holds the payloads of the entries that the
+  // engine has just been given.
   void take_ready(const std::vector<replication::Entry>& offered = {});
   void append(const Engine::Ready& ready, const std::vector<replication::Entry>& offered);
   void store_and_send(const Engine::Ready& ready);

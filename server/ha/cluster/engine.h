@@ -11,10 +11,10 @@
 
 namespace leveret::cluster {
 
-// Raft without thread, clock, disk or socket: the crate `raft`, in engine/. It reads the log that
-// it is given. After each call the owner takes what is ready().
+// The Raft state machine, without a thread, clock, disk or socket. It wraps the Rust crate `raft`
+// in engine/, and reads the log that it is given. After each call the owner must handle ready().
 //
-// All of it throws replication::ReplicaError if the engine has met what cannot be.
+// Every function throws replication::ReplicaError if an invariant of the engine is violated.
 class Engine {
  public:
   struct Start {
@@ -22,7 +22,7 @@ class Engine {
     std::uint64_t term = 0;
     std::uint64_t vote = 0;
     std::uint64_t commit = 0;
-    std::uint64_t applied = 0;  // the members are those of this index
+    std::uint64_t applied = 0;  // the index to which the given members belong
     std::uint64_t election_ticks = 0;
     std::uint64_t message_bytes = 0;
     std::uint64_t seed = 0;
@@ -38,39 +38,44 @@ class Engine {
   };
   struct Outgoing {
     RaftHeader header;
-    std::uint64_t entries = 0;  // behind header.index
+    std::uint64_t entries = 0;  // how many entries follow header.index
     bool waits_for_disk = false;
   };
   struct Ready {
     std::uint64_t number = 0;
-    std::vector<replication::LogId> entries;  // for the log, before any other call
+    // The owner must append these to the log before it makes any other call.
+    std::vector<replication::LogId> entries;
     std::vector<Outgoing> messages;
-    std::uint64_t apply_up_to = 0;  // committed, and on this disk; 0: nothing new
+    // Entries up to this index are committed and durable on this node. 0 means no change.
+    std::uint64_t apply_up_to = 0;
   };
 
   virtual ~Engine() = default;
 
   virtual void tick() = 0;
   virtual void step(const RaftMessage& message) = 0;
-  // REQUIRES: it leads, and neither transfers nor, for kMembers, changes members.
+  // REQUIRES: this node is the leader, and no leadership transfer is in progress. For kMembers, no
+  // other membership change may be in progress.
   virtual void propose(const replication::Entry& entry) = 0;
   virtual std::optional<Ready> ready() = 0;
-  // All up to that Ready is durable.
+  // Reports that the Ready with this number, and all earlier ones, are durable.
   virtual void persisted(std::uint64_t number) = 0;
-  // All changes of members up to there have been given to change().
+  // Reports that every membership change up to this index has been passed to change().
   virtual void applied(std::uint64_t index) = 0;
   virtual void change(const Member& member, bool removes) = 0;
   virtual void transfer(std::uint64_t to) = 0;
-  // That node may have other entries than the leader thinks.
+  // Makes the leader forget that node's match index and find it again, as is needed after a
+  // restart.
   virtual void probe(std::uint64_t id) = 0;
-  // If that node seems to need trimmed entries, it is sent those that follow them.
+  // If that node seems to need compacted entries, makes the leader try its first remaining entry.
   virtual void offer_log(std::uint64_t id) = 0;
-  // On the leader: up to where that node has the log durably.
+  // On the leader, returns the match index: the last entry that is known to be durable on that
+  // node.
   virtual std::uint64_t matched(std::uint64_t id) const = 0;
   virtual State state() const = 0;
 };
 
-// Why this build cannot be a node of a cluster; null: it can.
+// Returns why this build cannot be a node of a cluster, or null if it can.
 const char* why_no_engine();
 std::unique_ptr<Engine> make_engine(const Engine::Start& start, const Members& members,
                                     const replication::EntryLog& log);

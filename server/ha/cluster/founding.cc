@@ -48,8 +48,8 @@ std::optional<Members> first_members(const StatusHeartbeat& own, PeerTable& peer
 
 void found_cluster(replication::Disk& disk, const Members& members,
                    const std::function<std::uint64_t()>& random) {
-  // In a cluster a torn end counts as damage, so what a single broker's crash has left is mended
-  // first.
+  // In a cluster, a torn record at the end of a file counts as damage. So the traces of a single
+  // broker's crash are repaired first.
   queue::store::Segments segments(disk, random);
   const auto found =
       must(queue::store::recover(disk, segments, {.read_interleaved = false, .progress = nullptr}));

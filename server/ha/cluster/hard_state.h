@@ -10,7 +10,8 @@
 
 namespace leveret::cluster {
 
-// What a node stores that is its own, and no other node's.
+// Raft's persistent state (the current term and the vote), with the node's identity and the known
+// damage to its files. Unlike the data files, it is not replicated.
 struct HardState {
   static constexpr replication::Kind kKind = replication::Kind::kHardState;
   static constexpr const char* kFileName = "replica.ballot";
@@ -19,7 +20,8 @@ struct HardState {
     visit.added(self.has_diverged);
   }
 
-  // Both block, and throw replication::ReplicaError. Empty: the directory was never a node's.
+  // Both functions block, and throw replication::ReplicaError. read() returns nothing if the
+  // directory has never belonged to a node.
   static std::optional<HardState> read(replication::Disk& disk) {
     return replication::decode<HardState>(replication::read_mirrored(disk, kFileName).value_or(""));
   }
@@ -31,9 +33,12 @@ struct HardState {
   std::string name;
   std::uint64_t term = 0;
   std::uint64_t vote = 0;
-  std::string damaged = {};  // a file that is to be fetched from another node; empty: none
-  std::vector<std::string> beyond_repair = {};  // no other node had them better
-  bool has_diverged = false;  // it has committed other entries than the cluster has
+  // A corrupt file that must be fetched from another node. Empty if there is none.
+  std::string damaged = {};
+  // Corrupt files of which no node had a valid copy.
+  std::vector<std::string> beyond_repair = {};
+  // This node has committed other entries than the cluster, and refuses to start.
+  bool has_diverged = false;
 };
 
 }  // namespace leveret::cluster

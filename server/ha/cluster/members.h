@@ -17,19 +17,20 @@ struct Member {
   }
   bool operator==(const Member&) const = default;
 
-  // Drawn with the data directory. A node that has lost its disk is a stranger, whatever its name.
+  // A random number that is created with the data directory. A node that has lost its disk gets a
+  // new id, and so is not a member, even if its name is the same.
   std::uint64_t id = 0;
   std::string name;
   std::string address;
-  bool votes = false;  // else it is a learner
+  bool votes = false;  // false for a learner
 };
 
-// One entry changes one member.
+// The cluster's configuration in Raft's sense. Each log entry adds, removes or promotes one member.
 struct Members {
   static constexpr replication::Kind kKind = replication::Kind::kMembers;
   static void fields(auto& self, auto& visit) { visit(self.index, self.all); }
 
-  // Null: there is none.
+  // Both return null if there is no such member.
   const Member* find(std::uint64_t id) const {
     const auto at =
         std::find_if(all.begin(), all.end(), [id](const Member& it) { return it.id == id; });
@@ -45,7 +46,7 @@ struct Members {
         std::count_if(all.begin(), all.end(), [](const Member& it) { return it.votes; }));
   }
 
-  std::uint64_t index = 0;  // of the entry that has made it so
+  std::uint64_t index = 0;  // the log entry that established this list
   std::vector<Member> all;
 };
 

@@ -7,17 +7,17 @@
 #include "server/ha/cluster/members.h"
 #include "server/ha/replication/entry.h"
 
-// What the nodes of a cluster say to each other.
+// The messages between the nodes of a cluster.
 
 namespace leveret::cluster {
 
-// A later release looks at this number in the beacons, and uses what it has added only when all
-// members have it.
+// The protocol version in status heartbeats. A later release must use its additions only when all
+// members report its version.
 inline constexpr std::uint64_t kProtocol = 1;
 
 // The engine's message without its entries.
 struct RaftHeader {
-  // Those of the crate's numbers that matter outside of it.
+  // The values are those of the crate's MessageType. Only the ones that C++ code needs are named.
   enum class Type : std::uint64_t {
     kAppend = 3,
     kVote = 5,
@@ -48,7 +48,7 @@ struct RaftMessage {
   std::vector<replication::Entry> entries;
 };
 
-// Of one key of the configuration.
+// A hash of the value of one top-level key of the configuration file.
 struct Digest {
   static void fields(auto& self, auto& visit) { visit(self.key, self.value); }
   auto operator<=>(const Digest&) const = default;
@@ -71,8 +71,9 @@ struct Reached {
   replication::LogId log_id;
 };
 
-// What a node says of itself, several times an election timeout. Once the cluster is founded, no
-// promise rests on it.
+// What a node reports about itself, at least three times in each election timeout. It is separate
+// from Raft's own heartbeats. Once the cluster is founded, the safety of the log does not depend on
+// it.
 struct StatusHeartbeat {
   static constexpr replication::Kind kKind = replication::Kind::kStatusHeartbeat;
   static void fields(auto& self, auto& visit) {
@@ -88,35 +89,38 @@ struct StatusHeartbeat {
   std::uint64_t protocol = kProtocol;
   std::string version;
   std::string cluster;
-  std::uint64_t cluster_id = 0;  // 0: it is in no cluster yet
+  std::uint64_t cluster_id = 0;  // 0 if the sender belongs to no cluster yet
   Member self;
-  std::uint64_t incarnation = 0;  // see Replica::life()
-  bool is_answer = false;         // to a stranger's
-  bool has_data = false;          // of a single broker
-  Members members;                // without an origin: those of its configuration
+  std::uint64_t incarnation = 0;  // see Replica::incarnation()
+  bool is_answer = false;         // it answers another status, and gets no answer itself
+  bool has_data = false;          // the sender has a single broker's data
+  Members members;                // the configured nodes, as long as `cluster_id` is 0
   std::uint64_t term = 0;
   bool is_leader = false;
   bool is_serving = false;
-  bool is_eligible = false;  // to lead
+  bool is_eligible = false;  // the sender may become the leader
   bool fetches_files = false;
-  replication::LogId base;        // of its log
-  std::uint64_t needs_after = 0;  // it will want the entries behind this one
+  replication::LogId base;        // see EntryLog::base()
+  std::uint64_t needs_after = 0;  // the sender needs the entries after this index
   std::uint64_t applied = 0;
   std::uint64_t free_bytes = 0;
   std::vector<Digest> digests;
-  std::vector<Lag> lags;  // the leader's
+  std::vector<Lag> lags;  // only the leader sends these
 
-  // Version 0.1.0 sends none of the following.
+  // Version 0.1.0 sends none of the following fields.
   std::uint64_t sent_at = 0;  // milliseconds on the sender's clock, never 0
-  std::uint64_t echo = 0;     // `sent_at` of the last beacon of the leader of `term`
+  std::uint64_t echo = 0;     // `sent_at` of the last status from the leader of `term`
   std::uint64_t applied_term = 0;
-  std::vector<Reached> reached;  // of the others, so that a restored node learns what it has lost
-  std::string damage;            // see PeerStatus
-  bool is_leaving = false;       // its process is about to end
-  std::string preferred;         // its cluster.prefer
-  bool files_differ = false;     // from what the log has written, so it serves none
-  std::uint32_t applied_fingerprint = 0;  // of that entry; 0: unknown
-  std::vector<std::uint64_t> diverged;    // the lives of members that have applied other entries
+  // How far the other members have come. A restored node learns from this what it has lost.
+  std::vector<Reached> reached;
+  std::string damage;       // see PeerStatus
+  bool is_leaving = false;  // the sender's process is about to end
+  std::string preferred;    // the sender's cluster.prefer
+  // The sender's files differ from what the log has written, so it supplies no snapshot.
+  bool files_differ = false;
+  std::uint32_t applied_fingerprint = 0;  // of the entry at `applied`; 0 if it is unknown
+  // The incarnations of the members that have applied other entries than the sender.
+  std::vector<std::uint64_t> diverged;
 };
 
 }  // namespace leveret::cluster

@@ -11,36 +11,38 @@
 
 namespace leveret::cluster {
 
-// Both lists are sorted.
+// Returns the keys whose digests differ or are missing on one side. Both lists must be sorted.
 std::vector<std::string> differing_keys(const std::vector<Digest>& own,
                                         const std::vector<Digest>& other);
 
 struct Peer {
   StatusHeartbeat status;
-  std::string route;         // by which it has come
-  MonotonicMs heard_at = 0;  // of any message
-  // The last entry that it has ever reported as applied.
+  std::string route;         // the connection on which the status arrived
+  MonotonicMs heard_at = 0;  // when the last message of any kind arrived
+  // The highest entry that this peer has ever reported as applied.
   replication::LogId reached = {};
 };
 
-// The last beacons of other nodes, members or not. Used by one thread.
+// The latest status heartbeat of each other node, whether it is a member or not. A node counts as
+// silent when nothing has arrived from it for `silence_ms`. Used by one thread.
 class PeerTable {
  public:
   PeerTable(const Clock& clock, MonotonicMs silence_ms) : clock_(clock), silence_ms_(silence_ms) {}
 
-  // True: that node is new, or has started anew, or has other files.
+  // Stores the status. Returns true if the sender's incarnation is new: it was unknown, has
+  // restarted, or has installed a snapshot.
   bool note(const std::string& route, StatusHeartbeat status);
-  // Another kind of message has come from that node.
+  // Records that another kind of message has arrived from that node.
   void note_message(std::uint64_t id);
-  // Also if it has gone silent. Null: it is not known.
+  // Returns the peer even if it is silent, or null if it is unknown.
   const Peer* last_of(std::uint64_t id) const;
-  // These know only those that are not silent.
+  // The next three functions ignore silent peers.
   const Peer* find(std::uint64_t id) const;
-  // One that is in no cluster yet.
+  // Finds a node that belongs to no cluster yet.
   const Peer* find_unjoined(std::string_view name) const;
   std::vector<const Peer*> all() const;
 
-  // Logs what is wrong with another node, unless that has been said in the last minute.
+  // Logs a warning, unless the same text was logged in the last minute.
   void warn_once(const std::string& text);
 
  private:

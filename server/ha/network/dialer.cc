@@ -51,7 +51,7 @@ void Dialer::look_up(const std::string& name) {
     }
     loop_.post([this, name, found](Loop& loop) {
       Host& known = hosts_[name];
-      // A resolver that is down must not take the cluster along.
+      // The last known address stays in use, so that a DNS outage does not stop the cluster.
       known = {found.address ? found.address : known.address, found.problem, loop.now() + 1000};
     });
   });

@@ -14,16 +14,17 @@
 
 namespace leveret::server {
 
-// Begins connections to other nodes without blocking. Names are looked up beside the loop, again
-// and again, since a node in a container comes back at another address.
+// Opens connections to other nodes without blocking. Worker threads resolve host names, and repeat
+// that at most once a second, because a node in a container may return at another address.
 //
 // Home loop: the one given.
 class Dialer {
  public:
   Dialer(Loop& loop, std::shared_ptr<const TlsContext> tls) : loop_(loop), tls_(std::move(tls)) {}
 
-  // The connection is under way, and its handshake tells how it went. Null: it has failed at once,
-  // or the name is not known yet; *problem says so.
+  // Starts to connect. The TLS handshake on the returned transport shows whether that succeeds.
+  // Returns null and sets *problem if the attempt has failed at once, or if the name is not
+  // resolved yet.
   std::unique_ptr<TlsTransport> dial(const config::PeerAddress& to, std::string* problem);
 
  private:

@@ -11,7 +11,8 @@
 namespace leveret::server {
 namespace {
 
-// Twice what the relays of eight followers can have under way, so tunnels never cause an eviction.
+// The limit on pending connections. It is twice what the relays of eight followers can open at
+// once, so tunnels never cause an eviction.
 constexpr std::size_t kIncomingMax = 1024;
 constexpr std::size_t kTunnelRequestMax = 256 * 1024;
 constexpr MonotonicMs kFirstMessageMs = 5000;
@@ -116,7 +117,7 @@ void Handshakes::add_outgoing(Outgoing outgoing) {
   added.transport = dialer_.dial(added.to, &problem);
   if (!added.transport) return fail_outgoing(id, problem);
   added.until = loop_.now() + kLinkConnectMs;
-  // If the kernel has no room for it, the deadline ends the attempt.
+  // If epoll cannot watch the socket, the deadline ends the attempt.
   events_.watch(added.transport->descriptor(), id);
   check_later(id);
 }

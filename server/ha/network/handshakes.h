@@ -20,16 +20,16 @@ struct OpenedLink {
   std::string problem = {};                 // why it has failed; may be empty
 };
 
-// Opens the connections between nodes on a thread of its own, so that no number of TLS handshakes
-// can delay a heartbeat. The first message of an incoming connection decides whether it becomes a
-// link or a tunnel. Nothing is read from a peer that does not know the secret.
+// Opens the connections between nodes on a thread of its own, so that TLS handshakes cannot delay a
+// heartbeat. The first message of an incoming connection decides whether it becomes a link or a
+// tunnel. Nothing is read from a peer that does not know the secret.
 //
-// Home loop: the one given, which sleeps in this. All callbacks run there.
+// Home loop: the one given, which waits on this object's sockets. All callbacks run there.
 class Handshakes {
  public:
   using OnLink = std::function<void(std::shared_ptr<OpenedLink>)>;
   struct Callbacks {
-    OnLink link;  // an incoming one
+    OnLink link;  // receives each incoming link
     std::function<bool()> takes_tunnels;
     std::function<void(const TunnelRequest&, std::unique_ptr<Transport>)> tunnel;
   };
@@ -38,7 +38,7 @@ class Handshakes {
 
   // Any thread. Takes ownership of the socket.
   void accept(int descriptor);
-  // Any thread. Callbacks `done` exactly once, unless the loop stops first.
+  // Any thread. Calls `done` exactly once, unless the loop stops first.
   void dial(const config::PeerAddress& to, OnLink done);
 
  private:

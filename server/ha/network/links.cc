@@ -10,7 +10,7 @@
 namespace leveret::server {
 namespace {
 
-// The list of a million files fits.
+// This is large enough for the listing of a million files.
 constexpr std::size_t kLinkMessageMax = 64U << 20;
 constexpr std::size_t kLinkReadBytes = 256 * 1024;
 // Smaller messages cost little if they are sent twice.
@@ -50,7 +50,7 @@ Links::Links(Loop& loop, Handshakes& handshakes, std::size_t output_max, Receive
 void Links::accept(std::shared_ptr<OpenedLink> opened) {
   loop_.post([this, opened = std::move(opened)](Loop&) {
     const Peer& peer = opened->transport->peer();
-    // In parentheses it is no address, so nobody dials it.
+    // The parentheses tell a route from an address, so that it is never dialed.
     const std::string route = "(" + config::PeerAddress{peer.host, peer.port}.text() + ")";
     const ConnectionId id = add(route, *opened);
     if (links_.contains(id)) incoming_[route] = id;
@@ -88,7 +88,7 @@ void Links::send(const std::string& to, Lane lane, std::string_view message) {
   Destination& destination = destinations_[to];
   Outlet& outlet = destination.outlet(lane);
   if (works(outlet.link)) return enqueue(outlet.link, lane, message);
-  // After a network cut, TCP retransmits less and less often. A new connection is there sooner.
+  // After a network cut, TCP retransmits less and less often. A new connection works sooner.
   dial(to, lane);
   // Entries wait for a connection that is about to open, or they would arrive out of order.
   const bool may_divert = lane == Lane::kUrgent || outlet.has_failed;

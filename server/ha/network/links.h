@@ -15,11 +15,11 @@
 
 namespace leveret::server {
 
-// Messages to and from other nodes, over connections that Handshakes has opened. A connection is
-// made when there is something to send. A message that a connection cannot take is dropped, so a
-// node that hangs costs the others a bounded amount of memory and no time.
+// Sends and receives the messages between nodes, over connections that Handshakes has opened. A
+// connection is opened when there is something to send. A message that does not fit into the output
+// buffer is dropped, so a hung node costs the others a bounded amount of memory and no time.
 //
-// Home loop: the one given, which sleeps in this.
+// Home loop: the one given, which waits on this object's sockets.
 class Links {
  public:
   // Each lane to an address has its own connection, so heartbeats do not wait behind log entries.
@@ -34,8 +34,8 @@ class Links {
   void accept(std::shared_ptr<OpenedLink> opened);
   // `to`: HOST:PORT, or a route. The route of an incoming connection has no lanes.
   void send(const std::string& to, Lane lane, std::string_view message);
-  // The node at `address` has just sent a message on `route`. That route stands in while this
-  // node's own connections to the address are down.
+  // Records that the node at `address` has just sent a message on `route`. That route is used
+  // instead of this node's own connections to the address while those are down.
   void heard(const std::string& address, const std::string& route);
   // The IP address from which that node connects. Empty if it is unknown, or if another node
   // connects from the same one.
@@ -49,7 +49,7 @@ class Links {
     bool overflows = false;
   };
   struct Link {
-    std::string route;  // of an outgoing connection: the address
+    std::string route;  // for an outgoing connection, this is the address
     std::unique_ptr<TlsTransport> transport;
     Buffer input;
     Outbox output = {};
@@ -58,17 +58,17 @@ class Links {
   };
   // This node's own connection for one lane.
   struct Outlet {
-    ConnectionId link;  // may be gone
+    ConnectionId link;  // the link may have been closed since
     bool is_dialing = false;
-    bool has_failed = false;  // the last attempt to connect
+    bool has_failed = false;  // the last attempt to connect has failed
     MonotonicMs dial_at = 0;
-    Outbox waiting;  // for the attempt that is under way
+    Outbox waiting;  // messages that wait for the current attempt
   };
   struct Destination {
     Outlet& outlet(Lane lane) { return outlets.at(static_cast<std::size_t>(lane)); }
 
     std::array<Outlet, 2> outlets;
-    std::string last_error;  // as it was logged
+    std::string last_error;  // kept so that the same error is logged only once
     // The incoming connection on which that node was last heard.
     ConnectionId reverse_link;
     MonotonicMs heard_at = 0;

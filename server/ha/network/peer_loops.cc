@@ -98,7 +98,8 @@ void PeerLoops::stop() {
   for (auto* worker : {&log_worker_, &apply_worker_, &sync_worker_, &read_worker_}) worker->reset();
 }
 
-// A process that has stood still makes up for no ticks, or it would depose a sound leader.
+// Ticks that were missed during a pause are not made up. A burst of ticks would start an election
+// against a healthy leader.
 void PeerLoops::tick() {
   replica_loop().call_at(replica_loop().now() + tick_ms_, [this](Loop&) { tick(); });
   guarded(callbacks_.tick);
@@ -116,7 +117,7 @@ void PeerLoops::fail(const std::string& what) {
   if (!std::exchange(failed_, true)) callbacks_.failed(what);
 }
 
-// Thousands of sockets may have to be shut down, which is no work for the consensus thread.
+// Thousands of sockets may have to be shut down, so this does not run on the consensus thread.
 void PeerLoops::drop_tunnels(const std::string& node, const std::string& address) {
   handshakes_loop().post([this, node, host = links_.source_host_of(address)](Loop&) {
     if (const std::size_t count = tunnels_->drop(node, host); count > 0) {

@@ -16,20 +16,20 @@ namespace leveret::server {
 
 class Listener;
 
-// The threads and sockets that replication runs on, apart from any broker's: a loop for the links,
-// which is the replica's home, one for TLS handshakes, one for listening ports, one for the relay,
-// and the workers.
+// The threads and sockets that replication uses. They are independent of any broker's. There are
+// four event loops: the replica's thread, which also serves the links, and one each for TLS
+// handshakes, listening ports and the relay. Four workers do the disk I/O.
 class PeerLoops {
  public:
   struct LinkCallbacks {
     Links::Receive receive;
-    // Whether tunnels are taken now, and where they go. These two run on the handshakes' loop, and
-    // must not throw.
+    // takes_tunnels() says whether tunnels are accepted now, and tunnel() receives them. Both run
+    // on the loop of the handshakes, and must not throw.
     std::function<bool()> takes_tunnels = [] { return false; };
     std::function<void(Service, std::unique_ptr<Transport>)> tunnel = nullptr;
   };
-  // The others run at home, and may throw replication::ReplicaError. After failed() none of them
-  // runs any more.
+  // Unless noted above, the callbacks run on the replica's thread and may throw
+  // replication::ReplicaError. None of those runs after failed().
   struct Callbacks {
     LinkCallbacks links;
     std::function<void()> tick;
@@ -45,22 +45,23 @@ class PeerLoops {
   const std::shared_ptr<const TlsContext>& tls() const { return tls_; }
   Loop& ports_loop() const { return loops_.control(); }
 
-  // Before start(). Returns the address with its port; throws std::runtime_error.
+  // Must be called before start(). Returns the address with its port. Throws std::runtime_error.
   std::string listen(const config::PeerAddress& where);
   void set_node_name(const std::string& name) { relay_.set_node_name(name); }
   void start(bool with_relay);
-  // Before whatever the calls and the workers' jobs refer to ends.
+  // Joins all threads. Must be called before anything that callbacks or jobs refer to is destroyed.
   void stop();
 
-  // At home. Disconnects the clients that this follower relays.
+  // Disconnects the clients that this follower relays. Only the replica's thread calls it.
   void drop_tunnels(const std::string& node, const std::string& address);
 
   // Any thread.
   void post_to_relay(const std::function<void(Relay&)>& task);
-  // Runs the task at home, and waits for that; not on a loop. Throws std::runtime_error if it does
-  // not run.
+  // Runs the task on the replica's thread and waits for it, so it must not be called on an event
+  // loop. Throws std::runtime_error if replication has failed.
   void call(const std::function<void()>& task);
-  // The replica's files between two runs of entries, for a backup. Blocks; not on a loop.
+  // Takes a snapshot of the files between two applied entries, for a backup. It blocks, so it must
+  // not be called on an event loop.
   std::shared_ptr<backup::Snapshot> take_snapshot() {
     return disk_->take_snapshot_on(env_.apply_worker);
   }

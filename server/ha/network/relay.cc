@@ -12,16 +12,17 @@ namespace {
 constexpr MonotonicMs kGreetingMs = 10'000;
 constexpr MonotonicMs kHoldMs = 5000;
 constexpr MonotonicMs kRelayPollMs = 20;
-// A leader that hands over says good-bye to its clients meanwhile.
+// A leader that hands over has this long to send connection.close to its relayed clients.
 constexpr MonotonicMs kHandoverGraceMs = 300;
-// For a leader that throttles the client, and so reads the end of its stream late.
+// A leader that throttles a client may take this long to read the end of its stream.
 constexpr MonotonicMs kTunnelClosingMs = 30'000;
-// Tunnels being opened at a time. The leader's other handshakes wait behind no more than these.
+// At most this many tunnels are opened at a time, so the leader's other handshakes do not wait
+// long.
 constexpr std::size_t kDialingMax = 64;
-// Of one socket, before the others get their turn.
+// One socket is read at most this often before the other sockets are served.
 constexpr int kRelayReadsMax = 4;
 
-// An idle pair holds no memory.
+// Releases an empty buffer, so that an idle pair holds no memory.
 Transport::Result read_for_relay(OutputQueue& queue, Transport& from) {
   constexpr std::size_t kReadBytes = 64 * 1024;
   const Transport::Result read = from.read(queue.buffer().prepare(kReadBytes), kReadBytes);
@@ -62,7 +63,7 @@ void Relay::set_leader(const std::string& address) {
   }
 }
 
-// Both sockets of a pair have its id, and an event of either lets all move that can.
+// Both sockets of a pair are watched under its id. An event on either one serves both directions.
 void Relay::serve(ConnectionId id) {
   const auto at = pairs_.find(id);
   if (at == pairs_.end()) return;
@@ -116,7 +117,7 @@ void Relay::dial_waiting() {
   }
 }
 
-// No byte of the client leaves before the leader has agreed, so another leader can be tried.
+// No client data is sent before the leader has accepted the tunnel, so another leader can be tried.
 void Relay::await_tunnel(ConnectionId id, Pair& pair) {
   Transport::Result result{0, pair.leader->shake_hands()};
   if (result.status == Transport::Status::kMore)
@@ -222,7 +223,7 @@ void Relay::check_deadlines() {
   }
   checks_soon_ = false;
   check_soon();
-  // Such a client gets no reason, and no leader knows of it.
+  // These clients get no reason and no leader knows of them, so this log is their only trace.
   auto& log = log_of(LogArea::kCluster);
   if (cut_off > 0) log.warn("connections closed because their leader is not heard: {}", cut_off);
   if (unserved > 0)

@@ -13,20 +13,21 @@
 
 namespace leveret::server {
 
-// Carries the bytes of a follower's clients to the leader and back, each through a tunnel of its
-// own. A side is not read while the other has not taken what came before, so backpressure works as
-// on a direct connection. A client waits up to five seconds for a leader, and is closed when that
-// leader goes. Only a few tunnels are opened at a time, and the other clients wait in order.
+// Copies the bytes of a follower's clients to the leader and back, through one tunnel for each
+// client. A side is not read until the other side has taken the previous data, so backpressure
+// works as on a direct connection. A client waits up to five seconds for a leader, and is closed
+// when that leader is replaced. Only a few tunnels are opened at a time, and the other clients wait
+// in order.
 //
-// Home loop: the one given, which sleeps in this.
+// Home loop: the one given, which waits on this object's sockets.
 class Relay {
  public:
   Relay(Loop& loop, const std::shared_ptr<const TlsContext>& tls);
 
-  // Before the loop runs. The leader learns this name with each tunnel.
+  // Must be called before the loop runs. The leader learns this name with each tunnel.
   void set_node_name(std::string name) { node_name_ = std::move(name); }
   void accept(Service service, std::shared_ptr<Transport> client);
-  // HOST:PORT; empty: no leader serves.
+  // `address` is HOST:PORT, or empty if no leader serves.
   void set_leader(const std::string& address);
 
  private:
@@ -34,8 +35,8 @@ class Relay {
 
   struct Pair {
     enum class Phase : std::uint8_t {
-      kGreeting,  // the client's first bytes, and its handshake, say who it is
-      kWaiting,   // for a leader, or for its turn
+      kGreeting,  // waits for the client's first bytes, after its TLS handshake and PROXY header
+      kWaiting,   // waits for a leader, or for its turn to dial
       kDialing,
       kSplicing,
       kClosing,  // the client has gone, and the leader has yet to close the tunnel
@@ -53,7 +54,7 @@ class Relay {
   enum class CopyResult : std::uint8_t { kOpen, kSourceEnded, kTargetEnded };
 
   void serve(ConnectionId id);
-  // These return false if the pair is over.
+  // These return false if the pair must be removed.
   bool greet(ConnectionId id, Pair& pair);
   bool splice(ConnectionId id, Pair& pair);
   bool close_tunnel(ConnectionId id, Pair& pair);
@@ -78,7 +79,7 @@ class Relay {
   std::set<ConnectionId> waiting_, dialing_;  // the pairs in these phases, oldest first
   std::set<std::pair<MonotonicMs, ConnectionId>> deadlines_;
   MonotonicMs dial_at_ = 0;    // a failed attempt pauses all dialing until then
-  MonotonicMs opened_at_ = 0;  // the last tunnel
+  MonotonicMs opened_at_ = 0;  // when the last tunnel was opened
   bool checks_soon_ = false;
 };
 

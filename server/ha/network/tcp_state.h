@@ -7,14 +7,14 @@ namespace leveret::server {
 // connect() has neither succeeded nor failed yet.
 bool is_connecting(int descriptor);
 bool is_established(int descriptor);
-// Sent data was not acknowledged within the retransmission timeout, which is 200 ms or more. A slow
-// network or a peer that does not read is no such case.
+// True if sent data was not acknowledged within the retransmission timeout, which is 200 ms or
+// more. A slow network or a peer that does not read does not cause this.
 bool is_retransmitting(int descriptor);
 
-// Has the kernel end an idle connection within seconds when the other machine is gone.
+// Turns on TCP keep-alive, so that an idle connection ends within seconds if the peer is gone.
 void probe_when_idle(int descriptor);
-// Has the kernel end the connection when the peer has taken no data for ten seconds. Not for
-// tunnels, which backpressure may stop for any time.
+// Makes the kernel end the connection when the peer has taken no data for ten seconds. Tunnels must
+// not use this, because backpressure may stop them for any time.
 void limit_stalls(int descriptor);
 // Makes close() discard unsent data, so that it cannot arrive after the network has recovered.
 void discard_on_close(int descriptor);

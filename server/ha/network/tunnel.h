@@ -8,12 +8,13 @@
 #include "server/ha/replication/wire.h"
 #include "server/runtime/net/transport.h"
 
-// A client of a follower gets to the leader through a connection of its own between the two. That
-// begins as a link does, with one message, a TunnelRequest. The leader answers with the byte
-// kTunnelOpen, or closes it, and from then on the bytes are the client's.
+// Each client of a follower reaches the leader through a tunnel: a connection of its own between
+// the two nodes. The follower first sends a TunnelRequest, framed like a message on a link. The
+// leader closes the connection, or answers with the byte kTunnelOpen. All later bytes are the
+// client's.
 //
-// The follower sends TLS close_notify only when the client has gone. A tunnel that ends without it
-// was lost with the follower.
+// The follower sends TLS close_notify only when the client has gone. If a tunnel ends without it,
+// the follower was lost.
 
 namespace leveret::server {
 
@@ -22,7 +23,7 @@ enum class Service : std::uint8_t {
   kAmqp,
   kManagement,
   kMetrics,
-  kLocal,  // leveretctl; through a tunnel it has shown its key to the follower
+  kLocal,  // leveretctl; in a tunnel, the follower has already checked its key
 };
 
 inline constexpr char kTunnelOpen = '+';
@@ -37,12 +38,13 @@ struct TunnelRequest {
   }
 
   Service service = Service::kAmqp;
-  Peer client;            // as the follower sees it
-  TlsFacts tls;           // the client's, which ends at the follower; without a protocol: none
+  Peer client;  // as the follower sees it
+  // The client's TLS session, which ends at the follower. `protocol` is empty for a plain client.
+  TlsFacts tls;
   std::string node = {};  // the follower's name; version 0.1.0 sends none
 };
 
-// A message of a link: its size in four bytes, and then its own.
+// Appends the message's size in four bytes, and then the message.
 void append_framed(std::string_view message, Buffer& to);
 
 }  // namespace leveret::server

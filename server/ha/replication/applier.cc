@@ -73,7 +73,8 @@ void Applier::carry_out(const Operation& operation) {
       unsynced_.erase(name);
       return remove_if_exists(disk_, name);
     case kRename:
-      // Earlier entries that are applied again do not find the file under its new name.
+      // The file is synced first, because a replay of earlier entries cannot find it under its new
+      // name.
       if (File* file = file_to_change(name)) {
         must(file->sync());
         must(disk_.rename(name, std::string(operation.bytes)));

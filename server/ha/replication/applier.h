@@ -13,11 +13,11 @@
 
 namespace leveret::replication {
 
-// Turns entries into operations, and joins the pieces of a batch for that.
+// Decodes entries into operations, and joins the pieces of a batch that spans several entries.
 class BatchReader {
  public:
-  // The operations are valid until the next call, and while the entry lives. Empty: the batch goes
-  // on in the next entry. Throws ReplicaError.
+  // Returns nothing if the batch continues in the next entry. The operations are valid until the
+  // next call, and only while the entry exists. Throws ReplicaError.
   std::optional<std::vector<Operation>> read(const Entry& entry);
   // Frees the bytes of the last operations.
   void release() { std::string().swap(joined_); }
@@ -28,8 +28,9 @@ class BatchReader {
   std::uint64_t term_of_pieces_ = 0;
 };
 
-// Carries out entries on a data directory, and syncs nothing that the log still has. The files may
-// have any part of later entries already: once those are applied too, the result is the same.
+// Applies log entries to a data directory. It leaves syncing to the next checkpoint, because the
+// log can repeat the changes. The files may already contain any part of later entries: once those
+// are applied too, the result is the same.
 //
 // Used by one thread at a time. It blocks, and throws ReplicaError.
 class Applier {
@@ -37,21 +38,22 @@ class Applier {
   Applier(Disk& disk, Checkpoint from, std::optional<Manifest> manifest = std::nullopt)
       : disk_(disk), position_(std::move(from)), manifest_(std::move(manifest)) {}
 
-  // A batch in pieces is carried out whole with its last piece, or never.
+  // A batch that spans several entries is applied completely with its last piece, or not at all.
   void apply(const Entry& entry);
   const Checkpoint& position() const { return position_; }
   // The files that were written since the last call.
   std::set<std::string> take_unsynced() { return std::exchange(unsynced_, {}); }
-  // As of position(). Empty: it is not known yet, as with the data of an earlier release.
+  // The manifest at position(). Empty if it is not known yet, as with the data of an earlier
+  // release.
   const std::optional<Manifest>& manifest() const { return manifest_; }
-  // Takes the files as they are to be correct. REQUIRES: they have no part of a later entry.
+  // Builds the manifest from the current files. REQUIRES: they contain no part of a later entry.
   void adopt_files();
   // Whether an operation has found its file missing since the last call.
   bool take_missed_file() { return std::exchange(missed_file_, false); }
 
  private:
   void carry_out(const Operation& operation);
-  // Null: a later entry has removed it.
+  // Returns null if the file does not exist, which happens when a later entry has removed it.
   File* file_to_change(const std::string& name);
 
   Disk& disk_;

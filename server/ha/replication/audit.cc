@@ -76,7 +76,7 @@ void Audit::begin_pass() {
 void Audit::end_listing() {
   std::erase_if(witnesses_, [](const Witness& it) { return !it.incarnation; });
   if (witnesses_.size() < rules_.needed) return end_pass(/*is_complete=*/false);
-  // The first witness is asked about every block, so they take turns.
+  // Only the first witness is asked about every block, so the witnesses take turns at being first.
   std::swap(witnesses_.front(), witnesses_[passes_ % witnesses_.size()]);
   const auto own = std::make_shared<std::vector<std::string>>();
   inspect(
@@ -89,8 +89,8 @@ void Audit::end_listing() {
       });
 }
 
-// Files that have matched several times are compared less often. The rest is at least nine times as
-// long as the pass, which bounds the share of the disk's time.
+// Files that have matched several times are compared less often. The pause is at least nine times
+// as long as the pass, so the audit uses at most a tenth of the disk's time.
 void Audit::end_pass(bool is_complete) {
   ++attempts_;
   witnesses_.clear();
@@ -116,7 +116,8 @@ Audit::OwnBlock Audit::read_own(const Applier& applier, const std::string& name,
   if (applier.manifest()) own.changed_at = applier.manifest()->changed_at(name);
   const auto file = env_.disk.open(name, Disk::OpenMode::kRead);
   if (!file) {
-    // A lack of descriptors says nothing about the file.
+    // Another error, such as a lack of descriptors, says nothing about the file. The largest index
+    // makes every witness abstain.
     if (file.error().code != ENOENT) own.changed_at = UINT64_MAX;
     return own;
   }
@@ -225,8 +226,8 @@ void Audit::count_votes() {
   advance(/*skips_file=*/false);
 }
 
-// This replica has now applied all that the witnesses had. If that has not touched the file, they
-// have all read the same version of it.
+// This replica has now applied every entry that the witnesses had. If the file has not changed
+// meanwhile, all machines have read the same version of it.
 void Audit::confirm() {
   struct Result {
     bool differs = false;

@@ -14,41 +14,43 @@
 
 namespace leveret::replication {
 
-// Compares every block of a replica's files with those of other machines, slowly and in the
-// background. If enough of them agree on other content, it reports a difference to the replica.
+// Compares every block of a replica's files with those of other machines, the witnesses. It works
+// slowly and in the background. If enough witnesses agree on other content, it reports a difference
+// to the replica.
 //
 // The machines apply the log at different times. So a block counts only if its file has not changed
-// between the positions at which the machines have read it. The requests are those of an image, and
-// every release answers them.
+// between the log indexes at which the machines have read it. The audit uses the requests of a
+// snapshot fetch, which every release answers.
 //
-// It lives at the replica's home, and must live as long as the replica.
+// Only the replica's thread uses it. It must live as long as the replica.
 class Audit {
  public:
   struct Witnesses {
-    std::vector<std::string> addresses;  // that can be asked now
-    std::size_t needed = 1;              // to outvote this replica
-    // The only witness of a warm standby is no majority. It cannot outvote a file that passes its
-    // checksums, or one that it lacks.
+    std::vector<std::string> addresses;  // the witnesses that can be asked now
+    std::size_t needed = 1;              // how many must agree to outvote this replica
+    // True on a warm standby, whose only witness is its source. That is not a majority, so the
+    // source cannot outvote a file that passes its checksums, or a file that the source lacks.
     bool is_source = false;
   };
 
   // `witnesses` is called at the beginning of each pass.
   Audit(const Environment& env, Replica& replica, std::function<Witnesses()> witnesses);
 
-  // Every few milliseconds.
+  // Must be called every few milliseconds.
   void tick();
-  // False: the message is not for the audit.
+  // Returns false if the message is not for the audit.
   bool receive(std::string_view message);
 
  private:
   enum class Stage : std::uint8_t { kResting, kListing, kPacing, kReading, kAsking, kConfirming };
   struct Witness {
     std::string address;
-    std::optional<std::uint64_t> incarnation = {};  // empty: it has not listed whole files
-    std::uint64_t awaited = 0;                      // the serial of the open request; 0: none
-    bool was_asked = false;                         // about the present block
-    std::string content = {};                       // identifies its version, if that is another
-    std::uint64_t position = 0;                     // at which it has read that version
+    // Empty until the witness has listed consistent files.
+    std::optional<std::uint64_t> incarnation = {};
+    std::uint64_t awaited = 0;   // the serial of the unanswered request, or 0
+    bool was_asked = false;      // it was asked about the current block
+    std::string content = {};    // identifies its block if that differs from the local one
+    std::uint64_t position = 0;  // the log index at which it has read the block
   };
   struct OwnBlock {
     bool operator==(const OwnBlock&) const = default;
@@ -67,7 +69,7 @@ class Audit {
   void inspect(std::function<void(const Applier&)> job, std::function<void()> done);
   OwnBlock read_own(const Applier& applier, const std::string& name, std::uint64_t offset) const;
   void read_block();
-  // `is_strict`: the witnesses verify the checksums of the whole file before they answer.
+  // With `is_strict`, the witnesses verify the checksums of the entire file before they answer.
   void begin_vote(bool is_strict);
   void ask(Witness& witness);
   void take(Witness& witness, const Block& block);
@@ -79,23 +81,24 @@ class Audit {
   Replica& replica_;
   const std::function<Witnesses()> find_witnesses_;
   Stage stage_ = Stage::kResting;
-  MonotonicMs deadline_;  // of the stage
+  MonotonicMs deadline_;  // when the current stage ends
   MonotonicMs began_at_ = 0;
   MonotonicMs rest_ms_;
   std::uint64_t serial_;
   std::uint64_t passes_ = 0;
   std::uint64_t attempts_ = 0;
 
-  // Of the present pass.
+  // The remaining members describe the current pass.
   std::uint64_t incarnation_ = 0;
   Witnesses rules_;
   std::vector<Witness> witnesses_;
-  std::set<std::string> names_;  // the first is being compared
+  std::set<std::string> names_;  // the remaining files; the first one is being compared
   std::uint64_t offset_ = 0;
   OwnBlock own_;
   bool is_strict_ = false;
   MonotonicMs confirm_at_ = 0;
-  Witness accuser_;  // stands for those that outvote this replica, with their latest position
+  // One of the witnesses that outvote this replica, with the highest position among them.
+  Witness accuser_;
 };
 
 }  // namespace leveret::replication

@@ -35,14 +35,15 @@ void Backlog::close_batch() {
     bytes_ += entry.payload->size();
     entries_.push_back({std::move(entry), bytes_, end});
   }
-  // A batch that is larger than the window stays until as much has come behind it.
+  // A batch is dropped only when a full window has followed it, so even a larger batch can be
+  // pulled.
   constexpr std::size_t kEntriesMax = 16384;
   for (; bytes_ - entries_.front().batch_ends_at > sizes_.window || entries_.size() > kEntriesMax;
        entries_.pop_front())
     ++base_.index;
   if (furthest_ >= base_.index) return;
-  // The index goes on, so that an image which is being fetched cannot pass for whole without what
-  // is not kept now.
+  // No standby can continue from the remaining entries, so recording stops. One index is skipped,
+  // so that a snapshot in progress cannot appear consistent without the changes that go unrecorded.
   base_ = {0, last() + 1};
   entries_.clear();
 }

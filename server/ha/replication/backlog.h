@@ -12,19 +12,19 @@
 
 namespace leveret::replication {
 
-// What a single broker has done to its files lately, in memory, for its warm copies. It never makes
-// the broker wait: it forgets what is beyond the window, and keeps nothing while nobody follows.
+// The recent file changes of a single broker, kept in memory for its warm standbys. It never makes
+// the broker wait: it drops entries beyond the window, and keeps nothing while no standby follows.
 // Any thread.
 class Backlog {
  public:
   Backlog(std::uint64_t cluster_id, const Sizes& sizes, std::function<std::uint64_t()> random)
       : cluster_id_(cluster_id), sizes_(sizes), random_(std::move(random)) {}
 
-  // REQUIRES: no copy has asked yet.
+  // REQUIRES: no standby has sent a request yet.
   void set_cluster_id(std::uint64_t cluster_id) { cluster_id_ = cluster_id; }
-  // add() appends operations that have been carried out, if anybody wants them.
+  // Calls add() to append operations that have been carried out, unless no standby needs them.
   void record(const std::function<void(std::string* batch)>& add);
-  // For an SnapshotSource. Operations are kept from now on.
+  // Returns the position for a SnapshotSource, and keeps all operations from now on.
   Checkpoint position();
   Pulled answer(const Pull& pull);
 
@@ -32,7 +32,7 @@ class Backlog {
   struct Kept {
     Entry entry;
     std::uint64_t bytes_up_to = 0;
-    std::uint64_t batch_ends_at = 0;  // in such bytes
+    std::uint64_t batch_ends_at = 0;  // `bytes_up_to` of the last entry of its batch
   };
 
   void close_batch() LV_REQUIRES(mutex_);
@@ -42,16 +42,18 @@ class Backlog {
   const Sizes sizes_;
   const std::function<std::uint64_t()> random_;
   Mutex mutex_;
-  LogId base_ LV_GUARDED_BY(mutex_);  // term 0: nothing is kept
+  LogId base_ LV_GUARDED_BY(mutex_);  // the term is 0 while nothing is recorded
   std::deque<Kept> entries_ LV_GUARDED_BY(mutex_);
   std::string batch_ LV_GUARDED_BY(mutex_);
   std::uint64_t bytes_ LV_GUARDED_BY(mutex_) = 0;
-  std::uint64_t furthest_ LV_GUARDED_BY(mutex_) = 0;  // that a copy has, or begins with
+  // The highest index that a standby has, or at which its snapshot begins.
+  std::uint64_t furthest_ LV_GUARDED_BY(mutex_) = 0;
 };
 
-// The number by which copies know this directory. Throws ReplicaError.
+// Returns the id by which standbys recognize this directory, and creates it if needed. Throws
+// ReplicaError.
 std::uint64_t cluster_id_of(Disk& disk, const std::function<std::uint64_t()>& random);
-// Draws and stores another number, so that copies refuse to replace their files with these.
+// Stores a new random id, so that standbys refuse to replace their files with these.
 std::uint64_t renew_cluster_id(Disk& disk, const std::function<std::uint64_t()>& random);
 
 }  // namespace leveret::replication

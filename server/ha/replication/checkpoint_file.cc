@@ -47,8 +47,9 @@ std::optional<Manifest> expected_files(Disk& disk, const StoredCheckpoint& store
                                        const std::deque<LoggedEntry>& log, const LogId& synced) {
   const Checkpoint& position = stored.position;
   const LogId last = log.empty() ? position.log_id : log.back().entry.log_id;
-  // The files may have parts of entries that the log lacks. A log that ends at the checkpoint is
-  // different: a standby leaves one behind when it is stopped while it fetches an image.
+  // If the log has lost entries, the files may contain parts of them. A log that ends at the
+  // checkpoint does not count as such: a standby leaves one when it is stopped during a snapshot
+  // fetch.
   const bool has_lost_entries = synced > last && last != position.log_id;
   if (position.is_installing || last.index < position.consistent_from || has_lost_entries)
     return std::nullopt;

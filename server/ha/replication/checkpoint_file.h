@@ -23,20 +23,23 @@ struct StoredCheckpoint {
   }
 
   Checkpoint position;
-  std::string manifest = {};    // Manifest::bytes() at that position; empty: none
-  std::string difference = {};  // why the files must be fetched again; empty: they need not
+  // Manifest::bytes() at that position; may be empty.
+  std::string manifest = {};
+  std::string difference = {};  // why the files must be fetched again; empty if they are valid
 };
 
 // Syncs the files in `unsynced` first.
 void write_checkpoint(Disk& disk, const StoredCheckpoint& stored,
                       const std::set<std::string>& unsynced);
-// Replaces the files with the staged image that has these files.
+// Replaces the data files with the staged snapshot, which consists of the files in `names`.
 void install_snapshot(Disk& disk, StoredCheckpoint stored, std::vector<std::string> names);
-// Completes an interrupted install_snapshot(). A directory without a checkpoint has origin 0.
+// Reads the checkpoint, and completes an interrupted install_snapshot(). For a directory without a
+// checkpoint, `cluster_id` is 0.
 StoredCheckpoint open_checkpoint(Disk& disk);
 
-// What the files of a stopped replica must be, given that the entries behind the checkpoint may or
-// may not have been applied. Empty: that is not known. `synced`: see RecoveredLog.
+// Returns what the files of a stopped replica must look like, given that the entries after the
+// checkpoint may or may not have been applied. Returns nothing if that is unknown. For `synced` see
+// RecoveredLog.
 std::optional<Manifest> expected_files(Disk& disk, const StoredCheckpoint& stored,
                                        const std::deque<LoggedEntry>& log, const LogId& synced);
 

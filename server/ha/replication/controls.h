@@ -19,7 +19,7 @@ struct Command {
   enum class Type : std::uint8_t { kAdd, kRemove, kHandover };
 
   Type type = Type::kAdd;
-  std::string name;  // kHandover: may be empty
+  std::string name;  // the node; for kHandover it may be empty
   std::string address = {};
   bool forced = false;
 };
@@ -27,13 +27,14 @@ struct Command {
 // What the broker and its API see of replication. The functions may block, and run on any thread.
 struct Controls {
   std::function<Status()> status;
-  // Begins to carry it out. Returns why it is refused, or nothing. Null: there is no cluster.
+  // Starts the command. Returns the reason for refusing it, or an empty string. The function is
+  // null if there is no cluster.
   std::function<std::string(const Command&)> command;
-  // After this time another node may lead, unless a majority extends it. The broker holds its
-  // deliveries meanwhile. Null: there is no cluster. The value outlives the broker.
+  // After this time another node may be the leader, so the broker delivers nothing until a majority
+  // extends the lease. Null if there is no cluster. The value outlives the broker.
   const std::atomic<MonotonicMs>* lease_until = nullptr;
-  // The data files of this machine as they are now, for a backup. In a cluster they have the
-  // entries that are applied.
+  // Takes a snapshot of this machine's data files, for a backup. In a cluster it contains the
+  // entries that have been applied.
   std::function<std::shared_ptr<backup::Snapshot>()> take_snapshot = nullptr;
 };
 

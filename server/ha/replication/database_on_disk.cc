@@ -14,7 +14,8 @@ std::string name_in(const std::string& path) {
   return path.substr(path.rfind('/') + 1);
 }
 
-// A disk may put changes off until somebody looks at the file. The caller will look by its path.
+// A ClusterDisk applies changes later, and open() waits for them. This is needed before the caller
+// accesses the file by its path. Returns whether the file exists.
 bool await_changes(Disk& disk, const std::string& name) {
   return disk.open(name, Disk::OpenMode::kRead).has_value();
 }
@@ -28,7 +29,7 @@ int code_of(const DiskFailure& error, int otherwise) {
   return error->disk_full() ? SQLITE_FULL : otherwise;
 }
 
-// SQLite gives the memory for it.
+// SQLite allocates the memory for this struct.
 struct SqliteFile : sqlite3_file {
   Disk* disk;
   File* file;        // owned
@@ -60,7 +61,8 @@ int write_file(sqlite3_file* opened, const void* from, int size, sqlite3_int64 o
                  SQLITE_IOERR_WRITE);
 }
 
-// Without shared memory SQLite has a write-ahead log only with exclusive locking, as ours all do.
+// Without shared memory, SQLite supports a write-ahead log only with exclusive locking. All of
+// Leveret's databases use that mode.
 const sqlite3_io_methods* file_methods() {
   static const sqlite3_io_methods kMethods = [] {
     sqlite3_io_methods methods{};
@@ -98,7 +100,7 @@ Disk& disk_of(sqlite3_vfs* vfs) {
 }
 
 int open_file(sqlite3_vfs* vfs, const char* path, sqlite3_file* opened, int flags, int* flags_out) {
-  // Temporary files have no name, and are nobody else's business.
+  // Temporary files have no name, and are not replicated.
   if (path == nullptr) {
     sqlite3_vfs* plain = sqlite3_vfs_find(nullptr);
     return plain->xOpen(plain, path, opened, flags, flags_out);
@@ -124,7 +126,7 @@ int delete_file(sqlite3_vfs* vfs, const char* path, int syncs) {
   return syncs != 0 ? code_of(disk.sync_directory(), SQLITE_IOERR_DIR_FSYNC) : SQLITE_OK;
 }
 
-// As for SQLite's own file system, an empty file does not exist.
+// As in SQLite's default VFS, an empty file counts as missing.
 int test_file(sqlite3_vfs* vfs, const char* path, int, int* result) {
   const auto file = disk_of(vfs).open(name_in(path), Disk::OpenMode::kRead);
   if (!file && file.error().code != ENOENT) return SQLITE_IOERR_ACCESS;
@@ -138,7 +140,7 @@ int test_file(sqlite3_vfs* vfs, const char* path, int, int* result) {
 DatabaseOnDisk::DatabaseOnDisk(Disk& disk)
     : disk_(disk),
       name_("leveret-" + std::to_string(reinterpret_cast<std::uintptr_t>(this))),
-      // Paths, time and randomness stay as they are.
+      // The default VFS still provides paths, time and randomness.
       vfs_(std::make_unique<sqlite3_vfs>(*sqlite3_vfs_find(nullptr))) {
   vfs_->zName = name_.c_str();
   vfs_->szOsFile = std::max<int>(vfs_->szOsFile, sizeof(SqliteFile));
@@ -169,7 +171,7 @@ void DatabaseOnDisk::rename(const std::string& from, const std::string& to) {
   await_changes(disk_, name_in(to));
 }
 
-// The directory's own name is that of no file in it.
+// If the path is the directory itself, open() finds no such file, and the directory is synced.
 void DatabaseOnDisk::sync(const std::string& path) {
   const auto file = disk_.open(name_in(path), Disk::OpenMode::kReadWrite);
   throw_unless_missing(file ? (*file)->sync() : disk_.sync_directory());

@@ -10,11 +10,11 @@ struct sqlite3_vfs;
 
 namespace leveret::replication {
 
-// Has SQLite write the definitions through a Disk, so that they are replicated as all other files
-// are, and in order with them. It takes no locks: the data directory has one.
+// An SQLite VFS that writes the definitions through a Disk. They are then replicated like all other
+// files, and in order with them. It takes no file locks, because the data directory is locked.
 class DatabaseOnDisk final : public config::DatabaseFiles {
  public:
-  // `disk`: of the directory that all paths lead into.
+  // `disk` is the directory that contains all database paths.
   explicit DatabaseOnDisk(Disk& disk);
   // REQUIRES: its databases are closed.
   ~DatabaseOnDisk() override;

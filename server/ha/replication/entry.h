@@ -10,10 +10,11 @@
 
 namespace leveret::replication {
 
-// Names an entry. A single broker draws a term whenever it begins to keep entries.
+// The term and the index of a log entry. A single broker has no elections, so it picks a random
+// term whenever it begins to record entries.
 struct LogId {
   static void fields(auto& self, auto& visit) { visit(self.term, self.index); }
-  // As Raft compares logs.
+  // Compares the term first, as Raft does to find the more up-to-date log.
   auto operator<=>(const LogId&) const = default;
 
   std::uint64_t term = 0;
@@ -22,9 +23,13 @@ struct LogId {
 
 struct Entry {
   enum class Type : std::uint8_t {
-    kBatch,    // of operations, or its last piece; that of a new leader is empty
-    kPiece,    // of a batch that goes on in the next entry, unless that is of another term
-    kMembers,  // who is in the cluster from here on
+    // A batch of operations, or its last piece. A new leader's first entry is an empty batch.
+    kBatch,
+    // A piece of a batch that continues in the next entry. It is discarded if that entry has
+    // another term.
+    kPiece,
+    // The members of the cluster from this entry on.
+    kMembers,
   };
 
   static void fields(auto& self, auto& visit) { visit(self.log_id, self.type, self.payload); }
@@ -34,7 +39,7 @@ struct Entry {
   Payload payload;
 };
 
-// They have no places yet.
+// Splits a batch into entries of at most `bytes_max`. The caller assigns their log ids.
 inline std::vector<Entry> cut_into_entries(std::string batch, std::uint64_t bytes_max) {
   if (batch.size() <= bytes_max) return {{{}, Entry::Type::kBatch, make_payload(std::move(batch))}};
   std::vector<Entry> entries;
@@ -44,7 +49,7 @@ inline std::vector<Entry> cut_into_entries(std::string batch, std::uint64_t byte
   return entries;
 }
 
-// How far the files of a data directory have come.
+// The position in the log that the files of a data directory have reached.
 struct Checkpoint {
   static constexpr Kind kKind = Kind::kCheckpoint;
   static void fields(auto& self, auto& visit) {
@@ -52,14 +57,16 @@ struct Checkpoint {
           self.snapshot_files);
   }
 
-  std::uint64_t cluster_id =
-      0;         // drawn once for a broker or a cluster, so that none is taken for another
-  LogId log_id;  // they have all up to this entry
-  // They may have parts of later entries, up to this index; a broker can use them only from there
-  // on.
+  // A random id of the cluster or single broker, so that unrelated data is never mixed.
+  std::uint64_t cluster_id = 0;
+  // The files contain every entry up to this one.
+  LogId log_id;
+  // The files may contain parts of later entries, up to this index. A broker can use them only when
+  // that index has been applied.
   std::uint64_t consistent_from = 0;
-  std::string members = {};    // the payload of the last kMembers
-  bool is_installing = false;  // these files are taking the place of the old ones
+  std::string members = {};  // the payload of the last kMembers entry
+  // True while the files in `snapshot_files` are replacing the old ones.
+  bool is_installing = false;
   std::vector<std::string> snapshot_files = {};
 };
 

@@ -69,7 +69,8 @@ void EntryLog::truncate_from(std::uint64_t from) {
   ++truncations_;
   add_job([this, first, later, note = durable_mark()] {
     writer_.sync();
-    // A start must not take the entries that are cut for lost.
+    // The mark is lowered first, so that a start does not mistake the removed entries for lost
+    // ones.
     writer_.write_durable_mark(note, /*durably=*/true);
     writer_.truncate_from(first, later);
   });
@@ -168,7 +169,8 @@ void EntryLog::read(std::vector<LoggedEntry> run, std::function<void(Loaded)> do
   };
   env_.run(env_.read_worker, load,
            [this, wanted, loaded, problem, truncations = truncations_, done = std::move(done)] {
-             // A cut or a trim may have removed the file meanwhile, which is not damage.
+             // A truncation or a compaction may have removed the file meanwhile, which is not
+             // damage.
              if (!*loaded && truncations == truncations_ &&
                  wanted->front().entry.log_id.index > base_.index)
                throw ReplicaError(*problem);

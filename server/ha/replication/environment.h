@@ -12,9 +12,9 @@
 
 namespace leveret::replication {
 
-// In bytes. Simulations make them small.
+// Limits in bytes. Simulations make them small.
 struct Sizes {
-  // For a file system of that size.
+  // Returns the limits for a file system of that size.
   static Sizes fitting(std::uint64_t disk_bytes) {
     Sizes sizes;
     sizes.checkpoint = std::clamp<std::uint64_t>(disk_bytes / 64, 1U << 20, sizes.checkpoint);
@@ -23,19 +23,26 @@ struct Sizes {
     return sizes;
   }
 
-  std::uint64_t entry = 1U << 20;  // at most, and so of the entries in one message
-  std::uint64_t block = 1U << 20;  // of a file, compared or fetched at a time
+  // The largest entry, and the limit for all entries in one Raft message.
+  std::uint64_t entry = 1U << 20;
+  // The part of a file that is compared or fetched at a time.
+  std::uint64_t block = 1U << 20;
   std::uint64_t log_file = 32U << 20;
-  std::uint64_t checkpoint = 128U << 20;  // applied between two
-  std::uint64_t kept = 1U << 30;          // of the log before the checkpoint, for nodes that lag
-  std::uint64_t cache = 8U << 20;         // the newest entries stay in memory
-  std::uint64_t window = 32U << 20;       // under way at any stage, before the one in front waits
+  // How much is applied between two checkpoints.
+  std::uint64_t checkpoint = 128U << 20;
+  // How much log is kept before the checkpoint for nodes that lag.
+  std::uint64_t kept = 1U << 30;
+  // How much of the newest entries stays in memory.
+  std::uint64_t cache = 8U << 20;
+  // How much may be pending at one stage before the previous stage has to wait.
+  std::uint64_t window = 32U << 20;
 };
 
-// All that a replica needs of its process. Its parts live on one thread, their home, and leave
-// whatever blocks to the workers.
+// Everything that a replica needs from its process. The replica and the classes around it run on
+// one thread, the replica's thread, and leave all blocking work to the workers.
 struct Environment {
-  // Runs job() on the worker and done() at home. Nothing runs after a failure.
+  // Runs job() on the worker, and then done() on the replica's thread. If job() throws
+  // ReplicaError, fail() runs instead of done().
   void run(queue::store::Worker& worker, std::function<void()> job,
            std::function<void()> done) const {
     worker.post([this, job = std::move(job), done = std::move(done)] {
@@ -55,11 +62,12 @@ struct Environment {
   queue::store::Worker& sync_worker;   // syncs them for a checkpoint
   queue::store::Worker& read_worker;   // reads the log for other nodes, and measures free space
   Sizes sizes;
-  std::function<void(std::function<void()>)> post;  // to the home; any thread
+  // Runs a task on the replica's thread. Any thread may call it.
+  std::function<void(std::function<void()>)> post;
   std::function<std::uint64_t()> random;
-  // A message to an address, or back along the route that one has come by. It may be lost.
+  // Sends a message to an address, or back along the route of a received one. It may be lost.
   std::function<void(const std::string& to, const std::string& message)> send;
-  // The replica is of no use any more, until the next start.
+  // Reports a failure after which the replica cannot be used until the next start.
   std::function<void(const std::string& what)> fail;
   // Like send, for a small message that must not wait behind log entries or file blocks. It may
   // overtake them.

@@ -16,7 +16,7 @@ bool is_replicated(std::string_view name) {
   const auto begins = [name](const char* beginning) { return name.starts_with(beginning); };
   if (name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-") != name.npos) return false;
   if (std::any_of(kDatabases.begin(), kDatabases.end(), begins)) return true;
-  // Somebody's stream-notes.txt is none of ours.
+  // A number must follow the prefix. A file such as stream-notes.txt belongs to somebody else.
   return std::any_of(kBeginnings.begin(), kBeginnings.end(), begins) &&
          name.find_first_of("0123456789") == name.find('-') + 1;
 }

@@ -10,27 +10,27 @@
 
 #include "queue/store/disk.h"
 
-// Which files of a data directory are replicated, and the Disk with failures thrown: a replica does
-// not go on after any of them.
+// Which files of a data directory are replicated, and helpers that turn disk errors into
+// exceptions. A replica does not continue after a disk error.
 
 namespace leveret::replication {
 
 using queue::store::Disk, queue::store::DiskError, queue::store::DiskFailure,
     queue::store::DiskResult, queue::store::File;
 
-// The names of a replica's own files begin with it.
+// The prefix of a replica's own files, which are not replicated.
 inline constexpr std::string_view kOwnPrefix = "replica.";
 
-// Files of the store, of streams and of the definitions. Whatever else lies in the directory is
-// never sent, changed or removed.
+// True for the files of the store, of streams and of the definitions. Other files in the directory
+// are never sent, changed or removed.
 bool is_replicated(std::string_view name);
-// The name has a salt in it, so that no other file ever gets it.
+// True if the name contains a random salt, so that no other file ever has the same name.
 bool is_unique(std::string_view name);
-// Segments of queues and streams, which are only appended to.
+// True for the segments of queues and streams, which are only appended to.
 inline bool only_grows(std::string_view name) {
   return name.starts_with("segment-") || name.starts_with("stream-");
 }
-// Those that an image holds: all but what was set aside.
+// True for the files that a snapshot contains: all replicated files that were not set aside.
 bool is_listed(std::string_view name);
 std::vector<std::string> list_replicated(Disk& disk);
 
@@ -47,16 +47,16 @@ Value must(DiskResult<Value> result) {
   return std::move(*result);
 }
 
-// Null: it is not there.
+// Returns null if the file does not exist.
 std::unique_ptr<File> open_if_exists(Disk& disk, const std::string& name,
                                      Disk::OpenMode mode = Disk::OpenMode::kReadWrite);
 std::unique_ptr<File> open_or_create(Disk& disk, const std::string& name);
-// Empty, whatever was there.
+// Creates an empty file, and replaces any file of that name.
 std::unique_ptr<File> recreate_file(Disk& disk, const std::string& name);
 void remove_if_exists(Disk& disk, const std::string& name);
 void sync_if_exists(Disk& disk, const std::string& name);
 DiskFailure write_bytes(File& file, std::uint64_t offset, std::string_view bytes);
-// Fewer at the end of the file.
+// Returns fewer than `most` bytes at the end of the file.
 DiskResult<std::string> read_bytes(File& file, std::uint64_t offset, std::uint64_t most);
 DiskResult<std::string> read_entire_file(Disk& disk, const std::string& name);
 

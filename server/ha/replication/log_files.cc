@@ -65,7 +65,7 @@ store::RecordReader read_records(File& file, const store::FileName& salt, std::u
   return {file, salt, from, to, [](const store::Damage&) {}};
 }
 
-// Oldest first, without `before`.
+// Returns the oldest file first. `before` is not filled in.
 std::vector<LogFile> list_log_files(Disk& disk) {
   std::vector<LogFile> files;
   for (const std::string& name : must(disk.list())) {
@@ -135,7 +135,7 @@ void prepend_earlier_files(Disk& disk, std::vector<LogFile> earlier, RecoveredLo
   }
 }
 
-// Of all sound records, also those behind damage.
+// Searches all valid records, including those after a damaged one.
 LogId greatest_log_id(Disk& disk, const std::vector<LogFile>& files) {
   LogId greatest;
   for (const LogFile& log : files) {
@@ -235,7 +235,7 @@ RecoveredLog read_log(Disk& disk, const LogId& checkpoint) {
   }
   found.synced =
       std::max(read_durable_mark(disk, kSyncedFile), read_durable_mark(disk, kSecuredFile));
-  // After a power cut the note may be older than the log was.
+  // After a power cut, the mark may be lower than what was really durable.
   if (found.synced > found.last())
     found.synced = std::max(found.synced, greatest_log_id(disk, all));
   found.next_number = next_number;

@@ -12,28 +12,31 @@
 #include "server/ha/replication/entry.h"
 #include "server/ha/replication/files.h"
 
-// The log on the disk; README.md draws the bytes. All of it blocks, and throws ReplicaError.
+// The files of the log. README.md describes their format. All functions that take a Disk block, and
+// throw ReplicaError.
 
 namespace leveret::replication {
 
-// Both say how far the log has been durable. The first is written after each sync and not synced
-// itself, so a power cut may take it; the second is synced, now and then.
+// Both files hold the durable mark, which says how far the log has been durable. The first is
+// written after each sync but is not synced itself, so a power cut may undo it. The second is
+// synced about once a second.
 inline constexpr const char* kSyncedFile = "replica.synced";
 inline constexpr const char* kSecuredFile = "replica.secured";
 
 struct LogFile {
   std::string name() const;
 
-  queue::store::FileName salt;  // with the number
-  LogId before;                 // the entry in front of its first
+  queue::store::FileName salt;  // includes the file's number
+  LogId before;                 // the entry before the first one in this file
 };
 
 struct LoggedEntry {
-  Entry entry;  // its payload may be null once it is durable, but not that of kMembers
+  // The payload may be null once the entry is durable, except in a kMembers entry.
+  Entry entry;
   std::uint64_t size = 0;
   queue::store::FileName file;
   std::uint64_t offset = 0;
-  std::uint64_t bytes_up_to = 0;  // of all payloads since the start, with this one
+  std::uint64_t bytes_up_to = 0;  // the running total of payload sizes, including this one
   MonotonicMs received_at = 0;
   std::uint32_t fingerprint = 0;  // see fingerprint_of()
 };
@@ -45,28 +48,28 @@ std::uint32_t fingerprint_of(std::string_view payload);
 // consecutive. Any thread.
 std::vector<Entry> load_entries(Disk& disk, std::span<const LoggedEntry> run);
 
-// Loads the entries behind `after` a few megabytes at a time.
+// Visits the entries after index `after`, and loads a few megabytes at a time.
 void for_each_entry(Disk& disk, const std::deque<LoggedEntry>& log, std::uint64_t after,
                     const std::function<void(const Entry&)>& visit);
 
-// Of the record of an entry with such a payload. A file begins with an empty one.
+// The size on disk of an entry with a payload of that size. A file begins with an empty record.
 std::uint64_t logged_bytes(std::uint64_t payload);
 
 struct RecoveredLog {
   const LogId& last() const { return entries.empty() ? base : entries.back().entry.log_id; }
 
-  LogId base;  // the entry in front of the first
+  LogId base;  // the entry before the first one
   std::deque<LoggedEntry> entries;
   std::deque<LogFile> files;
   std::uint32_t next_number = 1;
   std::uint64_t commit = 0;
-  LogId synced;  // the log has been durable up to there, at least
+  LogId synced;  // the durable mark; if it exceeds last(), entries were lost
 };
 
 // Reads the log as far as it is valid. It begins with the file that has the checkpoint, or with up
 // to four earlier files that were not retired. Changes nothing.
 RecoveredLog read_log(Disk& disk, const LogId& checkpoint);
-// Also makes that part durable, and removes all other files of the log.
+// Like read_log(), but also makes the result durable, and removes all other log files.
 RecoveredLog open_log(Disk& disk, const LogId& checkpoint);
 
 // Used by one thread at a time.
@@ -75,16 +78,18 @@ class LogWriter {
   LogWriter(Disk& disk, std::uint64_t file_bytes) : disk_(disk), file_bytes_(file_bytes) {}
 
   void begin(const LogFile& file);
-  // `commit` stands in the same record, so that no entry is ever found without it.
+  // `commit` is stored in the same record, so that a start never finds an entry without it.
   void append(const LoggedEntry& logged, std::uint64_t commit);
-  // The entry goes with all behind it, and so do these files. begin() comes next.
+  // Removes that entry, all entries after it, and the `later` files. Call begin() before the next
+  // append().
   void truncate_from(const LoggedEntry& first, const std::vector<LogFile>& later);
-  // Some are kept to be written over, which spares syncs the file system's notes of new space.
+  // Removes the files, but keeps a few for reuse. Overwriting a file makes syncs cheaper, because
+  // the file system need not record new blocks.
   void retire(const std::vector<LogFile>& files);
-  // begin() comes next.
+  // Call begin() before the next append().
   void remove_all();
   void sync();
-  // For RecoveredLog::synced.
+  // Writes the value that a start finds as RecoveredLog::synced.
   void write_durable_mark(const LogId& log_id, bool durably);
 
  private:

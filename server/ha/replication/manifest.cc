@@ -29,7 +29,7 @@ void Manifest::Record::forget_samples(std::uint64_t from, std::uint64_t to) {
 
 void Manifest::Record::add_sample(std::string_view name, std::uint64_t offset,
                                   std::string_view bytes) {
-  // An old copy of a preallocated file has zeros there too.
+  // Trailing zeros are skipped, because an old copy of a preallocated file has zeros there too.
   const std::size_t end = bytes.find_last_not_of('\0') + 1;
   if (end == 0) return;
   const std::size_t length = std::min(end, kSampleBytesMax);
@@ -156,7 +156,8 @@ std::vector<Difference> Manifest::compare(Disk& disk, Depth depth) const {
   std::vector<Difference> differences;
   const std::uint64_t sampled_from = depth == Depth::kAll ? 0 : recent_from();
   for (const auto& [name, record] : files_) {
-    // An old copy of a segment has another size. The other files are few.
+    // Older segments are not sampled, because their size reveals an old copy. The other files are
+    // few.
     std::string what =
         record.mismatch(disk, name, !only_grows(name) || record.changed_at >= sampled_from);
     if (!what.empty()) differences.push_back({name, std::move(what)});

@@ -13,7 +13,7 @@
 
 namespace leveret::replication {
 
-// One way in which a data directory is not what the log has made it.
+// One way in which a data directory differs from what the log has written.
 struct Difference {
   std::string text() const { return file + " " + what; }
 
@@ -34,17 +34,17 @@ class Manifest {
     kAll,
   };
 
-  // Takes the files as they are to be correct after entry `index`.
+  // Builds a manifest from the current files, which are assumed to be correct as of entry `index`.
   static Manifest adopt(Disk& disk, std::uint64_t index);
-  // Empty: the bytes are empty or malformed.
+  // Returns nothing if the bytes are empty or malformed.
   static std::optional<Manifest> parse(std::string_view bytes);
   std::string bytes() const;
 
-  // The operation of entry `index` has been applied. False: the manifest cannot describe the
-  // result.
+  // Records that an operation of entry `index` has been applied. Returns false if the manifest
+  // cannot describe the result.
   bool record(const Operation& operation, std::uint64_t index);
-  // The operation may have been applied, wholly or in part. The manifest then serves only
-  // compare().
+  // Records that the operation may have been applied, completely or in part. After that the
+  // manifest can only be used for compare().
   void allow(const Operation& operation);
   std::vector<Difference> compare(Disk& disk, Depth depth) const;
 
@@ -64,24 +64,24 @@ class Manifest {
     static void fields(auto& self, auto& visit) { visit(self.size, self.changed_at, self.samples); }
     void forget_samples(std::uint64_t from, std::uint64_t to);
     void add_sample(std::string_view name, std::uint64_t offset, std::string_view bytes);
-    // Empty: the file matches.
+    // Describes how the file differs, or returns an empty string if it matches.
     std::string mismatch(Disk& disk, const std::string& name, bool reads_samples) const;
 
     std::uint64_t size = 0;
     std::uint64_t changed_at = 0;
     std::vector<Sample> samples = {};  // oldest first
-    bool may_be_longer = false;        // after allow()
+    bool may_be_longer = false;        // set by allow()
   };
 
   std::uint64_t recent_from() const;
 
   std::map<std::string, Record, std::less<>> files_;
   std::uint64_t names_changed_at_ = 0;
-  std::set<std::string, std::less<>> unknown_;  // after allow(): these may or may not exist
+  std::set<std::string, std::less<>> unknown_;  // set by allow(): files that may or may not exist
 };
 
-// Says in one sentence what is wrong with the files; empty: nothing. If extra files are the only
-// difference, it renames them so that no broker sees them, and logs that.
+// Returns a sentence that says what is wrong with the files, or an empty string. If extra files are
+// the only difference, it renames them so that no broker sees them, and logs that.
 std::string check_and_set_aside(Disk& disk, const Manifest& manifest);
 
 }  // namespace leveret::replication

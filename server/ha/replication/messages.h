@@ -6,8 +6,8 @@
 
 #include "server/ha/replication/entry.h"
 
-// What a replica asks of the broker or the node that it copies, and the answers. `serial` pairs the
-// two.
+// The requests that a replica sends to its source, and the answers. An answer repeats the `serial`
+// of its request.
 
 namespace leveret::replication {
 
@@ -19,10 +19,11 @@ struct ListRequest {
   }
 
   std::uint64_t serial = 0;
-  bool names_only = false;  // the asker compares files, and fetches no image
+  bool names_only = false;  // true for an audit, which fetches no snapshot
 };
 
-// An image: these files, each as it is at any later time, and all entries behind the checkpoint.
+// Describes a snapshot. It consists of these files, each read at any later time, and of the entries
+// after the checkpoint.
 struct Listing {
   static constexpr Kind kKind = Kind::kListing;
   static void fields(auto& self, auto& visit) {
@@ -31,17 +32,19 @@ struct Listing {
   }
 
   std::uint64_t serial = 0;
-  std::uint64_t incarnation = 0;  // changes whenever the source's files may have gone back in time
+  // Changes whenever the source's files may have gone back to an earlier state.
+  std::uint64_t incarnation = 0;
   Checkpoint checkpoint;
   std::vector<std::string> names;
-  std::string manifest = {};  // Manifest::bytes() at the checkpoint; empty: none
+  // Manifest::bytes() at the checkpoint; may be empty.
+  std::string manifest = {};
 };
 
-// Which files that fail their checksums the asker takes all the same.
+// Which files the requester accepts although they fail their checksums.
 enum class Tolerance : std::uint8_t {
   kNone,
-  kTorn,     // those of a source that has entries still to apply, which may mend them
-  kDamaged,  // all, since nobody seems to have them whole
+  kTorn,     // those of a source that is not consistent yet, because later entries may repair them
+  kDamaged,  // all of them, because no node seems to have a valid copy
 };
 
 struct BlockRequest {
@@ -56,12 +59,19 @@ struct BlockRequest {
   std::string name;
   std::uint64_t offset = 0;
   std::uint64_t size = 0;
-  std::string digest;  // of the bytes that the asker has there; empty: none
+  std::string digest;  // of the requester's own bytes in that range; empty if it has none
   Tolerance tolerance = Tolerance::kNone;
 };
 
 struct Block {
-  enum class Status : std::uint8_t { kBytes, kSame, kGone, kDamaged, kTorn, kRestarted };
+  enum class Status : std::uint8_t {
+    kBytes,      // `bytes` holds the block
+    kSame,       // the block matches the request's digest
+    kGone,       // the file does not exist
+    kDamaged,    // the file is corrupt or unreadable
+    kTorn,       // see Tolerance::kTorn
+    kRestarted,  // the source has another incarnation than the request names
+  };
 
   static constexpr Kind kKind = Kind::kBlock;
   static void fields(auto& self, auto& visit) {
@@ -70,19 +80,19 @@ struct Block {
 
   std::uint64_t serial = 0;
   Status status = Status::kBytes;
-  std::uint64_t size = 0;  // less than was asked for: the file ends there
-  std::string bytes;       // without the zeros at their end
-  std::uint64_t consistent_from = 0;
+  std::uint64_t size = 0;             // less than the requested size at the end of the file
+  std::string bytes;                  // trailing zeros are left out
+  std::uint64_t consistent_from = 0;  // the block may contain changes up to this index
 };
 
-// A warm copy asks for entries.
+// A warm standby's request for the entries that follow `after`.
 struct Pull {
   static constexpr Kind kKind = Kind::kPull;
   static void fields(auto& self, auto& visit) {
     visit(self.name, self.cluster_id, self.after, self.fetches_files);
   }
 
-  std::string name;  // for people
+  std::string name;  // the standby's name in logs and in the status
   std::uint64_t cluster_id = 0;
   LogId after;
   bool fetches_files = false;
@@ -95,7 +105,7 @@ struct Pulled {
   }
 
   LogId after;
-  bool needs_snapshot = false;  // the source does not have that entry, or not any more
+  bool needs_snapshot = false;  // the source cannot continue from that entry
   std::vector<Entry> entries;
   std::uint64_t bytes_left = 0;
 };

@@ -57,7 +57,7 @@ std::optional<std::string> read_mirrored(Disk& disk, const std::string& name) {
       throw ReplicaError("both copies of " + name + " are damaged");
     return std::nullopt;
   }
-  // A process that was killed may have left the sound one to the kernel.
+  // A killed process may have written the valid copy without syncing it.
   sync_if_exists(disk, name + (first ? ".a" : ".b"));
   must(disk.sync_directory());
   if (first == second) {

@@ -11,7 +11,7 @@
 
 namespace leveret::replication {
 
-// One change to a data directory. A batch is the bytes of some of them, one behind the other.
+// One change to a data directory. A batch is a sequence of encoded operations.
 struct Operation {
   enum class Type : std::uint8_t { kCreate, kWrite, kAllocate, kTruncate, kRemove, kRename };
 
@@ -28,13 +28,14 @@ struct Operation {
 void add_operation(const Operation& operation, std::string* batch);
 void add_write(std::string_view name, std::uint64_t offset, std::span<const iovec> parts,
                std::string* batch);
-// A batch may be carried out twice. That would rename a later file of the same name, so a file
-// whose name may come again is sent once more instead, as `disk` has it.
+// A batch may be applied twice, and a repeated rename could then hit a later file of the same name.
+// So if the name `from` can be reused, the rename is encoded as a copy of the file's content on
+// `disk`.
 DiskFailure add_rename(Disk& disk, const std::string& from, const std::string& to,
                        std::string* batch);
 
-// The operations point into the batch. Empty: it is malformed, or names a file that is not
-// replicated.
+// The operations point into the batch. Returns nothing if the batch is malformed, or if it names a
+// file that is not replicated.
 std::optional<std::vector<Operation>> parse_batch(std::string_view batch);
 
 }  // namespace leveret::replication

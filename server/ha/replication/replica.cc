@@ -41,10 +41,12 @@ Replica::Replica(const Environment& env, Events events, const StoredCheckpoint& 
       checkpoint_index_(dispatched_index_),
       saved_at_(env.clock.now_ms()),
       free_bytes_(free_bytes_of(env.disk)) {
-  // A broker would write format 1, which lets earlier releases in.
+  // Without this file the broker would write format 1, and releases without replication would then
+  // open the directory.
   if (exists() && !open_if_exists(env.disk, queue::store::kFormatFileName, Disk::OpenMode::kRead))
     must(queue::store::write_format_file(env.disk, queue::store::kReplicaFormat));
-  // Only now can an old copy of a file be recognized: the log is about to write its newest part.
+  // This check must precede the replay, which would rewrite the newest part of an outdated file and
+  // so hide it.
   const auto expected =
       expected_files(env.disk, stored, log_.entries(), log_.lost().value_or(LogId()));
   set_difference(stored.difference);
@@ -52,7 +54,8 @@ Replica::Replica(const Environment& env, Events events, const StoredCheckpoint& 
 }
 
 void Replica::tick() {
-  // A start applies the log from the checkpoint, and the node cannot lead meanwhile.
+  // A start replays the log from the checkpoint, and the node cannot lead meanwhile. Frequent
+  // checkpoints keep that short.
   constexpr MonotonicMs kCheckpointEveryMs = 10'000;
   if (must_save_ || applied_.log_id.index <= checkpoint_index_ ||
       env_.clock.now_ms() - saved_at_ < kCheckpointEveryMs)
@@ -132,7 +135,7 @@ void Replica::measure_free_space() {
 }
 
 std::uint64_t Replica::consistent_from() const {
-  // Entries that were cut from the log have never been applied.
+  // Entries that were truncated from the log were not committed, so they have never been applied.
   return std::max(applied_.consistent_from, std::min(maybe_applied_index_, log_.highest_index()));
 }
 
@@ -165,7 +168,7 @@ bool Replica::wants_checkpoint(bool idle) const {
   constexpr std::uint64_t kBytesOfAnEntry = 1024;
   const std::uint64_t unsaved = log_.bytes_after(checkpoint_index_) - log_.bytes_after(applied) +
                                 (applied - checkpoint_index_) * kBytesOfAnEntry;
-  // Each start begins a log file, however little the last one holds.
+  // Each start begins a new log file, even if the previous one is almost empty, so files count too.
   const std::uint64_t files = log_.files_after(checkpoint_index_) - log_.files_after(applied);
   return std::max(unsaved, files * env_.sizes.log_file) >= env_.sizes.checkpoint ||
          (idle && !checkpoint_waiters_.empty());
@@ -203,7 +206,7 @@ void Replica::apply_some() {
       });
 }
 
-// The syncs may take long, and the applier goes on meanwhile.
+// The syncs may take long, so they run on another worker, and the applier continues meanwhile.
 void Replica::save_checkpoint() {
   saving_ = true;
   must_save_ = false;
@@ -235,7 +238,7 @@ void Replica::compact_log() {
   const std::uint64_t kept = std::min(env_.sizes.kept, free_bytes_ / 4);
   const bool fits = log_.bytes_after(retain_after_) <= log_.bytes_after(checkpoint_index_) + kept &&
                     checkpoint_index_ - std::min(checkpoint_index_, retain_after_) <= kept / 1024;
-  // Who is too far behind for the log fetches an image, and then needs only what is newer.
+  // A node that is too far behind fetches a snapshot, and then needs only newer entries.
   log_.compact(fits && retain_after_ >= log_.base().index
                    ? std::min(checkpoint_index_, retain_after_)
                    : checkpoint_index_);
@@ -245,7 +248,7 @@ void Replica::serve(std::string_view message, Reply reply) {
   const auto list = decode<ListRequest>(message);
   if (!list || list->names_only || !exists() || !is_consistent() || paused_)
     return answer(message, std::move(reply));
-  // An image must not carry the damage of these files to another node.
+  // The files are checked first, so that a snapshot does not spread damage to another node.
   check_files(
       [this, request = std::string(message), reply = std::move(reply)] { answer(request, reply); });
 }

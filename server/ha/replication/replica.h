@@ -17,87 +17,105 @@
 
 namespace leveret::replication {
 
-// A data directory that follows a log: the files at some checkpoint, and the entries since. Only
-// entries that will never be taken back are applied, so the files are always those of a broker that
-// was killed at some moment, and a broker can start from them.
+// A data directory that follows a log. It consists of the data files as of a checkpoint, and of the
+// entries since then. Only committed entries are applied. So the files are always those of a broker
+// that was killed at some moment, and a broker can start from them.
+//
+// An entry passes these indexes from right to left:
+//
+// checkpoint_index_ <= applied().log_id.index <= dispatched_index_ <= apply_target_ <= durable
+//
+// The last one is log().durable(). After a start, apply_target_ is 0 until apply_up_to() is called.
+//
+// Only the replica's thread uses this class.
 class Replica {
  public:
   struct Events {
-    std::function<void()> applied;
-    std::function<void(const std::string& name)> damaged;  // a file that somebody has asked for
+    std::function<void()> applied;  // entries were applied, or a check has ended
+    // Reports a corrupt file that was found while another machine was fetching it.
+    std::function<void(const std::string& name)> damaged;
   };
 
-  // Gets the encoded answer, or nothing if there is none.
+  // Receives the encoded answer, or nothing if the request cannot be answered.
   using Reply = std::function<void(std::optional<std::string>)>;
 
   // Blocks, and throws ReplicaError. `env` must outlive it.
   Replica(const Environment& env, Events events);
 
-  // False: the directory has never had an image.
+  // False until the directory has founded a cluster or installed its first snapshot.
   bool exists() const { return applied_.cluster_id != 0; }
   EntryLog& log() { return log_; }
   const EntryLog& log() const { return log_; }
   const Checkpoint& applied() const { return applied_; }
+  // True if the files are exactly those of applied(), with no part of a later entry.
   bool is_consistent() const { return applied_.log_id.index >= consistent_from(); }
-  // Changes with each start and each image.
+  // A random number that changes with each start and with each installed snapshot.
   std::uint64_t incarnation() const { return incarnation_; }
-  // Entries wait for the log's disk, or for the files, in such number that more had better not
-  // come.
+  // True if so many entries wait to be synced or applied that no more should be accepted.
   bool is_congested() const;
-  // It is still applying entries that an earlier process has committed.
+  // True while the replica is applying entries again that an earlier process has committed.
   bool is_replaying() const {
     return applied_.log_id.index < std::min(maybe_applied_index_, apply_target_) &&
            (applying_since_ || paused_);
   }
-  // As last measured; UINT64_MAX: unknown.
+  // The free disk space as last measured, or UINT64_MAX if it is unknown.
   std::uint64_t free_bytes() const { return free_bytes_; }
-  // Measures it again, on a worker.
+  // Updates free_bytes() on a worker.
   void measure_free_space();
   bool is_busy() const { return applying_since_ || saving_; }
-  // How long the files have been busy with the same entries.
+  // How long the apply worker has been running its current job.
   MonotonicMs busy_for() const {
     return applying_since_ ? env_.clock.now_ms() - *applying_since_ : 0;
   }
 
-  // Now and then.
+  // Starts a checkpoint when one is due. Must be called at least every second.
   void tick();
 
-  // Why the files are not what the log has made them; empty: no such thing is known. It lasts, also
-  // over a restart, until an image is installed. No files are served meanwhile.
+  // Says how the files differ from what the log has written, or is empty if no difference is known.
+  // The value survives restarts, until a snapshot is installed. No files are served while it is
+  // set.
   const std::string& difference() const { return difference_; }
   void note_difference(const std::string& what);
-  // Compares the files with the manifest as soon as they are whole. done() can ask difference().
+  // Compares the files with the manifest as soon as they are consistent. done() can then read
+  // difference().
   void check_files(std::function<void()> done);
-  // Takes the files as they are to be correct, because no other node has them.
+  // Declares the current files correct, because no other node can supply better ones.
   void accept_files();
-  // Runs job() on the apply worker, between two entries, and done() at home.
+  // Runs job() on the apply worker between two entries, and then done() on the replica's thread.
   void inspect(std::function<void(const Applier&)> job, std::function<void()> done);
 
-  // REQUIRES: they are durable, and final.
+  // REQUIRES: the entries up to `index` are committed, and durable in this log.
   void apply_up_to(std::uint64_t index);
-  // Others may still want the entries behind this one.
+  // Asks compaction to keep the entries after this index for other machines, within Sizes::kept.
   void retain_log_after(std::uint64_t index) { retain_after_ = index; }
-  // done() runs when all that may be applied is, and a checkpoint says so.
+  // done() runs when everything up to the apply target has been applied, and a checkpoint records
+  // that.
   void apply_and_checkpoint(std::function<void()> done);
-  // REQUIRES: SnapshotSource::is_request().
+  // Answers a request for a listing or a block. REQUIRES: SnapshotSource::is_request(message).
   void serve(std::string_view message, Reply reply);
 
-  // REQUIRES: !exists(). job() calls begin_replica(), on a worker.
+  // Runs job() on a worker, and then done(). job() must call begin_replica(). REQUIRES: !exists().
   void begin_with(std::function<void()> job, std::function<void()> done);
-  // Nothing is applied while an image is fetched.
+  // A paused replica applies nothing. It must be paused while a snapshot is fetched.
   void set_paused(bool paused);
-  // REQUIRES: paused, and the staging is complete. The log stays if it has the checkpoint's entry.
+  // Replaces the files with the snapshot. The log is kept if it contains the snapshot's entry.
+  // REQUIRES: the replica is paused, and the staging is complete.
   void install(const Staging& staging, const Listing& snapshot, std::function<void()> done);
 
  private:
   Replica(const Environment& env, Events events, const StoredCheckpoint& stored);
 
+  // The index that must be applied before the files are consistent. They can contain parts of later
+  // entries for two reasons: a snapshot was read while its source kept writing, which
+  // Checkpoint::consistent_from records, or an earlier process had applied more than the
+  // checkpoint.
   std::uint64_t consistent_from() const;
   void begin_at(const Checkpoint& checkpoint);
   void set_difference(const std::string& what);
   void run_check();
   void answer(std::string_view message, Reply reply);
   bool wants_checkpoint(bool idle) const;
+  // Starts the next job, if the apply worker is free. It runs after every change of state.
   void proceed();
   void apply_some();
   void save_checkpoint();
@@ -108,16 +126,23 @@ class Replica {
   Checkpoint applied_;
   EntryLog log_;
   std::uint64_t incarnation_;
-  // These three are the apply worker's.
+  // Only the apply worker uses these three.
   std::optional<Applier> applier_;
-  std::uint64_t served_consistent_from_ = 0;
+  std::uint64_t served_consistent_from_ = 0;  // consistent_from() at the current request
   SnapshotSource source_;
 
-  std::uint64_t maybe_applied_index_;  // by an earlier process
+  // The end of the log at the start. An earlier process may have applied any entry up to here, so
+  // the files are not consistent before this index has been applied again. It is 0 after a
+  // snapshot.
+  std::uint64_t maybe_applied_index_;
+  // The last entry that may be applied. It is committed, and durable in this log.
   std::uint64_t apply_target_ = 0;
-  std::uint64_t dispatched_index_;  // to the applier
-  std::uint64_t checkpoint_index_;  // the index of the checkpoint on the disk
+  // The last entry that has been handed to the apply worker.
+  std::uint64_t dispatched_index_;
+  // The last entry that the stored checkpoint covers. A start replays the log from here.
+  std::uint64_t checkpoint_index_;
   MonotonicMs saved_at_;
+  // Other machines need the entries after this index. It has no fixed order with the others.
   std::uint64_t retain_after_ = UINT64_MAX;
   std::optional<MonotonicMs> applying_since_;
   std::uint64_t free_bytes_;
@@ -130,26 +155,27 @@ class Replica {
   bool accepts_files_ = false;
   std::vector<std::function<void()>> check_waiters_;
   std::vector<std::function<void()>> checkpoint_waiters_;
-  std::function<void()> install_;  // waits for the workers
+  std::function<void()> install_;  // an installation that waits until the workers are idle
 };
 
-// For a directory that no process follows with. All of it blocks, and throws ReplicaError.
+// The following functions are for a directory that no running replica uses. They block, and throw
+// ReplicaError.
 
-// Also if its first image is not complete.
+// True for the directory of a node or a standby, even if its first snapshot is incomplete.
 bool is_replica(Disk& disk);
-// Makes the files as they are the first state of a replica.
+// Makes the current files the first state of a replica.
 void begin_replica(Disk& disk, const Checkpoint& checkpoint);
 struct AppliedLog {
   Checkpoint reached;
-  bool had_lost_entries = false;  // to damage
-  // How the files differ from what the log has written, as a sentence; empty: they do not.
+  bool had_lost_entries = false;  // damage had removed entries that were durable
+  // A sentence that says how the files differ from what the log has written. Empty if they do not.
   std::string difference = {};
 };
-// Applies all that the log has, final or not, and makes it durable.
+// Applies every entry of the log, committed or not, and makes the result durable.
 AppliedLog apply_entire_log(Disk& disk);
 // How the files differ from what the log has written. Changes nothing.
 std::vector<Difference> compare_with_log(Disk& disk);
-// Leaves the directory of a single broker. REQUIRES: apply_entire_log().
+// Turns the directory into that of a single broker. REQUIRES: apply_entire_log() has run.
 void end_replica(Disk& disk);
 
 }  // namespace leveret::replication

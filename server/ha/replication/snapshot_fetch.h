@@ -12,20 +12,25 @@
 
 namespace leveret::replication {
 
-// One attempt to get an image from one source, a block at a time. The owner looks at stage() after
-// each receive() and tick(), and may drop it at any time.
+// One attempt to fetch a snapshot from one source, a block at a time. The owner checks stage()
+// after each receive() and tick(), and may destroy the object at any time.
 //
 // REQUIRES: the replica is paused from begin() on.
 class SnapshotFetch {
  public:
   enum class Stage : std::uint8_t {
     kAsking,
-    kListed,  // checkpoint() is known, and the owner calls begin() if it will do
+    // checkpoint() is known. The owner calls begin() if the snapshot is acceptable.
+    kListed,
     kFetching,
     kComplete,
-    kDamaged,  // the source has a file that is
-    kTorn,     // or that may be
-    kLost,     // the source is silent, or has started anew
+    // Failed: a file on the source is corrupt.
+    kDamaged,
+    // Failed: a file on the source fails its checksums, but entries that the source has not applied
+    // yet may repair it.
+    kTorn,
+    // Failed: the source does not answer, or has restarted.
+    kLost,
   };
 
   // `corrupt`: see Staging.
@@ -40,7 +45,7 @@ class SnapshotFetch {
   const std::string& source() const { return source_; }
   const Listing& listing() const { return listing_; }
   const Checkpoint& checkpoint() const { return listing_.checkpoint; }
-  // REQUIRES: kComplete.
+  // REQUIRES: stage() is kComplete.
   const Staging& staging() const { return **staging_; }
   MonotonicMs waited_ms() const { return request_.empty() ? 0 : env_.clock.now_ms() - asked_at_; }
   std::uint64_t bytes_fetched() const { return bytes_fetched_; }
@@ -60,7 +65,7 @@ class SnapshotFetch {
       std::make_shared<std::optional<Staging>>();
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
   std::uint64_t serial_;
-  std::string request_;  // that has no answer yet
+  std::string request_;  // the unanswered request, or empty
   MonotonicMs asked_at_ = 0;
   MonotonicMs repeat_at_ = 0;
   std::uint64_t bytes_fetched_ = 0;

@@ -48,7 +48,7 @@ std::optional<std::string> SnapshotSource::answer(std::string_view request) {
 
 Listing SnapshotSource::list(const ListRequest& request) {
   const Checkpoint position = callbacks_.position();
-  // One reading may miss a file that is being renamed.
+  // The directory is listed twice, because one listing may miss a file that is being renamed.
   std::set<std::string> names;
   for (int i = 0; i < 2; ++i) {
     for (std::string& name : list_replicated(disk_)) names.insert(std::move(name));
@@ -81,7 +81,7 @@ Block SnapshotSource::read(const BlockRequest& request) {
   return {0, kBytes, size, std::move(*bytes), 0};
 }
 
-// The files without checksums have a second copy, or can be rebuilt.
+// A file without checksums counts as valid. Such files have a second copy, or can be rebuilt.
 bool SnapshotSource::is_valid(const std::string& name, File& file) {
   if (!callbacks_.on_damage || checked_.contains(name)) return true;
   if (!passes_checksums(name, file).value_or(true)) return false;

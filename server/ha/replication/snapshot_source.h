@@ -12,26 +12,26 @@
 
 namespace leveret::replication {
 
-// SHA-256.
+// Returns the SHA-256 hash.
 std::string digest_of_block(std::string_view bytes);
 
-// Reads the whole file. Empty: files of its kind have no checksums.
+// Reads the entire file. Returns nothing if files of its kind have no checksums.
 std::optional<bool> passes_checksums(const std::string& name, File& file);
 
-// Answers who fetches an image of a data directory that is in use. It keeps nothing for the asker,
-// so one that is slow or gone costs nothing.
+// Answers the requests of a snapshot fetch, for a data directory that is in use. It keeps no state
+// for a requester, so a slow or lost one costs nothing.
 //
 // Used by one thread at a time. It blocks.
 class SnapshotSource {
  public:
   struct Callbacks {
-    // Nothing up to its place is missing from the files, and they have nothing behind
-    // `consistent_from`.
+    // The files must contain every entry up to the result's `log_id`, and no part of an entry after
+    // its `consistent_from`.
     std::function<Checkpoint()> position;
-    // Hears of a file that fails its checksums, which is not sent then. Null: files are not
-    // checked, since another thread writes to them.
+    // Is told of a file that fails its checksums. Such a file is not sent. If this is null, files
+    // are not checked, because another thread may be writing to them.
     std::function<void(const std::string& name)> on_damage;
-    // For Listing::manifest. Null: the source keeps none.
+    // Supplies Listing::manifest. Null if the source keeps no manifest.
     std::function<std::string()> manifest = nullptr;
   };
 
@@ -39,9 +39,10 @@ class SnapshotSource {
       : disk_(disk), incarnation_(incarnation), callbacks_(std::move(callbacks)) {}
 
   static bool is_request(std::string_view message);
-  // Empty: it is malformed. Throws ReplicaError if the directory cannot be listed.
+  // Returns nothing if the request is malformed. Throws ReplicaError if the directory cannot be
+  // listed.
   std::optional<std::string> answer(std::string_view request);
-  // The files were replaced.
+  // Must be called when the files are replaced, so that fetches in progress start again.
   void set_incarnation(std::uint64_t incarnation) { incarnation_ = incarnation; }
 
  private:

@@ -38,7 +38,7 @@ std::optional<BlockRequest> Staging::next() {
   BlockRequest request{
       .name = wanted_.front(), .offset = offset_, .size = block_bytes_, .digest = ""};
   if (!old_ || request.name == corrupt_) return request;
-  // What the disk does not give is fetched.
+  // If the local block cannot be read, the request has no digest, and the block is fetched.
   if (auto own = read_bytes(*old_, offset_, block_bytes_)) {
     own_block_ = std::move(*own);
     request.digest = digest_of_block(own_block_);
@@ -50,7 +50,8 @@ void Staging::take(const Block& block) {
   const std::string name = wanted_.front();
   if (block.status == Block::Status::kGone) {
     remove_if_exists(disk_, staged_name(name));
-    // The entry that has renamed it will find nothing to rename here.
+    // A draft segment is gone because the source has renamed it. The rename entry will find no file
+    // here, so the segment is fetched under its new name.
     if (const auto draft = queue::stream::Segment::named(name);
         draft && name.ends_with(".new") && !done_.contains(draft->log_file()))
       wanted_.push_back(draft->log_file());
@@ -77,10 +78,11 @@ void Staging::take(const Block& block) {
   end_file();
 }
 
-// Two versions of a file that only grows are the same version if they have the same size.
+// Returns true if the fetched file is corrupt, and the local one is a valid copy of the same
+// version. Two copies of an append-only file are the same version if they have the same size.
 bool Staging::old_is_better() {
   const std::string& name = wanted_.front();
-  // Zeros pass the checksums too, since they hold no record.
+  // A file of zeros passes the checksums too, because it holds no record.
   const auto has_records = [this] {
     const auto header = read_bytes(*old_, 0, queue::store::kRecordHeaderBytes);
     return header && header->size() == queue::store::kRecordHeaderBytes &&
@@ -90,7 +92,7 @@ bool Staging::old_is_better() {
          passes_checksums(name, *staged_) == false && passes_checksums(name, *old_) == true;
 }
 
-// All before this block was the same.
+// Creates the staged file. All earlier blocks were equal, so they are copied from the old file.
 void Staging::stage() {
   staged_ = recreate_file(disk_, staged_name(wanted_.front()));
   for (std::uint64_t at = 0; at < offset_; at += block_bytes_)

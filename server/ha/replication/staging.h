@@ -13,26 +13,27 @@
 
 namespace leveret::replication {
 
-// The files of an image on their way into a data directory. One that differs is written beside the
-// old one, which stays as it is until all are there; one that is the same is not fetched.
+// Collects the files of a snapshot in a data directory. A file that differs is written next to the
+// old one, which stays unchanged until all files have arrived. An equal file is not fetched.
 //
 // Used by one thread at a time, while nothing else changes the files. It blocks, and throws
 // ReplicaError.
 class Staging {
  public:
-  // `corrupt`: a file that is fetched without a comparison, so that a source with the same damage
-  // has to check its own.
+  // `corrupt` names a file that is fetched without a comparison. A source with the same damage then
+  // has to verify its own copy.
   Staging(Disk& disk, std::uint64_t block_bytes, const std::vector<std::string>& names,
           std::string corrupt = "");
 
-  // Empty: all files are there, and durable.
+  // Returns the next request, or nothing when all files are complete and durable.
   std::optional<BlockRequest> next();
-  // The answer to the last of those.
+  // Takes the answer to the last request.
   void take(const Block& block);
 
-  // Of the image, sorted.
+  // The files of the snapshot, sorted.
   std::vector<std::string> names() const { return {done_.begin(), done_.end()}; }
-  // A corrupt file counts only if its replacement passes the checksums.
+  // True if a new version of the file was fetched. For the corrupt file, that version must also
+  // pass its checksums.
   bool replaces(const std::string& name) const { return replaced_.contains(name); }
 
  private:
@@ -45,13 +46,13 @@ class Staging {
   const std::string corrupt_;
   std::deque<std::string> wanted_;
   std::set<std::string> done_, replaced_;
-  // Of the first that is wanted:
+  // These describe the file at the front of `wanted_`.
   std::unique_ptr<File> old_, staged_;
   std::uint64_t offset_ = 0;
   std::string own_block_;
 };
 
-// Puts the staged files in place, and removes all that the image does not have. It may be
+// Moves the staged files into place, and removes the data files that are not in `names`. It may be
 // interrupted and repeated.
 void swap_in(Disk& disk, const std::vector<std::string>& names);
 void remove_staged(Disk& disk);

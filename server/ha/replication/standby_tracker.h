@@ -12,15 +12,16 @@
 
 namespace leveret::replication {
 
-// The warm copies that follow this process, known by their pulls. Used by one thread.
+// Tracks the warm standbys that follow this process, by their Pull requests. Used by one thread.
 class StandbyTracker {
  public:
   explicit StandbyTracker(const Clock& clock) : clock_(clock) {}
 
   void note(const std::string& route, const Pull& pull, const Pulled& answer);
-  // The oldest entry behind which a copy goes on.
+  // The lowest index after which a reachable standby needs the log. UINT64_MAX if there is none.
   std::uint64_t retain_after() const;
-  // One that is silent stays for an hour, so that somebody notices.
+  // Appends a row for each standby. A silent one is listed for an hour, so that an operator notices
+  // it.
   void add_status(std::vector<PeerStatus>* peers) const;
 
  private:
@@ -30,7 +31,7 @@ class StandbyTracker {
     std::uint64_t bytes_behind = 0;
     bool fetches_files = false;
     MonotonicMs heard_at = 0;
-    MonotonicMs current_at = 0;  // when it was last sent all there was
+    MonotonicMs current_at = 0;  // when it was last sent every available entry
   };
 
   const Clock& clock_;

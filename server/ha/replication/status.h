@@ -8,11 +8,12 @@
 
 namespace leveret::replication {
 
-// A node of a cluster, a warm copy, or the broker that one follows, as this process sees it.
+// A node of a cluster, a warm standby, or a standby's source, as this process sees it.
 struct PeerStatus {
   std::string name;
   std::string address;
-  // "leader", "follower", "learner", "candidate", "joining", "removed", "copy" or "source"
+  // One of "leader", "follower", "learner", "candidate", "joining", "removed", "source", and "copy"
+  // for a warm standby.
   std::string role;
   bool votes = false;
   bool reachable = true;
@@ -20,18 +21,18 @@ struct PeerStatus {
   std::uint64_t bytes_behind = 0;
   std::int64_t ms_behind = 0;
   std::string version = {};
-  // The remaining fields describe members of a cluster.
-  // It answers, has nearly all of the log, and has valid files.
+  // The remaining fields describe members of a cluster. A current member answers, has nearly all of
+  // the log, and has valid files.
   bool is_current = false;
-  std::optional<std::uint64_t> free_bytes = {};  // on its disk; empty: it is not reachable
+  std::optional<std::uint64_t> free_bytes = {};  // empty if the node is not reachable
   // The top-level keys in which its configuration file differs from the leader's.
   std::vector<std::string> differing_keys = {};
-  std::string damage = {};  // what is wrong with its files, as a sentence; empty: nothing
+  std::string damage = {};  // a sentence on what is wrong with its files, or empty
 };
 
-// As it stands it is that of a single broker.
+// The replication status of this process. The default values describe a single broker.
 struct Status {
-  // The death of one more voter would stop the cluster.
+  // True if the loss of one more voter would stop the cluster.
   bool is_critical() const {
     std::size_t voters = 0;
     std::size_t current = 0;
@@ -42,16 +43,16 @@ struct Status {
     return voters > 1 && current <= voters / 2 + 1;
   }
 
-  std::string cluster;  // empty: there is none
+  std::string cluster;  // the cluster's name, or empty
   std::string node;
   std::string role = "source";  // of this process, as in PeerStatus
-  std::string leader;           // empty: none is known
-  bool serving = true;          // clients get to a broker through this process
+  std::string leader;           // empty if no leader is known
+  bool serving = true;          // clients can reach a broker through this process
   std::uint64_t term = 0;
   std::uint64_t commit = 0;
-  std::uint64_t leader_changes = 0;  // that this process has seen
+  std::uint64_t leader_changes = 0;  // since this process started
   std::uint64_t log_bytes = 0;
-  std::vector<PeerStatus> peers;  // in a cluster with this node
+  std::vector<PeerStatus> peers;  // in a cluster, this includes the node itself
   std::string preferred = {};     // cluster.prefer of this node
 };
 

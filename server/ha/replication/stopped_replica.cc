@@ -50,7 +50,7 @@ std::vector<Difference> compare_with_log(Disk& disk) {
   if (!stored) {
     if (has_mirrored(disk, kCheckpointFile))
       return {{kCheckpointFile, "is corrupt in both copies"}};
-    // The first image is not installed yet.
+    // The first snapshot is not installed yet.
     if (list_replicated(disk).empty()) return {};
     return {{kCheckpointFile, "is missing"}};
   }
@@ -64,7 +64,8 @@ std::vector<Difference> compare_with_log(Disk& disk) {
 }
 
 void end_replica(Disk& disk) {
-  // Without its other files the checkpoint still says what the directory is, so it goes last.
+  // The checkpoint marks the directory as a replica, so it is removed last. An interrupted call can
+  // then be repeated.
   for (const bool last : {false, true}) {
     for (const std::string& name : must(disk.list())) {
       if (name.starts_with(kOwnPrefix) && name.starts_with(kCheckpointFile) == last)

@@ -7,7 +7,7 @@
 namespace leveret::replication {
 namespace {
 
-// Passes `failure` on.
+// Records the operation if it has succeeded. Returns `failure`.
 DiskFailure record_unless(DiskFailure failure, Backlog& backlog, const Operation& operation) {
   if (!failure)
     backlog.record([&operation](std::string* batch) { add_operation(operation, batch); });

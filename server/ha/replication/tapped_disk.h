@@ -8,8 +8,9 @@
 
 namespace leveret::replication {
 
-// The disk of a single broker that warm copies may follow: it does what it is asked, and then tells
-// the backlog. What depends on a change comes after the call that made it, and so behind it there.
+// The Disk of a single broker that warm standbys may follow. It makes each change locally, and then
+// records it in the backlog. A change that depends on another one begins after that call has
+// returned, so the backlog has them in the right order.
 class TappedDisk final : public Disk {
  public:
   TappedDisk(Disk& local, Backlog& backlog) : local_(local), backlog_(backlog) {}

@@ -85,7 +85,7 @@ void WarmStandby::take(const Pulled& pulled) {
   if (bytes_behind_ > 0) pull();
 }
 
-// The old files get all of their log first, since that gives way to the image's.
+// The old log is applied completely first, because the snapshot's log is about to replace it.
 void WarmStandby::request_snapshot() {
   if (waits_for_workers_) return;
   fetch_.reset();
@@ -101,7 +101,7 @@ void WarmStandby::request_snapshot() {
 }
 
 void WarmStandby::advance_fetch() {
-  // The source may get its damaged file from another node meanwhile.
+  // Corrupt files are refused this often, because the source may repair them from another node.
   constexpr int kDamagedSnapshotsMax = 10;
   if (!needs_snapshot_ || waits_for_workers_ || env_.clock.now_ms() < fetch_at_) return;
   if (!fetch_)
@@ -141,7 +141,7 @@ void WarmStandby::advance_fetch() {
 
 void WarmStandby::install() {
   waits_for_workers_ = true;
-  // The log of the old files must be gone for good, even if the image's has no entry yet.
+  // The removal of the old log must be durable first, even if the new log has no entry yet.
   replica_.log().flush([this] {
     replica_.install(fetch_->staging(), fetch_->listing(), [this] {
       standby_log().info("the copy is whole and follows {}; {} bytes were fetched", source_,

@@ -12,26 +12,27 @@
 
 namespace leveret::replication {
 
-// Keeps a data directory the same as that of a running broker, or of a node of a cluster, a moment
-// behind. From its first image on the directory is one that a broker can start from, whenever
-// either side dies: a new image takes the place of the old files only with all entries that make it
-// whole.
+// Keeps a data directory equal to that of a running broker or cluster node, with a short delay.
+// After the first snapshot, a broker can always start from the directory, whichever side crashes.
+// For that, a new snapshot replaces the old files only when the log has every entry that is needed
+// to make it consistent. Only the replica's thread uses it.
 class WarmStandby {
  public:
   struct Events {
-    // An image is in place and whole. It runs on the apply worker, so the files stand still.
+    // A snapshot has been installed and is consistent. This runs on the apply worker, so the files
+    // do not change meanwhile.
     std::function<void()> check_files;
-    // The source is not the one of these files, which are left as they are.
+    // The source has unrelated data. The standby stops, and leaves its files unchanged.
     std::function<void(const std::string& why)> refused;
   };
 
-  // Blocks. Throws ReplicaError, also if the directory has data that is no copy.
+  // Blocks. Throws ReplicaError, for example if the directory holds a broker's own data.
   WarmStandby(const Environment& env, std::string name, std::string source, Events events);
 
-  // Every few milliseconds, which is how often an idle source is asked.
+  // Must be called every few milliseconds. An idle source is polled at that rate.
   void tick();
   void receive(std::string_view message);
-  // done() runs when the files have all that has come, durably. Nothing is asked for any more.
+  // Stops pulling. done() runs when every received entry has been applied and is durable.
   void stop(const std::function<void()>& done);
   Status status() const;
 
@@ -42,7 +43,7 @@ class WarmStandby {
   void advance_fetch();
   void install();
   void check_when_consistent();
-  // The log is that of the image, or of the files.
+  // True if the log can take entries: it continues either the files or the snapshot being fetched.
   bool has_log() const;
 
   const Environment& env_;
@@ -60,7 +61,7 @@ class WarmStandby {
   MonotonicMs pull_at_ = 0;
   MonotonicMs fetch_at_ = 0;
   std::optional<MonotonicMs> heard_at_;
-  MonotonicMs current_at_;  // when the source last had no more
+  MonotonicMs current_at_;  // when the source last had no further entries
   std::uint64_t bytes_behind_ = 0;
 };
 

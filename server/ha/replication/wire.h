@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-// Structs as bytes, for other nodes and for the small files of a replica. A struct names its fields
-// in `static void fields(auto& self, auto& visit)`. Numbers are LEB128, and text and lists begin
+// Encodes structs for other nodes and for the small files of a replica. A struct lists its fields
+// in `static void fields(auto& self, auto& visit)`. Numbers are LEB128, and strings and lists begin
 // with their length. A reader ignores what follows the last field that it knows, so a later release
 // may add fields at the end of a message.
 
@@ -58,17 +58,17 @@ class Encoder {
   std::string& into_;
 };
 
-// Takes any bytes. A string_view that it fills points into them.
+// Accepts any input, including malformed bytes. A string_view that it fills points into the input.
 class Decoder {
  public:
   explicit Decoder(std::string_view bytes) : rest_(bytes) {}
   void operator()(auto&... values) { (get(values), ...); }
-  // Fields that an earlier release does not send. They keep their defaults then. Only the outermost
-  // struct of a message can have such fields.
+  // Reads fields that an earlier release does not send. They keep their defaults if they are
+  // absent. Only the outermost struct of a message can have such fields.
   void added(auto&... values) {
     if (!at_end()) (get(values), ...);
   }
-  // False: the bytes have ended too early, or a number was too large for its field.
+  // False if the input has ended too early, or if a number was too large for its field.
   bool ok() const { return ok_; }
   bool at_end() const { return rest_.empty(); }
 
@@ -119,7 +119,7 @@ class Decoder {
   bool ok_ = true;
 };
 
-// The first byte of whatever is encoded. A node passes over kinds that it does not know.
+// The first byte of every encoded message. A node ignores kinds that it does not know.
 enum class Kind : std::uint8_t {
   kListRequest = 1,
   kListing = 2,
@@ -145,7 +145,7 @@ std::string encode(const Message& message, std::size_t expected_bytes = 0) {
   return bytes;
 }
 
-// Empty: it is of another kind, or malformed.
+// Returns nothing if the message is of another kind, or malformed.
 template <typename Message>
 std::optional<Message> decode(std::string_view bytes) {
   if (!bytes.starts_with(static_cast<char>(Message::kKind))) return std::nullopt;

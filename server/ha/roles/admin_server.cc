@@ -13,7 +13,7 @@
 namespace leveret::server {
 namespace {
 
-// Why the process fails `leveretctl ping` although it answers. Empty: it does not.
+// Returns why `leveretctl ping` must fail although the process answers, or an empty string.
 std::string ping_problem(const replication::Status& status) {
   if (status.role != "copy" || status.commit != 0 || status.peers.empty() ||
       !status.peers.back().fetches_files)
@@ -108,7 +108,7 @@ HttpResponse AdminServer::answer_locally(const HttpRequest& request) const {
   }
   if (path.size() < 2 || path[1] != "process") return answer_of_broker(request);
   if (path.size() == 2) {
-    // This stays a success, because `leveretctl shutdown` asks it, too.
+    // The status is 200 even with a problem, because `leveretctl shutdown` uses this route too.
     const replication::Status status = callbacks_.status();
     return HttpResponse(200, json_object([&](JsonWriter& out) {
                           out.field("node", node_name_)

@@ -11,26 +11,27 @@
 
 namespace leveret::server {
 
-// Answers leveretctl and Prometheus in a process that may have no broker: a warm copy, or a node of
-// a cluster. What concerns the process itself never goes to a broker, which may be another node's.
+// Answers leveretctl and Prometheus in a process that may have no broker: a warm standby, or a node
+// of a cluster. It answers requests about the process itself, because the broker may be on another
+// node.
 class AdminServer {
  public:
-  // Any thread that may block.
+  // These run on worker threads, and may block.
   struct Callbacks {
     std::function<replication::Status()> status;
     std::function<void()> stop;
-    // For kMetrics and kLocal. Empty: there is no broker to ask.
+    // Passes on a request for kMetrics or kLocal. Returns nothing if there is no broker to ask.
     std::function<std::optional<HttpResponse>(Service, const HttpRequest&)> ask_broker;
   };
 
-  // `local_key`: see Sockets. It is known before the first request.
+  // `local_key` refers to Sockets::local_key(), which is set before the first request.
   AdminServer(const config::Settings& settings, const Clock& clock, const std::string& local_key,
               Callbacks callbacks);
   ~AdminServer();
 
-  // kMetrics or kLocal. Both always from the same thread.
+  // `service` is kMetrics or kLocal. One thread must make all calls of this function and the next.
   void accept(Service service, std::unique_ptr<Transport> transport);
-  // A tunnel for kLocal.
+  // Takes a tunnel with leveretctl requests that a follower forwards.
   void accept_forwarded(std::unique_ptr<Transport> transport);
 
  private:
@@ -44,10 +45,10 @@ class AdminServer {
   const std::string node_name_;
   const std::string& local_key_;
   const Callbacks callbacks_;
-  // What concerns this process never waits behind requests that a broker answers.
+  // Requests about this process have their own workers, so they never wait for a broker.
   HttpLane own_{"desk", 4, 2};
   HttpLane scrapes_{"metrics", 2, 1};
-  // The owners are the local socket and the other nodes.
+  // These two lanes are shared fairly between the local socket and the other nodes.
   HttpLane broker_health_{"local-health", 4, 2};
   HttpLane broker_work_{"local", 16, 8};
   HttpService metrics_, local_, forwarded_;

@@ -22,7 +22,7 @@ std::unique_ptr<queue::store::Disk> open_data_disk(const std::string& data_dir) 
   return replication::must(queue::store::open_posix_disk(data_dir));
 }
 
-// Empty: the record is damaged, or the standby is older than such records.
+// Returns nothing if the record is damaged, or if an earlier release has created the standby.
 std::optional<config::PeerAddress> recorded_source(queue::store::Disk& disk) {
   const auto bytes = replication::read_entire_file(disk, kSourceRecord);
   const auto text = bytes ? replication::unseal(*bytes) : std::nullopt;
@@ -46,7 +46,7 @@ bool holds_connection_open(const config::PeerAddress& source) {
   }
 }
 
-// The lookup of a host name has no time limit, so the probe runs on a thread that can be left.
+// Resolving a host name has no time limit, so the probe runs on a thread that can be abandoned.
 bool source_is_running(const config::PeerAddress& source) {
   std::packaged_task<bool()> probe([source] { return holds_connection_open(source); });
   std::future<bool> result = probe.get_future();

@@ -12,9 +12,10 @@ namespace leveret::server {
 // Records which broker the standby follows, so that promote_standby() can look for it.
 void remember_source(const std::string& data_dir, const config::PeerAddress& source);
 
-// Before a single broker starts. It does nothing to a broker's own directory, and refuses that of a
-// cluster node. Without `forced` it also refuses a standby that has never synchronised, whose
-// source still runs, or whose files are not what it has written; the standby can then follow again.
+// Must be called before a single broker starts. It leaves a broker's own directory unchanged, and
+// refuses that of a cluster node. Without `forced`, it also refuses a standby that has never
+// synchronised, whose source still runs, or whose files were changed. A refused standby can follow
+// again.
 void promote_standby(const std::string& data_dir, bool forced);
 
 // Throws if the directory belongs to a node of a cluster.

@@ -110,7 +110,7 @@ class StandbyProcess {
   Sockets sockets_;
   AdminServer admin_;
   std::promise<int> exit_code_;
-  // At the replica's home:
+  // Only the replica's thread uses these.
   Watchdog watchdog_;
   MonotonicMs log_lag_at_ = 0;
   bool lagged_ = false;
@@ -122,7 +122,7 @@ class StandbyProcess {
 int run_standby(const config::Settings& settings, const config::PeerAddress& source,
                 const Clock& clock, Signals& signals) {
   refuse_cluster_node(settings.data_dir);
-  // This refuses a broker's own directory, which must not get the record of a source.
+  // The constructor refuses a broker's own directory, so it must run before the source is recorded.
   StandbyProcess process(settings, source, clock);
   remember_source(settings.data_dir, source);
   return process.run(signals);

@@ -26,7 +26,8 @@ StandbySource::StandbySource(const config::Settings& settings, const Clock& cloc
   const std::vector<std::string> names = replication::list_replicated(disk);
   const auto is_definitions = [](const std::string& name) { return name.ends_with(".db"); };
   const auto is_store = [](const std::string& name) { return name.starts_with("journal-"); };
-  // A copy that knows this directory has seen it with both kinds of files.
+  // A broker that has run here before has both kinds of files. If one kind is missing, data was
+  // lost, and a new id keeps the standbys from copying that loss.
   if (std::none_of(names.begin(), names.end(), is_definitions) ||
       std::none_of(names.begin(), names.end(), is_store))
     backlog_.set_cluster_id(
@@ -53,14 +54,15 @@ Replication StandbySource::for_broker() {
           {[this] { return status(); }, nullptr}};
 }
 
-// After a restart of the broker its copies fetch its files, and would lose what it has lost.
+// Standbys fetch the broker's files after its restart, and would lose the same data. A new id makes
+// them stop instead.
 void StandbySource::note_loss() {
   if (is_serving_ || has_lost_data_.exchange(true)) return;
   try {
     backlog_.set_cluster_id(
         replication::renew_cluster_id(loops_.env().disk, queue::store::draw_random));
   } catch (const replication::ReplicaError&) {
-    // The disk is full or failing. The copies are then protected until the next start.
+    // The disk is full or failing. An id in memory protects the standbys until the next start.
     backlog_.set_cluster_id(queue::store::draw_random() | 1);
   }
   log_of(LogArea::kCluster)
@@ -83,7 +85,7 @@ void StandbySource::receive(const std::string& route, std::string_view message) 
       if (auto answer = snapshots_.answer(request))
         env.post([&env, route, bytes = std::move(*answer)] { env.send(route, bytes); });
     } catch (const replication::ReplicaError& error) {
-      // The copy asks again, and the broker has its own way with a disk that fails.
+      // The standby repeats its request, and the broker handles a failing disk itself.
       log_of(LogArea::kCluster).warn("a copy gets no answer: {}", error.what());
     }
   });

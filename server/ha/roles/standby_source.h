@@ -13,17 +13,18 @@
 
 namespace leveret::server {
 
-// What the section `replication` adds to a single broker: the port at which warm copies follow it.
-// It is made before the broker, and outlives it.
+// Serves the warm standbys of a single broker, on the port that the section `replication` sets. It
+// is created before the broker, and outlives it.
 class StandbySource {
  public:
-  // `disk`: of the data directory; it must outlive this object. Throws std::runtime_error.
+  // `disk` is the data directory, and must outlive this object. Throws std::runtime_error.
   StandbySource(const config::Settings& settings, const Clock& clock, queue::store::Disk& disk);
-  // Gives the copies a moment to get the broker's last changes.
+  // Waits up to two seconds for the standbys to pull the broker's last changes.
   ~StandbySource();
 
   Replication for_broker();
-  // The broker has started. Copies get no answer before, because the start may find lost data.
+  // Must be called when the broker has started. Standbys get no answer before that, because the
+  // start may find that data was lost.
   void begin_serving() { is_serving_ = true; }
 
  private:

@@ -52,7 +52,7 @@ void Brokers::work(bool drains) {
     } catch (const queue::store::PowerCut&) {
       trace("the broker of term %lu ends while it waits", broker.term);
     } catch (const Violation&) {
-      // Its clients see a state that the cluster has left behind.
+      // The clients of a replaced leader see an outdated state, so their violations do not count.
       if (!broker.is_void || waiting_.back() != &broker) throw;
       broker.ended = true;
     }
@@ -86,7 +86,7 @@ void Brokers::boot(Broker& broker) {
       if (former.is_void && !former.successor_has) former.successor_has = found.journal_ends;
     }
   }
-  // Dead letters of two lives differ by their times.
+  // The clock advances, so that the dead letters of two brokers have different timestamps.
   clock_.set_forward(1000);
   broker.books = books_;
   const auto on_damage = [this, &broker](const queue::store::Damage& damage) {
@@ -99,7 +99,7 @@ void Brokers::boot(Broker& broker) {
   };
   auto life = std::make_unique<Life>(*broker.disk, clock_, random_, broker.books.ledger,
                                      broker.books.plan, on_damage);
-  // A start reads no pages, but the ledger wants to know them all now.
+  // A start reads no pages, but the ledger needs the contents of all of them now.
   if (found.damage_reported) return on_damage({found.damaged_file, 0, 0, ""});
   if (broker.term < newest_term_) return;
   broker.life = std::move(life);

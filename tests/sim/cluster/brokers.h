@@ -12,12 +12,12 @@
 
 namespace leveret::sim {
 
-// The brokers that run on leaders, with their clients. To the ledger each change of leader is a
-// power cut: the next one must have all that the last has confirmed. One that has been succeeded
-// may go on for a while, and must confirm nothing that its successor lacks.
+// The brokers that run on leaders, with their clients. The ledger treats each change of leader as a
+// power cut: the next leader must have everything that the previous one has confirmed. A replaced
+// leader may keep running for a while, and must confirm nothing that its successor lacks.
 //
-// A broker that waits for the cluster lets the world go on from within that call, so most of this
-// is entered again. All of it throws Violation.
+// A broker that waits for the cluster advances the simulation from within that call, so most
+// functions are re-entered. Every function may throw Violation.
 class Brokers {
  public:
   explicit Brokers(Random& random);
@@ -26,10 +26,10 @@ class Brokers {
   void end(const Machine& machine);
   // Throws PowerCut if the broker that waits has ended meanwhile.
   void after_waiting() const;
-  // `drains`: empties all queues instead.
+  // With `drains`, the clients empty all queues instead of doing their usual work.
   void work(bool drains);
 
-  // Null: no broker is up.
+  // Returns null if no broker is running.
   Machine* leader() const { return current_ == nullptr ? nullptr : current_->machine; }
   bool is_drained() const { return current_ != nullptr && current_->drained; }
   std::uint64_t confirmed() const { return confirmed_; }
@@ -50,7 +50,7 @@ class Brokers {
     Books books = {};
     std::unique_ptr<Life> life = nullptr;
     bool booted = false, ended = false, drained = false;
-    bool is_void = false;  // its books do not count any more
+    bool is_void = false;  // it was replaced, so its records no longer count
     std::optional<JournalEnds> successor_has = {};
   };
 
@@ -60,12 +60,12 @@ class Brokers {
   static void check_fence(const Broker& broker);
 
   Random& random_;
-  SimClock clock_;  // the brokers', which jumps
-  // As the last broker has left them.
+  SimClock clock_;  // the brokers' own clock, which may jump
+  // The records as the last broker has left them.
   Books books_;
   Crash crash_;
   std::list<Broker> all_;
-  std::vector<Broker*> waiting_;  // on the stack
+  std::vector<Broker*> waiting_;  // the brokers whose calls are on the stack
   Broker* current_ = nullptr;
   std::uint64_t newest_term_ = 0;
   std::uint64_t confirmed_ = 0;

@@ -102,7 +102,7 @@ void Machine::kill(MonotonicMs down_ms) {
   shared_.ends(*this);
   process_.reset();
   disk->kill();
-  // What a failed sync has lost is not seen any more: see PosixFile::sync().
+  // Data that a failed sync has lost must not stay visible in the cache; see PosixFile::sync().
   if (disk_may_fail) disk->drop_caches();
   frozen_until = 0;
   starts_at_ = shared_.clock.now_ms() + down_ms;

@@ -14,8 +14,8 @@
 
 namespace leveret::sim {
 
-// A disk, and the process on it: a node or a warm copy, as the daemon has them but for threads and
-// sockets. It is started again whenever it has ended.
+// A simulated machine: a disk, and a process that is a node or a warm standby. It runs the daemon's
+// classes without threads and sockets. The process is restarted whenever it has ended.
 class Machine {
  public:
   struct Shared {
@@ -29,17 +29,17 @@ class Machine {
     std::function<void(Machine&)> pass_time = nullptr;
   };
 
-  // `follows`: not empty for a warm copy.
+  // `follows` is the source's address for a warm standby, and empty for a node.
   Machine(const Shared& shared, config::ClusterSettings own, std::string follows = "");
 
   const std::string& name() const { return settings.node; }
   std::string address() const { return settings.nodes.at(name()).text(); }
-  // Null: it does not run, or is a copy.
+  // Returns null if the process is not running, or is a standby.
   cluster::Node* node() const { return process_ && process_->node ? &*process_->node : nullptr; }
   bool is_frozen() const { return shared_.clock.now_ms() < frozen_until; }
 
   void receive(Network::Packet packet);
-  // Whatever its threads do in one step of time.
+  // Does the work of all the process's threads for one step of time.
   void work(bool ticks);
   void post_to_node(const std::function<void(cluster::Node&)>& task);
   void kill(MonotonicMs down_ms);

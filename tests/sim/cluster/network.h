@@ -34,7 +34,7 @@ class Network {
     if (under_way_.empty() || under_way_.begin()->first > clock_.now_ms()) return std::nullopt;
     return std::move(under_way_.extract(under_way_.begin()).mapped());
   }
-  // What a process has sent does not arrive after what its successor sends.
+  // Drops the packets of an ended process, which must not arrive after those of the next process.
   void forget_from(const std::string& address) {
     std::erase_if(under_way_, [&](const auto& it) { return it.second.from == address; });
   }

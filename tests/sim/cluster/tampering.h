@@ -12,7 +12,7 @@ namespace leveret::sim {
 
 using Snapshot = std::map<std::string, std::string>;
 
-// Of all files, those of the replica itself included.
+// Copies all files, including the replica's own.
 Snapshot snapshot_of(queue::store::FakeDisk& disk);
 void restore_all(queue::store::FakeDisk& disk, const Snapshot& snapshot);
 

@@ -97,7 +97,7 @@ void World::step() {
   clock_.advance(kStepMs);
   const MonotonicMs now = clock_.now_ms();
   if (now >= heals_at_ && !healed_) heal();
-  // It is no Violation, which a broker that has been succeeded may throw without harm.
+  // This is not a Violation, because those are ignored while a replaced leader's broker is running.
   if (now > heals_at_ + kHealingMs)
     throw std::logic_error("the cluster does not heal: " + difference());
   if (now >= cuts_end_at_) network_.cuts.clear();
@@ -167,7 +167,7 @@ void World::rot(Machine& machine) {
   const cluster::Member* member = members() == nullptr ? nullptr : members()->find(machine.name());
   if (member == nullptr || machine.disk_may_fail) return;
   may_lose_data_ = false;
-  // The copy would rightly wait for its source for ever.
+  // The standby's source keeps its disk, or the standby would correctly refuse to follow forever.
   if (chance(25) && &machine != &machines_[1]) {
     trace("%s loses its disk", machine.name().c_str());
     wiped_id_ = member->id;
@@ -203,7 +203,7 @@ void World::tamper_with_files() {
     old_files_ = snapshot_of(*machine.disk);
     return;
   }
-  // Files that a node has never recorded are taken as they are.
+  // A node without a stored manifest accepts any files, so it could not detect the change.
   const auto stored = replication::decode<replication::StoredCheckpoint>(
       replication::peek_mirrored(*machine.disk, replication::kCheckpointFile).value_or(""));
   if (!stored || stored->manifest.empty()) return;
@@ -259,7 +259,7 @@ void World::operate() {
   }
   if (!command) return;
   brokers_.leader()->post_to_node([command, voters = members()->voters()](cluster::Node& node) {
-    // The operator would not go below three by two commands in one moment.
+    // Two commands at the same moment must not reduce the cluster to fewer than three voters.
     if (node.consensus() == nullptr || node.consensus()->members().voters() != voters) return;
     const std::string refusal = node.command(*command);
     trace("command %d for %s: %s", static_cast<int>(command->type), command->name.c_str(),
@@ -309,7 +309,7 @@ void World::check_logs() {
   }
 }
 
-// As if the power failed now, and somebody took over with the copy.
+// Checks that a broker could take over with the standby's files if the power failed now.
 void World::check_standby_is_usable() {
   Machine& copy = machines_.front();
   if (!rotten_file_.empty()) return;
@@ -335,7 +335,7 @@ std::string World::difference() {
   if (members() == nullptr) return "there is no leader";
   if (members()->voters() < members()->all.size()) return "a learner does not get to vote";
   auto wanted = files_of(*brokers_.leader()->disk);
-  // To wait for the audit takes long, so most runs leave rot that no broker has come across.
+  // Waiting for the audit is slow, so most runs ignore corruption that no broker has found.
   const std::string ignored = awaits_audit_ ? "" : rotten_file_;
   wanted.erase(ignored);
   for (Machine& machine : machines_) {

@@ -12,8 +12,8 @@
 
 namespace leveret::sim {
 
-// One simulation: three or five nodes and a warm copy suffer faults and an operator for some
-// seconds, and then heal. The same seed does the same.
+// One simulation: three or five nodes and a warm standby get faults and operator commands for some
+// seconds, and then recover. A run is determined by its seed.
 class World {
  public:
   struct Tally {
@@ -38,7 +38,7 @@ class World {
   void heal();
   void check_logs();
   void check_standby_is_usable();
-  // Empty: all members and the copy have the leader's files.
+  // Returns an empty string if all members and the standby have the leader's files.
   std::string difference();
 
   Machine& any_machine();
@@ -52,7 +52,7 @@ class World {
   Network network_{random_, clock_};
   Machine::Shared shared_;
   config::ClusterSettings settings_;
-  std::deque<Machine> machines_;  // the copy is the first
+  std::deque<Machine> machines_;  // the first one is the standby
   Brokers brokers_{random_};
 
   MonotonicMs heals_at_;
@@ -63,8 +63,8 @@ class World {
   bool may_lose_data_ = true;
   std::string rotten_file_;
   bool awaits_audit_ = false;  // the rotten file must be repaired even if no broker reads it
-  Machine* victim_ = nullptr;  // of tampering
-  Snapshot old_files_;         // of the victim
+  Machine* victim_ = nullptr;  // the machine whose files are tampered with
+  Snapshot old_files_;         // an earlier state of the victim's files
   bool has_tampered_ = false;
   bool has_found_difference_ = false;
   Machine* wiped_ = nullptr;
@@ -75,7 +75,7 @@ class World {
   std::map<std::uint64_t, std::pair<std::uint64_t, std::uint64_t>>
       committed_;                                 // term and size, by index
   std::map<std::uint64_t, std::string> leaders_;  // by term
-  std::map<std::string, std::uint64_t> checked_;  // up to that index, by node
+  std::map<std::string, std::uint64_t> checked_;  // by node: the last index that was checked
   std::uint64_t changes_of_members_ = 0;
 };
 

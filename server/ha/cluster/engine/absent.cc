@@ -1,6 +1,6 @@
 #include "server/ha/cluster/engine.h"
 
-// In place of engine.cc, in a build without Rust.
+// This file replaces engine.cc in a build without Rust.
 
 namespace leveret::cluster {
 

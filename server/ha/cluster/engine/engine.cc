@@ -4,7 +4,7 @@
 
 namespace leveret::cluster {
 
-// The structs and functions of src/lib.rs. Start, State and RaftHeader have its layout, too.
+// The structs and functions of src/lib.rs. Start, State and RaftHeader must match its layout too.
 namespace abi {
 
 struct Node;

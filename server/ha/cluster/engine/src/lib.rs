@@ -1,7 +1,7 @@
 //! The crate `raft` behind the C interface of `engine.cc`, which has the same structs.
 //!
 //! The engine has no thread, clock, disk or socket. Its log is the caller's, and of an entry it sees
-//! only place, size and whether it changes the members.
+//! only the term, the index, the size and whether it changes the members.
 //!
 //! # Safety
 //!
@@ -48,7 +48,7 @@ pub struct Log {
     context: *mut c_void,
     base: extern "C" fn(*mut c_void) -> u64,
     last: extern "C" fn(*mut c_void) -> u64,
-    /// From base to last; of the base only the term counts.
+    /// Reads an entry from `base` to `last`. For `base`, only the term is valid.
     entry: extern "C" fn(*mut c_void, u64, &mut Entry),
 }
 
@@ -81,13 +81,13 @@ pub struct State {
     transfers: bool,
 }
 
-/// Takes what is ready. `number` stays 0 if nothing is.
+/// Receives the engine's output. `number` stays 0 if there is none.
 #[repr(C)]
 pub struct Sink {
     context: *mut c_void,
     entry: extern "C" fn(*mut c_void, &Entry),
-    /// With the number of its entries, which begin behind `index`, and whether it must wait for the
-    /// disk.
+    /// Receives a message, the number of its entries after `index`, and whether it may be sent only
+    /// after the log is synced.
     message: extern "C" fn(*mut c_void, &Message, u64, bool),
     number: u64,
     apply_up_to: u64,
@@ -167,7 +167,7 @@ impl Storage for CallersLog {
         Ok(self.initial.clone())
     }
 
-    /// The limit is on the payloads, which the engine itself cannot count.
+    /// `max_size` applies to the payloads. The engine cannot count those, because it has none.
     fn entries(
         &self,
         low: u64,
@@ -204,7 +204,7 @@ impl Storage for CallersLog {
         Ok((self.log.last)(self.log.context))
     }
 
-    /// A node that is too far behind fetches files by itself, and comes back with a new engine.
+    /// The engine sends no snapshots. A lagging node fetches one itself, and starts a new engine.
     fn snapshot(&self, _: u64, _: u64) -> raft::Result<eraftpb::Snapshot> {
         Err(StorageError::SnapshotTemporarilyUnavailable.into())
     }
@@ -221,7 +221,7 @@ pub struct Node {
 impl Node {
     /// The crate takes a heartbeat answer as a sign that entries were lost, and sends one message
     /// beyond the window. Heartbeats overtake entries, so that would flood a slow network. Most
-    /// such answers therefore only count as a sign of life. True: this one has been handled so.
+    /// such answers therefore only count as a sign of life. Returns true for those answers.
     fn absorb_heartbeat_answer(&mut self, message: &Message) -> bool {
         const ANSWERS_PER_MESSAGE: u64 = 6;
         let raft = &mut self.raw.raft;
@@ -238,7 +238,7 @@ impl Node {
     }
 }
 
-/// False: the engine has panicked or refused, and must not be used any more.
+/// Returns false if the engine has panicked or failed. It must not be used after that.
 fn guarded(
     node: &mut Node,
     call: impl FnOnce(&mut RawNode<CallersLog>) -> raft::Result<()>,
@@ -254,7 +254,7 @@ unsafe fn slice<'a, T>(first: *const T, count: usize) -> &'a [T] {
     }
 }
 
-/// Null: what is stored makes no sense.
+/// Returns null if the stored state is invalid.
 #[no_mangle]
 pub unsafe extern "C" fn lr_new(
     start: &Start,
@@ -350,10 +350,10 @@ pub unsafe extern "C" fn lr_step(
     };
     guarded(node, |raw| {
         if kind == MsgHeartbeat {
-            // Damage may have taken entries that the leader takes for being here.
+            // The leader may count on entries that this node has lost through damage.
             full.commit = full.commit.min(raw.raft.raft_log.last_index());
         }
-        // Only answers of nodes that are no members any more are refused.
+        // The only error is a response from a former member, which can be ignored.
         raw.step(full).or(Ok(()))
     })
 }
@@ -435,7 +435,7 @@ pub extern "C" fn lr_transfer(node: &mut Node, to: u64) -> bool {
     })
 }
 
-/// The leader finds out anew how much that node has.
+/// Resets the match index of that node, so that the leader probes its log again.
 #[no_mangle]
 pub extern "C" fn lr_probe(node: &mut Node, id: u64) -> bool {
     guarded(node, |raw| {
@@ -449,7 +449,7 @@ pub extern "C" fn lr_probe(node: &mut Node, id: u64) -> bool {
     })
 }
 
-/// Where the engine waits for a snapshot, it tries the first entry of the log.
+/// If that node seems to need a snapshot, makes the leader try the first entry of its log.
 #[no_mangle]
 pub extern "C" fn lr_offer_log(node: &mut Node, id: u64) -> bool {
     guarded(node, |raw| {

@@ -13,7 +13,7 @@
 
 namespace leveret::replication {
 
-// The surroundings of one process, on one thread. A failure is thrown.
+// The environment of one process, on one thread. A failure of the replica is thrown.
 struct Rig {
   static constexpr Sizes kSmall{256, 512, 1024, 8192, 0, 512, 2048};
 
@@ -30,7 +30,7 @@ struct Rig {
             [this](const std::string&, const std::string& message) { sent.push_back(message); },
             [](const std::string& what) { throw ReplicaError(what); }} {}
 
-  // False: there was nothing to do.
+  // Returns false if there was nothing to do.
   bool step() {
     bool busy = !tasks.empty();
     for (; !tasks.empty(); tasks.pop_front()) tasks.front()();

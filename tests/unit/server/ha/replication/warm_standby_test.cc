@@ -15,7 +15,7 @@ namespace {
 
 using queue::store::below, queue::store::FakeDisk, queue::store::Random;
 
-// Does all that a broker can do to files, with names that come again and names that do not.
+// Makes every kind of change that a broker can make, to files with reused and with unique names.
 class Source {
  public:
   explicit Source(Random& random) : random_(random) { restart(); }
@@ -68,7 +68,7 @@ class Source {
   std::uint64_t drafts_ = 0;
 };
 
-// Empty: a broker would refuse to start from it.
+// Returns the files after a takeover, or nothing if a broker would refuse to start from them.
 std::optional<Files> after_takeover(FakeDisk& disk) {
   FakeDisk clone;
   for (const std::string& name : must(disk.list()))
@@ -100,7 +100,7 @@ RC_GTEST_PROP(WarmStandby, IsAtEveryPowerCutTheSourceOfSomeMomentAndInTheEndTheS
       WarmStandby copy(rig.env, "copy", "source",
                        {[] {}, [](const std::string& why) { RC_FAIL(why); }});
       for (int i = 0; i < (is_last ? 2000 : 80); ++i) {
-        // A burst is more than the source keeps.
+        // A burst exceeds what the source keeps in its backlog.
         for (std::uint64_t n = is_last                  ? 0
                                : below(random, 40) == 0 ? 20
                                                         : below(random, 4) / 3;
