@@ -35,10 +35,11 @@ Tolerance CatchUp::tolerance(std::size_t others) const {
   // A source whose files are not consistent yet may need this node to commit the entries that it
   // lacks.
   constexpr int kTornMax = 10;
-  const auto insists = [](const auto& source) { return source.second >= 3; };
-  const bool all_insist =
-      refusals_.size() >= others && std::all_of(refusals_.begin(), refusals_.end(), insists);
-  if (!refusals_.empty() && (all_insist || env_.clock.now_ms() - first_refusal_at_ > kAwayMs))
+  constexpr int kRefusalsMax = 3;
+  const auto keeps_refusing = [](const auto& source) { return source.second >= kRefusalsMax; };
+  const bool all_refuse =
+      refusals_.size() >= others && std::all_of(refusals_.begin(), refusals_.end(), keeps_refusing);
+  if (!refusals_.empty() && (all_refuse || env_.clock.now_ms() - first_refusal_at_ > kAwayMs))
     return Tolerance::kDamaged;
   return torn_sources_ < kTornMax ? Tolerance::kNone : Tolerance::kTorn;
 }
@@ -61,7 +62,8 @@ void CatchUp::advance() {
       // The snapshot is checked again, because a checkpoint may have compacted the log during the
       // fetch.
       if (replica_.is_busy()) return;
-      return callbacks_.is_acceptable(fetch_->checkpoint()) ? install() : abandon();
+      if (!callbacks_.is_acceptable(fetch_->checkpoint())) return abandon();
+      return install();
     case Stage::kDamaged:
       if (refusals_.empty()) first_refusal_at_ = env_.clock.now_ms();
       ++refusals_[fetch_->source()];

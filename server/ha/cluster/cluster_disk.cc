@@ -17,8 +17,9 @@ class ClusterDisk::OpenFile final : public File {
   DiskFailure write_at(std::uint64_t offset, std::span<const iovec> parts) override {
     std::uint64_t bytes = 0;
     for (const iovec& part : parts) bytes += part.iov_len;
-    if (auto error = offset + bytes > allocated_ ? disk_.check_space(name_, bytes) : std::nullopt)
-      return error;
+    if (offset + bytes > allocated_) {
+      if (auto error = disk_.check_space(name_, bytes)) return error;
+    }
     const auto add = [&](std::string* batch) {
       replication::add_write(name_, offset, parts, batch);
     };
@@ -144,17 +145,19 @@ void ClusterDisk::record(std::initializer_list<std::string_view> names, std::uin
   // A large message is copied outside the lock. Otherwise the consensus thread would wait for the
   // copy and miss its heartbeats.
   Batch large;
+  std::uint64_t large_bytes = 0;
   if (bytes > sizes_.entry) {
     std::string operations;
     add(&operations);
-    large.end = operations.size();
+    large_bytes = operations.size();
     large.entries = replication::cut_into_entries(std::move(operations), sizes_.entry);
   }
   Lock lock(mutex_);
   // Backpressure: a writer waits while more than one window of changes has not been applied.
   if (recorded_ > sizes_.window) await(applied_, recorded_ - sizes_.window, lock);
   if (!large.entries.empty()) {
-    large.end = recorded_ += large.end;
+    recorded_ += large_bytes;
+    large.end = recorded_;
     batches_.push_back(std::move(large));
   } else {
     if (batches_.empty() || !batches_.back().entries.empty() ||
@@ -163,11 +166,16 @@ void ClusterDisk::record(std::initializer_list<std::string_view> names, std::uin
     Batch& batch = batches_.back();
     const std::uint64_t before = batch.operations.size();
     add(&batch.operations);
-    batch.end = recorded_ += batch.operations.size() - before;
+    recorded_ += batch.operations.size() - before;
+    batch.end = recorded_;
   }
   for (const std::string_view name : names) {
     const auto known = last_change_.find(name);
-    (known == last_change_.end() ? last_change_[std::string(name)] : known->second) = recorded_;
+    if (known == last_change_.end()) {
+      last_change_.emplace(name, recorded_);
+    } else {
+      known->second = recorded_;
+    }
   }
   if (recorded_ - taken_ >= sizes_.entry / 4) want();
 }

@@ -64,11 +64,12 @@ bool Consensus::is_wanted(const RaftMessage& message) const {
   // A node that has lost acknowledged entries votes as if it still had them.
   if (header.asks_for_vote())
     return LogId{header.log_term, header.index} >= replica_.log().lost().value_or(LogId());
-  std::uint64_t index = header.index;
-  const auto follows = [&index](const Entry& entry) { return entry.log_id.index == ++index; };
-  return message.entries.empty() ||
-         (std::all_of(message.entries.begin(), message.entries.end(), follows) &&
-          !replica_.is_congested());
+  std::uint64_t expected_index = header.index + 1;
+  for (const Entry& entry : message.entries) {
+    if (entry.log_id.index != expected_index) return false;
+    ++expected_index;
+  }
+  return message.entries.empty() || !replica_.is_congested();
 }
 
 void Consensus::receive(const RaftMessage& message) {
@@ -98,10 +99,12 @@ void Consensus::offer_log(std::uint64_t id) {
 }
 
 void Consensus::take_ready(const std::vector<Entry>& offered) {
-  for (state_ = engine_->state(); const auto ready = engine_->ready(); state_ = engine_->state()) {
+  state_ = engine_->state();
+  while (const auto ready = engine_->ready()) {
     append(*ready, offered);
     store_and_send(*ready);
     if (ready->apply_up_to != 0) apply(ready->apply_up_to);
+    state_ = engine_->state();
   }
 }
 
@@ -157,7 +160,7 @@ void Consensus::store_and_send(const Engine::Ready& ready) {
                         number = ready.number, held = std::move(held)] {
     if (alive.expired()) return;
     --unstored_readies_;
-    unstored_hard_states_ -= hard_state_changed ? 1 : 0;
+    if (hard_state_changed) --unstored_hard_states_;
     for (const Outbound& message : held) send(message);
     engine_->persisted(number);
     take_ready();

@@ -120,7 +120,8 @@ void Links::heard(const std::string& address, const std::string& route) {
   if (at == incoming_.end()) return;
   Destination& destination = destinations_[address];
   destination.heard_at = loop_.now();
-  if (std::exchange(destination.reverse_link, at->second) == at->second) return;
+  if (destination.reverse_link == at->second) return;
+  destination.reverse_link = at->second;
   destination.source_host = links_.at(at->second).transport->peer().host;
   // A new connection from that node shows that it has started, or that the network has recovered.
   for (Outlet& outlet : destination.outlets) {

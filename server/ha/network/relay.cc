@@ -190,7 +190,8 @@ void Relay::remove(ConnectionId id) {
 }
 
 void Relay::set_deadline(ConnectionId id, Pair& pair, MonotonicMs until) {
-  deadlines_.erase({std::exchange(pair.until, until), id});
+  deadlines_.erase({pair.until, id});
+  pair.until = until;
   if (until == kNoDeadline) return;
   deadlines_.emplace(until, id);
   check_soon();
@@ -217,8 +218,8 @@ void Relay::check_deadlines() {
       set_deadline(id, pair, opened_at_ + kHoldMs);
       continue;
     }
-    unserved += waits ? 1 : 0;
-    cut_off += pair.phase == Pair::Phase::kSplicing ? 1 : 0;
+    if (waits) ++unserved;
+    if (pair.phase == Pair::Phase::kSplicing) ++cut_off;
     remove(id);
   }
   checks_soon_ = false;

@@ -5,13 +5,16 @@
 namespace leveret::replication {
 
 std::optional<std::vector<Operation>> BatchReader::read(const Entry& entry) {
-  if (std::exchange(term_of_pieces_, entry.log_id.term) != entry.log_id.term) pieces_ = {};
+  // A new leader never completes the batch that its predecessor has begun.
+  if (term_of_pieces_ != entry.log_id.term) pieces_ = {};
+  term_of_pieces_ = entry.log_id.term;
   if (entry.type == Entry::Type::kPiece) {
     pieces_ += *entry.payload;
     return std::nullopt;
   }
   if (entry.type == Entry::Type::kMembers) return std::vector<Operation>();
-  std::exchange(pieces_, {}).swap(joined_);
+  release();
+  joined_.swap(pieces_);
   if (!joined_.empty()) joined_ += *entry.payload;
   auto operations = parse_batch(joined_.empty() ? *entry.payload : joined_);
   if (!operations || entry.type != Entry::Type::kBatch)
@@ -45,8 +48,11 @@ File* Applier::file_to_change(const std::string& name) {
   if (const auto at = open_.find(name); at != open_.end()) return at->second.get();
   if (open_.size() >= kOpenMax) open_.clear();
   auto file = open_if_exists(disk_, name);
-  missed_file_ = missed_file_ || !file;
-  return file ? (open_[name] = std::move(file)).get() : nullptr;
+  if (!file) {
+    missed_file_ = true;
+    return nullptr;
+  }
+  return open_.emplace(name, std::move(file)).first->second.get();
 }
 
 void Applier::carry_out(const Operation& operation) {

@@ -38,9 +38,10 @@ void Backlog::close_batch() {
   // A batch is dropped only when a full window has followed it, so even a larger batch can be
   // pulled.
   constexpr std::size_t kEntriesMax = 16384;
-  for (; bytes_ - entries_.front().batch_ends_at > sizes_.window || entries_.size() > kEntriesMax;
-       entries_.pop_front())
+  while (bytes_ - entries_.front().batch_ends_at > sizes_.window || entries_.size() > kEntriesMax) {
+    entries_.pop_front();
     ++base_.index;
+  }
   if (furthest_ >= base_.index) return;
   // No standby can continue from the remaining entries, so recording stops. One index is skipped,
   // so that a snapshot in progress cannot appear consistent without the changes that go unrecorded.
@@ -60,16 +61,16 @@ Pulled Backlog::answer(const Pull& pull) {
   const Lock lock(mutex_);
   close_batch();
   const std::uint64_t has = pull.after.index;
-  Pulled answer{
-      pull.after,
-      base_.term == 0 || pull.after.term != base_.term || has < base_.index || has > last(),
-      {},
-      0};
+  Pulled answer;
+  answer.after = pull.after;
+  answer.needs_snapshot =
+      base_.term == 0 || pull.after.term != base_.term || has < base_.index || has > last();
   if (answer.needs_snapshot) return answer;
   furthest_ = std::max(furthest_, has);
   for (std::uint64_t i = has - base_.index, bytes = 0;
        i < entries_.size() && bytes < 4 * sizes_.entry; ++i) {
-    bytes += answer.entries.emplace_back(entries_[i].entry).payload->size();
+    answer.entries.push_back(entries_[i].entry);
+    bytes += entries_[i].entry.payload->size();
     answer.bytes_left = bytes_ - entries_[i].bytes_up_to;
   }
   return answer;

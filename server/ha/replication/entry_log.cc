@@ -61,7 +61,10 @@ void EntryLog::begin_file() {
 void EntryLog::truncate_from(std::uint64_t from) {
   const LoggedEntry first = at(from);
   std::vector<LogFile> later;
-  for (; files_.back().salt != first.file; files_.pop_back()) later.push_back(files_.back());
+  while (files_.back().salt != first.file) {
+    later.push_back(files_.back());
+    files_.pop_back();
+  }
   entries_.resize(from - base_.index - 1);
   file_end_ = 0;
   durable_ = std::min(durable_, from - 1);
@@ -88,9 +91,10 @@ void EntryLog::reset(const LogId& base) {
 
 void EntryLog::compact(std::uint64_t up_to) {
   std::vector<LogFile> old;
-  for (; files_.size() > 1 && files_[1].before.index <= std::min(up_to, durable_);
-       files_.pop_front())
+  while (files_.size() > 1 && files_[1].before.index <= std::min(up_to, durable_)) {
     old.push_back(files_.front());
+    files_.pop_front();
+  }
   if (old.empty()) return;
   const LogId base = files_.front().before;
   entries_.erase(entries_.begin(),
@@ -102,7 +106,8 @@ void EntryLog::compact(std::uint64_t up_to) {
 }
 
 void EntryLog::sync_durable_mark() {
-  if (std::exchange(synced_mark_, durable_) == durable_) return;
+  if (synced_mark_ == durable_) return;
+  synced_mark_ = durable_;
   syncs_mark_ = true;
   flush([] {});
 }
@@ -134,7 +139,8 @@ void EntryLog::note_durable(const LogId& written) {
   durable_ = written.index;
   if (lost_ && written >= *lost_) lost_.reset();
   while (uncached_ < durable_ && bytes_after(uncached_ + 1) > env_.sizes.cache) {
-    Entry& entry = entries_[uncached_++ - base_.index].entry;
+    Entry& entry = entries_[uncached_ - base_.index].entry;
+    ++uncached_;
     if (entry.type != Entry::Type::kMembers) entry.payload = nullptr;
   }
 }
@@ -146,8 +152,11 @@ void EntryLog::note_lost(const LogId& log_id) {
 std::vector<LoggedEntry> EntryLog::run(std::uint64_t after, std::uint64_t up_to,
                                        std::uint64_t bytes_max) const {
   std::vector<LoggedEntry> entries;
-  for (std::uint64_t bytes = 0; after < up_to && bytes < bytes_max;)
-    bytes += logged_bytes(entries.emplace_back(at(++after)).size);
+  std::uint64_t bytes = 0;
+  for (std::uint64_t index = after + 1; index <= up_to && bytes < bytes_max; ++index) {
+    entries.push_back(at(index));
+    bytes += logged_bytes(at(index).size);
+  }
   return entries;
 }
 

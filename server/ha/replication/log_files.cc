@@ -177,7 +177,8 @@ std::vector<Entry> load_entries(Disk& disk, std::span<const LoggedEntry> run) {
   entries.reserve(run.size());
   for (auto at = run.begin(); at != run.end();) {
     if (at->entry.payload) {
-      entries.push_back((at++)->entry);
+      entries.push_back(at->entry);
+      ++at;
       continue;
     }
     const auto end = std::find_if(at, run.end(), [&first = *at](const LoggedEntry& logged) {
@@ -203,7 +204,9 @@ void for_each_entry(Disk& disk, const std::deque<LoggedEntry>& log, std::uint64_
   for (auto at = log.begin(); at != log.end();) {
     std::vector<LoggedEntry> run;
     for (std::uint64_t bytes = 0; at != log.end() && bytes < kRunBytes; ++at) {
-      if (at->entry.log_id.index > after) bytes += logged_bytes(run.emplace_back(*at).size);
+      if (at->entry.log_id.index <= after) continue;
+      run.push_back(*at);
+      bytes += logged_bytes(at->size);
     }
     for (const Entry& entry : load_entries(disk, run)) visit(entry);
   }

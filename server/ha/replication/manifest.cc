@@ -126,7 +126,8 @@ bool Manifest::record(const Operation& operation, std::uint64_t index) {
 void Manifest::allow(const Operation& operation) {
   using enum Operation::Type;
   const auto expect_nothing_of = [this](std::string_view name) {
-    files_.erase(*unknown_.emplace(name).first);
+    unknown_.emplace(name);
+    files_.erase(std::string(name));
   };
   if (operation.type == kRename) expect_nothing_of(operation.bytes);
   if (operation.type == kCreate || operation.type == kRemove || operation.type == kRename)

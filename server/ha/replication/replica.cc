@@ -163,7 +163,8 @@ void Replica::set_paused(bool paused) {
 
 bool Replica::wants_checkpoint(bool idle) const {
   const std::uint64_t applied = applied_.log_id.index;
-  if (must_save_ || applied <= checkpoint_index_) return must_save_;
+  if (must_save_) return true;
+  if (applied <= checkpoint_index_) return false;
   // Small entries take more of the log, and of memory, than their payloads.
   constexpr std::uint64_t kBytesOfAnEntry = 1024;
   const std::uint64_t unsaved = log_.bytes_after(checkpoint_index_) - log_.bytes_after(applied) +
@@ -176,7 +177,10 @@ bool Replica::wants_checkpoint(bool idle) const {
 
 void Replica::proceed() {
   if (applying_since_) return;
-  if (install_ && !saving_) return std::exchange(install_, nullptr)();
+  if (install_ && !saving_) {
+    const auto start_install = std::exchange(install_, nullptr);
+    return start_install();
+  }
   if (wants_check_ && !paused_ && exists() && is_consistent()) return run_check();
   const bool idle = paused_ || dispatched_index_ >= apply_target_;
   if (!saving_ && !paused_ && wants_checkpoint(idle)) save_checkpoint();
@@ -190,7 +194,11 @@ void Replica::apply_some() {
       log_.run(dispatched_index_, apply_target_, 4 * env_.sizes.entry);
   dispatched_index_ += entries.size();
   applying_since_ = env_.clock.now_ms();
-  const auto reached = std::make_shared<std::pair<Checkpoint, bool>>();
+  struct Result {
+    Checkpoint position;
+    bool needs_check = false;
+  };
+  const auto reached = std::make_shared<Result>();
   env_.run(
       env_.apply_worker,
       [this, reached, entries = std::move(entries)] {
@@ -199,8 +207,8 @@ void Replica::apply_some() {
       },
       [this, reached] {
         applying_since_.reset();
-        applied_ = reached->first;
-        wants_check_ = wants_check_ || (reached->second && difference_.empty());
+        applied_ = reached->position;
+        if (reached->needs_check && difference_.empty()) wants_check_ = true;
         proceed();
         events_.applied();
       });
@@ -239,9 +247,8 @@ void Replica::compact_log() {
   const bool fits = log_.bytes_after(retain_after_) <= log_.bytes_after(checkpoint_index_) + kept &&
                     checkpoint_index_ - std::min(checkpoint_index_, retain_after_) <= kept / 1024;
   // A node that is too far behind fetches a snapshot, and then needs only newer entries.
-  log_.compact(fits && retain_after_ >= log_.base().index
-                   ? std::min(checkpoint_index_, retain_after_)
-                   : checkpoint_index_);
+  const bool can_retain = fits && retain_after_ >= log_.base().index;
+  log_.compact(can_retain ? std::min(checkpoint_index_, retain_after_) : checkpoint_index_);
 }
 
 void Replica::serve(std::string_view message, Reply reply) {

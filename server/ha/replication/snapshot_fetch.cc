@@ -48,9 +48,9 @@ void SnapshotFetch::receive(std::string_view message) {
   if (!block || block->serial != serial_ || stage_ != Stage::kFetching) return;
   request_.clear();
   if (block->status > Block::Status::kGone || block->size > env_.sizes.block) {
-    stage_ = block->status == Block::Status::kDamaged ? Stage::kDamaged
-             : block->status == Block::Status::kTorn  ? Stage::kTorn
-                                                      : Stage::kLost;
+    stage_ = Stage::kLost;
+    if (block->status == Block::Status::kDamaged) stage_ = Stage::kDamaged;
+    if (block->status == Block::Status::kTorn) stage_ = Stage::kTorn;
     return;
   }
   listing_.checkpoint.consistent_from =

@@ -20,16 +20,19 @@ void StandbyTracker::note(const std::string& route, const Pull& pull, const Pull
   Standby& standby = at->second;
   if (standby.route != route)
     server::log_of(config::LogArea::kCluster).info("the copy {} follows from {}", pull.name, route);
-  const bool fetches = pull.fetches_files || answer.needs_snapshot;
-  const bool current = is_new || (answer.bytes_left == 0 && !fetches);
-  standby = {
-      route, pull.after.index, answer.bytes_left, fetches, now, current ? now : standby.current_at};
+  standby.route = route;
+  standby.last_index = pull.after.index;
+  standby.bytes_behind = answer.bytes_left;
+  standby.fetches_files = pull.fetches_files || answer.needs_snapshot;
+  standby.heard_at = now;
+  if (is_new || (answer.bytes_left == 0 && !standby.fetches_files)) standby.current_at = now;
 }
 
 std::uint64_t StandbyTracker::retain_after() const {
   std::uint64_t least = UINT64_MAX;
   for (const auto& [name, standby] : standbys_) {
-    if (clock_.now_ms() - standby.heard_at < kStandbySilentMs) least = std::min(least, standby.has);
+    if (clock_.now_ms() - standby.heard_at < kStandbySilentMs)
+      least = std::min(least, standby.last_index);
   }
   return least;
 }

@@ -27,7 +27,7 @@ class StandbyTracker {
  private:
   struct Standby {
     std::string route;
-    std::uint64_t has = 0;
+    std::uint64_t last_index = 0;
     std::uint64_t bytes_behind = 0;
     bool fetches_files = false;
     MonotonicMs heard_at = 0;

@@ -78,7 +78,9 @@ class StandbyProcess {
     log_lag_at_ = now + kLogIntervalMs;
     const replication::PeerStatus own = standby_.status().peers.back();
     const bool lags = own.ms_behind > 1000;
-    if (std::exchange(lagged_, lags) || lags)
+    const bool has_recovered = lagged_ && !lags;
+    lagged_ = lags;
+    if (lags || has_recovered)
       log_of(LogArea::kCluster)
           .log(lags ? spdlog::level::warn : spdlog::level::info,
                "the copy is {} ms and {} bytes behind", own.ms_behind, own.bytes_behind);

@@ -9,11 +9,11 @@ namespace leveret::sim {
 
 using queue::store::below, queue::store::chance, queue::store::FakeDisk;
 
-Machine::Machine(const Shared& shared, config::ClusterSettings own, std::string follows)
+Machine::Machine(const Shared& shared, config::ClusterSettings own, std::string source)
     : settings(std::move(own)),
       disk(std::make_unique<FakeDisk>(shared.random())),
       shared_(shared),
-      follows_(std::move(follows)) {}
+      source_(std::move(source)) {}
 
 void Machine::start() {
   trace("%ld: %s starts", shared_.clock.now_ms(), name().c_str());
@@ -28,11 +28,11 @@ void Machine::start() {
         shared_.network.send({from, to, message});
       },
       [](const std::string& what) { throw replication::ReplicaError(what); }});
-  if (!follows_.empty()) {
-    own.copy.emplace(
-        *own.env, name(), follows_,
+  if (!source_.empty()) {
+    own.standby.emplace(
+        *own.env, name(), source_,
         replication::WarmStandby::Events{
-            [] {}, [](const std::string& why) { throw std::logic_error("the copy " + why); }});
+            [] {}, [](const std::string& why) { throw std::logic_error("the standby " + why); }});
     return;
   }
   own.node.emplace(
@@ -52,7 +52,8 @@ void Machine::start() {
 void Machine::receive(Network::Packet packet) {
   if (!process_) return;
   process_->tasks.emplace_back([&own = *process_, packet = std::move(packet)] {
-    own.node ? own.node->receive(packet.from, packet.message) : own.copy->receive(packet.message);
+    if (own.node) own.node->receive(packet.from, packet.message);
+    if (own.standby) own.standby->receive(packet.message);
   });
 }
 
@@ -75,7 +76,8 @@ void Machine::work(bool ticks) {
 
 void Machine::run(bool ticks) {
   Process& own = *process_;
-  if (ticks) own.node ? own.node->tick() : own.copy->tick();
+  if (ticks && own.node) own.node->tick();
+  if (ticks && own.standby) own.standby->tick();
   for (int round = 0; round < 3; ++round) {
     for (; !own.tasks.empty(); own.tasks.pop_front()) own.tasks.front()();
     if (shared_.clock.now_ms() < disk_hangs_until) return;

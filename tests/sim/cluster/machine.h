@@ -29,8 +29,8 @@ class Machine {
     std::function<void(Machine&)> pass_time = nullptr;
   };
 
-  // `follows` is the source's address for a warm standby, and empty for a node.
-  Machine(const Shared& shared, config::ClusterSettings own, std::string follows = "");
+  // `source` is the source's address for a warm standby, and empty for a node.
+  Machine(const Shared& shared, config::ClusterSettings own, std::string source = "");
 
   const std::string& name() const { return settings.node; }
   std::string address() const { return settings.nodes.at(name()).text(); }
@@ -59,7 +59,7 @@ class Machine {
     std::deque<std::function<void()>> tasks;
     std::optional<replication::Environment> env;
     std::optional<cluster::Node> node;
-    std::optional<replication::WarmStandby> copy;
+    std::optional<replication::WarmStandby> standby;
     MonotonicMs ends_at = INT64_MAX;
   };
 
@@ -68,7 +68,7 @@ class Machine {
   void on_failure(const std::string& what);
 
   const Shared& shared_;
-  const std::string follows_;
+  const std::string source_;
   std::unique_ptr<Process> process_;
   MonotonicMs starts_at_ = 0;
 };

@@ -69,11 +69,11 @@ World::World(std::uint64_t seed)
   network_.loss_percent = chance(50) ? 0 : static_cast<unsigned>(below(6));
 }
 
-Machine& World::add_machine(const std::string& name, const std::string& follows) {
+Machine& World::add_machine(const std::string& name, const std::string& source) {
   config::ClusterSettings own = settings_;
   own.node = name;
   own.nodes[name].host = name;
-  return machines_.emplace_back(shared_, own, follows);
+  return machines_.emplace_back(shared_, own, source);
 }
 
 void World::run(Tally* tally) {
@@ -311,24 +311,24 @@ void World::check_logs() {
 
 // Checks that a broker could take over with the standby's files if the power failed now.
 void World::check_standby_is_usable() {
-  Machine& copy = machines_.front();
+  Machine& standby = machines_.front();
   if (!rotten_file_.empty()) return;
-  copy.cut_power(0);
+  standby.cut_power(0);
   FakeDisk clone;
-  for (const std::string& name : must(copy.disk->list()))
-    clone.put(name, must(replication::read_entire_file(*copy.disk, name)));
+  for (const std::string& name : must(standby.disk->list()))
+    clone.put(name, must(replication::read_entire_file(*standby.disk, name)));
   try {
     const bool verifies = replication::compare_with_log(clone).empty();
     const std::string found = replication::apply_entire_log(clone).difference;
     if (!has_tampered_ && (!verifies || !found.empty()))
-      throw std::logic_error("the copy wrongly finds a difference: " + found);
+      throw std::logic_error("the standby wrongly finds a difference: " + found);
     if (!found.empty()) return;
   } catch (const replication::ReplicaError& error) {
-    if (standby_was_usable_) throw std::logic_error(std::string("the copy ") + error.what());
+    if (standby_was_usable_) throw std::logic_error(std::string("the standby ") + error.what());
     return;
   }
   standby_was_usable_ = true;
-  if (inspect(clone).damage_reported) throw std::logic_error("the copy is damaged");
+  if (inspect(clone).damage_reported) throw std::logic_error("the standby is damaged");
 }
 
 std::string World::difference() {
