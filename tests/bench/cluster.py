@@ -75,7 +75,8 @@ def main(directory, count):
         single.configure("").start().wait_log(STARTED)
         source.configure(f"replication: {{listen: '{source.peer_address}', secret: {SECRET}}}")
         source.start().wait_log(STARTED)
-        copy.configure(f"replication: {{secret: {SECRET}}}").start("--follow", source.peer_address).wait_log("is whole")
+        copy.configure(f"replication: {{secret: {SECRET}}}").start("--follow", source.peer_address)
+        copy.wait_log("is synchronised")
         leader, followers = cluster.start().leader(), cluster.followers()
         rates({"one node": (single, [single]), "one with a warm copy": (source, [source, copy]),
                "three, at the leader": (leader, [leader, *followers]),

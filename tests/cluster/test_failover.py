@@ -176,7 +176,7 @@ def test_a_node_with_a_flipped_bit_gets_the_file_from_the_others_before_it_leads
     cluster.settle()
     eventually(lambda: "leads." in cluster.leader().run("cluster", "handover", rotten.name, code=None))
     assert read(rotten, "q") == list(range(1000))
-    assert "does not lead before it has" in rotten.output()
+    assert "does not lead until it has fetched" in rotten.output()
     await_same_files(*cluster.nodes)
 
 

@@ -134,7 +134,7 @@ def test_nodes_are_restarted_in_turn_and_no_acknowledged_message_comes_again(clu
 def test_a_handover_goes_to_the_node_that_is_named_and_the_process_stays(cluster):
     leader, (target, other) = cluster.leader(), cluster.followers()
     assert "leads already" in other.run("cluster", "handover", leader.name, code=65)
-    assert "is no voter" in other.run("cluster", "handover", "nobody", code=65)
+    assert "is not a voter" in other.run("cluster", "handover", "nobody", code=65)
     assert f"Node {target.name} leads." in leader.run("cluster", "handover", target.name)
     cluster.settle()
     assert leader.runs() and roles(leader)[target.name] == "leader"

@@ -90,7 +90,7 @@ def test_a_leader_that_the_majority_outvotes_steps_down(unstarted):
 
 def test_a_standby_with_changed_files_does_not_take_over_and_fetches_them(daemon):
     source, standby = daemon("source").start().wait_log("Server startup complete"), daemon("standby")
-    standby.start("--follow", source.peer_address).wait_log("the copy is checked and sound")
+    standby.start("--follow", source.peer_address).wait_log("the standby's files are valid")
     publish(source, "q", range(100))
     source.stop()
     standby.stop()
@@ -98,7 +98,7 @@ def test_a_standby_with_changed_files_does_not_take_over_and_fetches_them(daemon
     assert damages(standby)["definitions.db"] == "is missing"
     assert "definitions.db is missing" in standby.run(code=1)
     source.start().wait_log("Server startup complete")
-    standby.start("--follow", source.peer_address).wait_log("the copy is checked and sound")
+    standby.start("--follow", source.peer_address).wait_log("the standby's files are valid")
     await_same_files(source, standby)
     source.kill()
     standby.stop()
@@ -178,7 +178,7 @@ def test_a_node_without_its_checkpoint_fetches_the_files_and_a_damaged_leader_gi
 def test_a_standby_keeps_its_files_when_its_source_starts_without_some(daemon, pattern):
     source, standby = daemon("source", "limits: {paging_budget: 1MiB}"), daemon("standby")
     source.start().wait_log("Server startup complete")
-    standby.start("--follow", source.peer_address).wait_log("the copy is checked and sound")
+    standby.start("--follow", source.peer_address).wait_log("the standby's files are valid")
     publish(source, "q", range(2000), size=2000)
     source.stop()
     for path in source.data.glob(pattern):

@@ -13,7 +13,7 @@ STREAM = {"x-queue-type": "stream", "x-stream-max-segment-size-bytes": 100000}
 
 
 def follow(copy, source):
-    return copy.start("--follow", source.peer_address).wait_log("the copy is checked and sound")
+    return copy.start("--follow", source.peer_address).wait_log("the standby's files are valid")
 
 
 def test_a_copy_has_the_same_bytes_and_takes_over_by_a_restart(daemon):
@@ -62,7 +62,7 @@ def test_a_restart_of_the_copy_fetches_nothing_and_one_of_the_source_only_what_d
     assert "comparing files" not in copy.output()
     source.kill()
     source.start().wait_log(STARTED)
-    copy.wait_log("the copy is checked and sound: 5001 messages")
+    copy.wait_log("the standby's files are valid: 5001 messages")
     assert int(re.search(r"(\d+) bytes were fetched", copy.output())[1]) < 2_000_000
     await_same_files(source, copy)
 

@@ -105,8 +105,9 @@ void CatchUp::install() {
 void CatchUp::note_damage(const std::string& file, std::function<void()> done) {
   if (hard_state_.damaged.empty() && !has_word(hard_state_.beyond_repair, file)) {
     server::log_of(config::LogArea::kCluster)
-        .error("damage in {}: this node does not lead before it has fetched the file from another",
-               file);
+        .error(
+            "damage in {}: this node does not lead until it has fetched the file from another node",
+            file);
     hard_state_.damaged = file;
   }
   store_hard_state(std::move(done));

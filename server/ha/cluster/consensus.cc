@@ -10,7 +10,7 @@ using replication::Entry, replication::LogId;
 
 Members members_in(const std::string& payload) {
   auto members = replication::decode<Members>(payload);
-  if (!members) throw replication::ReplicaError("the list of members cannot be understood");
+  if (!members) throw replication::ReplicaError("the list of members is malformed");
   return std::move(*members);
 }
 
@@ -114,7 +114,7 @@ void Consensus::append(const Engine::Ready& ready, const std::vector<Entry>& off
     const bool is_offered = at < offered.size() && offered[at].log_id == log_id;
     // The engine creates only one kind of entry itself: the empty first entry of a new leader.
     if (!is_offered && !is_leader())
-      throw replication::ReplicaError("the consensus engine has an entry that nobody gave it");
+      throw replication::ReplicaError("internal error: the consensus engine has an unknown entry");
     replica_.log().append(is_offered
                               ? offered[at]
                               : Entry{log_id, Entry::Type::kBatch, replication::make_payload("")},

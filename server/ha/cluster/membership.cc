@@ -46,7 +46,8 @@ std::string add_member(NodeContext& node, const replication::Command& command) {
   const Peer* peer = node.peers.find_unjoined(command.name);
   if (peer == nullptr)
     return "no new node " + command.name +
-           " is heard: start it with an empty data directory, this cluster's name and secret, and "
+           " has connected: start it with an empty data directory, this cluster's name and secret, "
+           "and "
            "these members under cluster.nodes";
   if (peer->status.has_data)
     return "node " + command.name + " has data of its own; empty its data directory";
@@ -63,7 +64,7 @@ std::string add_member(NodeContext& node, const replication::Command& command) {
 
 std::string remove_member(NodeContext& node, const replication::Command& command) {
   const Member* leaving = node.consensus->members().find(command.name);
-  if (leaving == nullptr) return "node " + command.name + " is no member";
+  if (leaving == nullptr) return "node " + command.name + " is not a member";
   Members rest = node.consensus->members();
   std::erase(rest.all, *leaving);
   std::size_t available = 0;
@@ -71,7 +72,7 @@ std::string remove_member(NodeContext& node, const replication::Command& command
     if (member.votes && (member.id == node.hard_state.id || is_up_to_date(node, member)))
       ++available;
   }
-  if (available < majority_of(rest.voters())) return "the rest would have no majority";
+  if (available < majority_of(rest.voters())) return "the remaining nodes would have no majority";
   if (leaving->votes && available == majority_of(rest.voters()) && !command.forced)
     return "the remaining nodes could not survive another failure. Add a node first, or repeat the "
            "command with --yes, as is needed to replace a node under the same name";

@@ -27,8 +27,8 @@ Node::Node(const replication::Environment& env, config::ClusterSettings settings
   if (log.lost()) {
     server::log_of(config::LogArea::kCluster)
         .error(
-            "damage in the log has taken entries {} to {}: this node does not lead before it has "
-            "them back",
+            "the log is damaged, and entries {} to {} are lost: this node does not lead until it "
+            "has fetched them again",
             log.last().index + 1, log.lost()->index);
   }
   if (context_.replica.exists()) {
@@ -55,7 +55,7 @@ void Node::open_hard_state() {
   }
   if (has_joined) {
     throw ReplicaError(
-        fmt::format("is that of node {}, and cluster.node says {}", stored->name, name));
+        fmt::format("belongs to node {}, but cluster.node says {}", stored->name, name));
   }
   context_.hard_state = {context_.env.random() | 1, name};
   context_.hard_state.write(context_.env.disk);
@@ -69,8 +69,8 @@ void Node::found_if_possible() {
       [this] { start_consensus(); });
   is_suspended_ = true;
   server::log_of(config::LogArea::kCluster)
-      .info("founds the cluster {}, {}", context_.settings.name,
-            context_.has_data ? "with the data of this node" : "empty");
+      .info("founding the cluster {}, {}", context_.settings.name,
+            context_.has_data ? "with the data of this node" : "without data");
 }
 
 // This also runs after a snapshot was installed, because the log may then begin at another entry.

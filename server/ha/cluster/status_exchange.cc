@@ -131,7 +131,7 @@ void StatusExchange::receive(const std::string& route, StatusHeartbeat heard) {
 
 bool StatusExchange::is_from_this_cluster(const StatusHeartbeat& heard) {
   if (heard.cluster != node_.settings.name) {
-    node_.peers.warn_once(fmt::format("node {} at {} is of the cluster {}, and is ignored",
+    node_.peers.warn_once(fmt::format("node {} at {} belongs to the cluster {}, and is ignored",
                                       heard.self.name, heard.self.address, heard.cluster));
     return false;
   }
@@ -162,9 +162,9 @@ void StatusExchange::warn_about(const StatusHeartbeat& heard, bool is_non_member
         "this node has a single broker's data, and cannot join a cluster that has other data; "
         "empty its data directory");
   } else if (wants_to_join && heard.members.find(node_.hard_state.id) == nullptr) {
-    peers.warn_once(
-        fmt::format("this node is no member of the cluster; it waits for `leveret cluster add {}`",
-                    node_.settings.node));
+    peers.warn_once(fmt::format(
+        "this node is not a member of the cluster; it waits for `leveret cluster add {}`",
+        node_.settings.node));
   }
   if (heard.is_leader && heard.digests != digests_) {
     peers.warn_once(fmt::format(

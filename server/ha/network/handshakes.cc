@@ -154,10 +154,10 @@ void Handshakes::serve_outgoing(ConnectionId id, Outgoing& outgoing) {
   const Transport::Status status = outgoing.transport->shake_hands();
   if (status == Transport::Status::kWait) return;
   if (status != Transport::Status::kMore) {
-    return fail_outgoing(
-        id, outgoing.transport->handshake_was_refused()
-                ? "it has another secret, or is no Leveret (" + outgoing.transport->problem() + ")"
-                : "it closed the connection during the TLS handshake");
+    return fail_outgoing(id, outgoing.transport->handshake_was_refused()
+                                 ? "it has another secret, or is not a Leveret node (" +
+                                       outgoing.transport->problem() + ")"
+                                 : "it closed the connection during the TLS handshake");
   }
   events_.forget(outgoing.transport->descriptor());
   Outgoing opened = std::move(outgoing_.extract(id).mapped());

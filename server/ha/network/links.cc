@@ -174,7 +174,7 @@ void Links::on_dialed(const std::string& address, Lane lane, OpenedLink& opened)
   enqueue(outlet.link, lane, {&kLinkHello, 1});
   links_.at(outlet.link).output.bytes.buffer().append(waiting.bytes.buffer().view());
   if (!std::exchange(destination.last_error, "").empty())
-    log_of(LogArea::kCluster).info("{} is reached", address);
+    log_of(LogArea::kCluster).info("{} is reachable again", address);
 }
 
 void Links::serve(ConnectionId id) {

@@ -19,7 +19,7 @@ std::optional<std::vector<Operation>> BatchReader::read(const Entry& entry) {
   auto operations = parse_batch(joined_.empty() ? *entry.payload : joined_);
   if (!operations || entry.type != Entry::Type::kBatch)
     throw ReplicaError("entry " + std::to_string(entry.log_id.index) +
-                       " is of a later release of Leveret");
+                       " was written by a later release of Leveret");
   return operations;
 }
 

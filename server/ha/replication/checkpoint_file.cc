@@ -37,7 +37,7 @@ void install_snapshot(Disk& disk, StoredCheckpoint stored, std::vector<std::stri
 StoredCheckpoint open_checkpoint(Disk& disk) {
   const auto bytes = read_mirrored(disk, kCheckpointFile);
   auto stored = bytes ? decode<StoredCheckpoint>(*bytes) : StoredCheckpoint();
-  if (!stored) throw ReplicaError(std::string(kCheckpointFile) + " cannot be understood");
+  if (!stored) throw ReplicaError(std::string(kCheckpointFile) + " is malformed");
   if (stored->position.is_installing) finish_install(disk, &*stored);
   remove_staged(disk);
   return std::move(*stored);

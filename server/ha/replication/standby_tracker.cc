@@ -19,7 +19,8 @@ void StandbyTracker::note(const std::string& route, const Pull& pull, const Pull
   const auto [at, is_new] = standbys_.try_emplace(pull.name);
   Standby& standby = at->second;
   if (standby.route != route)
-    server::log_of(config::LogArea::kCluster).info("the copy {} follows from {}", pull.name, route);
+    server::log_of(config::LogArea::kCluster)
+        .info("the standby {} follows from {}", pull.name, route);
   standby.route = route;
   standby.last_index = pull.after.index;
   standby.bytes_behind = answer.bytes_left;

@@ -35,7 +35,7 @@ AppliedLog apply_entire_log(Disk& disk) {
   for_each_entry(disk, log.entries, stored.position.log_id.index,
                  [&applier](const Entry& entry) { applier.apply(entry); });
   if (applier.position().log_id.index < applier.position().consistent_from)
-    throw ReplicaError("was still catching up, and its files are not whole");
+    throw ReplicaError("was still catching up, and its files are incomplete");
   const bool had_lost_entries = log.synced > log.last();
   const std::optional<Manifest>& manifest = applier.manifest();
   if (manifest && difference.empty() && !had_lost_entries)

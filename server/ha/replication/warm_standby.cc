@@ -28,7 +28,7 @@ WarmStandby::WarmStandby(const Environment& env, std::string name, std::string s
              }),
       current_at_(env.clock.now_ms()) {
   if (!replica_.exists() && !list_replicated(env.disk).empty())
-    throw ReplicaError("has a broker's own data, which a copy would overwrite; empty it first");
+    throw ReplicaError("has a broker's own data, which a standby would overwrite; empty it first");
   replica_.apply_up_to(replica_.log().durable());
   if (!replica_.exists()) request_snapshot();
 }
@@ -116,7 +116,7 @@ void WarmStandby::advance_fetch() {
         stopped_ = true;
         return events_.refused("is a copy of other data than " + source_ +
                                " has now; empty it to follow that. If that broker has lost data, "
-                               "stop it and take over with this copy instead");
+                               "stop it and take over with this standby instead");
       }
       standby_log().info("comparing files with {}, and fetching those that differ", source_);
       replica_.log().reset(snapshot.log_id);
@@ -144,8 +144,8 @@ void WarmStandby::install() {
   // The removal of the old log must be durable first, even if the new log has no entry yet.
   replica_.log().flush([this] {
     replica_.install(fetch_->staging(), fetch_->listing(), [this] {
-      standby_log().info("the copy is whole and follows {}; {} bytes were fetched", source_,
-                         fetch_->bytes_fetched());
+      standby_log().info("the standby is synchronised and follows {}; {} bytes were fetched",
+                         source_, fetch_->bytes_fetched());
       fetch_.reset();
       needs_snapshot_ = waits_for_workers_ = false;
       damaged_snapshots_ = 0;

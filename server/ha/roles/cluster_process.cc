@@ -69,7 +69,7 @@ cluster::Node::Events ClusterProcess::node_events() {
 void ClusterProcess::run() {
   const config::ClusterSettings& cluster = *settings_.cluster;
   log_of(LogArea::kCluster)
-      .info("node {} of the cluster {} takes other nodes on {}", cluster.node, cluster.name,
+      .info("node {} of the cluster {} listens for other nodes on {}", cluster.node, cluster.name,
             loops_.listen(cluster.listen));
   if (cluster.proxies_clients) sockets_.open({Service::kAmqp, Service::kManagement});
   sockets_.open({Service::kMetrics, Service::kLocal});
@@ -172,7 +172,7 @@ void ClusterProcess::on_deposed(const std::string& why) {
 // log and gets those entries from the leader again.
 void ClusterProcess::on_failed(const std::string& what) {
   constexpr MonotonicMs kPauseMs = 1000;
-  log_of(LogArea::kCluster).critical("{}: this node starts anew", what);
+  log_of(LogArea::kCluster).critical("{}: this node restarts", what);
   forwarder_.set_leader("");
   on_ports_loop([this] {
     sockets_.stop();

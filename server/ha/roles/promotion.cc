@@ -99,10 +99,10 @@ void promote_standby(const std::string& data_dir, bool forced) {
              "To take over with these files, which may lack data, add --force-promote");
     }
     if (applied.had_lost_entries)
-      log.error("damage in the copy's log has taken its newest changes");
+      log.error("the standby's log is damaged, and its newest changes are lost");
   }
   replication::end_replica(*disk);
-  log.info("the data directory was a warm copy, and is this broker's own from now on");
+  log.info("the data directory was a warm standby, and now belongs to this broker");
 }
 
 void refuse_cluster_node(const std::string& data_dir) {

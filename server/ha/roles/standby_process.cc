@@ -24,12 +24,12 @@ using replication::must;
 void verify_standby(queue::store::Disk& disk) {
   spdlog::logger& log = log_of(LogArea::kCluster);
   queue::store::Verification found = must(queue::store::verify(disk, [](auto, auto) {}));
-  if (found.refusal) return log.error("the copy cannot be checked: {}", *found.refusal);
+  if (found.refusal) return log.error("the standby's files cannot be checked: {}", *found.refusal);
   must(queue::stream::verify_streams(disk, &found));
   for (const queue::store::Damage& damage : found.damages)
     log.error("damage in {} at offset {}, as the source has it: {}", damage.file, damage.offset,
               damage.what);
-  if (found.sound()) log.info("the copy is checked and sound: {} messages", found.messages());
+  if (found.sound()) log.info("the standby's files are valid: {} messages", found.messages());
 }
 
 class StandbyProcess {
@@ -83,7 +83,7 @@ class StandbyProcess {
     if (lags || has_recovered)
       log_of(LogArea::kCluster)
           .log(lags ? spdlog::level::warn : spdlog::level::info,
-               "the copy is {} ms and {} bytes behind", own.ms_behind, own.bytes_behind);
+               "the standby is {} ms and {} bytes behind", own.ms_behind, own.bytes_behind);
   }
 
   replication::Status status() {

@@ -14,7 +14,7 @@ StandbySource::StandbySource(const config::Settings& settings, const Clock& cloc
              {{std::bind_front(&StandbySource::receive, this)},
               nullptr,
               [](const std::string& what) {
-                log_of(LogArea::kCluster).error("copies cannot follow any more: {}", what);
+                log_of(LogArea::kCluster).error("warm standbys cannot follow any more: {}", what);
               }}),
       backlog_(replication::cluster_id_of(loops_.env().disk, queue::store::draw_random),
                loops_.env().sizes, queue::store::draw_random),
@@ -33,7 +33,7 @@ StandbySource::StandbySource(const config::Settings& settings, const Clock& cloc
     backlog_.set_cluster_id(
         replication::renew_cluster_id(loops_.env().disk, queue::store::draw_random));
   log_of(LogArea::kCluster)
-      .info("copies may follow on {}", loops_.listen(*settings.replication->listen));
+      .info("listening for warm standbys on {}", loops_.listen(*settings.replication->listen));
   loops_.start(/*with_relay=*/false);
 }
 
@@ -86,7 +86,7 @@ void StandbySource::receive(const std::string& route, std::string_view message) 
         env.post([&env, route, bytes = std::move(*answer)] { env.send(route, bytes); });
     } catch (const replication::ReplicaError& error) {
       // The standby repeats its request, and the broker handles a failing disk itself.
-      log_of(LogArea::kCluster).warn("a copy gets no answer: {}", error.what());
+      log_of(LogArea::kCluster).warn("cannot answer a standby: {}", error.what());
     }
   });
 }

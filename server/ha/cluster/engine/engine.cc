@@ -72,7 +72,7 @@ abi::Log log_callbacks(const EntryLog& log) {
 
 void require_success(bool is_valid) {
   if (!is_valid)
-    throw replication::ReplicaError("the consensus engine has met a state that cannot be");
+    throw replication::ReplicaError("internal error: the consensus engine is in an invalid state");
 }
 
 class RaftEngine final : public Engine {
