@@ -1,6 +1,5 @@
 #include "server/ha/cluster/catch_up.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "protocol/base/words.h"
@@ -36,9 +35,10 @@ Tolerance CatchUp::tolerance(std::size_t others) const {
   // lacks.
   constexpr int kTornMax = 10;
   constexpr int kRefusalsMax = 3;
-  const auto keeps_refusing = [](const auto& source) { return source.second >= kRefusalsMax; };
-  const bool all_refuse =
-      refusals_.size() >= others && std::all_of(refusals_.begin(), refusals_.end(), keeps_refusing);
+  bool all_refuse = refusals_.size() >= others;
+  for (const auto& [source, count] : refusals_) {
+    if (count < kRefusalsMax) all_refuse = false;
+  }
   if (!refusals_.empty() && (all_refuse || env_.clock.now_ms() - first_refusal_at_ > kAwayMs))
     return Tolerance::kDamaged;
   return torn_sources_ < kTornMax ? Tolerance::kNone : Tolerance::kTorn;

@@ -22,12 +22,12 @@ TEST(TheDefinitions, ChangeOnlyThroughTheDiskAlsoWhenADamagedCopyIsRestored) {
   config::MetadataOptions options;
   options.directory = directory.path();
   options.files = &files;
-  for (std::size_t life = 0; life < 3; ++life) {
+  for (std::size_t start = 0; start < 3; ++start) {
     config::MetadataDatabase database(options);
-    EXPECT_EQ(database.take_stored().vhosts.size(), life);
-    EXPECT_EQ(database.notices().empty(), life == 0);
+    EXPECT_EQ(database.take_stored().vhosts.size(), start);
+    EXPECT_EQ(database.notices().empty(), start == 0);
     config::VhostDefinition vhost;
-    vhost.name = std::to_string(life);
+    vhost.name = std::to_string(start);
     database.commit({config::put_vhost(vhost, config::Origin::kClient)});
     for (const Entry& entry : backlog.answer({"copy", 1, applier.position().log_id}).entries)
       applier.apply(entry);

@@ -24,8 +24,8 @@ Naive read_all(const EntryLog& log, Disk& disk) {
   return all;
 }
 
-bool begins_with(const Naive& whole, const Naive& part) {
-  return part.size() <= whole.size() && std::equal(part.begin(), part.end(), whole.begin());
+bool begins_with(const Naive& all, const Naive& part) {
+  return part.size() <= all.size() && std::equal(part.begin(), part.end(), all.begin());
 }
 
 void append(EntryLog& log, std::uint64_t term, std::uint64_t index, const std::string& payload) {
@@ -38,7 +38,7 @@ RC_GTEST_PROP(EntryLog, HasAfterAPowerCutAllThatWasDurableAndNothingThatWasNever
   FakeDisk disk(seed);
   Naive durable;
   std::vector<Naive> histories{{}};
-  for (std::uint64_t life = 0, term = 1; life < 6; ++life) {
+  for (std::uint64_t start = 0, term = 1; start < 6; ++start) {
     Rig rig(disk, random);
     EntryLog log(rig.env, {});
     Naive now = read_all(log, disk);

@@ -91,9 +91,9 @@ RC_GTEST_PROP(WarmStandby, IsAtEveryPowerCutTheSourceOfSomeMomentAndInTheEndTheS
   Source source(random);
   FakeDisk disk(seed);
   bool was_consistent = false;
-  constexpr int kLives = 8;
-  for (int life = 1; life <= kLives; ++life) {
-    const bool is_last = life == kLives;
+  constexpr int kStarts = 8;
+  for (int start = 1; start <= kStarts; ++start) {
+    const bool is_last = start == kStarts;
     disk.crash_after(is_last ? 0 : 1 + below(random, 200));
     try {
       Rig rig(disk, random);
