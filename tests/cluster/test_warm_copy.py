@@ -29,7 +29,7 @@ def test_a_copy_has_the_same_bytes_and_takes_over_by_a_restart(daemon):
     assert kinds >= {"journal", "segment", "state", "stream", "definitions.db"}
     source.kill()
     copy.kill()
-    copy.start().wait_log("this broker's own from now on").wait_log(STARTED)
+    copy.start().wait_log("now belongs to this broker").wait_log(STARTED)
     assert read(copy, "deep") == list(range(6000))
     assert read(copy, "large") == [1]
     assert read(copy, "log", 500, arguments={"x-stream-offset": "first"}) == list(range(500))
