@@ -16,8 +16,6 @@ namespace store = queue::store;
 
 constexpr std::size_t kHeadBytes = 32;
 constexpr std::size_t kSparesMax = 4;
-// A start reads at most this many files that end before the checkpoint, which bounds its duration.
-constexpr std::size_t kEarlierFilesMax = 4;
 
 struct Head {
   LogId log_id;
@@ -117,8 +115,10 @@ bool has_log_id(const RecoveredLog& log, const LogId& log_id) {
 // Adds the files that were kept for lagging nodes to the front of the log. Without them such a node
 // would have to fetch a snapshot, and the cluster may need that node for its majority. The search
 // ends at a file that is damaged or does not lead up to the log.
-void prepend_earlier_files(Disk& disk, std::vector<LogFile> earlier, RecoveredLog* found) {
-  for (std::size_t count = 0; count < kEarlierFilesMax && !earlier.empty(); ++count) {
+void prepend_earlier_files(Disk& disk, std::vector<LogFile> earlier, std::uint64_t bytes_max,
+                           RecoveredLog* found) {
+  std::uint64_t bytes_read = 0;
+  while (!earlier.empty() && bytes_read < bytes_max) {
     RecoveredLog part;
     part.base = earlier.back().before;
     read_entries(disk, earlier.back(), &part);
@@ -126,6 +126,7 @@ void prepend_earlier_files(Disk& disk, std::vector<LogFile> earlier, RecoveredLo
     found->entries.insert(found->entries.begin(), part.entries.begin(), part.entries.end());
     found->files.push_front(earlier.back());
     found->base = part.base;
+    for (const LoggedEntry& logged : part.entries) bytes_read += logged_bytes(logged.size);
     earlier.pop_back();
   }
   std::uint64_t bytes = 0;
@@ -212,7 +213,7 @@ void for_each_entry(Disk& disk, const std::deque<LoggedEntry>& log, std::uint64_
   }
 }
 
-RecoveredLog read_log(Disk& disk, const LogId& checkpoint) {
+RecoveredLog read_log(Disk& disk, const LogId& checkpoint, std::uint64_t earlier_bytes) {
   const std::vector<LogFile> all = list_log_files(disk);
   const std::uint32_t next_number = all.empty() ? 1 : all.back().salt.number + 1;
   std::vector<LogFile> earlier;
@@ -232,7 +233,7 @@ RecoveredLog read_log(Disk& disk, const LogId& checkpoint) {
     read_entries(disk, found.files.emplace_back(file), &found);
   }
   if (has_log_id(found, checkpoint)) {
-    prepend_earlier_files(disk, std::move(earlier), &found);
+    prepend_earlier_files(disk, std::move(earlier), earlier_bytes, &found);
   } else {
     found = {.base = checkpoint, .entries = {}, .files = {}, .synced = {}};
   }

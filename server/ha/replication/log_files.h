@@ -66,9 +66,11 @@ struct RecoveredLog {
   LogId synced;  // the durable mark; if it exceeds last(), entries were lost
 };
 
-// Reads the log as far as it is valid. It begins with the file that has the checkpoint, or with up
-// to four earlier files that were not retired. Changes nothing.
-RecoveredLog read_log(Disk& disk, const LogId& checkpoint);
+// Reads the log as far as it is valid, and changes nothing. It begins with the file that has the
+// checkpoint. Earlier files that were not retired are added until they reach `earlier_bytes`, which
+// bounds the duration of a start.
+RecoveredLog read_log(Disk& disk, const LogId& checkpoint,
+                      std::uint64_t earlier_bytes = 128U << 20);
 // Like read_log(), but also makes the result durable, and removes all other log files.
 RecoveredLog open_log(Disk& disk, const LogId& checkpoint);
 

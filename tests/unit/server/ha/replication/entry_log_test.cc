@@ -119,11 +119,11 @@ TEST(EntryLog, KeepsEntriesForALaggingNodeAcrossARestart) {
   }
 }
 
-TEST(EntryLog, ReadsAtMostFourFilesBeforeTheCheckpointAndStopsAtDamage) {
+TEST(EntryLog, ReadsALimitedAmountBeforeTheCheckpointAndStopsAtDamage) {
   Random random(1);
   FakeDisk disk;
   write_thirty_entries(disk, random, /*retired=*/0);
-  const RecoveredLog intact = read_log(disk, {1, 29});
+  const RecoveredLog intact = read_log(disk, {1, 29}, 12 * logged_bytes(240));
   ASSERT_EQ(intact.base.index, 15U);
   must(open_if_exists(disk, intact.files[1].name())->truncate(500));
   const RecoveredLog damaged = read_log(disk, {1, 29});
