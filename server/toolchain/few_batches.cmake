@@ -20,10 +20,12 @@ set(message_path_exceptions
     server/core/clients/access_ server/core/clients/authentication.cc
     server/core/clients/blocking_client.cc server/core/clients/request_connection.cc
     server/ha/cluster/catch_up.cc server/ha/cluster/founding.cc
-    server/ha/cluster/node_beacons.cc server/core/durability/data_directory.cc
+    server/ha/cluster/status_exchange.cc server/ha/cluster/status_report.cc
+    server/ha/cluster/file_repair.cc server/ha/cluster/history_check.cc server/ha/cluster/membership.cc
+    server/core/durability/data_directory.cc
     server/core/durability/running_store.cc server/runtime/loop/asio_events.cc server/runtime/net/listen
     server/runtime/net/local_socket.cc server/runtime/net/tls_context.cc server/ha/network/dialer.cc
-    server/ha/replication/database_on_disk.cc server/ha/replication/image_)
+    server/ha/replication/database_on_disk.cc server/ha/replication/snapshot_)
 
 function(add_to_few_batches)
   list(JOIN message_path "|" included)

@@ -13,7 +13,7 @@ STREAM = {"x-queue-type": "stream", "x-stream-max-segment-size-bytes": 100000}
 
 
 def follow(copy, source):
-    return copy.start("--follow", source.peer_address).wait_log("the copy is checked and sound")
+    return copy.start("--follow", source.peer_address).wait_log("the standby's files are valid")
 
 
 def test_a_copy_has_the_same_bytes_and_takes_over_by_a_restart(daemon):
@@ -29,7 +29,7 @@ def test_a_copy_has_the_same_bytes_and_takes_over_by_a_restart(daemon):
     assert kinds >= {"journal", "segment", "state", "stream", "definitions.db"}
     source.kill()
     copy.kill()
-    copy.start().wait_log("this broker's own from now on").wait_log(STARTED)
+    copy.start().wait_log("now belongs to this broker").wait_log(STARTED)
     assert read(copy, "deep") == list(range(6000))
     assert read(copy, "large") == [1]
     assert read(copy, "log", 500, arguments={"x-stream-offset": "first"}) == list(range(500))
@@ -62,7 +62,7 @@ def test_a_restart_of_the_copy_fetches_nothing_and_one_of_the_source_only_what_d
     assert "comparing files" not in copy.output()
     source.kill()
     source.start().wait_log(STARTED)
-    copy.wait_log("the copy is checked and sound: 5001 messages")
+    copy.wait_log("the standby's files are valid: 5001 messages")
     assert int(re.search(r"(\d+) bytes were fetched", copy.output())[1]) < 2_000_000
     await_same_files(source, copy)
 

@@ -17,8 +17,9 @@ class ClusterDisk::OpenFile final : public File {
   DiskFailure write_at(std::uint64_t offset, std::span<const iovec> parts) override {
     std::uint64_t bytes = 0;
     for (const iovec& part : parts) bytes += part.iov_len;
-    if (auto error = offset + bytes > allocated_ ? disk_.check_room(name_, bytes) : std::nullopt)
-      return error;
+    if (offset + bytes > allocated_) {
+      if (auto error = disk_.check_space(name_, bytes)) return error;
+    }
     const auto add = [&](std::string* batch) {
       replication::add_write(name_, offset, parts, batch);
     };
@@ -26,7 +27,7 @@ class ClusterDisk::OpenFile final : public File {
     return std::nullopt;
   }
   DiskFailure allocate(std::uint64_t size) override {
-    if (auto error = disk_.check_room(name_, size)) return error;
+    if (auto error = disk_.check_space(name_, size)) return error;
     allocated_ = size;
     disk_.record({Operation::Type::kAllocate, name_, size});
     return std::nullopt;
@@ -37,19 +38,19 @@ class ClusterDisk::OpenFile final : public File {
   }
   DiskFailure sync() override { return disk_.sync_directory(); }
   DiskResult<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
-    return look<std::size_t>([&](File& file) { return file.read_at(offset, into); });
+    return read_local<std::size_t>([&](File& file) { return file.read_at(offset, into); });
   }
   DiskResult<std::uint64_t> size() override {
-    return look<std::uint64_t>([](File& file) { return file.size(); });
+    return read_local<std::uint64_t>([](File& file) { return file.size(); });
   }
   std::uint64_t unwritten_from() override {
-    const auto from = look<std::uint64_t>([](File& file) { return file.unwritten_from(); });
+    const auto from = read_local<std::uint64_t>([](File& file) { return file.unwritten_from(); });
     return from ? *from : UINT64_MAX;
   }
 
  private:
   template <typename Result>
-  DiskResult<Result> look(const auto& at) {
+  DiskResult<Result> read_local(const auto& at) {
     disk_.await_file(name_);
     if (local_) return at(*local_);
     const auto file = disk_.local_.open(name_, OpenMode::kRead);
@@ -59,8 +60,10 @@ class ClusterDisk::OpenFile final : public File {
 
   ClusterDisk& disk_;
   const std::string name_;
-  std::uint64_t allocated_ = 0;        // before the first write
-  const std::unique_ptr<File> local_;  // null: it was created with this, and was not there yet
+  // The size from allocate(). Writes within it need no check for free space.
+  std::uint64_t allocated_ = 0;
+  // Null if this handle created the file, which did not exist locally at that time.
+  const std::unique_ptr<File> local_;
 };
 
 DiskResult<std::unique_ptr<File>> ClusterDisk::open(const std::string& name, OpenMode mode) {
@@ -112,7 +115,7 @@ DiskResult<Disk::Space> ClusterDisk::space_without(std::uint64_t kept, std::uint
   if (!space) return space;
   space->free = std::min(space->free, most);
   const Lock lock(mutex_);
-  // What is under way goes to the log and to its file.
+  // A pending change takes space twice: in the log and in its file.
   space->free -= std::min(space->free, kept + 2 * (recorded_ - applied_));
   return space;
 }
@@ -121,13 +124,13 @@ DiskResult<Disk::Space> ClusterDisk::space() {
   return space_without(4 * sizes_.checkpoint, free_bytes_);
 }
 
-// Once a change is in the log no node can refuse it, so a full disk has to be foreseen. The
-// journal, states and definitions get more room than the rest, since nothing is freed without them:
-// for those it is enough that this node has it.
-DiskFailure ClusterDisk::check_room(const std::string& name, std::uint64_t bytes) {
+// No node can refuse a change that is in the log, so a full disk must be detected beforehand. The
+// journal, the queue states and the definitions may use more space than segments, because nothing
+// can be deleted without writing them. For those files only this node's free space counts.
+DiskFailure ClusterDisk::check_space(const std::string& name, std::uint64_t bytes) {
   const bool can_wait = name.starts_with("segment-") || name.starts_with("stream-");
-  const auto room = can_wait ? space() : space_without(2 * sizes_.checkpoint, UINT64_MAX);
-  if (!room || room->free >= 2 * bytes) return std::nullopt;
+  const auto available = can_wait ? space() : space_without(2 * sizes_.checkpoint, UINT64_MAX);
+  if (!available || available->free >= 2 * bytes) return std::nullopt;
   return queue::store::disk_error("write", name, ENOSPC);
 }
 
@@ -139,19 +142,22 @@ void ClusterDisk::record(const Operation& operation) {
 void ClusterDisk::record(std::initializer_list<std::string_view> names, std::uint64_t bytes,
                          const std::function<void(std::string*)>& add) {
   constexpr std::uint64_t kHeadBytesMax = 128;
-  // The node must not wait for the copying of a large message, or it would miss its heartbeats.
+  // A large message is copied outside the lock. Otherwise the consensus thread would wait for the
+  // copy and miss its heartbeats.
   Batch large;
+  std::uint64_t large_bytes = 0;
   if (bytes > sizes_.entry) {
     std::string operations;
     add(&operations);
-    large.end = operations.size();
+    large_bytes = operations.size();
     large.entries = replication::cut_into_entries(std::move(operations), sizes_.entry);
   }
   Lock lock(mutex_);
-  // To its writers a cluster that cannot keep up is a slow disk.
+  // Backpressure: a writer waits while more than one window of changes has not been applied.
   if (recorded_ > sizes_.window) await(applied_, recorded_ - sizes_.window, lock);
   if (!large.entries.empty()) {
-    large.end = recorded_ += large.end;
+    recorded_ += large_bytes;
+    large.end = recorded_;
     batches_.push_back(std::move(large));
   } else {
     if (batches_.empty() || !batches_.back().entries.empty() ||
@@ -160,11 +166,16 @@ void ClusterDisk::record(std::initializer_list<std::string_view> names, std::uin
     Batch& batch = batches_.back();
     const std::uint64_t before = batch.operations.size();
     add(&batch.operations);
-    batch.end = recorded_ += batch.operations.size() - before;
+    recorded_ += batch.operations.size() - before;
+    batch.end = recorded_;
   }
   for (const std::string_view name : names) {
     const auto known = last_change_.find(name);
-    (known == last_change_.end() ? last_change_[std::string(name)] : known->second) = recorded_;
+    if (known == last_change_.end()) {
+      last_change_.emplace(name, recorded_);
+    } else {
+      known->second = recorded_;
+    }
   }
   if (recorded_ - taken_ >= sizes_.entry / 4) want();
 }
@@ -178,18 +189,18 @@ void ClusterDisk::await_file(std::string_view name) {
 void ClusterDisk::await(const Position& reached, Position wanted, Lock& lock) {
   if (wanted > taken_) want();
   while (reached < wanted) {
-    if (!calls_.pass_time) {
+    if (!callbacks_.pass_time) {
       moved_.wait(lock.native());
       continue;
     }
     lock.native().unlock();
-    calls_.pass_time();
+    callbacks_.pass_time();
     lock.native().lock();
   }
 }
 
 void ClusterDisk::want() {
-  if (!std::exchange(wanted_, true)) calls_.wake();
+  if (!std::exchange(wanted_, true)) callbacks_.wake();
 }
 
 std::optional<ClusterDisk::Batch> ClusterDisk::take(bool all) {
@@ -233,7 +244,7 @@ void ClusterDisk::report_damage(const std::string& name) {
   const Lock lock(mutex_);
   if (std::exchange(closed_, true)) return;
   damaged_ = file;
-  calls_.wake();
+  callbacks_.wake();
 }
 
 std::optional<std::string> ClusterDisk::damaged() const {

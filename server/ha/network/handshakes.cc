@@ -11,18 +11,20 @@
 namespace leveret::server {
 namespace {
 
-// Twice what the relays of eight followers can have under way, so tunnels never cause an eviction.
+// The limit on pending connections. It is twice what the relays of eight followers can open at
+// once, so tunnels never cause an eviction.
 constexpr std::size_t kIncomingMax = 1024;
 constexpr std::size_t kTunnelRequestMax = 256 * 1024;
 constexpr MonotonicMs kFirstMessageMs = 5000;
 constexpr MonotonicMs kLinkConnectMs = 1000;
 constexpr MonotonicMs kLinkHandshakeMs = 3000;
-constexpr MonotonicMs kRivalMs = 100;
+constexpr MonotonicMs kSecondAttemptMs = 100;
 
 }  // namespace
 
-Handshakes::Handshakes(Loop& loop, const std::shared_ptr<const TlsContext>& tls, Calls calls)
-    : loop_(loop), tls_(tls), calls_(std::move(calls)), dialer_(loop, tls) {
+Handshakes::Handshakes(Loop& loop, const std::shared_ptr<const TlsContext>& tls,
+                       Callbacks callbacks)
+    : loop_(loop), tls_(tls), callbacks_(std::move(callbacks)), dialer_(loop, tls) {
   loop.sleep_in(events_);
   loop.at(Step::kRead, [this] {
     while (const SocketEvents::Event* event = events_.next()) {
@@ -68,7 +70,7 @@ void Handshakes::serve_incoming(ConnectionId id, Incoming& incoming) {
   if (input.size() <= 4) return;
   if (input.view()[4] != static_cast<char>(TunnelRequest::kKind)) {
     Incoming link = take_incoming(id);
-    return calls_.link(
+    return callbacks_.link(
         std::make_shared<OpenedLink>(OpenedLink{std::move(link.transport), std::move(link.input)}));
   }
   const std::size_t size = queue::store::get_u32(input.data());
@@ -91,8 +93,8 @@ void Handshakes::open_tunnel(const TunnelRequest& request,
                              std::unique_ptr<TlsTransport> transport) {
   OutputQueue answer;
   answer.buffer().append(&kTunnelOpen, 1);
-  if (calls_.takes_tunnels() && transport->write(answer).status == Transport::Status::kMore)
-    calls_.tunnel(request, std::move(transport));
+  if (callbacks_.takes_tunnels() && transport->write(answer).status == Transport::Status::kMore)
+    callbacks_.tunnel(request, std::move(transport));
 }
 
 Handshakes::Incoming Handshakes::take_incoming(ConnectionId id) {
@@ -115,13 +117,13 @@ void Handshakes::add_outgoing(Outgoing outgoing) {
   added.transport = dialer_.dial(added.to, &problem);
   if (!added.transport) return fail_outgoing(id, problem);
   added.until = loop_.now() + kLinkConnectMs;
-  // If the kernel has no room for it, the deadline ends the attempt.
+  // If epoll cannot watch the socket, the deadline ends the attempt.
   events_.watch(added.transport->descriptor(), id);
   check_later(id);
 }
 
 void Handshakes::check_later(ConnectionId id) {
-  loop_.call_at(loop_.now() + kRivalMs, [this, id](Loop&) {
+  loop_.call_at(loop_.now() + kSecondAttemptMs, [this, id](Loop&) {
     const auto at = outgoing_.find(id);
     if (at == outgoing_.end()) return;
     Outgoing& outgoing = at->second;
@@ -130,8 +132,8 @@ void Handshakes::check_later(ConnectionId id) {
       return fail_outgoing(id, "no answer");
     if (!outgoing.is_connected) {
       std::string ignored;
-      outgoing.rival = dialer_.dial(outgoing.to, &ignored);
-      if (outgoing.rival) events_.watch(outgoing.rival->descriptor(), id);
+      outgoing.second_attempt = dialer_.dial(outgoing.to, &ignored);
+      if (outgoing.second_attempt) events_.watch(outgoing.second_attempt->descriptor(), id);
     }
     check_later(id);
   });
@@ -140,10 +142,10 @@ void Handshakes::check_later(ConnectionId id) {
 void Handshakes::serve_outgoing(ConnectionId id, Outgoing& outgoing) {
   if (!outgoing.is_connected) {
     if (is_connecting(outgoing.transport->descriptor())) {
-      if (!outgoing.rival || is_connecting(outgoing.rival->descriptor())) return;
-      std::swap(outgoing.transport, outgoing.rival);
+      if (!outgoing.second_attempt || is_connecting(outgoing.second_attempt->descriptor())) return;
+      std::swap(outgoing.transport, outgoing.second_attempt);
     }
-    outgoing.rival.reset();
+    outgoing.second_attempt.reset();
     if (!is_established(outgoing.transport->descriptor()))
       return fail_outgoing(id, "nothing listens there");
     outgoing.is_connected = true;
@@ -152,10 +154,10 @@ void Handshakes::serve_outgoing(ConnectionId id, Outgoing& outgoing) {
   const Transport::Status status = outgoing.transport->shake_hands();
   if (status == Transport::Status::kWait) return;
   if (status != Transport::Status::kMore) {
-    return fail_outgoing(
-        id, outgoing.transport->handshake_was_refused()
-                ? "it has another secret, or is no Leveret (" + outgoing.transport->problem() + ")"
-                : "it closed the connection during the TLS handshake");
+    return fail_outgoing(id, outgoing.transport->handshake_was_refused()
+                                 ? "it has another secret, or is not a Leveret node (" +
+                                       outgoing.transport->problem() + ")"
+                                 : "it closed the connection during the TLS handshake");
   }
   events_.forget(outgoing.transport->descriptor());
   Outgoing opened = std::move(outgoing_.extract(id).mapped());

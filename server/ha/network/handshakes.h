@@ -20,21 +20,21 @@ struct OpenedLink {
   std::string problem = {};                 // why it has failed; may be empty
 };
 
-// Opens the connections between nodes on a thread of its own, so that no number of TLS handshakes
-// can delay a heartbeat. The first message of an incoming connection decides whether it becomes a
-// link or a tunnel. Nothing is read from a peer that does not know the secret.
+// Opens the connections between nodes on a thread of its own, so that TLS handshakes cannot delay a
+// heartbeat. The first message of an incoming connection decides whether it becomes a link or a
+// tunnel. Nothing is read from a peer that does not know the secret.
 //
-// Home loop: the one given, which sleeps in this. All callbacks run there.
+// Home loop: the one given, which waits on this object's sockets. All callbacks run there.
 class Handshakes {
  public:
   using OnLink = std::function<void(std::shared_ptr<OpenedLink>)>;
-  struct Calls {
-    OnLink link;  // an incoming one
+  struct Callbacks {
+    OnLink link;  // receives each incoming link
     std::function<bool()> takes_tunnels;
     std::function<void(const TunnelRequest&, std::unique_ptr<Transport>)> tunnel;
   };
 
-  Handshakes(Loop& loop, const std::shared_ptr<const TlsContext>& tls, Calls calls);
+  Handshakes(Loop& loop, const std::shared_ptr<const TlsContext>& tls, Callbacks callbacks);
 
   // Any thread. Takes ownership of the socket.
   void accept(int descriptor);
@@ -53,7 +53,7 @@ class Handshakes {
     std::unique_ptr<TlsTransport> transport = nullptr;
     // TCP repeats a lost SYN only after a second. So until one socket is connected, a second one
     // races the first and is replaced frequently. The first one wins on a slow network.
-    std::unique_ptr<TlsTransport> rival = nullptr;
+    std::unique_ptr<TlsTransport> second_attempt = nullptr;
     bool is_connected = false;
   };
 
@@ -71,7 +71,7 @@ class Handshakes {
 
   Loop& loop_;
   const std::shared_ptr<const TlsContext> tls_;
-  const Calls calls_;
+  const Callbacks callbacks_;
   SocketEvents events_;
   Dialer dialer_;
   std::uint64_t last_id_ = 0;

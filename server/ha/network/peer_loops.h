@@ -10,70 +10,71 @@
 #include "server/ha/network/links.h"
 #include "server/ha/network/relay.h"
 #include "server/ha/network/tunnel_ends.h"
-#include "server/ha/replication/surroundings.h"
+#include "server/ha/replication/environment.h"
 
 namespace leveret::server {
 
 class Listener;
 
-// The threads and sockets that replication runs on, apart from any broker's: a loop for the links,
-// which is the replica's home, one for TLS handshakes, one for listening ports, one for the relay,
-// and the workers.
+// The threads and sockets that replication uses. They are independent of any broker's. There are
+// four event loops: the replica's thread, which also serves the links, and one each for TLS
+// handshakes, listening ports and the relay. Four workers do the disk I/O.
 class PeerLoops {
  public:
-  struct LinkCalls {
+  struct LinkCallbacks {
     Links::Receive receive;
-    // Whether tunnels are taken now, and where they go. These two run on the handshakes' loop, and
-    // must not throw.
+    // takes_tunnels() says whether tunnels are accepted now, and tunnel() receives them. Both run
+    // on the loop of the handshakes, and must not throw.
     std::function<bool()> takes_tunnels = [] { return false; };
     std::function<void(Service, std::unique_ptr<Transport>)> tunnel = nullptr;
   };
-  // The others run at home, and may throw replication::ReplicaError. After failed() none of them
-  // runs any more.
-  struct Calls {
-    LinkCalls links;
+  // Unless noted above, the callbacks run on the replica's thread and may throw
+  // replication::ReplicaError. None of those runs after failed().
+  struct Callbacks {
+    LinkCallbacks links;
     std::function<void()> tick;
     std::function<void(const std::string& what)> failed;
   };
 
   // Throws std::runtime_error.
   PeerLoops(const Clock& clock, const std::string& data_dir, const std::string& secret,
-            MonotonicMs tick_ms, Calls calls);
+            MonotonicMs tick_ms, Callbacks callbacks);
   ~PeerLoops();
 
-  const replication::Surroundings& around() const { return around_; }
+  const replication::Environment& env() const { return env_; }
   const std::shared_ptr<const TlsContext>& tls() const { return tls_; }
   Loop& ports_loop() const { return loops_.control(); }
 
-  // Before start(). Returns the address with its port; throws std::runtime_error.
+  // Must be called before start(). Returns the address with its port. Throws std::runtime_error.
   std::string listen(const config::PeerAddress& where);
   void set_node_name(const std::string& name) { relay_.set_node_name(name); }
   void start(bool with_relay);
-  // Before whatever the calls and the workers' jobs refer to ends.
+  // Joins all threads. Must be called before anything that callbacks or jobs refer to is destroyed.
   void stop();
 
-  // At home. Disconnects the clients that this follower relays.
+  // Disconnects the clients that this follower relays. Only the replica's thread calls it.
   void drop_tunnels(const std::string& node, const std::string& address);
 
   // Any thread.
   void post_to_relay(const std::function<void(Relay&)>& task);
-  // Runs the task at home, and waits for that; not on a loop. Throws std::runtime_error if it does
-  // not run.
+  // Runs the task on the replica's thread and waits for it, so it must not be called on an event
+  // loop. Throws std::runtime_error if replication has failed.
   void call(const std::function<void()>& task);
-  // The replica's files between two runs of entries, for a backup. Blocks; not on a loop.
+  // Takes a snapshot of the files between two applied entries, for a backup. It blocks, so it must
+  // not be called on an event loop.
   std::shared_ptr<backup::Snapshot> take_snapshot() {
-    return disk_->take_snapshot_on(around_.apply_worker);
+    return disk_->take_snapshot_on(env_.apply_worker);
   }
 
  private:
-  Loop& home() const { return loops_.at(0); }
+  Loop& replica_loop() const { return loops_.at(0); }
   Loop& relay_loop() const { return loops_.at(1); }
   Loop& handshakes_loop() const { return loops_.at(2); }
   void guarded(const std::function<void()>& task);
   void fail(const std::string& what);
   void tick();
 
-  const Calls calls_;
+  const Callbacks callbacks_;
   const MonotonicMs tick_ms_;
   const std::shared_ptr<const TlsContext> tls_;
   const std::unique_ptr<backup::SnapshotDisk> disk_;
@@ -85,7 +86,7 @@ class PeerLoops {
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::optional<queue::store::ThreadWorker> log_worker_{"replica-log"},
       apply_worker_{"replica-apply"}, sync_worker_{"replica-sync"}, read_worker_{"replica-read"};
-  const replication::Surroundings around_;
+  const replication::Environment env_;
   bool failed_ = false;
 };
 

@@ -11,17 +11,18 @@ namespace {
 
 constexpr MonotonicMs kGreetingMs = 10'000;
 constexpr MonotonicMs kHoldMs = 5000;
-constexpr MonotonicMs kLookMs = 20;
-// A leader that hands over says good-bye to its clients meanwhile.
-constexpr MonotonicMs kFarewellMs = 300;
-// For a leader that throttles the client, and so reads the end of its stream late.
+constexpr MonotonicMs kRelayPollMs = 20;
+// A leader that hands over has this long to send connection.close to its relayed clients.
+constexpr MonotonicMs kHandoverGraceMs = 300;
+// A leader that throttles a client may take this long to read the end of its stream.
 constexpr MonotonicMs kTunnelClosingMs = 30'000;
-// Tunnels being opened at a time. The leader's other handshakes wait behind no more than these.
+// At most this many tunnels are opened at a time, so the leader's other handshakes do not wait
+// long.
 constexpr std::size_t kDialingMax = 64;
-// Of one socket, before the others get their turn.
+// One socket is read at most this often before the other sockets are served.
 constexpr int kRelayReadsMax = 4;
 
-// An idle pair holds no memory.
+// Releases an empty buffer, so that an idle pair holds no memory.
 Transport::Result read_for_relay(OutputQueue& queue, Transport& from) {
   constexpr std::size_t kReadBytes = 64 * 1024;
   const Transport::Result read = from.read(queue.buffer().prepare(kReadBytes), kReadBytes);
@@ -56,23 +57,23 @@ void Relay::set_leader(const std::string& address) {
   for (auto& [id, pair] : pairs_) {
     if (pair.phase == Pair::Phase::kDialing) wait_for_turn(id, pair);
     if (pair.phase != Pair::Phase::kSplicing) continue;
-    set_deadline(
-        id, pair,
-        pair.dialed == leader_ ? kNoDeadline : std::min(pair.until, loop_.now() + kFarewellMs));
+    set_deadline(id, pair,
+                 pair.dialed == leader_ ? kNoDeadline
+                                        : std::min(pair.until, loop_.now() + kHandoverGraceMs));
   }
 }
 
-// Both sockets of a pair have its id, and an event of either lets all move that can.
+// Both sockets of a pair are watched under its id. An event on either one serves both directions.
 void Relay::serve(ConnectionId id) {
   const auto at = pairs_.find(id);
   if (at == pairs_.end()) return;
   Pair& pair = at->second;
-  bool goes_on = true;
-  if (pair.phase == Pair::Phase::kGreeting) goes_on = greet(id, pair);
+  bool is_open = true;
+  if (pair.phase == Pair::Phase::kGreeting) is_open = greet(id, pair);
   if (pair.phase == Pair::Phase::kDialing) await_tunnel(id, pair);
-  if (pair.phase == Pair::Phase::kSplicing) goes_on = splice(id, pair);
-  if (pair.phase == Pair::Phase::kClosing) goes_on = close_tunnel(id, pair);
-  if (!goes_on) remove(id);
+  if (pair.phase == Pair::Phase::kSplicing) is_open = splice(id, pair);
+  if (pair.phase == Pair::Phase::kClosing) is_open = close_tunnel(id, pair);
+  if (!is_open) remove(id);
 }
 
 bool Relay::greet(ConnectionId id, Pair& pair) {
@@ -100,7 +101,7 @@ void Relay::dial_waiting() {
     pair.leader = dialer_.dial(*address, &problem);
     if (!pair.leader || !events_.watch(pair.leader->descriptor(), id)) {
       pair.leader.reset();
-      dial_at_ = loop_.now() + kLookMs;
+      dial_at_ = loop_.now() + kRelayPollMs;
       return;
     }
     waiting_.erase(id);
@@ -116,7 +117,7 @@ void Relay::dial_waiting() {
   }
 }
 
-// No byte of the client leaves before the leader has agreed, so another leader can be tried.
+// No client data is sent before the leader has accepted the tunnel, so another leader can be tried.
 void Relay::await_tunnel(ConnectionId id, Pair& pair) {
   Transport::Result result{0, pair.leader->shake_hands()};
   if (result.status == Transport::Status::kMore)
@@ -131,16 +132,16 @@ void Relay::await_tunnel(ConnectionId id, Pair& pair) {
     set_deadline(id, pair, kNoDeadline);
   } else if (result.status != Transport::Status::kWait) {
     wait_for_turn(id, pair);
-    dial_at_ = loop_.now() + kLookMs;
+    dial_at_ = loop_.now() + kRelayPollMs;
   }
 }
 
 bool Relay::splice(ConnectionId id, Pair& pair) {
-  const Carried down = carry(id, *pair.leader, pair.to_client, *pair.client);
-  if (down == Carried::kSourceEnded) return false;
-  if (down == Carried::kGoesOn) {
-    const Carried up = carry(id, *pair.client, pair.to_leader, *pair.leader);
-    if (up != Carried::kSourceEnded) return up == Carried::kGoesOn;
+  const CopyResult down = copy_bytes(id, *pair.leader, pair.to_client, *pair.client);
+  if (down == CopyResult::kSourceEnded) return false;
+  if (down == CopyResult::kOpen) {
+    const CopyResult up = copy_bytes(id, *pair.client, pair.to_leader, *pair.leader);
+    if (up != CopyResult::kSourceEnded) return up == CopyResult::kOpen;
   }
   pair.phase = Pair::Phase::kClosing;
   pair.client.reset();
@@ -148,18 +149,19 @@ bool Relay::splice(ConnectionId id, Pair& pair) {
   return true;
 }
 
-Relay::Carried Relay::carry(ConnectionId id, Transport& from, OutputQueue& queue, Transport& to) {
+Relay::CopyResult Relay::copy_bytes(ConnectionId id, Transport& from, OutputQueue& queue,
+                                    Transport& to) {
   for (int i = 0; i < kRelayReadsMax; ++i) {
     const Transport::Status written =
         queue.empty() ? Transport::Status::kMore : to.write(queue).status;
     if (written != Transport::Status::kMore)
-      return written == Transport::Status::kWait ? Carried::kGoesOn : Carried::kTargetEnded;
+      return written == Transport::Status::kWait ? CopyResult::kOpen : CopyResult::kTargetEnded;
     const Transport::Result read = read_for_relay(queue, from);
     if (read.bytes == 0)
-      return read.status == Transport::Status::kWait ? Carried::kGoesOn : Carried::kSourceEnded;
+      return read.status == Transport::Status::kWait ? CopyResult::kOpen : CopyResult::kSourceEnded;
   }
   events_.again(id);
-  return Carried::kGoesOn;
+  return CopyResult::kOpen;
 }
 
 // Closing the socket while deliveries still arrive would reset the connection, and the leader would
@@ -188,7 +190,8 @@ void Relay::remove(ConnectionId id) {
 }
 
 void Relay::set_deadline(ConnectionId id, Pair& pair, MonotonicMs until) {
-  deadlines_.erase({std::exchange(pair.until, until), id});
+  deadlines_.erase({pair.until, id});
+  pair.until = until;
   if (until == kNoDeadline) return;
   deadlines_.emplace(until, id);
   check_soon();
@@ -197,7 +200,7 @@ void Relay::set_deadline(ConnectionId id, Pair& pair, MonotonicMs until) {
 // Waiting pairs have deadlines, so this timer also wakes the loop when a pause in dialing is over.
 void Relay::check_soon() {
   if (!deadlines_.empty() && !std::exchange(checks_soon_, true))
-    loop_.call_at(loop_.now() + kLookMs, [this](Loop&) { check_deadlines(); });
+    loop_.call_at(loop_.now() + kRelayPollMs, [this](Loop&) { check_deadlines(); });
 }
 
 void Relay::check_deadlines() {
@@ -215,13 +218,13 @@ void Relay::check_deadlines() {
       set_deadline(id, pair, opened_at_ + kHoldMs);
       continue;
     }
-    unserved += waits ? 1 : 0;
-    cut_off += pair.phase == Pair::Phase::kSplicing ? 1 : 0;
+    if (waits) ++unserved;
+    if (pair.phase == Pair::Phase::kSplicing) ++cut_off;
     remove(id);
   }
   checks_soon_ = false;
   check_soon();
-  // Such a client gets no reason, and no leader knows of it.
+  // These clients get no reason and no leader knows of them, so this log is their only trace.
   auto& log = log_of(LogArea::kCluster);
   if (cut_off > 0) log.warn("connections closed because their leader is not heard: {}", cut_off);
   if (unserved > 0)

@@ -16,7 +16,7 @@ bool is_replicated(std::string_view name) {
   const auto begins = [name](const char* beginning) { return name.starts_with(beginning); };
   if (name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-") != name.npos) return false;
   if (std::any_of(kDatabases.begin(), kDatabases.end(), begins)) return true;
-  // Somebody's stream-notes.txt is none of ours.
+  // A number must follow the prefix. A file such as stream-notes.txt belongs to somebody else.
   return std::any_of(kBeginnings.begin(), kBeginnings.end(), begins) &&
          name.find_first_of("0123456789") == name.find('-') + 1;
 }
@@ -36,27 +36,27 @@ std::vector<std::string> list_replicated(Disk& disk) {
   return names;
 }
 
-std::unique_ptr<File> open_if_there(Disk& disk, const std::string& name, Disk::OpenMode mode) {
+std::unique_ptr<File> open_if_exists(Disk& disk, const std::string& name, Disk::OpenMode mode) {
   auto file = disk.open(name, mode);
   return !file && file.error().code == ENOENT ? nullptr : must(std::move(file));
 }
 
 std::unique_ptr<File> open_or_create(Disk& disk, const std::string& name) {
-  auto file = open_if_there(disk, name);
+  auto file = open_if_exists(disk, name);
   return file ? std::move(file) : must(disk.open(name, Disk::OpenMode::kCreate));
 }
 
-std::unique_ptr<File> create_anew(Disk& disk, const std::string& name) {
-  remove_if_there(disk, name);
+std::unique_ptr<File> recreate_file(Disk& disk, const std::string& name) {
+  remove_if_exists(disk, name);
   return must(disk.open(name, Disk::OpenMode::kCreate));
 }
 
-void remove_if_there(Disk& disk, const std::string& name) {
+void remove_if_exists(Disk& disk, const std::string& name) {
   if (const DiskFailure error = disk.remove(name); error && error->code != ENOENT) must(error);
 }
 
-void sync_if_there(Disk& disk, const std::string& name) {
-  if (const auto file = open_if_there(disk, name)) must(file->sync());
+void sync_if_exists(Disk& disk, const std::string& name) {
+  if (const auto file = open_if_exists(disk, name)) must(file->sync());
 }
 
 DiskFailure write_bytes(File& file, std::uint64_t offset, std::string_view bytes) {
@@ -75,7 +75,7 @@ DiskResult<std::string> read_bytes(File& file, std::uint64_t offset, std::uint64
   return bytes;
 }
 
-DiskResult<std::string> read_whole(Disk& disk, const std::string& name) {
+DiskResult<std::string> read_entire_file(Disk& disk, const std::string& name) {
   const auto file = disk.open(name, Disk::OpenMode::kRead);
   if (!file) return file.error();
   return read_bytes(**file, 0, UINT64_MAX);

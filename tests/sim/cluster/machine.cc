@@ -9,18 +9,18 @@ namespace leveret::sim {
 
 using queue::store::below, queue::store::chance, queue::store::FakeDisk;
 
-Machine::Machine(const Shared& shared, config::ClusterSettings own, std::string follows)
+Machine::Machine(const Shared& shared, config::ClusterSettings own, std::string source)
     : settings(std::move(own)),
       disk(std::make_unique<FakeDisk>(shared.random())),
       shared_(shared),
-      follows_(std::move(follows)) {}
+      source_(std::move(source)) {}
 
 void Machine::start() {
   trace("%ld: %s starts", shared_.clock.now_ms(), name().c_str());
   shared_.network.forget_from(address());
   process_ = std::make_unique<Process>();
   Process& own = *process_;
-  own.around.emplace(replication::Surroundings{
+  own.env.emplace(replication::Environment{
       *disk, shared_.clock, own.log, own.apply, own.sync, own.read, shared_.sizes,
       [&own](std::function<void()> task) { own.tasks.push_back(std::move(task)); },
       [this] { return shared_.random(); },
@@ -28,15 +28,15 @@ void Machine::start() {
         shared_.network.send({from, to, message});
       },
       [](const std::string& what) { throw replication::ReplicaError(what); }});
-  if (!follows_.empty()) {
-    own.copy.emplace(
-        *own.around, name(), follows_,
-        replication::WarmCopy::Events{
-            [] {}, [](const std::string& why) { throw std::logic_error("the copy " + why); }});
+  if (!source_.empty()) {
+    own.standby.emplace(
+        *own.env, name(), source_,
+        replication::WarmStandby::Events{
+            [] {}, [](const std::string& why) { throw std::logic_error("the standby " + why); }});
     return;
   }
   own.node.emplace(
-      *own.around, settings,
+      *own.env, settings,
       cluster::Node::Events{
           [this, &own](auto of_cluster) {
             shared_.leads(*this, own.node->consensus()->state().term, std::move(of_cluster));
@@ -52,11 +52,12 @@ void Machine::start() {
 void Machine::receive(Network::Packet packet) {
   if (!process_) return;
   process_->tasks.emplace_back([&own = *process_, packet = std::move(packet)] {
-    own.node ? own.node->receive(packet.from, packet.message) : own.copy->receive(packet.message);
+    if (own.node) own.node->receive(packet.from, packet.message);
+    if (own.standby) own.standby->receive(packet.message);
   });
 }
 
-void Machine::at_home(const std::function<void(cluster::Node&)>& task) {
+void Machine::post_to_node(const std::function<void(cluster::Node&)>& task) {
   if (cluster::Node* own = node()) process_->tasks.emplace_back([own, task] { task(*own); });
 }
 
@@ -75,7 +76,8 @@ void Machine::work(bool ticks) {
 
 void Machine::run(bool ticks) {
   Process& own = *process_;
-  if (ticks) own.node ? own.node->tick() : own.copy->tick();
+  if (ticks && own.node) own.node->tick();
+  if (ticks && own.standby) own.standby->tick();
   for (int round = 0; round < 3; ++round) {
     for (; !own.tasks.empty(); own.tasks.pop_front()) own.tasks.front()();
     if (shared_.clock.now_ms() < disk_hangs_until) return;
@@ -102,7 +104,7 @@ void Machine::kill(MonotonicMs down_ms) {
   shared_.ends(*this);
   process_.reset();
   disk->kill();
-  // What a failed sync has lost is not seen any more: see PosixFile::sync().
+  // Data that a failed sync has lost must not stay visible in the cache; see PosixFile::sync().
   if (disk_may_fail) disk->drop_caches();
   frozen_until = 0;
   starts_at_ = shared_.clock.now_ms() + down_ms;

@@ -7,15 +7,15 @@
 #include <string>
 
 #include "server/ha/cluster/node.h"
-#include "server/ha/replication/warm_copy.h"
+#include "server/ha/replication/warm_standby.h"
 #include "tests/sim/cluster/network.h"
 #include "tests/sim/manual_worker.h"
 #include "tests/unit/store/fake_disk.h"
 
 namespace leveret::sim {
 
-// A disk, and the process on it: a node or a warm copy, as the daemon has them but for threads and
-// sockets. It is started again whenever it has ended.
+// A simulated machine: a disk, and a process that is a node or a warm standby. It runs the daemon's
+// classes without threads and sockets. The process is restarted whenever it has ended.
 class Machine {
  public:
   struct Shared {
@@ -29,19 +29,19 @@ class Machine {
     std::function<void(Machine&)> pass_time = nullptr;
   };
 
-  // `follows`: not empty for a warm copy.
-  Machine(const Shared& shared, config::ClusterSettings own, std::string follows = "");
+  // `source` is the source's address for a warm standby, and empty for a node.
+  Machine(const Shared& shared, config::ClusterSettings own, std::string source = "");
 
   const std::string& name() const { return settings.node; }
   std::string address() const { return settings.nodes.at(name()).text(); }
-  // Null: it does not run, or is a copy.
+  // Returns null if the process is not running, or is a standby.
   cluster::Node* node() const { return process_ && process_->node ? &*process_->node : nullptr; }
   bool is_frozen() const { return shared_.clock.now_ms() < frozen_until; }
 
   void receive(Network::Packet packet);
-  // Whatever its threads do in one step of time.
+  // Does the work of all the process's threads for one step of time.
   void work(bool ticks);
-  void at_home(const std::function<void(cluster::Node&)>& task);
+  void post_to_node(const std::function<void(cluster::Node&)>& task);
   void kill(MonotonicMs down_ms);
   void cut_power(MonotonicMs down_ms);
 
@@ -57,9 +57,9 @@ class Machine {
   struct Process {
     ManualWorker log, apply, sync, read;
     std::deque<std::function<void()>> tasks;
-    std::optional<replication::Surroundings> around;
+    std::optional<replication::Environment> env;
     std::optional<cluster::Node> node;
-    std::optional<replication::WarmCopy> copy;
+    std::optional<replication::WarmStandby> standby;
     MonotonicMs ends_at = INT64_MAX;
   };
 
@@ -68,7 +68,7 @@ class Machine {
   void on_failure(const std::string& what);
 
   const Shared& shared_;
-  const std::string follows_;
+  const std::string source_;
   std::unique_ptr<Process> process_;
   MonotonicMs starts_at_ = 0;
 };

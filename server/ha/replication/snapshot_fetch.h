@@ -7,30 +7,35 @@
 #include <string>
 #include <string_view>
 
+#include "server/ha/replication/environment.h"
 #include "server/ha/replication/staging.h"
-#include "server/ha/replication/surroundings.h"
 
 namespace leveret::replication {
 
-// One attempt to get an image from one source, a block at a time. The owner looks at stage() after
-// each receive() and tick(), and may drop it at any time.
+// One attempt to fetch a snapshot from one source, a block at a time. The owner checks stage()
+// after each receive() and tick(), and may destroy the object at any time.
 //
 // REQUIRES: the replica is paused from begin() on.
-class ImageFetch {
+class SnapshotFetch {
  public:
   enum class Stage : std::uint8_t {
     kAsking,
-    kListed,  // checkpoint() is known, and the owner calls begin() if it will do
+    // checkpoint() is known. The owner calls begin() if the snapshot is acceptable.
+    kListed,
     kFetching,
     kComplete,
-    kDamaged,  // the source has a file that is
-    kTorn,     // or that may be
-    kLost,     // the source is silent, or has started anew
+    // Failed: a file on the source is corrupt.
+    kDamaged,
+    // Failed: a file on the source fails its checksums, but entries that the source has not applied
+    // yet may repair it.
+    kTorn,
+    // Failed: the source does not answer, or has restarted.
+    kLost,
   };
 
   // `corrupt`: see Staging.
-  ImageFetch(const Surroundings& around, std::string source, Tolerance tolerance,
-             std::string corrupt = "");
+  SnapshotFetch(const Environment& env, std::string source, Tolerance tolerance,
+                std::string corrupt = "");
 
   void begin();
   void receive(std::string_view message);
@@ -40,11 +45,9 @@ class ImageFetch {
   const std::string& source() const { return source_; }
   const Listing& listing() const { return listing_; }
   const Checkpoint& checkpoint() const { return listing_.checkpoint; }
-  // REQUIRES: kComplete.
+  // REQUIRES: stage() is kComplete.
   const Staging& staging() const { return **staging_; }
-  MonotonicMs waited_ms() const {
-    return request_.empty() ? 0 : around_.clock.now_ms() - asked_at_;
-  }
+  MonotonicMs waited_ms() const { return request_.empty() ? 0 : env_.clock.now_ms() - asked_at_; }
   std::uint64_t bytes_fetched() const { return bytes_fetched_; }
 
  private:
@@ -52,7 +55,7 @@ class ImageFetch {
   // Runs step() on the worker, and then asks for the next block.
   void advance(const std::function<void(std::optional<Staging>&)>& step);
 
-  const Surroundings& around_;
+  const Environment& env_;
   const std::string source_;
   const Tolerance tolerance_;
   const std::string corrupt_;
@@ -62,7 +65,7 @@ class ImageFetch {
       std::make_shared<std::optional<Staging>>();
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
   std::uint64_t serial_;
-  std::string request_;  // that has no answer yet
+  std::string request_;  // the unanswered request, or empty
   MonotonicMs asked_at_ = 0;
   MonotonicMs repeat_at_ = 0;
   std::uint64_t bytes_fetched_ = 0;

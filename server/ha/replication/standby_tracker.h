@@ -1,0 +1,41 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "protocol/base/clock.h"
+#include "server/ha/replication/messages.h"
+#include "server/ha/replication/status.h"
+
+namespace leveret::replication {
+
+// Tracks the warm standbys that follow this process, by their Pull requests. Used by one thread.
+class StandbyTracker {
+ public:
+  explicit StandbyTracker(const Clock& clock) : clock_(clock) {}
+
+  void note(const std::string& route, const Pull& pull, const Pulled& answer);
+  // The lowest index after which a reachable standby needs the log. UINT64_MAX if there is none.
+  std::uint64_t retain_after() const;
+  // Appends a row for each standby. A silent one is listed for an hour, so that an operator notices
+  // it.
+  void add_status(std::vector<PeerStatus>* peers) const;
+
+ private:
+  struct Standby {
+    std::string route;
+    std::uint64_t last_index = 0;
+    std::uint64_t bytes_behind = 0;
+    bool fetches_files = false;
+    MonotonicMs heard_at = 0;
+    MonotonicMs current_at = 0;  // when it was last sent every available entry
+  };
+
+  const Clock& clock_;
+  std::map<std::string, Standby> standbys_;
+};
+
+}  // namespace leveret::replication
