@@ -95,7 +95,7 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
       replication_(std::move(replication)),
       credentials_(configuration_.settings, clock),
       loops_(choose_loop_count(configuration_.settings.loops), clock),
-      login_desk_(clock) {
+      login_services_(clock) {
   const config::Settings& settings = configuration_.settings;
   const MemoryPlan memory = plan_memory(settings.limits, available_memory());
   fit_allocator(memory.watermark);
@@ -311,7 +311,7 @@ void Broker::publish_users(const config::Catalog& before, const config::Catalog&
       std::make_shared<const config::AccessTable>(in_force, node_->users.get()->table.get());
   const Users users{table,
                     configuration_.settings.loopback_users,
-                    &login_desk_,
+                    &login_services_,
                     table->has_slow_hashes(),
                     credentials_.issuer,
                     credentials_.service,

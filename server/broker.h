@@ -118,7 +118,7 @@ class Broker {
   std::unique_ptr<RunningStore> store_;
   std::unique_ptr<config::MetadataDatabase> database_;
   std::unique_ptr<Alarms> alarms_;
-  LoginDesk login_desk_;
+  LoginServices login_services_;
   std::unique_ptr<Registry> registry_;
   std::unique_ptr<NodeContext> node_;
   std::unique_ptr<History> history_;

@@ -14,12 +14,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto is_whole = [input](Reader& reader, std::size_t piece) {
     Buffer bytes;
     Reader::State state = Reader::State::kHead;
-    for (std::size_t at = 0; at < input.size() && state < Reader::State::kWhole; at += piece) {
+    for (std::size_t at = 0; at < input.size() && state < Reader::State::kComplete; at += piece) {
       bytes.append(input.substr(at, piece));
       state = reader.read(bytes);
     }
     LEVERET_ASSERT(reader.message().body.size() <= kBodyMax);
-    return state == Reader::State::kWhole;
+    return state == Reader::State::kComplete;
   };
   Reader at_once(kBodyMax), in_pieces(kBodyMax);
   const bool whole = is_whole(at_once, size);

@@ -12,7 +12,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   using Status = server::ProxyHeader::Status;
   const server::ProxyHeader header = server::parse_proxy_header(input);
   LEVERET_ASSERT(header.status != Status::kIncomplete || size < server::ProxyHeader::kBytesMax);
-  if (header.status != Status::kWhole) return 0;
+  if (header.status != Status::kComplete) return 0;
   LEVERET_ASSERT(header.bytes <= size);
   LEVERET_ASSERT(server::parse_proxy_header(input.substr(0, header.bytes)).bytes == header.bytes);
   LEVERET_ASSERT(server::parse_proxy_header(input.substr(0, header.bytes - 1)).status ==

@@ -18,7 +18,7 @@ const char* permission_name(config::Access access) {
   return std::array{"configure", "write", "read"}[static_cast<std::size_t>(access)];
 }
 
-bool is_allowed(const RightUnknown& unknown) {
+bool is_allowed(const PermissionUnknown& unknown) {
   try {
     return unknown.ask({}).value_or(false);
   } catch (const LoginBusy& busy) {
@@ -102,12 +102,12 @@ bool ServiceRights::answer(const std::string& address, Query question) const {
   const std::string key = encode_query(question);
   if (const auto known = answers_->find(key); known != answers_->end()) return known->second;
   question.insert(who_.begin(), who_.end());
-  RightUnknown unknown;
+  PermissionUnknown unknown;
   unknown.ask = [service = service_, address, question](const Requester& requester) {
     return service->request(address, question, requester).allowed;
   };
   unknown.learn = [answers = answers_, key](bool allowed) { answers->emplace(key, allowed); };
-  throw RightUnknown(std::move(unknown));
+  throw PermissionUnknown(std::move(unknown));
 }
 
 bool ServiceRights::allows_vhost(const std::string& client_host) const {
@@ -137,7 +137,7 @@ bool ask_until_known(const std::function<bool()>& check) {
   while (true) {
     try {
       return check();
-    } catch (const RightUnknown& unknown) {
+    } catch (const PermissionUnknown& unknown) {
       unknown.learn(is_allowed(unknown));
     }
   }

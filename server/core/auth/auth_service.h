@@ -56,7 +56,7 @@ class AuthService {
 // Thrown by a permission check whose answer is not cached. The caller runs ask() on a worker,
 // passes the result to learn(), and repeats the operation. An operation must therefore make all its
 // checks before it changes anything.
-struct RightUnknown : std::exception {
+struct PermissionUnknown : std::exception {
   std::function<std::optional<bool>(const Requester&)> ask;  // see AuthService::request()
   std::function<void(bool)> learn;
 };
@@ -70,7 +70,7 @@ class ServiceRights final : public config::Rights {
   // From now on nothing is allowed unless the service also allows the vhost to this host.
   void require_vhost_access(const std::string& client_host) const { client_host_ = client_host; }
 
-  // These throw RightUnknown.
+  // These throw PermissionUnknown.
   bool allows_vhost(const std::string& client_host) const;
   bool allows_resource(config::Access access, std::string_view kind,
                        std::string_view name) const override;
@@ -90,8 +90,9 @@ class ServiceRights final : public config::Rights {
   const std::shared_ptr<Answers> answers_ = std::make_shared<Answers>();
 };
 
-// Runs check() and asks the auth service whenever it throws RightUnknown, so the calling thread may
-// block. A request that gets no answer, or exceeds the limit of waiting requests, counts as denied.
+// Runs check() and asks the auth service whenever it throws PermissionUnknown, so the calling
+// thread may block. A request that gets no answer, or exceeds the limit of waiting requests, counts
+// as denied.
 bool ask_until_known(const std::function<bool()>& check);
 
 }  // namespace leveret::server

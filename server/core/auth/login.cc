@@ -24,9 +24,9 @@ Login as_own_user(const Users& users, const Claim& claim) {
     return {.reason = "unknown user '" + claim.user + "'"};
   }
   const bool proven =
-      !claim.password ||
-      (has_slow_hash(user) ? users.desk->passwords.verify(*user, *claim.password, claim.requester)
-                           : config::verify_password(*user, *claim.password));
+      !claim.password || (has_slow_hash(user) ? users.services->passwords.verify(
+                                                    *user, *claim.password, claim.requester)
+                                              : config::verify_password(*user, *claim.password));
   if (!proven) return {.reason = "wrong password of user '" + claim.user + "'"};
   return {Identity{user->name, Identity::Source::kOwn, user->tags}};
 }
@@ -43,7 +43,7 @@ Login by_any_source(const Users& users, const Claim& claim) {
     if (backend == config::AuthBackend::kOAuth2 && users.issuer &&
         Token::resembles(claim.password.value_or(""))) {
       try {
-        return {users.issuer->holder_of(*claim.password, users.desk->key_workers)};
+        return {users.issuer->verify_token(*claim.password, users.services->key_workers)};
       } catch (const std::invalid_argument& error) {
         token_reason = fmt::format("the token is refused: {}", error.what());
       }
@@ -63,7 +63,7 @@ Login by_any_source(const Users& users, const Claim& claim) {
   if (service_refused) login.reason += ", and the auth service does not allow it";
   if (users.admits(Identity::Source::kOwn) && users.has_slow_hashes && claim.password &&
       !has_slow_hash(users.table->find_user(claim.user))) {
-    users.desk->passwords.imitate(claim.user, *claim.password, claim.requester);
+    users.services->passwords.imitate(claim.user, *claim.password, claim.requester);
   }
   return login;
 }
@@ -100,7 +100,8 @@ bool login_blocks(const Users& users, const Claim& claim) {
   if (users.methods.backends.front() != config::AuthBackend::kInternal) return true;
   const config::UserDefinition* user = users.table->find_user(claim.user);
   if (claim.password && has_slow_hash(user))
-    return users.desk->passwords.remembered(*user, *claim.password, claim.requester.host) != true;
+    return users.services->passwords.remembered(*user, *claim.password, claim.requester.host) !=
+           true;
   return !as_own_user(users, claim).identity;
 }
 

@@ -16,8 +16,8 @@ namespace leveret::server {
 class TokenIssuer;
 
 // The caches, counters and worker pools that all logins share for the life of the process.
-struct LoginDesk {
-  explicit LoginDesk(const Clock& clock) : passwords(clock), attempts(clock) {}
+struct LoginServices {
+  explicit LoginServices(const Clock& clock) : passwords(clock), attempts(clock) {}
 
   PasswordChecks passwords;
   LoginAttempts attempts;
@@ -32,7 +32,7 @@ struct LoginDesk {
 struct Users {
   std::shared_ptr<const config::AccessTable> table;
   std::vector<std::string> loopback_only;
-  LoginDesk* desk = nullptr;
+  LoginServices* services = nullptr;
   bool has_slow_hashes = false;
   std::shared_ptr<TokenIssuer> issuer = {};         // null: none
   std::shared_ptr<const AuthService> service = {};  // null: none
@@ -63,10 +63,11 @@ Login log_in(const Users& users, const Claim& claim, const Peer& peer);
 bool login_blocks(const Users& users, const Claim& claim);
 
 // Returns the user's permissions in a vhost, or null if there are none. For a user of the auth
-// service, the checks of the result throw RightUnknown.
+// service, the checks of the result throw PermissionUnknown.
 std::shared_ptr<const config::Rights> rights_of(const Users& users, const Identity& user,
                                                 const std::string& vhost);
-// Whether a client may open the vhost for which rights_of() gave `rights`. Throws RightUnknown.
+// Whether a client may open the vhost for which rights_of() gave `rights`. Throws
+// PermissionUnknown.
 bool may_enter(const config::Rights* rights, const Peer& peer);
 
 }  // namespace leveret::server

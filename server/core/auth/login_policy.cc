@@ -13,7 +13,7 @@ std::optional<bool> answer_to(const std::function<bool()>& check) {
   while (true) {
     try {
       return check();
-    } catch (const RightUnknown& unknown) {
+    } catch (const PermissionUnknown& unknown) {
       const std::optional<bool> allowed = unknown.ask({.thread = Requester::Thread::kService});
       if (!allowed) return std::nullopt;
       unknown.learn(*allowed);

@@ -38,7 +38,7 @@ void TokenIssuer::continue_from(const TokenIssuer& before) {
   if (settings_ == old && files_digest_ == before.files_digest_) generation_ = before.generation_;
 }
 
-Identity TokenIssuer::holder_of(std::string_view text, Workers& fetchers) const {
+Identity TokenIssuer::verify_token(std::string_view text, Workers& fetchers) const {
   const Token token(text);
   if (!token.is_signed_by(from_files_) &&
       !(published_ && published_->has_signed(token, http_, fetchers))) {

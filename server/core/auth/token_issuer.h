@@ -31,7 +31,7 @@ class TokenIssuer {
 
   // Verifies a token and returns its user. Throws std::invalid_argument with the reason to refuse
   // the token, and LoginBusy. Keys are downloaded on `fetchers`; see PublishedKeys.
-  Identity holder_of(std::string_view text, Workers& fetchers) const;
+  Identity verify_token(std::string_view text, Workers& fetchers) const;
 
   // Single sign-on for the management UI, by the authorization code flow with PKCE. The browser
   // keeps the verifier and the state, and adds its redirect_uri to the address.

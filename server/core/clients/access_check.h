@@ -16,7 +16,7 @@ namespace leveret::server {
 // to know in advance whether an operation would be allowed asks this class too.
 //
 // A view: the three arguments must outlive it. Usable on any thread that may use the rights. For a
-// user of the auth service, every function may throw RightUnknown.
+// user of the auth service, every function may throw PermissionUnknown.
 class AccessCheck {
  public:
   AccessCheck(const config::Rights& rights, const std::string& user, const std::string& vhost)

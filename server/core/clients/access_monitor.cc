@@ -125,7 +125,7 @@ void AccessMonitor::recheck_token(std::uint64_t generation) {
   if (!running_recheck_.expired()) return;
   const Users& users = connection_.loop().part<Users>();
   recheck<LoginResult>(
-      users.desk->workers,
+      users.services->workers,
       [users, token = token_, peer = connection_.peer()] {
         return try_log_in(users, {"", *token}, peer);
       },
@@ -170,7 +170,7 @@ void AccessMonitor::review_consumers() {
   if (!running_recheck_.expired()) return;
   const Users& users = connection_.loop().part<Users>();
   recheck<std::vector<std::string>>(
-      users.desk->recheck_workers,
+      users.services->recheck_workers,
       [users, identity = client().identity(), vhost = client().vhost_name(),
        peer = connection_.peer(),
        queues] { return unreadable_queues(users, identity, vhost, peer, queues); },

@@ -34,31 +34,31 @@ void authenticate(Connection& connection, LoginAttempts::Protocol protocol, Clai
   const Peer& peer = connection.peer();
   claim.requester = {peer.host, [alive = connection.weak_from_this()] { return alive.expired(); },
                      Requester::Thread::kLoop};
-  const auto checked = [&connection, protocol, claim, then = std::move(then), desk = users.desk,
-                        generation = backend_generation(users, Identity::Source::kToken)](
-                           const LoginResult& login) {
-    if (login.may_retry) {
-      return connection.pause_for(kLoginRetryMs, [&connection, protocol, claim, then] {
-        authenticate(connection, protocol, claim, then);
-      });
-    }
-    MonotonicMs delay =
-        desk->attempts.note(protocol, claim.requester.host, claim.user, login.identity.has_value());
-    if (login.busy) {
-      log_of(LogArea::kAuth)
-          .warn("connection {}: login not checked: {}", connection.name(), login.reason);
-      delay = kBusyDelayMs;
-    }
-    if (delay == 0) return conclude_login(connection, claim, login, generation, then);
-    connection.pause_for(delay, [&connection, claim, login, generation, then] {
-      conclude_login(connection, claim, login, generation, then);
-    });
-  };
+  const auto checked =
+      [&connection, protocol, claim, then = std::move(then), services = users.services,
+       generation = backend_generation(users, Identity::Source::kToken)](const LoginResult& login) {
+        if (login.may_retry) {
+          return connection.pause_for(kLoginRetryMs, [&connection, protocol, claim, then] {
+            authenticate(connection, protocol, claim, then);
+          });
+        }
+        MonotonicMs delay = services->attempts.note(protocol, claim.requester.host, claim.user,
+                                                    login.identity.has_value());
+        if (login.busy) {
+          log_of(LogArea::kAuth)
+              .warn("connection {}: login not checked: {}", connection.name(), login.reason);
+          delay = kBusyDelayMs;
+        }
+        if (delay == 0) return conclude_login(connection, claim, login, generation, then);
+        connection.pause_for(delay, [&connection, claim, login, generation, then] {
+          conclude_login(connection, claim, login, generation, then);
+        });
+      };
   if (!login_blocks(users, claim)) return checked(try_log_in(users, claim, peer));
   const bool for_service = is_for_service(users, claim);
   claim.requester.thread = for_service ? Requester::Thread::kService : Requester::Thread::kShared;
   connection.ask_worker<LoginResult>(
-      for_service ? users.desk->service_workers : users.desk->workers,
+      for_service ? users.services->service_workers : users.services->workers,
       [users, claim, peer] { return try_log_in(users, claim, peer); }, checked);
 }
 
@@ -84,7 +84,7 @@ void replace_token(Connection& connection, const std::string& token, Callback<bo
     then(true);
   };
   connection.ask_worker<LoginResult>(
-      users.desk->workers,
+      users.services->workers,
       [users, shared, peer = connection.peer()] {
         return try_log_in(users, {"", *shared}, peer);
       },

@@ -35,7 +35,7 @@ void ClientContext::open_vhost(const std::string& vhost, std::string client_name
   const auto view = routes_of(loop).find(vhost);
   if (view == nullptr)
     return then(make_error(ReplyCode::kNotAllowed, "vhost " + vhost + " not found"));
-  // When this runs again after RightUnknown, the rights hold the auth service's answer.
+  // When this runs again after PermissionUnknown, the rights hold the auth service's answer.
   if (!rights_) connection_.access_monitor().load_rights(vhost);
   if (!may_enter(rights_.get(), connection_.peer())) {
     return then(make_error(ReplyCode::kNotAllowed,

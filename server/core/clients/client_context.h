@@ -45,7 +45,7 @@ class ReadableQueue {
 //
 // Each operation calls `then` once, on the connection's loop, at once or later. The connection
 // handles no other request meanwhile. If the connection ends first, `then` is not called. For a
-// user of the auth service, an operation may throw RightUnknown before it has any effect; see
+// user of the auth service, an operation may throw PermissionUnknown before it has any effect; see
 // Connection::ask_auth_service(). Errors carry AMQP's codes, which other protocols map to their
 // own.
 //

@@ -108,12 +108,12 @@ void Connection::pause_for(MonotonicMs time, const std::function<void()>& then) 
                  [id = id_, then](Loop& loop) { take_answer(loop, id, then); });
 }
 
-void Connection::ask_auth_service(const RightUnknown& unknown, std::function<void()> again) {
+void Connection::ask_auth_service(const PermissionUnknown& unknown, std::function<void()> again) {
   loop_->assert_home();
   const auto job = [question = unknown.ask] {
     return question({.thread = Requester::Thread::kService}).value_or(false);
   };
-  ask_worker<bool>(loop_->part<Users>().desk->service_workers, job,
+  ask_worker<bool>(loop_->part<Users>().services->service_workers, job,
                    [learn = unknown.learn, again = std::move(again)](bool allowed) {
                      learn(allowed);
                      again();

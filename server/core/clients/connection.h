@@ -120,7 +120,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   template <typename Result>
   void ask_worker(Workers& workers, std::function<Result()> job, Callback<Result> then);
   // For the handler of a request that has thrown `unknown`. again() handles the request once more.
-  void ask_auth_service(const RightUnknown& unknown, std::function<void()> again);
+  void ask_auth_service(const PermissionUnknown& unknown, std::function<void()> again);
   void pause_for(MonotonicMs time, const std::function<void()>& then);
   // Waits until these loops have handled everything that was sent to them so far, including the
   // dead letters that it has caused.

@@ -35,7 +35,7 @@ class IncomingPublish {
   }
   // Checks the size, the permissions and the properties, before the body is needed. Fills *parts
   // with views into this object and into `properties`. `reply_address` replaces kReplyTo in the
-  // property reply_to; empty: the client has no such address. May throw RightUnknown.
+  // property reply_to; empty: the client has no such address. May throw PermissionUnknown.
   ErrorResult check(std::string_view properties, std::uint64_t body_size,
                     std::string_view reply_address, queue::Message::Parts* parts);
   // False: the message is persistent, and must be refused with disk_full_error().

@@ -20,7 +20,7 @@ void RequestConnection::run(const std::function<void()>& operation) {
   loop_->assert_home();
   try {
     operation();
-  } catch (const RightUnknown& unknown) {
+  } catch (const PermissionUnknown& unknown) {
     ask_auth_service(unknown, [this, operation] { run(operation); });
   }
 }

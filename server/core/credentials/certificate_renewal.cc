@@ -41,7 +41,7 @@ void CertificateRenewal::check_later() {
 }
 
 void CertificateRenewal::check(const TlsContext& context, Watch* watch) {
-  const std::string stamp = stamp_of_files(context.settings());
+  const std::string stamp = fingerprint_of_files(context.settings());
   if (stamp.empty() || stamp == context.stamp()) {
     *watch = {};
     return;

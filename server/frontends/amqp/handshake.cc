@@ -34,7 +34,7 @@ bool drops_early_confirms(protocol::FieldTable client) {
 
 void Handshake::on_input() {
   if (std::exchange(has_seen_input_, true)) return;
-  const TlsFacts* tls = session_.peer().tls.get();
+  const TlsInfo* tls = session_.peer().tls.get();
   if (tls != nullptr && !tls->login_name.empty() &&
       has_word(session_.loop().part<Users>().methods.mechanisms, "EXTERNAL")) {
     fsm_.offer_mechanism("EXTERNAL");
@@ -49,7 +49,7 @@ void Handshake::log_in(std::string_view mechanism, std::string_view response) {
     session_.fail(ChannelId{0}, make_error(code, text, protocol::ConnectionStartOk::class_id,
                                            protocol::ConnectionStartOk::method_id));
   };
-  const TlsFacts* tls = session_.peer().tls.get();
+  const TlsInfo* tls = session_.peer().tls.get();
   const bool allowed = has_word(session_.loop().part<Users>().methods.mechanisms, mechanism);
   if (allowed && mechanism == "EXTERNAL" && tls != nullptr) {
     if (tls->login_name.empty()) return refuse_login("no certificate, or none with a name");

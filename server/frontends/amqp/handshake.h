@@ -21,7 +21,7 @@ class Handshake {
   // Before input is handled during the handshake. The TLS handshake is complete by then.
   void on_input();
   void log_in(std::string_view mechanism, std::string_view response);
-  // May throw RightUnknown.
+  // May throw PermissionUnknown.
   void open_vhost(std::string_view vhost);
   void update_secret(std::string_view secret);
 

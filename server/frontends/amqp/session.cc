@@ -140,12 +140,12 @@ bool Session::handle_step(protocol::ConnectionStep& step) try {
       return false;
   }
   return false;
-} catch (const RightUnknown& unknown) {
+} catch (const PermissionUnknown& unknown) {
   retry_step(unknown, step);
   return true;
 }
 
-void Session::retry_step(const RightUnknown& unknown, const protocol::ConnectionStep& step) {
+void Session::retry_step(const PermissionUnknown& unknown, const protocol::ConnectionStep& step) {
   // The step has one view that counts, into input which is gone by then.
   const auto view_of = [](auto& of) -> auto& {
     using Kind = protocol::ConnectionStep::Kind;

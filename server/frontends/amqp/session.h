@@ -72,7 +72,7 @@ class Session final : public SocketConnection {
   // False: no more input is to be handled.
   bool handle_step(protocol::ConnectionStep& step);
   // Asks the auth service, and handles the step again.
-  void retry_step(const RightUnknown& unknown, const protocol::ConnectionStep& step);
+  void retry_step(const PermissionUnknown& unknown, const protocol::ConnectionStep& step);
   void close_channel(ChannelId id);
   void answer_close();
   void connection_failed(const protocol::AmqpError& error);

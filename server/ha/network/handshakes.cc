@@ -151,7 +151,7 @@ void Handshakes::serve_outgoing(ConnectionId id, Outgoing& outgoing) {
     outgoing.is_connected = true;
     outgoing.until = loop_.now() + kLinkHandshakeMs;
   }
-  const Transport::Status status = outgoing.transport->shake_hands();
+  const Transport::Status status = outgoing.transport->continue_handshake();
   if (status == Transport::Status::kWait) return;
   if (status != Transport::Status::kMore) {
     return fail_outgoing(id, outgoing.transport->handshake_was_refused()

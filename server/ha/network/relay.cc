@@ -110,7 +110,7 @@ void Relay::dial_waiting() {
     pair.dialed = leader_;
     pair.dialed_at = loop_.now();
     const Peer& client = pair.client->peer();
-    const TunnelRequest request{pair.service, client, client.tls ? *client.tls : TlsFacts(),
+    const TunnelRequest request{pair.service, client, client.tls ? *client.tls : TlsInfo(),
                                 node_name_};
     pair.request.release();
     append_framed(replication::encode(request), pair.request.buffer());
@@ -119,7 +119,7 @@ void Relay::dial_waiting() {
 
 // No client data is sent before the leader has accepted the tunnel, so another leader can be tried.
 void Relay::await_tunnel(ConnectionId id, Pair& pair) {
-  Transport::Result result{0, pair.leader->shake_hands()};
+  Transport::Result result{0, pair.leader->continue_handshake()};
   if (result.status == Transport::Status::kMore)
     result.status = pair.leader->write(pair.request).status;
   char answer = 0;

@@ -33,7 +33,7 @@ struct TunnelRequest {
   Service service = Service::kAmqp;
   Peer client;  // as the follower sees it
   // The client's TLS session, which ends at the follower. `protocol` is empty for a plain client.
-  TlsFacts tls;
+  TlsInfo tls;
   std::string node = {};  // the follower's name; version 0.1.0 sends none
 };
 

@@ -23,7 +23,7 @@ std::optional<HttpResponse> LeaderForwarder::forward(const HttpRequest& request)
   if (!leader) return std::nullopt;
   std::optional<ClientStream> stream;
   try {
-    stream.emplace(leader->host, leader->port, loops_.tls(), Patience{std::chrono::seconds(1)});
+    stream.emplace(leader->host, leader->port, loops_.tls(), WaitTimeout{std::chrono::seconds(1)});
     append_framed(replication::encode(TunnelRequest{Service::kLocal, {}, {}, node_name_}),
                   stream->output());
     stream->receive(stream->deadline());
@@ -32,7 +32,7 @@ std::optional<HttpResponse> LeaderForwarder::forward(const HttpRequest& request)
   }
   if (stream->input().empty()) return std::nullopt;
   stream->input().consume(1);
-  stream->set_patience({std::chrono::minutes(10)});
+  stream->set_timeout({std::chrono::minutes(10)});
   HttpRequest forwarded;
   forwarded.method = request.method;
   forwarded.target = request.target;

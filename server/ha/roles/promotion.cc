@@ -35,8 +35,8 @@ bool holds_connection_open(const config::PeerAddress& source) {
   using std::chrono::milliseconds;
   std::optional<ClientStream> stream;
   try {
-    stream.emplace(source.host, source.port, nullptr, Patience{milliseconds(700)});
-    stream->set_patience({milliseconds(200)});
+    stream.emplace(source.host, source.port, nullptr, WaitTimeout{milliseconds(700)});
+    stream->set_timeout({milliseconds(200)});
     stream->receive(stream->deadline());
     return !stream->ended();
   } catch (const TimedOut&) {

@@ -63,7 +63,7 @@ void AmqpClient::close() {
 }
 
 void AmqpClient::try_close(std::chrono::milliseconds time) {
-  stream_.set_patience({time});
+  stream_.set_timeout({time});
   try {
     close();
   } catch (const std::runtime_error&) {

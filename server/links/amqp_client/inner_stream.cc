@@ -13,7 +13,7 @@
 namespace leveret::server {
 
 ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::string& host,
-                               Patience patience, const std::string& fixed_queue) {
+                               WaitTimeout timeout, const std::string& fixed_queue) {
   const ConnectionId id = next_internal_connection_id();
   std::array<int, 2> ends{};
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0) {
@@ -30,7 +30,7 @@ ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::st
     session->client().set_fixed_queue(fixed_queue);
     connections_of(loop).accept(session);
   });
-  return {ends[1], patience};
+  return {ends[1], timeout};
 }
 
 }  // namespace leveret::server

@@ -14,6 +14,6 @@ namespace leveret::server {
 // any client. `host`: where the user is said to be. `fixed_queue`: see ClientContext. Any thread.
 // Throws std::system_error.
 ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::string& host,
-                               Patience patience, const std::string& fixed_queue);
+                               WaitTimeout timeout, const std::string& fixed_queue);
 
 }  // namespace leveret::server

@@ -25,9 +25,9 @@ std::string tls_file_option(const Url& uri, const char* key) {
 
 ClientStream open_remote_stream(const Url& uri, const std::atomic<bool>& give_up) {
   const auto option = [&uri](const char* key) { return value_or(uri.query, key); };
-  Patience patience{.give_up = &give_up};
+  WaitTimeout timeout{.give_up = &give_up};
   const auto timeout_ms = whole_number<std::uint32_t>(option("connection_timeout"));
-  if (timeout_ms && *timeout_ms > 0) patience.time = std::chrono::milliseconds(*timeout_ms);
+  if (timeout_ms && *timeout_ms > 0) timeout.time = std::chrono::milliseconds(*timeout_ms);
   std::shared_ptr<const TlsContext> tls;
   if (uri.scheme == "amqps") {
     TlsClientSettings settings;
@@ -41,7 +41,7 @@ ClientStream open_remote_stream(const Url& uri, const std::atomic<bool>& give_up
   // RabbitMQ reserves the word "disable". It is not a host name to check the certificate against.
   const std::string name = option("server_name_indication");
   const std::uint16_t usual = tls ? 5671 : 5672;
-  return {uri.host, uri.port == 0 ? usual : uri.port, tls, patience, name == "disable" ? "" : name};
+  return {uri.host, uri.port == 0 ? usual : uri.port, tls, timeout, name == "disable" ? "" : name};
 }
 
 }  // namespace

@@ -36,9 +36,9 @@ AmqpClient Transfer::open_end(const Url& uri, const std::atomic<bool>& give_up,
       is_destination && keeps_routing(settings_) ? settings_.destination.queue.value_or("") : "";
   AmqpClient client =
       connect_shovel_end(loops_, definition_.name, uri, rights, give_up, fixed_queue);
-  client.stream().set_patience({.give_up = &give_up});
+  client.stream().set_timeout({.give_up = &give_up});
   if (is_destination) prepare_destination(client, settings_.destination);
-  client.stream().set_patience({.give_up = &loops_.ended()});
+  client.stream().set_timeout({.give_up = &loops_.ended()});
   return client;
 }
 

@@ -74,17 +74,17 @@ QueueRows queues_consumed_by(const Call& call, const ConnectionState& connection
   return QueueRows::named(call.node, names);
 }
 
-void write_tls(JsonWriter& out, const TlsFacts* tls) {
-  const auto fact = [tls](std::string TlsFacts::*member) {
+void write_tls(JsonWriter& out, const TlsInfo* tls) {
+  const auto fact = [tls](std::string TlsInfo::*member) {
     return tls == nullptr ? std::nullopt : std::optional(tls->*member);
   };
-  out.field("ssl", tls != nullptr).field("ssl_protocol", fact(&TlsFacts::protocol));
-  out.field("ssl_cipher", fact(&TlsFacts::cipher))
+  out.field("ssl", tls != nullptr).field("ssl_protocol", fact(&TlsInfo::protocol));
+  out.field("ssl_cipher", fact(&TlsInfo::cipher))
       .field("ssl_hash", nullptr)
       .field("ssl_key_exchange", nullptr);
-  out.field("peer_cert_subject", fact(&TlsFacts::subject))
-      .field("peer_cert_issuer", fact(&TlsFacts::issuer));
-  out.field("peer_cert_validity", fact(&TlsFacts::validity));
+  out.field("peer_cert_subject", fact(&TlsInfo::subject))
+      .field("peer_cert_issuer", fact(&TlsInfo::issuer));
+  out.field("peer_cert_validity", fact(&TlsInfo::validity));
 }
 
 void write_connection(JsonWriter& out, const Call& call, const ConnectionState& connection) {

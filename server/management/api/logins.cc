@@ -79,7 +79,7 @@ HttpLogins::Result HttpLogins::check(const HttpRequest& request, const Claim& cl
                                     : LoginResult{{.reason = "management.basic_auth is false"}};
   if (!login.identity)
     log_of(LogArea::kAuth).warn("HTTP login from {} refused: {}", request.peer.host, login.reason);
-  const MonotonicMs delay = users->desk->attempts.note(
+  const MonotonicMs delay = users->services->attempts.note(
       LoginAttempts::Protocol::kHttp, request.peer.host, claim.user, login.identity.has_value());
   if (login.busy) return {.delay_ms = kBusyDelayMs, .busy = login.reason};
   if (!login.identity) return {.delay_ms = delay};

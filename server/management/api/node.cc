@@ -221,7 +221,7 @@ HttpResponse get_memory(Call& call) {
 
 HttpResponse list_attempts(Call& call) {
   require_found(call["node"] == call.node.name);
-  const auto tallies = call.node.users.get()->desk->attempts.tallies();
+  const auto tallies = call.node.users.get()->services->attempts.tallies();
   Listing list(call);
   for (std::size_t i = 0; i < tallies.size(); ++i) {
     list.add([i, tally = tallies[i]](JsonWriter& out) {

@@ -66,8 +66,8 @@ void write_process(Exposition& out, const NodeContext& node, const NodeState& st
   out.single("queues_deleted_total", "Queues deleted", counts[kQueueDeleted]);
 }
 
-void write_logins(Exposition& out, LoginDesk& desk) {
-  const auto tallies = desk.attempts.tallies();
+void write_logins(Exposition& out, LoginServices& services) {
+  const auto tallies = services.attempts.tallies();
   const auto write = [&](const char* name, const char* help, auto value) {
     out.begin(name, help);
     for (std::size_t i = 0; i < tallies.size(); ++i)
@@ -78,7 +78,7 @@ void write_logins(Exposition& out, LoginDesk& desk) {
   write("auth_attempts_succeeded_total", "Logins accepted", [](auto& it) { return it.succeeded; });
   write("auth_attempts_failed_total", "Logins refused", [](auto& it) { return it.failed; });
   out.single("leveret_password_checks_total", "Slow hashes computed for logins",
-             desk.passwords.computed());
+             services.passwords.computed());
 }
 
 // The totals are not split by protocol, because the broker has only one.
@@ -190,7 +190,7 @@ HttpResponse answer_metrics(NodeContext& node, const HttpRequest& request) {
   Exposition out(view->second, request.query);
   write_identity(out, node, view->first);
   write_process(out, node, stats.node);
-  if (out.wants("auth_attempt_metrics")) write_logins(out, *node.users.get()->desk);
+  if (out.wants("auth_attempt_metrics")) write_logins(out, *node.users.get()->services);
   if (out.wants("")) {
     write_object_counts(out, stats);
     write_message_totals(out, stats.node);

@@ -20,23 +20,23 @@ HttpResponse fetch(ClientStream& stream, HttpRequest request, std::uint64_t body
     stream.receive(until);
     State state = reader->read(stream.input(), stream.ended());
     // Interim responses, such as 103 Early Hints, come before the final one (RFC 9110, 15.2).
-    while (state == State::kWhole && reader->message().status / 100 == 1) {
+    while (state == State::kComplete && reader->message().status / 100 == 1) {
       reader.emplace(body_max);
       state = reader->read(stream.input(), stream.ended());
     }
-    if (state == State::kWhole) return std::move(reader->message());
+    if (state == State::kComplete) return std::move(reader->message());
     if (state == State::kMalformed)
       throw std::runtime_error("the answer is cut off, or is not HTTP");
     if (state > State::kMalformed) throw std::runtime_error("the answer is too large");
   }
 }
 
-HttpResponse fetch(const Url& url, const std::shared_ptr<const TlsContext>& tls, Patience patience,
-                   HttpRequest request, std::uint64_t body_max) {
+HttpResponse fetch(const Url& url, const std::shared_ptr<const TlsContext>& tls,
+                   WaitTimeout timeout, HttpRequest request, std::uint64_t body_max) {
   const bool secure = url.scheme == "https";
   LEVERET_ASSERT(tls || !secure);
   const std::uint16_t usual = secure ? 443 : 80;
-  ClientStream stream(url.host, url.port == 0 ? usual : url.port, secure ? tls : nullptr, patience);
+  ClientStream stream(url.host, url.port == 0 ? usual : url.port, secure ? tls : nullptr, timeout);
   request.target.insert(0, url.path);
   if (request.target.empty()) request.target += '/';
   if (!url.query.empty()) request.target.append("?").append(encode_query(url.query));

@@ -16,7 +16,7 @@ HttpResponse fetch(ClientStream& stream, HttpRequest request, std::uint64_t body
 
 // The request's target is appended to the URL's path, and then the URL's query. A user in the URL
 // is sent as Basic authorization. `tls` is used, and needed, for https only.
-HttpResponse fetch(const Url& url, const std::shared_ptr<const TlsContext>& tls, Patience patience,
-                   HttpRequest request, std::uint64_t body_max);
+HttpResponse fetch(const Url& url, const std::shared_ptr<const TlsContext>& tls,
+                   WaitTimeout timeout, HttpRequest request, std::uint64_t body_max);
 
 }  // namespace leveret::server

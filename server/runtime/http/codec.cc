@@ -156,7 +156,7 @@ typename HttpReader<Message>::State HttpReader<Message>::read(Buffer& input, boo
   if (error == beast_http::error::header_limit) return State::kHeadTooLarge;
   if (error == beast_http::error::body_limit) return State::kBodyTooLarge;
   if (error) return State::kMalformed;
-  if (parser_->is_done()) return State::kWhole;
+  if (parser_->is_done()) return State::kComplete;
   return parser_->is_header_done() ? State::kBody : State::kHead;
 }
 

@@ -25,7 +25,7 @@ class HttpReader {
   enum class State : std::uint8_t {
     kHead,
     kBody,
-    kWhole,
+    kComplete,
     kMalformed,
     kHeadTooLarge,
     kBodyTooLarge
@@ -34,9 +34,9 @@ class HttpReader {
   // REQUIRES: the last result was kHead or kBody.
   State read(Buffer& input, bool ended = false);
   Message& message() { return message_; }
-  // The value of Content-Length, if there is one. REQUIRES: kBody or kWhole.
+  // The value of Content-Length, if there is one. REQUIRES: kBody or kComplete.
   std::optional<std::uint64_t> declared_length() const;
-  // REQUIRES: kWhole.
+  // REQUIRES: kComplete.
   bool keeps_alive() const;
 
  private:

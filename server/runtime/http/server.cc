@@ -215,12 +215,12 @@ void HttpServer::parse(Connection& connection) {
   }
   const State state = exchange.reader->read(connection.input);
   if (connection.input.empty()) connection.input.release();
-  exchange.is_complete = state == State::kWhole;
+  exchange.is_complete = state == State::kComplete;
   switch (state) {
     case State::kHead:
       return;
     case State::kBody:
-    case State::kWhole:
+    case State::kComplete:
       return advance(connection);
     case State::kMalformed:
       return respond(connection, http_failure(400, "the request is malformed"));

@@ -15,13 +15,13 @@
 
 namespace leveret::server {
 
-ClientStream::ClientStream(int descriptor, Patience patience)
-    : patience_(patience), transport_(std::make_unique<TcpTransport>(descriptor)) {}
+ClientStream::ClientStream(int descriptor, WaitTimeout timeout)
+    : timeout_(timeout), transport_(std::make_unique<TcpTransport>(descriptor)) {}
 
 ClientStream::ClientStream(const std::string& host, std::uint16_t port,
-                           const std::shared_ptr<const TlsContext>& tls, Patience patience,
+                           const std::shared_ptr<const TlsContext>& tls, WaitTimeout timeout,
                            const std::string& server_name)
-    : patience_(patience) {
+    : timeout_(timeout) {
   if (!tls) {
     transport_ = connect(host, port);
     return;
@@ -31,7 +31,7 @@ ClientStream::ClientStream(const std::string& host, std::uint16_t port,
                                                server_name.empty() ? host : server_name);
   TlsTransport& handshake = *secure;
   transport_ = std::move(secure);
-  while (handshake.shake_hands() == Transport::Status::kWait) {
+  while (handshake.continue_handshake() == Transport::Status::kWait) {
     check_deadline(until);
     wait({this});
   }
@@ -70,7 +70,7 @@ std::unique_ptr<TcpTransport> ClientStream::connect(const std::string& host,
 int ClientStream::await_connection(int descriptor, Deadline until) const {
   pollfd connected{descriptor, POLLOUT, 0};
   while (::poll(&connected, 1, static_cast<int>(kWaitSlice.count())) <= 0) {
-    if (patience_.give_up != nullptr && *patience_.give_up) return ECANCELED;
+    if (timeout_.give_up != nullptr && *timeout_.give_up) return ECANCELED;
     if (std::chrono::steady_clock::now() >= until) return ETIMEDOUT;
   }
   int error = 0;
@@ -85,7 +85,7 @@ void ClientStream::fail() const {
 }
 
 void ClientStream::check_deadline(Deadline until) const {
-  if (patience_.give_up != nullptr && *patience_.give_up) throw std::runtime_error("stopped");
+  if (timeout_.give_up != nullptr && *timeout_.give_up) throw std::runtime_error("stopped");
   if (std::chrono::steady_clock::now() >= until) throw TimedOut("no answer in time");
 }
 

@@ -13,7 +13,7 @@
 namespace leveret::server {
 
 // Limits how long a blocking call waits for a peer. Not for event loops.
-struct Patience {
+struct WaitTimeout {
   std::chrono::milliseconds time{10'000};
   const std::atomic<bool>* give_up = nullptr;  // if it becomes true, any wait ends within 250 ms
 };
@@ -28,18 +28,18 @@ class ClientStream {
  public:
   using Deadline = std::chrono::steady_clock::time_point;
 
-  // Tries each address of `host`; they share the time of `patience`. `tls`: null for none.
+  // Tries each address of `host`; they share the time of `timeout`. `tls`: null for none.
   // `server_name` is sent as SNI and checked against the certificate; empty means `host`.
   ClientStream(const std::string& host, std::uint16_t port,
-               const std::shared_ptr<const TlsContext>& tls, Patience patience,
+               const std::shared_ptr<const TlsContext>& tls, WaitTimeout timeout,
                const std::string& server_name = "");
   // Takes a connected socket that does not block.
-  ClientStream(int descriptor, Patience patience);
+  ClientStream(int descriptor, WaitTimeout timeout);
 
   Buffer& input() { return input_; }
   Buffer& output() { return output_.buffer(); }
-  void set_patience(Patience patience) { patience_ = patience; }
-  Deadline deadline() const { return std::chrono::steady_clock::now() + patience_.time; }
+  void set_timeout(WaitTimeout timeout) { timeout_ = timeout; }
+  Deadline deadline() const { return std::chrono::steady_clock::now() + timeout_.time; }
   // Writes as much of output() as the socket takes. If `reads` is true, it also appends received
   // bytes to input(). Never waits. Returns true if bytes were received.
   bool exchange(bool reads = true);
@@ -62,7 +62,7 @@ class ClientStream {
   std::unique_ptr<class TcpTransport> connect(const std::string& host, std::uint16_t port) const;
   [[noreturn]] void fail() const;
 
-  Patience patience_;
+  WaitTimeout timeout_;
   std::unique_ptr<Transport> transport_;
   Buffer input_;
   OutputQueue output_;

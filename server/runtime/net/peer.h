@@ -6,7 +6,7 @@
 
 namespace leveret::server {
 
-struct TlsFacts {
+struct TlsInfo {
   std::string protocol;  // "tlsv1.3"
   std::string cipher;
   // These describe the client's verified certificate, and are empty if there is none.
@@ -21,7 +21,7 @@ struct Peer {
   std::string own_host;
   std::uint16_t own_port = 0;
   bool is_loopback = false;
-  std::shared_ptr<const TlsFacts> tls;  // null without TLS
+  std::shared_ptr<const TlsInfo> tls;  // null without TLS
 
   // "127.0.0.1:40000 -> 127.0.0.1:5672", as RabbitMQ names connections.
   std::string name() const {

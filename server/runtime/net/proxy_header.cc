@@ -31,7 +31,7 @@ ProxyHeader parse_proxy_line(std::string_view input) {
   if (end == input.npos)
     return {input.size() < kLineMax ? ProxyStatus::kIncomplete : ProxyStatus::kMalformed};
   const std::vector<std::string> words = split_words(input.substr(0, end), " ");
-  if (words.size() >= 2 && words[1] == "UNKNOWN") return {ProxyStatus::kWhole, end + 2};
+  if (words.size() >= 2 && words[1] == "UNKNOWN") return {ProxyStatus::kComplete, end + 2};
   if (words.size() != 6 || (words[1] != "TCP4" && words[1] != "TCP6"))
     return {ProxyStatus::kMalformed};
   const int family = words[1] == "TCP4" ? AF_INET : AF_INET6;
@@ -43,7 +43,7 @@ ProxyHeader parse_proxy_line(std::string_view input) {
       inet_pton(family, words[3].c_str(), &to) != 1 || !port || !own_port) {
     return {ProxyStatus::kMalformed};
   }
-  return {ProxyStatus::kWhole, end + 2, proxied(family, &from, *port, &to, *own_port)};
+  return {ProxyStatus::kComplete, end + 2, proxied(family, &from, *port, &to, *own_port)};
 }
 
 // The signature is followed by version and command, family and transport, and the size of the rest.
@@ -57,12 +57,12 @@ ProxyHeader parse_proxy_block(std::string_view input) {
   if ((command != kLocal && command != kProxy) || bytes > ProxyHeader::kBytesMax)
     return {ProxyStatus::kMalformed};
   if (input.size() < bytes) return {};
-  if (command == kLocal || (kind != kTcp4 && kind != kTcp6)) return {ProxyStatus::kWhole, bytes};
+  if (command == kLocal || (kind != kTcp4 && kind != kTcp6)) return {ProxyStatus::kComplete, bytes};
   const std::size_t width = kind == kTcp4 ? 4 : 16;
   if (bytes < kFixed + 2 * width + 4) return {ProxyStatus::kMalformed};
   const char* from = input.data() + kFixed;
   const char* ports = from + 2 * width;
-  return {ProxyStatus::kWhole, bytes,
+  return {ProxyStatus::kComplete, bytes,
           proxied(kind == kTcp4 ? AF_INET : AF_INET6, from, protocol::load_u16(ports), from + width,
                   protocol::load_u16(ports + 2))};
 }

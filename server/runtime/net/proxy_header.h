@@ -12,7 +12,7 @@ namespace leveret::server {
 // What a load balancer sends before its client's bytes: the PROXY protocol, version 1 or 2.
 struct ProxyHeader {
   static constexpr std::size_t kBytesMax = 4096;
-  enum class Status : std::uint8_t { kIncomplete, kWhole, kMalformed };
+  enum class Status : std::uint8_t { kIncomplete, kComplete, kMalformed };
 
   Status status = Status::kIncomplete;
   std::size_t bytes = 0;

@@ -62,7 +62,7 @@ Transport::Status TcpTransport::take_proxy_header() {
     const ProxyHeader header = parse_proxy_header(proxy_header_->append(bytes.data(), seen.bytes));
     bad_proxy_header_ = header.status == ProxyHeader::Status::kMalformed;
     if (bad_proxy_header_) return Status::kLost;
-    const bool whole = header.status == ProxyHeader::Status::kWhole;
+    const bool whole = header.status == ProxyHeader::Status::kComplete;
     receive(bytes.data(), whole ? header.bytes - before : seen.bytes, 0);
     if (!whole) continue;
     // The loopback of a balancer on another host is not ours.

@@ -29,7 +29,7 @@ class TcpTransport final : public Transport {
   // Reads it, and no byte more. kMore: none is expected any more.
   Status take_proxy_header();
   void set_peer(Peer peer) { peer_ = std::move(peer); }
-  void set_tls(TlsFacts facts) { peer_.tls = std::make_shared<TlsFacts>(std::move(facts)); }
+  void set_tls(TlsInfo facts) { peer_.tls = std::make_shared<TlsInfo>(std::move(facts)); }
 
  private:
   Result receive(char* into, std::size_t room, int flags) const;

@@ -94,7 +94,7 @@ std::string take_tls_error() {
   return reason == nullptr ? "" : reason;
 }
 
-std::string stamp_of_files(const config::TlsSettings& settings) {
+std::string fingerprint_of_files(const config::TlsSettings& settings) {
   std::vector<std::string> files{settings.ca_file};
   for (const auto& certificate : settings.certificates)
     files.insert(files.end(), {certificate.file, certificate.key_file});
@@ -133,7 +133,7 @@ SSL_CTX* TlsContext::add_context(const config::TlsSettings::Certificate& certifi
 }
 
 TlsContext::TlsContext(const config::TlsSettings& settings)
-    : settings_(settings), stamp_(stamp_of_files(settings)) {
+    : settings_(settings), stamp_(fingerprint_of_files(settings)) {
   try {
     load(settings);
     if (!stamp_.empty()) files_ = read_tls_files(settings);
@@ -236,8 +236,8 @@ int TlsContext::choose_by_name(SSL* connection, int* /*alert*/, void* self) {
   return SSL_TLSEXT_ERR_NOACK;
 }
 
-TlsFacts TlsContext::facts_of(const SSL* connection) const {
-  TlsFacts facts;
+TlsInfo TlsContext::tls_info_of(const SSL* connection) const {
+  TlsInfo facts;
   facts.protocol = SSL_version(connection) == TLS1_3_VERSION ? "tlsv1.3" : "tlsv1.2";
   facts.cipher = SSL_get_cipher_name(connection);
   const X509* certificate = SSL_get0_peer_certificate(connection);

@@ -39,10 +39,11 @@ class TlsContext {
 
   SSL_CTX* native() const { return contexts_.front().get(); }
   // REQUIRES: the handshake is over.
-  TlsFacts facts_of(const SSL* connection) const;
+  TlsInfo tls_info_of(const SSL* connection) const;
   // The expiry time of each server certificate in seconds since 1970, by file.
   const std::map<std::string, std::int64_t>& expiries() const { return expiries_; }
-  // For a server context: its settings, and stamp_of_files() from just before the files were read.
+  // For a server context: its settings, and fingerprint_of_files() from just before the files were
+  // read.
   const config::TlsSettings& settings() const { return settings_; }
   const std::string& stamp() const { return stamp_; }
   // For a server context: the contents of its files. Empty if one of the files is a pipe.
@@ -65,7 +66,7 @@ class TlsContext {
 
 // A text that changes whenever one of the files does, also behind a symbolic link. Empty if one is
 // not a regular file: a pipe cannot be read a second time.
-std::string stamp_of_files(const config::TlsSettings& settings);
+std::string fingerprint_of_files(const config::TlsSettings& settings);
 
 // Clears this thread's OpenSSL errors, and returns the text of the first one.
 std::string take_tls_error();

@@ -72,14 +72,14 @@ Transport::Status TlsTransport::status_after(int result) {
   return *end_;
 }
 
-Transport::Status TlsTransport::shake_hands() {
+Transport::Status TlsTransport::continue_handshake() {
   if (end_) return *end_;
   // OpenSSL keeps errors for each thread. An error of another connection must not count here.
   if (ERR_peek_error() != 0) ERR_clear_error();
   if (peer().tls) return Status::kMore;
   if (const Status status = socket_->take_proxy_header(); status != Status::kMore) return status;
   if (const int result = SSL_do_handshake(ssl_); result != 1) return status_after(result);
-  socket_->set_tls(context_->facts_of(ssl_));
+  socket_->set_tls(context_->tls_info_of(ssl_));
   kernel_encrypts_ = BIO_get_ktls_send(SSL_get_wbio(ssl_));
   if (!kernel_encrypts_) SSL_set0_wbio(ssl_, new_buffer_bio(&records_.buffer()));
   SSL_set_read_ahead(ssl_, 1);
@@ -92,7 +92,7 @@ Transport::Status TlsTransport::shake_hands() {
 }
 
 Transport::Result TlsTransport::read(char* into, std::size_t room) {
-  Result result{0, shake_hands()};
+  Result result{0, continue_handshake()};
   while (result.status == Status::kMore && result.bytes < room) {
     std::size_t bytes = 0;
     if (SSL_read_ex(ssl_, into + result.bytes, room - result.bytes, &bytes) != 1)

@@ -22,7 +22,7 @@ class TlsTransport final : public Transport {
   ~TlsTransport() override;
 
   // Continues the handshake. Returns kMore when it is complete, and kWait when it needs more input.
-  Status shake_hands();
+  Status continue_handshake();
   Result read(char* into, std::size_t room) override;
   // REQUIRES: the handshake is over.
   Result write(OutputQueue& output) override;

@@ -91,9 +91,9 @@ void LogSink::reopen() {
   work_.notify_one();
 }
 
-bool LogSink::wait_written(std::chrono::milliseconds patience) {
+bool LogSink::wait_written(std::chrono::milliseconds timeout) {
   Lock lock(mutex_);
-  return written_.wait_for(lock.native(), patience,
+  return written_.wait_for(lock.native(), timeout,
                            [this, logged = logged_.load()] { return settled_.load() >= logged; });
 }
 

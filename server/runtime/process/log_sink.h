@@ -40,7 +40,7 @@ class LogSink final : public spdlog::sinks::sink {
   void reopen();
 
   // False: something that was logged before is not written after all that time.
-  bool wait_written(std::chrono::milliseconds patience);
+  bool wait_written(std::chrono::milliseconds timeout);
   // As wait_written(), without waiting. For signal handlers, too.
   bool all_written() const { return settled_.load() >= logged_.load(); }
 

@@ -159,11 +159,11 @@ server::HttpResponse Invocation::send(const char* method, std::string_view path,
   request.target = "/api/" + fill(path, /*is_path=*/true);
   request.headers["content-type"] = "application/json";
   request.body = body;
-  const server::Patience patience{timeout()};
+  const server::WaitTimeout wait{timeout()};
   try {
     if (has("url")) return send_to_url(request);
     const server::LocalSocket socket = server::connect_locally(data_directory());
-    server::ClientStream stream(socket.descriptor, patience);
+    server::ClientStream stream(socket.descriptor, wait);
     request.headers["authorization"] = "Bearer " + socket.key;
     return server::fetch(stream, request, kResponseBytesMax);
   } catch (const Failure&) {

@@ -38,7 +38,7 @@ TEST(HttpCodec, DecodesTargetAndHeaders) {
   ASSERT_EQ(read_text(reader,
                       "PUT /api/%2F//a+b/?x=1+2&y=%26 HTTP/1.1\r\nAccept: a\r\nACCEPT: b\r\n"
                       "Content-Length: 2\r\n\r\nhi"),
-            RequestState::kWhole);
+            RequestState::kComplete);
   const HttpRequest& request = reader.message();
   EXPECT_EQ(request.method, "PUT");
   EXPECT_EQ(request.path, (std::vector<std::string>{"api", "/", "", "a+b"}));
@@ -51,7 +51,7 @@ TEST(HttpCodec, DecodesTargetAndHeaders) {
 TEST(HttpCodec, AnAbsoluteTargetReplacesTheHostHeader) {
   RequestReader reader(kTestBodyMax);
   ASSERT_EQ(read_text(reader, "GET HTTP://a:1?x=y HTTP/1.1\r\nHost: b\r\n\r\n"),
-            RequestState::kWhole);
+            RequestState::kComplete);
   EXPECT_EQ(reader.message().target, "/?x=y");
   EXPECT_EQ(reader.message().header("host"), "a:1");
 }
@@ -70,7 +70,7 @@ TEST(HttpCodec, ReadsAChunkedBodyInPiecesOfAnySize) {
         input.append(text.substr(at, piece));
         state = reader.read(input);
       }
-      ASSERT_EQ(state, RequestState::kWhole) << piece;
+      ASSERT_EQ(state, RequestState::kComplete) << piece;
       EXPECT_EQ(reader.message().body, "abcde");
       EXPECT_EQ(reader.message().header("authorization"), "");
     }
@@ -82,7 +82,7 @@ TEST(HttpCodec, LeavesThePipelinedRequestInTheInput) {
   input.append("GET /a HTTP/1.1\r\n\r\n\r\nGET /b HTTP/1.1\r\nConnection: close\r\n\r\n");
   for (const std::string target : {"/a", "/b"}) {
     RequestReader reader(kTestBodyMax);
-    ASSERT_EQ(reader.read(input), RequestState::kWhole);
+    ASSERT_EQ(reader.read(input), RequestState::kComplete);
     EXPECT_EQ(reader.message().target, target);
     EXPECT_EQ(reader.keeps_alive(), target == "/a");
   }
@@ -125,7 +125,7 @@ TEST(HttpCodec, LimitsTheHead) {
   const std::string get = "GET / HTTP/1.1\r\n";
   std::string headers;
   for (int i = 0; i < 100; ++i) headers += "h" + std::to_string(i) + ": v\r\n";
-  EXPECT_EQ(state_of_request(get + headers + "\r\n"), RequestState::kWhole);
+  EXPECT_EQ(state_of_request(get + headers + "\r\n"), RequestState::kComplete);
   const std::string endless(kHttpHeadMax + 1, '1');
   for (const std::string& text : {get + headers + "more: v\r\n\r\n", get + "h: " + endless,
                                   "GET /" + std::string(32 * 1024, 'a') + " HTTP/1.1\r\n\r\n",
@@ -138,7 +138,7 @@ TEST(HttpCodec, AResponseWithoutLengthEndsWithTheConnection) {
   ResponseReader reader(kTestBodyMax);
   ASSERT_EQ(read_text(reader, "HTTP/1.0 404 Not Found\r\n\r\nab"), ResponseReader::State::kBody);
   EXPECT_EQ(reader.declared_length(), std::nullopt);
-  ASSERT_EQ(read_text(reader, "c", /*ended=*/true), ResponseReader::State::kWhole);
+  ASSERT_EQ(read_text(reader, "c", /*ended=*/true), ResponseReader::State::kComplete);
   EXPECT_EQ(reader.message().status, 404);
   EXPECT_EQ(reader.message().body, "abc");
 }

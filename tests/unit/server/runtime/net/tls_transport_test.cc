@@ -32,8 +32,8 @@ class TlsTransportTest : public testing::Test {
 
   void exchange_handshake() {
     for (int flight = 0; flight < 4; ++flight) {
-      client_->shake_hands();
-      server_->shake_hands();
+      client_->continue_handshake();
+      server_->continue_handshake();
     }
   }
 
