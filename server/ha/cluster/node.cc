@@ -182,9 +182,13 @@ void Node::on_damage(const std::string& file) {
   }
 }
 
+bool Node::is_healthy() const {
+  return !is_stopping_ && !context_.has_bad_files() && !replica().log().lost() &&
+         !repair_.catch_up().is_active();
+}
+
 bool Node::is_eligible() const {
-  return !leadership_ && !is_stopping_ && !context_.has_bad_files() && !replica().log().lost() &&
-         !repair_.catch_up().is_active() && !replica().is_replaying();
+  return !leadership_ && is_healthy() && !replica().is_replaying();
 }
 
 void Node::on_change() {
@@ -253,7 +257,9 @@ void Node::tick_as_leader() {
       ((log.busy_for() > kSlowLogMs && consensus()->matched(successor->id) > log.durable()) ||
        replica().busy_for() > kSlowFilesMs);
   if (!leadership_) {
-    if (successor != nullptr && (disk_hangs || !is_eligible()))
+    // A replay is no reason to transfer. It began because this election has committed the last
+    // entries of the log, and the successor has to apply those too.
+    if (successor != nullptr && (disk_hangs || !is_healthy()))
       context_.consensus->transfer(successor->id);
   } else if (disk_hangs) {
     leadership_->hand_over("", "its disk hangs");

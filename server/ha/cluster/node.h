@@ -83,6 +83,8 @@ class Node {
   void describe_role(StatusHeartbeat* own) const;
   bool accept_status(const StatusHeartbeat& heard);
   void on_damage(const std::string& file);
+  // True if the files and the log are valid, and the node is not stopping.
+  bool is_healthy() const;
   // True if this node may become the leader now.
   bool is_eligible() const;
   // Reacts to the state of the consensus and of the replica. It runs after every event.
