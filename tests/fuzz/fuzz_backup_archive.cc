@@ -59,11 +59,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const auto whole = read_in_pieces(archive, archive.size());
     LEVERET_ASSERT(whole == read_in_pieces(archive, 7));
     if (!whole) continue;
-    std::size_t log_id = 0;
-    for (const char byte : input) log_id = (log_id * 31 + static_cast<unsigned char>(byte)) % 65521;
-    log_id %= archive.size();
-    LEVERET_ASSERT(!read_in_pieces(archive.substr(0, log_id), archive.size()));
-    archive[log_id] = static_cast<char>(archive[log_id] ^ 1);
+    std::size_t place = 0;
+    for (const char byte : input) place = (place * 31 + static_cast<unsigned char>(byte)) % 65521;
+    place %= archive.size();
+    LEVERET_ASSERT(!read_in_pieces(archive.substr(0, place), archive.size()));
+    archive[place] = static_cast<char>(archive[place] ^ 1);
     LEVERET_ASSERT(!read_in_pieces(archive, archive.size()));
   }
   return 0;
