@@ -138,7 +138,7 @@ config::StoredDefinitions Broker::load_database() {
 
 void Broker::start() {
   auto positions = stored_shovel_positions(load_database());
-  node_.reset(new NodeContext{
+  node_.reset(new BrokerContext{
       loops_, *registry_, *alarms_, *store_, node_name(configuration_.settings), source_.file,
       control_loop().now(), configuration_.settings, replication_.controls});
   history_ = std::make_unique<History>(*node_);

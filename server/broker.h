@@ -14,7 +14,7 @@
 #include "server/core/auth/login.h"
 #include "server/core/credentials/credentials.h"
 #include "server/core/rate_limits/publish_rates.h"
-#include "server/management/statistics/node_context.h"
+#include "server/management/statistics/broker_context.h"
 #include "server/runtime/loop/loop.h"
 #include "server/runtime/net/service.h"
 #include "server/runtime/net/transport.h"
@@ -50,7 +50,7 @@ struct Replication {
   config::DatabaseFiles* database = &config::DatabaseFiles::direct();
   replication::Controls controls = {};
   // Not empty: the process has these open, and the broker opens none.
-  std::optional<std::vector<NodeContext::Port>> ports = {};
+  std::optional<std::vector<BrokerContext::Port>> ports = {};
 };
 
 // The whole daemon: puts the rooms together, owns them and ends them in order.
@@ -120,7 +120,7 @@ class Broker {
   std::unique_ptr<Alarms> alarms_;
   LoginServices login_services_;
   std::unique_ptr<Registry> registry_;
-  std::unique_ptr<NodeContext> node_;
+  std::unique_ptr<BrokerContext> node_;
   std::unique_ptr<History> history_;
   std::unique_ptr<Shovels> shovels_;
   std::unique_ptr<Sockets> sockets_;             // null: the process has them

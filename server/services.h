@@ -29,7 +29,7 @@ class Services {
   HttpPlan plan_metrics(const HttpRequest& request);
   HttpPlan plan_local(const HttpRequest& request);
 
-  NodeContext& node_;
+  BrokerContext& node_;
   Api api_;
   const std::string local_key_;
   HttpLane files_{"ui-files", 2, 2};

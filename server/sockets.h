@@ -7,7 +7,7 @@
 
 #include "server/core/credentials/certificate_renewal.h"
 #include "server/core/credentials/credentials.h"
-#include "server/management/statistics/node_context.h"
+#include "server/management/statistics/broker_context.h"
 #include "server/runtime/net/service.h"
 #include "server/runtime/net/transport.h"
 
@@ -35,7 +35,7 @@ class Sockets {
   // The local socket stays to the end, by which `leveretctl shutdown` tells it.
   void stop();
 
-  const std::vector<NodeContext::Port>& ports() const { return ports_; }
+  const std::vector<BrokerContext::Port>& ports() const { return ports_; }
   // "127.0.0.1:5672" of each AMQP listener.
   std::vector<std::string> addresses() const;
   // What leveretctl has to show.
@@ -64,7 +64,7 @@ class Sockets {
   const Accept accept_;
   CertificateRenewal renewal_;
   std::string local_key_;
-  std::vector<NodeContext::Port> ports_;
+  std::vector<BrokerContext::Port> ports_;
   std::vector<Open> open_;
 };
 

@@ -101,7 +101,7 @@ void ClusterProcess::run() {
 }
 
 int ClusterProcess::run_broker(const std::shared_ptr<cluster::ClusterDisk>& disk) {
-  std::vector<NodeContext::Port> ports;
+  std::vector<BrokerContext::Port> ports;
   std::string problem;
   TlsFiles tls_files;
   call_on(loops_.ports_loop(), [&](Loop&) {

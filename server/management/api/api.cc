@@ -82,7 +82,7 @@ bool login_may_wait(const Users& users, const HttpRequest& request) {
 
 // Reads the user's tags again, because the request may have waited for its body or for a worker
 // since its login. Returns false if the user was deleted or the token has expired.
-bool update_user(const NodeContext& node, Identity& user) {
+bool update_user(const BrokerContext& node, Identity& user) {
   if (user.expires_at_s != 0 && user.expires_at_s <= node.clock().wall_ms() / 1000) return false;
   if (user.source != Identity::Source::kOwn) return true;
   const auto users = node.users.get();

@@ -22,7 +22,7 @@ namespace leveret::server {
 
 // The components that the endpoints use.
 struct Management {
-  NodeContext& node;
+  BrokerContext& node;
   History& history;
   Shovels& shovels;
   std::function<void()> shut_down;
@@ -103,7 +103,7 @@ class Call {
   HttpResponse object(const Write& write) const;
 
   Management& management;
-  NodeContext& node;
+  BrokerContext& node;
   const History& history;
   const HttpRequest& request;
   const Identity user;

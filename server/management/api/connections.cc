@@ -226,7 +226,7 @@ HttpResponse list_consumers(Call& call) {
 
 }  // namespace
 
-void close_connections_if(NodeContext& node, const std::function<bool(const Connection&)>& which,
+void close_connections_if(BrokerContext& node, const std::function<bool(const Connection&)>& which,
                           const std::string& reason) {
   const protocol::AmqpError error =
       protocol::make_error(protocol::ReplyCode::kConnectionForced, reason);

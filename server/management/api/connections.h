@@ -11,7 +11,7 @@ class Connection;
 
 // Closes the connections for which which() is true, with reply code 320 (CONNECTION_FORCED).
 // which() runs on the event loops of the connections.
-void close_connections_if(NodeContext& node, const std::function<bool(const Connection&)>& which,
+void close_connections_if(BrokerContext& node, const std::function<bool(const Connection&)>& which,
                           const std::string& reason);
 
 void write_consumer(JsonWriter& out, const Call& call, const ConsumerRow& row);

@@ -143,7 +143,7 @@ void declare_item(Control& control, const Import::Item& item, const Reply<ErrorR
 }
 
 // Declares the items in batches. Each batch is one database transaction.
-void declare_items(NodeContext& node, std::span<Import::Item> items) {
+void declare_items(BrokerContext& node, std::span<Import::Item> items) {
   constexpr std::size_t kBatch = 500;
   while (!items.empty()) {
     const std::span batch = items.first(std::min(items.size(), kBatch));

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "protocol/base/mutex.h"
-#include "server/management/statistics/node_context.h"
+#include "server/management/statistics/broker_context.h"
 #include "server/runtime/http/message.h"
 
 namespace leveret::server {
@@ -25,7 +25,7 @@ class HttpLogins {
     std::string backend_state = {};
   };
 
-  explicit HttpLogins(NodeContext& node) : node_(node) {}
+  explicit HttpLogins(BrokerContext& node) : node_(node) {}
 
   Result identify(const HttpRequest& request);
   Result check(const HttpRequest& request, const Claim& claim);
@@ -54,7 +54,7 @@ class HttpLogins {
   void make_room(std::size_t bytes) LV_REQUIRES(mutex_);
   void end_session(const std::string& key) LV_REQUIRES(mutex_);
 
-  NodeContext& node_;
+  BrokerContext& node_;
   Mutex mutex_;
   std::map<std::string, Session> sessions_ LV_GUARDED_BY(mutex_);  // by the hash of the cookie
   std::size_t bytes_ LV_GUARDED_BY(mutex_) = 0;                    // of sessions_

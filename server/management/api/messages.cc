@@ -122,7 +122,7 @@ std::string read_properties(const JsonFields& json) {
   return protocol::encode_properties(properties);
 }
 
-void require_no_alarm(NodeContext& node) {
+void require_no_alarm(BrokerContext& node) {
   const Alarms::State alarms = alarm_state(node);
   if (!alarms.memory_low && !alarms.disk_low) return;
   throw ApiError(

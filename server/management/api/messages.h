@@ -28,6 +28,6 @@ std::string read_payload(const JsonFields& json);
 std::string read_properties(const JsonFields& json);
 
 // Throws 503 while publishers are blocked.
-void require_no_alarm(NodeContext& node);
+void require_no_alarm(BrokerContext& node);
 
 }  // namespace leveret::server

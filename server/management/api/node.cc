@@ -38,7 +38,7 @@ constexpr std::array kFeatureFlags{"drop_unroutable_metric",
 // The web listeners. As in RabbitMQ, only `monitoring` sees them.
 void write_contexts(JsonWriter& out, const Call& call, bool with_node) {
   out.array("contexts", [&] {
-    for (const NodeContext::Port& port : call.node.ports) {
+    for (const BrokerContext::Port& port : call.node.ports) {
       if (!port.protocol.starts_with("http") || !call.has(Role::kMonitoring)) continue;
       out.object([&] {
         if (with_node) out.field("node", call.node.name).field("ssl_opts", kEmptyArray);
@@ -52,7 +52,7 @@ void write_contexts(JsonWriter& out, const Call& call, bool with_node) {
   });
 }
 
-void write_common(JsonWriter& out, const NodeContext& node) {
+void write_common(JsonWriter& out, const BrokerContext& node) {
   out.field("rabbitmq_version", reported_version(node.settings.get()->compatibility))
       .field("erlang_version", "0")
       .field("erlang_full_version", "none");
@@ -107,7 +107,7 @@ HttpResponse get_overview(Call& call) {
     out.object("object_totals", [&] { write_object_totals(out, call, stats); });
     out.object("churn_rates", [&] { rates.churn(out, call.history.of(stats.node)); });
     if (!call.has(Role::kMonitoring)) return;
-    out.objects("listeners", call.node.ports, [&](const NodeContext::Port& port) {
+    out.objects("listeners", call.node.ports, [&](const BrokerContext::Port& port) {
       out.field("node", call.node.name)
           .field("protocol", port.protocol)
           .field("tls", port.where.tls);
@@ -136,14 +136,15 @@ void write_memory(JsonWriter& out, const NodeState& state) {
 }
 
 // `name` includes the prefix "rabbit@".
-bool has_disk_alarm(const NodeContext& node, const Alarms::State& alarms, const std::string& name) {
+bool has_disk_alarm(const BrokerContext& node, const Alarms::State& alarms,
+                    const std::string& name) {
   if (alarms.low_disks.empty()) return alarms.disk_low && name == node.name;
   return std::any_of(alarms.low_disks.begin(), alarms.low_disks.end(),
                      [&name](const LowDisk& disk) { return "rabbit@" + disk.node == name; });
 }
 
 void write_node(JsonWriter& out, const Call& call, const NodeState& state) {
-  const NodeContext& node = call.node;
+  const BrokerContext& node = call.node;
   const auto settings = node.settings.get();
   const auto as_list = [](const std::string& file) { return split_words(file, ""); };
   write_common(out, call.node);
@@ -266,7 +267,7 @@ HttpResponse get_process(Call& call) {
   });
 }
 
-void disconnect_all_clients(NodeContext& node) {
+void disconnect_all_clients(BrokerContext& node) {
   for (std::uint16_t i = 0; i < node.loops.count(); ++i)
     call_on(node.loops.at(i),
             [](Loop& loop) { connections_of(loop).interrupt_all(shutdown_error()); });

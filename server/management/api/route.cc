@@ -150,7 +150,7 @@ class RouteAnswer {
     });
   }
 
-  NodeContext& node_;
+  BrokerContext& node_;
   const std::string vhost_;
   const QueueRows queues_;
   const std::unordered_map<QueueId, const QueueRow*> by_id_ = queues_.by_id();

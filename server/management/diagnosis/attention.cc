@@ -24,7 +24,7 @@ std::function<std::string()> deferred_text(std::string_view key,
   return [=] { return format_text(key, values); };
 }
 
-Finding of_node(const NodeContext& node, Severity severity, std::string_view trouble,
+Finding of_node(const BrokerContext& node, Severity severity, std::string_view trouble,
                 const std::map<std::string_view, TextValue>& values) {
   return {severity,  trouble,
           "node",    "",
@@ -40,7 +40,7 @@ Finding of_member(const std::string& member, Severity severity, std::string_view
           INT64_MAX};
 }
 
-void add_near_limits(Findings& all, const NodeContext& node, const NodeState& state,
+void add_near_limits(Findings& all, const BrokerContext& node, const NodeState& state,
                      const replication::Status& status) {
   const auto warn = [&](std::string_view trouble, const TextValue& now, const TextValue& limit) {
     all.push_back(of_node(node, Severity::kWarning, trouble, {{"now", now}, {"limit", limit}}));
@@ -84,7 +84,7 @@ const char* trouble_of(const replication::PeerStatus& peer, const replication::S
   return is_needed && !peer.is_current ? "peer_not_current" : nullptr;
 }
 
-void add_peers(Findings& all, const NodeContext& node, const replication::Status& status) {
+void add_peers(Findings& all, const BrokerContext& node, const replication::Status& status) {
   for (const replication::PeerStatus& peer : status.peers) {
     const auto warn = [&](std::string_view trouble) {
       all.push_back(of_node(node, Severity::kWarning, trouble,
@@ -125,7 +125,7 @@ void add_exchanges(Findings& all, const StatsSnapshot& stats, const History& his
   }
 }
 
-void add_costly_rules(Findings& all, const NodeContext& node, const StatsSnapshot& stats) {
+void add_costly_rules(Findings& all, const BrokerContext& node, const StatsSnapshot& stats) {
   using Event = exchange::CostlyRuleRecord::Event;
   // Longer than other findings, because a cancelled consumer does not repeat the event.
   constexpr MonotonicMs kShownMs = 600'000;
@@ -148,7 +148,7 @@ void add_costly_rules(Findings& all, const NodeContext& node, const StatsSnapsho
   }
 }
 
-void add_clients(Findings& all, const NodeContext& node, const StatsSnapshot& stats,
+void add_clients(Findings& all, const BrokerContext& node, const StatsSnapshot& stats,
                  const std::function<bool(const std::string&)>& sees) {
   // The threshold is per minute. A health check that connects every ten seconds stays below it.
   constexpr std::int64_t kFlapping = 10;
@@ -175,7 +175,7 @@ void add_clients(Findings& all, const NodeContext& node, const StatsSnapshot& st
 
 }  // namespace
 
-std::vector<Finding> alarm_findings(const NodeContext& node, const NodeState& state) {
+std::vector<Finding> alarm_findings(const BrokerContext& node, const NodeState& state) {
   Findings all;
   const auto raise = [&](std::string_view trouble, NodeCount now, std::uint64_t limit) {
     all.push_back(of_node(node, Severity::kAlarm, trouble,
@@ -191,7 +191,7 @@ std::vector<Finding> alarm_findings(const NodeContext& node, const NodeState& st
   return all;
 }
 
-std::vector<Finding> all_findings(const NodeContext& node, const StatsSnapshot& stats,
+std::vector<Finding> all_findings(const BrokerContext& node, const StatsSnapshot& stats,
                                   const History& history, Shovels& shovels,
                                   const std::function<bool(const std::string&)>& sees) {
   Findings all = alarm_findings(node, stats.node);

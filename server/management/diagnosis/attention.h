@@ -13,9 +13,9 @@
 namespace leveret::server {
 
 // Returns the alarms that block publishers.
-std::vector<Finding> alarm_findings(const NodeContext& node, const NodeState& state);
+std::vector<Finding> alarm_findings(const BrokerContext& node, const NodeState& state);
 // Returns all findings, worst first. It considers only the clients for whose user sees() is true.
-std::vector<Finding> all_findings(const NodeContext& node, const StatsSnapshot& stats,
+std::vector<Finding> all_findings(const BrokerContext& node, const StatsSnapshot& stats,
                                   const History& history, Shovels& shovels,
                                   const std::function<bool(const std::string&)>& sees);
 

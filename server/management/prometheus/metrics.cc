@@ -19,7 +19,7 @@ namespace {
 constexpr std::array kQueueTypeLabels{"rabbit_classic_queue", "rabbit_quorum_queue",
                                       "rabbit_stream_queue"};
 
-void write_identity(Exposition& out, const NodeContext& node, const std::string& endpoint) {
+void write_identity(Exposition& out, const BrokerContext& node, const std::string& endpoint) {
   const std::string id =
       config::global_text(*node.registry.in_force(), config::kClusterIdParameter);
   out.single("rabbitmq_identity_info", "Who answers", 1,
@@ -37,7 +37,7 @@ void write_identity(Exposition& out, const NodeContext& node, const std::string&
                   {"product_version", LEVERET_VERSION}}));
 }
 
-void write_process(Exposition& out, const NodeContext& node, const NodeState& state) {
+void write_process(Exposition& out, const BrokerContext& node, const NodeState& state) {
   using enum NodeCount;
   const Counts& counts = state.counts;
   if (out.wants("node_coarse_metrics")) {
@@ -158,7 +158,7 @@ void write_object_counts(Exposition& out, const StatsSnapshot& stats) {
              static_cast<double>(oldest) / 1000);
 }
 
-void write_store_and_alarms(Exposition& out, const NodeContext& node, const NodeState& state) {
+void write_store_and_alarms(Exposition& out, const BrokerContext& node, const NodeState& state) {
   out.single("alarms_memory_used_watermark", "1 during a memory alarm", state.alarms.memory_low);
   out.single("alarms_free_disk_space_watermark", "1 during a disk alarm", state.alarms.disk_low);
   out.single("alarms_file_descriptor_limit", "1 if hardly a descriptor is left",
@@ -177,7 +177,7 @@ void write_store_and_alarms(Exposition& out, const NodeContext& node, const Node
 
 }  // namespace
 
-HttpResponse answer_metrics(NodeContext& node, const HttpRequest& request) {
+HttpResponse answer_metrics(BrokerContext& node, const HttpRequest& request) {
   using enum Exposition::View;
   const std::map<std::string, Exposition::View> views{
       {"aggregated", kAggregated}, {"per-object", kPerObject}, {"detailed", kDetailed}};

@@ -1,11 +1,11 @@
 #pragma once
 
-#include "server/management/statistics/node_context.h"
+#include "server/management/statistics/broker_context.h"
 #include "server/runtime/http/message.h"
 
 namespace leveret::server {
 
 // Answers on the metrics port, without a login. Any thread that may block.
-HttpResponse answer_metrics(NodeContext& node, const HttpRequest& request);
+HttpResponse answer_metrics(BrokerContext& node, const HttpRequest& request);
 
 }  // namespace leveret::server

@@ -18,7 +18,7 @@ namespace {
 
 // What all objects have done since the start, including those that are gone.
 struct SinceStart {
-  SinceStart(NodeContext& node, const NodeState& state)
+  SinceStart(BrokerContext& node, const NodeState& state)
       : published(state.connection_totals.published) {
     for (const QueueTotals& of_type : state.queues) queues += of_type.counts;
     call_on(node.loops.control(),
@@ -277,7 +277,7 @@ void write_connection_metrics(Exposition& out, const std::vector<ConnectionState
 
 }  // namespace
 
-void write_object_metrics(Exposition& out, NodeContext& node, const StatsSnapshot& stats) {
+void write_object_metrics(Exposition& out, BrokerContext& node, const StatsSnapshot& stats) {
   const SinceStart total(node, stats.node);
   write_connection_metrics(out, stats.connections, total);
   write_exchange_metrics(out, stats.exchanges, total);

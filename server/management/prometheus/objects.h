@@ -6,6 +6,6 @@
 namespace leveret::server {
 
 // Writes the metrics of queues, exchanges, connections and channels, per object or as sums.
-void write_object_metrics(Exposition& out, NodeContext& node, const StatsSnapshot& stats);
+void write_object_metrics(Exposition& out, BrokerContext& node, const StatsSnapshot& stats);
 
 }  // namespace leveret::server

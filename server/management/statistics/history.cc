@@ -9,7 +9,7 @@
 
 namespace leveret::server {
 
-History::History(NodeContext& node)
+History::History(BrokerContext& node)
     : node_(node),
       wall_minus_monotonic_(node.clock().wall_ms() - node.clock().now_ms()),
       started_at_(node.clock().now_ms()) {}

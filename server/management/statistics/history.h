@@ -19,7 +19,7 @@ namespace leveret::server {
 // for exchanges, connections and channels. Any thread.
 class History {
  public:
-  explicit History(NodeContext& node);
+  explicit History(BrokerContext& node);
 
   // Call it on the control loop.
   void start() { sample_at(started_at_); }
@@ -61,7 +61,7 @@ class History {
   void sample_at(MonotonicMs time);
   void sample(std::int64_t tick);
 
-  NodeContext& node_;
+  BrokerContext& node_;
   const std::int64_t wall_minus_monotonic_;
   const MonotonicMs started_at_;
   Latest<AllSeries> series_;

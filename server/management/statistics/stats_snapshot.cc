@@ -43,7 +43,7 @@ std::uint64_t open_descriptors() {
 
 // Appends what list(control, cursor) returns, step by step.
 template <typename Rows, typename List>
-void list_in_steps(NodeContext& node, Rows* rows, List list) {
+void list_in_steps(BrokerContext& node, Rows* rows, List list) {
   ListCursor cursor;
   do {
     decltype(list(std::declval<const Control&>(), &cursor)) step;
@@ -110,14 +110,14 @@ Counts without_publishes(Counts of_queue) {
 
 }  // namespace
 
-QueueRows::QueueRows(NodeContext& node, const Selection& which) {
+QueueRows::QueueRows(BrokerContext& node, const Selection& which) {
   list_in_steps(node, &listed_, [&](const Control& control, ListCursor* cursor) {
     return list_queues(control, which, cursor);
   });
   add_states(node);
 }
 
-QueueRows QueueRows::named(NodeContext& node, const std::vector<ObjectName>& names) {
+QueueRows QueueRows::named(BrokerContext& node, const std::vector<ObjectName>& names) {
   QueueRows rows;
   Loop& control = node.loops.control();
   visit_in_batches(control, names, [&](const ObjectName& it) {
@@ -129,7 +129,7 @@ QueueRows QueueRows::named(NodeContext& node, const std::vector<ObjectName>& nam
   return rows;
 }
 
-QueueRows QueueRows::with_counts(NodeContext& node,
+QueueRows QueueRows::with_counts(BrokerContext& node,
                                  const std::function<bool(const QueueId&)>& also) {
   QueueRows rows;
   for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
@@ -155,7 +155,7 @@ QueueRows QueueRows::with_counts(NodeContext& node,
   return rows;
 }
 
-void QueueRows::add_states(NodeContext& node) {
+void QueueRows::add_states(BrokerContext& node) {
   reserve(listed_.size());
   std::map<std::uint16_t, std::vector<QueueRow*>> by_loop;
   for (const ListedQueue& queue : listed_)
@@ -175,7 +175,7 @@ std::unordered_map<QueueId, const QueueRow*> QueueRows::by_id() const {
   return all;
 }
 
-std::vector<ConnectionState> connection_states(NodeContext& node) {
+std::vector<ConnectionState> connection_states(BrokerContext& node) {
   std::vector<ConnectionState> all;
   for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
     Loop& home = node.loops.at(i);
@@ -188,7 +188,7 @@ std::vector<ConnectionState> connection_states(NodeContext& node) {
   return sorted_connections(std::move(all));
 }
 
-std::vector<ConnectionState> connection_states(NodeContext& node, std::vector<ConnectionId> ids) {
+std::vector<ConnectionState> connection_states(BrokerContext& node, std::vector<ConnectionId> ids) {
   std::sort(ids.begin(), ids.end());
   ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
   std::vector<ConnectionState> all;
@@ -197,7 +197,7 @@ std::vector<ConnectionState> connection_states(NodeContext& node, std::vector<Co
   return sorted_connections(std::move(all));
 }
 
-std::vector<ConnectionId> connections_named(NodeContext& node, const std::string& name) {
+std::vector<ConnectionId> connections_named(BrokerContext& node, const std::string& name) {
   std::vector<ConnectionId> ids;
   call_on(node.loops.control(), [&](Loop& loop) {
     const Connections::ByName& all = loop.part<Control>().connections.by_name();
@@ -208,7 +208,7 @@ std::vector<ConnectionId> connections_named(NodeContext& node, const std::string
   return ids;
 }
 
-void collect_exchange_counts(NodeContext& node) {
+void collect_exchange_counts(BrokerContext& node) {
   std::vector<ConnectionId> ids;
   for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
     Loop& home = node.loops.at(i);
@@ -227,7 +227,7 @@ void collect_exchange_counts(NodeContext& node) {
             [](Loop& loop) { connections_of(loop).counters().send_exchange_counts(loop); });
 }
 
-std::vector<ListedExchange> exchange_rows(NodeContext& node, const Selection& which) {
+std::vector<ListedExchange> exchange_rows(BrokerContext& node, const Selection& which) {
   std::vector<ListedExchange> all;
   list_in_steps(node, &all, [&](const Control& control, ListCursor* cursor) {
     return list_exchanges(control, which, cursor);
@@ -235,7 +235,7 @@ std::vector<ListedExchange> exchange_rows(NodeContext& node, const Selection& wh
   return all;
 }
 
-std::vector<ListedExchange> exchange_rows_named(NodeContext& node,
+std::vector<ListedExchange> exchange_rows_named(BrokerContext& node,
                                                 const std::vector<ObjectName>& names) {
   std::vector<ListedExchange> all;
   Loop& control = node.loops.control();
@@ -247,7 +247,7 @@ std::vector<ListedExchange> exchange_rows_named(NodeContext& node,
   return all;
 }
 
-std::vector<ObjectName> object_names(NodeContext& node, ObjectKind kind, const Selection& which) {
+std::vector<ObjectName> object_names(BrokerContext& node, ObjectKind kind, const Selection& which) {
   std::vector<ObjectName> all;
   list_in_steps(node, &all, [&](const Control& control, ListCursor* cursor) {
     return list_names(control, kind, which, cursor);
@@ -255,7 +255,8 @@ std::vector<ObjectName> object_names(NodeContext& node, ObjectKind kind, const S
   return all;
 }
 
-std::vector<ListedBinding> binding_rows(NodeContext& node, const Selection& which, BindingEnd end) {
+std::vector<ListedBinding> binding_rows(BrokerContext& node, const Selection& which,
+                                        BindingEnd end) {
   std::vector<ListedBinding> all;
   Loop& control = node.loops.control();
   if (which.name) {
@@ -276,13 +277,13 @@ std::vector<ListedBinding> binding_rows(NodeContext& node, const Selection& whic
   return all;
 }
 
-Alarms::State alarm_state(NodeContext& node) {
+Alarms::State alarm_state(BrokerContext& node) {
   Alarms::State state;
   call_on(node.loops.control(), [&](Loop&) { state = node.alarms.state(); });
   return state;
 }
 
-std::vector<ShortConnection> short_connections(const NodeContext& node) {
+std::vector<ShortConnection> short_connections(const BrokerContext& node) {
   std::vector<ShortConnection> all;
   for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
     call_on(node.loops.at(i), [&](Loop& loop) {
@@ -314,7 +315,7 @@ std::vector<ConsumerRow> consumer_rows(const std::vector<ConnectionState>& conne
   return rows;
 }
 
-std::vector<UnackedMessage> oldest_unacked_messages(NodeContext& node,
+std::vector<UnackedMessage> oldest_unacked_messages(BrokerContext& node,
                                                     const std::vector<ConnectionState>& connections,
                                                     const QueueId& queue, std::size_t most) {
   std::vector<UnackedMessage> all;
@@ -351,7 +352,7 @@ std::vector<UnackedMessage> oldest_unacked_messages(NodeContext& node,
   return all;
 }
 
-NodeState::NodeState(NodeContext& node)
+NodeState::NodeState(BrokerContext& node)
     : alarms(alarm_state(node)), sync_times(node.store.sync_times()) {
   call_on(node.loops.control(), [this](Loop& loop) { counts = loop.part<Control>().churn; });
   for (std::uint16_t i = 0; i < node.loops.count(); ++i) {

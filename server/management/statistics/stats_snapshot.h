@@ -11,7 +11,7 @@
 #include "server/core/clients/connection_counters.h"
 #include "server/core/clients/connection_state.h"
 #include "server/core/control/listing.h"
-#include "server/management/statistics/node_context.h"
+#include "server/management/statistics/broker_context.h"
 
 // Reads the current state of the broker's objects. Call these functions from a thread that may
 // block. They ask the event loops for a few hundred objects at a time, so the loops serve their
@@ -30,48 +30,49 @@ struct QueueRow {
 // The selected queues with their states, sorted by vhost and name.
 class QueueRows : public std::vector<QueueRow> {
  public:
-  QueueRows(NodeContext& node, const Selection& which);
+  QueueRows(BrokerContext& node, const Selection& which);
   QueueRows(QueueRows&&) = default;
   // Returns the named queues that exist, in the order of `names`.
-  static QueueRows named(NodeContext& node, const std::vector<ObjectName>& names);
+  static QueueRows named(BrokerContext& node, const std::vector<ObjectName>& names);
   // Returns, in no order, the queues that have a non-zero count or for which also(id) is true. Only
   // id, vhost and name are set in `listed`. also() runs on the event loops of the queues.
-  static QueueRows with_counts(NodeContext& node, const std::function<bool(const QueueId&)>& also);
+  static QueueRows with_counts(BrokerContext& node,
+                               const std::function<bool(const QueueId&)>& also);
 
   std::unordered_map<QueueId, const QueueRow*> by_id() const;
 
  private:
   QueueRows() = default;
   // Makes a row for each of `listed_`, and asks the queues for their states.
-  void add_states(NodeContext& node);
+  void add_states(BrokerContext& node);
 
   std::deque<ListedQueue> listed_;
 };
 
 // Returns the open connections, sorted by name. A connection that is moving to another event loop
 // during the call may be missing.
-std::vector<ConnectionState> connection_states(NodeContext& node);
+std::vector<ConnectionState> connection_states(BrokerContext& node);
 // Returns the open connections among `ids`, sorted by name. `ids` may contain duplicates.
-std::vector<ConnectionState> connection_states(NodeContext& node, std::vector<ConnectionId> ids);
+std::vector<ConnectionState> connection_states(BrokerContext& node, std::vector<ConnectionId> ids);
 // The connections with this name: one or none, unless a PROXY header gives several the same.
-std::vector<ConnectionId> connections_named(NodeContext& node, const std::string& name);
+std::vector<ConnectionId> connections_named(BrokerContext& node, const std::string& name);
 // Brings the counts of all exchanges up to date. It asks only the connections that have published
 // since they were last asked.
-void collect_exchange_counts(NodeContext& node);
+void collect_exchange_counts(BrokerContext& node);
 // Returns the selected exchanges, sorted by vhost and name. Their counts date from the last call of
 // collect_exchange_counts(), or of connection_states() without ids.
-std::vector<ListedExchange> exchange_rows(NodeContext& node, const Selection& which);
+std::vector<ListedExchange> exchange_rows(BrokerContext& node, const Selection& which);
 // Returns the named exchanges that exist, in the order of `names`.
-std::vector<ListedExchange> exchange_rows_named(NodeContext& node,
+std::vector<ListedExchange> exchange_rows_named(BrokerContext& node,
                                                 const std::vector<ObjectName>& names);
 // Returns the names of the selected objects, sorted by vhost and name.
-std::vector<ObjectName> object_names(NodeContext& node, ObjectKind kind, const Selection& which);
+std::vector<ObjectName> object_names(BrokerContext& node, ObjectKind kind, const Selection& which);
 // Returns the selected bindings, sorted by vhost, source and destination.
-std::vector<ListedBinding> binding_rows(NodeContext& node, const Selection& which,
+std::vector<ListedBinding> binding_rows(BrokerContext& node, const Selection& which,
                                         BindingEnd end = BindingEnd::kSource);
-Alarms::State alarm_state(NodeContext& node);
+Alarms::State alarm_state(BrokerContext& node);
 // Returns the last hundred short-lived connections of each event loop.
-std::vector<ShortConnection> short_connections(const NodeContext& node);
+std::vector<ShortConnection> short_connections(const BrokerContext& node);
 
 struct ConsumerRow {
   const ConnectionState* connection;
@@ -101,13 +102,13 @@ struct UnackedMessage {
   MonotonicMs held_ms;
 };
 // The unacknowledged messages of a queue that these connections have held longest, longest first.
-std::vector<UnackedMessage> oldest_unacked_messages(NodeContext& node,
+std::vector<UnackedMessage> oldest_unacked_messages(BrokerContext& node,
                                                     const std::vector<ConnectionState>& connections,
                                                     const QueueId& queue, std::size_t most);
 
 // The totals of the process. They date from the last QueueRows and connection_states().
 struct NodeState {
-  explicit NodeState(NodeContext& node);
+  explicit NodeState(BrokerContext& node);
   std::uint64_t connections() const {
     return counts[NodeCount::kConnectionCreated] -
            std::min(counts[NodeCount::kConnectionCreated], counts[NodeCount::kConnectionClosed]);
@@ -125,13 +126,13 @@ struct NodeState {
 
 // The state of all connections, queues and exchanges, and the totals of the process.
 struct StatsSnapshot {
-  explicit StatsSnapshot(NodeContext& of)
+  explicit StatsSnapshot(BrokerContext& of)
       : connections(connection_states(of)),
         queues(of, {}),
         exchanges(exchange_rows(of, {})),
         node(of) {}
   // A cheaper snapshot that is only good for reading counts. See QueueRows::with_counts().
-  StatsSnapshot(NodeContext& of, const std::function<bool(const QueueId&)>& also)
+  StatsSnapshot(BrokerContext& of, const std::function<bool(const QueueId&)>& also)
       : connections(connection_states(of)),
         queues(QueueRows::with_counts(of, also)),
         exchanges(exchange_rows(of, {})),

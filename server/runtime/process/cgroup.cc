@@ -77,7 +77,7 @@ std::vector<Membership> read_memberships(const std::string& root) {
   return all;
 }
 
-bool has_word(const std::string& list, std::string_view word) {
+bool is_in_list(const std::string& list, std::string_view word) {
   std::istringstream words(list);
   for (std::string item; std::getline(words, item, ',');) {
     if (item == word) return true;
@@ -100,12 +100,12 @@ std::vector<std::string> group_folders(const std::string& root, bool version_2,
                                        std::string_view controller) {
   std::vector<std::string> folders;
   for (const Membership& member : read_memberships(root)) {
-    if (version_2 ? !member.controllers.empty() : !has_word(member.controllers, controller)) {
+    if (version_2 ? !member.controllers.empty() : !is_in_list(member.controllers, controller)) {
       continue;
     }
     for (const Mount& mount : read_mounts(root)) {
       if (mount.version_2 != version_2) continue;
-      if (!version_2 && !has_word(mount.controllers, controller)) continue;
+      if (!version_2 && !is_in_list(mount.controllers, controller)) continue;
       std::string below = folder_below(mount, member.path);
       while (!below.empty()) {
         folders.push_back(mount.point + below);

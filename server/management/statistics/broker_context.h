@@ -16,7 +16,7 @@ namespace leveret::server {
 
 // Gives worker threads access to the components and settings of the running broker. Any thread may
 // use it, except for `alarms`, which belongs to the control loop.
-struct NodeContext {
+struct BrokerContext {
   struct Port {
     std::string protocol;  // in RabbitMQ's words: "amqp", "amqp/ssl", "http/prometheus"
     config::Listener where;

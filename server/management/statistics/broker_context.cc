@@ -1,4 +1,4 @@
-#include "server/management/statistics/node_context.h"
+#include "server/management/statistics/broker_context.h"
 
 #include <array>
 #include <climits>
@@ -7,7 +7,7 @@
 
 namespace leveret::server {
 
-std::string NodeContext::cluster_name() const {
+std::string BrokerContext::cluster_name() const {
   const auto catalog = registry.in_force();
   const auto* set =
       catalog->parameters.get({"", config::ParameterDefinition::kGlobal, "cluster_name"});
@@ -16,7 +16,7 @@ std::string NodeContext::cluster_name() const {
   return started_with.cluster ? started_with.cluster->name : name;
 }
 
-replication::Status NodeContext::replication_status() const {
+replication::Status BrokerContext::replication_status() const {
   return replication.status ? replication.status() : replication::Status();
 }
 
