@@ -180,6 +180,8 @@ int check_config(const Options& options) {
   const leveret::server::SystemClock clock;
   require_engine(configuration.settings);
   const leveret::server::Credentials readable(configuration.settings, clock);
+  if (options.config_file.empty())
+    std::fputs("no file was checked; name one with --config FILE\n", stderr);
   std::puts("configuration is valid");
   return 0;
 }

@@ -12,6 +12,9 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
 FIRST_RELEASE = "a7facba"
+# Most of clang-tidy's time goes into library headers, so groups that include the same ones share a batch.
+SERVER_BATCHES = {"core": "core", "frontends": "core", "runtime": "runtime", "toolchain": "toolchain", "ha": "ha",
+                  "tools": "tools"}
 
 
 def git(*arguments):
@@ -33,7 +36,9 @@ def batch_of(name):
     parts = Path(name).parts
     if parts[:2] in (("tests", "fuzz"), ("tests", "bench")) or parts[-2] == "engine":
         return name
-    return parts[:-1][:{"server": 3, "tests": 3}.get(parts[0], 1)]
+    if parts[0] == "server":
+        return SERVER_BATCHES.get(parts[1], "management") if len(parts) > 2 else "ha"
+    return parts[:-1][:3 if parts[0] == "tests" else 1]
 
 
 def clang_tidy_commands(names, build, folder, analyzer):

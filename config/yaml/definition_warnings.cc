@@ -131,6 +131,48 @@ class DefinitionWarnings {
     }
   }
 
+  void check_logins(const YamlFields& top) {
+    const Settings& settings = configuration_.settings;
+    const auto management = top.find("management");
+    if (management && settings.management.enabled && !settings.management.basic_auth &&
+        !settings.auth.oauth2) {
+      warn(*management,
+           "nobody can log in, because basic_auth is false and there is no auth.oauth2");
+    }
+    const auto auth = top.find("auth");
+    const auto is_secure = [](const Listener& listener) { return listener.tls; };
+    if (auth && settings.auth.methods.mechanisms == std::vector<std::string_view>{"EXTERNAL"} &&
+        std::none_of(settings.listeners.begin(), settings.listeners.end(), is_secure)) {
+      warn(*auth, "no AMQP client can log in, because EXTERNAL needs a listener with tls: true");
+    }
+    // An empty list is a decision. A list of other names often forgets the default.
+    const auto local = top.find("loopback_users");
+    const auto is_guest = [](const UserDefinition& user) { return user.name == "guest"; };
+    if (local && !settings.loopback_users.empty() && !has_word(settings.loopback_users, "guest") &&
+        std::any_of(all_.users.begin(), all_.users.end(), is_guest)) {
+      warn(*local, "guest can log in from other hosts, because this list does not have it; add it");
+    }
+  }
+
+  // A topic permission for the wrong exchange leaves the intended one unrestricted.
+  void check_topic_permissions(const YamlValue& section) {
+    std::set<std::pair<Name, Name>> reported;
+    for (const TopicPermissionDefinition& permission : all_.topic_permissions) {
+      const Name name = permission.exchange;
+      if (routing_types_[permission.vhost].contains(name)) continue;
+      // A client may declare the exchange, so only a likely typo is reported.
+      constexpr std::size_t kSearchesMax = 20;
+      if (reported.size() == kSearchesMax) return;
+      if (!reported.emplace(permission.vhost, name).second) continue;
+      if (const Name nearest = nearest_exchange(permission.vhost, name); !nearest.empty()) {
+        warn(section,
+             "an entry names an exchange that is not declared, and so does not restrict "
+             "the exchange '" +
+                 std::string(nearest) + "'; check its spelling");
+      }
+    }
+  }
+
   void check_exchange_references() {
     for (std::size_t i = 0; i < sources_.policies.size(); ++i) {
       const PolicyDefinition& policy = all_.policies[i];
@@ -239,6 +281,9 @@ void warn_about_definitions(const YamlFields& top, const DefinitionSources& sour
   // A rabbitmq.conf whose definitions have no users gets the default user later.
   if (users && !(configuration->from_rabbitmq_conf && sources.users.empty()))
     warnings.check_users(*users);
+  warnings.check_logins(top);
+  if (const auto section = top.find("topic_permissions"))
+    warnings.check_topic_permissions(*section);
   warnings.check_exchange_references();
   warnings.check_bindings();
 }

@@ -134,8 +134,10 @@ std::int64_t YamlValue::duration_ms(std::int64_t max_ms, std::int64_t bare_unit_
                           : std::nullopt;
   if (!result || *result > max_ms) {
     const char* bare = bare_unit_ms == 1 ? ", or milliseconds" : ", or seconds";
-    fail_expected("a duration such as 10s, 500ms or 1m, at most " + std::to_string(max_ms / 1000) +
-                  "s" + (bare_unit_ms == 0 ? "" : bare));
+    fail_expected(
+        "a duration such as 10s, 500ms or 1m, at most " +
+        (max_ms < 1000 ? std::to_string(max_ms) + "ms" : std::to_string(max_ms / 1000) + "s") +
+        (bare_unit_ms == 0 ? "" : bare));
   }
   return *result;
 }

@@ -193,3 +193,20 @@ def test_a_slow_move_shows_how_many_messages_are_left(terminal):
     terminal.daemon.reload(QUICK_HASHES + "vhosts: [{name: /, limits: {max_publish_rate: 1}}]\n",
                            "configuration reloaded")
     terminal("move", "jobs", "other").expect(r"Moving messages of 'jobs': \d+ messages left \(\d+ s\)")
+
+
+def test_a_policy_that_lets_queues_expire_asks_first(terminal):
+    run = terminal("set_policy", "p", "^jobs$", '{"expires":1}')
+    run.expect("lets 1 queue expire")
+    run.type("n\n")
+    run.finish(1)
+    assert terminal.channel.ready("jobs") == 3
+
+
+def test_an_interrupted_password_prompt_restores_the_terminal(terminal):
+    # The command ends at the prompt, before it connects.
+    run = terminal("migrate", "http://admin@{}:{}".format(*terminal.daemon.address))
+    run.expect("password of user 'admin'")
+    assert not run.modes()[3] & termios.ECHO
+    run.process.send_signal(signal.SIGINT)
+    run.finish(-signal.SIGINT)

@@ -185,3 +185,24 @@ def test_thousands_of_idle_http_clients_and_one_that_does_not_read_keep_nobody_o
     finally:
         for one in idle:
             one.close()
+
+
+@pytest.mark.parametrize("path", ["jobs/contents?dry_run=true", "jobs?dry-run=true", "jobs?if_empty=true"])
+def test_a_deletion_does_not_ignore_a_safety_parameter(start_daemon, path):
+    api = Api(start_daemon())
+    api("PUT", "queues/%2F/jobs")
+    api("POST", "exchanges/%2F/amq.default/publish",
+        {"routing_key": "jobs", "properties": {}, "payload": "task", "payload_encoding": "string"})
+    assert api.send("DELETE", "queues/%2F/" + path)[0] == 400
+    assert api("GET", "queues/%2F/jobs")["messages"] == 1
+
+
+def test_a_request_counts_and_is_limited_like_an_amqp_channel(api):
+    api("POST", "exchanges/%2F/amq.direct/publish",
+        {"routing_key": "", "properties": {}, "payload": "task", "payload_encoding": "string"})
+    assert api("GET", "overview")["message_stats"].items() >= {"publish": 1, "confirm": 1}.items()
+    api("PUT", "queues/%2F/small")
+    for method, path in [("PUT", "queues/%2F/big"), ("PUT", "exchanges/%2F/big"),
+                         ("POST", "bindings/%2F/e/amq.direct/q/small")]:
+        status, answer = api.send(method, path, {"arguments": {"big": "z" * 200_000}})
+        assert (status, "frame_too_large" in answer["reason"]) == (400, True)

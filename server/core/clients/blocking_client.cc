@@ -1,6 +1,7 @@
 #include "server/core/clients/blocking_client.h"
 
 #include <future>
+#include <initializer_list>
 #include <type_traits>
 #include <utility>
 
@@ -11,6 +12,20 @@
 #include "server/runtime/net/client_stream.h"
 
 namespace leveret::server {
+
+namespace {
+
+// An AMQP client could neither repeat nor undo a declaration that does not fit into a frame.
+void require_fits_frame(std::uint32_t frame_max, std::initializer_list<std::string_view> fields) {
+  // The frame's header and end, the method's ids, a reserved field, flags and the table's size.
+  std::size_t bytes = protocol::kFrameOverhead + 10;
+  for (const std::string_view field : fields) bytes += field.size() + 1;
+  if (bytes <= frame_max) return;
+  throw std::invalid_argument("frame_too_large: the arguments must fit into frame_max, which is " +
+                              std::to_string(frame_max) + " bytes");
+}
+
+}  // namespace
 
 // Used on the loop only. It outlives the waiting thread, which may give up before the loop answers.
 struct BlockingClient::CloseNotice {
@@ -97,6 +112,7 @@ Result BlockingClient::call(Operation<Result> operation) {
 }
 
 void BlockingClient::declare_exchange(const ExchangeDeclaration& wanted) {
+  require_fits_frame(frame_max_, {wanted.name, wanted.type, wanted.arguments});
   call<ErrorResult>([wanted](RequestConnection& connection, const auto& then) {
     connection.client().declare_exchange(wanted, then);
   });
@@ -109,12 +125,16 @@ void BlockingClient::delete_exchange(const std::string& name, bool if_unused) {
 }
 
 void BlockingClient::change_binding(const exchange::Binding& binding, bool add) {
+  if (add)
+    require_fits_frame(
+        frame_max_, {binding.source, binding.destination, binding.routing_key, binding.arguments});
   call<ErrorResult>([binding, add](RequestConnection& connection, const auto& then) {
     connection.client().change_binding(binding, add, then);
   });
 }
 
 void BlockingClient::declare_queue(const QueueDeclaration& wanted) {
+  require_fits_frame(frame_max_, {wanted.name, wanted.arguments});
   call<ClientContext::DeclaredQueue>([wanted](RequestConnection& connection, const auto& then) {
     // Asking for the counts also restarts the queue's x-expires.
     connection.client().declare_queue(wanted, /*with_counts=*/true, then);

@@ -28,8 +28,16 @@ void RequestConnection::run(const std::function<void()>& operation) {
 void RequestConnection::publish(ClientContext::PublishRequest request,
                                 Callback<ClientContext::PublishResult> then) {
   loop_->assert_home();
+  on_confirmed_ = [this, exchange = request.exchange, then = std::move(then)](const auto& result) {
+    if (!result.error && !result.refused) {
+      Counts counts;
+      counts[Count::kConfirm] = 1;
+      connections_of(*loop_).counters().add_published(client().vhost_name(), exchange, counts,
+                                                      /*for_confirm=*/true);
+    }
+    then(result);
+  };
   throttled_publish_ = std::move(request);
-  on_confirmed_ = std::move(then);
   go_on();
 }
 

@@ -12,6 +12,7 @@
 #include "server/core/control/file_origins.h"
 #include "server/core/control/vhosts.h"
 #include "server/runtime/loop/call.h"
+#include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
 namespace {
@@ -21,6 +22,20 @@ config::ParameterDefinition new_cluster_id() {
   const std::string id = "rabbitmq-cluster-id-" + encode_base64url(config::random_bytes(16));
   return {"", config::ParameterDefinition::kGlobal, config::kClusterIdParameter,
           protocol::FieldTableBuilder().string("value", id).take()};
+}
+
+// Forgetting --config brings guest back, and removes policies that may keep messages from being
+// lost.
+void warn_if_file_is_missing(config::ConfiguredNames of_last_file) {
+  const std::vector<std::string> missing = of_last_file.follow({}).gone;
+  if (missing.empty()) return;
+  log_of(LogArea::kDefinitions)
+      .warn(
+          "this data directory was used with a configuration file, but none is given now. {} of "
+          "its "
+          "users, permissions and policies are not in effect, such as {}. Start the broker with "
+          "--config FILE",
+          missing.size(), missing.front());
 }
 
 }  // namespace
@@ -49,7 +64,11 @@ void Registry::follow(const config::Configuration& configuration) {
     return winner == nullptr || *winner != vhost;
   });
   put_made_vhosts();
-  if (!file_.empty()) follow_file(control_, configuration.definitions);
+  if (file_.empty()) {
+    warn_if_file_is_missing(control_.origins.names);
+  } else {
+    follow_file(control_, configuration.definitions);
+  }
   apply_configuration(control_, applied);
   publish_all();
 }

@@ -69,7 +69,7 @@ HttpResponse make_exchange(Call& call) {
 
 HttpResponse drop_exchange(Call& call) {
   require_found(!named_exchanges(call).empty());
-  call.client().delete_exchange(call.exchange("name"), call.asks("if-unused"));
+  call.client().delete_exchange(call.exchange("name"), call.strict_flag_or("if-unused", false));
   return HttpResponse();
 }
 

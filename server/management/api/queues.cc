@@ -204,8 +204,8 @@ HttpResponse drop_queue(Call& call) {
   require_found(queue_exists(call));
   DeleteQueue wanted;
   wanted.name = call["name"];
-  wanted.if_unused = call.asks("if-unused");
-  wanted.if_empty = call.asks("if-empty");
+  wanted.if_unused = call.strict_flag_or("if-unused", false);
+  wanted.if_empty = call.strict_flag_or("if-empty", false);
   return with_removed_count(call.client().delete_queue(wanted));
 }
 

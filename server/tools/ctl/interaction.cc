@@ -1,7 +1,13 @@
 #include "server/tools/ctl/interaction.h"
 
+#include <array>
 #include <chrono>
+#include <csignal>
 #include <iostream>
+#include <poll.h>
+#include <sys/signalfd.h>
+#include <termios.h>
+#include <unistd.h>
 #include <utility>
 
 #include "protocol/base/spelling.h"
@@ -24,6 +30,31 @@ void confirm(std::string_view question) {
   if (!std::getline(std::cin, answer)) print_out("\n");
   if (!same_spelling(answer, "y") && !same_spelling(answer, "yes"))
     throw Failure(kExitCancelled, "Cancelled. Nothing was changed.");
+}
+
+std::optional<std::string> read_password(std::string_view prompt) {
+  termios original{};
+  if (::tcgetattr(STDIN_FILENO, &original) != 0) return std::nullopt;
+  sigset_t ending;
+  sigset_t before;
+  ::sigemptyset(&ending);
+  for (const int number : {SIGINT, SIGTERM, SIGHUP, SIGQUIT}) ::sigaddset(&ending, number);
+  ::sigprocmask(SIG_BLOCK, &ending, &before);
+  termios hidden = original;
+  hidden.c_lflag &= ~static_cast<tcflag_t>(ECHO);
+  ::tcsetattr(STDIN_FILENO, TCSAFLUSH, &hidden);
+  print_err("{}", printable(prompt));
+  // The signal is not read from its descriptor, so it stays pending until it is unblocked.
+  std::array<pollfd, 2> events{
+      {{STDIN_FILENO, POLLIN, 0}, {::signalfd(-1, &ending, SFD_CLOEXEC), POLLIN, 0}}};
+  std::string line;
+  const bool is_typed = ::poll(events.data(), events.size(), -1) > 0 && events[1].revents == 0 &&
+                        std::getline(std::cin, line);
+  ::close(events[1].fd);
+  ::tcsetattr(STDIN_FILENO, TCSANOW, &original);
+  print_err("\n");
+  ::sigprocmask(SIG_SETMASK, &before, nullptr);
+  return is_typed ? std::optional(line) : std::nullopt;
 }
 
 ProgressLine::ProgressLine(const Invocation& call, std::string activity,

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -44,5 +45,10 @@ class ProgressLine {
   std::atomic<bool> done_{false};
   std::thread thread_;
 };
+
+// Reads a line from the terminal without showing it. Empty: standard input is not a terminal, or
+// has ended. A signal ends the process only after the terminal is restored. REQUIRES: no other
+// thread.
+std::optional<std::string> read_password(std::string_view prompt);
 
 }  // namespace leveret::ctl

@@ -52,6 +52,10 @@ void confirm_policy_change(const Invocation& call, const BodyWriter& write_chang
                         preview.flag("lost_is_bound") ? "up to " : "",
                         count_of(preview.integer("lost"), "message")));
   }
+  if (preview.integer("expiring") > 0) {
+    confirm(fmt::format("This change lets {} expire when unused, with all messages. Continue?",
+                        count_of(preview.integer("expiring"), "queue")));
+  }
 }
 
 void set_policy(const Invocation& call) {

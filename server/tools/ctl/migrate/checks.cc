@@ -87,6 +87,11 @@ class Inspection {
 
  private:
   [[noreturn]] void refuse_access(const std::string& vhost, std::string_view why) const {
+    if (why.find("Login was refused") != why.npos) {
+      throw Failure(EX_NOPERM, fmt::format("{} refuses the login of user '{}'. Check the password, "
+                                           "and that this is RabbitMQ's AMQP address.",
+                                           old_.amqp_url().shown(), *old_.amqp_url().user));
+    }
     throw Failure(
         EX_NOPERM,
         fmt::format("User '{1}' cannot read all queues of RabbitMQ's vhost '{0}': {2}. To "

@@ -5,11 +5,10 @@
 #include <filesystem>
 #include <fmt/format.h>
 #include <string_view>
-#include <unistd.h>
 
 #include "protocol/base/words.h"
 #include "server/tools/ctl/files.h"
-#include "server/tools/ctl/terminal.h"
+#include "server/tools/ctl/interaction.h"
 
 namespace leveret::ctl::migration {
 namespace {
@@ -37,14 +36,13 @@ std::string password_of(const Invocation& call, const Url& url) {
     return password;
   }
   if (!url.password.empty()) return url.password;
-  const std::string prompt = printable(fmt::format("RabbitMQ password of user '{}': ", *url.user));
-  const char* typed = ::isatty(STDIN_FILENO) != 0 ? ::getpass(prompt.c_str()) : nullptr;
-  if (typed == nullptr) {
+  const auto typed = read_password(fmt::format("RabbitMQ password of user '{}': ", *url.user));
+  if (!typed) {
     throw Failure(EX_USAGE,
                   "The URL has no password. Use --password-file FILE, or run the command on a "
                   "terminal to type it.");
   }
-  return typed;
+  return *typed;
 }
 
 Url management_url(const Invocation& call) {
