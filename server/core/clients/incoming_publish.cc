@@ -195,21 +195,14 @@ bool IncomingPublish::fits_on_disk(const queue::Message& message,
   return !routed_.delayed && !connection_.client().vhost()->routes->tables().any_stores_all(queues);
 }
 
-Published enqueue_publish(Connection& connection, const ChannelAddress& from, std::uint64_t seq,
-                          const queue::MessageRef& message, const std::vector<QueueId>& queues,
-                          bool duplicate) {
-  Loop& loop = connection.loop();
-  Published published = publish_to_queues(loop, from, seq, message, queues,
-                                          &connection.client().vhost()->routes->tables());
-  if (duplicate && seq != 0) [[unlikely]] {
-    if (store_of(loop).failed()) {
-      published.refused = true;
-    } else {
-      queues_of(loop).duplicate_confirms().send_after_originals({from, seq, true, 0});
-      ++published.outcomes;
-    }
+void await_original(Loop& loop, const ChannelAddress& from, std::uint64_t seq,
+                    Published* published) {
+  if (store_of(loop).failed()) {
+    published->refused = true;
+    return;
   }
-  return published;
+  queues_of(loop).duplicate_confirms().send_after_originals({from, seq, true, 0});
+  ++published->outcomes;
 }
 
 protocol::AmqpError disk_full_error(std::uint64_t body_size) {

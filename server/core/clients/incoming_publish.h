@@ -112,11 +112,21 @@ void IncomingPublish::deliver_if_reply(queue::MessageRef message, Then then) {
   then(std::move(message), false);
 }
 
-// Gives a client's routed message to its queues; see publish_to_queues(). The outcome of a
-// `duplicate` (Routed::duplicate) waits until its original is durable.
-Published enqueue_publish(Connection& connection, const ChannelAddress& from, std::uint64_t seq,
-                          const queue::MessageRef& message, const std::vector<QueueId>& queues,
-                          bool duplicate);
+// Adds an outcome to *published that comes once the original of a duplicate is durable.
+void await_original(Loop& loop, const ChannelAddress& from, std::uint64_t seq,
+                    Published* published);
+
+// Gives a client's routed message to its queues; see publish_to_queues(). `duplicate` is
+// Routed::duplicate.
+inline Published enqueue_publish(Connection& connection, const ChannelAddress& from,
+                                 std::uint64_t seq, const queue::MessageRef& message,
+                                 const std::vector<QueueId>& queues, bool duplicate) {
+  Published published = publish_to_queues(connection.loop(), from, seq, message, queues,
+                                          &connection.client().vhost()->routes->tables());
+  if (duplicate && seq != 0) [[unlikely]]
+    await_original(connection.loop(), from, seq, &published);
+  return published;
+}
 
 protocol::AmqpError disk_full_error(std::uint64_t body_size);
 
