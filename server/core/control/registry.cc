@@ -26,15 +26,15 @@ config::ParameterDefinition new_cluster_id() {
 
 // Forgetting --config brings guest back, and removes policies that may keep messages from being
 // lost.
-void warn_if_file_is_missing(config::ConfiguredNames of_last_file) {
-  const std::vector<std::string> missing = of_last_file.follow({}).gone;
+void warn_if_file_is_missing(config::ConfiguredNames of_last_file,
+                             const config::Definitions& built_in) {
+  const std::vector<std::string> missing = of_last_file.follow(built_in).gone;
   if (missing.empty()) return;
   log_of(LogArea::kDefinitions)
       .warn(
-          "this data directory was used with a configuration file, but none is given now. {} of "
-          "its "
-          "users, permissions and policies are not in effect, such as {}. Start the broker with "
-          "--config FILE",
+          "this data directory was used with a configuration file, but none is given now. Its "
+          "users, permissions and policies are not in effect ({} in all), such as {}. Start the "
+          "broker with --config FILE",
           missing.size(), missing.front());
 }
 
@@ -65,7 +65,7 @@ void Registry::follow(const config::Configuration& configuration) {
   });
   put_made_vhosts();
   if (file_.empty()) {
-    warn_if_file_is_missing(control_.origins.names);
+    warn_if_file_is_missing(control_.origins.names, configuration.definitions);
   } else {
     follow_file(control_, configuration.definitions);
   }
