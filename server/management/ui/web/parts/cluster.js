@@ -1,4 +1,4 @@
-// The nodes of the cluster, and the warm copies.
+// The nodes of the cluster, and the warm standbys.
 import { request } from '../core/api.js';
 import { h } from '../core/dom.js';
 import { live } from '../core/live.js';
