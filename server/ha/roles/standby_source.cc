@@ -41,9 +41,13 @@ StandbySource::~StandbySource() {
   constexpr int kPolls = 200;
   const std::uint64_t last = backlog_.position().log_id.index;
   std::uint64_t retain_after = 0;
-  for (int i = 0; i < kPolls && retain_after < last; ++i) {
-    if (i > 0) std::this_thread::sleep_for(std::chrono::milliseconds(10));
-    loops_.call([&] { retain_after = standbys_.retain_after(); });
+  try {
+    for (int i = 0; i < kPolls && retain_after < last; ++i) {
+      if (i > 0) std::this_thread::sleep_for(std::chrono::milliseconds(10));
+      loops_.call([&] { retain_after = standbys_.retain_after(); });
+    }
+  } catch (const std::exception& error) {
+    log_of(LogArea::kCluster).warn("the standbys may lack the last changes: {}", error.what());
   }
   loops_.stop();
 }
