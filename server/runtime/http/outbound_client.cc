@@ -145,8 +145,8 @@ class CurlTransfer {
 }  // namespace
 
 OutboundClient::OutboundClient(std::shared_ptr<const TlsContext> tls, const std::string& proxy)
-    : tls_(std::move(tls)),
-      proxy_(proxy.empty() ? std::nullopt : std::optional(parse_url(proxy).value())) {
+    : tls_(std::move(tls)), proxy_(proxy.empty() ? std::nullopt : parse_url(proxy)) {
+  if (!proxy.empty() && !proxy_) throw std::runtime_error("the proxy's URL is not valid");
   // A missing library must stop the start or the reload, and not the first login.
   curl_library();
 }

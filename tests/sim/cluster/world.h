@@ -26,7 +26,7 @@ class World {
   void run(Tally* tally);
 
  private:
-  Machine& add_machine(const std::string& name, const std::string& follows = "");
+  Machine& add_machine(const std::string& name, const std::string& source = "");
   void step();
   void inject_fault();
   void cut_network(const Machine& machine);

@@ -1,3 +1,4 @@
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 #include <string>
 #include <vector>
@@ -79,10 +80,11 @@ TEST(DefinitionWarnings, AnUndeclaredExchangeIsReportedOnceForEachVhost) {
 
 TEST(DefinitionWarnings, BuiltInAndDeclaredExchangesAreValidTargets) {
   for (const std::string name : {"''", "amq.fanout", "late"}) {
-    expect_warnings("queues: [{name: q, arguments: {x-dead-letter-exchange: " + name +
-                        "}}]\nexchanges: [{name: e, arguments: {alternate-exchange: " + name +
-                        "}}, late]",
-                    {});
+    expect_warnings(
+        fmt::format("queues: [{{name: q, arguments: {{x-dead-letter-exchange: {0}}}}}]\n"
+                    "exchanges: [{{name: e, arguments: {{alternate-exchange: {0}}}}}, late]",
+                    name),
+        {});
   }
 }
 

@@ -127,9 +127,10 @@ TEST(HttpCodec, LimitsTheHead) {
   for (int i = 0; i < 100; ++i) headers += "h" + std::to_string(i) + ": v\r\n";
   EXPECT_EQ(state_of_request(get + headers + "\r\n"), RequestState::kComplete);
   const std::string endless(kHttpHeadMax + 1, '1');
-  for (const std::string& text : {get + headers + "more: v\r\n\r\n", get + "h: " + endless,
-                                  "GET /" + std::string(32 * 1024, 'a') + " HTTP/1.1\r\n\r\n",
-                                  get + "Transfer-Encoding: chunked\r\n\r\n1;" + endless}) {
+  const std::string too_large[] = {get + headers + "more: v\r\n\r\n", get + "h: " + endless,
+                                   "GET /" + std::string(32 * 1024, 'a') + " HTTP/1.1\r\n\r\n",
+                                   get + "Transfer-Encoding: chunked\r\n\r\n1;" + endless};
+  for (const std::string& text : too_large) {
     EXPECT_EQ(state_of_request(text), RequestState::kHeadTooLarge) << text.substr(0, 50);
   }
 }
