@@ -1,5 +1,4 @@
 leveret_library(protocol . base)
 target_link_libraries(leveret_protocol PUBLIC leveret_flags Boost::headers)
 # For base/base64.cc.
-find_package(OpenSSL REQUIRED)
 target_link_libraries(leveret_protocol PRIVATE OpenSSL::Crypto)
