@@ -8,7 +8,7 @@
 #include "server/core/queues/loop_routes.h"
 #include "server/core/queues/message_history.h"
 
-// The one way by which a message enters routing, whoever sends it.
+// Every message enters routing through this function.
 namespace leveret::server {
 
 enum class MessageSource : std::uint8_t {

@@ -87,7 +87,7 @@ Rows OldBroker::list(const std::string& path) const {
   return rows;
 }
 
-// Whoever protects the password with https must not have it sent in the clear over AMQP.
+// If the URL uses https, the password must not be sent unencrypted over AMQP either.
 Url OldBroker::find_amqp_url() const {
   Url url = settings_.management;
   const bool secure = url.scheme == "https";
