@@ -8,7 +8,7 @@
 #include "server/core/queues/loop_routes.h"
 #include "server/core/queues/message_history.h"
 
-// Every message enters routing through this function.
+// Every message enters routing through route_message().
 namespace leveret::server {
 
 enum class MessageSource : std::uint8_t {

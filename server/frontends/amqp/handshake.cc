@@ -22,7 +22,7 @@ std::string client_text(protocol::FieldTable properties, std::string_view key) {
 }
 
 // Go's client up to 1.7 notes a publish after it has sent it, and drops a confirm that comes
-// before: whoever waits for that waits for ever.
+// earlier. A caller that waits for that confirm then never returns.
 bool drops_early_confirms(protocol::FieldTable client) {
   const std::string version = client_text(client, "version");
   return client_text(client, "platform") == "golang" &&
