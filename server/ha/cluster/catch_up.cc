@@ -1,5 +1,6 @@
 #include "server/ha/cluster/catch_up.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "protocol/base/words.h"
@@ -12,19 +13,24 @@ using Stage = replication::SnapshotFetch::Stage;
 
 void CatchUp::tick(const std::vector<std::string>& sources, std::size_t others) {
   if (is_installing_) return;
-  // A fetch that has begun waits this long for its source to return, so that the work is not
-  // wasted.
-  constexpr MonotonicMs kTimeoutMs = 3000;
-  if (fetch_ && !has_word(sources, fetch_->source()) &&
-      (!snapshot_index() || fetch_->waited_ms() > kTimeoutMs))
-    abandon();
+  if (fetch_ && !has_word(sources, fetch_->source()) && !is_worth_waiting()) abandon();
   if (!fetch_ && !sources.empty() && env_.clock.now_ms() >= next_attempt_at_) {
     fetch_.emplace(env_, sources[attempts_++ % sources.size()], tolerance(others),
                    hard_state_.damaged);
     repairs_ = hard_state_.damaged;
+    began_at_ = env_.clock.now_ms();
   }
   if (fetch_) fetch_->tick();
   advance();
+}
+
+// A fetch that has begun waits for its source to return, so that the work is not wasted. It never
+// waits longer than that work has taken, because a new leader may need this node for its majority.
+bool CatchUp::is_worth_waiting() const {
+  constexpr MonotonicMs kWaitMaxMs = 3000;
+  const MonotonicMs waited = fetch_->waited_ms();
+  const MonotonicMs worked = env_.clock.now_ms() - began_at_ - waited;
+  return snapshot_index() && waited <= std::min(worked, kWaitMaxMs);
 }
 
 // Corrupt files are accepted only as a last resort. A source that refuses repairs its own file in

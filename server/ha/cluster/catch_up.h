@@ -44,6 +44,7 @@ class CatchUp {
   std::optional<std::uint64_t> snapshot_index() const;
 
  private:
+  bool is_worth_waiting() const;
   replication::Tolerance tolerance(std::size_t others) const;
   void advance();
   void abandon();
@@ -61,6 +62,7 @@ class CatchUp {
   std::size_t attempts_ = 0;
   std::map<std::string, int> refusals_;  // how often each source has refused because of damage
   int torn_sources_ = 0;
+  MonotonicMs began_at_ = 0;  // of the current fetch
   MonotonicMs first_refusal_at_ = 0;
   MonotonicMs next_attempt_at_ = 0;
 };
