@@ -27,6 +27,7 @@ from hosts import keep_mounts_private, make_hosts
 from ledger import KINDS
 
 FRESH_EVERY = 50        # faults
+SLOW_SECONDS = 2
 FAULTS = ("kill", "stop", "cut", "cut inward", "cut outward", "cut from one", "hang", "power of one", "power of two",
           "power of all", "kill of all", "handover", "term")
 SILENCING = ("stop", "cut", "cut inward", "cut outward")    # The node's sockets stay open, and nothing arrives.
@@ -72,6 +73,10 @@ class Life(CheckedCluster):
         time.sleep(scale * self.rng.uniform(0.05, 0.3))
         self.end_load(load, begin)
         return hits_leader, seconds, dropped_after
+
+    def copy_logs(self, folder, number):
+        for node in self.nodes:
+            shutil.copy(node.log, folder / f"round-{number}-{node.name}.txt")
 
     @staticmethod
     def connect_orphan(follower):
@@ -165,6 +170,9 @@ def fault_rounds(options, directory, hosts, disks):
                     life.start()
                 hits_leader, seconds, dropped_after = life.round(number, fault)
                 times[fault, hits_leader].append(seconds)
+                if options.logs and fault != "hang" and max(seconds, dropped_after or 0) > SLOW_SECONDS:
+                    print(f"round {number}, {fault}: slow at {time.strftime('%T')}, {seconds:.2f} s", flush=True)
+                    life.copy_logs(options.logs, number)
                 drops += [dropped_after] if dropped_after else []
                 if last or number % check_every == 0:
                     life.check()
@@ -176,8 +184,7 @@ def fault_rounds(options, directory, hosts, disks):
             violations = life.ledger.violations
             if violations:
                 bad, violated = bad + 1, violated + violations.counts
-                for node in life.nodes:
-                    shutil.copy(node.log, directory / f"round-{number}-{node.name}.txt")
+                life.copy_logs(directory, number)
                 print(f"round {number}, {fault}: VIOLATED", *violations.details, sep="\n    ", flush=True)
             if violations or last:
                 print(f"{number} faults, {facts['confirmed']} confirmed, {bad} failed", flush=True)
@@ -208,6 +215,7 @@ def main():
     parser.add_argument("--only", nargs="+", choices=FAULTS, default=FAULTS, metavar="FAULT")
     parser.add_argument("--election-timeout", help="default: that of the nodes")
     parser.add_argument("--quick", action="store_true", help="shorten the time between faults, and check less often")
+    parser.add_argument("--logs", type=Path, help=f"a folder for the logs of rounds that take over {SLOW_SECONDS} s")
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, end_in_order)
