@@ -31,6 +31,9 @@ enum class OverflowDrops : std::uint8_t { kLowestPriority, kHighestPriority };
 // Ten years; RabbitMQ's bound on times to live.
 inline constexpr std::int64_t kExpiryMaxMs = 315360000000;
 
+// Which returned messages wait before they are delivered again: x-delayed-retry-type.
+enum class RetryType : std::uint8_t { kDisabled, kAll, kFailed, kReturned };
+
 // What steers a queue, from its arguments, its policy and its operator policy (see policy.h for the
 // precedence). One value that a policy change replaces whole on a live queue.
 struct QueueSettings {
@@ -50,6 +53,11 @@ struct QueueSettings {
   bool single_active_consumer = false;
   std::optional<std::int64_t> delivery_limit;  // empty: none; -1 in an argument means that, too
   std::optional<std::int64_t> consumer_timeout_ms;
+  // x-group-by: a field as rules name it. Messages with the same value are delivered one at a time.
+  std::optional<std::string> group_by;
+  std::optional<RetryType> retry_type;
+  std::optional<std::int64_t> retry_min_ms;
+  std::optional<std::int64_t> retry_max_ms;
   // Messages whose x-deduplication-header one in the queue has, too, do not come in.
   bool deduplicates = false;
   // It holds the messages of an x-delayed-message exchange until they are due. No argument asks for
