@@ -2,6 +2,7 @@
 
 #include <array>
 
+#include "config/model/redelivery_keys.h"
 #include "config/model/stream_arguments.h"
 #include "protocol/limits.h"
 
@@ -222,6 +223,32 @@ Complaint check_key_header(const FieldValue& value, FieldTable, QueueSettings* o
   return {};
 }
 
+Complaint check_group_by(const FieldValue& value, FieldTable, QueueSettings* out) {
+  if (!value.string()) return unacceptable_type(value);
+  const std::string problem = group_field_problem(value.payload);
+  if (!problem.empty()) return quoted(problem);
+  out->group_by = std::string(value.payload);
+  return {};
+}
+
+template <auto member>
+Complaint check_retry_wait(const FieldValue& value, FieldTable, QueueSettings* out) {
+  std::int64_t ms = 0;
+  Complaint complaint = read_expiry(value, &ms);
+  if (complaint.empty()) out->*member = ms;
+  return complaint;
+}
+
+// REQUIRES: x-delayed-retry-min was checked before.
+Complaint check_retry_type(const FieldValue& value, FieldTable, QueueSettings* out) {
+  const auto type = read_retry_type(value);
+  if (!type) return quoted("expected disabled, all, failed or returned");
+  if (*type != RetryType::kDisabled && !out->retry_min_ms)
+    return quoted("this type needs x-delayed-retry-min, in milliseconds");
+  out->retry_type = type;
+  return {};
+}
+
 Complaint check_nothing(const FieldValue&, FieldTable, QueueSettings*) {
   return {};
 }
@@ -255,6 +282,12 @@ constexpr auto kRules = std::to_array<ArgumentRule>({
     {"x-initial-cluster-size", ArgumentRule::kStreamOnly, check_group_size},
     {"x-stream-key-ttl", ArgumentRule::kStreamOnly, check_interval<&QueueSettings::key_ttl_ms>},
     {"x-stream-key-header", ArgumentRule::kStreamOnly, check_key_header},
+    {"x-group-by", ArgumentRule::kNoStreams, check_group_by, true},
+    {"x-delayed-retry-min", ArgumentRule::kNoStreams,
+     check_retry_wait<&QueueSettings::retry_min_ms>, true},
+    {"x-delayed-retry-max", ArgumentRule::kNoStreams,
+     check_retry_wait<&QueueSettings::retry_max_ms>, true},
+    {"x-delayed-retry-type", ArgumentRule::kNoStreams, check_retry_type, true},
 });
 
 }  // namespace

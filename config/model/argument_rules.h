@@ -34,6 +34,9 @@ struct ArgumentRule {
   // Gets all arguments of the declaration, too, and stores what it read.
   Complaint (*check)(const protocol::FieldValue& value, protocol::FieldTable arguments,
                      QueueSettings* out);
+  // Earlier releases accepted any value and ignored it, so existing queues and configuration files
+  // may have an invalid one.
+  bool was_ignored = false;
 };
 
 // In the order in which RabbitMQ checks and compares, so that of several errors the same is told.

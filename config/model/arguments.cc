@@ -169,6 +169,7 @@ std::optional<AmqpError> compare_queue_arguments(const ObjectName& queue, FieldT
   for (const ArgumentRule& rule : queue_argument_rules()) {
     // A plug-in's argument: RabbitMQ does not compare it.
     if (!knows(rule, type) || rule.name == kMessageDeduplication) continue;
+    if (rule.was_ignored) continue;
     if (auto error = compare_one("queue", queue, rule.name, current, received)) return error;
   }
   return std::nullopt;

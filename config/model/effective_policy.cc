@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "config/model/policy_keys.h"
+#include "config/model/redelivery_keys.h"
 #include "config/model/stream_arguments.h"
 
 namespace leveret::config {
@@ -34,6 +35,8 @@ struct NumberKey {
 };
 constexpr NumberKey kNumbers[] = {
     {"consumer-timeout", &QueueSettings::consumer_timeout_ms},
+    {kRetryMaxKey, &QueueSettings::retry_max_ms},
+    {kRetryMinKey, &QueueSettings::retry_min_ms},
     {"delivery-limit", &QueueSettings::delivery_limit},
     {"expires", &QueueSettings::expires_ms, kExpiryMaxMs},
     {"max-age", &QueueSettings::max_age_ms},
@@ -81,7 +84,9 @@ void add_claims(const AppliedPolicies& policies, std::uint8_t types, Policy Clai
   for (const Policy& policy : policies) {
     for (const FieldTable::Entry& entry : FieldTable(policy->definition)) {
       const PolicyKey* key = find_policy_key(entry.name);
-      if (key == nullptr || (key->types & types) == 0) continue;
+      if (key == nullptr || (reached_types(*key, policy->apply_to) & types) == 0) continue;
+      if (key->was_unchecked && !key->fits(entry.value)) continue;
+      if (key->name == kRetryTypeKey && lacks_retry_min(FieldTable(policy->definition))) continue;
       Policy& strongest = (*claims)[key->name].*holder;
       if (!strongest) strongest = policy;
     }
@@ -101,6 +106,8 @@ ClaimsByKey claims_on_queue(const QueueSettings& from_arguments, const Effective
   if (from_arguments.dead_letter_exchange) claims[kDeadLetterExchange].argument = true;
   if (from_arguments.dead_letter_routing_key) claims[kDeadLetterRoutingKey].argument = true;
   if (from_arguments.dead_letter_strategy) claims[kDeadLetterStrategy].argument = true;
+  if (from_arguments.group_by) claims[kGroupByKey].argument = true;
+  if (from_arguments.retry_type) claims[kRetryTypeKey].argument = true;
   return claims;
 }
 
@@ -171,6 +178,10 @@ Source settle(std::string_view key, const Claims& claims, QueueSettings* setting
     take_string(key, source, claims, &settings->dead_letter_exchange);
   } else if (key == kDeadLetterRoutingKey) {
     take_string(key, source, claims, &settings->dead_letter_routing_key);
+  } else if (key == kGroupByKey) {
+    take_string(key, source, claims, &settings->group_by);
+  } else if (key == kRetryTypeKey && source != Source::kArgument) {
+    settings->retry_type = read_retry_type(*value_in(from(source, key, claims).policy, key));
   } else if (key == kDeadLetterStrategy && source == Source::kPolicy) {
     settings->dead_letter_strategy = string_in(claims.policy, key) == "at-least-once"
                                          ? DeadLetterStrategy::kAtLeastOnce

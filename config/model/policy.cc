@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "config/model/policy_keys.h"
+#include "config/model/redelivery_keys.h"
 #include "protocol/erlang_text.h"
 
 namespace leveret::config {
@@ -22,9 +23,10 @@ std::vector<PolicySet::Compiled> PolicySet::compile(const std::vector<PolicyDefi
     for (const FieldTable::Entry& entry : FieldTable(policy.definition)) {
       const PolicyKey* key = find_policy_key(entry.name);
       if (key == nullptr) continue;
-      compiled.for_classic |= (key->types & PolicyKey::kClassicOnly) != 0;
-      compiled.for_quorum |= (key->types & PolicyKey::kQuorumOnly) != 0;
-      compiled.for_streams |= (key->types & PolicyKey::kStreamOnly) != 0;
+      const std::uint8_t types = reached_types(*key, policy.apply_to);
+      compiled.for_classic |= (types & PolicyKey::kClassicOnly) != 0;
+      compiled.for_quorum |= (types & PolicyKey::kQuorumOnly) != 0;
+      compiled.for_streams |= (types & PolicyKey::kStreamOnly) != 0;
     }
     result.push_back(std::move(compiled));
   }
@@ -101,6 +103,12 @@ AppliedPolicies PolicySet::match_operator(std::string_view vhost, PolicyTarget t
 }
 
 std::optional<std::string> validate_policy_definition(FieldTable definition, bool operator_policy) {
+  if (auto error = validate_policy_entries(definition, operator_policy)) return error;
+  if (!lacks_retry_min(definition)) return std::nullopt;
+  return "delayed-retry-type needs delayed-retry-min, in milliseconds, in the same policy";
+}
+
+std::optional<std::string> validate_policy_entries(FieldTable definition, bool operator_policy) {
   std::vector<FieldTable::Entry> entries;
   for (const FieldTable::Entry& entry : definition) entries.push_back(entry);
   if (entries.empty()) return "no policy provided";

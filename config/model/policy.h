@@ -72,5 +72,8 @@ class PolicySet {
 // "Validation failed" that its HTTP API puts before it.
 std::optional<std::string> validate_policy_definition(protocol::FieldTable definition,
                                                       bool operator_policy);
+// The same without the checks of one key against another, for a part of a definition.
+std::optional<std::string> validate_policy_entries(protocol::FieldTable definition,
+                                                   bool operator_policy);
 
 }  // namespace leveret::config

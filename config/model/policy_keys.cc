@@ -3,6 +3,7 @@
 #include <array>
 #include <initializer_list>
 
+#include "config/model/redelivery_keys.h"
 #include "config/model/router_settings.h"
 #include "protocol/erlang_text.h"
 #include "protocol/limits.h"
@@ -84,6 +85,15 @@ bool a_max_age(const FieldValue& value) {
 bool an_overflow(const FieldValue& value) {
   return one_of(value, {"drop-head", "reject-publish", "reject-publish-dlx"});
 }
+bool a_group_field(const FieldValue& value) {
+  return value.string() && group_field_problem(value.payload).empty();
+}
+bool a_retry_type(const FieldValue& value) {
+  return read_retry_type(value).has_value();
+}
+bool a_retry_wait(const FieldValue& value) {
+  return read_retry_wait(value).has_value();
+}
 
 using Key = PolicyKey;
 
@@ -96,14 +106,17 @@ constexpr auto kPolicyKeys = std::to_array<PolicyKey>({
     {"dead-letter-exchange", Key::kNoStreams, false, a_string, "dead letter exchange name"},
     {"dead-letter-routing-key", Key::kNoStreams, false, a_routing_key, "dead letter routing key"},
     {"dead-letter-strategy", Key::kQuorumOnly, false, a_strategy, "dead letter strategy"},
-    {"delayed-retry-max", Key::kQuorumOnly, true, any, ""},
-    {"delayed-retry-min", Key::kQuorumOnly, true, any, ""},
-    {"delayed-retry-type", Key::kQuorumOnly, true, any, ""},
+    {kRetryMaxKey, Key::kClassicIfNamed, true, a_retry_wait, "retry delay in milliseconds", true},
+    {kRetryMinKey, Key::kClassicIfNamed, true, a_retry_wait, "retry delay in milliseconds", true},
+    {kRetryTypeKey, Key::kClassicIfNamed, true, a_retry_type,
+     "retry type (disabled, all, failed, returned)", true},
     {"delivery-limit", Key::kQuorumOnly, true, an_integer, "delivery limit"},
     {"expires", Key::kNoStreams, true, positive, "queue expiry"},
     {"federation-upstream", Key::kNoStreams, false, any, ""},
     {"federation-upstream-pattern", Key::kNoStreams, false, any, ""},
     {"federation-upstream-set", Key::kNoStreams, false, any, ""},
+    {kGroupByKey, Key::kNoStreams, false, a_group_field,
+     "field to group by (such as routing_key or body.customer.id)"},
     {"ha-mode", Key::kClassicOnly, false, any, ""},
     {"ha-params", Key::kClassicOnly, false, any, ""},
     {"ha-promote-on-failure", Key::kClassicOnly, false, any, ""},
@@ -161,6 +174,11 @@ const PolicyKey* find_policy_key(std::string_view name) {
     if (key.name == name) return &key;
   }
   return nullptr;
+}
+
+std::uint8_t reached_types(const PolicyKey& key, ApplyTo apply_to) {
+  if (key.types != Key::kClassicIfNamed) return key.types;
+  return apply_to == ApplyTo::kClassicQueues ? Key::kClassicOnly : Key::kQuorumOnly;
 }
 
 std::string erlang_text(const FieldValue& value) {

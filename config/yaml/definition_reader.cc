@@ -4,10 +4,14 @@
 #include <array>
 #include <stdexcept>
 #include <string_view>
+#include <utility>
 
+#include "config/model/argument_rules.h"
 #include "config/model/arguments.h"
 #include "config/model/exchange_rules.h"
 #include "config/model/policy.h"
+#include "config/model/policy_keys.h"
+#include "config/model/redelivery_keys.h"
 #include "config/model/router_binding.h"
 #include "config/model/shovel_settings.h"
 #include "config/yaml/yaml_users.h"
@@ -193,11 +197,18 @@ PolicyDefinition DefinitionReader::read_policy(const YamlValue& item, bool of_op
   const YamlValue definition = fields.require("definition");
   for (const auto& [name, value] : definition.entries()) {
     const std::string entry = value.table_entry(name);
-    const auto error = validate_policy_definition(protocol::FieldTable(entry), of_operator);
-    if (error) value.fail(*error + "; expected another key or value");
+    const auto error = validate_policy_entries(protocol::FieldTable(entry), of_operator);
+    const PolicyKey* key = find_policy_key(name);
+    // A tolerated entry stays, so that the policy matches the same queues as before.
+    if (error && !(key != nullptr && key->was_unchecked && tolerates(value, *error)))
+      value.fail(*error + "; expected another key or value");
     policy.definition += entry;
   }
   if (policy.definition.empty()) definition.fail("no policy provided; expected keys and values");
+  if (lacks_retry_min(protocol::FieldTable(policy.definition))) {
+    const std::string problem = "delayed-retry-type needs delayed-retry-min in the same policy";
+    if (!tolerates(definition, problem)) definition.fail(problem + "; expected milliseconds");
+  }
   return policy;
 }
 
@@ -239,16 +250,39 @@ QueueDefinition DefinitionReader::read_queue(const YamlValue& item) const {
   queue.durable = fields.boolean_or("durable", queue.durable);
   queue.auto_delete = fields.boolean_or("auto_delete", queue.auto_delete);
   queue.arguments = fields.table_or_empty("arguments");
-  const std::string arguments =
-      with_default_type(queue.arguments, find_vhost(queue.vhost)->default_queue_type, queue.durable,
-                        /*exclusive=*/false, queue.auto_delete);
-  QueueSettings ignored;
-  if (const auto error = parse_queue_arguments({queue.vhost, queue.name},
-                                               protocol::FieldTable(arguments), queue.durable,
-                                               /*exclusive=*/false, queue.auto_delete, &ignored)) {
-    fail_argument(fields, *error);
+  while (true) {
+    const std::string arguments = with_default_type(
+        queue.arguments, find_vhost(queue.vhost)->default_queue_type, queue.durable,
+        /*exclusive=*/false, queue.auto_delete);
+    QueueSettings ignored;
+    const auto error = parse_queue_arguments({queue.vhost, queue.name},
+                                             protocol::FieldTable(arguments), queue.durable,
+                                             /*exclusive=*/false, queue.auto_delete, &ignored);
+    if (!error) return queue;
+    if (!drop_invalid_argument(fields, *error, &queue)) fail_argument(fields, *error);
   }
-  return queue;
+}
+
+bool DefinitionReader::drop_invalid_argument(const YamlFields& fields,
+                                             const protocol::AmqpError& error,
+                                             QueueDefinition* queue) const {
+  const auto arguments = fields.find("arguments");
+  if (!arguments) return false;
+  const std::string problem = explanation(error);
+  std::string kept;
+  bool dropped = false;
+  for (const auto& [name, value] : arguments->entries()) {
+    if (!protocol::FieldTable(queue->arguments).find(name)) continue;
+    const ArgumentRule* rule = find_queue_argument_rule(name);
+    if (rule != nullptr && rule->was_ignored && problem.starts_with("invalid arg '" + name + "'") &&
+        tolerates(value, problem)) {
+      dropped = true;
+    } else {
+      kept += value.table_entry(name);
+    }
+  }
+  if (dropped) queue->arguments = std::move(kept);
+  return dropped;
 }
 
 ParameterDefinition DefinitionReader::read_shovel(const YamlValue& item) const {

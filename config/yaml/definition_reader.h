@@ -5,6 +5,7 @@
 
 #include "config/model/definitions.h"
 #include "config/yaml/yaml_reader.h"
+#include "protocol/amqp_error.h"
 
 namespace leveret::config {
 
@@ -36,8 +37,16 @@ class DefinitionReader {
   // exchanges.
   virtual const ExchangeDefinition* find_exchange(const std::string& vhost,
                                                   const std::string& name) const = 0;
+  // Is called for an invalid value that earlier releases accepted and ignored. True: the item is
+  // read without that value. False: the item is refused.
+  virtual bool tolerates(const YamlValue& /*value*/, const std::string& /*problem*/) const {
+    return false;
+  }
 
  private:
+  // Removes the argument that the error names, if tolerates() allows that.
+  bool drop_invalid_argument(const YamlFields& fields, const protocol::AmqpError& error,
+                             QueueDefinition* queue) const;
   std::string vhost_of(const YamlFields& fields) const;
   std::string user_of(const YamlFields& fields) const;
   void check_binding(const YamlFields& fields, const BindingDefinition& binding) const;

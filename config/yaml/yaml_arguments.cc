@@ -18,7 +18,16 @@ namespace leveret::config {
 
 namespace {
 
-enum class Form : std::uint8_t { kMilliseconds, kBytes, kCount, kSwitch, kWord, kName, kRule };
+enum class Form : std::uint8_t {
+  kMilliseconds,
+  kRetryWait,
+  kBytes,
+  kCount,
+  kSwitch,
+  kWord,
+  kName,
+  kRule
+};
 
 struct Known {
   std::string_view name;
@@ -49,6 +58,10 @@ constexpr auto kQueueKeys = std::to_array<Known>({
     {"dead-letter-strategy", Form::kWord},
     {"dead-letter-exchange", Form::kName},
     {"dead-letter-routing-key", Form::kName},
+    {"group-by", Form::kRule},
+    {"delayed-retry-type", Form::kWord},
+    {"delayed-retry-min", Form::kRetryWait},
+    {"delayed-retry-max", Form::kRetryWait},
 });
 constexpr auto kExchangeKeys = std::to_array<Known>({
     {"alternate-exchange", Form::kName},
@@ -85,6 +98,9 @@ constexpr auto kWords = std::to_array<std::string_view>({"drop-head",
                                                          "least-leaders",
                                                          "at-most-once",
                                                          "at-least-once",
+                                                         "disabled",
+                                                         "failed",
+                                                         "returned",
                                                          "direct",
                                                          "fanout",
                                                          "topic",
@@ -145,6 +161,10 @@ void rewrite(Form form, const YamlValue& value, YamlNode* node) {
       if (const auto on = parse_boolean(node->text)) result = *on ? "true" : "false";
       expected = "true or false";
       break;
+    case Form::kRetryWait:
+      // An invalid value gets a notice later, because earlier releases accepted it.
+      if (!parse_duration_ms(node->text, 1)) return;
+      [[fallthrough]];
     case Form::kMilliseconds:
       if (is_plain_integer(*node)) return;
       if (const auto ms = parse_duration_ms(node->text, 1)) result = std::to_string(*ms);

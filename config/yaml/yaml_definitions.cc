@@ -70,6 +70,12 @@ class DefinitionsReader final : private DefinitionReader {
     const auto at = exchanges_.find({vhost, name});
     return at == exchanges_.end() ? nullptr : &out_.exchanges[at->second];
   }
+  bool tolerates(const YamlValue& value, const std::string& problem) const override {
+    // The problem may repeat the value, which may be a secret.
+    notices_->push_back(value.located((value.node().secret ? "the value is invalid" : problem) +
+                                      "; it has no effect until you correct it"));
+    return true;
+  }
 
   [[noreturn]] static void fail_duplicate(const YamlValue& item, const std::string& what) {
     item.fail(what + " is there twice; expected it once");

@@ -65,9 +65,6 @@ const std::initializer_list<Rule> kRules = {
 
 // Those that Leveret takes whatever they say, because it has nothing that they steer.
 const std::set<std::string> kUnchecked = {"consumer-disconnected-timeout",
-                                          "delayed-retry-max",
-                                          "delayed-retry-min",
-                                          "delayed-retry-type",
                                           "federation-upstream",
                                           "federation-upstream-pattern",
                                           "federation-upstream-set",

@@ -1,0 +1,44 @@
+#include "config/model/redelivery_keys.h"
+
+#include <algorithm>
+#include <array>
+
+#include "config/rule/parser.h"
+
+namespace leveret::config {
+
+std::string group_field_problem(std::string_view text) {
+  // The parser reads conditions, and IS NULL makes one of any value.
+  std::string error;
+  const auto parsed = rule::parse(std::string(text) + " IS NULL", &error);
+  if (parsed && parsed->op == rule::Operator::kIsNull &&
+      parsed->operands.front().op == rule::Operator::kField &&
+      text.find("[*]") == std::string_view::npos) {
+    return {};
+  }
+  return "expected one field, such as routing_key, tenant, properties.correlation_id or "
+         "body.customer.id; a header name with a hyphen needs double quotes";
+}
+
+std::optional<RetryType> read_retry_type(const protocol::FieldValue& value) {
+  // In the order of RetryType.
+  constexpr auto kNames =
+      std::to_array<std::string_view>({"disabled", "all", "failed", "returned"});
+  const auto* found = std::find(kNames.begin(), kNames.end(), value.string());
+  if (found == kNames.end()) return std::nullopt;
+  return static_cast<RetryType>(found - kNames.begin());
+}
+
+std::optional<std::int64_t> read_retry_wait(const protocol::FieldValue& value) {
+  const auto ms = value.type == 'T' ? std::nullopt : value.integer();
+  return ms && *ms >= 0 && *ms <= kExpiryMaxMs ? ms : std::nullopt;
+}
+
+bool lacks_retry_min(protocol::FieldTable definition) {
+  const auto type =
+      read_retry_type(definition.find(kRetryTypeKey).value_or(protocol::FieldValue()));
+  return type.value_or(RetryType::kDisabled) != RetryType::kDisabled &&
+         !read_retry_wait(definition.find(kRetryMinKey).value_or(protocol::FieldValue()));
+}
+
+}  // namespace leveret::config

@@ -1,0 +1,31 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "config/model/arguments.h"
+#include "protocol/field_table.h"
+
+// The values for message groups and delayed retries, which are the same in queue arguments and in
+// policies. The functions have no state and do not throw.
+namespace leveret::config {
+
+inline constexpr std::string_view kGroupByKey = "group-by";
+inline constexpr std::string_view kRetryTypeKey = "delayed-retry-type";
+inline constexpr std::string_view kRetryMinKey = "delayed-retry-min";
+inline constexpr std::string_view kRetryMaxKey = "delayed-retry-max";
+
+// Says why the text is not a single field of the rule language. Empty if it is one.
+std::string group_field_problem(std::string_view text);
+
+// These return nothing for an invalid value.
+std::optional<RetryType> read_retry_type(const protocol::FieldValue& value);
+// Milliseconds, from 0 to kExpiryMaxMs.
+std::optional<std::int64_t> read_retry_wait(const protocol::FieldValue& value);
+
+// Whether a policy turns delayed retries on without a valid delayed-retry-min.
+bool lacks_retry_min(protocol::FieldTable definition);
+
+}  // namespace leveret::config
