@@ -45,6 +45,12 @@ struct QueueCounts {
 // on) and by DeadLetterReason.
 using Deaths = std::array<std::array<std::uint64_t, 4>, 3>;
 
+// How a client gave a message back, as RabbitMQ 4.3 tells the cases apart.
+enum class ReturnKind : std::uint8_t {
+  kFailed,    // basic.reject, or a closed channel or connection
+  kReturned,  // basic.nack or basic.recover
+};
+
 // One queue: ready and unacked messages, consumers and their credit, expiry and limits.
 //
 // Used by its owner's thread alone; no locks. Commands take the time and append effects;
@@ -144,7 +150,7 @@ class MessageQueue {
   // Back to their places, marked redelivered; `seqs` in any order. Counts toward the delivery
   // limit. As in RabbitMQ, what is beyond the queue's length is dropped before a consumer may have
   // any.
-  void requeue(std::span<const MessageSeq> seqs, Effects* effects);
+  void requeue(std::span<const MessageSeq> seqs, ReturnKind kind, Effects* effects);
   // As requeue(), but the delivery count stays: the broker has interrupted the consumer.
   void release(std::span<const MessageSeq> seqs, Effects* effects);
   // A delivery that never left the broker: back to its place, flags as before.

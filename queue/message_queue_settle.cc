@@ -45,7 +45,8 @@ void MessageQueue::reject(MessageSeq seq, Effects* effects) {
   }
 }
 
-void MessageQueue::requeue(std::span<const MessageSeq> seqs, Effects* effects) {
+void MessageQueue::requeue(std::span<const MessageSeq> seqs, ReturnKind /*kind*/,
+                           Effects* effects) {
   for (MessageSeq seq : seqs) {
     auto unacked = take_unacked(seq);
     if (!unacked) continue;

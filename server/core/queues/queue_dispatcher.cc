@@ -70,8 +70,12 @@ void QueueDispatcher::settle(SettleMail::Kind kind, std::span<const MessageSeq> 
       for (MessageSeq seq : seqs) core_.reject(seq, effects.get());
       break;
     case SettleMail::Kind::kNack:
+    case SettleMail::Kind::kRecover:
+      core_.requeue(seqs, queue::ReturnKind::kReturned, effects.get());
+      break;
+    case SettleMail::Kind::kFail:
     case SettleMail::Kind::kRequeue:
-      core_.requeue(seqs, effects.get());
+      core_.requeue(seqs, queue::ReturnKind::kFailed, effects.get());
       break;
     case SettleMail::Kind::kRelease:
       core_.release(seqs, effects.get());

@@ -126,12 +126,13 @@ void StreamDispatcher::cancel_for_costly_rule(const ConsumerLink& link) {
 void StreamDispatcher::settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) {
   loop_.assert_home();
   const bool done = kind == SettleMail::Kind::kAck || kind == SettleMail::Kind::kReject;
+  const bool is_nack = kind == SettleMail::Kind::kNack || kind == SettleMail::Kind::kFail;
   if (kind == SettleMail::Kind::kAck) host_.statistics().count(Count::kAck, seqs.size());
   queue::stream::Readers& readers = stream_.readers();
   for (const MessageSeq seq : seqs) {
     // As in RabbitMQ 4, a nack only returns credit. But a stored position must not move past a
     // message that the client has given back.
-    readers.settle(seq, done || (kind == SettleMail::Kind::kNack && !readers.resumes(seq)));
+    readers.settle(seq, done || (is_nack && !readers.resumes(seq)));
   }
 }
 

@@ -255,7 +255,7 @@ bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {
   // First the consumers that waited for the global prefetch, in their turn; then the queue whose
   // message this was. But what goes back to its queue is the next that a consumer of it gets, and a
   // queue of another loop looks at its consumer's own room first.
-  const bool queue_first = kind == SettleMail::Kind::kNack ||
+  const bool queue_first = kind == SettleMail::Kind::kNack || kind == SettleMail::Kind::kFail ||
                            (!entries.empty() && entries.front().queue.loop != loop.index());
   if (!queue_first) update_global_pause();
   apply_settle(kind, entries);
@@ -312,7 +312,7 @@ void Channel::recover() {
   std::vector<UnackedDeliveries::Entry> entries;
   unacked_.take_all(&entries);
   note_settled(entries);
-  apply_settle(SettleMail::Kind::kRequeue, entries);
+  apply_settle(SettleMail::Kind::kRecover, entries);
   update_global_pause();
 }
 

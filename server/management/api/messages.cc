@@ -66,6 +66,7 @@ HttpResponse get_messages(Call& call) {
   });
   SettleMail::Kind kind = SettleMail::Kind::kNack;
   if (mode == "ack_requeue_false") kind = SettleMail::Kind::kAck;
+  if (mode == "reject_requeue_true") kind = SettleMail::Kind::kFail;
   if (mode == "reject_requeue_false") kind = SettleMail::Kind::kReject;
   client.settle_and_close(kind);
   return HttpResponse(200, out.take());

@@ -64,8 +64,10 @@ struct SettleMail {
   enum class Kind : std::uint8_t {
     kAck,
     kReject,     // basic.reject or basic.nack without requeue
-    kNack,       // the same with requeue; only a stream tells it from kRequeue
-    kRequeue,    // basic.recover, or the channel has closed
+    kNack,       // basic.nack with requeue
+    kFail,       // basic.reject with requeue
+    kRecover,    // basic.recover
+    kRequeue,    // the channel has closed
     kUndeliver,  // the client never got it
     kRelease,    // as kRequeue, but the client is not to blame, so no delivery limit counts it
   };

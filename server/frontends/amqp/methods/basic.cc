@@ -116,7 +116,7 @@ void on_basic_method(Channel& channel, std::uint16_t method_id, std::string_view
       return;
     case protocol::BasicReject::method_id:
       if (const auto reject = decoded<protocol::BasicReject>(channel, args)) {
-        channel.settle(reject->requeue ? SettleMail::Kind::kNack : SettleMail::Kind::kReject,
+        channel.settle(reject->requeue ? SettleMail::Kind::kFail : SettleMail::Kind::kReject,
                        reject->delivery_tag, false);
       }
       return;
