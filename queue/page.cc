@@ -14,6 +14,15 @@ bool SeqSet::contains(std::uint64_t seq) const {
   return (words_[bit / 64] >> (bit % 64) & 1) != 0;
 }
 
+std::optional<std::uint64_t> SeqSet::first_from(std::uint64_t seq) const {
+  for (std::uint64_t bit = std::max(seq, first_) - first_; bit / 64 < words_.size();
+       bit += 64 - bit % 64) {
+    const std::uint64_t rest = words_[bit / 64] >> (bit % 64);
+    if (rest != 0) return first_ + bit + static_cast<std::uint64_t>(std::countr_zero(rest));
+  }
+  return std::nullopt;
+}
+
 std::uint64_t SeqSet::size() const {
   std::uint64_t size = 0;
   for (std::uint64_t word : words_) size += static_cast<std::uint64_t>(std::popcount(word));

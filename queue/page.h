@@ -42,6 +42,8 @@ class SeqSet {
   std::uint64_t first() const { return first_; }
   std::uint64_t last() const { return last_; }
   bool contains(std::uint64_t seq) const;
+  // The lowest seq in the set that is at least `seq`.
+  std::optional<std::uint64_t> first_from(std::uint64_t seq) const;
   std::uint64_t size() const;
   // Bit i of the whole stands for first() + i.
   const std::vector<std::uint64_t>& words() const { return words_; }
@@ -109,9 +111,11 @@ struct Page {
   std::optional<MonotonicMs> unread_due;
   bool resident = false;
   bool stored = false;
-  bool failed = false;    // could not be written; `run` stays
-  bool loading = false;   // kPageIn is under way
-  PageLocation location;  // if stored
+  bool failed = false;     // could not be written; `run` stays
+  bool loading = false;    // kPageIn is under way
+  bool fetched = false;    // Its messages are, or will be, loose entries of the ready list.
+  bool unchanged = false;  // It is fetched, and none of its messages has been returned since.
+  PageLocation location;   // if stored
   // What is to be written; null once stored.
   std::shared_ptr<const std::vector<Entry>> run;
 };

@@ -64,25 +64,27 @@ std::uint64_t PagedMessages::page_out(std::uint64_t bytes, const PageSizes& size
                                       const LastUnacked& last_unacked, Effects* effects) {
   std::uint64_t left = bytes;
   for (std::size_t level = 0; level < ready_.levels() && left > 0; ++level) {
-    page_out_level(level, sizes, last_unacked, &left, effects);
+    left -= page_out_newest(level, left, sizes, effects);
+    if (left > 0) page_out_returned(level, sizes, last_unacked, &left, effects);
   }
   return bytes - left;
 }
 
-void PagedMessages::page_out_level(std::size_t level, const PageSizes& sizes,
-                                   const LastUnacked& last_unacked, std::uint64_t* bytes,
-                                   Effects* effects) {
-  while (*bytes > 0) {
+std::uint64_t PagedMessages::page_out_newest(std::size_t level, std::uint64_t bytes,
+                                             const PageSizes& sizes, Effects* effects) {
+  std::uint64_t left = bytes;
+  while (left > 0) {
     std::vector<Entry> taken = ready_.take_run(level, sizes.page_bytes, sizes.keep_bytes);
-    if (taken.empty()) return page_out_returned(level, sizes, last_unacked, bytes, effects);
+    if (taken.empty()) break;
     for (auto begin = taken.begin(); begin != taken.end();) {
       const auto end = std::find_if(begin, taken.end(), [&](const Entry& entry) {
         return entry.seq.value - begin->seq.value >= kPageSeqsMax;
       });
-      ready_.insert_page(level, move_to_page(level, {begin, end}, bytes, effects));
+      ready_.insert_page(level, move_to_page(level, {begin, end}, &left, effects));
       begin = end;
     }
   }
+  return bytes - left;
 }
 
 void PagedMessages::page_out_returned(std::size_t level, const PageSizes& sizes,
@@ -214,6 +216,11 @@ void PagedMessages::load(Page& page, std::vector<Entry> entries) {
     if (!soon_.empty()) take_soon(entry.seq.value);
     add_deadline(entry);
   }
+  if (page.fetched) {
+    ready_.forget_in_page(page.level, count, body_bytes);
+    ready_.remove_page(page.level, page.number);
+    return ready_.add_loose(page.level, std::move(entries));
+  }
   ready_.load_first_page(page.level, std::move(entries), count, body_bytes);
 }
 
@@ -252,7 +259,7 @@ PagedMessages::Loaded PagedMessages::page_loaded(PageNumber number,
     for (const Entry& entry : entries) deduplication->add(*entry.message, entry.seq);
   }
   page.alive = page.alive.common(read);
-  if (ready_.first_page(page.level) == number) {
+  if (page.fetched || ready_.first_page(page.level) == number) {
     load(page, std::move(entries));
     if (page.count == 0) drop_page(page, effects);
     return Loaded::kIntoMemory;

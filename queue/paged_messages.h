@@ -25,9 +25,8 @@ struct RestoredQueue {
   std::uint64_t last_seq = 0;
   // Messages up to this one may have been delivered.
   std::uint64_t delivered_up_to = 0;
-  // By their first seqs. The messages of a resident one are among the entries. No message of
-  // another in the same level, nor an entry, has its seq between two of a page that is not
-  // resident.
+  // By their first seqs. The messages of a resident one are among the entries. Pages of one level
+  // that are not resident do not overlap.
   std::vector<Page> pages;
   // By seq. `page`: counts from 1, a resident one. One that is neither in a page nor in a journal
   // file is appended again.
@@ -111,6 +110,35 @@ class PagedMessages {
   void purge(Deduplication* deduplication, Effects* effects);
   std::vector<PageLocation> take_gone_pages() { return std::exchange(gone_pages_, {}); }
 
+  // For queues that are not read in order: paged_messages_random_access.cc. See ReadyList::loose().
+
+  // A ready message, in memory or in a page.
+  struct Located {
+    std::uint64_t seq = kEverything;  // kEverything: there is no such message.
+    const Entry* entry = nullptr;     // Valid until the ready list changes.
+    PageNumber page = 0;              // Set if there is no entry.
+  };
+  // The first ready message of the level whose seq is at least `from`.
+  Located locate(std::size_t level, std::uint64_t from) const;
+  // The first page that the level lists whose range ends at `seq` or later; null: none.
+  const Page* page_reaching(std::size_t level, std::uint64_t seq) const;
+  // Makes loose entries of the messages in a listed page. False: ask again after page_loaded().
+  bool fetch(PageNumber number, Effects* effects);
+  // As fetch(), for a page that is to be written again together with other messages.
+  void fetch_to_merge(PageNumber number, Effects* effects);
+  // The entry now differs from its copy in its page.
+  void note_changed(const Entry& entry);
+  // Fetched pages that the disk still has as they are in memory.
+  std::vector<const Page*> unchanged_pages(std::size_t level) const;
+  // Undoes fetch() if it can. Returns the bytes that it has freed. REQUIRES: an unchanged page.
+  std::uint64_t unload(PageNumber number);
+  // Writes messages that are not loose to pages at the end of the level. Returns their bytes.
+  std::uint64_t page_out_newest(std::size_t level, std::uint64_t bytes, const PageSizes& sizes,
+                                Effects* effects);
+  // Writes the entries from `first` to `last` to one page. REQUIRES: all entries of the level are
+  // loose, and no listed page overlaps that range.
+  void page_out_loose(std::size_t level, std::uint64_t first, std::uint64_t last, Effects* effects);
+
   // The journal, and recovery: paged_messages_journal.cc.
 
   std::uint32_t journal_file() const { return journal_file_ == nullptr ? 0 : *journal_file_; }
@@ -121,8 +149,9 @@ class PagedMessages {
   // The entries, sorted by seq, stay in memory.
   void copy_to_pages(std::size_t level, const std::vector<Entry*>& entries, Effects* effects);
   void write_failed_again(Effects* effects);
-  // Fills the ready list with the pages, and with the entries for which is_ready() is true.
-  void restore(RestoredQueue restored, const std::function<bool(const Entry&)>& is_ready,
+  // Fills the ready list with the pages, and with the entries for which is_ready() is true. Returns
+  // true if entries lie inside pages, so that the list cannot be read from its front.
+  bool restore(RestoredQueue restored, const std::function<bool(const Entry&)>& is_ready,
                Effects* effects);
 
   // Expiry: paged_messages_expiry.cc.
@@ -144,8 +173,8 @@ class PagedMessages {
 
  private:
   Page& add_page(std::size_t level, std::shared_ptr<const std::vector<Entry>> run, bool resident);
-  void page_out_level(std::size_t level, const PageSizes& sizes, const LastUnacked& last_unacked,
-                      std::uint64_t* bytes, Effects* effects);
+  // Where page_reaching() stands in the level's list, or the size of that list.
+  std::size_t index_reaching(std::size_t level, std::uint64_t seq) const;
   // What came back from consumers.
   void page_out_returned(std::size_t level, const PageSizes& sizes, const LastUnacked& last_unacked,
                          std::uint64_t* bytes, Effects* effects);
@@ -182,6 +211,7 @@ class PagedMessages {
   std::uint64_t paged_bytes_ = 0;        // their bodies
   MonotonicMs pages_deadline_ = kNever;  // no page has a message that expires before
   std::vector<PageLocation> gone_pages_;
+  std::vector<PageNumber> fetching_;  // The pages that fetch() has last asked the store for.
 
   // Messages of pages that are not resident, by seq: those that are due next, so that a page is not
   // read again for each. Some may have gone with their page.

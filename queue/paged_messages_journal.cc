@@ -81,7 +81,7 @@ void PagedMessages::restore_between(std::size_t level, std::vector<Entry>& entri
   }
 }
 
-void PagedMessages::restore(RestoredQueue restored,
+bool PagedMessages::restore(RestoredQueue restored,
                             const std::function<bool(const Entry&)>& is_ready, Effects* effects) {
   std::vector<std::vector<Page>> pages(ready_.levels());
   std::vector<PageNumber> numbers;
@@ -107,6 +107,7 @@ void PagedMessages::restore(RestoredQueue restored,
     if (!is_ready(entry)) continue;
     entries[ready_.level_of(*entry.message)].push_back(std::move(entry));
   }
+  bool has_loose = false;
   for (std::size_t level = 0; level < ready_.levels(); ++level) {
     std::size_t at = 0;
     const auto push_until = [&](std::uint64_t seq) {
@@ -121,6 +122,11 @@ void PagedMessages::restore(RestoredQueue restored,
       } else {
         restore_between(level, entries[level], &at, page.alive.first(), effects);
       }
+      for (; at < entries[level].size() && entries[level][at].seq.value < page.alive.last(); ++at) {
+        add_deadline(entries[level][at]);
+        ready_.put_back(std::move(entries[level][at]));
+        has_loose = true;
+      }
       paged_ += page.count;
       paged_bytes_ += page.body_bytes;
       ready_.append_page(page);
@@ -130,6 +136,7 @@ void PagedMessages::restore(RestoredQueue restored,
     }
     push_until(kEverything);
   }
+  return has_loose;
 }
 
 }  // namespace leveret::queue

@@ -319,6 +319,13 @@ void ReadyList::pages_gone(Level& level) {
 std::size_t ReadyList::place_of(const Ring<Entry>& ring, MessageSeq seq) {
   std::size_t low = 0;
   std::size_t high = ring.size();
+  if (high == 0 || seq <= ring[0].seq) return 0;
+  // Seqs are often consecutive, and they always increase.
+  const std::uint64_t distance = seq.value - ring[0].seq.value;
+  if (distance < high) {
+    if (ring[distance].seq == seq) return distance;
+    high = distance;
+  }
   while (low < high) {
     const std::size_t middle = low + (high - low) / 2;
     if (ring[middle].seq < seq) {
@@ -333,17 +340,79 @@ std::size_t ReadyList::place_of(const Ring<Entry>& ring, MessageSeq seq) {
 void ReadyList::copy_between(std::size_t level, MessageSeq after, MessageSeq before,
                              std::size_t most, std::vector<Entry>* out) const {
   const Level& from = levels_[level];
+  const auto begin = std::ssize(*out);
+  std::size_t limit = most;
   const auto copy = [&](const Entry& entry) {
-    if (entry.seq >= before || out->size() >= most) return false;
+    if (entry.seq >= before || out->size() >= limit) return false;
     if (entry.message) out->push_back(entry);
     return true;
   };
   auto back = from.returned.upper_bound(after.value);
   while (back != from.returned.end() && copy(back->second)) ++back;
+  // Loose entries may lie between those of the rings.
+  const auto middle = std::ssize(*out);
+  limit += static_cast<std::size_t>(middle - begin);
   for (const Ring<Entry>* ring : {&from.head, &from.tail}) {
     std::size_t at = place_of(*ring, MessageSeq(after.value + 1));
     while (at < ring->size() && copy((*ring)[at])) ++at;
   }
+  std::inplace_merge(out->begin() + begin, out->begin() + middle, out->end(),
+                     [](const Entry& a, const Entry& b) { return a.seq < b.seq; });
+  out->resize(std::min(out->size(), std::max(most, static_cast<std::size_t>(begin))));
+}
+
+const Entry* ReadyList::first_from(std::size_t level, MessageSeq from) const {
+  const Level& in = levels_[level];
+  const auto loose_entry = in.returned.lower_bound(from.value);
+  const Entry* first = loose_entry == in.returned.end() ? nullptr : &loose_entry->second;
+  for (const Ring<Entry>* ring : {&in.head, &in.tail}) {
+    for (std::size_t at = place_of(*ring, from); at < ring->size(); ++at) {
+      const Entry& entry = (*ring)[at];
+      if (first != nullptr && first->seq <= entry.seq) return first;
+      if (entry.message) return &entry;
+    }
+  }
+  return first;
+}
+
+void ReadyList::loosen(std::size_t level) {
+  Level& in = levels_[level];
+  for (Ring<Entry>* ring : {&in.head, &in.tail}) {
+    for (std::size_t i = 0; i < ring->size(); ++i) {
+      Entry& entry = (*ring)[i];
+      const std::uint64_t seq = entry.seq.value;
+      if (entry.message) in.returned.emplace_hint(in.returned.end(), seq, std::move(entry));
+    }
+    ring->clear();
+  }
+}
+
+void ReadyList::add_loose(std::size_t level, std::vector<Entry> entries) {
+  if (entries.empty()) return;
+  Level& in = levels_[level];
+  const auto behind = in.returned.upper_bound(entries.back().seq.value);
+  for (Entry& entry : entries) {
+    note_added(entry);
+    ++in.count;
+    const std::uint64_t seq = entry.seq.value;
+    in.returned.emplace_hint(behind, seq, std::move(entry));
+  }
+}
+
+std::vector<Entry> ReadyList::take_loose(std::size_t level, std::uint64_t first,
+                                         std::uint64_t last) {
+  Loose& entries = levels_[level].returned;
+  std::vector<Entry> run;
+  for (auto at = entries.lower_bound(first); at != entries.end() && at->first <= last;) {
+    run.push_back(std::move(at->second));
+    at = entries.erase(at);
+  }
+  return run;
+}
+
+void ReadyList::insert_page_at(std::size_t level, std::size_t index, PageNumber page) {
+  std::deque<PageNumber>& numbers = levels_[level].pages;
+  numbers.insert(numbers.begin() + static_cast<std::ptrdiff_t>(index), page);
 }
 
 }  // namespace leveret::queue

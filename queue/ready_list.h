@@ -111,11 +111,29 @@ class ReadyList {
   void forget_in_page(std::size_t level, std::uint64_t count, std::uint64_t body_bytes);
   void remove_page(std::size_t level, PageNumber page);
 
+  // For queues that are not read in order.
+
+  // In such a queue, the entries that came back may lie anywhere in their level, even inside the
+  // range of a page. They are then called loose. front(), pop_oldest() and take_returned() do not
+  // allow for that.
+  using Loose = std::map<std::uint64_t, Entry, std::less<>,
+                         CountedAllocator<std::pair<const std::uint64_t, Entry>>>;
+  const Loose& loose(std::size_t level) const { return levels_[level].returned; }
+  // With those in pages.
+  std::uint64_t size(std::size_t level) const { return levels_[level].count; }
+  // The first entry of the level in memory whose seq is at least `from`; null: none.
+  const Entry* first_from(std::size_t level, MessageSeq from) const;
+  // Makes all entries of the level loose, so that a page may be inserted anywhere.
+  void loosen(std::size_t level);
+  // REQUIRES: `entries` are sorted by seq.
+  void add_loose(std::size_t level, std::vector<Entry> entries);
+  // As take_run(), of the loose entries from `first` to `last`.
+  std::vector<Entry> take_loose(std::size_t level, std::uint64_t first, std::uint64_t last);
+  void insert_page_at(std::size_t level, std::size_t index, PageNumber page);
+
  private:
   struct Level {
-    std::map<std::uint64_t, Entry, std::less<>,
-             CountedAllocator<std::pair<const std::uint64_t, Entry>>>
-        returned;
+    Loose returned;
     Ring<Entry> head;
     std::deque<PageNumber> pages;
     Ring<Entry> tail;

@@ -16,29 +16,41 @@ void sort_by_seq(std::vector<Entry>* entries) {
 
 void InterleavedPages::read(RestoredQueue* restored, std::vector<PageLocation>* gone) {
   const std::vector<bool> overlaps = overlapping(restored->pages);
+  for (std::size_t i = 0; i < restored->pages.size(); ++i) {
+    if (overlaps[i]) read_page(static_cast<PageNumber>(i + 1), restored, gone);
+  }
+  sort_by_seq(&restored->entries);
+  // A queue that was read in order has few such pages, and is faster without them. With selectors,
+  // groups or retries, each of its pages can be one.
+  constexpr std::size_t kPagesMax = 32;
+  std::size_t pages_read = 0;
   for (bool again = true; std::exchange(again, false);) {
     for (std::size_t i = 0; i < restored->pages.size(); ++i) {
       const Page& page = restored->pages[i];
-      if (page.resident || (!overlaps[i] && !holds_others(page, restored->entries))) continue;
+      if (page.resident || !holds_others(page, restored->entries)) continue;
+      if (++pages_read > kPagesMax) return;
       read_page(static_cast<PageNumber>(i + 1), restored, gone);
+      sort_by_seq(&restored->entries);
       again = true;
     }
   }
 }
 
 std::vector<bool> InterleavedPages::overlapping(const std::vector<Page>& pages) {
-  std::map<std::size_t, std::size_t> reaches_furthest;  // of each level, so far
+  std::map<std::size_t, std::size_t> reaches_furthest;  // of each level, and stays on the disk
   std::vector<bool> overlaps(pages.size());
   for (std::size_t i = 0; i < pages.size(); ++i) {
     const Page& page = pages[i];
     const auto [furthest, first] = reaches_furthest.try_emplace(page.level, i);
     if (first) continue;
     const Page& other = pages[furthest->second];
-    if (page.alive.first() < other.alive.last()) {
+    const bool overlap = page.alive.first() <= other.alive.last();
+    if (overlap && page.count <= other.count) {
       overlaps[i] = true;
-      overlaps[furthest->second] = true;
+      continue;
     }
-    if (page.alive.last() > other.alive.last()) furthest->second = i;
+    overlaps[furthest->second] = overlap;
+    furthest->second = i;
   }
   return overlaps;
 }
@@ -80,7 +92,6 @@ void InterleavedPages::read_page(PageNumber number, RestoredQueue* restored,
   page.appended = std::move(read);
   page.count = page.alive.size();
   if (page.count == 0) gone->push_back(page.location);
-  sort_by_seq(&restored->entries);
 }
 
 }  // namespace leveret::queue::store

@@ -12,8 +12,8 @@ namespace leveret::queue::store {
 void sort_by_seq(std::vector<Entry>* entries);
 
 // Pages of a restored queue that have messages of others between their own, whether these are in
-// memory or in other pages. A queue could not deliver in order from them: they are read into
-// memory.
+// memory or in other pages. Of two pages that overlap, the smaller is read into memory.
+// Pages around messages in memory are read too, up to a limit.
 class InterleavedPages {
  public:
   // `note` is called with what cannot be read.
@@ -25,6 +25,7 @@ class InterleavedPages {
   void read(RestoredQueue* restored, std::vector<PageLocation>* gone);
 
  private:
+  // The pages that must be read so that the others do not overlap.
   static std::vector<bool> overlapping(const std::vector<Page>& pages);
   static bool holds_others(const Page& page, const std::vector<Entry>& entries);
   void read_page(PageNumber number, RestoredQueue* restored, std::vector<PageLocation>* gone);
