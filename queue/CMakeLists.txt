@@ -1,3 +1,3 @@
-leveret_library(queue . store stream)
+leveret_library(queue . selection store stream)
 target_link_libraries(leveret_queue PUBLIC leveret_config leveret_protocol leveret_flags)
 

@@ -3,17 +3,33 @@
 #include <algorithm>
 #include <utility>
 
+#include "queue/selection/selector.h"
+
 namespace leveret::queue {
 
-ConsumerSet::Group& ConsumerSet::group_of(std::int32_t priority) {
+ConsumerSet::Group& ConsumerSet::group_for(const ConsumerSpec& spec) {
   auto at = std::find_if(groups_.begin(), groups_.end(),
-                         [priority](const auto& group) { return group->priority <= priority; });
-  if (at == groups_.end() || (*at)->priority != priority) {
-    auto group = std::make_unique<Group>();
-    group->priority = priority;
-    at = groups_.insert(at, std::move(group));
+                         [&spec](const auto& group) { return group->priority <= spec.priority; });
+  for (; at != groups_.end() && (*at)->priority == spec.priority; ++at) {
+    const auto& selector = (*at)->selector;
+    if (selector && spec.selector ? selector->fingerprint == spec.selector->fingerprint
+                                  : selector == spec.selector)
+      return **at;
   }
-  return **at;
+  auto group = std::make_unique<Group>();
+  group->priority = spec.priority;
+  group->selector = spec.selector;
+  return **groups_.insert(at, std::move(group));
+}
+
+QueueConsumer& ConsumerSet::next_of(Group& group) {
+  QueueConsumer& consumer = group.ready.front();
+  group.ready.pop_front();
+  group.ready.push_back(consumer);
+  auto at = std::find_if(groups_.begin(), groups_.end(),
+                         [&group](const auto& other) { return other.get() == &group; });
+  for (; at + 1 != groups_.end() && at[1]->priority == group.priority; ++at) at->swap(at[1]);
+  return consumer;
 }
 
 bool ConsumerSet::may_take(const QueueConsumer& consumer) const {
@@ -37,7 +53,8 @@ QueueConsumer& ConsumerSet::add(QueueConsumer consumer) {
   consumer.id = ConsumerId(++last_id_);
   consumers_.push_back(std::make_unique<QueueConsumer>(std::move(consumer)));
   QueueConsumer& added = *consumers_.back();
-  ++group_of(added.priority).consumers;
+  added.group = &group_for(added);
+  ++added.group->consumers;
   exclusive_ += added.exclusive ? 1 : 0;
   update(added);
   return added;
@@ -62,7 +79,7 @@ const QueueConsumer* ConsumerSet::find(ConsumerId id) const {
 void ConsumerSet::remove(ConsumerId id) {
   const auto at = place_of(id);
   if (at == consumers_.end()) return;
-  Group& group = group_of((*at)->priority);
+  Group& group = *(*at)->group;
   if ((*at)->is_linked()) group.ready.erase(group.ready.iterator_to(**at));
   exclusive_ -= (*at)->exclusive ? 1 : 0;
   consumers_.erase(at);
@@ -76,7 +93,7 @@ void ConsumerSet::remove(ConsumerId id) {
 void ConsumerSet::update(QueueConsumer& consumer) {
   const bool ready = may_take(consumer);
   if (ready == consumer.is_linked()) return;
-  Group& group = group_of(consumer.priority);
+  Group& group = *consumer.group;
   if (ready) {
     group.ready.push_back(consumer);
   } else {

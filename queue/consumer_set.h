@@ -7,8 +7,12 @@
 #include <boost/intrusive/list.hpp>
 
 #include "protocol/base/ids.h"
+#include "queue/selection/scan.h"
 
 namespace leveret::queue {
+
+struct ConsumerGroup;
+struct Selector;
 
 // The terms on which a consumer gets messages, from its channel to its queue.
 struct ConsumerSpec {
@@ -20,11 +24,13 @@ struct ConsumerSpec {
   std::int32_t priority = 0;
   // A message whose header cannot be made to fit is withheld from it: see Effect::withheld.
   std::uint32_t frame_max = UINT32_MAX;
+  std::shared_ptr<const Selector> selector = {};  // Null: it takes every message.
 };
 
 // A consumer and its credit.
 struct QueueConsumer : ConsumerSpec, boost::intrusive::list_base_hook<> {
   ConsumerId id;
+  ConsumerGroup* group = nullptr;
   bool paused = false;
   std::uint32_t unacked = 0;
   std::uint64_t unacked_bytes = 0;  // memory, roughly
@@ -37,12 +43,23 @@ struct QueueConsumer : ConsumerSpec, boost::intrusive::list_base_hook<> {
   }
 };
 
+// The consumers of one queue that have the same priority and the same rule.
+struct ConsumerGroup {
+  std::int32_t priority = 0;
+  std::shared_ptr<const Selector> selector;
+  std::size_t consumers = 0;
+  boost::intrusive::list<QueueConsumer> ready;  // Those with credit, the next one first.
+  Scan scan;                                    // Used only while the queue has a Selection.
+};
+
 // The consumers of one queue, and which of them is next.
 //
 // Those with credit wait in a ring for each priority, so that choosing does not look at the others,
 // however many there are. With a single active consumer only the longest registered one waits.
 class ConsumerSet {
  public:
+  using Group = ConsumerGroup;
+
   explicit ConsumerSet(bool single_active) : single_active_(single_active) {}
 
   QueueConsumer& add(QueueConsumer consumer);
@@ -65,6 +82,15 @@ class ConsumerSet {
     }
     return nullptr;
   }
+  // As next(), within one group. Other groups of its priority then come before it.
+  // REQUIRES: one of its consumers has credit.
+  QueueConsumer& next_of(Group& group);
+  // In the order in which they are offered a message.
+  const std::vector<std::unique_ptr<Group>>& groups() const { return groups_; }
+  // False: all of its consumers wait for their turn as the single active consumer.
+  bool is_active(const Group& group) const {
+    return !single_active_ || consumers_.front()->group == &group;
+  }
   // The one that next() would give.
   const QueueConsumer* front() const {
     for (const auto& group : groups_) {
@@ -86,14 +112,7 @@ class ConsumerSet {
   void clear();
 
  private:
-  using List = boost::intrusive::list<QueueConsumer>;
-  struct Group {
-    std::int32_t priority = 0;
-    std::size_t consumers = 0;
-    List ready;
-  };
-
-  Group& group_of(std::int32_t priority);
+  Group& group_for(const ConsumerSpec& spec);
   std::vector<std::unique_ptr<QueueConsumer>>::iterator place_of(ConsumerId id);
   bool may_take(const QueueConsumer& consumer) const;
 

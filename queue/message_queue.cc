@@ -22,8 +22,10 @@ MessageQueue::MessageQueue(const QueueOptions& options, MonotonicMs now)
       consumers_(options.settings.single_active_consumer),
       mark_(options.journal_file != nullptr),
       paged_(options, settings_, ready_, deadlines_, mark_),
+      field_reader_(options.field_reader),
       last_used_(now) {
   apply_deduplication();
+  if (needs_selection()) start_selection(now);
 }
 
 MessageQueue::~MessageQueue() {
@@ -54,7 +56,7 @@ MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, Mon
   entry.published_at = now;
   // In RabbitMQ its consumers would have had by now what waits for the end of the turn.
   if (!ready_.empty() && !held_back_ && (settings_.max_length || settings_.max_length_bytes) &&
-      paged_.count() == 0 && consumers_.any_ready()) {
+      paged_.count() == 0 && consumers_.any_ready() && !selection_) {
     expire(now, effects);
     held_back_ = !ready_.empty();
   }
@@ -75,7 +77,12 @@ MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, Mon
     return PublishResult::kDuplicate;
   }
   entry.seq = MessageSeq(++last_seq_);
-  QueueConsumer* consumer = ready_.empty() && !on_hold_ ? consumers_.next() : nullptr;
+  QueueConsumer* consumer = nullptr;
+  if (selection_) [[unlikely]] {
+    consumer = offer(entry, unwritten, effects);
+  } else if (ready_.empty() && !on_hold_) {
+    consumer = consumers_.next();
+  }
   if (stores(*message) &&
       (consumer == nullptr || !consumer->no_ack || !can_be_sent(*message, consumer->frame_max))) {
     if (unwritten) {
@@ -102,7 +109,11 @@ MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, Mon
     deliver(*consumer, std::move(entry), effects);
     return PublishResult::kAccepted;
   }
-  held_back_ = (ready_.empty() || held_back_) && consumers_.any_ready();
+  if (selection_) [[unlikely]] {
+    hold_back_for_scans(now);
+  } else {
+    held_back_ = (ready_.empty() || held_back_) && consumers_.any_ready();
+  }
   if (entry.expires_at <= now && !held_back_) {
     discard(entry, DeadLetterReason::kExpired, effects);
     return PublishResult::kAccepted;
@@ -126,9 +137,9 @@ void MessageQueue::enforce_limits(Effects* effects) {
     const std::size_t level = settings_.overflow_drops == config::OverflowDrops::kHighestPriority
                                   ? ready_.highest()
                                   : ready_.lowest();
-    if (const auto oldest = ready_.pop_oldest(level)) {
+    if (const auto oldest = selection_ ? take_oldest(level, effects) : ready_.pop_oldest(level)) {
       discard(*oldest, DeadLetterReason::kMaxLength, effects);
-    } else if (!paged_.read_first_page(level, effects)) {
+    } else if (selection_ || !paged_.read_first_page(level, effects)) {
       break;  // dropped once the page has come back
     }
   }
@@ -187,6 +198,14 @@ void MessageQueue::hold(Entry entry, ConsumerId consumer) {
 
 void MessageQueue::discard(const Entry& entry, std::optional<DeadLetterReason> reason,
                            Effects* effects) {
+  if (selection_) [[unlikely]] {
+    if (reason && entry.redelivered) {
+      Entry as_published = entry;
+      as_published.message = without_retry_time(entry.message);
+      if (as_published.message != entry.message) return discard(as_published, reason, effects);
+    }
+    selection_->note_removed(entry.seq);
+  }
   if (deduplication_) deduplication_->remove(entry.seq);
   if (reason) {
     const bool kept = settings_.keeps_dead_letters();
@@ -215,6 +234,7 @@ ConsumerId MessageQueue::add_consumer(const ConsumerSpec& spec, MonotonicMs now)
   last_used_ = now;
   QueueConsumer consumer;
   static_cast<ConsumerSpec&>(consumer) = spec;
+  if (spec.selector) start_selection(now);
   return consumers_.add(std::move(consumer)).id;
 }
 
@@ -260,6 +280,8 @@ void MessageQueue::set_prefetch(ConsumerId id, std::uint16_t count) {
 
 bool MessageQueue::pump(MonotonicMs now, std::size_t budget, Effects* effects) {
   expire(now, effects);
+  if (selection_) [[unlikely]]
+    return pump_selected(now, budget, effects);
   while (!ready_.empty()) {
     if (!consumers_.any_ready()) {
       if (std::exchange(held_back_, false)) enforce_limits(effects);
@@ -292,8 +314,15 @@ bool MessageQueue::ready_to_get(MonotonicMs now, Effects* effects) {
   last_used_ = now;
   expire(now, effects);
   if (ready_.empty()) return true;
-  paged_.read_ahead(effects);
-  const Entry* front = ready_.front();
+  const Entry* front = nullptr;
+  if (selection_) {
+    const Selection::Found found = selection_->find_for_get(now, effects);
+    if (found.entry == nullptr) return !found.pending;
+    front = found.entry;
+  } else {
+    paged_.read_ahead(effects);
+    front = ready_.front();
+  }
   if (front == nullptr) return false;
   if (may_deliver(*front)) return true;
   if (front->seq.value > mark_.requested()) {
@@ -306,12 +335,15 @@ std::optional<MessageQueue::Got> MessageQueue::get(bool no_ack, MonotonicMs now,
                                                    std::uint32_t frame_max) {
   last_used_ = now;
   expire(now, effects);
-  if (ready_.front() == nullptr) return std::nullopt;
-  MessageRef message = fitted(ready_.front()->message, frame_max);
-  if (message == nullptr) {
-    return Got{.seq = ready_.front()->seq, .message = ready_.front()->message, .withheld = true};
-  }
-  Entry entry = ready_.pop_front();
+  const Selection::Found found =
+      selection_ ? selection_->find_for_get(now, effects) : Selection::Found{ready_.front()};
+  const Entry* next = found.entry;
+  if (next == nullptr) return std::nullopt;
+  MessageRef message =
+      fitted(selection_ && next->redelivered ? without_retry_time(next->message) : next->message,
+             frame_max);
+  if (message == nullptr) return Got{.seq = next->seq, .message = next->message, .withheld = true};
+  Entry entry = selection_ ? selection_->take(found) : ready_.pop_front();
   Got got{entry.seq,     std::move(message), entry.redelivered, entry.delivery_count,
           ready_.size(), entry.appended};
   if (entry.appended) mark_.note_delivered(entry.seq.value);
@@ -320,14 +352,21 @@ std::optional<MessageQueue::Got> MessageQueue::get(bool no_ack, MonotonicMs now,
   } else {
     hold(std::move(entry), ConsumerId{});
   }
-  if (paged_.count() > 0) paged_.read_ahead(effects);
+  if (paged_.count() > 0 && !selection_) paged_.read_ahead(effects);
   return got;
 }
 
 std::uint64_t MessageQueue::purge(Effects* effects) {
   const std::uint64_t count = ready_.size();
+  // The selection need not follow each message.
+  auto selection = std::move(selection_);
   paged_.purge(deduplication_.get(), effects);
   while (!ready_.empty()) discard(ready_.pop_front(), std::nullopt, effects);
+  selection_ = std::move(selection);
+  if (selection_) {
+    selection_->cancel_retries();
+    selection_->sweep();
+  }
   deadlines_.clear();
   return count;
 }
@@ -341,6 +380,7 @@ std::uint64_t MessageQueue::clear_for_deletion(Effects* effects) {
     effects->push_back(std::move(effect));
   }
   consumers_.clear();
+  selection_.reset();
   const auto unacked = std::exchange(unacked_, {});
   for (const auto& [seq, held] : unacked) discard(held.entry, std::nullopt, effects);
   unacked_bytes_ = 0;

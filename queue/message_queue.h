@@ -28,6 +28,7 @@
 #include "queue/paged_messages.h"
 #include "queue/queue_options.h"
 #include "queue/ready_list.h"
+#include "queue/selection/selection.h"
 
 namespace leveret::queue {
 
@@ -83,7 +84,7 @@ class MessageQueue {
   // it here, because that consumer does not acknowledge; null: there is none. Whoever delivers to
   // it says so with relayed(), and need not make a message.
   void* relay_target() const {
-    if (!ready_.empty() || may_refuse() || deduplication_ || on_hold_) return nullptr;
+    if (!ready_.empty() || may_refuse() || deduplication_ || on_hold_ || selection_) return nullptr;
     const QueueConsumer* consumer = consumers_.front();
     return consumer == nullptr || !consumer->no_ack ? nullptr : consumer->cookie;
   }
@@ -126,6 +127,9 @@ class MessageQueue {
   // credit, until none is left, no consumer can take one, or `budget` deliveries were made. True if
   // it stopped for the budget.
   bool pump(MonotonicMs now, std::size_t budget, Effects* effects);
+  // True once after a command that may let a queue with selectors, groups or retries deliver more.
+  // The owner must then call pump(), and repeat the calls of ready_to_get() that returned false.
+  bool take_wake_up() { return selection_ && selection_->take_wake_up(); }
 
   struct Got {
     MessageSeq seq;
@@ -149,8 +153,9 @@ class MessageQueue {
   void ack(MessageSeq seq, Effects* effects);
   // Back to their places, marked redelivered; `seqs` in any order. Counts toward the delivery
   // limit. As in RabbitMQ, what is beyond the queue's length is dropped before a consumer may have
-  // any.
-  void requeue(std::span<const MessageSeq> seqs, ReturnKind kind, Effects* effects);
+  // any. With delayed retries the messages are ready, but are not delivered until they are due.
+  void requeue(std::span<const MessageSeq> seqs, ReturnKind kind, MonotonicMs now,
+               Effects* effects);
   // As requeue(), but the delivery count stays: the broker has interrupted the consumer.
   void release(std::span<const MessageSeq> seqs, Effects* effects);
   // A delivery that never left the broker: back to its place, flags as before.
@@ -193,7 +198,9 @@ class MessageQueue {
   // Drops a message that a look has shown, wherever it is now. False: it is not ready any more.
   bool remove(const Entry& shown, Effects* effects);
   // The next to be delivered, if it is in memory.
-  const Entry* front() { return ready_.front(); }
+  const Entry* front() {
+    return selection_ ? paged_.locate(ready_.highest(), 0).entry : ready_.front();
+  }
   const ConsumerSet& consumers() const { return consumers_; }
 
   // Drops ready messages (never dead-letters); returns how many.
@@ -209,7 +216,7 @@ class MessageQueue {
   // When on_timer() wants to be called; empty: no need.
   std::optional<MonotonicMs> next_deadline() const {
     const bool none = deadlines_.size() == 0 && paged_.deadline() == kNever &&
-                      dead_.retry_at() == kNever && !settings_.expires_ms;
+                      dead_.retry_at() == kNever && !settings_.expires_ms && !selection_;
     return none ? std::nullopt : soonest_deadline();
   }
   void on_timer(MonotonicMs now, Effects* effects);
@@ -263,7 +270,10 @@ class MessageQueue {
   QueueCounts counts() const;
   // Since the last call.
   Deaths take_deaths() { return std::exchange(deaths_, {}); }
-  bool has_ready() const { return !ready_.empty(); }
+  // Whether messages wait that consumers would take if they had credit.
+  bool has_backlog() const { return !ready_.empty() && (!selection_ || selection_->lags()); }
+  // Empty unless the queue has selectors, groups or retries.
+  std::optional<SelectionCounts> selection_counts() const;
   bool has_exclusive_consumer() const;
   const config::QueueSettings& settings() const;
 
@@ -300,6 +310,27 @@ class MessageQueue {
   void give_credit(const Unacked& unacked);
   std::optional<Unacked> take_unacked(MessageSeq seq);
 
+  // Adds to the entries of a page those that lie between them but are in memory.
+  void add_loose_entries(const Page& page, MessageSeq after, std::vector<Entry>* entries) const;
+  // Returns an entry to the ready list. `due`: when it may be delivered again.
+  void put_back(Entry entry, std::optional<MonotonicMs> due = std::nullopt);
+
+  // Queues with selectors, groups or retries: message_queue_selection.cc.
+
+  bool needs_selection() const;
+  void start_selection(MonotonicMs now);
+  void apply_selection_settings(bool groups_changed, MonotonicMs now);
+  // Sorted by seq. Empty unless the queue has groups.
+  Selection::Unacked unacked_in_groups() const;
+  // Stands in for consumers_.next() in publish().
+  QueueConsumer* offer(const Entry& entry, bool unwritten, Effects* effects);
+  // Sets held_back_ for a message that is about to join the ready list.
+  void hold_back_for_scans(MonotonicMs now);
+  void end_hold(MonotonicMs now, Effects* effects);
+  bool pump_selected(MonotonicMs now, std::size_t budget, Effects* effects);
+  // As ReadyList::pop_oldest(), which also has the page read if the message is not in memory.
+  std::optional<Entry> take_oldest(std::size_t level, Effects* effects);
+
   // False: the entry waits for its record, or for a mark.
   bool may_deliver(const Entry& entry) const;
   // Calls visit(Entry&) for all that is ready in memory, unacked or dead.
@@ -322,6 +353,11 @@ class MessageQueue {
   DeliveryMark mark_;
   PagedMessages paged_;
   std::unique_ptr<Deduplication> deduplication_;  // null: duplicates are welcome
+  FieldReader* const field_reader_;
+  // Null while messages are simply taken from the front. It stays until the queue has been empty,
+  // because it leaves the ready list out of order.
+  std::unique_ptr<Selection> selection_;
+  MonotonicMs held_back_until_ = 0;  // With a selection, held_back_ ends by then.
   // A consumer would have all that is ready, but may not yet, for the store's sake or on_hold_.
   // Until then it is neither too much nor expired.
   bool held_back_ = false;

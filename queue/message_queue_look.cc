@@ -33,6 +33,7 @@ MessageQueue::Look MessageQueue::look(Cursor* cursor, std::size_t most) const {
     } else {
       seen.entries = paged_.alive_in_run(*page);
       std::erase_if(seen.entries, [&seen](const Entry& entry) { return entry.seq <= seen.after; });
+      add_loose_entries(*page, seen.after, &seen.entries);
     }
     break;
   }
@@ -56,7 +57,19 @@ std::vector<Entry> MessageQueue::still_ready(PageNumber number, MessageSeq after
          .page = number,
          .redelivered = loaded.redelivered || mark_.maybe_delivered_before_start(seq)});
   }
+  if (page != nullptr) add_loose_entries(*page, after, &entries);
   return entries;
+}
+
+void MessageQueue::add_loose_entries(const Page& page, MessageSeq after,
+                                     std::vector<Entry>* entries) const {
+  if (!selection_) return;
+  const ReadyList::Loose& loose = ready_.loose(page.level);
+  const std::uint64_t last = page.alive.trimmed().last();
+  for (auto at = loose.upper_bound(after.value); at != loose.end() && at->first < last; ++at) {
+    if (!page.alive.contains(at->first)) entries->push_back(at->second);
+  }
+  std::ranges::sort(*entries, {}, &Entry::seq);
 }
 
 bool MessageQueue::remove(const Entry& shown, Effects* effects) {

@@ -45,7 +45,7 @@ void MessageQueue::reject(MessageSeq seq, Effects* effects) {
   }
 }
 
-void MessageQueue::requeue(std::span<const MessageSeq> seqs, ReturnKind /*kind*/,
+void MessageQueue::requeue(std::span<const MessageSeq> seqs, ReturnKind kind, MonotonicMs now,
                            Effects* effects) {
   for (MessageSeq seq : seqs) {
     auto unacked = take_unacked(seq);
@@ -58,12 +58,25 @@ void MessageQueue::requeue(std::span<const MessageSeq> seqs, ReturnKind /*kind*/
       discard(entry, DeadLetterReason::kDeliveryLimit, effects);
       continue;
     }
+    std::optional<MonotonicMs> due;
+    const bool retries = selection_ && has_retries(settings_);
+    if (retries) {
+      const auto delay = retry_delay(settings_, kind == ReturnKind::kFailed, entry.delivery_count);
+      if (delay > 0) due = now + delay;
+      if (due && entry.appended) write_retry_time(entry, *due);
+    }
     // Its count must survive, too.
-    if (settings_.delivery_limit && entry.appended) paged_.append_again(entry, effects);
-    paged_.add_deadline(entry);
-    ready_.put_back(std::move(entry));
+    if ((settings_.delivery_limit || retries) && entry.appended)
+      paged_.append_again(entry, effects);
+    put_back(std::move(entry), due);
   }
   enforce_limits(effects);
+}
+
+void MessageQueue::put_back(Entry entry, std::optional<MonotonicMs> due) {
+  if (selection_) selection_->note_returned(entry, due);
+  paged_.add_deadline(entry);
+  ready_.put_back(std::move(entry));
 }
 
 void MessageQueue::release(std::span<const MessageSeq> seqs, Effects* effects) {
@@ -79,8 +92,7 @@ void MessageQueue::release(std::span<const MessageSeq> seqs, Effects* effects) {
 void MessageQueue::undeliver(MessageSeq seq) {
   auto unacked = take_unacked(seq);
   if (!unacked) return;
-  paged_.add_deadline(unacked->entry);
-  ready_.put_back(std::move(unacked->entry));
+  put_back(std::move(unacked->entry));
 }
 
 void MessageQueue::apply_settings(const config::QueueSettings& settings, MonotonicMs now,
@@ -88,8 +100,10 @@ void MessageQueue::apply_settings(const config::QueueSettings& settings, Monoton
   const bool ttl_changed = settings.message_ttl_ms != settings_.message_ttl_ms;
   // As in RabbitMQ, a queue that was idle before has all of its new time.
   if (settings.expires_ms != settings_.expires_ms) last_used_ = now;
+  const bool groups_changed = settings.group_by != settings_.group_by;
   settings_ = settings;
   apply_deduplication();
+  apply_selection_settings(groups_changed, now);
   if (ttl_changed) {
     deadlines_.clear();
     paged_.review_deadlines();
@@ -213,6 +227,8 @@ std::optional<MonotonicMs> MessageQueue::soonest_deadline() const {
   if (next) next = std::max(*next, expires_next_at_);
   next = paged_.next_look(next);
   if (dead_.retry_at() != kNever) next = std::min(next.value_or(kNever), dead_.retry_at());
+  if (selection_ && selection_->next_retry() != kNever)
+    next = std::min(next.value_or(kNever), selection_->next_retry());
   if (settings_.expires_ms && consumers_.empty()) {
     const MonotonicMs unused_at = last_used_ + *settings_.expires_ms;
     next = next ? std::min(*next, unused_at) : unused_at;
@@ -222,6 +238,7 @@ std::optional<MonotonicMs> MessageQueue::soonest_deadline() const {
 
 void MessageQueue::on_timer(MonotonicMs now, Effects* effects) {
   expire(now, effects);
+  if (selection_) selection_->end_waits(now);
   dead_.retry(now, effects);
   if (!settings_.expires_ms || !consumers_.empty()) return;
   if (last_used_ + *settings_.expires_ms > now) return;

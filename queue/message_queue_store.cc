@@ -22,9 +22,10 @@ void MessageQueue::restore(RestoredQueue restored, Effects* effects) {
   const auto is_ready = [this](const Entry& entry) {
     if (dead_.restore(entry, last_used_)) return false;
     if (deduplication_) deduplication_->add(*entry.message, entry.seq);
+    if (selection_) selection_->note_restored(entry, last_used_);
     return true;
   };
-  paged_.restore(std::move(restored), is_ready, effects);
+  if (paged_.restore(std::move(restored), is_ready, effects)) start_selection(last_used_);
 }
 
 bool MessageQueue::may_deliver(const Entry& entry) const {
@@ -40,6 +41,7 @@ std::uint64_t MessageQueue::bytes_in_memory() const {
 
 std::uint64_t MessageQueue::page_out(std::uint64_t bytes, const PageSizes& sizes,
                                      Effects* effects) {
+  if (selection_) return selection_->page_out(bytes, sizes, unacked_in_groups(), effects);
   const auto last_unacked = [this](std::size_t level) {
     std::uint64_t last = 0;
     for (const auto& [seq, unacked] : unacked_) {
@@ -59,10 +61,15 @@ void MessageQueue::page_failed(PageNumber number, Effects* effects) {
 
 void MessageQueue::page_loaded(PageNumber number, std::vector<LoadedMessage> messages,
                                MonotonicMs now, Effects* effects) {
+  const std::uint64_t ready_before = ready_.size();
   const auto loaded =
       paged_.page_loaded(number, std::move(messages), now, deduplication_.get(), effects);
+  // A message that the disk has lost must not block its group.
+  if (selection_ && ready_.size() < ready_before) selection_->sweep();
   if (loaded != PagedMessages::Loaded::kInVain) expire(now, effects);
-  if (loaded == PagedMessages::Loaded::kIntoMemory) enforce_limits(effects);
+  // A selection may have had too many pages under way to ask for the one that a limit needs.
+  if (loaded == PagedMessages::Loaded::kIntoMemory || (selection_ && !held_back_))
+    enforce_limits(effects);
 }
 
 std::uint64_t MessageQueue::bytes_in_journal(std::uint32_t up_to) {

@@ -8,6 +8,8 @@
 
 namespace leveret::queue {
 
+class FieldReader;
+
 struct QueueOptions {
   bool durable = false;
   bool auto_delete = false;
@@ -19,6 +21,8 @@ struct QueueOptions {
   // Kept up to date by its owner: no more is read ahead of consumers than they need next. Null:
   // false.
   const bool* thrifty = nullptr;
+  // Must outlive the queue. It may be null if the queue will have neither selectors nor groups.
+  FieldReader* field_reader = nullptr;
 };
 
 // Whether a durable queue with these settings stores messages whatever their delivery_mode.

@@ -7,15 +7,20 @@
 
 namespace leveret::config {
 
-std::string group_field_problem(std::string_view text) {
+std::shared_ptr<const rule::Field> parse_group_field(std::string_view text) {
   // The parser reads conditions, and IS NULL makes one of any value.
   std::string error;
   const auto parsed = rule::parse(std::string(text) + " IS NULL", &error);
   if (parsed && parsed->op == rule::Operator::kIsNull &&
       parsed->operands.front().op == rule::Operator::kField &&
       text.find("[*]") == std::string_view::npos) {
-    return {};
+    return parsed->operands.front().field;
   }
+  return nullptr;
+}
+
+std::string group_field_problem(std::string_view text) {
+  if (parse_group_field(text)) return {};
   return "expected one field, such as routing_key, tenant, properties.correlation_id or "
          "body.customer.id; a header name with a hyphen needs double quotes";
 }

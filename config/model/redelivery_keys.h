@@ -1,11 +1,13 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "config/model/arguments.h"
+#include "config/rule/expression.h"
 #include "protocol/field_table.h"
 
 // The values for message groups and delayed retries, which are the same in queue arguments and in
@@ -17,6 +19,8 @@ inline constexpr std::string_view kRetryTypeKey = "delayed-retry-type";
 inline constexpr std::string_view kRetryMinKey = "delayed-retry-min";
 inline constexpr std::string_view kRetryMaxKey = "delayed-retry-max";
 
+// Returns null if the text is not a single field of the rule language.
+std::shared_ptr<const rule::Field> parse_group_field(std::string_view text);
 // Says why the text is not a single field of the rule language. Empty if it is one.
 std::string group_field_problem(std::string_view text);
 

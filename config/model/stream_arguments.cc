@@ -100,6 +100,19 @@ std::optional<protocol::AmqpError> parse_stream_reading(const ObjectName& stream
   return std::nullopt;
 }
 
+std::optional<protocol::AmqpError> parse_consumer_rule(
+    const ObjectName& queue, protocol::FieldTable arguments,
+    std::shared_ptr<const rule::Expression>* out) {
+  const auto value = arguments.find(kRuleArgument);
+  if (!value) return std::nullopt;
+  StreamReading reading;
+  const Complaint complaint = read_stream_argument(kRuleArgument, *value, &reading);
+  *out = std::move(reading.rule);
+  if (complaint.empty()) return std::nullopt;
+  return precondition_error("invalid arg 'x-rule' for " + stream_in_words(queue) + ": " +
+                            complaint);
+}
+
 protocol::AmqpError not_for_streams(const ObjectName& stream, std::string_view what) {
   return protocol::make_error(protocol::ReplyCode::kNotImplemented,
                               std::string(what) + " not supported by stream queues" +

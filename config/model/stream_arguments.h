@@ -39,6 +39,11 @@ std::optional<protocol::AmqpError> parse_stream_reading(const ObjectName& stream
                                                         protocol::FieldTable arguments,
                                                         StreamReading* out);
 
+// Reads x-rule alone, which classic and quorum queues have too. *out stays null without one.
+std::optional<protocol::AmqpError> parse_consumer_rule(
+    const ObjectName& queue, protocol::FieldTable arguments,
+    std::shared_ptr<const rule::Expression>* out);
+
 // Error 540, for an operation that streams do not support. `what` names it, such as "basic.get".
 protocol::AmqpError not_for_streams(const ObjectName& stream, std::string_view what);
 // Returns an error unless a stream accepts a consumer with these settings.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/core/durability/turn_journal.h"
+#include "server/core/queues/message_field_reader.h"
 #include "server/core/queues/publishing.h"
 
 namespace leveret::server {
@@ -14,12 +15,19 @@ namespace {
 constexpr std::size_t kPumpBudget = 32768;
 // About 8 ms of rule work. One message may reach many streams that all have costly filters.
 constexpr std::uint64_t kFilterWorkPerTurn = 8'000'000;
+// What one queue may spend on selectors and groups before other queues and the sockets have a turn.
+constexpr std::uint64_t kScanWorkPerPump = 1'000'000;
 constexpr MonotonicMs kLeasePollMs = 2;
 
 }  // namespace
 
 HomeQueues::HomeQueues(Loop& loop, OnIdle on_idle, QueueWatcher* watcher)
-    : loop_(loop), on_idle_(std::move(on_idle)), watcher_(watcher), dead_letters_(loop) {
+    : loop_(loop),
+      on_idle_(std::move(on_idle)),
+      watcher_(watcher),
+      dead_letters_(loop),
+      field_reader_(std::make_unique<MessageFieldReader>()) {
+  field_reader_->allow(kFilterWorkPerTurn);
   loop.on_mail<PublishMail>([&loop](const PublishMail& mail) { publish_from_mail(loop, mail); });
   loop.on_mail<SettleMail>([this](const SettleMail& mail) {
     if (QueueHost* host = find(mail.queue)) host->settle(mail.kind, mail.seqs);
@@ -94,8 +102,12 @@ void HomeQueues::deliver() {
     QueueHost* host = find(*at);
     if (host == nullptr) continue;
     host->clear_dirty();
+    field_reader_->allow(kScanWorkPerPump);
     if (host->pump(kPumpBudget)) mark_dirty(*host);
+    filter_work_ += field_reader_->spent();
   }
+  // For the publishes, acks and gets of the next iterations.
+  field_reader_->allow(kFilterWorkPerTurn);
   delivering_.clear();
 }
 

@@ -75,6 +75,7 @@ class HomeQueues {
   // Counts the rule work of a stream's filter. Above a limit, the remaining dirty queues wait for
   // the next loop iteration.
   void note_filter_work(std::uint64_t units) { filter_work_ += units; }
+  queue::FieldReader& field_reader() { return *field_reader_; }
   void report_idle(const QueueIdentity& queue, bool expired) const { on_idle_(queue, expired); }
   QueueWatcher* watcher() const { return watcher_; }
   // Effect lists not in use; see EffectsLease.
@@ -96,6 +97,7 @@ class HomeQueues {
   bool lease_expired_ = false;
   TotalsByType totals_;
   std::vector<std::unique_ptr<queue::Effects>> idle_effects_;
+  const std::unique_ptr<queue::FieldReader> field_reader_;
   std::vector<QueueId> dirty_;
   std::vector<QueueId> delivering_;
   std::uint64_t filter_work_ = 0;                   // in this loop iteration

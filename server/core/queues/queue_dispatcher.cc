@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "config/model/stream_arguments.h"
 #include "protocol/properties.h"
 #include "server/core/queues/delivery_count.h"
 #include "server/core/queues/effects_lease.h"
@@ -14,6 +15,20 @@
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
+namespace {
+
+// Leaves *selector empty if the consumer has no x-rule.
+std::optional<protocol::AmqpError> read_selector(const QueueIdentity& queue,
+                                                 const Consumer& consumer,
+                                                 std::shared_ptr<const queue::Selector>* selector) {
+  std::shared_ptr<const config::rule::Expression> rule;
+  auto error = config::parse_consumer_rule({queue.vhost, queue.name},
+                                           protocol::FieldTable(consumer.arguments), &rule);
+  if (rule) *selector = std::make_shared<queue::Selector>(std::move(rule));
+  return error;
+}
+
+}  // namespace
 
 QueueDispatcher::QueueDispatcher(Loop& loop, QueueHost& host)
     : ConsumerDispatcher(loop, host), core_(host.core()) {}
@@ -25,15 +40,19 @@ std::optional<protocol::AmqpError> QueueDispatcher::check_consumer(
   if (auto error = config::parse_consumer_arguments(
           {identity.vhost, identity.name}, protocol::FieldTable(consumer.arguments), &ignored))
     return error;
+  std::shared_ptr<const queue::Selector> selector;
+  if (auto error = read_selector(identity, consumer, &selector)) return error;
   const bool is_shared = has_consumers() || core_.settings().single_active_consumer;
   if (core_.has_exclusive_consumer() || (consumer.terms.exclusive && is_shared))
     return identity.error(protocol::ReplyCode::kAccessRefused, "in exclusive use");
   return std::nullopt;
 }
 
-ConsumerId QueueDispatcher::add_consumer(const Consumer& /*consumer*/,
+ConsumerId QueueDispatcher::add_consumer(const Consumer& consumer,
                                          const queue::ConsumerSpec& terms) {
-  return core_.add_consumer(terms, loop_.now());
+  queue::ConsumerSpec spec = terms;
+  read_selector(host_.identity(), consumer, &spec.selector);
+  return core_.add_consumer(spec, loop_.now());
 }
 
 void QueueDispatcher::remove_consumer(const ConsumerLink& link, queue::Effects* effects) {
@@ -71,11 +90,11 @@ void QueueDispatcher::settle(SettleMail::Kind kind, std::span<const MessageSeq> 
       break;
     case SettleMail::Kind::kNack:
     case SettleMail::Kind::kRecover:
-      core_.requeue(seqs, queue::ReturnKind::kReturned, effects.get());
+      core_.requeue(seqs, queue::ReturnKind::kReturned, loop_.now(), effects.get());
       break;
     case SettleMail::Kind::kFail:
     case SettleMail::Kind::kRequeue:
-      core_.requeue(seqs, queue::ReturnKind::kFailed, effects.get());
+      core_.requeue(seqs, queue::ReturnKind::kFailed, loop_.now(), effects.get());
       break;
     case SettleMail::Kind::kRelease:
       core_.release(seqs, effects.get());

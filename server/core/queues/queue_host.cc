@@ -23,10 +23,10 @@ namespace leveret::server {
 QueueHost::QueueHost(Loop& loop, QueueIdentity identity, const config::QueueSettings& settings)
     : loop_(loop),
       identity_(std::move(identity)),
-      core_(
-          {identity_.store_id != 0, identity_.auto_delete, StreamHost::core_settings(settings),
-           store_of(loop).journal_file(), paging_of(loop).page_sizes(), paging_of(loop).thrifty()},
-          loop.now()),
+      core_({identity_.store_id != 0, identity_.auto_delete, StreamHost::core_settings(settings),
+             store_of(loop).journal_file(), paging_of(loop).page_sizes(), paging_of(loop).thrifty(),
+             &queues_of(loop).field_reader()},
+            loop.now()),
       statistics_(loop.now()),
       gets_(loop, *this),
       timer_(loop, [this] { on_timer(); }) {
@@ -78,6 +78,7 @@ QueueState QueueHost::report() {
   state.memory = sizeof(QueueHost) + sizeof(QueueDispatcher) + core_.bytes_in_memory() +
                  state.depth.unacked_bytes;
   state.could_deliver = core_.consumers().any_ready();
+  state.selection = core_.selection_counts();
   dispatcher_->report(&state);
   return state;
 }
@@ -334,6 +335,8 @@ void QueueHost::execute(queue::Effects& effects) {
   }
   effects.clear();
   schedule_timer();
+  if (core_.take_wake_up()) [[unlikely]]
+    queues_of(loop_).mark_dirty(*this);
   queues_of(loop_).dead_letters().run();
 }
 

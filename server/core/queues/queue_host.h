@@ -78,8 +78,8 @@ class QueueHost final : public queue::store::StoredQueue {
   bool would_refuse(const queue::Message& message) const { return core_.would_refuse(message); }
   // Whether a new message could be a duplicate of one whose record another loop has yet to write.
   bool has_unwritten_original() const { return settings().deduplicates && core_.has_unwritten(); }
-  // Whether the queue has both consumers and ready messages.
-  bool lags() const { return core_.has_ready() && dispatcher_->has_consumers(); }
+  // Whether the queue has consumers, and ready messages that they will take.
+  bool lags() const { return core_.has_backlog() && dispatcher_->has_consumers(); }
   // Whether the last delivery was at most a millisecond ago.
   bool delivers(MonotonicMs now) const { return now - statistics_.delivered_at() <= 1; }
 
@@ -102,7 +102,11 @@ class QueueHost final : public queue::store::StoredQueue {
   void return_window(ConsumerId id, std::uint64_t bytes) { dispatcher_->return_window(id, bytes); }
   void on_lease_changed() { dispatcher_->on_lease_changed(); }
   void feed_starved() { dispatcher_->review_memory_pauses(); }
-  bool pump(std::size_t budget) { return dispatcher_->pump(budget); }
+  bool pump(std::size_t budget) {
+    // A get goes first. It may be waiting for time to scan the queue.
+    if (!gets_.empty()) gets_.serve();
+    return dispatcher_->pump(budget);
+  }
   void settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs);
 
   // Other ways to take messages.

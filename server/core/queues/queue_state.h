@@ -43,6 +43,7 @@ struct QueueState {
   MonotonicMs created_at = 0;
   MonotonicMs delivered_at = 0;  // 0: never
   bool could_deliver = false;    // a consumer has room
+  std::optional<queue::SelectionCounts> selection;
   // Of the first message, if it is in memory.
   std::optional<std::uint64_t> head_timestamp;
   std::optional<MonotonicMs> head_age_ms;

@@ -5,9 +5,6 @@
 
 #include "config/model/refusals.h"
 #include "config/model/router_binding.h"
-#include "config/model/router_settings.h"
-#include "exchange/content/message_fields.h"
-#include "exchange/router.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/stream_host.h"
 #include "server/runtime/process/log_area.h"
@@ -21,17 +18,7 @@ std::function<Filtered(const queue::Message&)> rule_filter(
     HomeQueues& queues, const std::shared_ptr<const config::rule::Expression>& rule) {
   if (!rule) return nullptr;
   return [&queues, rule](const queue::Message& message) {
-    thread_local exchange::MessageFields fields;
-    protocol::BasicProperties properties;
-    protocol::parse_properties(message.properties(), &properties);
-    const exchange::RouteRequest request{message.exchange(),
-                                         message.routing_key(),
-                                         {},
-                                         properties.headers.value_or(protocol::FieldTable()),
-                                         message.properties(),
-                                         message.body()};
-    fields.forget();
-    fields.show(request, config::RouterSettings().body_bytes_max);
+    config::rule::FieldSource& fields = queues.field_reader().open(message);
     const bool accepted = config::rule::holds(*rule, fields);
     queues.note_filter_work(fields.budget().spent());
     // The cost of one delivery in units of rule work. Costly filters use up the pump's budget.

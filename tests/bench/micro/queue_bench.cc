@@ -130,7 +130,7 @@ void BM_Requeue(benchmark::State& state) {
   std::reverse(seqs.begin(), seqs.end());
   effects.clear();
   for (auto _ : state) {
-    queue.requeue(seqs, ReturnKind::kFailed, &effects);
+    queue.requeue(seqs, ReturnKind::kFailed, 0, &effects);
     while (queue.pump(0, 256, &effects)) effects.clear();
     effects.clear();
   }

@@ -70,7 +70,7 @@ TEST_F(DeduplicatingQueue, AValueStaysWhileItsMessageIsUnacked) {
   publish("a");
   const MessageSeq seq = take();
   EXPECT_TRUE(holds("a"));
-  queue.requeue(std::vector{seq}, ReturnKind::kFailed, &effects);
+  queue.requeue(std::vector{seq}, ReturnKind::kFailed, 0, &effects);
   EXPECT_TRUE(holds("a"));
   queue.ack(take(), &effects);
   EXPECT_FALSE(holds("a"));

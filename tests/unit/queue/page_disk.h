@@ -44,6 +44,14 @@ class PageDisk {
     if (reads_.empty()) return false;
     const PageNumber number = reads_.front();
     reads_.erase(reads_.begin());
+    queue_.page_loaded(number, read(number), now, effects);
+    return true;
+  }
+
+  // As if the page were corrupt.
+  void lose(PageNumber number) { written_.erase(number); }
+
+  std::vector<LoadedMessage> read(PageNumber number) const {
     std::vector<LoadedMessage> messages;
     const auto at = written_.find(number);
     if (at != written_.end()) {
@@ -52,8 +60,7 @@ class PageDisk {
                             entry.redelivered});
       }
     }
-    queue_.page_loaded(number, std::move(messages), now, effects);
-    return true;
+    return messages;
   }
 
  private:

@@ -363,7 +363,7 @@ class Pair {
     if (command.c % 2 == 0) std::reverse(seqs.begin(), seqs.end());
     std::vector<MessageSeq> typed;
     for (std::uint64_t seq : seqs) typed.emplace_back(seq);
-    queue_.requeue(typed, ReturnKind::kFailed, &effects_);
+    queue_.requeue(typed, ReturnKind::kFailed, now_, &effects_);
     model_.requeue(seqs);
   }
 

@@ -46,7 +46,7 @@ class ReturnedPages : public testing::Test {
   void give_back(std::uint64_t first, std::uint64_t last) {
     std::vector<MessageSeq> seqs;
     for (std::uint64_t seq = first; seq <= last; ++seq) seqs.emplace_back(seq);
-    queue_.requeue(seqs, ReturnKind::kFailed, &effects_);
+    queue_.requeue(seqs, ReturnKind::kFailed, 0, &effects_);
   }
 
   MessageQueue queue_{options(), 0};

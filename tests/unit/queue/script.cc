@@ -150,7 +150,7 @@ void Script::ack(std::string_view name) {
 void Script::requeue(const std::vector<std::string>& names) {
   std::vector<MessageSeq> seqs;
   for (const std::string& name : names) seqs.push_back(seq_of(name));
-  queue_.requeue(seqs, ReturnKind::kFailed, &effects_);
+  queue_.requeue(seqs, ReturnKind::kFailed, now_, &effects_);
   collect();
 }
 

@@ -112,7 +112,7 @@ void SmallBroker::ack(StoreId id) {
 void SmallBroker::requeue(StoreId id) {
   Effects effects;
   const auto seqs = std::exchange(find(id).unacked, {});
-  find(id).core().requeue(seqs, ReturnKind::kFailed, &effects);
+  find(id).core().requeue(seqs, ReturnKind::kFailed, 0, &effects);
   execute(find(id), &effects);
   run();
 }

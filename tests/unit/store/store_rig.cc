@@ -88,7 +88,7 @@ void StoreRig::Queue::ack(std::uint64_t seq) {
 void StoreRig::Queue::requeue(std::uint64_t seq) {
   Effects effects;
   const std::array seqs{MessageSeq(seq)};
-  core_.requeue(seqs, ReturnKind::kFailed, &effects);
+  core_.requeue(seqs, ReturnKind::kFailed, 0, &effects);
   execute(effects);
 }
 

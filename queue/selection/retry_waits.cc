@@ -1,0 +1,126 @@
+#include "queue/selection/retry_waits.h"
+
+#include <algorithm>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "protocol/properties.h"
+#include "queue/message_headers.h"
+
+namespace leveret::queue {
+namespace {
+
+constexpr std::string_view kRetryTimeHeader = "x-leveret-retry-at";
+// A hundred years. Sums and products of such times do not overflow.
+constexpr MonotonicMs kRetryDelayMax = MonotonicMs{100} * 365 * 86'400'000;
+
+// The header's value is the time since the publish, times two. It is odd if the message had no
+// header table, so that the table can be removed with the header.
+struct RetryTime {
+  MonotonicMs since_publish = 0;
+  bool added_table = false;
+};
+
+std::optional<RetryTime> find_retry_time(const protocol::BasicProperties& properties) {
+  const auto header =
+      properties.headers ? properties.headers->find(kRetryTimeHeader) : std::nullopt;
+  const std::int64_t value = header ? header->integer().value_or(-1) : -1;
+  if (value < 0) return std::nullopt;
+  return RetryTime{std::min(value / 2, 2 * kRetryDelayMax), value % 2 != 0};
+}
+
+// Copies the message with this retry time in place of its own.
+MessageRef replace_retry_time(const Message& message, protocol::BasicProperties properties,
+                              std::optional<MonotonicMs> since_publish) {
+  const auto before = find_retry_time(properties);
+  const bool added_table = before ? before->added_table : !properties.headers;
+  protocol::FieldTableBuilder builder;
+  for (const auto& header : properties.headers.value_or(protocol::FieldTable())) {
+    if (header.name != kRetryTimeHeader) builder.value(header.name, header.value);
+  }
+  if (since_publish) builder.int64(kRetryTimeHeader, 2 * *since_publish + (added_table ? 1 : 0));
+  const std::string table = builder.take();
+  properties.headers = protocol::FieldTable(table);
+  if (table.empty() && added_table) properties.headers.reset();
+  const std::string encoded = protocol::encode_properties(properties);
+  return rebuilt(message,
+                 {.properties = encoded, .verified_sender = message.has_verified_sender()});
+}
+
+protocol::BasicProperties parsed_properties(const Message& message) {
+  protocol::BasicProperties properties;
+  protocol::parse_properties(message.properties(), &properties);
+  return properties;
+}
+
+}  // namespace
+
+MonotonicMs longest_retry_delay(const config::QueueSettings& settings) {
+  const MonotonicMs shortest = settings.retry_min_ms.value_or(0);
+  return std::min(settings.retry_max_ms.value_or(shortest), kRetryDelayMax);
+}
+
+MonotonicMs retry_delay(const config::QueueSettings& settings, bool failed,
+                        std::uint32_t delivery_count) {
+  using config::RetryType;
+  if (!has_retries(settings)) return 0;
+  if (settings.retry_type == (failed ? RetryType::kReturned : RetryType::kFailed)) return 0;
+  const MonotonicMs longest = longest_retry_delay(settings);
+  const MonotonicMs step = settings.retry_min_ms.value_or(0);
+  const MonotonicMs steps = std::max<std::uint32_t>(delivery_count, 1);
+  return step > longest / steps ? longest : step * steps;
+}
+
+void write_retry_time(Entry& entry, MonotonicMs due) {
+  entry.message = replace_retry_time(*entry.message, parsed_properties(*entry.message),
+                                     std::max<MonotonicMs>(due - entry.published_at, 0));
+}
+
+std::optional<MonotonicMs> read_retry_time(const Entry& entry) {
+  const auto time = find_retry_time(parsed_properties(*entry.message));
+  if (!time) return std::nullopt;
+  return entry.published_at + time->since_publish;
+}
+
+MessageRef without_retry_time(const MessageRef& message) {
+  const protocol::BasicProperties properties = parsed_properties(*message);
+  if (!find_retry_time(properties)) return message;
+  return replace_retry_time(*message, properties, std::nullopt);
+}
+
+void RetryWaits::add(MessagePlace place, MonotonicMs due) {
+  due_[place.seq] = due;
+  adjust_capacity(due_);
+  heap_.push_back({due, place});
+  std::push_heap(heap_.begin(), heap_.end(), std::greater<>());
+}
+
+bool RetryWaits::is_current(const Wait& wait) const {
+  const auto found = due_.find(wait.place.seq);
+  return found != due_.end() && found->second == wait.due;
+}
+
+void RetryWaits::remove(std::uint64_t seq) {
+  if (due_.empty() || due_.erase(seq) == 0) return;
+  adjust_capacity(due_);
+  constexpr std::size_t kSlack = 1024;
+  if (heap_.capacity() <= kSlack + 4 * due_.size()) return;
+  std::erase_if(heap_, [this](const Wait& wait) { return !is_current(wait); });
+  std::make_heap(heap_.begin(), heap_.end(), std::greater<>());
+  heap_.shrink_to_fit();
+}
+
+std::optional<MessagePlace> RetryWaits::take_due(MonotonicMs now) {
+  while (!heap_.empty() && heap_.front().due <= now) {
+    std::pop_heap(heap_.begin(), heap_.end(), std::greater<>());
+    const Wait wait = heap_.back();
+    heap_.pop_back();
+    if (!is_current(wait)) continue;
+    remove(wait.place.seq);
+    return wait.place;
+  }
+  return std::nullopt;
+}
+
+}  // namespace leveret::queue

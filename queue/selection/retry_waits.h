@@ -1,0 +1,60 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "config/model/arguments.h"
+#include "queue/entry.h"
+#include "queue/selection/message_place.h"
+
+namespace leveret::queue {
+
+inline bool has_retries(const config::QueueSettings& settings) {
+  return settings.retry_type.value_or(config::RetryType::kDisabled) !=
+             config::RetryType::kDisabled &&
+         settings.retry_min_ms.value_or(0) > 0;
+}
+
+// How long a returned message waits, in milliseconds; 0: not at all. `failed` is true for a
+// rejection or a lost consumer, and false for basic.nack.
+MonotonicMs retry_delay(const config::QueueSettings& settings, bool failed,
+                        std::uint32_t delivery_count);
+// The longest result of retry_delay().
+MonotonicMs longest_retry_delay(const config::QueueSettings& settings);
+
+// The time of a retry is stored in a header of the message, so it passes through the journal, pages
+// and replicas like the rest of the message. store/LOG_FORMAT.md describes the header.
+void write_retry_time(Entry& entry, MonotonicMs due);
+std::optional<MonotonicMs> read_retry_time(const Entry& entry);
+// Returns the message as it was published.
+MessageRef without_retry_time(const MessageRef& message);
+
+// The ready messages of one queue that wait for their retry.
+class RetryWaits {
+ public:
+  void add(MessagePlace place, MonotonicMs due);
+  // Does nothing for a message that does not wait.
+  void remove(std::uint64_t seq);
+  bool contains(std::uint64_t seq) const { return !due_.empty() && due_.contains(seq); }
+  std::uint64_t size() const { return due_.size(); }
+  // No wait ends before this time. kNever: no message waits.
+  MonotonicMs next_due() const { return heap_.empty() ? kNever : heap_.front().due; }
+  // Removes one message whose wait has ended by `now`, and returns it.
+  std::optional<MessagePlace> take_due(MonotonicMs now);
+
+ private:
+  struct Wait {
+    MonotonicMs due = 0;
+    MessagePlace place;
+    bool operator>(const Wait& other) const { return due > other.due; }
+  };
+
+  bool is_current(const Wait& wait) const;
+
+  CountedMap<MonotonicMs> due_;  // By seq.
+  // Earliest first. It may still list messages that were removed.
+  std::vector<Wait, CountedAllocator<Wait>> heap_;
+};
+
+}  // namespace leveret::queue

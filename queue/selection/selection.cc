@@ -1,0 +1,416 @@
+#include "queue/selection/selection.h"
+
+#include <algorithm>
+
+#include "config/model/redelivery_keys.h"
+#include "protocol/base/assert.h"
+
+namespace leveret::queue {
+namespace {
+
+// In units of rule work: finding a message, and opening its properties.
+constexpr std::uint64_t kStepWork = 32;
+constexpr std::uint64_t kOpenWork = 32;
+
+bool has_credit(const ConsumerSet::Group& group) {
+  return !group.ready.empty();
+}
+
+}  // namespace
+
+Selection::Selection(Parts parts, const Unacked& unacked, MonotonicMs now)
+    : parts_(std::move(parts)),
+      exists_([this](MessagePlace place) {
+        return parts_.paged.locate(place.level, place.seq).seq == place.seq ||
+               parts_.is_unacked(place.seq);
+      }),
+      started_at_(now) {
+  regroup(unacked);
+}
+
+void Selection::regroup(const Unacked& unacked) {
+  const auto& group_by = parts_.settings.group_by;
+  group_field_ = group_by ? config::parse_group_field(*group_by) : nullptr;
+  groups_ = {};
+  fields_ = nullptr;
+  if (group_field_) {
+    for (const Entry* entry : unacked) add_to_group(*entry);
+  }
+  grouped_up_to_ = 0;
+  restart_scans();
+}
+
+void Selection::cancel_retries() {
+  if (std::exchange(waits_, {}).size() > 0) restart_scans();
+}
+
+void Selection::restart_scans() {
+  for (const auto& group : parts_.consumers.groups()) group->scan.restart_at(0);
+  get_scan_.restart_at(0);
+  wake_up_ = true;
+}
+
+QueueConsumer* Selection::offer(const Entry& entry) {
+  const std::uint64_t seq = entry.seq.value;
+  const bool is_first = parts_.ready.empty();
+  fields_ = nullptr;
+  searchers_.clear();
+  for (const auto& group : parts_.consumers.groups()) {
+    if (is_first) group->scan.pass_all(seq - 1);
+    if (group->scan.has_seen_all(seq - 1)) searchers_.push_back({&group->scan, group.get()});
+  }
+  lags_ = true;
+  const auto can_take = [](const Searcher& searcher) { return has_credit(*searcher.group); };
+  if (std::ranges::none_of(searchers_, can_take) || !has_time()) return nullptr;
+
+  // A scan that has seen all messages has also added them to their groups.
+  const bool is_free = !group_field_ || add_to_group(entry);
+  ConsumerSet::Group* taker = nullptr;
+  for (const Searcher& searcher : searchers_) {
+    if (!is_free) break;
+    if (!can_take(searcher)) continue;
+    if (!has_time()) break;
+    if (matches(searcher, entry)) {
+      taker = searcher.group;
+      break;
+    }
+    searcher.scan->pass_all(seq);
+  }
+  if (taker != nullptr || !is_free) {
+    for (const Searcher& searcher : searchers_) searcher.scan->pass_all(seq);
+  }
+  update_lag();
+  return taker == nullptr ? nullptr : &parts_.consumers.next_of(*taker);
+}
+
+Selection::Found Selection::find_for_consumers(MonotonicMs now, Effects* effects) {
+  searchers_.clear();
+  for (const auto& group : parts_.consumers.groups()) {
+    if (has_credit(*group) && !group->scan.has_seen_all(parts_.last_seq))
+      searchers_.push_back({&group->scan, group.get()});
+  }
+  Found found;
+  if (!searchers_.empty()) found = has_time() ? search(now, effects) : Found{.pending = true};
+  if (found.entry == nullptr) update_lag();
+  return found;
+}
+
+Selection::Found Selection::find_for_get(MonotonicMs now, Effects* effects) {
+  searchers_.assign({{&get_scan_, nullptr}});
+  return search(now, effects);
+}
+
+Selection::Found Selection::search(MonotonicMs now, Effects* effects) {
+  fields_ = nullptr;
+  const std::size_t searching = searchers_.size();
+  for (std::size_t level = parts_.ready.highest() + 1; level-- > 0;) {
+    if (parts_.ready.size(level) == 0) continue;
+    const Found found = search_level(level, now, effects);
+    if (found.entry != nullptr || found.pending) return found;
+  }
+  for (const Searcher& searcher : searchers_) searcher.scan->pass_all(parts_.last_seq);
+  return {.pending = searchers_.size() < searching};
+}
+
+// The scans that are furthest behind go first. So scans meet, and then share the work of reading
+// and parsing each message.
+Selection::Found Selection::search_level(std::size_t level, MonotonicMs now, Effects* effects) {
+  while (!searchers_.empty()) {
+    std::uint64_t from = kEverything;
+    for (const Searcher& searcher : searchers_) from = std::min(from, searcher.scan->next(level));
+    const PagedMessages::Located next = parts_.paged.locate(level, from);
+    if (next.seq == kEverything) break;
+    spend(kStepWork + 4 * searchers_.size());
+    involve(level, next.seq);
+
+    const bool is_grouped = !group_field_ || next.seq <= grouped_up_to_;
+    if (involved_.empty() || (is_grouped && waits_.contains(next.seq))) {
+      pass_involved(level, next.seq);
+    } else if (next.entry == nullptr) {
+      if (!fetch(level, next.page, effects)) suspend_involved();
+    } else if (!is_grouped && parts_.ready.levels() > 1 && grouped_up_to_ + 1 < next.seq) {
+      // An older message of the same group may have a lower priority.
+      if (!group_before(next.seq, effects)) suspend_involved();
+      if (grouped_up_to_ + 1 == next.seq) continue;
+    } else if (!is_available(*next.entry, now)) {
+      pass_involved(level, next.seq);
+    } else {
+      for (const Searcher& searcher : involved_) {
+        if (matches(searcher, *next.entry)) return {next.entry, searcher.group};
+        searcher.scan->pass(level, next.seq);
+        if (!has_time()) break;
+      }
+    }
+    if (!has_time()) return {.pending = true};
+  }
+  for (const Searcher& searcher : searchers_) searcher.scan->pass(level, parts_.last_seq);
+  return {};
+}
+
+void Selection::involve(std::size_t level, std::uint64_t seq) {
+  involved_.clear();
+  for (const Searcher& searcher : searchers_) {
+    if (searcher.scan->advance_to(level, seq)) involved_.push_back(searcher);
+  }
+}
+
+void Selection::pass_involved(std::size_t level, std::uint64_t seq) {
+  for (const Searcher& searcher : involved_) searcher.scan->pass(level, seq);
+}
+
+void Selection::suspend_involved() {
+  // Both lists are in the same order.
+  auto next = involved_.begin();
+  auto kept = searchers_.begin();
+  for (const Searcher& searcher : searchers_) {
+    if (next != involved_.end() && next->scan == searcher.scan) {
+      ++next;
+    } else {
+      *kept++ = searcher;
+    }
+  }
+  searchers_.erase(kept, searchers_.end());
+}
+
+Entry Selection::take(const Found& found) {
+  const MessageSeq seq = found.entry->seq;
+  pass_involved(parts_.ready.level_of(*found.entry->message), seq.value);
+  std::optional<Entry> entry = parts_.ready.take(seq, found.entry->message->priority());
+  LEVERET_ASSERT(entry.has_value());
+  if (entry->redelivered) entry->message = without_retry_time(entry->message);
+  return std::move(*entry);
+}
+
+bool Selection::is_available(const Entry& entry, MonotonicMs now) {
+  const std::uint64_t seq = entry.seq.value;
+  if (group_field_) {
+    const bool is_follower =
+        seq > grouped_up_to_ ? !add_to_group(entry) : !groups_.is_head(seq) && key_of(entry);
+    if (is_follower) return false;
+  }
+  note_restored(entry, now);
+  return !waits_.contains(seq);
+}
+
+bool Selection::group_before(std::uint64_t seq, Effects* effects) {
+  while (has_time()) {
+    PagedMessages::Located oldest;
+    std::size_t oldest_level = 0;
+    for (std::size_t level = 0; level < parts_.ready.levels(); ++level) {
+      if (parts_.ready.size(level) == 0) continue;
+      spend(kStepWork);
+      const PagedMessages::Located next = parts_.paged.locate(level, grouped_up_to_ + 1);
+      if (next.seq >= oldest.seq) continue;
+      oldest = next;
+      oldest_level = level;
+    }
+    if (oldest.seq >= seq) {
+      grouped_up_to_ = seq - 1;
+      return true;
+    }
+    if (oldest.entry != nullptr) {
+      add_to_group(*oldest.entry);
+    } else if (!fetch(oldest_level, oldest.page, effects)) {
+      return false;
+    }
+  }
+  return false;
+}
+
+bool Selection::add_to_group(const Entry& entry) {
+  grouped_up_to_ = entry.seq.value;
+  const std::optional<GroupKey> key = key_of(entry);
+  return !key || groups_.add(*key, place_of(entry));
+}
+
+void Selection::note_restored(const Entry& entry, MonotonicMs now) {
+  if (!entry.redelivered || !has_retries(parts_.settings) || waits_.contains(entry.seq.value))
+    return;
+  // The limit allows for a changed policy, a clock that was set back, and a publisher's own header.
+  const MonotonicMs latest = started_at_ + longest_retry_delay(parts_.settings);
+  if (now >= latest) return;
+  const MonotonicMs due = std::min(read_retry_time(entry).value_or(now), latest);
+  if (due > now) waits_.add(place_of(entry), due);
+}
+
+bool Selection::fetch(std::size_t level, PageNumber page, Effects* effects) {
+  const Page& wanted = *parts_.paged.find_page(page);
+  const bool is_new = !wanted.fetched;
+  const std::uint64_t last = wanted.alive.last();
+  if (parts_.paged.fetch(page, effects)) return true;
+  if (!is_new || !wanted.fetched) return false;
+  // A scan that has come this far in order will need the next page too.
+  const bool is_in_order = std::ranges::any_of(
+      involved_, [&](const Searcher& searcher) { return searcher.scan->cursor(level) < last; });
+  const Page* following = is_in_order ? parts_.paged.page_reaching(level, last + 1) : nullptr;
+  if (following != nullptr && following->stored) parts_.paged.fetch(following->number, effects);
+  // A scan of a long backlog must not push the messages of other queues out of memory.
+  constexpr std::uint32_t kFetchesPerUnload = 4;
+  if (++fetches_ % kFetchesPerUnload != 0) return false;
+  for (std::size_t each = 0; each < parts_.ready.levels(); ++each) {
+    if (parts_.ready.size(each) > 0)
+      Eviction(parts_.ready, parts_.paged, each, pins(each, 0)).unload_pages();
+  }
+  return false;
+}
+
+config::rule::FieldSource& Selection::fields_of(const Entry& entry) {
+  // An exceeded budget may have left the body half parsed.
+  if (fields_ == nullptr || fields_seq_ != entry.seq || fields_->budget().exceeded()) {
+    fields_ = &parts_.reader->open(*entry.message);
+    fields_seq_ = entry.seq;
+    spend(kOpenWork);
+  }
+  // Each consumer has a budget of its own, so that one costly rule does not affect the others.
+  fields_->budget() = config::rule::WorkBudget();
+  return *fields_;
+}
+
+std::optional<GroupKey> Selection::key_of(const Entry& entry) {
+  config::rule::FieldSource& fields = fields_of(entry);
+  const std::optional<GroupKey> key = group_key(fields.get(*group_field_));
+  spend(fields.budget().spent());
+  return key;
+}
+
+bool Selection::matches(const Searcher& searcher, const Entry& entry) {
+  if (searcher.group == nullptr || !searcher.group->selector) return true;
+  config::rule::FieldSource& fields = fields_of(entry);
+  const bool holds = config::rule::holds(*searcher.group->selector->rule, fields);
+  spend(fields.budget().spent());
+  if (!fields.budget().exceeded()) return holds;
+  ++too_costly_;
+  return false;
+}
+
+void Selection::spend(std::uint64_t units) const {
+  if (parts_.reader != nullptr) parts_.reader->spend(units);
+}
+
+bool Selection::has_time() {
+  if (parts_.reader == nullptr || parts_.reader->has_time()) return true;
+  wake_up_ = true;
+  return false;
+}
+
+MessagePlace Selection::place_of(const Entry& entry) const {
+  return MessagePlace::of(entry.seq.value, parts_.ready.level_of(*entry.message));
+}
+
+void Selection::make_available(MessagePlace place) {
+  const std::uint64_t ready = parts_.ready.size();
+  for (const auto& group : parts_.consumers.groups())
+    group->scan.look_again(place.level, place.seq, ready);
+  get_scan_.look_again(place.level, place.seq, ready);
+  wake_up_ = true;
+}
+
+void Selection::note_returned(const Entry& entry, std::optional<MonotonicMs> due) {
+  parts_.paged.note_changed(entry);
+  if (due) return waits_.add(place_of(entry), *due);
+  make_available(place_of(entry));
+}
+
+void Selection::note_removed(MessageSeq seq) {
+  waits_.remove(seq.value);
+  if (!group_field_) return;
+  if (const auto head = groups_.remove(seq.value, exists_)) make_available(*head);
+  // Followers that expire or are dropped would pile up behind a head that stays.
+  constexpr std::uint64_t kSlack = 1024;
+  if (groups_.followers() > kSlack + 2 * (parts_.ready.size() + unacked_followers_)) sweep();
+}
+
+void Selection::sweep() {
+  for (const MessagePlace head : groups_.sweep(exists_)) make_available(head);
+  unacked_followers_ = groups_.followers() - std::min(groups_.followers(), parts_.ready.size());
+}
+
+void Selection::end_waits(MonotonicMs now) {
+  // A million waits can end at the same time. The timer then runs again at once.
+  constexpr int kWaitsAtOnce = 4096;
+  for (int i = 0; i < kWaitsAtOnce; ++i) {
+    const std::optional<MessagePlace> place = waits_.take_due(now);
+    if (!place) return;
+    make_available(*place);
+  }
+}
+
+bool Selection::is_behind() const {
+  return std::ranges::any_of(parts_.consumers.groups(), [this](const auto& group) {
+    return has_credit(*group) && !group->scan.has_seen_all(parts_.last_seq);
+  });
+}
+
+void Selection::update_lag() {
+  lags_ = std::ranges::any_of(parts_.consumers.groups(), [this](const auto& group) {
+    return parts_.consumers.is_active(*group) && !group->scan.has_seen_all(parts_.last_seq);
+  });
+}
+
+std::vector<Pin> Selection::pins(std::size_t level, std::uint64_t bytes) const {
+  std::vector<Pin> found;
+  const auto pin = [&](std::uint64_t from) {
+    const PagedMessages::Located next = parts_.paged.locate(level, from);
+    if (next.entry != nullptr) found.push_back({next.seq, bytes});
+  };
+  const auto pin_scan = [&](const Scan& scan) {
+    pin(scan.next(level));
+    if (scan.next(level) <= scan.cursor(level)) pin(scan.cursor(level) + 1);
+  };
+  for (const auto& group : parts_.consumers.groups()) pin_scan(group->scan);
+  // Until the first basic.get this is the front, where a length limit drops messages.
+  pin_scan(get_scan_);
+  if (parts_.settings.max_length || parts_.settings.max_length_bytes) pin(0);
+  if (group_field_) pin(grouped_up_to_ + 1);
+  return found;
+}
+
+std::uint64_t Selection::page_out(std::uint64_t bytes, const PageSizes& sizes,
+                                  const Unacked& unacked, Effects* effects) {
+  // By default this covers a page that has just been read, and the next one.
+  constexpr std::uint64_t kScanKeepsTimes = 8;
+  constexpr std::uint64_t kGroupKeepsPart = 4;
+  std::uint64_t freed = 0;
+  for (std::size_t level = 0; level < parts_.ready.levels() && freed < bytes; ++level) {
+    if (parts_.ready.size(level) == 0) continue;
+    std::vector<Pin> kept = pins(level, kScanKeepsTimes * sizes.keep_bytes);
+    // The next message of a group is often close behind its head.
+    for (const Entry* entry : unacked) {
+      if (place_of(*entry).level == level)
+        kept.push_back({entry->seq.value, sizes.keep_bytes / kGroupKeepsPart});
+    }
+    freed += Eviction(parts_.ready, parts_.paged, level, std::move(kept))
+                 .page_out(bytes - freed, sizes, effects);
+  }
+  return std::min(freed, bytes);
+}
+
+SelectionCounts Selection::counts() const {
+  return {waits_.size(), groups_.size(), count_unmatched(), too_costly_};
+}
+
+std::uint64_t Selection::count_unmatched() const {
+  std::vector<const Scan*> scans;
+  for (const auto& group : parts_.consumers.groups()) {
+    if (!parts_.consumers.is_active(*group)) continue;
+    if (!group->selector) return 0;
+    scans.push_back(&group->scan);
+  }
+  if (scans.empty()) return 0;
+  const std::uint64_t ready = parts_.ready.size();
+  const auto has_seen_all = [this](const Scan* scan) {
+    return scan->has_seen_all(parts_.last_seq);
+  };
+  if (std::ranges::all_of(scans, has_seen_all))
+    return ready - std::min(ready, waits_.size() + groups_.followers());
+  // Busy consumers have not seen everything, but they may all have passed the oldest message.
+  for (std::size_t level = 0; level < parts_.ready.levels(); ++level) {
+    const std::uint64_t oldest = parts_.paged.locate(level, 0).seq;
+    const auto has_passed = [&](const Scan* scan) { return scan->next(level) > oldest; };
+    const bool may_follow = groups_.followers() > 0 && !groups_.is_head(oldest);
+    if (!may_follow && !waits_.contains(oldest) && std::ranges::all_of(scans, has_passed)) return 1;
+  }
+  return 0;
+}
+
+}  // namespace leveret::queue

@@ -1,0 +1,163 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "config/model/arguments.h"
+#include "queue/consumer_set.h"
+#include "queue/effects.h"
+#include "queue/paged_messages.h"
+#include "queue/ready_list.h"
+#include "queue/selection/eviction.h"
+#include "queue/selection/message_groups.h"
+#include "queue/selection/retry_waits.h"
+#include "queue/selection/scan.h"
+#include "queue/selection/selector.h"
+
+namespace leveret::queue {
+
+// Why ready messages are not delivered.
+struct SelectionCounts {
+  std::uint64_t delayed = 0;    // Messages that wait for their retry.
+  std::uint64_t groups = 0;     // Groups that have a message which a scan has reached.
+  std::uint64_t unmatched = 0;  // At least so many messages match no consumer.
+  // How often a rule has exceeded the work limit. Such a message counts as not matching.
+  std::uint64_t too_costly = 0;
+};
+
+// Chooses the next message of a queue that has selective consumers, message groups or delayed
+// retries. README.md in this folder explains the design.
+//
+// A message is available if it is ready, does not wait for a retry, and is the head of its group or
+// has none. A consumer gets the first available message that its rule matches.
+//
+// Lifetime: a member of its MessageQueue, as is everything in Parts except the reader.
+class Selection {
+ public:
+  struct Parts {
+    const config::QueueSettings& settings;
+    ReadyList& ready;
+    PagedMessages& paged;
+    ConsumerSet& consumers;
+    const std::uint64_t& last_seq;
+    FieldReader* reader;  // May be null if the queue has neither selectors nor groups.
+    std::function<bool(std::uint64_t seq)> is_unacked;
+  };
+  using Unacked = std::vector<const Entry*>;
+
+  // `unacked` is sorted by seq, and empty if the queue has no groups, here and below.
+  Selection(Parts parts, const Unacked& unacked, MonotonicMs now);
+  Selection(const Selection&) = delete;
+  Selection& operator=(const Selection&) = delete;
+
+  // Must be called after group_by has changed.
+  void regroup(const Unacked& unacked);
+  // Ends all waits for retries.
+  void cancel_retries();
+
+  // For the newest message, before it joins the ready list. Returns the consumer that must get it
+  // at once, or null.
+  QueueConsumer* offer(const Entry& entry);
+
+  struct Found {
+    const Entry* entry = nullptr;  // Valid until the queue changes.
+    ConsumerSet::Group* group = nullptr;
+    // There is no entry yet, because a page is being read or the time is used up.
+    bool pending = false;
+  };
+  Found find_for_consumers(MonotonicMs now, Effects* effects);
+  Found find_for_get(MonotonicMs now, Effects* effects);
+  // Takes the result of the last search off the ready list.
+  Entry take(const Found& found);
+
+  // For an entry that is about to return to the ready list. It is available at `due`, or at once.
+  void note_returned(const Entry& entry, std::optional<MonotonicMs> due);
+  // For an entry that recovery has read. The others are examined when a scan reaches them.
+  void note_restored(const Entry& entry, MonotonicMs now);
+  // The message has left the queue.
+  void note_removed(MessageSeq seq);
+  // Messages have left the queue without note_removed().
+  void sweep();
+
+  MonotonicMs next_retry() const { return waits_.next_due(); }
+  void end_waits(MonotonicMs now);
+
+  // Whether a consumer with credit has not looked at every message.
+  bool is_behind() const;
+  // The same for all consumers, as of the last search or offer.
+  bool lags() const { return lags_; }
+  // Whether a search may succeed that has failed before. Resets the answer.
+  bool take_wake_up() { return std::exchange(wake_up_, false); }
+  void wake_up() { wake_up_ = true; }
+
+  // See MessageQueue::page_out().
+  std::uint64_t page_out(std::uint64_t bytes, const PageSizes& sizes, const Unacked& unacked,
+                         Effects* effects);
+  SelectionCounts counts() const;
+
+ private:
+  // A scan that takes part in the current search.
+  struct Searcher {
+    Scan* scan = nullptr;
+    ConsumerSet::Group* group = nullptr;  // Null for basic.get.
+  };
+
+  Found search(MonotonicMs now, Effects* effects);
+  Found search_level(std::size_t level, MonotonicMs now, Effects* effects);
+  // Lists in involved_ the searchers whose next message is `seq`.
+  void involve(std::size_t level, std::uint64_t seq);
+  void pass_involved(std::size_t level, std::uint64_t seq);
+  // The involved searchers wait for a page, and take no further part in this search.
+  void suspend_involved();
+  // REQUIRES: all earlier messages are in their groups.
+  bool is_available(const Entry& entry, MonotonicMs now);
+  // Adds all messages before `seq` to their groups. False: that is not finished.
+  bool group_before(std::uint64_t seq, Effects* effects);
+  // Returns false for a follower. REQUIRES: all earlier messages have been added.
+  bool add_to_group(const Entry& entry);
+  // True: the messages of the page are in memory now.
+  bool fetch(std::size_t level, PageNumber page, Effects* effects);
+
+  config::rule::FieldSource& fields_of(const Entry& entry);
+  std::optional<GroupKey> key_of(const Entry& entry);
+  bool matches(const Searcher& searcher, const Entry& entry);
+  void spend(std::uint64_t units) const;
+  bool has_time();
+
+  MessagePlace place_of(const Entry& entry) const;
+  void make_available(MessagePlace place);
+  void restart_scans();
+  void update_lag();
+  std::vector<Pin> pins(std::size_t level, std::uint64_t bytes) const;
+  std::uint64_t count_unmatched() const;
+
+  const Parts parts_;
+  const MessageGroups::Exists exists_;
+  const MonotonicMs started_at_;
+  std::shared_ptr<const config::rule::Field> group_field_;  // Null: there are no groups.
+  MessageGroups groups_;
+  std::uint64_t grouped_up_to_ = 0;  // All ready messages up to this seq are in their groups.
+  // Followers that are unacked, because they were delivered before group_by was set.
+  std::uint64_t unacked_followers_ = 0;
+  RetryWaits waits_;
+  Scan get_scan_;
+
+  // The state of one search. They are members so that a search allocates nothing.
+  std::vector<Searcher> searchers_;
+  std::vector<Searcher> involved_;
+  config::rule::FieldSource* fields_ = nullptr;  // Of the message `fields_seq_`, or null.
+  MessageSeq fields_seq_;
+
+  std::uint64_t too_costly_ = 0;
+  std::uint32_t fetches_ = 0;
+  bool lags_ = true;
+  bool wake_up_ = false;
+};
+
+}  // namespace leveret::queue

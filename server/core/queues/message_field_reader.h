@@ -1,0 +1,20 @@
+#pragma once
+
+#include "exchange/content/message_fields.h"
+#include "exchange/router.h"
+#include "queue/selection/selector.h"
+
+namespace leveret::server {
+
+// Gives consumers' rules and x-group-by the same view of a message that a router's rules have.
+// Only the loop whose HomeQueues owns the reader uses it.
+class MessageFieldReader final : public queue::FieldReader {
+ public:
+  config::rule::FieldSource& open(const queue::Message& message) override;
+
+ private:
+  exchange::RouteRequest request_;
+  exchange::MessageFields fields_;
+};
+
+}  // namespace leveret::server

@@ -1,0 +1,289 @@
+// What selectors, groups and retries cost, and the cases that the model leaves out.
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <gtest/gtest.h>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "queue/memory_count.h"
+#include "tests/unit/queue/page_disk.h"
+#include "tests/unit/queue/selection_rig.h"
+
+namespace leveret::queue::test {
+namespace {
+
+using Delivered = std::vector<std::uint64_t>;
+
+// A queue on a disk that answers at once. It pages out whatever exceeds kBudget.
+class SelectingQueue {
+ public:
+  static constexpr std::uint64_t kBudget = 64 * 1024;
+
+  explicit SelectingQueue(config::QueueSettings with = {})
+      : settings(std::move(with)),
+        queue({.settings = settings, .page_sizes = {8192, 1024}, .field_reader = &reader}, now),
+        disk(queue) {}
+
+  void publish(std::string_view colour, std::string_view group = "", std::int64_t expiration = -1) {
+    queue.publish(Message::create({.exchange = group,
+                                   .routing_key = colour,
+                                   .properties = kNoProperties,
+                                   .expiration_ms = expiration},
+                                  ""),
+                  now, &effects);
+    follow();
+  }
+  ConsumerId consume(std::string_view rule, ConsumerSpec spec = {}) {
+    if (!rule.empty()) spec.selector = selector_of(rule);
+    return queue.add_consumer(spec, now);
+  }
+  void ack(std::uint64_t seq) { queue.ack(MessageSeq(seq), &effects); }
+  void reject(std::uint64_t seq) {
+    queue.requeue(std::array{MessageSeq(seq)}, ReturnKind::kFailed, now, &effects);
+  }
+  // Returns the seqs that were delivered since the last call.
+  Delivered run() {
+    for (bool busy = true; busy;) {
+      busy = queue.pump(now, 100, &effects);
+      follow();
+      busy |= disk.finish_read(now, &effects);
+      follow();
+    }
+    return std::exchange(delivered, {});
+  }
+  void advance(MonotonicMs ms) {
+    now += ms;
+    while (queue.next_deadline().value_or(kNever) <= now) queue.on_timer(now, &effects);
+  }
+  SelectionCounts counts() const { return queue.selection_counts().value_or(SelectionCounts()); }
+
+  MonotonicMs now = 0;
+  NameReader reader;
+  config::QueueSettings settings;
+  MessageQueue queue;
+  PageDisk disk;
+  Effects effects;
+  Delivered delivered;
+  std::vector<ConsumerId> receivers;
+  std::uint64_t page_reads = 0;
+  std::uint64_t page_writes = 0;
+  std::uint64_t peak_bytes = 0;
+
+ private:
+  void follow() {
+    const std::uint64_t bytes = queue.bytes_in_memory();
+    peak_bytes = std::max(peak_bytes, bytes);
+    if (bytes > kBudget) queue.page_out(bytes - kBudget / 2, &effects);
+    while (!effects.empty()) {
+      for (const Effect& effect : std::exchange(effects, {})) {
+        disk.note(effect);
+        page_reads += effect.kind == Effect::Kind::kPageIn ? 1 : 0;
+        page_writes += effect.kind == Effect::Kind::kPageOut ? 1 : 0;
+        if (effect.kind != Effect::Kind::kDeliver) continue;
+        delivered.push_back(effect.seq.value);
+        receivers.push_back(effect.consumer);
+      }
+      disk.finish_writes(false, &effects);
+    }
+  }
+};
+
+config::QueueSettings grouped() {
+  config::QueueSettings settings;
+  settings.group_by = "exchange";
+  return settings;
+}
+
+constexpr std::uint64_t kBacklog = 20'000;
+
+TEST(Selection, UnwantedMessagesOnTheDiskAreReadOnceAndEvaluatedOnce) {
+  SelectingQueue q;
+  for (std::uint64_t i = 0; i < kBacklog; ++i) q.publish("blue");
+  const std::uint64_t pages = q.page_writes;
+  q.consume("routing_key = 'red'");
+  q.consume("routing_key  =  'red'");
+  for (std::uint64_t i = 1; i <= 10; ++i) {
+    q.publish("red");
+    EXPECT_EQ(q.run(), Delivered{kBacklog + i});
+  }
+  EXPECT_EQ(q.reader.evaluations, kBacklog + 10);
+  EXPECT_EQ(q.counts().unmatched, kBacklog);
+  EXPECT_FALSE(q.queue.has_backlog());
+  EXPECT_LT(q.page_reads, pages * 3 / 2);
+  EXPECT_LT(q.page_writes, pages * 3 / 2);
+  EXPECT_LT(q.peak_bytes, 3 * SelectingQueue::kBudget);
+}
+
+TEST(Selection, AScanStopsWhenItsTimeIsUsedUpAndContinuesWhereItWas) {
+  SelectingQueue q;
+  for (int i = 0; i < 99; ++i) q.publish("blue");
+  q.publish("red");
+  q.consume("routing_key = 'red'");
+  int pumps = 0;
+  do {
+    q.reader.allow(500);
+    q.queue.pump(q.now, 100, &q.effects);
+    ++pumps;
+  } while (q.queue.take_wake_up());
+  EXPECT_GT(pumps, 10);
+  EXPECT_EQ(q.run(), Delivered{100});
+  EXPECT_EQ(q.reader.evaluations, 100U);
+}
+
+TEST(Selection, RulesTakeTurnsAndAHigherPriorityGoesFirst) {
+  SelectingQueue q;
+  const ConsumerId red = q.consume("routing_key = 'red'");
+  const ConsumerId any = q.consume("");
+  const ConsumerId first = q.consume("routing_key <> 'blue'", {.prefetch = 1, .priority = 5});
+  for (int i = 0; i < 5; ++i) q.publish("red");
+  EXPECT_EQ(q.receivers, (std::vector{first, red, any, red, any}));
+}
+
+TEST(Selection, ARuleThatIsTooCostlyForAMessagePassesOverIt) {
+  SelectingQueue q;
+  q.consume("routing_key <> 'blue'");
+  q.publish("costly");
+  q.publish("red");
+  EXPECT_EQ(q.run(), Delivered{2});
+  EXPECT_EQ(q.counts().too_costly, 1U);
+}
+
+TEST(Selection, AMessageWithoutTimeToLiveReachesAWaitingConsumerBehindUnwantedOnes) {
+  SelectingQueue q;
+  q.consume("routing_key = 'red'");
+  q.publish("blue");
+  q.publish("red", "", 0);
+  q.reader.allow(0);
+  q.publish("red", "", 0);
+  q.publish("blue", "", 0);
+  q.reader.allow(UINT64_MAX);
+  EXPECT_EQ(q.run(), (Delivered{2, 3}));
+  EXPECT_EQ(q.queue.counts().ready, 1U);
+}
+
+TEST(Selection, EndsWithTheLastSelectorOnceTheQueueHasBeenEmpty) {
+  SelectingQueue q;
+  q.queue.remove_consumer(q.consume("routing_key = 'red'"), q.now, &q.effects);
+  q.publish("blue");
+  EXPECT_FALSE(q.queue.selection_counts());
+}
+
+TEST(Groups, ALongGroupOnTheDiskDoesNotHoldUpTheOthers) {
+  SelectingQueue q(grouped());
+  for (std::uint64_t i = 0; i < kBacklog; ++i) q.publish("red", "busy");
+  q.publish("red", "quiet");
+  const std::uint64_t pages = q.page_writes;
+  q.consume("");
+  EXPECT_EQ(q.run(), (Delivered{1, kBacklog + 1}));
+  for (std::uint64_t seq = 1; seq < kBacklog; ++seq) {
+    q.ack(seq);
+    ASSERT_EQ(q.run(), Delivered{seq + 1});
+  }
+  EXPECT_LT(q.page_reads, 4 * pages);
+  EXPECT_LT(q.peak_bytes, 3 * SelectingQueue::kBudget);
+}
+
+TEST(Groups, MemoryDoesNotGrowWithKeysOrWithFollowersThatHaveLeft) {
+  config::QueueSettings settings = grouped();
+  settings.max_length = 10;
+  SelectingQueue q(settings);
+  q.consume("");
+  q.publish("red", "stuck");
+  ASSERT_EQ(q.run(), Delivered{1});
+  const std::int64_t before = MemoryCount::total();
+  for (std::uint64_t i = 0; i < 2 * kBacklog; ++i) {
+    q.publish("red", "stuck");
+    q.publish("red", std::to_string(i));
+    q.ack(q.queue.last_seq());
+  }
+  EXPECT_EQ(q.run().size(), 2 * kBacklog);
+  EXPECT_EQ(q.counts().groups, 1U);
+  EXPECT_LT(MemoryCount::total() - before, 128 * 1024);
+}
+
+TEST(Groups, MessagesThatWereUnackedBeforeThePolicyBlockTheirGroup) {
+  SelectingQueue q;
+  q.consume("");
+  q.publish("red", "a");
+  q.publish("red", "a");
+  ASSERT_EQ(q.run(), (Delivered{1, 2}));
+  q.queue.apply_settings(grouped(), q.now, &q.effects);
+  q.publish("red", "a");
+  q.reject(2);
+  EXPECT_EQ(q.run(), Delivered{});
+  q.ack(1);
+  EXPECT_EQ(q.run(), Delivered{2});
+  q.ack(2);
+  EXPECT_EQ(q.run(), Delivered{3});
+}
+
+TEST(Groups, ACorruptPageDoesNotBlockItsGroups) {
+  SelectingQueue q(grouped());
+  for (std::uint64_t i = 0; i < 2000; ++i) q.publish("red", "a");
+  q.consume("");
+  Delivered next = q.run();
+  std::uint64_t lost = 0;
+  q.queue.for_each_page([&](const Page& page) {
+    if (page.resident || lost > 0) return;
+    lost = page.count;
+    q.disk.lose(page.number);
+  });
+  ASSERT_GT(lost, 0U);
+  std::uint64_t received = 0;
+  for (; !next.empty(); next = q.run(), ++received) q.ack(next.at(0));
+  EXPECT_EQ(received, 2000 - lost);
+}
+
+TEST(Groups, NumbersAndTheirTextsAreTheSameKey) {
+  using config::rule::Value;
+  EXPECT_EQ(group_key(Value::of_integer(42)), group_key(Value::of_text("42")));
+  EXPECT_EQ(group_key(Value::of_real(4e6)), group_key(Value::of_text("4000000")));
+  EXPECT_EQ(group_key(Value::of_real(0.5)), group_key(Value::of_text("0.5")));
+  EXPECT_NE(group_key(Value::of_integer(INT64_MAX)), group_key(Value::of_integer(INT64_MAX - 1)));
+  EXPECT_FALSE(group_key(Value()));
+}
+
+TEST(Retries, ABacklogThatWaitsGoesToTheDiskAndComesBackInOrder) {
+  config::QueueSettings settings;
+  settings.retry_type = config::RetryType::kAll;
+  settings.retry_min_ms = 1000;
+  SelectingQueue q(settings);
+  for (std::uint64_t i = 0; i < kBacklog; ++i) q.publish("red");
+  const ConsumerId failing = q.consume("", {.prefetch = 50});
+  for (Delivered seqs = q.run(); !seqs.empty(); seqs = q.run()) {
+    for (const std::uint64_t seq : seqs) q.reject(seq);
+  }
+  EXPECT_EQ(q.counts().delayed, kBacklog);
+  q.queue.remove_consumer(failing, q.now, &q.effects);
+  q.consume("", {.no_ack = true});
+  const std::uint64_t reads = q.page_reads;
+  q.advance(999);
+  EXPECT_EQ(q.run(), Delivered{});
+  EXPECT_EQ(q.page_reads, reads);
+  q.advance(1);
+  const Delivered again = q.run();
+  EXPECT_EQ(again.size(), kBacklog);
+  EXPECT_TRUE(std::ranges::is_sorted(again));
+  EXPECT_LT(q.peak_bytes, 3 * SelectingQueue::kBudget);
+}
+
+TEST(Retries, MessagesThatReturnIntoTheMiddleOfPagesDoNotPileUpInMemory) {
+  SelectingQueue q;
+  for (std::uint64_t i = 0; i < kBacklog; ++i) q.publish(i % 4 == 0 ? "red" : "blue");
+  const ConsumerId red = q.consume("routing_key = 'red'");
+  const Delivered held = q.run();
+  ASSERT_EQ(held.size(), kBacklog / 4);
+  q.queue.remove_consumer(red, q.now, &q.effects);
+  for (const std::uint64_t seq : held) q.reject(seq);
+  for (int i = 0; i < 100; ++i) q.run();
+  EXPECT_LT(q.queue.bytes_in_memory(), 2 * SelectingQueue::kBudget);
+  q.consume("", {.no_ack = true});
+  const Delivered all = q.run();
+  EXPECT_EQ(all.size(), kBacklog);
+  EXPECT_TRUE(std::ranges::is_sorted(all));
+}
+
+}  // namespace
+}  // namespace leveret::queue::test
