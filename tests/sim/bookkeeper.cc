@@ -17,6 +17,7 @@ Copy copy_of(const server::QueueHost& host, const queue::Message& message, std::
   copy.id = lineage_of(message).id;
   copy.seq = seq;
   copy.level = std::min<std::size_t>(message.priority(), host.settings().max_priority.value_or(0));
+  if (host.settings().group_by) copy.group = message.exchange();
   copy.body_bytes = message.body_size();
   copy.persistent = message.persistent() && host.identity().durable;
   return copy;

@@ -11,12 +11,15 @@ namespace leveret::sim {
 
 using Settlement = server::SettleMail::Kind;
 
-void Clients::consume(std::size_t loop, bool no_ack, std::uint16_t prefetch) {
+void Clients::consume(std::size_t loop, bool no_ack, std::uint16_t prefetch,
+                      std::string_view rule) {
   server::Consumer consumer;
   // Mail finds these clients by the connection.
   consumer.to.connection = ConnectionId(name_);
   consumer.to.loop = static_cast<std::uint16_t>(loop);
   consumer.terms = {.no_ack = no_ack, .prefetch = prefetch};
+  if (!rule.empty())
+    consumer.arguments = protocol::FieldTableBuilder().string("x-rule", rule).take();
   consumers_.push_back(host_.consume(consumer, loop == host_.id().loop ? this : nullptr, 0).id);
 }
 
@@ -56,6 +59,9 @@ void Clients::settle(Settlement kind, const std::vector<std::uint64_t>& seqs) {
     std::erase(held_, seq);
     const bool returns = kind == Settlement::kRequeue || kind == Settlement::kUndeliver;
     life_.ledger().at_seq(name_, seq).live = returns ? Copy::Live::kReady : Copy::Live::kGone;
+    if (kind == Settlement::kRequeue)
+      life_.ledger().returned(life_.ledger().at_seq(name_, seq),
+                              host_.settings().retry_min_ms.value_or(0));
   }
   host_.settle(kind, given);
 }

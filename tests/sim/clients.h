@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 #include <vector>
 
 #include "server/core/queues/queue_host.h"
@@ -22,7 +23,7 @@ class Clients final : public server::Receiver {
   server::QueueHost& host() const { return host_; }
 
   // `loop`: the consumer's.
-  void consume(std::size_t loop, bool no_ack, std::uint16_t prefetch);
+  void consume(std::size_t loop, bool no_ack, std::uint16_t prefetch, std::string_view rule = {});
   void cancel(std::size_t index);
   std::size_t consumers() const { return consumers_.size(); }
   Taken deliver(const queue::Effect& delivery) override;

@@ -81,6 +81,7 @@ void Ledger::asked(const Note& note) {
       break;
     case Note::Kind::kCount:
       copy->counts.push_back({note.count, {Stage::kAsked, 0}});
+      copy->returns = note.count;
       break;
   }
 }
@@ -119,10 +120,22 @@ void Ledger::check_delivery(QueueName queue, std::uint64_t seq, Id id, bool rede
     throw Violation(name(queue, *copy) + " lost its redelivered flag");
   }
   if (damaged_) return;
+  if (clock_ != nullptr) return check_selection(queue, *copy);
   for (const auto& [other_id, other] : queues_.at(queue).copies) {
     if (!other.persistent || other.live != Copy::Live::kReady) continue;
     if (other.level > copy->level || (other.level == copy->level && other.seq < copy->seq)) {
       throw Violation(name(queue, *copy) + " delivered before " + name(queue, other));
+    }
+  }
+}
+
+void Ledger::check_selection(QueueName queue, const Copy& copy) const {
+  if (clock_->wall_ms() < copy.retry_at) throw Violation(name(queue, copy) + " was retried early");
+  for (const auto& [id, other] : queues_.at(queue).copies) {
+    if (copy.group.empty() || other.group != copy.group || !other.persistent) continue;
+    if (other.live == Copy::Live::kUnacked ||
+        (other.live == Copy::Live::kReady && other.seq < copy.seq)) {
+      throw Violation(name(queue, copy) + " did not wait for " + name(queue, other));
     }
   }
 }
@@ -284,6 +297,7 @@ void Ledger::take_recovered(const FoundQueues& found) {
       copy.publish.stage = Stage::kSafe;
       copy.settle = {};
       copy.settled_elsewhere = false;
+      if (at->second.count < copy.returns) copy.retry_at = 0;
       copy.counts = {{at->second.count, {Stage::kSafe, 0}}};
     }
   }

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/base/clock.h"
 #include "queue/store/journal.h"
 #include "tests/sim/bodies.h"
 
@@ -51,6 +52,9 @@ struct Copy {
   bool settled_elsewhere = false;  // by another loop; its own settles it again
   bool damaged = false;            // lost to damage on the disk; may be back
   std::vector<std::pair<std::uint32_t, Progress>> counts;  // of returns, as written
+  std::string group;                                       // Empty: the queue has no groups.
+  std::int64_t retry_at = 0;  // The wall clock time before which it must not be delivered.
+  std::uint32_t returns = 0;  // The count of the record that has retry_at.
   // Dead letters that took its place.
   std::vector<std::pair<QueueName, Id>> moved_to;
   bool moved_by_one_record = true;
@@ -89,6 +93,14 @@ class Ledger {
   // Damage was done at some time: promises about settlements, flags and counts do not hold.
   bool damaged() const { return damaged_; }
   void set_damaged() { damaged_ = true; }
+
+  // Deliveries are then checked for the order of their group and the time of their retry, and not
+  // for the order of the queue.
+  void expect_selection(const Clock& clock) { clock_ = &clock; }
+  // A consumer has returned the message, which must wait at least `ms`.
+  void returned(Copy& copy, std::int64_t ms) const {
+    if (clock_ != nullptr) copy.retry_at = clock_->wall_ms() + ms;
+  }
 
   void add_queue(QueueName queue, bool has_delivery_limit);
   void forget_queue(QueueName queue);
@@ -133,6 +145,9 @@ class Ledger {
                    const Crash& crash) const;
   void check_groups(const FoundById& found) const;
 
+  void check_selection(QueueName queue, const Copy& copy) const;
+
+  const Clock* clock_ = nullptr;
   Id last_id_ = 0;
   bool damaged_ = false;
   std::map<QueueName, Queue> queues_;

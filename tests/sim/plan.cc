@@ -64,4 +64,15 @@ Plan draw_plan(Random& random) {
   return plan;
 }
 
+void add_selection(Plan& plan, Random& random) {
+  plan.selects = true;
+  for (QueuePlan& queue : plan.queues) {
+    if (chance(random, 60)) queue.settings.group_by = "exchange";
+    if (chance(random, 40)) continue;
+    queue.settings.retry_type = config::RetryType::kAll;
+    queue.settings.retry_min_ms = between(random, 1, 5000);
+    queue.settings.retry_max_ms = 10'000;
+  }
+}
+
 }  // namespace leveret::sim

@@ -29,6 +29,7 @@ struct Plan {
   queue::PageSizes page_sizes;
   std::size_t body_max = 0;
   bool keeps_books = true;  // of queues, in the Ledger
+  bool selects = false;     // Consumers have rules, and queues have groups and retries.
   std::vector<QueuePlan> queues;
   std::uint64_t last_durable_name = 0;
   std::uint64_t last_transient_name = std::uint64_t{1} << 63;
@@ -39,5 +40,7 @@ struct Plan {
 };
 
 Plan draw_plan(Random& random);
+// Groups and rules go by the name of a message's exchange.
+void add_selection(Plan& plan, Random& random);
 
 }  // namespace leveret::sim

@@ -15,5 +15,9 @@ TEST(Simulation, OfTheStoreLosesNothing) {
   });
 }
 
+TEST(Simulation, OfSelectorsGroupsAndRetriesKeepsOrderAndWaitsThroughCrashes) {
+  run_seeds("LEVERET_SIM_SEEDS", 2000, [](std::uint64_t seed) { Simulation(seed, true).run(); });
+}
+
 }  // namespace
 }  // namespace leveret::sim

@@ -11,8 +11,12 @@ namespace leveret::sim {
 using namespace queue;
 using namespace queue::store;
 
-Simulation::Simulation(std::uint64_t seed)
-    : random_(seed), disk_(seed), plan_(draw_plan(random_)), rots_(chance(10)) {}
+Simulation::Simulation(std::uint64_t seed, bool selects)
+    : random_(seed), disk_(seed), plan_(draw_plan(random_)), rots_(chance(10)) {
+  if (!selects) return;
+  add_selection(plan_, random_);
+  ledger_.expect_selection(clock_);
+}
 
 void Simulation::run() {
   for (const QueuePlan& queue : plan_.queues) {

@@ -11,7 +11,8 @@ namespace leveret::sim {
 // draining every queue. The same seed does the same.
 class Simulation {
  public:
-  explicit Simulation(std::uint64_t seed);
+  // `selects`: see Plan.
+  explicit Simulation(std::uint64_t seed, bool selects = false);
   // Throws Violation.
   void run();
 

@@ -79,7 +79,8 @@ void Workload::work(std::size_t loop) {
     case 12: {
       const std::size_t where = chance(60) ? loop : below(life_.loops());
       const bool no_ack = chance(20);
-      return clients->consume(where, no_ack, static_cast<std::uint16_t>(below(6)));
+      const char* rule = plan_.selects && chance(50) ? "exchange IN ('a', 'b', 'c')" : "";
+      return clients->consume(where, no_ack, static_cast<std::uint16_t>(below(6)), rule);
     }
     case 13:
       if (clients->consumers() > 0) clients->cancel(below(clients->consumers()));
@@ -112,7 +113,7 @@ void Workload::publish(std::size_t loop) {
     if (std::find(queues.begin(), queues.end(), name) == queues.end()) queues.push_back(name);
   }
   Message::Parts parts;
-  parts.exchange = "x";
+  parts.exchange = plan_.selects ? std::string_view("abcdefgh").substr(below(8), 1) : "x";
   parts.routing_key = "key";
   parts.properties = std::string_view("\0\0", 2);
   parts.persistent = chance(88);
@@ -194,6 +195,7 @@ void Workload::drain() {
   trace("drain");
   life_.settle_down();
   for (int round = 0; round < 10000; ++round) {
+    if (plan_.selects) clock_.advance(300);
     for (const QueuePlan& queue : plan_.queues) {
       Clients& clients = *life_.clients(queue.name);
       life_.turn(queue.loop, [&] {
