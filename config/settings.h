@@ -111,6 +111,7 @@ struct Limits {
 // Where Leveret means to do better than RabbitMQ, and can be told to do the same.
 struct Compatibility {
   OverflowDrops overflow_drops = OverflowDrops::kLowestPriority;
+  bool rabbitmq4_quorum_queues = false;  // see use_rabbitmq4_defaults()
   // 406 as from RabbitMQ 4; else the connection is closed with 503, as by RabbitMQ 3.
   bool unknown_exchange_type_closes_channel = false;
   std::string

@@ -17,7 +17,13 @@ ConsumerSet::Group& ConsumerSet::group_of(std::int32_t priority) {
 }
 
 bool ConsumerSet::may_take(const QueueConsumer& consumer) const {
+  if (queue_paused_) return false;
   return consumer.has_credit() && (!single_active_ || consumers_.front()->id == consumer.id);
+}
+
+void ConsumerSet::set_queue_paused(bool paused) {
+  if (std::exchange(queue_paused_, paused) == paused) return;
+  for (const auto& consumer : consumers_) update(*consumer);
 }
 
 std::uint64_t ConsumerSet::would_take(std::uint64_t messages) const {

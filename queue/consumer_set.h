@@ -52,6 +52,8 @@ class ConsumerSet {
   void remove(ConsumerId id);
   // Credit may have come or gone.
   void update(QueueConsumer& consumer);
+  // While the queue is paused, no consumer is next, whatever its credit.
+  void set_queue_paused(bool paused);
   // The next in turn, moved to the end of its ring; null if nobody has credit.
   QueueConsumer* next() {
     for (const auto& group : groups_) {
@@ -98,6 +100,7 @@ class ConsumerSet {
   bool may_take(const QueueConsumer& consumer) const;
 
   const bool single_active_;
+  bool queue_paused_ = false;
   std::size_t exclusive_ = 0;                              // how many are
   std::vector<std::unique_ptr<QueueConsumer>> consumers_;  // by id
   std::vector<std::unique_ptr<Group>> groups_;             // highest priority first

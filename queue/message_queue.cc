@@ -24,6 +24,8 @@ MessageQueue::MessageQueue(const QueueOptions& options, MonotonicMs now)
       paged_(options, settings_, ready_, deadlines_, mark_),
       last_used_(now) {
   apply_deduplication();
+  consumers_.set_queue_paused(settings_.paused);
+  review_priorities();
 }
 
 MessageQueue::~MessageQueue() {
@@ -108,6 +110,8 @@ MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, Mon
     return PublishResult::kAccepted;
   }
   header_bytes_ = (7 * header_bytes_ + message->body_frame_at()) / 8;
+  if (settings_.implicit_priorities != ready_.has_implicit_priorities()) [[unlikely]]
+    review_priorities();
   paged_.add_deadline(entry);
   ready_.push(std::move(entry));
   if (!held_back_) enforce_limits(effects);
@@ -291,7 +295,7 @@ bool MessageQueue::pump(MonotonicMs now, std::size_t budget, Effects* effects) {
 bool MessageQueue::ready_to_get(MonotonicMs now, Effects* effects) {
   last_used_ = now;
   expire(now, effects);
-  if (ready_.empty()) return true;
+  if (ready_.empty() || settings_.paused) return true;
   paged_.read_ahead(effects);
   const Entry* front = ready_.front();
   if (front == nullptr) return false;
@@ -306,7 +310,7 @@ std::optional<MessageQueue::Got> MessageQueue::get(bool no_ack, MonotonicMs now,
                                                    std::uint32_t frame_max) {
   last_used_ = now;
   expire(now, effects);
-  if (ready_.front() == nullptr) return std::nullopt;
+  if (settings_.paused || ready_.front() == nullptr) return std::nullopt;
   MessageRef message = fitted(ready_.front()->message, frame_max);
   if (message == nullptr) {
     return Got{.seq = ready_.front()->seq, .message = ready_.front()->message, .withheld = true};

@@ -295,6 +295,10 @@ class MessageQueue {
   void expire(MonotonicMs now, Effects* effects);
   // Of what is in memory; a page that is not counts from when it has been read.
   void apply_deduplication();
+  // See message_queue_priorities.cc. The first two require that no message is ready.
+  void use_implicit_priorities(bool implicit);
+  void restore_priorities(const std::vector<Page>& pages);
+  void review_priorities();
   std::optional<MonotonicMs> soonest_deadline() const;
   void withhold(QueueConsumer& consumer, Entry entry);
   void give_credit(const Unacked& unacked);

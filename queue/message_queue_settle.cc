@@ -45,21 +45,21 @@ void MessageQueue::reject(MessageSeq seq, Effects* effects) {
   }
 }
 
-void MessageQueue::requeue(std::span<const MessageSeq> seqs, ReturnKind /*kind*/,
-                           Effects* effects) {
+void MessageQueue::requeue(std::span<const MessageSeq> seqs, ReturnKind kind, Effects* effects) {
   for (MessageSeq seq : seqs) {
     auto unacked = take_unacked(seq);
     if (!unacked) continue;
     Entry entry = std::move(unacked->entry);
     entry.redelivered = true;
-    ++entry.delivery_count;
-    if (settings_.delivery_limit && *settings_.delivery_limit >= 0 &&
+    const bool counts = kind == ReturnKind::kFailed || !settings_.counts_only_failures;
+    if (counts) ++entry.delivery_count;
+    if (counts && settings_.delivery_limit && *settings_.delivery_limit >= 0 &&
         entry.delivery_count > static_cast<std::uint64_t>(*settings_.delivery_limit)) {
       discard(entry, DeadLetterReason::kDeliveryLimit, effects);
       continue;
     }
     // Its count must survive, too.
-    if (settings_.delivery_limit && entry.appended) paged_.append_again(entry, effects);
+    if (settings_.uses_delivery_count() && entry.appended) paged_.append_again(entry, effects);
     paged_.add_deadline(entry);
     ready_.put_back(std::move(entry));
   }
@@ -89,6 +89,8 @@ void MessageQueue::apply_settings(const config::QueueSettings& settings, Monoton
   // As in RabbitMQ, a queue that was idle before has all of its new time.
   if (settings.expires_ms != settings_.expires_ms) last_used_ = now;
   settings_ = settings;
+  consumers_.set_queue_paused(settings_.paused);
+  if (settings_.paused) held_back_ = false;
   apply_deduplication();
   if (ttl_changed) {
     deadlines_.clear();

@@ -17,6 +17,7 @@ void MessageQueue::for_each_in_memory(const Visit& visit) {
 }
 
 void MessageQueue::restore(RestoredQueue restored, Effects* effects) {
+  restore_priorities(restored.pages);
   last_seq_ = restored.last_seq;
   mark_.restore(restored.delivered_up_to, last_seq_, effects);
   const auto is_ready = [this](const Entry& entry) {

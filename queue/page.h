@@ -107,6 +107,7 @@ struct Page {
   MonotonicMs own_expiry_min = kNever;  // by the messages' own expiration
   // Messages due before this are in the queue's memory, too; without a value: none is.
   std::optional<MonotonicMs> unread_due;
+  bool implicit_priorities = false;  // `level` comes from implicit_priority_of()
   bool resident = false;
   bool stored = false;
   bool failed = false;    // could not be written; `run` stays

@@ -28,6 +28,7 @@ Page& PagedMessages::add_page(std::size_t level, std::shared_ptr<const std::vect
   page->number = ++last_page_;
   page->level = level;
   page->top_level = level + 1 == ready_.levels();
+  page->implicit_priorities = ready_.has_implicit_priorities();
   page->resident = resident;
   page->alive = SeqSet(run->front().seq.value, run->back().seq.value);
   page->appended = page->alive;

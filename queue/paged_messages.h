@@ -73,6 +73,8 @@ class PagedMessages {
   // Of the ready messages that are in pages only.
   std::uint64_t count() const { return paged_; }
   std::uint64_t body_bytes() const { return paged_bytes_; }
+  // Resident pages count, too.
+  bool has_pages() const { return !pages_.empty(); }
   const PageSizes& sizes() const { return page_sizes_; }
   const Page* find_page(PageNumber number) const;
   Page* page_of(const Entry& entry) const;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/base/assert.h"
+#include "queue/implicit_priority.h"
 
 namespace leveret::queue {
 namespace {
@@ -27,14 +28,17 @@ bool holds(const Ring<Entry>& ring, std::size_t begin, std::uint64_t bytes) {
 
 }  // namespace
 
-ReadyList::ReadyList(std::uint8_t priority_max) : levels_(std::size_t{priority_max} + 1) {}
+ReadyList::ReadyList(std::uint8_t priority_max, bool implicit_priorities)
+    : levels_(std::size_t{priority_max} + 1), implicit_priorities_(implicit_priorities) {}
 
 std::size_t ReadyList::level_of(const Message& message) const {
-  return std::min<std::size_t>(message.priority(), levels_.size() - 1);
+  const std::uint8_t priority =
+      implicit_priorities_ ? implicit_priority_of(message) : message.priority();
+  return std::min<std::size_t>(priority, levels_.size() - 1);
 }
 
-ReadyList::Level& ReadyList::level_for(std::uint8_t priority) {
-  const std::size_t at = std::min<std::size_t>(priority, levels_.size() - 1);
+ReadyList::Level& ReadyList::level_for(const Message& message) {
+  const std::size_t at = level_of(message);
   highest_ = std::max(highest_, at);
   return levels_[at];
 }
@@ -51,7 +55,7 @@ void ReadyList::note_removed(Level& level, const Entry& entry) {
 }
 
 void ReadyList::push(Entry entry) {
-  Level& level = level_for(entry.message->priority());
+  Level& level = level_for(*entry.message);
   note_added(entry);
   ++level.count;
   Ring<Entry>& ring = level.pages.empty() ? level.head : level.tail;
@@ -59,7 +63,7 @@ void ReadyList::push(Entry entry) {
 }
 
 void ReadyList::put_back(Entry entry) {
-  Level& level = level_for(entry.message->priority());
+  Level& level = level_for(*entry.message);
   note_added(entry);
   ++level.count;
   const std::uint64_t seq = entry.seq.value;
@@ -137,6 +141,10 @@ std::size_t ReadyList::places() const {
 }
 
 std::optional<Entry> ReadyList::take(MessageSeq seq, std::uint8_t priority) {
+  // 0 may stand for a message without a priority.
+  if (implicit_priorities_ && priority == 0) {
+    if (auto entry = take(seq, kImplicitPriorityDefault)) return entry;
+  }
   Level& level = levels_[std::min<std::size_t>(priority, levels_.size() - 1)];
   if (const auto at = level.returned.find(seq.value); at != level.returned.end()) {
     Entry entry = std::move(at->second);

@@ -25,7 +25,9 @@ namespace leveret::queue {
 class ReadyList {
  public:
   // priority_max: 0 for a queue without priorities.
-  explicit ReadyList(std::uint8_t priority_max);
+  // implicit_priorities: messages are sorted by implicit_priority_of().
+  explicit ReadyList(std::uint8_t priority_max, bool implicit_priorities = false);
+  bool has_implicit_priorities() const { return implicit_priorities_; }
 
   // REQUIRES: the entry's seq is greater than all pushed before.
   void push(Entry entry);
@@ -123,7 +125,7 @@ class ReadyList {
     std::size_t gaps = 0;  // that take() left in the rings since close_gaps(), at most
   };
 
-  Level& level_for(std::uint8_t priority);
+  Level& level_for(const Message& message);
   Entry pop(Level& level);
   static bool front_in_memory(const Level& level) {
     return !level.returned.empty() || !level.head.empty();
@@ -140,6 +142,7 @@ class ReadyList {
   std::size_t highest_ = 0;    // no level above it has a message
   std::uint64_t count_ = 0;
   std::uint64_t body_bytes_ = 0;
+  bool implicit_priorities_;
 };
 
 }  // namespace leveret::queue

@@ -6,6 +6,8 @@
 #include <limits>
 #include <utility>
 
+#include "protocol/field_table.h"
+
 namespace leveret::config {
 namespace {
 
@@ -169,16 +171,39 @@ bool read(const Row& row, Stored<ExchangeDefinition>* to) {
       .ok();
 }
 
+// The flags are a last entry behind the queue's arguments. A new column would need a new format
+// version, which the older nodes of a cluster refuse during an upgrade.
+std::string queue_flags_entry(unsigned bits) {
+  return protocol::FieldTableBuilder()
+      .int32("x-leveret-flags", static_cast<std::int32_t>(bits))
+      .take();
+}
+constexpr unsigned kQueueIsPaused = 1;
+constexpr unsigned kQueueKnowsRedelivery = 2;
+
+QueueFlags take_queue_flags(std::string* arguments) {
+  // The entry ends with its value, whose last byte has the flags.
+  const std::size_t size = queue_flags_entry(0).size();
+  if (arguments->size() < size) return {};
+  const std::size_t begin = arguments->size() - size;
+  const unsigned bits = static_cast<unsigned char>(arguments->back());
+  if (!arguments->ends_with(queue_flags_entry(bits))) return {};
+  arguments->resize(begin);
+  return {(bits & kQueueIsPaused) != 0, (bits & kQueueKnowsRedelivery) != 0};
+}
+
 bool read(const Row& row, StoredQueue* to) {
   QueueDefinition& queue = to->definition;
-  return Columns(row)
-      .text(&queue.vhost)
-      .text(&queue.name)
-      .flag(&queue.auto_delete)
-      .bytes(&queue.arguments)
-      .number(&to->store_id)
-      .name(kOrigins, &to->origin)
-      .ok();
+  const bool ok = Columns(row)
+                      .text(&queue.vhost)
+                      .text(&queue.name)
+                      .flag(&queue.auto_delete)
+                      .bytes(&queue.arguments)
+                      .number(&to->store_id)
+                      .name(kOrigins, &to->origin)
+                      .ok();
+  to->flags = take_queue_flags(&queue.arguments);
+  return ok;
 }
 
 bool read(const Row& row, Stored<BindingDefinition>* to) {
@@ -278,10 +303,14 @@ Change put_exchange(const ExchangeDefinition& exchange, Origin origin) {
            number(exchange.internal), Blob{exchange.arguments}, name_of(kOrigins, origin)}};
 }
 
-Change put_queue(const QueueDefinition& queue, std::uint64_t store_id, Origin origin) {
+Change put_queue(const QueueDefinition& queue, std::uint64_t store_id, Origin origin,
+                 QueueFlags flags) {
+  const unsigned bits = (flags.paused ? kQueueIsPaused : 0) |
+                        (flags.knows_redelivery_arguments ? kQueueKnowsRedelivery : 0);
+  const std::string arguments = queue.arguments + (bits == 0 ? "" : queue_flags_entry(bits));
   return {Kind::kQueue,
           false,
-          {queue.vhost, queue.name, number(queue.auto_delete), Blob{queue.arguments},
+          {queue.vhost, queue.name, number(queue.auto_delete), Blob{arguments},
            static_cast<std::int64_t>(store_id), name_of(kOrigins, origin)}};
 }
 

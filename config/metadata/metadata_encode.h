@@ -18,11 +18,20 @@ struct Stored {
   Origin origin = Origin::kClient;
 };
 
+// What is stored of a queue beside its declaration.
+struct QueueFlags {
+  bool paused = false;  // by a request or by x-paused; policies do not count
+  // False for a legacy queue: one declared by a release that had no message groups, retries or
+  // pauses, no delivery limit on classic queues and no priorities on quorum queues.
+  bool knows_redelivery_arguments = false;
+};
+
 struct StoredQueue {
   QueueDefinition definition;  // durable
   // Names the queue in the message store; from 1 on, and never given to another queue.
   std::uint64_t store_id = 0;
   Origin origin = Origin::kClient;
+  QueueFlags flags = {};
 };
 
 // Everything the database holds, sorted by key. Exchanges and queues are durable.
@@ -52,7 +61,8 @@ Change put_permission(const PermissionDefinition& permission, Origin origin);
 Change put_topic_permission(const TopicPermissionDefinition& permission, Origin origin);
 // REQUIRES: durable.
 Change put_exchange(const ExchangeDefinition& exchange, Origin origin);
-Change put_queue(const QueueDefinition& queue, std::uint64_t store_id, Origin origin);
+Change put_queue(const QueueDefinition& queue, std::uint64_t store_id, Origin origin,
+                 QueueFlags flags = {});
 Change put_binding(const BindingDefinition& binding, Origin origin);
 Change put_policy(const PolicyDefinition& policy, Origin origin);
 Change put_operator_policy(const PolicyDefinition& policy, Origin origin);

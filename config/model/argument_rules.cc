@@ -102,6 +102,7 @@ Complaint check_delivery_limit(const FieldValue& value, FieldTable, QueueSetting
   std::int64_t limit = 0;
   Complaint complaint = read_integer(value, &limit);
   if (complaint.empty() && limit >= 0) out->delivery_limit = limit;
+  out->declines_delivery_limit = limit < 0;
   return complaint;
 }
 
@@ -249,6 +250,13 @@ Complaint check_retry_type(const FieldValue& value, FieldTable, QueueSettings* o
   return {};
 }
 
+Complaint check_paused(const FieldValue& value, FieldTable, QueueSettings* out) {
+  const auto on = value.boolean();
+  if (!on) return unacceptable_type(value);
+  out->paused = *on;
+  return {};
+}
+
 Complaint check_nothing(const FieldValue&, FieldTable, QueueSettings*) {
   return {};
 }
@@ -264,7 +272,8 @@ constexpr auto kRules = std::to_array<ArgumentRule>({
     {"x-max-length-bytes", ArgumentRule::kAllTypes, check_max_length_bytes},
     {"x-max-in-memory-length", ArgumentRule::kQuorumOnly, check_size_only},
     {"x-max-in-memory-bytes", ArgumentRule::kQuorumOnly, check_size_only},
-    {"x-max-priority", ArgumentRule::kClassicOnly, check_max_priority},
+    {"x-max-priority", ArgumentRule::kNoStreams, check_max_priority, false,
+     ArgumentRule::kQuorumOnly},
     {"x-overflow", ArgumentRule::kNoStreams, check_overflow},
     {"x-queue-mode", ArgumentRule::kClassicOnly, check_queue_mode},
     {"x-queue-version", ArgumentRule::kClassicOnly, check_queue_version},
@@ -272,7 +281,8 @@ constexpr auto kRules = std::to_array<ArgumentRule>({
     {kQueueType, ArgumentRule::kAllTypes, check_nothing},
     {"x-queue-master-locator", ArgumentRule::kClassicOnly, check_nothing},
     {"x-quorum-initial-group-size", ArgumentRule::kQuorumOnly, check_group_size},
-    {"x-delivery-limit", ArgumentRule::kQuorumOnly, check_delivery_limit},
+    {"x-delivery-limit", ArgumentRule::kNoStreams, check_delivery_limit, false,
+     ArgumentRule::kClassicOnly},
     {"x-queue-leader-locator", ArgumentRule::kAllTypes, check_leader_locator},
     {"x-consumer-timeout", ArgumentRule::kAllTypes, check_consumer_timeout},
     {kMessageDeduplication, ArgumentRule::kNoStreams, check_message_deduplication},
@@ -288,6 +298,7 @@ constexpr auto kRules = std::to_array<ArgumentRule>({
     {"x-delayed-retry-max", ArgumentRule::kNoStreams,
      check_retry_wait<&QueueSettings::retry_max_ms>, true},
     {"x-delayed-retry-type", ArgumentRule::kNoStreams, check_retry_type, true},
+    {"x-paused", ArgumentRule::kNoStreams, check_paused, true},
 });
 
 }  // namespace
@@ -301,6 +312,10 @@ const ArgumentRule* find_queue_argument_rule(std::string_view name) {
     if (rule.name == name) return &rule;
   }
   return nullptr;
+}
+
+bool was_refused(const ArgumentRule& rule, QueueType type) {
+  return (rule.was_refused_by >> static_cast<int>(type) & 1) != 0;
 }
 
 bool knows(const ArgumentRule& rule, QueueType type) {

@@ -37,6 +37,8 @@ struct ArgumentRule {
   // Earlier releases accepted any value and ignored it, so existing queues and configuration files
   // may have an invalid one.
   bool was_ignored = false;
+  // The Types on which earlier releases refused the argument, and did not compare it.
+  std::uint8_t was_refused_by = 0;
 };
 
 // In the order in which RabbitMQ checks and compares, so that of several errors the same is told.
@@ -44,6 +46,7 @@ std::span<const ArgumentRule> queue_argument_rules();
 // Null: no queue type knows the argument.
 const ArgumentRule* find_queue_argument_rule(std::string_view name);
 bool knows(const ArgumentRule& rule, QueueType type);
+bool was_refused(const ArgumentRule& rule, QueueType type);
 
 // "message" in double quotes, escaped.
 Complaint quoted(const std::string& message);

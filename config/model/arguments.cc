@@ -139,13 +139,19 @@ std::optional<AmqpError> parse_queue_arguments(const ObjectName& queue, FieldTab
 }
 
 std::vector<std::string> restore_queue_arguments(const ObjectName& queue, FieldTable arguments,
-                                                 QueueSettings* out) {
+                                                 QueueSettings* out, bool is_legacy) {
   std::vector<std::string> left_out;
   out->type = type_of(arguments);
   if (const auto error = check_queue_type(queue, arguments)) left_out.push_back(error->text);
   for (const ArgumentRule& rule : queue_argument_rules()) {
     const std::optional<FieldValue> value = arguments.find(rule.name);
     if (!value || !knows(rule, out->type)) continue;
+    // The queue has worked without it. A limit would now drop messages, and priorities would not
+    // fit the order of those on the disk.
+    if (is_legacy && was_refused(rule, out->type)) {
+      left_out.push_back(wrong_queue_type(queue, rule.name, out->type).text);
+      continue;
+    }
     const Complaint complaint = rule.check(*value, arguments, out);
     if (!complaint.empty()) {
       left_out.push_back(invalid_argument(queue, rule.name, complaint).text);
@@ -164,12 +170,12 @@ std::string with_default_type(std::string arguments, std::string_view default_ty
 }
 
 std::optional<AmqpError> compare_queue_arguments(const ObjectName& queue, FieldTable current,
-                                                 FieldTable received) {
+                                                 FieldTable received, bool is_legacy) {
   const QueueType type = type_of(current);
   for (const ArgumentRule& rule : queue_argument_rules()) {
     // A plug-in's argument: RabbitMQ does not compare it.
     if (!knows(rule, type) || rule.name == kMessageDeduplication) continue;
-    if (rule.was_ignored) continue;
+    if (is_legacy && (rule.was_ignored || was_refused(rule, type))) continue;
     if (auto error = compare_one("queue", queue, rule.name, current, received)) return error;
   }
   return std::nullopt;

@@ -52,6 +52,13 @@ struct QueueSettings {
   std::optional<std::uint8_t> max_priority;
   bool single_active_consumer = false;
   std::optional<std::int64_t> delivery_limit;  // empty: none; -1 in an argument means that, too
+  bool declines_delivery_limit = false;  // x-delivery-limit is negative, so no default applies
+  // As in RabbitMQ 4.3, basic.nack and basic.recover do not raise the delivery count.
+  bool counts_only_failures = false;
+  // As in RabbitMQ 4.3, priorities are 0 to 31, and a message without one has 4. It is never set
+  // together with max_priority.
+  bool implicit_priorities = false;
+  bool paused = false;  // the queue accepts messages and delivers none
   std::optional<std::int64_t> consumer_timeout_ms;
   // x-group-by: a field as rules name it. Messages with the same value are delivered one at a time.
   std::optional<std::string> group_by;
@@ -76,6 +83,11 @@ struct QueueSettings {
            overflow == Overflow::kRejectPublish;
   }
 
+  // Whether a message's fate depends on its delivery count, which must then survive a restart.
+  bool uses_delivery_count() const {
+    return delivery_limit || retry_type.value_or(RetryType::kDisabled) != RetryType::kDisabled;
+  }
+
   friend bool operator==(const QueueSettings&, const QueueSettings&) = default;
 };
 
@@ -96,9 +108,10 @@ std::optional<protocol::AmqpError> parse_queue_arguments(const ObjectName& queue
 
 // The same for a queue from the store, which was accepted once, perhaps by another version: what
 // would be refused today is left out, and the rest takes effect. Returns the refusals' texts.
+// `is_legacy`: see QueueFlags::knows_redelivery_arguments.
 std::vector<std::string> restore_queue_arguments(const ObjectName& queue,
-                                                 protocol::FieldTable arguments,
-                                                 QueueSettings* out);
+                                                 protocol::FieldTable arguments, QueueSettings* out,
+                                                 bool is_legacy = false);
 
 // The arguments of a declaration that names no type in a vhost with a default_queue_type, with that
 // type, as RabbitMQ has it from 3.11 on: the default is not for queues that cannot be of that type.
@@ -107,10 +120,12 @@ std::string with_default_type(std::string arguments, std::string_view default_ty
                               bool exclusive, bool auto_delete);
 
 // Checks that a redeclaration means the same queue: 406 "inequivalent arg ..." with RabbitMQ's
-// texts. Unknown arguments are not compared.
+// texts. Unknown arguments are not compared. With `is_legacy`, neither are those that were unknown
+// when the queue was declared; see QueueFlags::knows_redelivery_arguments.
 std::optional<protocol::AmqpError> compare_queue_arguments(const ObjectName& queue,
                                                            protocol::FieldTable current,
-                                                           protocol::FieldTable received);
+                                                           protocol::FieldTable received,
+                                                           bool is_legacy = false);
 
 // The alternate-exchange argument of exchange.declare: 406 if it is not a string.
 std::optional<protocol::AmqpError> parse_exchange_arguments(

@@ -26,6 +26,7 @@ constexpr std::string_view kDeadLetterRoutingKey = "dead-letter-routing-key";
 constexpr std::string_view kDeadLetterStrategy = "dead-letter-strategy";
 constexpr std::string_view kMessageDeduplication = "x-message-deduplication";
 constexpr std::string_view kOverflow = "overflow";
+constexpr std::string_view kPausedKey = "paused";
 
 struct NumberKey {
   std::string_view name;
@@ -151,6 +152,11 @@ void take_string(std::string_view key, Source source, const Claims& claims,
   if (source == Source::kPolicy) *to = string_in(claims.policy, key);
 }
 
+bool pauses_queues(const Policy& policy) {
+  const auto value = value_in(policy, kPausedKey);
+  return value && value->boolean().value_or(false);
+}
+
 // Sets what the key steers in *settings.
 Source settle(std::string_view key, const Claims& claims, QueueSettings* settings) {
   for (const NumberKey& number : kNumbers) {
@@ -166,6 +172,12 @@ Source settle(std::string_view key, const Claims& claims, QueueSettings* setting
       settings->overflow = overflow_in(claims.operator_policy);
     }
     return source;
+  }
+  // Whoever pauses the queue wins.
+  if (key == kPausedKey) {
+    settings->paused |= pauses_queues(claims.policy) || pauses_queues(claims.operator_policy);
+    return !claims.policy || pauses_queues(claims.operator_policy) ? Source::kOperatorPolicy
+                                                                   : Source::kPolicy;
   }
   // The plugin looks at the policy first.
   if (key == kMessageDeduplication && claims.policy) {
@@ -210,6 +222,11 @@ const EffectiveKey* EffectivePolicy::find(std::string_view name) const {
   return at == keys.end() ? nullptr : &*at;
 }
 
+const PolicyDefinition* EffectivePolicy::pausing_policy() const {
+  const EffectiveKey* key = find(kPausedKey);
+  return key != nullptr && pauses_queues(key->policy) ? key->policy.get() : nullptr;
+}
+
 std::string EffectivePolicy::to_text() const {
   std::string text;
   for (const EffectiveKey& key : keys) {
@@ -237,6 +254,16 @@ EffectiveQueue effective_queue(const QueueSettings& from_arguments, AppliedPolic
   }
   result.policy.keys.shrink_to_fit();
   return result;
+}
+
+void use_rabbitmq4_defaults(EffectiveQueue* queue) {
+  constexpr std::int64_t kDeliveryLimit = 20;
+  QueueSettings& settings = queue->settings;
+  if (settings.type != QueueType::kQuorum) return;
+  settings.counts_only_failures = true;
+  settings.implicit_priorities = !settings.max_priority;
+  if (!settings.declines_delivery_limit && queue->policy.find("delivery-limit") == nullptr)
+    settings.delivery_limit = kDeliveryLimit;
 }
 
 EffectiveExchange effective_exchange(const std::optional<std::string>& alternate_argument,

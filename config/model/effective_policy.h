@@ -37,6 +37,8 @@ struct EffectivePolicy {
 
   // Null: nobody sets it.
   const EffectiveKey* find(std::string_view name) const;
+  // The policy or operator policy that pauses the queue. Null: none does.
+  const PolicyDefinition* pausing_policy() const;
   // Whether keys and their values come from the same places; the order of priorities aside.
   friend bool operator==(const EffectivePolicy& a, const EffectivePolicy& b) {
     return a.keys == b.keys;
@@ -53,9 +55,12 @@ struct EffectiveQueue {
 
 // Merges them as RabbitMQ does: minimum for numbers; argument before policy for dead-letter keys
 // and, on classic queues, overflow; an operator's overflow before that of the policy.
-// delivery-limit is for quorum queues. Of equal numbers the argument's is named, then the policy's.
+// Of equal numbers the argument's is named, then the policy's.
 EffectiveQueue effective_queue(const QueueSettings& from_arguments, AppliedPolicies policies,
                                AppliedPolicies operator_policies);
+
+// Gives a quorum queue the defaults of RabbitMQ 4.3, where no argument or policy says otherwise.
+void use_rabbitmq4_defaults(EffectiveQueue* queue);
 
 struct EffectiveExchange {
   std::optional<std::string> alternate_exchange;

@@ -110,7 +110,7 @@ constexpr auto kPolicyKeys = std::to_array<PolicyKey>({
     {kRetryMinKey, Key::kClassicIfNamed, true, a_retry_wait, "retry delay in milliseconds", true},
     {kRetryTypeKey, Key::kClassicIfNamed, true, a_retry_type,
      "retry type (disabled, all, failed, returned)", true},
-    {"delivery-limit", Key::kQuorumOnly, true, an_integer, "delivery limit"},
+    {"delivery-limit", Key::kClassicIfNamed, true, an_integer, "delivery limit"},
     {"expires", Key::kNoStreams, true, positive, "queue expiry"},
     {"federation-upstream", Key::kNoStreams, false, any, ""},
     {"federation-upstream-pattern", Key::kNoStreams, false, any, ""},
@@ -132,6 +132,7 @@ constexpr auto kPolicyKeys = std::to_array<PolicyKey>({
     {"member-placement-tag", Key::kQuorumOnly, true, any, ""},
     {"message-ttl", Key::kNoStreams, true, non_negative, "message TTL"},
     {"overflow", Key::kNoStreams, true, an_overflow, "overflow value"},
+    {"paused", Key::kNoStreams, true, a_boolean, "boolean"},
     {"queue-leader-locator", Key::kAllTypes, false, a_leader_locator, "queue leader locator value"},
     {"queue-master-locator", Key::kClassicOnly, true, any, ""},
     {"queue-mode", Key::kClassicOnly, false, a_queue_mode, "queue-mode value"},
@@ -179,6 +180,20 @@ const PolicyKey* find_policy_key(std::string_view name) {
 std::uint8_t reached_types(const PolicyKey& key, ApplyTo apply_to) {
   if (key.types != Key::kClassicIfNamed) return key.types;
   return apply_to == ApplyTo::kClassicQueues ? Key::kClassicOnly : Key::kQuorumOnly;
+}
+
+std::string classic_queue_warning(const PolicyDefinition& policy) {
+  if (policy.apply_to != ApplyTo::kAll && policy.apply_to != ApplyTo::kQueues) return {};
+  std::string names;
+  for (const FieldTable::Entry& entry : FieldTable(policy.definition)) {
+    const PolicyKey* key = find_policy_key(entry.name);
+    if (key == nullptr || key->types != Key::kClassicIfNamed) continue;
+    names += (names.empty() ? "" : ", ") + std::string(key->name);
+  }
+  if (names.empty()) return {};
+  return "classic queues do not get " + names +
+         " from this policy; use apply-to classic_queues for them, or quorum_queues if that is "
+         "intended";
 }
 
 std::string erlang_text(const FieldValue& value) {

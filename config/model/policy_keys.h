@@ -41,6 +41,10 @@ const PolicyKey* find_policy_key(std::string_view name);
 // The PolicyKey::Types that a key reaches in a policy with this apply-to.
 std::uint8_t reached_types(const PolicyKey& key, ApplyTo apply_to);
 
+// Names the keys that pass over classic queues although the policy's apply-to includes those, and
+// says what to do. Empty if there are none.
+std::string classic_queue_warning(const PolicyDefinition& policy);
+
 // A value as Erlang prints it: <<"text">>, 1, true, null, [1,2], #{<<"key">> => 1}.
 std::string erlang_text(const protocol::FieldValue& value);
 

@@ -13,6 +13,8 @@
 #include <vector>
 
 #include "config/model/exchange_rules.h"
+#include "config/model/pattern.h"
+#include "config/model/policy_keys.h"
 #include "config/model/router_binding.h"
 #include "protocol/base/spelling.h"
 #include "protocol/base/words.h"
@@ -173,6 +175,16 @@ class DefinitionWarnings {
     }
   }
 
+  void check_policy_reach(const std::vector<PolicyDefinition>& policies,
+                          const std::vector<YamlValue>& items) {
+    for (std::size_t i = 0; i < items.size(); ++i) {
+      const std::string warning = classic_queue_warning(policies[i]);
+      // In an export from RabbitMQ, the policy means what it meant there.
+      if (warning.empty() || items[i].node().foreign) continue;
+      if (may_match_classic_queues(policies[i])) warn(items[i], warning);
+    }
+  }
+
   void check_exchange_references() {
     for (std::size_t i = 0; i < sources_.policies.size(); ++i) {
       const PolicyDefinition& policy = all_.policies[i];
@@ -201,6 +213,26 @@ class DefinitionWarnings {
 
   void warn(const YamlValue& at, const std::string& message) {
     configuration_.notices.push_back(at.located(message));
+  }
+
+  // Judges by the queues of the file that the policy matches, or else by the vhost's default type.
+  bool may_match_classic_queues(const PolicyDefinition& policy) const {
+    const auto vhost =
+        std::find_if(all_.vhosts.begin(), all_.vhosts.end(),
+                     [&](const VhostDefinition& it) { return it.name == policy.vhost; });
+    const std::string& default_type = vhost->default_queue_type;
+    std::string error;
+    const auto pattern = Pattern::compile(policy.pattern.empty() ? ".*" : policy.pattern, &error);
+    bool matches_any = false;
+    for (const QueueDefinition& queue : all_.queues) {
+      if (queue.vhost != policy.vhost || !pattern || !pattern->matches(queue.name)) continue;
+      const std::string arguments = with_default_type(queue.arguments, default_type, queue.durable,
+                                                      /*exclusive=*/false, queue.auto_delete);
+      const auto type = protocol::FieldTable(arguments).find("x-queue-type");
+      if (!type || type->string() == "classic") return true;
+      matches_any = true;
+    }
+    return !matches_any && default_type != "quorum";
   }
 
   void check_tags(const UserDefinition& user, const YamlValue& item) {
@@ -284,6 +316,9 @@ void warn_about_definitions(const YamlFields& top, const DefinitionSources& sour
   warnings.check_logins(top);
   if (const auto section = top.find("topic_permissions"))
     warnings.check_topic_permissions(*section);
+  warnings.check_policy_reach(configuration->definitions.policies, sources.policies);
+  warnings.check_policy_reach(configuration->definitions.operator_policies,
+                              sources.operator_policies);
   warnings.check_exchange_references();
   warnings.check_bindings();
 }

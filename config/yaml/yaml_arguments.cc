@@ -18,20 +18,14 @@ namespace leveret::config {
 
 namespace {
 
-enum class Form : std::uint8_t {
-  kMilliseconds,
-  kRetryWait,
-  kBytes,
-  kCount,
-  kSwitch,
-  kWord,
-  kName,
-  kRule
-};
+enum class Form : std::uint8_t { kMilliseconds, kBytes, kCount, kSwitch, kWord, kName, kRule };
 
 struct Known {
   std::string_view name;
   Form form;
+  // Earlier releases accepted any value, so the checks of arguments and policies judge an invalid
+  // one.
+  bool was_ignored = false;
 };
 
 // The keys of queue policies. As queue arguments they have the prefix x-.
@@ -60,8 +54,9 @@ constexpr auto kQueueKeys = std::to_array<Known>({
     {"dead-letter-routing-key", Form::kName},
     {"group-by", Form::kRule},
     {"delayed-retry-type", Form::kWord},
-    {"delayed-retry-min", Form::kRetryWait},
-    {"delayed-retry-max", Form::kRetryWait},
+    {"delayed-retry-min", Form::kMilliseconds, true},
+    {"delayed-retry-max", Form::kMilliseconds, true},
+    {"paused", Form::kSwitch, true},
 });
 constexpr auto kExchangeKeys = std::to_array<Known>({
     {"alternate-exchange", Form::kName},
@@ -140,11 +135,11 @@ bool is_plain_integer(const YamlNode& node) {
 
 // Converts a value to the form that RabbitMQ expects. Invalid words and names are left to the
 // checks of arguments and policies.
-void rewrite(Form form, const YamlValue& value, YamlNode* node) {
+void rewrite(const Known& known, const YamlValue& value, YamlNode* node) {
   if (node->kind != YamlNode::Kind::kScalar) return;
   std::optional<std::string> result;
   const char* expected = "";
-  switch (form) {
+  switch (known.form) {
     case Form::kName:
       // A number such as 404 may be a name. `false` stays a boolean, and is refused later.
       if (node->text.find_first_of("0123456789") != std::string::npos) node->plain = false;
@@ -161,10 +156,6 @@ void rewrite(Form form, const YamlValue& value, YamlNode* node) {
       if (const auto on = parse_boolean(node->text)) result = *on ? "true" : "false";
       expected = "true or false";
       break;
-    case Form::kRetryWait:
-      // An invalid value gets a notice later, because earlier releases accepted it.
-      if (!parse_duration_ms(node->text, 1)) return;
-      [[fallthrough]];
     case Form::kMilliseconds:
       if (is_plain_integer(*node)) return;
       if (const auto ms = parse_duration_ms(node->text, 1)) result = std::to_string(*ms);
@@ -181,6 +172,7 @@ void rewrite(Form form, const YamlValue& value, YamlNode* node) {
       expected = "an integer";
       break;
   }
+  if (!result && known.was_ignored) return;
   if (!result) value.fail_expected(expected);
   node->text = *result;
   node->plain = true;
@@ -244,7 +236,7 @@ class ArgumentReader {
  private:
   void apply(const Known* known, YamlEntry* entry, const std::string& path) const {
     if (known == nullptr) return;
-    rewrite(known->form, YamlValue(file_, entry->value, path + "." + entry->key), &entry->value);
+    rewrite(*known, YamlValue(file_, entry->value, path + "." + entry->key), &entry->value);
   }
 
   // RabbitMQ refuses policies with unknown keys. Another spelling of a known key is corrected here,

@@ -169,7 +169,7 @@ void DefinitionsReader::read_policies(std::string_view key, bool operators,
       fail_duplicate(item, "policy '" + policy.name + "' in vhost '" + policy.vhost + "'");
     }
     out->push_back(std::move(policy));
-    if (!operators) sources_.policies.push_back(item);
+    (operators ? sources_.operator_policies : sources_.policies).push_back(item);
   });
 }
 

@@ -11,7 +11,7 @@ namespace leveret::config {
 // The YAML items that definitions were read from, at the same indexes as in Definitions. The
 // default user has no item. The values are valid as long as the YAML tree.
 struct DefinitionSources {
-  std::vector<YamlValue> users, policies, exchanges, queues, bindings;
+  std::vector<YamlValue> users, policies, operator_policies, exchanges, queues, bindings;
 };
 
 // Reads the sections from vhosts to shovels, checks their references to each other, and fills in

@@ -207,7 +207,8 @@ Limits read_limits(const YamlValue& value) {
 }
 
 Compatibility read_compatibility(const YamlValue& value) {
-  const YamlFields fields(value, {"overflow_drops", "unknown_exchange_type", "rabbitmq_version"});
+  const YamlFields fields(
+      value, {"overflow_drops", "unknown_exchange_type", "rabbitmq_version", "quorum_queues"});
   Compatibility result;
   if (const auto version = fields.find("rabbitmq_version")) {
     const std::string text = version->name();
@@ -219,6 +220,10 @@ Compatibility read_compatibility(const YamlValue& value) {
   if (const auto closes = fields.find("unknown_exchange_type")) {
     constexpr auto kNames = std::to_array<std::string_view>({"close_connection", "close_channel"});
     result.unknown_exchange_type_closes_channel = closes->choice(kNames) == 1;
+  }
+  if (const auto quorum = fields.find("quorum_queues")) {
+    constexpr auto kNames = std::to_array<std::string_view>({"rabbitmq_3", "rabbitmq_4"});
+    result.rabbitmq4_quorum_queues = quorum->choice(kNames) == 1;
   }
   if (const auto drops = fields.find("overflow_drops")) {
     constexpr auto kNames =

@@ -4,6 +4,8 @@
 #include <map>
 #include <utility>
 
+#include "queue/implicit_priority.h"
+
 namespace leveret::queue::store {
 
 void sort_by_seq(std::vector<Entry>* entries) {
@@ -48,7 +50,9 @@ bool InterleavedPages::holds_others(const Page& page, const std::vector<Entry>& 
     return page.alive.first() < seq && seq < page.alive.last();
   };
   const auto same_level = [&page](const Message& message) {
-    return message.priority() == page.level || (page.top_level && message.priority() > page.level);
+    const std::size_t priority =
+        page.implicit_priorities ? implicit_priority_of(message) : message.priority();
+    return priority == page.level || (page.top_level && priority > page.level);
   };
   auto entry =
       std::upper_bound(entries.begin(), entries.end(), page.alive.first(),

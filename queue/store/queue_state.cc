@@ -10,6 +10,7 @@ namespace {
 
 // In the word that has a page's level.
 constexpr std::uint32_t kTopLevel = 1u << 31;
+constexpr std::uint32_t kImplicitPriorities = 1u << 30;
 // No queue gets that far; sums below it do not overflow.
 constexpr std::uint64_t kSeqMax = std::uint64_t{1} << 62;
 
@@ -58,7 +59,8 @@ class Reader {
 
 void write_page(const Page& page, Writer* out) {
   out->u32(page.location.segment);
-  out->u32(static_cast<std::uint32_t>(page.level) | (page.top_level ? kTopLevel : 0));
+  out->u32(static_cast<std::uint32_t>(page.level) | (page.top_level ? kTopLevel : 0) |
+           (page.implicit_priorities ? kImplicitPriorities : 0));
   out->u64(page.location.offset);
   out->u64(page.location.bytes);
   out->u64(page.body_bytes);
@@ -72,7 +74,8 @@ void write_page(const Page& page, Writer* out) {
 bool read_page(Reader* in, Page* page) {
   page->location.segment = in->u32();
   const std::uint32_t level = in->u32();
-  page->level = level & ~kTopLevel;
+  page->level = level & ~(kTopLevel | kImplicitPriorities);
+  page->implicit_priorities = (level & kImplicitPriorities) != 0;
   page->top_level = (level & kTopLevel) != 0;
   page->location.offset = in->u64();
   page->location.bytes = in->u64();

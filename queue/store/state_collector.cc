@@ -57,6 +57,7 @@ StateCollector::State StateCollector::current_state() {
       Page saved;
       saved.level = page.level;
       saved.top_level = page.top_level;
+      saved.implicit_priorities = page.implicit_priorities;
       saved.location = page.location;
       saved.alive = page.alive.common(page.appended);
       // A held message counts only when its record is written.

@@ -126,6 +126,17 @@ def test_a_handover_does_not_count_against_a_delivery_limit(cluster):
         assert read(successor, queue) == [0, 1, 2]
 
 
+def test_a_pause_survives_a_change_of_leader(cluster):
+    leader, successor = cluster.leader(), cluster.followers()[0]
+    publish(leader, "paused", range(3))
+    leader.ctl("pause_queue", "paused")
+    successor.run("cluster", "handover", successor.name)
+    channel = connect(successor.address).channel()
+    assert (channel.get("paused"), channel.ready("paused")) == (None, 3)
+    successor.ctl("resume_queue", "paused")
+    assert read(successor, "paused") == [0, 1, 2]
+
+
 @pytest.mark.parametrize("fault", ["kill", "freeze", "stop"])
 def test_a_lost_follower_does_not_count_against_a_delivery_limit(cluster, fault):
     leader, follower = cluster.leader(), cluster.followers()[0]

@@ -70,8 +70,8 @@ def test_nor_for_those_that_the_broker_names(login):
 
 def test_arguments_of_another_type_are_refused(login):
     login().refused("queue.declare", 406,
-                    "PRECONDITION_FAILED - invalid arg 'x-max-priority' for queue 'q' in vhost 'other' of queue type "
-                    "rabbit_quorum_queue", queue="q", durable=True, arguments={"x-max-priority": 5})
+                    "PRECONDITION_FAILED - invalid arg 'x-queue-version' for queue 'q' in vhost 'other' of queue type "
+                    "rabbit_quorum_queue", queue="q", durable=True, arguments={"x-queue-version": 2})
 
 
 def test_other_vhosts_have_their_own(daemon, connect):
@@ -107,6 +107,6 @@ def test_the_type_outlives_the_broker(daemon, login):
 
 def test_queues_of_the_configuration_are_checked_with_it(start_daemon):
     daemon = start_daemon(of_type("quorum"))
-    wrong = of_type("quorum", "q, arguments: {x-max-priority: 5}")
-    daemon.reload(wrong, "invalid arg 'x-max-priority' for queue 'q' in vhost 'other' of queue type "
+    wrong = of_type("quorum", "q, arguments: {x-queue-version: 2}")
+    daemon.reload(wrong, "invalid arg 'x-queue-version' for queue 'q' in vhost 'other' of queue type "
                          "rabbit_quorum_queue")

@@ -51,7 +51,7 @@ def test_valid_arguments_are_accepted_and_remembered(channel, name, arguments):
 
 def test_an_argument_of_another_queue_type_is_refused(channel, name):
     queue = name("q")
-    channel.send("queue.declare", queue=queue, arguments={"x-delivery-limit": 5})
+    channel.send("queue.declare", queue=queue, arguments={"x-max-age": "1D"})
     close = channel.closed_with(406, method="queue.declare")
-    assert close.reply_text == (f"PRECONDITION_FAILED - invalid arg 'x-delivery-limit' for queue '{queue}' in vhost "
+    assert close.reply_text == (f"PRECONDITION_FAILED - invalid arg 'x-max-age' for queue '{queue}' in vhost "
                                 "'/' of queue type rabbit_classic_queue")

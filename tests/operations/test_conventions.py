@@ -45,7 +45,7 @@ def test_the_path_names_the_object_whatever_the_body_says(api, content_type):
     ("PUT queues/$/q", {"durable": True}, 400, "inequivalent arg 'durable'"),
     *(("PUT queues/$/n", {"durable": True, "arguments": bad}, 400, "") for bad in (
         {"x-expires": "soon"}, {"x-queue-type": "ring"}, {"x-max-length": -2},
-        {"x-queue-type": "quorum", "x-max-priority": 9})),
+        {"x-queue-type": "quorum", "x-queue-mode": "lazy"})),
     ("PUT queues/$/amq.n", {}, 401, ""),
     ("PUT queues/$-2/n", {}, 404, "vhost_not_found"),
     ("PUT exchanges/$/inner", {"type": "fanout"}, 400, "inequivalent arg 'type'"),

@@ -155,6 +155,12 @@ std::uint64_t BlockingClient::purge_queue(const std::string& name) {
   return call<ClientContext::Purged>(operation).count;
 }
 
+void BlockingClient::pause_queue(const std::string& name, bool paused) {
+  call<ErrorResult>([name, paused](RequestConnection& connection, const auto& then) {
+    connection.client().pause_queue(name, paused, then);
+  });
+}
+
 ClientContext::PublishResult BlockingClient::publish(ClientContext::PublishRequest request) {
   if (request.properties.size() + protocol::kContentHeaderFixedBytes > frame_max_)
     throw std::invalid_argument("the properties of the message are larger than frame_max");

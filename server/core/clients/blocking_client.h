@@ -45,6 +45,7 @@ class BlockingClient {
   // These two return the number of ready messages that were removed.
   std::uint64_t delete_queue(const DeleteQueue& wanted);
   std::uint64_t purge_queue(const std::string& name);
+  void pause_queue(const std::string& name, bool paused);
   // Returns when the message is confirmed or refused. Throws std::invalid_argument if no AMQP
   // client could receive its properties.
   ClientContext::PublishResult publish(ClientContext::PublishRequest request);

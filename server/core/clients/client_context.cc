@@ -8,6 +8,7 @@
 #include "server/core/control/bindings.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/queue_deletion.h"
+#include "server/core/control/queue_pause.h"
 #include "server/core/control/queues.h"
 
 namespace leveret::server {
@@ -201,6 +202,17 @@ void ClientContext::delete_queue(DeleteQueue wanted, Callback<QueueDeleted> then
       connection_,
       [wanted](Control& control, const Reply<QueueDeleted>& reply) {
         server::delete_queue(control, wanted, reply);
+      },
+      std::move(then));
+}
+
+void ClientContext::pause_queue(std::string_view name, bool paused, Callback<ErrorResult> then) {
+  const QueuePause wanted{vhost_name(), strip_line_ends(name), paused};
+  if (auto refusal = access().configure_queue(wanted.name)) return then(refusal);
+  ask_control<ErrorResult>(
+      connection_,
+      [wanted](Control& control, const Reply<ErrorResult>& reply) {
+        server::pause_queue(control, wanted, reply);
       },
       std::move(then));
 }

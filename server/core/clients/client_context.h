@@ -106,6 +106,8 @@ class ClientContext {
     std::uint64_t count = 0;
   };
   void purge_queue(std::string_view name, Callback<Purged> then);
+  // Pauses the queue's deliveries, or with `paused` false resumes them.
+  void pause_queue(std::string_view name, bool paused, Callback<ErrorResult> then);
 
   // Empty: *error says why.
   std::optional<ReadableQueue> find_readable_queue(std::string_view name, ErrorResult* error) const;

@@ -82,9 +82,11 @@ void load_queues(Control& control, const config::StoredDefinitions& stored) {
     wanted.origin = queue.origin;
     QueueRecord record;
     record.store_id = queue.store_id;
+    record.is_legacy = !queue.flags.knows_redelivery_arguments;
     const std::vector<std::string> left_out = config::restore_queue_arguments(
-        {wanted.vhost, wanted.name}, protocol::FieldTable(wanted.arguments),
-        &record.from_arguments);
+        {wanted.vhost, wanted.name}, protocol::FieldTable(wanted.arguments), &record.from_arguments,
+        record.is_legacy);
+    record.from_arguments.paused = queue.flags.paused;
     for (const std::string& refusal : left_out) {
       log_of(LogArea::kDefinitions)
           .error("an argument of a stored queue has no effect any more: {}", refusal);

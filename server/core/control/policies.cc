@@ -19,6 +19,7 @@ config::EffectiveQueue Policies::in_force(const Vhost& vhost, const std::string&
       config::effective_queue(from_arguments, policies_.match(vhost.name, target, name),
                               policies_.match_operator(vhost.name, target, name));
   result.settings.overflow_drops = compatibility_.overflow_drops;
+  if (compatibility_.rabbitmq4_quorum_queues) config::use_rabbitmq4_defaults(&result);
   return result;
 }
 

@@ -8,6 +8,7 @@
 #include "server/core/control/definition_events.h"
 #include "server/core/control/rows.h"
 #include "server/core/queues/home_queues.h"
+#include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
 namespace {
@@ -37,7 +38,24 @@ ErrorResult compare_queue(const Vhost& vhost, const QueueRecord& record,
   const std::string arguments = arguments_of(vhost, wanted, &record);
   return config::compare_queue_arguments({vhost.name, wanted.name},
                                          protocol::FieldTable(record.arguments),
-                                         protocol::FieldTable(arguments));
+                                         protocol::FieldTable(arguments), record.is_legacy);
+}
+
+// Such a declaration has always succeeded, but its arguments do not take effect.
+void log_legacy_difference(const Vhost& vhost, QueueRecord& record,
+                           const QueueDeclaration& wanted) {
+  if (!record.is_legacy || wanted.passive || record.logged_difference) return;
+  const std::string arguments = arguments_of(vhost, wanted, &record);
+  const auto difference = config::compare_queue_arguments({vhost.name, wanted.name},
+                                                          protocol::FieldTable(record.arguments),
+                                                          protocol::FieldTable(arguments));
+  if (!difference) return;
+  record.logged_difference = true;
+  log_of(LogArea::kDefinitions)
+      .warn(
+          "a queue from an earlier release keeps its arguments; use a policy, or delete the "
+          "queue and declare it again: {}",
+          difference->text);
 }
 
 std::uint16_t choose_home(Control& control, const QueueDeclaration& wanted) {
@@ -90,6 +108,7 @@ void declare_queue(Control& control, const QueueDeclaration& wanted,
     if (auto error = compare_queue(*vhost, record, wanted)) {
       return reply(control.loop, {std::move(error), {}});
     }
+    log_legacy_difference(*vhost, record, wanted);
     // The queue may have been created a moment ago, and not yet be stored and known to every loop.
     control.turn.wait(
         [reply, id = record.id](Loop& loop) {

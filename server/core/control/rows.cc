@@ -50,7 +50,9 @@ config::QueueDefinition to_definition(const Vhost& vhost, const std::string& nam
 }
 
 config::Change put_change(const Vhost& vhost, const std::string& name, const QueueRecord& queue) {
-  return config::put_queue(to_definition(vhost, name, queue), queue.store_id, queue.origin);
+  return config::put_queue(
+      to_definition(vhost, name, queue), queue.store_id, queue.origin,
+      {.paused = queue.from_arguments.paused, .knows_redelivery_arguments = !queue.is_legacy});
 }
 
 config::Change put_change(const Vhost& vhost, const exchange::Binding& binding) {

@@ -39,12 +39,14 @@ struct QueueRecord {
   bool exclusive = false;
   bool auto_delete = false;
   std::string arguments;
-  config::QueueSettings from_arguments;
+  config::QueueSettings from_arguments;  // `paused` follows pause_queue() after the declaration
   config::QueueSettings in_force;
   config::EffectivePolicy policy;  // where they come from
   ConnectionId owner;
   std::uint64_t store_id = 0;  // 0: not stored
   config::Origin origin = config::Origin::kClient;
+  bool is_legacy = false;          // see QueueFlags::knows_redelivery_arguments
+  bool logged_difference = false;  // a declaration of a legacy queue had other arguments
   bool deleting = false;
   bool leaving = false;  // a delay queue whose exchange has gone
   std::vector<std::function<void()>> after_delete;

@@ -38,6 +38,8 @@ struct LifecycleEvent {
     kPermissionCleared,
     kPolicySet,
     kPolicyCleared,
+    kQueuePaused,
+    kQueueResumed,
   };
 
   // For example "queue.created".

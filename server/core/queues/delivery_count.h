@@ -9,7 +9,7 @@ namespace leveret::server {
 // What with_delivery_count() adds to a header at most: the entry, and the size of a new table.
 inline constexpr std::uint32_t kDeliveryCountBytes = 30;
 
-// The message as a quorum queue delivers it: with the header x-delivery-count, a long, which
+// The message with the header x-delivery-count, a long, which
 // replaces one that the publisher set: the number of returns before this delivery. Copies the
 // message; the one in the queue stays as it was published.
 queue::MessageRef with_delivery_count(const queue::Message& message, std::uint32_t count);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "protocol/properties.h"
+#include "queue/message_headers.h"
 #include "server/core/queues/delivery_count.h"
 #include "server/core/queues/effects_lease.h"
 #include "server/core/queues/home_queues.h"
@@ -51,8 +52,12 @@ bool QueueDispatcher::pump(std::size_t budget) {
 void QueueDispatcher::deliver(queue::Effect& delivery) {
   loop_.assert_home();
   // As in RabbitMQ 3.10, a consumer is not told a delivery count of 0.
-  if (delivery.delivery_count > 0 && host_.counts_deliveries() && !delivery.withheld)
-    delivery.message = with_delivery_count(*delivery.message, delivery.delivery_count);
+  if (delivery.delivery_count > 0 && host_.counts_deliveries() && !delivery.withheld) {
+    queue::MessageRef counted = with_delivery_count(*delivery.message, delivery.delivery_count);
+    // No space was reserved for the count if a policy turned it on after the consumer started.
+    if (queue::header_fits(*counted, link_of(delivery).terms.frame_max))
+      delivery.message = std::move(counted);
+  }
   if (paging_of(loop_).holds_deliveries() && !delivery.withheld) [[unlikely]]
     pause_for_memory(link_of(delivery));
   send(delivery);

@@ -260,10 +260,13 @@ void QueueHost::postpone_dead_letter(const queue::Effect& dead, std::uint64_t ro
 void QueueHost::apply_settings(const config::QueueSettings& settings) {
   loop_.assert_home();
   const std::int64_t ack_timeout_before = ack_timeout_ms();
+  const bool pause_changes = settings.paused != core_.settings().paused;
   EffectsLease effects(loop_);
   if (stream_) stream_->apply_settings(settings);
   core_.apply_settings(StreamHost::core_settings(settings), loop_.now(), effects.get());
   execute(*effects);
+  // After a pause begins, the gets that wait for the disk are answered, too.
+  if (pause_changes) resume_deliveries();
   if (ack_timeout_ms() != ack_timeout_before) dispatcher_->announce_ack_timeout();
 }
 

@@ -167,7 +167,9 @@ class QueueHost final : public queue::store::StoredQueue {
   bool pump_core(std::size_t budget);
   QueueStatistics& statistics() { return statistics_; }
   // Whether deliveries carry the header x-delivery-count.
-  bool counts_deliveries() const { return settings().type == config::QueueType::kQuorum; }
+  bool counts_deliveries() const {
+    return settings().type == config::QueueType::kQuorum || settings().uses_delivery_count();
+  }
   // The largest header frame that still fits `frame_max` after x-delivery-count has been added.
   std::uint32_t header_limit(std::uint32_t frame_max) const;
 

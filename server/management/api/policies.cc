@@ -95,7 +95,7 @@ void write_settings(JsonWriter& out, const config::EffectivePolicy& policy,
   constexpr auto kOwnArguments = std::to_array<std::string_view>(
       {"x-queue-type", "x-max-priority", "x-single-active-consumer", "x-delayed-type",
        "x-recent-history-length", "x-cache-size", "x-cache-ttl", "hash-header", "hash-property",
-       "x-stream-key-ttl", "x-stream-key-header"});
+       "x-stream-key-ttl", "x-stream-key-header", "x-paused"});
   const auto write_all = [&](protocol::FieldTable table, const char* source,
                              const config::PolicyDefinition* from) {
     for (const auto& entry : table) {

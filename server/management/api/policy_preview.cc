@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "config/model/arguments.h"
+#include "config/model/policy_keys.h"
 #include "exchange/delayed.h"
 #include "server/core/queues/browser.h"
 #include "server/management/api/endpoints.h"
@@ -55,8 +56,14 @@ class PolicyPreview {
     const config::Definitions all = config::definitions_of(catalog);
     after_ = config::PolicySet(all.policies, all.operator_policies);
     alone_ = config::PolicySet({policy}, {});
+    const std::string warning = deletes ? "" : config::classic_queue_warning(policy);
     for (const QueueRow& queue : QueueRows(call.node, {vhost_})) {
-      if (!queue.listed.settings.delays) add_effect_on(queue);
+      if (queue.listed.settings.delays) continue;
+      add_effect_on(queue);
+      // The policy would match this classic queue if it were a quorum queue.
+      if (!warning.empty() && queue.listed.settings.type == config::QueueType::kClassic &&
+          !alone_.match(vhost_, config::PolicyTarget::kQuorumQueue, queue.name()).empty())
+        warning_ = warning;
     }
     for (const ListedExchange& exchange : exchange_rows(call.node, {vhost_})) {
       if (!of_operator_ && !exchange.definition.name.empty()) add_effect_on(exchange);
@@ -78,6 +85,7 @@ class PolicyPreview {
     }
     for (const auto& [name, sum] : sums) out.field(name, sum);
     out.field("lost_is_bound", scan_bytes_left_ <= 0);
+    if (!warning_.empty()) out.field("warning", warning_);
     out.objects("objects", std::span(effects_).first(std::min(kShown, effects_.size())),
                 [&](const Effect& it) { write_effect(out, it); });
   }
@@ -144,10 +152,8 @@ class PolicyPreview {
     const ListedQueue& listed = queue.listed;
     const auto target = config::target_of(listed.settings.type);
     config::QueueSettings declared;
-    if (config::parse_queue_arguments(
-            {vhost_, queue.name()}, protocol::FieldTable(listed.definition.arguments),
-            listed.definition.durable, false, listed.definition.auto_delete, &declared))
-      declared = {};
+    config::restore_queue_arguments({vhost_, queue.name()},
+                                    protocol::FieldTable(listed.definition.arguments), &declared);
     declared.type = listed.settings.type;
     const config::EffectiveQueue then =
         config::effective_queue(declared, after_.match(vhost_, target, queue.name()),
@@ -188,7 +194,8 @@ class PolicyPreview {
         bytes -= std::min<std::uint64_t>(bytes, entry.message->body_size());
         ++lost;
       }
-      if (batch.empty() || (lost == before && !then.max_priority)) return std::max(lost, by_length);
+      const bool has_priorities = then.max_priority || queue.listed.settings.implicit_priorities;
+      if (batch.empty() || (lost == before && !has_priorities)) return std::max(lost, by_length);
     }
     return ready;
   }
@@ -198,6 +205,7 @@ class PolicyPreview {
   const bool of_operator_ = call_.request.path[1] == "operator-policies";
   config::PolicySet after_, alone_;
   std::vector<Effect> effects_;
+  std::string warning_;
   std::int64_t scan_bytes_left_ = 64 << 20;  // bytes
 };
 

@@ -54,13 +54,15 @@ class QueueAnswer {
     write_fields(out.field("vhost", row.vhost()), queue.definition);
     out.field("type", name_of(queue.settings.type))
         .field("exclusive", queue.exclusive_owner != ConnectionId());
-    out.field("node", call_.node.name).field("state", "running");
+    out.field("node", call_.node.name).field("state", queue.settings.paused ? "paused" : "running");
+    if (const auto* policy = queue.policy.pausing_policy())
+      out.field("paused_by_policy", policy->name);
     write_policies(out, queue.policy);
     if (queue.settings.type != config::QueueType::kClassic) {
       const std::vector members{call_.node.name};
       out.field("leader", call_.node.name).field("members", members).field("online", members);
-      if (queue.settings.delivery_limit) out.field("delivery_limit", queue.settings.delivery_limit);
     }
+    if (queue.settings.delivery_limit) out.field("delivery_limit", queue.settings.delivery_limit);
     if (with_stats_) {
       write_state(out, row);
     } else if (with_totals_) {
@@ -214,6 +216,13 @@ HttpResponse purge_queue(Call& call) {
   return with_removed_count(call.client().purge_queue(call["name"]));
 }
 
+template <bool paused>
+HttpResponse set_queue_paused(Call& call) {
+  require_found(queue_exists(call));
+  call.client().pause_queue(call["name"], paused);
+  return {};
+}
+
 }  // namespace
 
 Endpoints queue_endpoints() {
@@ -224,6 +233,8 @@ Endpoints queue_endpoints() {
       {"PUT", "queues/:vhost/:name", kManagement, make_queue},
       {"DELETE", "queues/:vhost/:name", kManagement, drop_queue},
       {"DELETE", "queues/:vhost/:name/contents", kManagement, purge_queue},
+      {"PUT", "queues/:vhost/:name/pause", kManagement, set_queue_paused<true>},
+      {"PUT", "queues/:vhost/:name/resume", kManagement, set_queue_paused<false>},
       // All queues are on one node, so there is nothing to rebalance.
       {"POST", "rebalance/queues", kAdministrator, [](Call&) { return HttpResponse(); }},
   };

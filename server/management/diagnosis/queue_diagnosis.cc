@@ -12,8 +12,9 @@ namespace leveret::server {
 namespace {
 
 constexpr std::int64_t kMinuteMs = 60'000;
-constexpr auto kTroubles = std::to_array<std::string_view>(
-    {"full", "undeliverable", "stuck", "redelivers", "dead_letters", "no_consumer", "grows"});
+constexpr auto kTroubles =
+    std::to_array<std::string_view>({"full", "undeliverable", "paused", "stuck", "redelivers",
+                                     "dead_letters", "no_consumer", "grows"});
 
 // Applies Little's law. The short period suits a consumer that has just started, and the long
 // period suits a slow one.
@@ -37,6 +38,8 @@ QueueDiagnosis::QueueDiagnosis(const QueueRow& queue, Trend trend, std::int64_t 
     : queue_(queue), trend_(std::move(trend)), unserved_ms_(unserved_ms) {}
 
 bool QueueDiagnosis::is_delay_queue() const {
+  // A paused queue has no deliveries either, but for another reason.
+  if (settings_.paused) return false;
   return settings_.delays || (settings_.message_ttl_ms && settings_.dead_letter_exchange &&
                               kAllDeliveries.of(trend_.now) == 0 && depth_.consumers == 0);
 }
@@ -55,6 +58,7 @@ bool QueueDiagnosis::is(std::string_view what) const {
   if (queue_.state.stream && has_word(kTroubles, what)) return false;
   if (what == "full") return is_full();
   if (what == "undeliverable") return depth_.dead > 0;
+  if (what == "paused") return settings_.paused;
   if (what == "stuck") return depth_.unacked > 0 && acks_ == 0 && unserved_ms_ >= kMinuteMs;
   if (what == "redelivers")
     return trend_.last_minute(Count::kRedeliver) >=
@@ -84,6 +88,7 @@ std::string_view QueueDiagnosis::trouble() const {
 Severity QueueDiagnosis::severity() const {
   const std::string_view what = trouble();
   if (what.empty()) return Severity::kNone;
+  if (what == "paused") return Severity::kNotice;
   return (what == "dead_letters" || what == "no_consumer") && in_ == 0 ? Severity::kNotice
                                                                        : Severity::kWarning;
 }
@@ -150,6 +155,11 @@ std::string QueueDiagnosis::reason(const std::vector<ConsumerRow>& consumers) co
       {"acks", acks_},
       {"again", trend_.last_minute(Count::kRedeliver)},
       {"time", duration_text(unserved_ms_)}};
+  if (what == "paused") {
+    const config::PolicyDefinition* policy = queue_.listed.policy.pausing_policy();
+    if (policy == nullptr) return format_text("why.paused", values);
+    return format_text("why.paused_by_policy", {{"n", depth_.ready}, {"name", policy->name}});
+  }
   if (what == "grows") return describe_flow("why.grows") + " " + describe_consumers(consumers);
   if (what == "stuck")
     return format_text("why.stuck", values) + " " + describe_consumers(consumers);

@@ -19,8 +19,8 @@ class QueueDiagnosis {
   // `unserved_ms` is the time since the queue's last delivery, or since its creation.
   QueueDiagnosis(const QueueRow& queue, Trend trend, std::int64_t unserved_ms);
 
-  // Returns the first problem that applies: "full", "undeliverable", "stuck", "redelivers",
-  // "dead_letters", "no_consumer" or "grows". The result is empty if none does.
+  // Returns the first problem that applies: "full", "undeliverable", "paused", "stuck",
+  // "redelivers", "dead_letters", "no_consumer" or "grows". The result is empty if none does.
   std::string_view trouble() const;
   // Tests for one of these problems, or for "not_empty". Throws std::invalid_argument for any other
   // word.

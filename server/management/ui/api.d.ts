@@ -53,7 +53,7 @@ type Queue = Resource &
   Numbers<
     'consumers' | 'change_per_minute' | 'memory' | 'message_bytes' | 'messages_persistent' | 'messages_paged_out'
   > & {
-    trouble: '' | 'full' | 'undeliverable' | 'stuck' | 'redelivers' | 'dead_letters' | 'no_consumer' | 'grows';
+    trouble: '' | 'full' | 'undeliverable' | 'paused' | 'stuck' | 'redelivers' | 'dead_letters' | 'no_consumer' | 'grows';
     severity: Severity | 'none';
     reason: string;
     may_send: boolean;

@@ -16,9 +16,13 @@ QueueModel::QueueModel(const QueueOptions& options, MonotonicMs now)
     : options_(options),
       priority_max_(options.settings.max_priority.value_or(0)),
       settings_(options.settings),
+      implicit_priorities_(options.settings.implicit_priorities),
       last_used_(now) {}
 
 std::size_t QueueModel::level(const Message& message) const {
+  // In these tests, priority 0 is a message without the property.
+  if (implicit_priorities_)
+    return message.priority == 0 ? 4 : std::min<std::size_t>(message.priority, 31);
   return std::min<std::size_t>(message.priority, priority_max_);
 }
 
@@ -78,7 +82,8 @@ void QueueModel::refresh_consumers() {
     });
     const bool credit =
         !consumer.paused && (consumer.no_ack || consumer.prefetch == 0 || held < consumer.prefetch);
-    const bool waits = credit && (i == 0 || !options_.settings.single_active_consumer);
+    const bool waits =
+        credit && !settings_.paused && (i == 0 || !options_.settings.single_active_consumer);
     if (waits && !consumer.waits) consumer.since = ++turn_;
     consumer.waits = waits;
   }
@@ -155,6 +160,7 @@ MessageQueue::PublishResult QueueModel::publish(Message message, MonotonicMs now
   } else if (message.expires_at <= now) {
     gone(message, "expired");
   } else {
+    if (ready_.empty()) implicit_priorities_ = settings_.implicit_priorities;
     ready_.push_back(message);
     drop_heads();
   }
@@ -235,7 +241,7 @@ bool QueueModel::pump(MonotonicMs now, std::size_t budget) {
 std::optional<QueueModel::Message> QueueModel::get(bool no_ack, MonotonicMs now) {
   last_used_ = now;
   expire(now);
-  if (ready_.empty()) return std::nullopt;
+  if (ready_.empty() || settings_.paused) return std::nullopt;
   Message message = take_ready(first());
   message.consumer = 0;
   if (no_ack) {
@@ -254,11 +260,15 @@ void QueueModel::reject(std::uint64_t seq) {
   if (const auto message = take_unacked(seq)) gone(*message, "rejected");
 }
 
-void QueueModel::requeue(const std::vector<std::uint64_t>& seqs) {
+void QueueModel::requeue(const std::vector<std::uint64_t>& seqs, ReturnKind kind) {
   for (std::uint64_t seq : seqs) {
     auto message = take_unacked(seq);
     if (!message) continue;
     message->redelivered = true;
+    if (kind == ReturnKind::kReturned && settings_.counts_only_failures) {
+      ready_.push_back(*message);
+      continue;
+    }
     ++message->count;
     const std::int64_t limit = settings_.delivery_limit.value_or(-1);
     if (limit >= 0 && message->count > limit) {
@@ -332,6 +342,7 @@ std::uint64_t QueueModel::clear_for_deletion() {
 void QueueModel::apply_settings(const config::QueueSettings& settings, MonotonicMs now) {
   if (settings.expires_ms != settings_.expires_ms) last_used_ = now;
   settings_ = settings;
+  refresh_consumers();
   for (Message& message : ready_) message.expires_at = expiry(message);
   for (Message& message : unacked_) message.expires_at = expiry(message);
   expire(now);

@@ -52,7 +52,7 @@ class QueueModel {
   bool pump(MonotonicMs now, std::size_t budget);
   std::optional<Message> get(bool no_ack, MonotonicMs now);
   void ack(std::uint64_t seq);
-  void requeue(const std::vector<std::uint64_t>& seqs);
+  void requeue(const std::vector<std::uint64_t>& seqs, ReturnKind kind);
   void undeliver(std::uint64_t seq);
   void reject(std::uint64_t seq);
   void moved(std::uint64_t seq, MonotonicMs now);
@@ -97,6 +97,7 @@ class QueueModel {
   const QueueOptions options_;
   const std::size_t priority_max_;
   config::QueueSettings settings_;
+  bool implicit_priorities_ = false;  // follows the settings when a message finds the queue empty
   std::vector<Message> ready_;
   std::vector<Message> unacked_;
   std::vector<Dead> dead_;           // kept until they have moved

@@ -102,6 +102,9 @@ config::QueueSettings random_settings() {
   if (*rc::gen::arbitrary<bool>()) settings.dead_letter_exchange = "dlx";
   settings.deduplicates = *rc::gen::arbitrary<bool>();
   settings.delivery_limit = maybe<std::int64_t>(-1, 4);
+  settings.counts_only_failures = *rc::gen::arbitrary<bool>();
+  settings.implicit_priorities = *rc::gen::arbitrary<bool>();
+  settings.paused = *rc::gen::weightedElement<bool>({{5, false}, {1, true}});
   if (*rc::gen::arbitrary<bool>()) {
     settings.dead_letter_strategy = config::DeadLetterStrategy::kAtLeastOnce;
   }
@@ -363,13 +366,17 @@ class Pair {
     if (command.c % 2 == 0) std::reverse(seqs.begin(), seqs.end());
     std::vector<MessageSeq> typed;
     for (std::uint64_t seq : seqs) typed.emplace_back(seq);
-    queue_.requeue(typed, ReturnKind::kFailed, &effects_);
-    model_.requeue(seqs);
+    const ReturnKind kind = command.c / 2 % 2 == 0 ? ReturnKind::kFailed : ReturnKind::kReturned;
+    queue_.requeue(typed, kind, &effects_);
+    model_.requeue(seqs, kind);
   }
 
   void apply(config::QueueSettings settings) {
     settings.max_priority = options_.settings.max_priority;
     settings.single_active_consumer = options_.settings.single_active_consumer;
+    // Pages delay a change of these, which the store's tests cover.
+    if (paging_.on || settings.max_priority)
+      settings.implicit_priorities = options_.settings.implicit_priorities;
     // What came in while it was off may be in pages.
     if (paging_.on) settings.deduplicates = options_.settings.deduplicates;
     if (!paging_.kept_letters) settings.dead_letter_strategy.reset();
@@ -426,8 +433,9 @@ class Pair {
       if (paging_.on) std::stable_partition(all->begin(), all->end(), is_not_expiry_of_queue);
       if (any_order) {
         std::sort(all->begin(), all->end());
-      } else if (paging_.on && (paging_.own_expirations || paging_.kept_letters ||
-                                options_.settings.max_priority)) {
+      } else if (paging_.on &&
+                 (paging_.own_expirations || paging_.kept_letters ||
+                  options_.settings.max_priority || options_.settings.implicit_priorities)) {
         std::sort(std::stable_partition(all->begin(), all->end(), is_delivery), all->end());
       }
     }
@@ -461,6 +469,7 @@ QueueOptions random_options() {
   options.auto_delete = *rc::gen::arbitrary<bool>();
   options.settings = random_settings();
   options.settings.max_priority = maybe<std::uint8_t>(0, 6);
+  if (options.settings.max_priority) options.settings.implicit_priorities = false;
   options.settings.single_active_consumer =
       *rc::gen::weightedElement<bool>({{3, false}, {1, true}});
   return options;
@@ -497,6 +506,7 @@ RC_GTEST_PROP(QueueModelProperty, PagesOnTheDiskChangeNothing, ()) {
 RC_GTEST_PROP(QueueModelProperty, PagesKeepTheOrderOfExpiry, ()) {
   QueueOptions options = random_options();
   options.settings.max_priority.reset();
+  options.settings.implicit_priorities = false;
   options.settings.message_ttl_ms = *rc::gen::inRange(0, 40);
   options.settings.dead_letter_exchange = "dlx";
   options.settings.dead_letter_strategy.reset();

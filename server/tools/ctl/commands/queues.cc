@@ -77,6 +77,19 @@ CommandGroup queue_commands() {
                    kYesOption},
        .announcement = "Deleting queue '{1}' on vhost '{v}'",
        .run = delete_queue},
+      {.usage = "pause_queue QUEUE",
+       .summary = "Stop the deliveries of a queue",
+       .description = "The queue still accepts messages, and its consumers stay connected. A "
+                      "durable queue stays paused after a restart.",
+       .example = "pause_queue orders",
+       .announcement = "Pausing queue '{1}' in vhost '{v}'",
+       .run = [](const Invocation& call) { call.ask("PUT", "queues/{v}/{1}/pause"); }},
+      {.usage = "resume_queue QUEUE",
+       .summary = "Let a paused queue deliver again",
+       .description = "It fails if a policy pauses the queue.",
+       .example = "resume_queue orders",
+       .announcement = "Resuming queue '{1}' in vhost '{v}'",
+       .run = [](const Invocation& call) { call.ask("PUT", "queues/{v}/{1}/resume"); }},
   };
   return {"Queues, exchanges and bindings", std::move(commands)};
 }

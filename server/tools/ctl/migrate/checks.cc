@@ -157,7 +157,9 @@ class Inspection {
       note(queue,
            "A queue with an expiry is deleted with its messages if no consumer comes in time.");
     if (queue.type() == "quorum" && is_version_4()) {
-      note(queue, "Leveret's quorum queues ignore priorities, and have no default delivery limit.");
+      note(queue,
+           "Leveret's quorum queues have priorities without an argument, and a default delivery "
+           "limit, only with compatibility.quorum_queues: rabbitmq_4.");
     }
   }
 

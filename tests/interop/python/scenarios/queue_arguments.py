@@ -191,12 +191,12 @@ def a_redeclare_of_another_type_or_durability_says_both(broker):
 @scenario("x-queue-type")
 def arguments_of_another_queue_type_are_refused(broker):
     tail = " for queue 'Q' in vhost '/' of queue type rabbit_"
-    for key, value in [("x-delivery-limit", 5), ("x-dead-letter-strategy", "at-least-once"),
+    for key, value in [("x-dead-letter-strategy", "at-least-once"),
                        ("x-quorum-initial-group-size", 1), ("x-max-in-memory-length", 1),
                        ("x-max-in-memory-bytes", 1), ("x-max-age", "1D"),
                        ("x-stream-max-segment-size-bytes", 1), ("x-initial-cluster-size", 1)]:
         broker.refused_queue({key: value}, f"invalid arg '{key}'{tail}classic_queue")
-    for key, value in [("x-max-priority", 5), ("x-queue-mode", "lazy"), ("x-queue-version", 2),
+    for key, value in [("x-queue-mode", "lazy"), ("x-queue-version", 2),
                        ("x-max-age", "1D"), ("x-stream-max-segment-size-bytes", 1),
                        ("x-initial-cluster-size", 1)]:
         broker.refused_queue({key: value, "x-queue-type": "quorum"},
@@ -233,6 +233,17 @@ def x_consumer_timeout_must_be_an_integer(broker):
     else:
         broker.refused_queue({"x-consumer-timeout": "soon"}, "invalid arg 'x-consumer-timeout' for "
                              "queue 'Q' in vhost '/': \"expected integer, got longstr\"")
+
+
+@scenario("x-delivery-limit, x-max-priority", differs="classic and quorum queues both take them")
+def a_classic_queue_with_a_limit_and_a_quorum_queue_with_priorities(broker):
+    for key, kind in [("x-delivery-limit", "classic"), ("x-max-priority", "quorum")]:
+        arguments = {"x-queue-type": kind, key: 5}
+        if broker.pick(rabbitmq="refused", leveret="taken") == "taken":
+            broker.queue(arguments=arguments)
+        else:
+            broker.refused_queue(arguments, f"invalid arg '{key}' for queue 'Q' in vhost '/' of "
+                                 f"queue type rabbit_{kind}_queue", durable=True)
 
 
 @scenario("x-delivery-limit", differs="it must be an integer; RabbitMQ takes anything")

@@ -214,17 +214,16 @@ TEST(QueueArguments, OfSeveralErrorsTheOneThatRabbitMqSeesFirstIsTold) {
 }
 
 TEST(QueueArguments, ClassicQueuesRefuseWhatOnlyOtherTypesHave) {
-  for (const char* name :
-       {"x-delivery-limit", "x-dead-letter-strategy", "x-max-age", "x-quorum-initial-group-size",
-        "x-max-in-memory-length", "x-max-in-memory-bytes", "x-initial-cluster-size",
-        "x-stream-max-segment-size-bytes"}) {
+  for (const char* name : {"x-dead-letter-strategy", "x-max-age", "x-quorum-initial-group-size",
+                           "x-max-in-memory-length", "x-max-in-memory-bytes",
+                           "x-initial-cluster-size", "x-stream-max-segment-size-bytes"}) {
     EXPECT_EQ(complaint(name, "foo"), " of queue type rabbit_classic_queue");
   }
 }
 
 TEST(QueueArguments, QuorumQueuesRefuseWhatOnlyOtherTypesHave) {
-  for (const char* name : {"x-max-priority", "x-queue-mode", "x-queue-version",
-                           "x-queue-master-locator", "x-max-age"}) {
+  for (const char* name :
+       {"x-queue-mode", "x-queue-version", "x-queue-master-locator", "x-max-age"}) {
     EXPECT_EQ(quorum_complaint(name, -1), " of queue type rabbit_quorum_queue");
   }
 }
@@ -412,7 +411,27 @@ TEST(RedeclaredQueue, DeduplicationIsNotCompared) {
 
 TEST(RedeclaredQueue, ArgumentsThatTheTypeDoesNotHaveAreNotCompared) {
   EXPECT_EQ(redeclare({{"x-foo", "a"}}, {{"x-foo", "b"}}), "ok");
-  EXPECT_EQ(redeclare({}, {{"x-delivery-limit", 1}}), "ok");
+  EXPECT_EQ(redeclare({}, {{"x-quorum-initial-group-size", 1}}), "ok");
+}
+
+TEST(RedeclaredQueue, ALegacyQueueIsComparedAsItAlwaysWas) {
+  for (const Args& args : {Args{{"x-delivery-limit", 1}}, Args{{"x-group-by", 1}},
+                           Args{{"x-delayed-retry-type", "all"}}, Args{{"x-paused", true}}}) {
+    EXPECT_NE(redeclare({}, args), "ok");
+    EXPECT_FALSE(compare_queue_arguments(kQueue, {}, args.table(), /*is_legacy=*/true));
+    EXPECT_FALSE(compare_queue_arguments(kQueue, args.table(), {}, /*is_legacy=*/true));
+  }
+  EXPECT_TRUE(compare_queue_arguments(kQueue, {}, Args{{"x-max-priority", 1}}.table(), true));
+}
+
+TEST(StoredQueueArguments, ALegacyQuorumQueueGetsNoPriorities) {
+  const Args args{{"x-queue-type", "quorum"}, {"x-max-priority", 5}};
+  for (const bool is_legacy : {false, true}) {
+    QueueSettings settings;
+    EXPECT_EQ(restore_queue_arguments(kQueue, args.table(), &settings, is_legacy).empty(),
+              !is_legacy);
+    EXPECT_EQ(settings.max_priority.has_value(), !is_legacy);
+  }
 }
 
 std::string alternate(const Args& args, std::optional<std::string>* out) {

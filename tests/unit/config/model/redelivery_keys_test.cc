@@ -1,6 +1,7 @@
 #include "config/model/redelivery_keys.h"
 
 #include <gtest/gtest.h>
+#include <memory>
 #include <string>
 
 #include "config/model/effective_policy.h"
@@ -114,6 +115,35 @@ TEST(RedeliveryKeys, AFileWithValuesThatWereIgnoredStillLoads) {
   expected.type = QueueType::kQuorum;
   expected.max_length = 3;
   EXPECT_EQ(in_force_for(yaml), expected);
+}
+
+TEST(RedeliveryKeys, AFileIsToldWhenAPolicyPassesOverClassicQueues) {
+  const auto notices = [](const std::string& section, const std::string& rest) {
+    return load_yaml("queues: [classic, {name: quorum, arguments: {x-queue-type: quorum}}]\n" +
+                         section + ": [{name: p, definition: {delivery-limit: 3}, " + rest + "}]",
+                     "f")
+        .notices.size();
+  };
+  for (const char* section : {"policies", "operator_policies"}) {
+    EXPECT_EQ(notices(section, "pattern: ''"), 1U);
+    EXPECT_EQ(notices(section, "pattern: other, apply-to: queues"), 1U);
+    EXPECT_EQ(notices(section, "pattern: quorum"), 0U);
+    EXPECT_EQ(notices(section, "pattern: '', apply-to: classic_queues"), 0U);
+    EXPECT_EQ(notices(section, "pattern: '', apply-to: quorum_queues"), 0U);
+  }
+}
+
+TEST(RedeliveryKeys, APolicyReplacesTheDefaultLimitOfRabbitMq4) {
+  for (const int limit : {-1, 50}) {
+    PolicyDefinition policy;
+    policy.definition = FieldTableBuilder().int32("delivery-limit", limit).take();
+    QueueSettings declared;
+    declared.type = QueueType::kQuorum;
+    EffectiveQueue queue =
+        effective_queue(declared, {std::make_shared<const PolicyDefinition>(policy)}, {});
+    use_rabbitmq4_defaults(&queue);
+    EXPECT_EQ(queue.settings.delivery_limit.value_or(-1), limit);
+  }
 }
 
 TEST(RedeliveryKeys, NewPoliciesAreChecked) {

@@ -225,8 +225,8 @@ TEST(YamlDefinitionErrors, MistakesInQueuesAreRefusedWithTheirPlace) {
        "f:1:46: queues[0].arguments.x-queue-type: invalid arg 'x-queue-type' for queue 'q' in "
        "vhost '/': \"unsupported queue type 'ring'\"; expected a valid "
        "argument"},
-      {"queues: [{name: q, arguments: {x-delivery-limit: 1}}]",
-       "f:1:50: queues[0].arguments.x-delivery-limit: invalid arg 'x-delivery-limit' for queue 'q' "
+      {"queues: [{name: q, arguments: {x-max-age: 1D}}]",
+       "f:1:43: queues[0].arguments.x-max-age: invalid arg 'x-max-age' for queue 'q' "
        "in vhost '/' of queue type rabbit_classic_queue; expected a valid argument"},
       {"queues: [{name: q, durable: false, arguments: {x-queue-type: quorum}}]",
        "f:1:10: queues[0]: invalid property 'non-durable' for queue 'q' in vhost '/'; expected a "
