@@ -220,7 +220,7 @@ template <bool paused>
 HttpResponse set_queue_paused(Call& call) {
   require_found(queue_exists(call));
   call.client().pause_queue(call["name"], paused);
-  return {};
+  return HttpResponse();
 }
 
 }  // namespace
