@@ -25,6 +25,8 @@ MessageQueue::MessageQueue(const QueueOptions& options, MonotonicMs now)
       field_reader_(options.field_reader),
       last_used_(now) {
   apply_deduplication();
+  consumers_.set_queue_paused(settings_.paused);
+  review_priorities();
   if (needs_selection()) start_selection(now);
 }
 
@@ -119,6 +121,8 @@ MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, Mon
     return PublishResult::kAccepted;
   }
   header_bytes_ = (7 * header_bytes_ + message->body_frame_at()) / 8;
+  if (settings_.implicit_priorities != ready_.has_implicit_priorities()) [[unlikely]]
+    review_priorities();
   paged_.add_deadline(entry);
   ready_.push(std::move(entry));
   if (!held_back_) enforce_limits(effects);
@@ -313,7 +317,7 @@ bool MessageQueue::pump(MonotonicMs now, std::size_t budget, Effects* effects) {
 bool MessageQueue::ready_to_get(MonotonicMs now, Effects* effects) {
   last_used_ = now;
   expire(now, effects);
-  if (ready_.empty()) return true;
+  if (ready_.empty() || settings_.paused) return true;
   const Entry* front = nullptr;
   if (selection_) {
     const Selection::Found found = selection_->find_for_get(now, effects);
@@ -335,6 +339,7 @@ std::optional<MessageQueue::Got> MessageQueue::get(bool no_ack, MonotonicMs now,
                                                    std::uint32_t frame_max) {
   last_used_ = now;
   expire(now, effects);
+  if (settings_.paused) return std::nullopt;
   const Selection::Found found =
       selection_ ? selection_->find_for_get(now, effects) : Selection::Found{ready_.front()};
   const Entry* next = found.entry;

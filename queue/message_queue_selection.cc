@@ -52,6 +52,7 @@ QueueConsumer* MessageQueue::offer(const Entry& entry, bool unwritten, Effects* 
   const MonotonicMs now = entry.published_at;
   if (!held_back_) expire(now, effects);
   if (held_back_ && now > held_back_until_) end_hold(now, effects);
+  if (settings_.implicit_priorities != ready_.has_implicit_priorities()) review_priorities();
   if (on_hold_ || (unwritten && stores(*entry.message))) return nullptr;
   if (!ready_.empty() || needs_selection()) return selection_->offer(entry);
   selection_.reset();

@@ -52,22 +52,21 @@ void MessageQueue::requeue(std::span<const MessageSeq> seqs, ReturnKind kind, Mo
     if (!unacked) continue;
     Entry entry = std::move(unacked->entry);
     entry.redelivered = true;
-    ++entry.delivery_count;
-    if (settings_.delivery_limit && *settings_.delivery_limit >= 0 &&
+    const bool counts = kind == ReturnKind::kFailed || !settings_.counts_only_failures;
+    if (counts) ++entry.delivery_count;
+    if (counts && settings_.delivery_limit && *settings_.delivery_limit >= 0 &&
         entry.delivery_count > static_cast<std::uint64_t>(*settings_.delivery_limit)) {
       discard(entry, DeadLetterReason::kDeliveryLimit, effects);
       continue;
     }
     std::optional<MonotonicMs> due;
-    const bool retries = selection_ && has_retries(settings_);
-    if (retries) {
+    if (selection_) {
       const auto delay = retry_delay(settings_, kind == ReturnKind::kFailed, entry.delivery_count);
       if (delay > 0) due = now + delay;
       if (due && entry.appended) write_retry_time(entry, *due);
     }
     // Its count must survive, too.
-    if ((settings_.delivery_limit || retries) && entry.appended)
-      paged_.append_again(entry, effects);
+    if (settings_.uses_delivery_count() && entry.appended) paged_.append_again(entry, effects);
     put_back(std::move(entry), due);
   }
   enforce_limits(effects);
@@ -102,6 +101,8 @@ void MessageQueue::apply_settings(const config::QueueSettings& settings, Monoton
   if (settings.expires_ms != settings_.expires_ms) last_used_ = now;
   const bool groups_changed = settings.group_by != settings_.group_by;
   settings_ = settings;
+  consumers_.set_queue_paused(settings_.paused);
+  if (settings_.paused) held_back_ = false;
   apply_deduplication();
   apply_selection_settings(groups_changed, now);
   if (ttl_changed) {

@@ -64,6 +64,7 @@ class SelectionRun {
 
   // A consumer without a rule must get all that is left.
   void drain() {
+    if (options_.settings.paused) change(0, 0);
     while (!consumers_.empty()) cancel(0);
     while (!unacked().empty()) settle(0, 0);
     add_consumer(kAnyColour, {.no_ack = true});
@@ -128,6 +129,7 @@ class SelectionRun {
   }
 
   std::optional<std::uint64_t> first_for(std::size_t rule) const {
+    if (options_.settings.paused) return std::nullopt;
     std::map<std::string, std::uint64_t> oldest_of_group;
     for (const auto& [seq, message] : messages_) oldest_of_group.try_emplace(message.group, seq);
     for (const std::uint64_t seq : ready_in_order()) {
@@ -235,7 +237,9 @@ class SelectionRun {
 
   void change(unsigned a, unsigned b) {
     config::QueueSettings& settings = options_.settings;
-    if (a % 4 == 0) {
+    if (settings.paused || a % 7 == 0) {
+      settings.paused = !settings.paused;
+    } else if (a % 4 == 0) {
       RC_ASSERT(queue_.purge(&effects_) == ready_in_order().size());
       std::erase_if(messages_, [](const auto& it) { return !it.second.holder; });
     } else if (a % 4 == 1) {

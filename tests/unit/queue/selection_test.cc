@@ -219,6 +219,23 @@ TEST(Groups, MessagesThatWereUnackedBeforeThePolicyBlockTheirGroup) {
   EXPECT_EQ(q.run(), Delivered{3});
 }
 
+TEST(Groups, SurviveAChangeOfThePriorityLevels) {
+  config::QueueSettings settings = grouped();
+  settings.implicit_priorities = true;
+  SelectingQueue q(settings);
+  q.consume("");
+  q.publish("red", "a");
+  q.queue.apply_settings(grouped(), q.now, &q.effects);
+  q.publish("red", "a");
+  q.reject(1);
+  EXPECT_EQ(q.run(), (Delivered{1, 1}));
+  q.queue.purge(&q.effects);
+  q.publish("red", "a");
+  EXPECT_EQ(q.run(), Delivered{});
+  q.ack(1);
+  EXPECT_EQ(q.run(), Delivered{3});
+}
+
 TEST(Groups, ACorruptPageDoesNotBlockItsGroups) {
   SelectingQueue q(grouped());
   for (std::uint64_t i = 0; i < 2000; ++i) q.publish("red", "a");
