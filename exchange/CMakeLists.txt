@@ -1,5 +1,6 @@
 leveret_library(exchange . content persistent)
-target_link_libraries(leveret_exchange PUBLIC leveret_config leveret_protocol leveret_simdjson Boost::headers)
+target_link_libraries(leveret_exchange PUBLIC leveret_config leveret_protocol leveret_simdjson Boost::headers
+                                       PRIVATE ZLIB::ZLIB)
 
 # The sources that use simdjson need macros of their own. Bodies come from peers: On Demand must look
 # for the end of a text that is cut short, and not assert.

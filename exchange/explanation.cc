@@ -7,6 +7,7 @@
 
 #include "exchange/delayed.h"
 #include "exchange/route_builder.h"
+#include "exchange/routing_slip.h"
 #include "protocol/base/spelling.h"
 #include "protocol/base/words.h"
 
@@ -42,6 +43,9 @@ std::size_t miss_distance(ExchangeType type, const Binding& binding, const Route
     }
     return differing;
   }
+  if (type == ExchangeType::kRoutingSlip) {
+    return edit_distance(binding.routing_key, slip_key(request).value_or(""));
+  }
   if (!has_topics(type)) return edit_distance(binding.routing_key, request.routing_key);
   std::vector<std::string> pattern = split_words(binding.routing_key, "./");
   std::vector<std::string> key = split_words(request.routing_key, "./");
@@ -69,7 +73,8 @@ std::vector<ExplainedBinding> explain_bindings(const ExchangeSpec& exchange,
   request.require_all = false;
   request.visited = nullptr;
   const bool compares = has_topics(spec.type) || spec.type == ExchangeType::kDirect ||
-                        spec.type == ExchangeType::kHeaders || is_router(spec);
+                        spec.type == ExchangeType::kHeaders || is_router(spec) ||
+                        spec.type == ExchangeType::kRoutingSlip;
   const std::vector<bool> wins =
       compares ? matching_bindings(spec, bindings, request) : std::vector(bindings.size(), true);
   spec.router.conflict = config::RouterSettings().conflict;

@@ -26,7 +26,8 @@ struct MatchContext {
   std::vector<std::shared_ptr<History>> histories;
   MessageFields fields;
   RuleIndex::Candidates candidates;
-  bool keys_only = false;  // the exchange that is asked now is to leave its rules aside
+  bool keys_only = false;       // the exchange that is asked now is to leave its rules aside
+  bool took_slip_step = false;  // See RouteOutcome.
   // The rule that has cost the most so far.
   struct Costliest {
     std::uint64_t work = 0;

@@ -135,6 +135,7 @@ void RouteBuilder::put_exchange(const ExchangeSpec& spec) {
   auto* record = new ExchangeRecord(spec.name, slot);
   record->is_router = is_router(spec);
   if (record->is_router) ++state_->tables.routers;
+  if (routing_type(spec) == ExchangeType::kRoutingSlip) ++state_->tables.slip_exchanges;
   const auto name = [&] { return record->name; };
   *state_->tables.exchange_slots.insert(spec.name, name).value = slot;
   *state_->tables.exchanges.insert(slot, [slot] { return slot; }).value = new Exchange(spec);
@@ -155,6 +156,7 @@ std::vector<Binding> RouteBuilder::remove_exchange(std::string_view name) {
   }
   state_->remove_incoming(*record, &removed);
   if (record->is_router) --state_->tables.routers;
+  if (state_->tables.find_exchange(name)->info.follows_slip) --state_->tables.slip_exchanges;
   state_->tables.exchange_slots.erase(name);
   state_->tables.exchanges.erase(record->slot());
   state_->free_slots.push_back(record->slot());

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 
+#include "exchange/delayed.h"
+
 namespace leveret::exchange {
 
 Exchange::Exchange(const ExchangeSpec& spec)
-    : info{spec.type, spec.internal},
+    : info{spec.type, spec.internal, routing_type(spec) == ExchangeType::kRoutingSlip},
       matcher(make_matcher(spec)),
       delay_queue(spec.delay_queue),
       history(spec.history) {

@@ -20,6 +20,7 @@ namespace leveret::exchange {
 struct ExchangeInfo {
   ExchangeType type = ExchangeType::kDirect;
   bool internal = false;
+  bool follows_slip = false;  // It routes as x-routing-slip, perhaps after a delay.
 };
 
 // One exchange with its bindings. Immutable once a snapshot shares it.
@@ -80,6 +81,8 @@ struct RouteTables {
   PersistentMap<QueueSetTraits> storing_queues;
   // The number of exchanges that route as x-router.
   std::size_t routers = 0;
+  // The number of exchanges that route as x-routing-slip.
+  std::size_t slip_exchanges = 0;
 
   // Null if there is none of that name.
   const Exchange* find_exchange(std::string_view name) const;

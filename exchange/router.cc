@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <random>
+#include <utility>
 
 #include "exchange/deduplication_cache.h"
 #include "exchange/delayed.h"
 #include "exchange/match_context.h"
+#include "exchange/slip_headers.h"
 #include "protocol/base/assert.h"
 #include "protocol/deduplication_value.h"
 
@@ -52,6 +54,7 @@ RouteOutcome ask_exchanges(const RouteTables& tables, const RouteRequest& reques
       exchange.matcher->note_unroutable();
     }
   }
+  outcome.took_slip_step = std::exchange(context.took_slip_step, false);
   return outcome;
 }
 
@@ -66,6 +69,7 @@ bool all_keys_have_queues(const RouteTables& tables, const ExchangeSlot* start,
   const auto has_queue = [&](std::string_view key, bool keys_only) {
     if (start == nullptr) return tables.queues.find(key) != nullptr;
     alone.routing_key = key;
+    alone.slip_step = keys_only ? SlipStep::kRoutingKey : request.slip_step;
     context.keys_only = keys_only;
     context.found.visit_exchange(*start);
     ask_exchanges(tables, alone, Alternates::kIgnored, context);
@@ -74,7 +78,9 @@ bool all_keys_have_queues(const RouteTables& tables, const ExchangeSlot* start,
     context.histories.clear();
     return found;
   };
-  return (request.routing_key.empty() || has_queue(request.routing_key, false)) &&
+  const bool has_step = start != nullptr && (*tables.exchanges.find(*start))->info.follows_slip &&
+                        read_slip(request.headers).next_step;
+  return ((request.routing_key.empty() && !has_step) || has_queue(request.routing_key, false)) &&
          std::all_of(request.extra_keys.begin(), request.extra_keys.end(),
                      [&](std::string_view key) { return has_queue(key, true); });
 }

@@ -15,6 +15,14 @@ namespace leveret::exchange {
 struct MatchContext;
 struct RouterCounters;
 
+// The key by which x-routing-slip exchanges route. Where an entry is missing, the next line
+// applies.
+enum class SlipStep : std::uint8_t {
+  kLastDone,  // The last entry of x-routing-slip-done, for a message that repeats its step.
+  kNext,      // The first entry of x-routing-slip.
+  kRoutingKey,
+};
+
 struct RouteRequest {
   std::string_view exchange = {};
   std::string_view routing_key = {};
@@ -34,6 +42,7 @@ struct RouteRequest {
   // message goes to the alternate exchange alone, and if it is mandatory not even there.
   bool require_all = false;
   bool mandatory = false;
+  SlipStep slip_step = SlipStep::kNext;
   // Gets the exchanges that were asked, unless it is null.
   std::vector<ExchangeSlot>* visited = nullptr;
   // What the rules of all x-routers on its way may spend together.
@@ -63,6 +72,8 @@ struct RouteOutcome {
   bool cacheable = true;
   // An x-delayed-message keeps it for now.
   bool delayed = false;
+  // A binding of an x-routing-slip exchange has matched the next step of the message's slip.
+  bool took_slip_step = false;
   // One of the queues is a router's control queue.
   bool to_control_queue = false;
   // An x-message-deduplication exchange on its way has seen its value before.

@@ -19,7 +19,8 @@
   TYPE(kRecentHistory, "x-recent-history")               \
   TYPE(kMessageDeduplication, "x-message-deduplication") \
   TYPE(kRouter, "x-router")                              \
-  TYPE(kMqttTopic, "x-mqtt-topic")
+  TYPE(kMqttTopic, "x-mqtt-topic")                       \
+  TYPE(kRoutingSlip, "x-routing-slip")
 
 namespace leveret::config {
 

@@ -134,6 +134,7 @@ constexpr auto kPolicyKeys = std::to_array<PolicyKey>({
     router_key<2>("boolean"),
     router_key<3>("announce exchange name"),
     router_key<4>("body size (16 MiB at most)"),
+    router_key<5>("boolean"),
 });
 
 std::string map_text(FieldTable table) {

@@ -40,6 +40,9 @@ const char* set_router_key(std::string_view key, const protocol::FieldValue& val
     const std::int64_t bytes = value.integer().value_or(-1);
     if (bytes < 0 || bytes > kExaminedBodyMax) return "bytes, at most 16777216";
     settings->body_bytes_max = static_cast<std::uint64_t>(bytes);
+  } else if (key == "x-decompress") {
+    if (!value.boolean()) return "true or false";
+    settings->decompresses = *value.boolean();
   }
   return nullptr;
 }

@@ -26,6 +26,7 @@ struct RouterSettings {
   bool declares_queues = false;
   std::optional<std::string> announce_exchange = {};
   std::uint64_t body_bytes_max = 1u << 20;  // a larger body is NULL to rules
+  bool decompresses = false;                // Rules see a gzip or deflate body decompressed.
 
   bool operator==(const RouterSettings&) const = default;
 };
@@ -33,7 +34,7 @@ struct RouterSettings {
 // Arguments and keys of policies have the same names.
 inline constexpr auto kRouterKeys =
     std::to_array<std::string_view>({"x-conflict", "x-control-queue", "x-declare-queues",
-                                     "x-announce-exchange", "x-max-examined-body"});
+                                     "x-announce-exchange", "x-max-examined-body", "x-decompress"});
 
 // Applies one of kRouterKeys, and ignores other keys. Returns null, or a description of the
 // expected value if the given one is invalid.

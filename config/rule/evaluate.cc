@@ -1,8 +1,11 @@
 #include "config/rule/evaluate.h"
 
 #include <algorithm>
+#include <cmath>
+#include <utility>
 
 #include "config/rule/like.h"
+#include "config/rule/text_functions.h"
 
 namespace leveret::config::rule {
 namespace {
@@ -17,6 +20,7 @@ Truth known(bool value) {
 // Units of a WorkBudget.
 constexpr std::uint64_t kNodeWork = 8;
 constexpr std::uint64_t kComparedBytesPerUnit = 16;
+constexpr std::uint64_t kConvertedByteWork = 2;
 
 Truth compared(Operator op, const Value& a, const Value& b, WorkBudget& budget) {
   if (!budget.spend(std::min(a.text.size(), b.text.size()) / kComparedBytesPerUnit)) {
@@ -64,73 +68,178 @@ Value calculate(Operator op, const Value& a, const Value& b) {
   return exact ? Value::of_integer(whole) : Value::of_real(real);
 }
 
-Truth truth_of(const Expression& part, FieldSource& message);
-
-Value value_of(const Expression& part, FieldSource& message) {
-  if (!message.budget().spend(kNodeWork)) return {};
-  if (part.op == Operator::kField) return message.get(*part.field);
-  if (part.op == Operator::kConstant) return part.constant;
-  if (part.op <= Operator::kDivide) {
-    return calculate(part.op, value_of(part.operands[0], message),
-                     value_of(part.operands[1], message));
+// The result has the sign of `a`, as in SQL.
+Value remainder_of(const Value& a, const Value& b, WorkBudget& budget) {
+  if (!a.is_number() || !b.is_number() || b.real == 0 || std::isinf(a.real)) return {};
+  if (a.kind == Value::Kind::kInteger && b.kind == Value::Kind::kInteger) {
+    return Value::of_integer(b.integer == -1 ? 0 : a.integer % b.integer);  // INT64_MIN would trap
   }
-  const Truth truth = truth_of(part, message);
-  return truth == Truth::kUnknown ? Value{} : Value::of_boolean(truth == Truth::kTrue);
+  // fmod() takes a step for each bit of the quotient.
+  const double bits = std::max(0.0, std::logb(a.real) - std::logb(b.real));
+  budget.spend(kNodeWork * static_cast<std::uint64_t>(bits));
+  return Value::of_real(std::fmod(a.real, b.real));
 }
 
-Truth junction(const Expression& part, bool deciding, FieldSource& message) {
-  Truth result = known(!deciding);
-  for (const Expression& operand : part.operands) {
-    const Truth truth = truth_of(operand, message);
-    if (truth == known(deciding)) return truth;
-    if (truth == Truth::kUnknown) result = truth;
-  }
-  return result;
-}
+// The evaluation of one rule for one message.
+class Evaluation {
+ public:
+  // `mismatches` may be null.
+  Evaluation(FieldSource& message, std::vector<TypeMismatch>* mismatches)
+      : message_(message), budget_(message.budget()), mismatches_(mismatches) {}
 
-Truth predicate(const Expression& part, FieldSource& message) {
-  const auto operand = [&](std::size_t i) { return value_of(part.operands[i], message); };
-  const Value value = operand(0);
-  WorkBudget& budget = message.budget();
-  switch (part.op) {
-    case Operator::kIsNull:
-      return known(value.kind == Value::Kind::kNull);
-    case Operator::kLike:
-      if (value.kind != Value::Kind::kText) return Truth::kUnknown;
-      return known(like_matches(operand(1).text, value.text, budget));
-    case Operator::kBetween:
-      return std::min(compared(Operator::kGreaterOrEqual, value, operand(1), budget),
-                      compared(Operator::kLessOrEqual, value, operand(2), budget));
-    case Operator::kIn: {
-      Truth result = Truth::kFalse;
-      for (std::size_t i = 1; i < part.operands.size() && result != Truth::kTrue; ++i) {
-        result = std::max(result, compared(Operator::kEqual, value, operand(i), budget));
-      }
-      return result;
+  Truth truth_of(const Expression& part) {
+    if (!budget_.spend(kNodeWork)) return Truth::kUnknown;
+    if (part.op == Operator::kAnd || part.op == Operator::kOr) {
+      return junction(part, /*deciding=*/part.op == Operator::kOr);
     }
-    default:
-      return compared(part.op, value, operand(1), budget);
+    if (part.op == Operator::kNot) {
+      const Truth truth = truth_of(part.operands[0]);
+      return truth == Truth::kUnknown ? truth : known(truth == Truth::kFalse);
+    }
+    if (part.op == Operator::kAny) return any_element(part.operands[0], *part.operands[1].field);
+    if (part.op >= Operator::kEqual) return predicate(part);
+    const Value value = value_of(part);
+    return value.kind == Value::Kind::kBoolean ? known(value.integer != 0) : Truth::kUnknown;
   }
-}
 
-Truth truth_of(const Expression& part, FieldSource& message) {
-  if (!message.budget().spend(kNodeWork)) return Truth::kUnknown;
-  if (part.op == Operator::kAnd || part.op == Operator::kOr) {
-    return junction(part, /*deciding=*/part.op == Operator::kOr, message);
+ private:
+  Value value_of(const Expression& part) {
+    if (!budget_.spend(kNodeWork)) return {};
+    if (part.op == Operator::kField) return message_.get(*part.field);
+    if (part.op == Operator::kConstant) return part.constant;
+    if (part.op == Operator::kElement) return element_;
+    if (part.op <= Operator::kRemainder) return arithmetic(part);
+    if (part.op == Operator::kLength) return length_of(part.operands[0]);
+    if (part.op == Operator::kToNumber) return to_number(part.operands[0]);
+    if (part.op <= Operator::kUpper) return with_changed_case(part);
+    const Truth truth = truth_of(part);
+    return truth == Truth::kUnknown ? Value{} : Value::of_boolean(truth == Truth::kTrue);
   }
-  if (part.op == Operator::kNot) {
-    const Truth truth = truth_of(part.operands[0], message);
-    return truth == Truth::kUnknown ? truth : known(truth == Truth::kFalse);
+
+  Value arithmetic(const Expression& part) {
+    const Value a = value_of(part.operands[0]);
+    const Value b = value_of(part.operands[1]);
+    if (mismatches_ != nullptr) check_types(part.operands[0], a, part.operands[1], b);
+    return part.op == Operator::kRemainder ? remainder_of(a, b, budget_) : calculate(part.op, a, b);
   }
-  if (part.op >= Operator::kEqual) return predicate(part, message);
-  const Value value = value_of(part, message);
-  return value.kind == Value::Kind::kBoolean ? known(value.integer != 0) : Truth::kUnknown;
-}
+
+  Value length_of(const Expression& operand) {
+    const TextStack::Scope scope(message_.texts());
+    const Value value = value_of(operand);
+    if (const auto size = value.array_size()) return Value::of_integer(*size);
+    if (value.kind != Value::Kind::kText || !budget_.spend(value.text.size())) return {};
+    return Value::of_integer(static_cast<std::int64_t>(count_characters(value.text)));
+  }
+
+  Value to_number(const Expression& operand) {
+    const TextStack::Scope scope(message_.texts());
+    const Value value = value_of(operand);
+    if (value.is_number()) return value;
+    if (value.kind != Value::Kind::kText) return {};
+    return budget_.spend(kNodeWork + value.text.size() * kConvertedByteWork) ? number_in(value.text)
+                                                                             : Value{};
+  }
+
+  // The result lives until the caller's TextStack::Scope ends.
+  Value with_changed_case(const Expression& call) {
+    const Value value = value_of(call.operands[0]);
+    const std::size_t size = value.text.size();
+    if (value.kind != Value::Kind::kText || !budget_.spend(size * kConvertedByteWork)) return {};
+    char* out = message_.texts().push(size);
+    change_case(value.text, call.op == Operator::kLower ? LetterCase::kLower : LetterCase::kUpper,
+                out);
+    return Value::of_text({out, size});
+  }
+
+  Truth junction(const Expression& part, bool deciding) {
+    Truth result = known(!deciding);
+    for (const Expression& operand : part.operands) {
+      const Truth truth = truth_of(operand);
+      if (truth == known(deciding)) return truth;
+      if (truth == Truth::kUnknown) result = truth;
+    }
+    return result;
+  }
+
+  Truth any_element(const Expression& condition, const Field& list) {
+    const Elements elements = message_.get_each(list);
+    const Value outer_element = element_;
+    const Field* outer_list = std::exchange(list_, &list);
+    Truth result = Truth::kFalse;
+    for (std::size_t i = 0; i < elements.size && result != Truth::kTrue && !budget_.exceeded();
+         ++i) {
+      element_ = elements[i];
+      result = std::max(result, truth_of(condition));
+    }
+    element_ = outer_element;
+    list_ = outer_list;
+    return result;
+  }
+
+  Truth predicate(const Expression& part) {
+    const TextStack::Scope scope(message_.texts());
+    const Value value = value_of(part.operands[0]);
+    const auto with_operand = [&](Operator op, std::size_t i) {
+      const TextStack::Scope operand_scope(message_.texts());
+      const Value other = value_of(part.operands[i]);
+      if (mismatches_ != nullptr) check_types(part.operands[0], value, part.operands[i], other);
+      if (op != Operator::kLike) return compared(op, value, other, budget_);
+      if (value.kind != Value::Kind::kText) return Truth::kUnknown;
+      return known(like_matches(other.text, value.text, budget_));
+    };
+    switch (part.op) {
+      case Operator::kIsNull:
+        return known(value.kind == Value::Kind::kNull);
+      case Operator::kBetween:
+        return std::min(with_operand(Operator::kGreaterOrEqual, 1),
+                        with_operand(Operator::kLessOrEqual, 2));
+      case Operator::kIn: {
+        Truth result = Truth::kFalse;
+        for (std::size_t i = 1; i < part.operands.size() && result != Truth::kTrue; ++i) {
+          result = std::max(result, with_operand(Operator::kEqual, i));
+        }
+        return result;
+      }
+      default:
+        return with_operand(part.op, 1);
+    }
+  }
+
+  void check_types(const Expression& left, const Value& a, const Expression& right,
+                   const Value& b) {
+    constexpr std::size_t kMismatchesMax = 5;
+    const bool text_is_left = a.kind == Value::Kind::kText && b.is_number();
+    if (!text_is_left && (b.kind != Value::Kind::kText || !a.is_number())) return;
+    const auto field_of = [this](const Expression& part) {
+      return part.op == Operator::kElement ? list_ : part.field.get();
+    };
+    const TypeMismatch found{field_of(text_is_left ? left : right),
+                             field_of(text_is_left ? right : left)};
+    if (mismatches_->size() < kMismatchesMax &&
+        std::find(mismatches_->begin(), mismatches_->end(), found) == mismatches_->end()) {
+      mismatches_->push_back(found);
+    }
+  }
+
+  FieldSource& message_;
+  WorkBudget& budget_;
+  std::vector<TypeMismatch>* const mismatches_;
+  // The field of the innermost kAny, and its value that is being tested.
+  const Field* list_ = nullptr;
+  Value element_;
+};
 
 }  // namespace
 
 bool holds(const Expression& rule, FieldSource& message) {
-  return truth_of(rule, message) == Truth::kTrue && !message.budget().exceeded();
+  return Evaluation(message, nullptr).truth_of(rule) == Truth::kTrue &&
+         !message.budget().exceeded();
+}
+
+std::vector<TypeMismatch> find_type_mismatches(const Expression& rule, FieldSource& message) {
+  std::vector<TypeMismatch> mismatches;
+  Evaluation(message, &mismatches).truth_of(rule);
+  return mismatches;
 }
 
 }  // namespace leveret::config::rule

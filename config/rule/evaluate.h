@@ -1,9 +1,23 @@
 #pragma once
 
+#include <cstddef>
+#include <vector>
+
 #include "config/rule/expression.h"
+#include "config/rule/text_stack.h"
 #include "config/rule/work_budget.h"
 
 namespace leveret::config::rule {
+
+// The values of a field with [*]. They stay valid until the next message. This is not a span,
+// because the storage grows when another field is read.
+struct Elements {
+  const std::vector<Value>* storage = nullptr;
+  std::size_t first = 0;
+  std::size_t size = 0;
+
+  Value operator[](std::size_t i) const { return (*storage)[first + i]; }
+};
 
 // The fields of one message.
 class FieldSource {
@@ -11,16 +25,34 @@ class FieldSource {
   virtual ~FieldSource() = default;
   // Returns NULL if the message lacks the field. Text stays valid until the next message.
   virtual Value get(const Field& field) = 0;
+  // Returns the values of a field with [*]. An empty array adds no value. Where the path ends early
+  // or [*] meets something other than an array, it adds one NULL.
+  virtual Elements get_each(const Field& field) = 0;
   // All rules for one message share this budget. get() also charges it.
   WorkBudget& budget() { return budget_; }
+  TextStack& texts() { return texts_; }
 
  private:
   WorkBudget budget_;
+  TextStack texts_;
 };
 
-// Returns true if the rule is true, and false if it is false or unknown. It allocates nothing, and
-// AND and OR short-circuit. It also returns false as soon as the message's budget is exceeded, so
-// the caller must check the budget before it trusts the result.
+// Returns true if the rule is true, and false if it is false or unknown. AND and OR short-circuit.
+// It allocates only while the buffers of `message` grow, and for LOWER and UPPER of more than 64
+// KiB. It also returns false as soon as the message's budget is exceeded, so the caller must check
+// the budget before it trusts the result.
 bool holds(const Expression& rule, FieldSource& message);
+
+// A place where a rule has met text and a number together. The pointers lead into the rule. Each is
+// null if that side is not simply a field.
+struct TypeMismatch {
+  const Field* text = nullptr;
+  const Field* number = nullptr;
+
+  bool operator==(const TypeMismatch&) const = default;
+};
+
+// Evaluates the rule as holds() does, and returns its first few distinct mismatches.
+std::vector<TypeMismatch> find_type_mismatches(const Expression& rule, FieldSource& message);
 
 }  // namespace leveret::config::rule

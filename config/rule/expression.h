@@ -21,6 +21,7 @@ struct Field {
     kSize,
     kBody,
     kJson,
+    kNestedHeader,
     // Properties, in the order of kPropertyNames.
     kContentType,
     kContentEncoding,
@@ -36,14 +37,22 @@ struct Field {
     kAppId,
     kClusterId,
   };
-  // The name of an object's member, or an index into an array.
-  using Step = std::variant<std::string, std::size_t>;
+  // The step [*], which stands for each element of an array.
+  struct Each {
+    bool or_self = false;  // A value that is not an array stands for itself instead of NULL.
+  };
+  // The name of an object's member, an index into an array, or [*].
+  using Step = std::variant<std::string, std::size_t, Each>;
 
   Kind kind = Kind::kHeader;
   // For kHeader, the header's name. For other kinds, a text that identifies the field uniquely.
   std::string name;
-  std::vector<Step> path;  // kJson
-  std::size_t hash = 0;    // For kJson, the hash of `name`.
+  // For kJson and kNestedHeader. The first step of a nested header is the header's name.
+  std::vector<Step> path;
+  std::size_t hash = 0;          // For a field with a path, the hash of `name`.
+  bool has_each = false;         // The path has [*], so the field has any number of values.
+  bool counts_elements = false;  // An array must be read as Value::of_array(), for LENGTH.
+  std::string spelling = {};     // The field as the rule writes it, for messages to people.
 };
 
 inline constexpr auto kPropertyNames = std::to_array<std::string_view>(
@@ -53,10 +62,16 @@ inline constexpr auto kPropertyNames = std::to_array<std::string_view>(
 enum class Operator : std::uint8_t {
   kConstant,
   kField,
+  kElement,  // The value that the nearest enclosing kAny is testing.
   kAdd,
   kSubtract,
   kMultiply,
   kDivide,
+  kRemainder,
+  kLength,
+  kToNumber,
+  kLower,
+  kUpper,
   // The remaining operators are conditions.
   kEqual,
   kNotEqual,
@@ -71,6 +86,7 @@ enum class Operator : std::uint8_t {
   kNot,
   kAnd,  // It has two or more operands.
   kOr,   // It has two or more operands.
+  kAny,  // The operands are a condition with a kElement, and the field that has the elements.
 };
 
 // A parsed rule, or a part of one. Immutable: any number of threads may evaluate it.

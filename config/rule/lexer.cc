@@ -1,6 +1,7 @@
 #include "config/rule/lexer.h"
 
 #include <algorithm>
+#include <array>
 
 #include "config/rule/like.h"
 
@@ -63,8 +64,9 @@ Token first_token(std::string_view rest) {
     return number(rest);
   }
   if (rest[0] == '\'' || rest[0] == '"') return quoted(rest);
-  for (const std::string_view pair : {"<>", "<=", ">=", "!="}) {
-    if (rest.starts_with(pair)) return {TokenKind::kSymbol, rest.substr(0, 2)};
+  // The operators of other languages are tokens too, so that an error can name them.
+  for (const std::string_view symbol : {"===", "!==", "<>", "<=", ">=", "!=", "==", "&&", "||"}) {
+    if (rest.starts_with(symbol)) return {TokenKind::kSymbol, rest.substr(0, symbol.size())};
   }
   return {TokenKind::kSymbol, rest.substr(0, character_size(rest))};
 }
@@ -74,6 +76,12 @@ Token first_token(std::string_view rest) {
 bool Token::is(std::string_view wanted) const {
   return std::equal(text.begin(), text.end(), wanted.begin(), wanted.end(),
                     [](char own, char other) { return capital(own) == other; });
+}
+
+bool Token::is_keyword() const {
+  constexpr auto kKeywords = std::to_array<std::string_view>(
+      {"AND", "OR", "NOT", "BETWEEN", "IN", "LIKE", "ESCAPE", "IS", "TRUE", "FALSE", "NULL"});
+  return std::any_of(kKeywords.begin(), kKeywords.end(), [this](auto one) { return is(one); });
 }
 
 std::string Token::unquoted() const {

@@ -23,6 +23,8 @@ struct Token {
   // Whether the token is the given symbol or keyword. `wanted` must be in upper case, and the token
   // may be in any case.
   bool is(std::string_view wanted) const;
+  // Whether the token is a reserved word. The names of functions are not reserved.
+  bool is_keyword() const;
   // Returns the text between the quotes, with each doubled quote replaced by a single one.
   // REQUIRES: the kind is kText or kQuotedName.
   std::string unquoted() const;

@@ -21,11 +21,17 @@ constexpr auto kComparisons = std::to_array<Spelling>({{"=", Operator::kEqual},
                                                        {">", Operator::kGreater},
                                                        {">=", Operator::kGreaterOrEqual}});
 constexpr auto kSums = std::to_array<Spelling>({{"+", Operator::kAdd}, {"-", Operator::kSubtract}});
-constexpr auto kProducts =
-    std::to_array<Spelling>({{"*", Operator::kMultiply}, {"/", Operator::kDivide}});
-constexpr auto kKeywords =
-    std::to_array<std::string_view>({"AND", "OR", "NOT", "BETWEEN", "IN", "LIKE", "ESCAPE", "IS"});
+constexpr auto kProducts = std::to_array<Spelling>(
+    {{"*", Operator::kMultiply}, {"/", Operator::kDivide}, {"%", Operator::kRemainder}});
+constexpr auto kFunctions = std::to_array<Spelling>({{"LOWER", Operator::kLower},
+                                                     {"UPPER", Operator::kUpper},
+                                                     {"LENGTH", Operator::kLength},
+                                                     {"CAST", Operator::kToNumber}});
+// Operators of other languages, each with the one that rules use instead.
+constexpr auto kForeignOperators = std::to_array<std::pair<std::string_view, std::string_view>>(
+    {{"==", "="}, {"===", "="}, {"!==", "<>"}, {"&&", "AND"}, {"||", "OR"}, {"!", "NOT"}});
 constexpr const char* kTooDeep = "a depth of at most 64 levels";
+constexpr const char* kListExpected = "a list in parentheses, or a header or JSON field";
 
 template <typename Number>
 std::optional<Number> read_number(std::string_view text) {
@@ -59,7 +65,51 @@ bool may_be_condition(const Expression& part) {
 
 bool may_be_number(const Expression& part) {
   return may_be_anything(part) || part.constant.is_number() ||
-         (part.op >= Operator::kAdd && part.op <= Operator::kDivide);
+         (part.op >= Operator::kAdd && part.op <= Operator::kToNumber);
+}
+
+bool may_be_text(const Expression& part) {
+  return may_be_anything(part) || part.constant.kind == Value::Kind::kText ||
+         part.op == Operator::kLower || part.op == Operator::kUpper;
+}
+
+bool may_have_path(const Field& field) {
+  return field.kind == Field::Kind::kHeader || field.kind == Field::Kind::kNestedHeader ||
+         field.kind == Field::Kind::kBody || field.kind == Field::Kind::kJson;
+}
+
+// REQUIRES: may_have_path(*field).
+void add_step(Field* field, Field::Step step) {
+  if (field->kind == Field::Kind::kHeader) {
+    field->kind = Field::Kind::kNestedHeader;
+    add_step(field, std::exchange(field->name, "header"));
+  }
+  if (field->kind == Field::Kind::kBody) field->kind = Field::Kind::kJson;
+  if (const auto* member = std::get_if<std::string>(&step)) {
+    field->name += "." + std::to_string(member->size()) + ":" + *member;
+  } else if (const auto* index = std::get_if<std::size_t>(&step)) {
+    field->name += "[" + std::to_string(*index);
+  } else {
+    field->name += std::get<Field::Each>(step).or_self ? "[?" : "[*";
+    field->has_each = true;
+  }
+  field->path.push_back(std::move(step));
+}
+
+Expression field_expression(Field field) {
+  field.hash = std::hash<std::string>()(field.name);
+  Expression result;
+  result.op = Operator::kField;
+  result.field = std::make_shared<const Field>(std::move(field));
+  return result;
+}
+
+// Makes the field report the size of an array. Other fields do not pay for the counting.
+Expression with_counted_elements(Field field) {
+  field.counts_elements = true;
+  // Values are cached by name.
+  if (!field.path.empty()) field.name += "#";
+  return field_expression(std::move(field));
 }
 
 // A recursive descent parser. After the first error every token is kEnd, so all levels return.
@@ -81,6 +131,10 @@ class Parser {
   Token advance() {
     const Token taken = std::exchange(token_, take_token(&rest_));
     if (token_.kind == Token::Kind::kUnclosed) fail("a closing quote");
+    for (const auto& [foreign, own] : kForeignOperators) {
+      if (token_.text == foreign) fail("the operator " + std::string(own));
+    }
+    taken_ = taken;
     return taken;
   }
 
@@ -139,7 +193,51 @@ class Parser {
 
   Expression as_condition(Expression part) {
     if (!may_be_condition(part)) fail("a comparison");
-    return part;
+    std::optional<Expression> list;
+    extract_list(&part, &list);
+    return for_any(std::move(part), std::move(list));
+  }
+
+  // Moves a field with [*] from *part to *list, and leaves a kElement in its place. Conditions
+  // inside *part have already done that for their own fields.
+  void extract_list(Expression* part, std::optional<Expression>* list) {
+    if (part->op >= Operator::kEqual) return;
+    for (Expression& operand : part->operands) extract_list(&operand, list);
+    if (!part->field || !part->field->has_each) return;
+    if (*list) fail_at(last_list_, "at most one array in a comparison");
+    *list = std::exchange(*part, make(Operator::kElement));
+  }
+
+  Expression for_any(Expression condition, std::optional<Expression> list) {
+    if (!list) return condition;
+    return make(Operator::kAny, std::move(condition), std::move(*list));
+  }
+
+  // With [*], the negation applies to each element: a[*] NOT LIKE 'x%' is true if any is not.
+  Expression finish_predicate(Expression test, bool negated) {
+    std::optional<Expression> list;
+    for (Expression& operand : test.operands) extract_list(&operand, &list);
+    if (negated) test = make(Operator::kNot, std::move(test));
+    return for_any(std::move(test), std::move(list));
+  }
+
+  // Parses the field after IN. `x IN list` means `list[*] = x`, and NOT IN negates all of that.
+  Expression membership(Expression wanted, bool negated) {
+    const Token begin = token_;
+    if (token_.is_keyword()) fail(kListExpected);
+    Field list = field(kListExpected);
+    if (!may_have_path(list)) {
+      fail_at(begin, kListExpected);
+      return wanted;
+    }
+    // In `x IN items[*].sku`, the values of the field are the list, unless they are arrays too.
+    if (!list.has_each) list.spelling += "[*]";
+    add_step(&list, Field::Each{.or_self = list.has_each});
+    last_list_ = begin;
+    Expression any = finish_predicate(
+        make(Operator::kEqual, field_expression(std::move(list)), std::move(wanted)), false);
+    if (negated) return make(Operator::kNot, std::move(any));
+    return any;
   }
 
   Expression as_number(const Token& begin, Expression part) {
@@ -170,7 +268,9 @@ class Parser {
 
   Expression predicate() {
     Expression result = sum();
-    if (const auto op = take_operator(kComparisons)) return make(*op, std::move(result), sum());
+    if (const auto op = take_operator(kComparisons)) {
+      return finish_predicate(make(*op, std::move(result), sum()), false);
+    }
     const bool is = take("IS");
     const bool negated = take("NOT");
     if (is) {
@@ -181,17 +281,17 @@ class Parser {
       expect("AND");
       append(&result, sum());
     } else if (take("IN")) {
-      expect("(");
+      if (!take("(")) return membership(std::move(result), negated);
       result = make(Operator::kIn, std::move(result), sum());
       while (take(",")) append(&result, sum());
       expect(")");
     } else if (take("LIKE")) {
       result = make(Operator::kLike, std::move(result), like_pattern());
-    } else if (negated) {
-      fail("BETWEEN, IN or LIKE");
+    } else {
+      if (negated) fail("BETWEEN, IN or LIKE");
+      return result;
     }
-    if (negated) return make(Operator::kNot, std::move(result));
-    return result;
+    return finish_predicate(std::move(result), negated);
   }
 
   std::string text() {
@@ -261,12 +361,33 @@ class Parser {
     if (take("TRUE")) return constant(Value::of_boolean(true));
     if (take("FALSE")) return constant(Value::of_boolean(false));
     if (take("NULL")) return constant({});
-    if (std::any_of(kKeywords.begin(), kKeywords.end(), [&](auto one) { return token_.is(one); })) {
-      fail("a value");
+    if (token_.is_keyword()) fail("a value");
+    // Only the parenthesis makes a name a function, so a header can be called length.
+    std::string_view ahead = rest_;
+    if (token_.kind == Token::Kind::kWord && take_token(&ahead).is("(")) return call();
+    return field_expression(field("a value"));
+  }
+
+  Expression call() {
+    const auto op = take_operator(kFunctions);
+    if (!op) {
+      fail("one of the functions LOWER, UPPER, LENGTH and CAST");
+      return {};
     }
-    Expression result = make(Operator::kField);
-    result.field = std::make_shared<const Field>(field());
-    return result;
+    expect("(");
+    const Token begin = token_;
+    Expression argument = nested(&Parser::sum);
+    if (op == Operator::kToNumber) {
+      if (!may_be_text(argument)) argument = as_number(begin, std::move(argument));
+      expect("AS");
+      expect("NUMBER");
+    } else if (!may_be_text(argument)) {
+      fail_at(begin, "text or a field");
+    }
+    expect(")");
+    if (op == Operator::kLength && argument.field)
+      argument = with_counted_elements(*argument.field);
+    return make(*op, std::move(argument));
   }
 
   std::string name(const char* expected) {
@@ -276,16 +397,21 @@ class Parser {
     return {};
   }
 
-  Field field() {
-    const std::string_view word = token_.text;
+  Field field(const char* expected) {
+    const Token begin = token_;
+    const std::string_view word = begin.text;
     Field result;
-    result.name = name("a value");
+    result.name = name(expected);
     if (word == "routing_key") result.kind = Field::Kind::kRoutingKey;
     if (word == "exchange") result.kind = Field::Kind::kExchange;
     if (word == "size") result.kind = Field::Kind::kSize;
-    if (word == "body") read_path(&result);
+    if (word == "body") result.kind = Field::Kind::kBody;
     if (word == "properties" && take(".")) read_property(&result);
+    if (may_have_path(result)) read_path(&result);
     if (token_.is(".")) fail("an operator, or double quotes around a header's name with a dot");
+    if (!error_.empty()) return result;
+    result.spelling.assign(word.data(), taken_.text.data() + taken_.text.size());
+    if (result.has_each) last_list_ = begin;
     return result;
   }
 
@@ -301,25 +427,22 @@ class Parser {
     while (token_.is(".") || token_.is("[")) {
       if (field->path.size() == kRuleDepthMax) return fail(kTooDeep);
       if (advance().is(".")) {
-        std::string member = name("the name of a member");
-        field->name += "." + std::to_string(member.size()) + ":" + member;
-        field->path.emplace_back(std::move(member));
+        add_step(field, name("the name of a member"));
         continue;
       }
       const auto index = read_number<std::size_t>(token_.text);
-      if (!index) return fail("an index from 0 on");
+      if (!index && !token_.is("*")) return fail("an index from 0 on, or *");
       advance();
       expect("]");
-      field->name += "[" + std::to_string(*index);
-      field->path.emplace_back(*index);
+      add_step(field, index ? Field::Step(*index) : Field::Step(Field::Each()));
     }
-    field->kind = field->path.empty() ? Field::Kind::kBody : Field::Kind::kJson;
-    field->hash = std::hash<std::string>()(field->name);
   }
 
   const std::string_view text_;
   std::string_view rest_;
   Token token_;
+  Token taken_;      // The token before token_.
+  Token last_list_;  // The first token of the latest field with [*].
   std::size_t nesting_ = 0;
   std::string error_;
 };

@@ -3,6 +3,7 @@
 #include <cmath>
 #include <compare>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "protocol/field_table.h"
@@ -15,7 +16,7 @@ struct Value {
   enum class Kind : std::uint8_t { kNull, kBoolean, kInteger, kReal, kText, kOpaque };
 
   Kind kind = Kind::kNull;
-  std::int64_t integer = 0;  // For a boolean, this is 0 or 1.
+  std::int64_t integer = 0;  // For a boolean, this is 0 or 1. See also of_array().
   double real = 0;           // For an integer, this is its rounded value.
   std::string_view text = {};
 
@@ -27,10 +28,16 @@ struct Value {
     return {std::isnan(value) ? Kind::kOpaque : Kind::kReal, 0, value};
   }
   static Value of_text(std::string_view value) { return {Kind::kText, 0, 0, value}; }
+  // An array whose elements were counted. Other opaque values have an `integer` of 0.
+  static Value of_array(std::int64_t size) { return {Kind::kOpaque, size + 1}; }
   // A timestamp becomes seconds, a decimal the nearest double, a byte array text, and void NULL.
   static Value of_header(const protocol::FieldValue& value);
 
   bool is_number() const { return kind == Kind::kInteger || kind == Kind::kReal; }
+  // Returns nothing unless of_array() has made this value.
+  std::optional<std::int64_t> array_size() const {
+    return kind == Kind::kOpaque && integer > 0 ? std::optional(integer - 1) : std::nullopt;
+  }
 };
 
 // Compares numbers by value and text by bytes, and puts false before true. The result is unordered

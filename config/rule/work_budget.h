@@ -7,6 +7,9 @@ namespace leveret::config::rule {
 // What all rules together may spend on one message. Work is counted, not timed, so a message has
 // the same outcome on every machine. One unit stands for about a nanosecond of an optimised build.
 inline constexpr std::uint64_t kMessageWorkMax = 50'000'000;
+// The work for each value of a field with [*]. The values are kept until the next message, so this
+// also limits their memory.
+inline constexpr std::uint64_t kElementWork = 64;
 
 // Counts the work that rules do for one message. Most steps are charged when they are done, so the
 // limit can be passed by one step, which reads the message at most once.

@@ -14,6 +14,7 @@
 
 #include "config/model/exchange_rules.h"
 #include "config/model/router_binding.h"
+#include "config/rule/warnings.h"
 #include "protocol/base/spelling.h"
 #include "protocol/base/words.h"
 
@@ -248,11 +249,24 @@ class DefinitionWarnings {
     return nearest_name(name, names);
   }
 
+  void check_rule(protocol::FieldTable arguments, const YamlValue& at) {
+    const auto text = arguments.find(kRuleArgument);
+    for (const std::string& warning : rule::warnings(text ? text->payload : "")) {
+      if (at.node().secret) {
+        return warn(at,
+                    "the rule from the environment seems to have wrong quotes; write text in "
+                    "single quotes, and a name with hyphens in double quotes");
+      }
+      warn(at, warning);
+    }
+  }
+
   void check_binding(const BindingDefinition& binding, const YamlValue& item) {
     const std::string_view type = routing_types_[binding.vhost][binding.source];
     const protocol::FieldTable arguments(binding.arguments);
     const YamlValue written = *field_of_item(item, "arguments");
     for (const auto& [name, value] : written.entries()) {
+      if (type == "x-router" && name == kRuleArgument) check_rule(arguments, value);
       const std::string problem = type == "x-router" ? router_argument_problem(name, arguments)
                                   : type == "headers"
                                       ? headers_argument_problem(name, arguments)

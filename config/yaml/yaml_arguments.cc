@@ -64,6 +64,7 @@ constexpr auto kExchangeKeys = std::to_array<Known>({
     {"x-declare-queues", Form::kSwitch},
     {"x-announce-exchange", Form::kName},
     {"x-max-examined-body", Form::kBytes},
+    {"x-decompress", Form::kSwitch},
 });
 // The arguments of bindings to headers exchanges. All other arguments there are headers to compare.
 constexpr auto kBindingKeys = std::to_array<Known>({{"x-match", Form::kWord}});

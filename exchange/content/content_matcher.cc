@@ -27,6 +27,7 @@ void ContentMatcher::configure(const ExchangeSpec& spec) {
   name_ = SharedString(spec.name);
   conflict_ = spec.router.conflict;
   body_bytes_max_ = spec.router.body_bytes_max;
+  decompresses_ = spec.router.decompresses;
   counters_ = spec.counters;
 }
 
@@ -47,7 +48,7 @@ bool ContentMatcher::prefers(const Recipient& one, const Recipient& other) const
 void ContentMatcher::match(const RouteRequest& request, MatchContext& context) const {
   RuleIndex::Candidates& candidates = context.candidates;
   candidates.clear();
-  context.fields.show(request, body_bytes_max_);
+  context.fields.show(request, body_bytes_max_, decompresses_);
   for_each_key(request, [&](std::string_view key) { index_.find_by_key(key, &candidates); });
   const config::rule::WorkBudget& budget = context.fields.budget();
   std::uint64_t spent = budget.spent();

@@ -29,6 +29,7 @@ class ContentMatcher final : public Matcher {
   SharedString name_;
   config::Conflict conflict_ = config::Conflict::kAll;
   std::uint64_t body_bytes_max_ = 0;
+  bool decompresses_ = false;
   std::shared_ptr<RouterCounters> counters_;  // Null if nothing is counted.
 };
 

@@ -100,16 +100,26 @@ Paths both(const Paths& a, const Paths& b) {
 
 Paths paths_of(const Expression& rule);
 
-// Returns the paths for an OR or an IN.
-Paths alternatives(const Expression& rule) {
+// Returns the paths for an OR or an IN. `subject` is what an IN looks for.
+Paths alternatives(const Expression& rule, const Expression& subject) {
   const bool is_list = rule.op == Operator::kIn;
   Paths all;
   for (std::size_t i = is_list ? 1 : 0; i < rule.operands.size(); ++i) {
-    Paths more = is_list ? equal(rule.operands[0], rule.operands[i]) : paths_of(rule.operands[i]);
+    Paths more = is_list ? equal(subject, rule.operands[i]) : paths_of(rule.operands[i]);
     if (more.front().equalities.empty() && more.front().ranges.empty()) return more;
     std::move(more.begin(), more.end(), std::back_inserter(all));
   }
   return all;
+}
+
+// Only equalities are indexed for a field with [*]. Two ranges on it may be met by different
+// elements, so they could not be intersected.
+Paths some_element(const Expression& test, const Expression& list) {
+  const auto is_element = [&](std::size_t i) { return test.operands[i].op == Operator::kElement; };
+  if (test.op == Operator::kElement) return equality(list, Value::of_boolean(true));
+  if (test.op == Operator::kIn && is_element(0)) return alternatives(test, list);
+  if (test.op != Operator::kEqual || (!is_element(0) && !is_element(1))) return everything();
+  return equal(list, test.operands[is_element(0) ? 1 : 0]);
 }
 
 Paths conjunction(const Expression& rule) {
@@ -141,9 +151,11 @@ Paths paths_of(const Expression& rule) {
       return like(operands[0], operands[1].constant.text);
     case Operator::kIn:
     case Operator::kOr:
-      return alternatives(rule);
+      return alternatives(rule, operands[0]);
     case Operator::kAnd:
       return conjunction(rule);
+    case Operator::kAny:
+      return some_element(operands[0], operands[1]);
     default:
       return everything();
   }

@@ -15,6 +15,7 @@ inline constexpr std::string_view kAboveAllText = "\xFF";
 
 // A conjunction of conditions that an index can look up.
 struct IndexPath {
+  // If the field has [*], any of its values can meet the equality.
   struct Equality {
     std::shared_ptr<const config::rule::Field> field;
     config::rule::Value value;  // Never NULL. Its text points into the rule.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <simdjson.h>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -41,6 +42,22 @@ class JsonBody::Reader {
     return known.value;
   }
 
+  void find_each(const Field& field, WorkBudget& budget, std::vector<Value>* values) {
+    json::value root;
+    if (is_json_ && restart()) {
+      const std::uint32_t* first = document_.token();
+      if (passes(document_.get_value().get(root))) {
+        collect(root, field.path, {field, budget, values});
+      } else {
+        values->emplace_back();
+      }
+      work_ += static_cast<std::uint64_t>(document_.token() - first) * kTokenWork;
+    } else {
+      values->emplace_back();
+    }
+    budget.spend(std::exchange(work_, 0));
+  }
+
  private:
   // Units of a WorkBudget.
   static constexpr std::uint64_t kWalkWork = 40;
@@ -59,6 +76,13 @@ class JsonBody::Reader {
     std::uint64_t opened = 0;
     std::string_view name;
     Value value;
+  };
+
+  // What find_each() was called with.
+  struct Collection {
+    const Field& field;
+    WorkBudget& budget;
+    std::vector<Value>* values;
   };
 
   // If a text closes too few brackets, simdjson walks past its last token. This returns tokens to
@@ -85,11 +109,17 @@ class JsonBody::Reader {
     return error == simdjson::SUCCESS;
   }
 
+  // Goes back to the first token. Returns false if the text cannot be read.
+  bool restart() {
+    work_ += kWalkWork + (needs_rescan_ ? size_ * kRescannedByteWork : 0);
+    if (needs_rescan_ && !scan()) return false;
+    document_.rewind();
+    return true;
+  }
+
   // This is not inlined, so that the lookup of a cached value stays cheap.
   [[gnu::noinline]] Value walk(const Field& field) {
-    work_ += kWalkWork + (needs_rescan_ ? size_ * kRescannedByteWork : 0);
-    if (needs_rescan_ && !scan()) return {};
-    document_.rewind();
+    if (!restart()) return {};
     const std::uint32_t* first = document_.token();
     const Value value = follow(field);
     work_ += static_cast<std::uint64_t>(document_.token() - first) * kTokenWork;
@@ -100,9 +130,43 @@ class JsonBody::Reader {
     json::value at;
     if (!passes(document_.get_value().get(at))) return {};
     for (const Field::Step& step : field.path) {
-      if (!std::visit([&](const auto& to) { return enter(to, &at); }, step)) return {};
+      if (!take_step(step, &at)) return {};
     }
-    return decode(at);
+    return decode(at, field);
+  }
+
+  // Returns false if the walk must end, because of a syntax error or the budget.
+  bool collect(json::value at, std::span<const Field::Step> path, const Collection& into) {
+    const auto add = [&](const Value& value) {
+      into.values->push_back(value);
+      return into.budget.spend(config::rule::kElementWork + std::exchange(work_, 0)) &&
+             !needs_rescan_;
+    };
+    for (; !path.empty() && !std::holds_alternative<Field::Each>(path.front());
+         path = path.subspan(1)) {
+      if (!take_step(path.front(), &at)) return add({});
+    }
+    if (path.empty()) return add(decode(at, into.field));
+    json::json_type type{};
+    if (!passes(at.type().get(type))) return add({});
+    if (type != json::json_type::array) {
+      return add(std::get<Field::Each>(path.front()).or_self ? decode(at, into.field) : Value{});
+    }
+    json::array array;
+    if (!passes(at.get_array().get(array))) return add({});
+    for (auto next : array) {
+      if (!passes(next.error())) return add({});
+      work_ += kMemberWork;
+      if (!collect(next.value_unsafe(), path.subspan(1), into)) return false;
+    }
+    return true;
+  }
+
+  // Returns false for [*], which leads to no single value.
+  bool take_step(const Field::Step& step, json::value* at) {
+    if (const auto* name = std::get_if<std::string>(&step)) return enter(*name, at);
+    const auto* index = std::get_if<std::size_t>(&step);
+    return index != nullptr && enter(*index, at);
   }
 
   bool enter(const std::string& name, json::value* at) {
@@ -143,9 +207,22 @@ class JsonBody::Reader {
     return false;
   }
 
-  Value decode(json::value at) {
+  Value count_elements(json::value at) {
+    json::array array;
+    if (!passes(at.get_array().get(array))) return {};
+    std::int64_t size = 0;
+    for (auto next : array) {
+      if (!passes(next.error())) return {};
+      work_ += kMemberWork;
+      ++size;
+    }
+    return Value::of_array(size);
+  }
+
+  Value decode(json::value at, const Field& field) {
     json::json_type type{};
     if (!passes(at.type().get(type))) return {};
+    if (type == json::json_type::array && field.counts_elements) return count_elements(at);
     if (type == json::json_type::object || type == json::json_type::array) {
       return {Value::Kind::kOpaque};
     }
@@ -196,6 +273,10 @@ void JsonBody::open(std::string_view text, WorkBudget& budget) {
 
 Value JsonBody::find(const Field& field, WorkBudget& budget) {
   return reader_->find(field, budget);
+}
+
+void JsonBody::find_each(const Field& field, WorkBudget& budget, std::vector<Value>* values) {
+  reader_->find_each(field, budget, values);
 }
 
 }  // namespace leveret::exchange

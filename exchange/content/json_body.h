@@ -2,6 +2,7 @@
 
 #include <memory>
 #include <string_view>
+#include <vector>
 
 #include "config/rule/expression.h"
 #include "config/rule/work_budget.h"
@@ -16,12 +17,16 @@ class JsonBody {
   JsonBody();
   ~JsonBody();
 
-  // Both functions charge their work to the budget.
+  // All functions charge their work to the budget.
   void open(std::string_view text, config::rule::WorkBudget& budget);
   // Returns NULL if the text is not JSON or lacks the field. Of two members with the same name, the
   // first counts. `field` must stay valid until the next open(), and text in the result stays valid
   // that long.
   config::rule::Value find(const config::rule::Field& field, config::rule::WorkBudget& budget);
+  // Appends the values of a field with [*]; see FieldSource::get_each(). A syntax error ends the
+  // values with a NULL.
+  void find_each(const config::rule::Field& field, config::rule::WorkBudget& budget,
+                 std::vector<config::rule::Value>* values);
 
  private:
   class Reader;

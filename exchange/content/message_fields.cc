@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "exchange/content/header_fields.h"
 #include "protocol/utf8.h"
 
 namespace leveret::exchange {
@@ -58,7 +59,8 @@ Value MessageFields::get(const Field& field) {
   if (!budget().spend(field.name.size() / 16)) return {};
   switch (field.kind) {
     case Field::Kind::kHeader:
-      return get_header(field);
+    case Field::Kind::kNestedHeader:
+      return find_header(request_->headers, field, budget());
     case Field::Kind::kRoutingKey:
       return Value::of_text(request_->routing_key);
     case Field::Kind::kExchange:
@@ -69,32 +71,70 @@ Value MessageFields::get(const Field& field) {
     case Field::Kind::kJson:
       return get_body(field);
     default:
-      if (!properties_) protocol::parse_properties(request_->properties, &properties_.emplace());
-      return property(field.kind, *properties_);
+      return property(field.kind, properties());
   }
 }
 
-Value MessageFields::get_header(const Field& field) {
-  constexpr std::uint64_t kHeaderWork = 8;
-  for (const auto& [name, value] : request_->headers) {
-    budget().spend(kHeaderWork + name.size() / 32);
-    if (name == field.name) return Value::of_header(value);
+config::rule::Elements MessageFields::get_each(const Field& field) {
+  if (!budget().spend(field.name.size() / 16)) return {};
+  if (field.kind == Field::Kind::kNestedHeader) {
+    return elements_.get(field, [&](std::vector<Value>* values) {
+      find_each_header(request_->headers, field, budget(), values);
+    });
   }
-  return {};
+  // Whether the body is readable depends on the exchange, so that is not cached.
+  static const std::vector<Value> kOneNull(1);
+  JsonBody* body = json();
+  if (body == nullptr) return {&kOneNull, 0, 1};
+  return elements_.get(
+      field, [&](std::vector<Value>* values) { body->find_each(field, budget(), values); });
+}
+
+const protocol::BasicProperties& MessageFields::properties() {
+  if (!properties_) protocol::parse_properties(request_->properties, &properties_.emplace());
+  return *properties_;
 }
 
 Value MessageFields::get_body(const Field& field) {
-  body_asked_for_ = true;
-  if (body_too_large_) return {};
-  if (field.kind == Field::Kind::kBody) {
-    if (!is_utf8_) {
-      if (!budget().spend(request_->body.size() / 2)) return {};
-      is_utf8_ = protocol::valid_utf8(request_->body);
-    }
-    return *is_utf8_ ? Value::of_text(request_->body) : Value{};
+  if (field.kind == Field::Kind::kJson) {
+    JsonBody* body = json();
+    return body == nullptr ? Value{} : body->find(field, budget());
   }
-  if (!std::exchange(json_opened_, true)) json_.open(request_->body, budget());
-  return json_.find(field, budget());
+  if (!has_body()) return {};
+  if (!is_utf8_) {
+    if (!budget().spend(body_.size() / 2)) return {};
+    is_utf8_ = protocol::valid_utf8(body_);
+  }
+  return *is_utf8_ ? Value::of_text(body_) : Value{};
+}
+
+JsonBody* MessageFields::json() {
+  if (!has_body()) return nullptr;
+  if (!std::exchange(json_opened_, true)) json_.open(body_, budget());
+  return &json_;
+}
+
+bool MessageFields::has_body() {
+  if (body_state_ == BodyState::kNotNeeded) body_state_ = choose_body();
+  return body_state_ == BodyState::kReadable;
+}
+
+MessageFields::BodyState MessageFields::choose_body() {
+  using Result = CompressedBody::Result;
+  if (!decompresses_ || !is_compressed(properties().content_encoding.value_or(""))) {
+    body_ = request_->body;
+  } else {
+    // An earlier exchange may have given up at a lower limit.
+    if (!decompression_ || (decompression_->result == Result::kTooLarge &&
+                            decompression_->bytes_max < body_bytes_max_)) {
+      decompression_ = {compressed_.decompress(request_->body, body_bytes_max_, budget()),
+                        body_bytes_max_};
+    }
+    if (decompression_->result == Result::kInvalid) return BodyState::kCorrupt;
+    if (decompression_->result == Result::kTooLarge) return BodyState::kTooLarge;
+    body_ = compressed_.text();
+  }
+  return body_.size() > body_bytes_max_ ? BodyState::kTooLarge : BodyState::kReadable;
 }
 
 }  // namespace leveret::exchange

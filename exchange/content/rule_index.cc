@@ -21,6 +21,7 @@ using Recipients = IntervalTree<Bound, std::shared_ptr<const Recipient>>;
 // Units of a WorkBudget.
 constexpr std::uint64_t kLookUpWork = 24;
 constexpr std::uint64_t kRecipientWork = 24;
+constexpr std::uint64_t kIndexedElementWork = 4;
 constexpr std::uint64_t kTextBytesPerUnit = 8;
 
 // A copy of a constant that owns its text, so that it can outlive its rule.
@@ -114,7 +115,11 @@ class RuleIndex::Node : public RefCounted {
     }
     others_.for_each([&](const SharedString&, const Branch& branch) {
       if (!message.budget().spend(kLookUpWork)) return;
-      follow(branch, message.get(*branch.field), message, found);
+      if (branch.field->has_each) {
+        follow_each(branch, message, found);
+      } else {
+        follow(branch, message.get(*branch.field), message, found);
+      }
       if (message.budget().exceeded()) note_stop(branch, found);
     });
     if (message.budget().exceeded()) note_stop(found);
@@ -177,7 +182,18 @@ class RuleIndex::Node : public RefCounted {
     // No rule has a longer constant, and hashing the text would read all of it.
     if (branch.equal.empty() || value.text.size() > config::rule::kRuleBytesMax) return;
     if (!budget.spend(kLookUpWork + value.text.size() / kTextBytesPerUnit)) return;
-    if (const Ref<Node>* next = branch.equal.find(value)) (*next)->find(message, found);
+    const Ref<Node>* next = branch.equal.find(value);
+    // An array may have the same value many times.
+    if (next != nullptr && (!branch.field->has_each || found->seen.insert(next->get()))) {
+      (*next)->find(message, found);
+    }
+  }
+
+  static void follow_each(const Branch& branch, MessageFields& message, Candidates* found) {
+    const config::rule::Elements elements = message.get_each(*branch.field);
+    for (std::size_t i = 0; i < elements.size && message.budget().spend(kIndexedElementWork); ++i) {
+      follow(branch, elements[i], message, found);
+    }
   }
 
   // Sets found->stopped_at to a recipient in or below this node, unless it is set.

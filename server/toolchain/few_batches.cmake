@@ -13,6 +13,7 @@ set(message_path_exceptions
     protocol/base/
     protocol/connection_handshake.cc protocol/erlang_text.cc exchange/binding_index.cc
     exchange/content/index_paths.cc exchange/content/rule_register.cc exchange/content/subscription.cc
+    config/rule/warnings.cc exchange/content/rule_advice.cc
     exchange/explanation.cc exchange/route_builder.cc queue/store/file_check.cc queue/store/format_file.cc
     queue/store/repair.cc queue/store/salvage.cc queue/store/verify.cc queue/stream/check.cc
     queue/stream/survey.cc server/frontends/amqp/methods/exchange.cc server/frontends/amqp/methods/queue.cc

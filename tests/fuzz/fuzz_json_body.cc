@@ -1,7 +1,9 @@
 // Any bytes as a body. What is found in them must not depend on what was looked for before, nor on
 // earlier bodies.
+#include <algorithm>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "config/rule/parser.h"
 #include "exchange/content/json_body.h"
@@ -17,6 +19,20 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   static exchange::JsonBody used;
   config::rule::WorkBudget budget;
   used.open(text, budget);
+  static const auto lists = config::rule::parse(
+      "body[*] OR body.b[*].a OR body[*][*].a OR 1 IN body.b[*].a OR LENGTH(body[*]) = 1", &error);
+  for (const config::rule::Expression& any : lists->operands) {
+    exchange::JsonBody fresh;
+    fresh.open(text, budget);
+    std::vector<config::rule::Value> a;
+    std::vector<config::rule::Value> b;
+    used.find_each(*any.operands[1].field, budget, &a);
+    fresh.find_each(*any.operands[1].field, budget, &b);
+    if (budget.exceeded()) return 0;
+    LEVERET_ASSERT(std::ranges::equal(a, b, [](const auto& one, const auto& other) {
+      return one.kind == other.kind && one.integer == other.integer && one.text == other.text;
+    }));
+  }
   for (const config::rule::Expression& path : paths->operands) {
     exchange::JsonBody fresh;
     fresh.open(text, budget);

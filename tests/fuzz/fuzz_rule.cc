@@ -4,7 +4,9 @@
 #include <string>
 
 #include "config/rule/parser.h"
+#include "config/rule/warnings.h"
 #include "exchange/content/message_fields.h"
+#include "exchange/content/rule_advice.h"
 #include "protocol/base/assert.h"
 #include "tests/unit/exchange/router_rig.h"
 
@@ -17,9 +19,17 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   std::string error;
   const auto rule = config::rule::parse(text, &error);
   LEVERET_ASSERT(rule.has_value() == error.empty());
+  LEVERET_ASSERT(config::rule::warnings(text).size() <= (rule ? 5 : 0));
   if (!rule) return 0;
 
-  const std::string headers = protocol::FieldTableBuilder().int32("n", 5).string("s", body).take();
+  // The headers are n, s, the table m = {n, s} and the array t = [s, {n, s}, 'x'].
+  protocol::FieldTableBuilder table;
+  const std::string inner(table.int32("n", 5).string("s", body).bytes());
+  std::string array;
+  protocol::append_array_string(array, body);
+  protocol::append_array_table(array, inner);
+  protocol::append_array_string(array, "x");
+  const std::string headers = table.table("m", inner).array("t", array).take();
   const exchange::RouteRequest request{
       .exchange = "r", .headers = protocol::FieldTable(headers), .body = body};
   exchange::MessageFields fields;
@@ -32,6 +42,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   // The two count their work differently, so near the limit only one of them may finish.
   LEVERET_ASSERT(plainly == routed || fields.budget().exceeded() ||
                  rig.router.rule_work() > config::rule::kMessageWorkMax);
+  for (const auto& advice : exchange::advise_on_rules(rig.spec, {binding}, request)) {
+    LEVERET_ASSERT(!advice.text.empty());
+  }
   LEVERET_ASSERT(rig.routes.unbind(binding));
   return 0;
 }

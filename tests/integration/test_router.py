@@ -28,6 +28,10 @@ def crash(daemon):
     ("routing_key LIKE 'a.%' AND exchange LIKE 'wire%' AND size = 2", {"key": "a.b", "body": "ä"}, {"key": "a.b"}),
     ("body IS NULL", {"body": b"\xff"}, {"body": ""}),
     ("body.items[1].sku = 'B'", {"body": '{"items": [0, {"sku": "B"}]}'}, {"body": '{"items": [{"sku": "B"}]}'}),
+    ("meta.region = 'eu'", {"headers": {"meta": {"region": "eu"}}}, {"headers": {"meta.region": "eu"}}),
+    ("'vip' IN tags", {"headers": {"tags": ["new", "vip"]}}, {"headers": {"tags": "vip"}}),
+    ("body.items[*].sku = 'B'", {"body": '{"items": [0, {"sku": "B"}]}'}, {"body": '{"items": [{"sku": "A"}]}'}),
+    ("CAST(length AS NUMBER) % 2 = LENGTH(body)", {"headers": {"length": "12"}}, {"headers": {"length": "13"}}),
     ("body.last", {"body": '{"pad": "%s", "last": true}' % ("x" * 300000)}, {"body": '{"last": true'}),
 ])
 def test_each_message_is_looked_at(channel, name, rule, matching, other):
@@ -47,7 +51,7 @@ def test_a_rule_that_does_not_parse_is_refused_with_its_column(channel, name):
 
 
 @pytest.mark.parametrize("arguments", [{"x-conflict": "best"}, {"x-control-queue": ""}, {"x-declare-queues": "yes"},
-                                       {"x-announce-exchange": 5}, {"x-max-examined-body": -1}])
+                                       {"x-announce-exchange": 5}, {"x-max-examined-body": -1}, {"x-decompress": "yes"}])
 def test_wrong_arguments_are_refused(channel, name, arguments):
     close = channel.refused("exchange.declare", 406, exchange=name(), type="x-router", arguments=arguments)
     assert next(iter(arguments)) in close.reply_text

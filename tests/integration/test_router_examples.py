@@ -14,6 +14,8 @@ OUTPUT = {
                           "it does not renew its subscription: printer.slow", "the last one leaves: nobody"],
     "letters": ["last: Apple -> letters.one", "last: Berry -> letters.two", "last: Cherry -> letters.two",
                 "all: Apple -> letters.one", "all: Berry -> letters.one letters.two", "all: Cherry -> letters.two"],
+    "routing_slip": ["validate: ok", "charge: failed, will be retried", "charge: ok", "ship: ok",
+                     "finished: order 17 after validate, charge, ship"],
     "closed_list": ["queue.bind: 403", "control message: access-refused", 'the member gets: {"tier": "basic"}'],
 }
 

@@ -315,6 +315,7 @@ void ClientContext::publish(const PublishRequest& request, std::uint64_t seq,
     Counts counts;
     incoming->count(queues.size(), routed, &counts);
     counters.add_published(vhost_name(), incoming->exchange(), counts, /*for_confirm=*/seq != 0);
+    incoming->routed().update_slip(&message);
     incoming->routed().remember(message);
     const ChannelAddress from{connection_.id(), connection_.loop().index(), {}, 0};
     const Published published =

@@ -137,6 +137,9 @@ ErrorResult IncomingPublish::read_header_keys(FieldTable headers, std::string* w
     *without_bcc = exchange::without(headers, exchange::kBcc);
     *rewrite = true;
   }
+  if (info && info->follows_slip) {
+    if (auto error = exchange::check_slip(headers)) return error;
+  }
   if (info && has_topics(info->type)) {
     for (const std::string& key : extra_keys_) {
       if (auto refusal = client.access().publish_topic(exchange_, key)) return refusal;

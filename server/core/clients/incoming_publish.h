@@ -57,7 +57,8 @@ class IncomingPublish {
     (*counts)[Count::kRouted] += queues;
     if (!is_routed) ++(*counts)[mandatory_ ? Count::kReturned : Count::kDropped];
   }
-  // The last steps are routed().remember() and enqueue_publish(). A transaction delays them.
+  // The last steps are routed().update_slip(), routed().remember() and enqueue_publish(). A
+  // transaction delays them.
 
   const std::string& exchange() const { return exchange_; }
   const std::string& routing_key() const { return routing_key_; }

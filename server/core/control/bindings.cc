@@ -11,6 +11,7 @@
 #include "server/core/control/definition_events.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/rows.h"
+#include "server/core/control/rule_warnings.h"
 #include "server/core/queues/message_history.h"
 
 namespace leveret::server {
@@ -46,6 +47,9 @@ void bind_to(Control& control, Vhost& vhost, const ExchangeRecord& source,
   if (!add_binding(control, vhost, change.binding, change.origin)) {
     return turn.wait(turn.change_count(), reply, again);
   }
+  // The configuration's own warnings name the line of the file.
+  if (change.origin != config::Origin::kConfiguration)
+    log_rule_warnings(vhost.name, source.spec, change.binding);
   if (!source.spec.history) return turn.wait(changes_before, reply, again);
   // What comes from now on takes the binding; what came before is replayed before the answer.
   const auto replay_first = [reply, change, history = source.spec.history,

@@ -13,6 +13,7 @@
 #include "server/core/control/file_origins.h"
 #include "server/core/control/queues.h"
 #include "server/core/control/rows.h"
+#include "server/core/control/rule_warnings.h"
 #include "server/core/control/vhosts.h"
 #include "server/runtime/process/log_area.h"
 
@@ -104,7 +105,11 @@ void load_bindings(Control& control, const config::StoredDefinitions& stored, bo
     if (complete &&
         !exchange::RouteBuilder::validate(exchange::routing_type(source->second.spec), binding)) {
       vhost.routes.bind(binding);
-      if (origin == config::Origin::kConfiguration) vhost.file_bindings.insert(binding);
+      if (origin == config::Origin::kConfiguration) {
+        vhost.file_bindings.insert(binding);
+      } else {
+        log_rule_warnings(vhost.name, source->second.spec, binding);
+      }
       continue;
     }
     if (!complete && origin == config::Origin::kConfiguration && source != vhost.exchanges.end() &&

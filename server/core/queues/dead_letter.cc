@@ -127,10 +127,12 @@ std::optional<DeadLetters::Route> DeadLetters::find_route(const Letter& letter, 
 }
 
 queue::MessageRef DeadLetters::copy(const Letter& letter, const Route& route) {
-  return rebuilt(*letter.effect.message, {.exchange = letter.exchange,
-                                          .routing_key = letter.key(),
-                                          .properties = route.properties,
-                                          .expiration_ms = -1});
+  queue::MessageRef message = rebuilt(*letter.effect.message, {.exchange = letter.exchange,
+                                                               .routing_key = letter.key(),
+                                                               .properties = route.properties,
+                                                               .expiration_ms = -1});
+  route.routed.update_slip(&message);
+  return message;
 }
 
 bool DeadLetters::has_remote(const std::vector<QueueId>& targets) const {
@@ -153,7 +155,7 @@ bool DeadLetters::publish(const Letter& letter) {
 bool DeadLetters::publish_delayed(const Letter& letter) {
   const auto vhost = routes_of(loop_).find(letter.vhost);
   if (vhost == nullptr || !vhost->routes->find_exchange(letter.exchange)) return false;
-  const Resumed resumed = resume(*letter.effect.message);
+  Resumed resumed = resume(*letter.effect.message);
   const std::vector<std::string_view> extra(resumed.extra_keys.begin(), resumed.extra_keys.end());
   exchange::RouteRequest request{letter.exchange,
                                  resumed.message->routing_key(),
@@ -163,6 +165,7 @@ bool DeadLetters::publish_delayed(const Letter& letter) {
                                  resumed.message->body()};
   const Routed routed = find_targets(letter, *vhost, request);
   if (routed.too_costly) return true;
+  routed.update_slip(&resumed.message);
   routed.remember(resumed.message);
   publish_once(letter, resumed.message, nullptr);
   return true;

@@ -2,6 +2,9 @@
 
 #include "exchange/content/router_counters.h"
 #include "exchange/extra_keys.h"
+#include "exchange/routing_slip.h"
+#include "protocol/properties.h"
+#include "queue/message_headers.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -44,7 +47,34 @@ void probe_after_delay(Loop& loop, const VhostView& vhost, exchange::RouteReques
   if (request.mandatory && later.empty()) queues->clear();
 }
 
+// Only a publish advances a routing slip. A delay does not change what a message is.
+bool is_publish(MessageSource source, protocol::FieldTable headers) {
+  return source == MessageSource::kClient ||
+         (source == MessageSource::kDelayEnded && !headers.find(exchange::kSlipRetryHeader));
+}
+
+exchange::SlipChange slip_change_after(MessageSource source, protocol::FieldTable headers,
+                                       const exchange::RouteOutcome& outcome) {
+  using exchange::SlipChange;
+  if (is_publish(source, headers)) {
+    return outcome.took_slip_step ? SlipChange::kAdvance : SlipChange::kNone;
+  }
+  if (source == MessageSource::kDelayEnded) return SlipChange::kUnmarkRetry;
+  return outcome.delayed && headers.find(exchange::kSlipHeader) ? SlipChange::kMarkRetry
+                                                                : SlipChange::kNone;
+}
+
 }  // namespace
+
+queue::MessageRef with_changed_slip(const queue::Message& message, exchange::SlipChange change) {
+  protocol::BasicProperties properties;
+  protocol::parse_properties(message.properties(), &properties);
+  const std::string headers = exchange::change_slip(*properties.headers, change);
+  properties.headers = protocol::FieldTable(headers);
+  const std::string encoded = protocol::encode_properties(properties);
+  return queue::rebuilt(message,
+                        {.properties = encoded, .verified_sender = message.has_verified_sender()});
+}
 
 Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
                      exchange::RouteRequest request, std::vector<QueueId>* queues) {
@@ -54,6 +84,11 @@ Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
   if (source == kDelayEnded) request.require_all = exchange::requires_all(request.headers);
 
   Routed routed;
+  const bool has_slips = vhost.routes->tables().slip_exchanges > 0;
+  if (has_slips && !is_publish(source, request.headers)) {
+    request.slip_step =
+        step_to_repeat(routes_of(loop).router(), *vhost.routes, request, &routed.rule_work);
+  }
   const exchange::RouteOutcome outcome = run_router(loop, vhost, request, queues, &routed);
   routed.routes_version = vhost.routes->version();
   routed.cacheable = outcome.cacheable && outcome.status == exchange::RouteStatus::kOk;
@@ -68,6 +103,9 @@ Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
   // A control queue would refuse the broker's message, and the refusal would come back here.
   if (source == kBroker)
     std::erase_if(*queues, [&tables](const QueueId& id) { return tables.is_control_queue(id); });
+  // A message without a queue may be returned, and the publisher must be able to send it again.
+  if (has_slips && !queues->empty())
+    routed.slip_change = slip_change_after(source, request.headers, outcome);
   return routed;
 }
 

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "exchange/router.h"
+#include "exchange/slip_headers.h"
 #include "queue/message.h"
 #include "server/core/queues/loop_routes.h"
 #include "server/core/queues/message_history.h"
@@ -19,8 +20,16 @@ enum class MessageSource : std::uint8_t {
   kBroker,         // a message that the broker has made. It is not delayed and controls no router.
 };
 
+// Returns a copy of the message with the changed slip.
+queue::MessageRef with_changed_slip(const queue::Message& message, exchange::SlipChange change);
+
 // What routing has found out about a message, apart from its queues.
 struct Routed {
+  // Replaces *message by a copy if its routing slip must change. To be called before remember().
+  void update_slip(queue::MessageRef* message) const {
+    if (slip_change != exchange::SlipChange::kNone) [[unlikely]]
+      *message = with_changed_slip(**message, slip_change);
+  }
   // Stores the message in the x-recent-history exchanges that it has passed. To be called once it
   // is certain that the message is published.
   void remember(const queue::MessageRef& message) const {
@@ -28,11 +37,13 @@ struct Routed {
   }
   // For a route from a cache, which has none of these special cases.
   void reset() {
+    slip_change = exchange::SlipChange::kNone;
     histories.clear();
     rule_work = 0;
     too_costly = delayed = to_control_queue = duplicate = false;
   }
 
+  exchange::SlipChange slip_change = exchange::SlipChange::kNone;
   Histories histories;
   std::uint64_t routes_version = 0;
   std::uint64_t rule_work = 0;  // that content rules have spent

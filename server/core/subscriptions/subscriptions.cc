@@ -3,6 +3,7 @@
 #include "config/model/refusals.h"
 #include "exchange/content/subscription.h"
 #include "server/core/control/bindings.h"
+#include "server/core/control/rule_warnings.h"
 #include "server/core/subscriptions/routers.h"
 #include "server/runtime/process/log_area.h"
 
@@ -53,6 +54,7 @@ std::optional<Refusal> Routers::apply_request(Vhost& vhost, const exchange::Exch
   remove_bindings(control_, vhost, change.unbind, /*may_auto_delete=*/change.bind.empty());
   for (const exchange::Binding& binding : change.bind) {
     add_binding(control_, vhost, binding, config::Origin::kClient);
+    log_rule_warnings(vhost.name, router, binding, change.unbind);
   }
   return std::nullopt;
 }

@@ -142,6 +142,7 @@ void Publisher::accept_publish(queue::MessageRef message, const std::vector<Queu
     if (incoming_.exchange().empty() && !replied) note_missing(&tx_publishes_.back().missing);
     return;
   }
+  routed.update_slip(&message);
   routed.remember(message);
   if (unroutable && incoming_.is_mandatory()) return_unroutable(message);
   if (!replied) remember_publish(*message, queues);

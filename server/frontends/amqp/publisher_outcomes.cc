@@ -129,6 +129,7 @@ std::uint32_t Publisher::commit(bool* refused) {
     const bool unroutable =
         pending.queues.empty() ? !pending.replied : none_left(session_.loop(), pending.queues);
     if (pending.mandatory && unroutable) return_unroutable(pending.message);
+    pending.routed.update_slip(&pending.message);
     pending.routed.remember(pending.message);
     outcomes += publish_to(pending.message, 1, pending.queues, pending.routed.duplicate, refused);
   }

@@ -12,9 +12,12 @@
 #include <vector>
 
 #include "config/model/refusals.h"
+#include "exchange/content/rule_advice.h"
 #include "exchange/delayed.h"
 #include "exchange/explanation.h"
 #include "exchange/extra_keys.h"
+#include "exchange/routing_slip.h"
+#include "exchange/slip_headers.h"
 #include "protocol/properties.h"
 #include "server/core/queues/loop_routes.h"
 #include "server/management/api/endpoints.h"
@@ -41,14 +44,20 @@ class RouteAnswer {
   }
 
   void write(JsonWriter& out, exchange::RouteRequest request) {
-    if (!routes_->find_exchange(request.exchange))
+    const auto start = routes_->find_exchange(request.exchange);
+    if (!start)
       throw ApiError(404, "not_found",
                      fmt::format("no exchange '{}' in vhost '{}'", request.exchange, vhost_));
+    if (const auto error =
+            start->follows_slip ? exchange::check_slip(request.headers) : std::nullopt)
+      throw std::invalid_argument(error->text);
     request.probe = request.ignore_delay = true;
     request.visited = &visited_;
     const std::map<std::string, const QueueRow*> reached = route(request);
     request.visited = nullptr;
+    advances_slip_ = outcome_.took_slip_step && !reached.empty();
     out.field("routed", !reached.empty());
+    if (advances_slip_) out.field("advances_slip", true);
     out.objects("queues", reached,
                 [&](const auto& one) { write_queue(out, *one.second, request); });
     std::map<std::size_t, const ListedExchange*> steps;
@@ -69,7 +78,8 @@ class RouteAnswer {
 
   std::map<std::string, const QueueRow*> route(const exchange::RouteRequest& request) {
     std::vector<QueueId> ids;
-    if (router_.route(*routes_, request, &ids).status == exchange::RouteStatus::kTooCostly) {
+    outcome_ = router_.route(*routes_, request, &ids);
+    if (outcome_.status == exchange::RouteStatus::kTooCostly) {
       throw std::invalid_argument(fmt::format(
           "The rules of exchange '{}' exceed the work limit for this message, so the broker would "
           "not route it. Simplify the rules or send a smaller message.",
@@ -107,6 +117,9 @@ class RouteAnswer {
     if (!settings.dead_letter_exchange) return;
     request.exchange = *settings.dead_letter_exchange;
     request.require_all = false;
+    // A dead letter repeats its step. `request` still has the headers from before that step.
+    if (!advances_slip_ && exchange::read_slip(request.headers).next_step)
+      request.slip_step = exchange::SlipStep::kLastDone;
     if (settings.dead_letter_routing_key) {
       request.routing_key = *settings.dead_letter_routing_key;
       request.extra_keys = {};
@@ -118,6 +131,17 @@ class RouteAnswer {
       out.array("queues", [&] {
         for (const auto& [name, row] : route(request)) out.value(name);
       });
+    });
+  }
+
+  static void write_slip(JsonWriter& out, const exchange::RouteRequest& request) {
+    out.object("slip", [&] {
+      if (const auto error = exchange::check_slip(request.headers)) {
+        out.field("error", error->text);
+      } else {
+        out.field("key", *exchange::slip_key(request))
+            .field("is_empty", !exchange::read_slip(request.headers).next_step);
+      }
     });
   }
 
@@ -138,6 +162,14 @@ class RouteAnswer {
         .field("type", step.definition.type)
         .field("binding_count", all.size());
     if (step.spec.delay_queue) out.field("delay_ms", exchange::delay_of(request.headers));
+    if (routing_type(step.spec) == exchange::ExchangeType::kRoutingSlip) write_slip(out, request);
+    if (is_router(step.spec)) {
+      out.objects("warnings", exchange::advise_on_rules(step.spec, bindings, request),
+                  [&](const exchange::RuleAdvice& advice) {
+                    write_fields(out, *advice.binding);
+                    out.field("warning", advice.text);
+                  });
+    }
     out.objects("taken", std::span(all).first(taken), write_binding);
     out.objects("near_misses",
                 std::span(all).subspan(taken, std::min(all.size() - taken, kMissesShown)),
@@ -157,6 +189,8 @@ class RouteAnswer {
   const std::vector<ListedExchange> exchanges_;
   exchange::RouteSnapshotRef routes_;
   exchange::Router router_;
+  exchange::RouteOutcome outcome_;  // of the last route()
+  bool advances_slip_ = false;
   std::vector<exchange::ExchangeSlot> visited_;
   std::size_t deaths_followed_ = 0;
 };

@@ -36,6 +36,7 @@ Binding make_binding(ExchangeType type, std::uint32_t number) {
     case ExchangeType::kMessageDeduplication:
     case ExchangeType::kRouter:
     case ExchangeType::kMqttTopic:
+    case ExchangeType::kRoutingSlip:
       break;
     case ExchangeType::kConsistentHash:
       binding.routing_key = "10";

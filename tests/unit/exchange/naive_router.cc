@@ -38,6 +38,22 @@ std::map<std::string, std::vector<FieldValue>> by_name(std::string_view table) {
   return values;
 }
 
+std::vector<std::string_view> steps_in(const RouteRequest& request, std::string_view header) {
+  std::vector<std::string_view> steps;
+  if (const auto value = request.headers.find(header)) {
+    const protocol::FieldArray array = *value->array();
+    for (const FieldValue& step : array) steps.push_back(step.payload);
+  }
+  return steps;
+}
+
+std::string_view key_of_slip(const RouteRequest& request) {
+  const auto to_do = steps_in(request, "x-routing-slip");
+  const auto done = steps_in(request, "x-routing-slip-done");
+  if (request.slip_step == SlipStep::kLastDone && !done.empty()) return done.back();
+  return to_do.empty() ? request.routing_key : to_do.front();
+}
+
 }  // namespace
 
 bool headers_match(std::string_view arguments, std::string_view headers) {
@@ -96,10 +112,12 @@ bool NaiveRouter::unbind(const Binding& binding) {
 bool NaiveRouter::matches(const ExchangeSpec& source, const Binding& binding,
                           const RouteRequest& request) const {
   std::vector<std::string_view> keys{request.routing_key};
+  if (source.type == ExchangeType::kRoutingSlip) keys[0] = key_of_slip(request);
   keys.insert(keys.end(), request.extra_keys.begin(), request.extra_keys.end());
   return std::ranges::any_of(keys, [&](std::string_view key) {
     switch (routing_type(source)) {
       case ExchangeType::kDirect:
+      case ExchangeType::kRoutingSlip:
         return binding.routing_key == key;
       case ExchangeType::kFanout:
         return true;
@@ -136,11 +154,15 @@ NaiveRouter::Route NaiveRouter::route(const RouteRequest& request) const {
   while (!left.empty()) {
     const ExchangeSpec& exchange = exchanges.at(left.back());
     left.pop_back();
-    if (exchange.type == ExchangeType::kHeaders) route.cacheable = false;
+    const bool has_slips = exchange.type == ExchangeType::kRoutingSlip;
+    if (exchange.type == ExchangeType::kHeaders || has_slips) route.cacheable = false;
     bool matched = false;
     for (const Binding& binding : bindings) {
       if (binding.source != exchange.name || !matches(exchange, binding, request)) continue;
       matched = true;
+      route.took_slip_step |= has_slips && request.slip_step == SlipStep::kNext &&
+                              !steps_in(request, "x-routing-slip").empty() &&
+                              binding.routing_key == key_of_slip(request);
       if (binding.to_exchange) {
         visit(binding.destination);
       } else {

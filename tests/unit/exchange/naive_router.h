@@ -20,6 +20,7 @@ class NaiveRouter {
     std::set<QueueId> queues;
     bool found_exchange = true;
     bool cacheable = true;
+    bool took_slip_step = false;
 
     friend bool operator==(const Route&, const Route&) = default;
   };

@@ -2,17 +2,22 @@
 
 #include <array>
 #include <functional>
+#include <optional>
 #include <random>
 #include <string>
 #include <variant>
+#include <vector>
 
 namespace leveret::exchange {
 
 using NaiveValue = std::variant<std::monostate, bool, double, std::string>;
 
-// The fields a, b and c, as headers and as a JSON body.
+// The fields a, b and c, as headers and as a JSON body. The table m has the same three. The array t
+// has the values of `list`, and the array r has a table {v: value} for each of them.
 struct NaiveMessage {
   std::array<NaiveValue, 3> fields;
+  std::optional<std::vector<NaiveValue>> list;  // Without it, t is a number and r is missing.
+  NaiveValue element;                           // What [*] stands for while a rule is evaluated.
   std::string headers;
   std::string body;
 };

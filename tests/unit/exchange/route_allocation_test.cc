@@ -110,6 +110,7 @@ TEST(RouteAllocation, RulesAllocateNothingOnceWarm) {
       RouterRig::binding(0, "body.items[0].name LIKE 'a long%name _f a thing' AND size * 2 > 9"));
   rig.routes.bind(
       RouterRig::binding(1, "body > '{' AND properties.type IS NULL AND body.n IN (1, 2)"));
+  rig.routes.bind(RouterRig::binding(2, "UPPER(body.items[*].name) LIKE 'A LONG%'"));
   const RouteSnapshotRef snapshot = rig.routes.snapshot();
   const RouteRequest request{.exchange = "r",
                              .body = R"({"items": [{"name": "a long\tname of a thing"}], "n": 2})"};
@@ -118,7 +119,7 @@ TEST(RouteAllocation, RulesAllocateNothingOnceWarm) {
   const std::uint64_t before = allocations;
   rig.router.route(*snapshot, request, &queues);
   EXPECT_EQ(allocations, before);
-  EXPECT_EQ(queues.size(), 2u);
+  EXPECT_EQ(queues.size(), 3u);
 }
 
 }  // namespace

@@ -123,7 +123,8 @@ class Pair {
   void put_exchange(const Step& step) {
     ExchangeSpec spec;
     spec.name = exchange_name(step.source);
-    spec.type = static_cast<ExchangeType>(step.source % 4);
+    spec.type =
+        step.source >= 5 ? ExchangeType::kRoutingSlip : static_cast<ExchangeType>(step.source % 4);
     if (step.to_exchange) spec.alternate_exchange = exchange_name(step.destination);
     builder_.put_exchange(spec);
     model_.put_exchange(spec);
@@ -155,7 +156,17 @@ class Pair {
     const std::string_view extra[] = {step.extra_key};
     RouteRequest request;
     request.routing_key = step.key;
-    request.headers = protocol::FieldTable(step.table);
+    std::string to_do;
+    std::string done;
+    if (step.source % 3 != 0) protocol::append_array_string(to_do, step.extra_key);
+    if (step.kind % 2 == 0) protocol::append_array_string(to_do, step.key);
+    if (step.to_exchange) protocol::append_array_string(done, "a");
+    const std::string headers = step.table + protocol::FieldTableBuilder()
+                                                 .array("x-routing-slip", to_do)
+                                                 .array("x-routing-slip-done", done)
+                                                 .take();
+    request.headers = protocol::FieldTable(headers);
+    if (step.destination % 3 == 0) request.slip_step = SlipStep::kLastDone;
     if (step.destination % 2 == 0) request.extra_keys = extra;
     for (unsigned number = 0; number < 7; ++number) {
       const std::string name = number == 6 ? "" : exchange_name(number);
@@ -163,8 +174,10 @@ class Pair {
       std::vector<QueueId> queues;
       const RouteOutcome outcome = router_.route(snapshot, request, &queues);
       const NaiveRouter::Route expected = model.route(request);
-      const NaiveRouter::Route got{
-          {queues.begin(), queues.end()}, outcome.status == RouteStatus::kOk, outcome.cacheable};
+      const NaiveRouter::Route got{{queues.begin(), queues.end()},
+                                   outcome.status == RouteStatus::kOk,
+                                   outcome.cacheable,
+                                   outcome.took_slip_step};
       RC_ASSERT(got == expected);
       RC_ASSERT(queues.size() == expected.queues.size());
     }

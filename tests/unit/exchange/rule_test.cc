@@ -71,16 +71,77 @@ TEST(Rule, PathsReachIntoJson) {
   }
 }
 
+TEST(Rule, FunctionsAndRemainders) {
+  for (const char* rule :
+       {"7 % 3 = 1", "-7 % 3 = -1", "7.5 % 2 = 1.5", "1 % 0 IS NULL", "1 + 7 % 4 * 2 = 7",
+        "-9223372036854775808 % -1 = 0", "9007199254740993 % 2 = 1",
+        "LOWER('ÄŁŸȘ ΣΆ ЁЯ € Z') = 'äłÿș σά ёя € z'", "upper('äłÿß ςά ёя ×÷z') = 'ÄŁŸß ΣΆ ЁЯ ×÷Z'",
+        "LOWER('A') < LOWER(UPPER('b'))", "LENGTH('äö€') = 3", "LENGTH(missing) IS NULL",
+        "CAST(' +1e3 ' AS NUMBER) = 1000", "cast('-.5' as number) = -0.5",
+        "CAST('9007199254740993' AS NUMBER) > 9007199254740992", "CAST(1 + 1 AS NUMBER) = 2",
+        "length IS NULL AND lower IS NULL AND cast IS NULL AND as IS NULL AND number IS NULL"}) {
+    EXPECT_EQ(truth(rule), "true") << rule;
+  }
+  for (const char* text :
+       {"", " ", "+", "+-1", "1x", "1 2", "0x10", "inf", "nan", "1e999", "1,5"}) {
+    EXPECT_EQ(truth("CAST(body AS NUMBER) IS NULL", text), "true") << text;
+  }
+}
+
+TEST(Rule, AConditionOnAnArrayIsTrueIfAnyElementMeetsIt) {
+  const char* body = R"({"none": [], "n": [6, 2, 2], "text": "x", "map": {"a": 1},
+      "items": [{"sku": "x", "tags": ["a", "b"]}, {"tags": ["c"], "sku": "y"}]})";
+  for (const char* rule :
+       {"body.items[*].sku = 'x' AND body.items[*].sku = 'y'", "body.n[*] > 5 AND body.n[*] < 3",
+        "body.items[*].sku <> 'x'", "body.items[*].sku NOT IN ('x')", "(body.n[*]) % 4 * 2 = 4",
+        "'c' IN body.items[*].tags", "'y' IN body.items[*].sku", "body.items[*].tags[*] = 'c'",
+        "3 NOT IN body.n", "3 NOT IN body.none", "LENGTH(body.items[*].tags) = 1",
+        "body.n IS NOT NULL AND LENGTH(body.n) = 3 AND LENGTH(body.none) = 0",
+        "LENGTH(body.map) IS NULL", "body.missing[*] IS NULL", "(body.n[*] = 2) = TRUE"}) {
+    EXPECT_EQ(truth(rule, body), "true") << rule;
+  }
+  for (const char* rule :
+       {"body.n[*] BETWEEN 3 AND 5", "body.none[*] IS NULL", "2 NOT IN body.n"}) {
+    EXPECT_EQ(truth(rule, body), "false") << rule;
+  }
+  for (const char* rule : {"'x' IN body.text", "1 IN body.map", "1 IN body.missing", "1 IN tags",
+                           "'2' IN body.n", "2 IN (body.n)"}) {
+    EXPECT_EQ(truth(rule, body), "unknown") << rule;
+  }
+  EXPECT_EQ(truth("2 IN body AND body[*] = 1", "[1, 2]"), "true");
+  for (const char* broken : {"[1 2]", "[[[1]", "[1,]", R"([{"a":])", R"([{"a": [1, {"a" 2]}])"}) {
+    EXPECT_EQ(truth("3 IN body OR body[*].a[*].a = 3", broken), "unknown") << broken;
+  }
+}
+
+TEST(Rule, AnErrorNamesTheRightOperator) {
+  EXPECT_EQ(error_of("a = 1 && b"), "column 7: expected the operator AND, found &&");
+  EXPECT_EQ(error_of("a||b"), "column 2: expected the operator OR, found ||");
+  EXPECT_EQ(error_of("!a"), "column 1: expected the operator NOT, found !");
+  EXPECT_EQ(error_of("a !== 1"), "column 3: expected the operator <>, found !==");
+  EXPECT_EQ(error_of("a = '==' AND \"&&\""), "");
+  EXPECT_EQ(error_of("a[*] = b[*]"),
+            "column 8: expected at most one array in a comparison, found b");
+  EXPECT_EQ(error_of("TRIM(a) = 'x'"),
+            "column 1: expected one of the functions LOWER, UPPER, LENGTH and CAST, found TRIM");
+  for (const char* rule : {"LOWER(a)", "LOWER(1) = 'a'", "LOWER(a) + 1 = 2", "LENGTH() = 1",
+                           "CAST(a AS TEXT) = 1", "CAST(a) = 1", "a IN 'x'", "a IN size", "a IN",
+                           "a IN NULL", "a[*] IN b", "a[", "routing_key[0]", "LENGTH(a, b) = 1"}) {
+    EXPECT_TRUE(error_of(rule).starts_with("column ")) << rule;
+  }
+  EXPECT_NE(error_of(repeat("LOWER(", 1000)).find("depth"), std::string::npos);
+}
+
 TEST(Rule, AMistakeIsToldWithItsColumn) {
   EXPECT_EQ(error_of(""), "column 1: expected a value, found the end");
-  EXPECT_EQ(error_of("größe == 1"), "column 8: expected a value, found =");
+  EXPECT_EQ(error_of("größe == 1"), "column 7: expected the operator =, found ==");
   EXPECT_EQ(error_of("a = 'x"), "column 5: expected a closing quote, found 'x");
   EXPECT_EQ(error_of("a = ‘x’"), "column 5: expected a value, found ‘");
   EXPECT_EQ(error_of("a + 1"), "column 6: expected a comparison, found the end");
   EXPECT_EQ(error_of("a * 'x' = 1"), "column 5: expected a number or a field, found 'x'");
   for (const char* rule :
        {"(a", "a IN ()", "a BETWEEN 1", "a NOT 1", "a IS 1", "a LIKE b", "a > 10k", "a = 1 b",
-        "a.b", "properties.colour", "body[-1]", "body.", "a LIKE '!' ESCAPE '!'",
+        "size.b", "properties.colour", "body[-1]", "body.", "a LIKE '!' ESCAPE '!'",
         "a LIKE '' ESCAPE ''", "a < 1e999", "a = '\xFF'"}) {
     EXPECT_TRUE(error_of(rule).starts_with("column ")) << rule;
   }
@@ -100,13 +161,16 @@ TEST(Rule, LengthAndDepthHaveLimitsButLongListsAreFine) {
 }
 
 TEST(RuleIndex, LeavesOutRulesThatCannotMatch) {
-  const std::string headers =
-      protocol::FieldTableBuilder().string("region", "eu").int32("n", 500).take();
+  protocol::FieldTableBuilder table;
+  table.string("region", "eu").int32("n", 500);
+  const std::string headers = table.table("meta", std::string(table.bytes())).take();
   const RouteRequest request{.routing_key = "500.created",
-                             .headers = protocol::FieldTable(headers)};
-  for (const char* form : {"region = 'eu' AND n = #", "n IN (#, -1)", "n = # OR m = #",
-                           "region = 'eu' AND n BETWEEN # AND #.5",
-                           "size >= 0 AND # <= n AND n < #.5", "routing_key LIKE '#.%'"}) {
+                             .headers = protocol::FieldTable(headers),
+                             .body = "[500, -2, 500]"};
+  for (const char* form :
+       {"meta.n = #", "# IN body", "body[*] IN (#, -1) AND -2 IN body", "region = 'eu' AND n = #",
+        "n IN (#, -1)", "n = # OR m = #", "region = 'eu' AND n BETWEEN # AND #.5",
+        "size >= 0 AND # <= n AND n < #.5", "routing_key LIKE '#.%'"}) {
     RuleIndex index;
     for (std::uint64_t i = 0; i < 1000; ++i) {
       std::string rule;
@@ -118,7 +182,7 @@ TEST(RuleIndex, LeavesOutRulesThatCannotMatch) {
                 {});
     }
     MessageFields fields;
-    fields.show(request, 0);
+    fields.show(request, 100);
     RuleIndex::Candidates found;
     index.find_by_rule(fields, &found);
     ASSERT_EQ(found.matching.size() + found.undecided.size(), 1u) << form;

@@ -46,6 +46,16 @@ TEST(RuleWork, EachKindOfWorkIsCountedAndItsRuleIsNamed) {
       {any("missing", " IS NOT NULL"), ""},
       {any("body.b", " IS NOT NULL"), numbers},
       {any("body.b", " IS NOT NULL"), "{" + text + " 1 2}"},
+      {any("LOWER(body) = 'b", "'"), text},
+      {any("LENGTH(body) < -", ""), text},
+      {any("CAST(body AS NUMBER) = ", ""), text},
+      {any("1e308 % 1e-300 < -", ""), text},
+      {any("missing", ".a IS NOT NULL"), ""},
+      {any("1 IN missing", ""), ""},
+      {any("body.a[*] < -", ""), numbers},
+      {any("-1 IN body.a[*].b", ""), numbers},
+      {"body.a[*] = (body.a[*] < 0)", numbers},
+      {"body[*] = 1", "[" + times(50'000, [](const auto&) { return "0,"; }) + "0]"},
       {"body.a IS NULL", std::string(kSmallLimit + 1, ' ')},
   };
   for (const auto& [rule, body] : cases) {
@@ -56,6 +66,7 @@ TEST(RuleWork, EachKindOfWorkIsCountedAndItsRuleIsNamed) {
     EXPECT_LT(rig.router.rule_work(), 2 * kSmallLimit) << rule;
     EXPECT_EQ(rig.router.costly_rule().rule, rule);
     EXPECT_EQ(rig.router.costly_rule().destination, "1");
+    if (rule.starts_with("1e308")) continue;  // Its cost does not depend on the message.
     EXPECT_EQ(status_of(rig, "", "small"), RouteStatus::kOk) << rule;
   }
 }

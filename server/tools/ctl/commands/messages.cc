@@ -173,7 +173,9 @@ void show_route(const Invocation& call) {
   const std::string exchange_path = "exchanges/{v}/" + percent_encode(call.words[1]);
   call.require_success(response, exchange_path);
   const JsonFields route = JsonFields::parse(response.body);
-  if (call.is_interactive()) return print_out("{}", describe_route(route));
+  const std::string warnings = describe_route_warnings(route);
+  if (call.is_interactive()) return print_out("{}{}", describe_route(route), warnings);
+  print_err("{}", warnings);
   print_table(call, {"queue=name", "consumers", "dead_letters_to=dead_letters.queues"},
               route.objects("queues"));
   if (!route.flag("routed")) call.announce("No queue would get it.");

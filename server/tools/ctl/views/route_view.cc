@@ -13,12 +13,31 @@ std::string binding_line(std::string_view label, const JsonFields& binding) {
                             binding.flag("outranked") ? " (another binding takes precedence)" : "");
 }
 
+std::string slip_line(const JsonFields& slip) {
+  if (slip.has("error")) return fmt::format("  {}\n", cell_text(slip, "error"));
+  return fmt::format("  {} '{}'.\n",
+                     slip.flag("is_empty") ? "The routing slip is empty, so the key is"
+                                           : "The next step of the routing slip is",
+                     cell_text(slip, "key"));
+}
+
+std::string warning_lines(const JsonFields& step) {
+  std::string text;
+  for (const JsonFields& one : step.objects("warnings")) {
+    text += fmt::format("Warning about the rule that binds {} '{}' to '{}': {}\n",
+                        cell_text(one, "destination_type"), cell_text(one, "destination"),
+                        cell_text(one, "source"), cell_text(one, "warning"));
+  }
+  return text;
+}
+
 std::string exchange_lines(const JsonFields& step) {
   const std::string name = cell_text(step, "exchange");
   std::string text = fmt::format("Exchange '{}' ({}, {})\n", name, cell_text(step, "type"),
                                  count_of(step.integer("binding_count"), "binding"));
   if (step.has("delay_ms"))
     text += fmt::format("  The message is delayed by {} ms.\n", cell_text(step, "delay_ms"));
+  if (step.has("slip")) text += slip_line(step.object("slip"));
   const Rows matches = step.objects("taken");
   for (const JsonFields& binding : matches) text += binding_line("match:", binding);
   if (matches.empty()) text += "  No binding matches.\n";
@@ -46,6 +65,12 @@ std::string destination_line(const JsonFields& queue) {
 }
 
 }  // namespace
+
+std::string describe_route_warnings(const JsonFields& route) {
+  std::string text;
+  for (const JsonFields& step : route.objects("steps")) text += warning_lines(step);
+  return text;
+}
 
 std::string describe_route(const JsonFields& route) {
   std::string text;

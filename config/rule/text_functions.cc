@@ -1,0 +1,105 @@
+#include "config/rule/text_functions.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstdint>
+
+namespace leveret::config::rule {
+namespace {
+
+// Every `stride`-th code point from `first` to `last` is a capital letter.
+struct Capitals {
+  int first;
+  int last;
+  int to_lower;  // The distance to the small letter.
+  int stride = 1;
+};
+
+// Both forms of each of these letters have the same number of bytes in UTF-8.
+constexpr auto kCapitals = std::to_array<Capitals>({
+    // Latin
+    {'A', 'Z', 32},
+    {0xC0, 0xD6, 32},
+    {0xD8, 0xDE, 32},
+    {0x100, 0x12E, 1, 2},
+    {0x132, 0x136, 1, 2},
+    {0x139, 0x147, 1, 2},
+    {0x14A, 0x176, 1, 2},
+    {0x178, 0x178, 0xFF - 0x178},
+    {0x179, 0x17D, 1, 2},
+    {0x218, 0x21A, 1, 2},
+    // Greek
+    {0x386, 0x386, 38},
+    {0x388, 0x38A, 37},
+    {0x38C, 0x38C, 64},
+    {0x38E, 0x38F, 63},
+    {0x391, 0x3A1, 32},
+    {0x3A3, 0x3AB, 32},
+    // Cyrillic
+    {0x400, 0x40F, 80},
+    {0x410, 0x42F, 32},
+    {0x48A, 0x4BE, 1, 2},
+});
+
+// For each code point of one or two bytes, the distance to the wanted form.
+using CaseTable = std::array<std::int8_t, 0x800>;
+
+constexpr CaseTable make_case_table(LetterCase wanted) {
+  CaseTable table{};
+  const bool lower = wanted == LetterCase::kLower;
+  for (const Capitals& run : kCapitals) {
+    for (int capital = run.first; capital <= run.last; capital += run.stride) {
+      const int from = lower ? capital : capital + run.to_lower;
+      table[static_cast<std::size_t>(from)] =
+          static_cast<std::int8_t>(lower ? run.to_lower : -run.to_lower);
+    }
+  }
+  if (!lower) table[0x3C2] = 0x3A3 - 0x3C2;  // The final sigma has the ordinary capital.
+  return table;
+}
+
+constexpr CaseTable kToLowerCase = make_case_table(LetterCase::kLower);
+constexpr CaseTable kToUpperCase = make_case_table(LetterCase::kUpper);
+
+}  // namespace
+
+void change_case(std::string_view text, LetterCase wanted, char* out) {
+  const CaseTable& table = wanted == LetterCase::kLower ? kToLowerCase : kToUpperCase;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const auto first = static_cast<unsigned char>(text[i]);
+    if (first < 0x80) {
+      out[i] = static_cast<char>(first + table[first]);
+    } else if (first < 0xC2 || first > 0xDF || i + 1 == text.size() ||
+               (text[i + 1] & 0xC0) != 0x80) {
+      out[i] = text[i];
+    } else {
+      const int given = (first & 0x1F) << 6 | (text[i + 1] & 0x3F);
+      const int changed = given + table[static_cast<std::size_t>(given)];
+      out[i] = static_cast<char>(0xC0 | changed >> 6);
+      out[++i] = static_cast<char>(0x80 | (changed & 0x3F));
+    }
+  }
+}
+
+std::size_t count_characters(std::string_view text) {
+  return static_cast<std::size_t>(
+      std::count_if(text.begin(), text.end(), [](char c) { return (c & 0xC0) != 0x80; }));
+}
+
+Value number_in(std::string_view text) {
+  const auto is_space = [](char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; };
+  while (!text.empty() && is_space(text.front())) text.remove_prefix(1);
+  while (!text.empty() && is_space(text.back())) text.remove_suffix(1);
+  if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
+  const auto is_read_into = [text](auto* number) {
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), *number);
+    return error == std::errc() && end == text.data() + text.size();
+  };
+  if (std::int64_t whole = 0; is_read_into(&whole)) return Value::of_integer(whole);
+  // from_chars() also accepts the words "inf" and "nan".
+  if (double real = 0; is_read_into(&real) && std::isfinite(real)) return Value::of_real(real);
+  return {};
+}
+
+}  // namespace leveret::config::rule

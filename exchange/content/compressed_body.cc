@@ -1,0 +1,100 @@
+#include "exchange/content/compressed_body.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <new>
+#include <vector>
+#include <zlib.h>
+
+namespace leveret::exchange {
+
+class CompressedBody::Inflater {
+ public:
+  Inflater() {
+    if (inflateInit(&stream_) != Z_OK) throw std::bad_alloc();
+  }
+  Inflater(const Inflater&) = delete;
+  Inflater& operator=(const Inflater&) = delete;
+  ~Inflater() { inflateEnd(&stream_); }
+
+  Result run(std::string_view data, std::uint64_t bytes_max, config::rule::WorkBudget& budget) {
+    size_ = 0;
+    inflateReset2(&stream_, window_bits_for(data));
+    while (true) {
+      // One byte beyond the limit shows that the body is too large.
+      const std::size_t room = std::min<std::uint64_t>(kStepBytes - 1, bytes_max - size_) + 1;
+      if (buffer_.size() < size_ + room) buffer_.resize(size_ + room);
+      const std::size_t offered = std::min(data.size(), kStepBytes);
+      stream_.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(data.data()));
+      stream_.avail_in = static_cast<uInt>(offered);
+      stream_.next_out = reinterpret_cast<Bytef*>(buffer_.data() + size_);
+      stream_.avail_out = static_cast<uInt>(room);
+      // Z_BLOCK returns after each block. A tiny block can take long, so each one is charged.
+      const int status = inflate(&stream_, Z_BLOCK);
+      const std::size_t consumed = offered - stream_.avail_in;
+      const std::size_t produced = room - stream_.avail_out;
+      data.remove_prefix(consumed);
+      size_ += produced;
+      if (!budget.spend(kStepWork + consumed * kInputByteWork + produced)) return Result::kInvalid;
+      if (size_ > bytes_max) return Result::kTooLarge;
+      if (status == Z_STREAM_END) {
+        if (data.empty()) return Result::kComplete;
+        // A gzip file may consist of several members.
+        if (!data.starts_with(kGzipMagic)) return Result::kInvalid;
+        inflateReset2(&stream_, window_bits_for(data));
+      } else if (status != Z_OK && !(status == Z_BUF_ERROR && is_between_blocks())) {
+        return Result::kInvalid;
+      }
+    }
+  }
+
+  std::string_view text() const { return {buffer_.data(), size_}; }
+
+ private:
+  static constexpr std::size_t kStepBytes = 64 << 10;
+  // Units of a WorkBudget. A byte of output costs one unit.
+  static constexpr std::uint64_t kStepWork = 2000;
+  static constexpr std::uint64_t kInputByteWork = 4;
+  static constexpr std::string_view kGzipMagic = "\x1F\x8B";
+
+  // zlib selects the format by an offset or the sign of the window size.
+  static int window_bits_for(std::string_view data) {
+    if (data.starts_with(kGzipMagic)) return MAX_WBITS + 16;
+    const auto byte_at = [data](std::size_t i) { return static_cast<unsigned char>(data[i]); };
+    const bool has_zlib_header = data.size() >= 2 && (byte_at(0) & 0x8F) == Z_DEFLATED &&
+                                 (byte_at(0) * 256 + byte_at(1)) % 31 == 0;
+    return has_zlib_header ? MAX_WBITS : -MAX_WBITS;
+  }
+
+  // zlib reports Z_BUF_ERROR for a call that neither reads nor writes a byte. That is no error if
+  // the call has finished a block from bits that it had read before.
+  bool is_between_blocks() const { return (stream_.data_type & 128) != 0; }
+
+  z_stream stream_{};
+  std::vector<char> buffer_;
+  std::size_t size_ = 0;
+};
+
+bool is_compressed(std::string_view content_encoding) {
+  const auto is = [content_encoding](std::string_view name) {
+    return std::ranges::equal(content_encoding, name, [](char given, char wanted) {
+      return (given >= 'A' && given <= 'Z' ? given - 'A' + 'a' : given) == wanted;
+    });
+  };
+  return is("gzip") || is("deflate") || is("x-gzip");
+}
+
+CompressedBody::CompressedBody() = default;
+CompressedBody::~CompressedBody() = default;
+
+CompressedBody::Result CompressedBody::decompress(std::string_view data, std::uint64_t bytes_max,
+                                                  config::rule::WorkBudget& budget) {
+  if (!inflater_) inflater_ = std::make_unique<Inflater>();
+  return inflater_->run(data, bytes_max, budget);
+}
+
+std::string_view CompressedBody::text() const {
+  return inflater_->text();
+}
+
+}  // namespace leveret::exchange
