@@ -51,7 +51,8 @@ def test_a_rule_that_does_not_parse_is_refused_with_its_column(channel, name):
 
 
 @pytest.mark.parametrize("arguments", [{"x-conflict": "best"}, {"x-control-queue": ""}, {"x-declare-queues": "yes"},
-                                       {"x-announce-exchange": 5}, {"x-max-examined-body": -1}, {"x-decompress": "yes"}])
+                                       {"x-announce-exchange": 5}, {"x-max-examined-body": -1},
+                                       {"x-decompress": "yes"}])
 def test_wrong_arguments_are_refused(channel, name, arguments):
     close = channel.refused("exchange.declare", 406, exchange=name(), type="x-router", arguments=arguments)
     assert next(iter(arguments)) in close.reply_text

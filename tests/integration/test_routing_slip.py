@@ -137,7 +137,8 @@ def test_a_malformed_slip_is_refused_or_unroutable(channel, name, build, headers
     channel.publish(front, "end", mandatory=True, headers=headers)
     assert channel.wait("basic.return").properties["headers"] == headers
     channel.publish(exchange, "end", headers=headers)
-    assert f"invalid header '{next(iter(headers))}'" in channel.closed_with(406).reply_text
+    close = channel.closed_with(406, method="basic.publish")
+    assert f"invalid header '{next(iter(headers))}'" in close.reply_text
 
 
 def test_the_api_tests_and_publishes_a_slip(start_daemon, connect):
@@ -155,5 +156,6 @@ bindings: [{source: steps, destination: a, routing_key: a}, {source: steps, dest
     assert api.send("POST", "route", {"exchange": "steps", "headers": {SLIP: "a"}})[0] == 400
 
     api("POST", "exchanges/%2F/steps/publish",
-        {"routing_key": "b", "payload": "", "properties": {"delivery_mode": 2, "headers": headers}})
+        {"routing_key": "b", "payload": "", "payload_encoding": "string",
+         "properties": {"delivery_mode": 2, "headers": headers}})
     assert slip_of(connect(api.daemon.address).channel().get_soon("a")) == (["b"], ["b", "a"])

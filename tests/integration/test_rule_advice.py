@@ -38,7 +38,8 @@ def test_the_log_and_the_route_tester_give_corrections(start_daemon, connect):
 
     request = {"exchange": "r", "headers": {"amount": "12"}}
     eventually(lambda: api("POST", "route", request)["steps"][0]["binding_count"] == 4)
-    warnings = [f"{one['destination']}: {one['warning']}" for one in api("POST", "route", request)["steps"][0]["warnings"]]
+    [step] = api("POST", "route", request)["steps"]
+    warnings = [f"{one['destination']}: {one['warning']}" for one in step["warnings"]]
     for part in (f"a: {HYPHEN}", f"b: {QUOTES}", "c: retry-count is read", "write CAST(amount AS NUMBER)"):
         assert sum(part in warning for warning in warnings) == 1, warnings
     piped = subprocess.run([binary().with_name("leveretctl"), "-q", "--data-dir", daemon.data, "route", "r", ""],
