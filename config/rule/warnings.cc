@@ -142,11 +142,12 @@ class MistakeFinder {
     // This prefix is the usual reason to quote a header.
     if (name.starts_with("x-")) return false;
     if (is_equality(before)) return !is_literal(at(i - 2));
-    if (is_ordering(before) || before.is("BETWEEN") ||
-        (before.is("AND") && at(i - 3).is("BETWEEN"))) {
+    const bool is_upper_bound = before.is("AND") && at(i - 3).is("BETWEEN");
+    if (is_ordering(before) || before.is("BETWEEN") || is_upper_bound) {
       // A bound such as "credit-limit" is a header, but "2024-01-01" is text.
       const bool begins_with_digit = name.find_first_of("0123456789") == 0;
-      return !is_literal(at(i - 2)) && (begins_with_digit || !needs_quotes(name));
+      const Token subject = at(is_upper_bound ? i - 4 : i - 2);
+      return !is_literal(subject) && (begins_with_digit || !needs_quotes(name));
     }
     if (const Token subject = subject_of_list(i); subject.kind != Token::Kind::kEnd) {
       return !is_literal(subject);
