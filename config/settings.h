@@ -106,6 +106,10 @@ struct Limits {
   std::optional<std::uint64_t> paging_budget_bytes;
   // Output that waits for one connection before its consumers are no longer fed.
   std::uint32_t output_buffer_bytes = 524288;
+  // Open gathers of the whole broker, and the bytes that they hold; empty: as the memory watermark
+  // allows.
+  std::uint32_t gather_max = 100000;
+  std::optional<std::uint64_t> gather_memory_bytes;
 };
 
 // Where Leveret means to do better than RabbitMQ, and can be told to do the same.

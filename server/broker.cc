@@ -11,6 +11,7 @@
 #include "config/restart_only.h"
 #include "server/core/alarms/alarms.h"
 #include "server/core/clients/loop_connections.h"
+#include "server/core/clients/loop_gathers.h"
 #include "server/core/control/control.h"
 #include "server/core/control/load.h"
 #include "server/core/control/queue_deletion.h"
@@ -59,7 +60,7 @@ std::string password_mechanisms(const config::LoginMethods& methods) {
 }
 
 // The store has given the loop its TurnJournal.
-void add_parts(Loop& loop, RunningStore& store) {
+void add_parts(Loop& loop, RunningStore& store, const std::shared_ptr<GatherUsage>& gather_usage) {
   add_stream_part(loop, store.streams());
   loop.add_part<LoopRoutes>(loop);
   loop.add_part<Paging>(loop);
@@ -69,6 +70,8 @@ void add_parts(Loop& loop, RunningStore& store) {
     });
   });
   loop.add_part<Users>();
+  // It must outlive the connections, whose transactions may hold gathers.
+  loop.add_part<LoopGathers>(loop, gather_usage);
   loop.add_part<LoopConnections>(loop);
 }
 
@@ -106,8 +109,9 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
       .failed = [this] { on_store_failed(); }};
   store_ = std::make_unique<RunningStore>(loops_, settings.data_dir, settings.durability,
                                           memory.journal, events, replication_.store);
+  const auto gather_usage = std::make_shared<GatherUsage>();
   for (std::uint16_t i = 0; i < loops_.count(); ++i) {
-    add_parts(loops_.at(i), *store_);
+    add_parts(loops_.at(i), *store_, gather_usage);
     if (const auto* lease = replication_.controls.lease_until)
       queues_of(loops_.at(i)).set_lease(*lease);
   }
@@ -303,6 +307,10 @@ void Broker::publish_settings() {
   loops_.send_to_all(control_loop(), [settings](Loop& loop) {
     paging_of(loop).set_plan(settings->memory);
     connections_of(loop).set_settings(settings);
+    const MemoryPlan& memory = settings->memory;
+    gathers_of(loop).set_limits({.gathers = settings->limits.gather_max,
+                                 .bytes = memory.gathers,
+                                 .answer_bytes = std::min(memory.message, memory.gathers)});
   });
 }
 

@@ -224,7 +224,7 @@ stage_cluster() { npm_install tests/interop/node && cluster_tests full 1; }
 stage_wire_follower() {
   local names='confirms|tx|get|large_messages|frame_max|framing_errors|exclusive|qos|direct_reply_to|permissions'
   local files
-  names+='|recover|mandatory|negotiation|stream_clients'
+  names+='|recover|mandatory|negotiation|stream_clients|gather'
   mapfile -t files < <(find tests/integration -name 'test_*.py' | grep -E "$(by_length "test_($names)[.]py" .)" | sort)
   use_daemon full && LEVERET_TEST_THROUGH_FOLLOWER=1 pytest "${files[@]}"
 }

@@ -154,7 +154,8 @@ Limits read_limits(const YamlValue& value) {
   const YamlFields fields(
       value, {"frame_max", "channel_max", "heartbeat", "handshake_timeout", "max_message_size",
               "connection_max", "consumers_per_channel", "memory_watermark", "disk_free_limit",
-              "paging_budget", "output_buffer", "read_interval", "consumer_timeout"});
+              "paging_budget", "output_buffer", "read_interval", "consumer_timeout", "gather_max",
+              "gather_memory"});
   Limits result;
   if (const auto size = fields.find("frame_max")) {
     result.frame_max = static_cast<std::uint32_t>(
@@ -202,6 +203,12 @@ Limits read_limits(const YamlValue& value) {
     // nothing.
     result.output_buffer_bytes =
         static_cast<std::uint32_t>(size->size(protocol::kFrameMin, 1073741824));
+  }
+  result.gather_max =
+      static_cast<std::uint32_t>(fields.integer_or("gather_max", result.gather_max, 1, kUint32Max));
+  if (const auto size = fields.find("gather_memory")) {
+    // A smaller limit would leave room for hardly any gather.
+    result.gather_memory_bytes = size->size(65536, INT64_MAX);
   }
   return result;
 }

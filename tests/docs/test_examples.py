@@ -20,6 +20,7 @@ TUTORIALS = {
     "docs/dead-letters.md": 5,
     "docs/exchanges.md": 2,
     "docs/queues-and-policies.md": 3,
+    "docs/scatter-gather.md": 1,
     "docs/streams.md": 2,
 }
 

@@ -7,8 +7,8 @@ import pytest
 
 EXAMPLES = Path(__file__).resolve().parents[2] / "exchange/examples"
 OUTPUT = {
-    "credit_bureaus": ["120 -> bureau.local", "7500 -> bureau.local bureau.national",
-                       "80000 -> bureau.local bureau.national bureau.global"],
+    "credit_bureaus": ["120 -> best of 1: bureau.local at 6.9 %", "7500 -> best of 2: bureau.national at 4.2 %",
+                       "80000 -> best of 3: bureau.national at 4.2 %"],
     "price_alerts": ["bargains <- 47.90 48.30", "acme <- 48.30 48.31"],
     "service_discovery": ["one provider: printer.slow", "a better one comes: printer.fast",
                           "it does not renew its subscription: printer.slow", "the last one leaves: nobody"],

@@ -3,6 +3,7 @@
 #include "config/model/refusals.h"
 #include "server/core/clients/direct_reply.h"
 #include "server/core/clients/incoming_publish.h"
+#include "server/core/clients/loop_gathers.h"
 #include "server/core/clients/names.h"
 #include "server/core/clients/questions.h"
 #include "server/core/control/bindings.h"
@@ -181,6 +182,14 @@ void ClientContext::declare_reply_address(const std::string& name, Callback<Decl
     then({std::nullopt, name, /*ready=*/0, /*consumers=*/1});
   };
   if (name == kReplyTo) return answer(true);
+  if (const auto gather = parse_gather_address(name)) {
+    if (gather->loop >= connection_.loop().loops().count()) return answer(false);
+    const auto is_open = [token = gather->token, vhost = vhost_name()](Loop& home,
+                                                                       const auto& reply) {
+      reply(home, gathers_of(home).is_open(token, vhost));
+    };
+    return connection_.ask<bool>(gather->loop, is_open, answer);
+  }
   const auto address = parse_direct_reply_name(name);
   if (!address || address->loop >= connection_.loop().loops().count()) return answer(false);
   connection_.ask<bool>(
@@ -307,6 +316,11 @@ void ClientContext::publish(const PublishRequest& request, std::uint64_t seq,
   throttle_.count(parts.body_size);
   const auto route = [this, incoming, seq, &counters, then = std::move(then)](
                          queue::MessageRef message, bool replied) {
+    GatherPtr gather;
+    if (incoming->starts_gather()) {
+      gather = incoming->reserve_gather();
+      if (gather == nullptr) return then({gather_limit_error()});
+    }
     const std::vector<QueueId>& queues = incoming->route(&message);
     if (incoming->routed().too_costly) return then({.error = std::nullopt, .refused = true});
     if (!incoming->fits_on_disk(*message, queues))
@@ -316,6 +330,7 @@ void ClientContext::publish(const PublishRequest& request, std::uint64_t seq,
     incoming->count(queues.size(), routed, &counts);
     counters.add_published(vhost_name(), incoming->exchange(), counts, /*for_confirm=*/seq != 0);
     incoming->routed().remember(message);
+    if (gather != nullptr) gathers_of(connection_.loop()).open(std::move(gather), queues.size());
     const ChannelAddress from{connection_.id(), connection_.loop().index(), {}, 0};
     const Published published =
         enqueue_publish(connection_, from, seq, message, queues, incoming->routed().duplicate);

@@ -5,6 +5,7 @@
 #include "exchange/extra_keys.h"
 #include "queue/expiration.h"
 #include "queue/message_headers.h"
+#include "server/core/clients/loop_gathers.h"
 #include "server/core/queues/home_queues.h"
 
 namespace leveret::server {
@@ -28,6 +29,7 @@ ErrorResult IncomingPublish::check(std::string_view properties, std::uint64_t bo
   properties_.clear();
   repeatable_ = true;
   require_all_ = false;
+  starts_gather_ = false;
   *parts = {exchange_, routing_key_, properties, body_size};
   // Two zero bytes: no property at all, the usual case of a light publisher.
   if (properties != std::string_view("\0\0", 2)) {
@@ -50,7 +52,17 @@ void IncomingPublish::redirect_to_fixed_queue() {
   routing_key_ = connection_.client().fixed_queue();
 }
 
-ErrorResult IncomingPublish::authorize() const {
+// The route cache cannot remember this result for gathers, because each has another address.
+ErrorResult IncomingPublish::authorize_default_exchange() {
+  const ClientContext& client = connection_.client();
+  if (default_exchange_rights_ == client.rights()->version()) return std::nullopt;
+  if (auto refusal = client.access().publish("")) return refusal;
+  default_exchange_rights_ = client.rights()->version();
+  return std::nullopt;
+}
+
+ErrorResult IncomingPublish::authorize() {
+  if (exchange_.empty()) return authorize_default_exchange();
   const ClientContext& client = connection_.client();
   if (auto refusal = client.access().publish(exchange_)) return refusal;
   const auto info = client.vhost()->routes->find_exchange(exchange_);
@@ -115,12 +127,26 @@ ErrorResult IncomingPublish::read_properties(std::string_view raw, std::string_v
     properties.reply_to = reply_address;
     rewrite = true;
   }
+  if (starts_gather_) [[unlikely]] {
+    if (auto error = read_gather(raw, &properties)) return error;
+    rewrite = true;
+  }
   if (rewrite || !extra_keys_.empty() || require_all_) repeatable_ = false;
   if (rewrite) {
     properties_ = protocol::encode_properties(properties);
     parts->properties = properties_;
   }
   return std::nullopt;
+}
+
+ErrorResult IncomingPublish::read_gather(std::string_view raw,
+                                         protocol::BasicProperties* properties) {
+  if (gather_ == nullptr) gather_ = std::make_unique<IncomingGather>(connection_);
+  if (auto error = gather_->read({exchange_, routing_key_, raw, mandatory_}, properties))
+    return error;
+  headers_.assign(properties->headers->bytes());
+  // The broker publishes the answer to reply_to on behalf of this client.
+  return authorize_default_exchange();
 }
 
 ErrorResult IncomingPublish::read_header_keys(FieldTable headers, std::string* without_bcc,
@@ -132,8 +158,15 @@ ErrorResult IncomingPublish::read_header_keys(FieldTable headers, std::string* w
   const auto info = client.vhost()->routes->find_exchange(exchange_);
   const bool delayed = info && info->type == exchange::ExchangeType::kDelayedMessage &&
                        exchange::delay_of(headers) > 0;
+  bool has_bcc = false;
+  for (const auto& header : headers) {
+    has_bcc |= header.name == exchange::kBcc;
+    // A shovel with a fixed queue copies messages as they are.
+    if (asks_for_gather(header.name)) [[unlikely]]
+      starts_gather_ = !has_fixed_queue();
+  }
   // A delayed message needs its BCC once more. The header is removed when the delay is over.
-  if (headers.find(exchange::kBcc) && !delayed) {
+  if (has_bcc && !delayed) {
     *without_bcc = exchange::without(headers, exchange::kBcc);
     *rewrite = true;
   }
@@ -147,8 +180,10 @@ ErrorResult IncomingPublish::read_header_keys(FieldTable headers, std::string* w
 
 void IncomingPublish::deliver_reply(queue::MessageRef message,
                                     std::function<void(queue::MessageRef, bool)> then) {
-  const auto address = parse_direct_reply_name(message->routing_key());
   Loop& loop = connection_.loop();
+  if (gathers_of(loop).take_reply(connection_.client().vhost_name(), message))
+    return then(std::move(message), true);
+  const auto address = parse_direct_reply_name(message->routing_key());
   if (!address || address->loop >= loop.loops().count()) return then(std::move(message), false);
   const auto deliver = [message, to = *address](Loop& home) {
     Connection* requester = connections_of(home).find(to.connection);
@@ -174,6 +209,12 @@ const std::vector<QueueId>& IncomingPublish::route(queue::MessageRef* message) {
   const ClientContext& client = connection_.client();
   Loop& loop = connection_.loop();
   std::vector<QueueId>& queues = routes_of(loop).scratch();
+  // No queue has such a name, and an address that is used so briefly must not fill the cache.
+  if (plain && is_gather_reply()) {
+    routed_.reset();
+    queues.clear();
+    return queues;
+  }
   const std::vector<std::string_view> extra(extra_keys_.begin(), extra_keys_.end());
   exchange::RouteRequest request{
       exchange_,         routing_key_, extra, FieldTable(headers_), (*message)->properties(),

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -10,6 +11,7 @@
 #include "protocol/properties.h"
 #include "server/core/clients/connection.h"
 #include "server/core/clients/direct_reply.h"
+#include "server/core/clients/incoming_gather.h"
 #include "server/core/clients/route_cache.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/ingress.h"
@@ -46,6 +48,15 @@ class IncomingPublish {
   // which goes on with route(). That happens later if another loop has to be asked.
   template <typename Then>
   void deliver_if_reply(queue::MessageRef message, Then then);
+  // The message is addressed to a gather, which may have ended.
+  bool is_gather_reply() const {
+    return exchange_.empty() && routing_key_.starts_with(kGatherAddressPrefix);
+  }
+  // The message has the header x-gather. The caller then needs reserve_gather() before route(), so
+  // that no exchange remembers a refused request, and LoopGathers::open() before enqueue_publish().
+  bool starts_gather() const { return starts_gather_; }
+  // Returns null if the request must be refused with gather_limit_error().
+  GatherPtr reserve_gather() { return gather_->reserve(); }
   // Returns the queues, valid until the next message is routed on this loop. May replace *message
   // by a copy that names its sender.
   const std::vector<QueueId>& route(queue::MessageRef* message);
@@ -82,7 +93,9 @@ class IncomingPublish {
   }
   bool has_fixed_queue() const { return !connection_.client().fixed_queue().empty(); }
   void redirect_to_fixed_queue();
-  ErrorResult authorize() const;
+  ErrorResult authorize();
+  ErrorResult authorize_default_exchange();
+  ErrorResult read_gather(std::string_view raw, protocol::BasicProperties* properties);
   ErrorResult read_properties(std::string_view raw, std::string_view reply_address,
                               queue::Message::Parts* parts);
   ErrorResult read_header_keys(protocol::FieldTable headers, std::string* without_bcc,
@@ -102,7 +115,11 @@ class IncomingPublish {
   bool mandatory_ = false;
   bool require_all_ = false;
   bool repeatable_ = true;
+  bool starts_gather_ = false;
   Routed routed_;
+  std::unique_ptr<IncomingGather> gather_;  // null before the first gather
+  // The version of the rights that last allowed a publish to the default exchange.
+  std::uint64_t default_exchange_rights_ = 0;
 };
 
 template <typename Then>

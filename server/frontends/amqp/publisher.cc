@@ -6,6 +6,7 @@
 #include "protocol/methods.h"
 #include "protocol/properties.h"
 #include "queue/message_headers.h"
+#include "server/core/clients/loop_gathers.h"
 #include "server/core/queues/home_queues.h"
 #include "server/frontends/amqp/channel.h"
 #include "server/frontends/amqp/message_frames.h"
@@ -94,15 +95,30 @@ void Publisher::refuse_too_costly() {
       "names"));
 }
 
+void Publisher::refuse_gather() {
+  if (mode_ == Mode::kConfirm) return settle_publish(confirms_.add(1), false);
+  fail(gather_limit_error());
+}
+
 void Publisher::finish_publish() {
   queue::MessageRef message = std::move(message_);
   session_.note_publish(message->body_size());
+  // A gather gets this reply at the commit, so that a reply which is rolled back does not count.
+  if (mode_ == Mode::kTransaction && incoming_.is_gather_reply()) [[unlikely]] {
+    const bool replied = parse_gather_address(incoming_.routing_key()).has_value();
+    return route_publish(std::move(message), replied);
+  }
   incoming_.deliver_if_reply(std::move(message), [this](queue::MessageRef same, bool replied) {
     route_publish(std::move(same), replied);
   });
 }
 
 void Publisher::route_publish(queue::MessageRef message, bool replied) {
+  GatherPtr gather;
+  if (incoming_.starts_gather()) [[unlikely]] {
+    gather = incoming_.reserve_gather();
+    if (gather == nullptr) return refuse_gather();
+  }
   const std::vector<QueueId>& queues = incoming_.route(&message);
   // A refusal may destroy the channel, and this object with it.
   Session& session = session_;
@@ -112,7 +128,7 @@ void Publisher::route_publish(queue::MessageRef message, bool replied) {
   } else if (!incoming_.fits_on_disk(*message, queues)) {
     fail(disk_full_error(message->body_size()));
   } else {
-    accept_publish(std::move(message), queues, replied);
+    accept_publish(std::move(message), queues, replied, gather);
   }
   // One read may bring thousands of messages. Rule work counts like fan-out, so that the loop
   // serves other clients between costly ones.
@@ -121,7 +137,7 @@ void Publisher::route_publish(queue::MessageRef message, bool replied) {
 }
 
 void Publisher::accept_publish(queue::MessageRef message, const std::vector<QueueId>& queues,
-                               bool replied) {
+                               bool replied, GatherPtr& gather) {
   const bool unroutable = queues.empty() && !replied;
   if (incoming_.exchange() != counted_exchange_) {
     pass_on_counts();
@@ -138,12 +154,15 @@ void Publisher::accept_publish(queue::MessageRef message, const std::vector<Queu
                              replied,
                              routed,
                              session_.client().vhost()->routes,
-                             {}});
+                             {},
+                             std::move(gather)});
     if (incoming_.exchange().empty() && !replied) note_missing(&tx_publishes_.back().missing);
     return;
   }
   routed.remember(message);
-  if (unroutable && incoming_.is_mandatory()) return_unroutable(message);
+  if (unroutable && incoming_.is_mandatory()) return_unroutable(message, gather.get());
+  if (gather != nullptr) [[unlikely]]
+    gathers_of(session_.loop()).open(std::move(gather), queues.size());
   if (!replied) remember_publish(*message, queues);
   hand_out(message, queues, routed.duplicate);
 }
@@ -193,7 +212,8 @@ std::uint32_t Publisher::publish_to(const queue::MessageRef& message, std::uint6
   return published.outcomes;
 }
 
-void Publisher::return_unroutable(const queue::MessageRef& message) {
+void Publisher::return_unroutable(queue::MessageRef message, const Gather* gather) {
+  if (gather != nullptr) message = request_as_sent(*gather, *message);
   const std::size_t size_before = session_.output().size();
   // Confirms of earlier publishes keep their place before it.
   write_confirms();

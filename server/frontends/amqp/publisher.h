@@ -68,24 +68,28 @@ class Publisher {
     queue::MessageRef message;
     std::vector<QueueId> queues;
     bool mandatory = false;
-    bool replied = false;  // a direct reply, which has been handed out
+    bool replied = false;  // a direct reply, which has been handed out, or one for a gather
     Routed routed;
     exchange::RouteSnapshotRef routes;
     // Names that the default exchange was given and that no queue had.
     std::vector<std::string> missing;
+    GatherPtr gather;  // which the commit opens; usually null
   };
   // Closes the channel or the connection for basic.publish.
   void fail(protocol::AmqpError error);
   void refuse_publish(protocol::AmqpError error, bool complete);
   void finish_publish();
   void refuse_too_costly();
+  void refuse_gather();
   // `replied`: a requester has it.
   void route_publish(queue::MessageRef message, bool replied);
-  void accept_publish(queue::MessageRef message, const std::vector<QueueId>& queues, bool replied);
+  void accept_publish(queue::MessageRef message, const std::vector<QueueId>& queues, bool replied,
+                      GatherPtr& gather);
   void hand_out(const queue::MessageRef& message, const std::vector<QueueId>& queues,
                 bool duplicate = false);
   void remember_publish(const queue::Message& message, const std::vector<QueueId>& queues);
-  void return_unroutable(const queue::MessageRef& message);
+  // `gather`: that of the message, or null.
+  void return_unroutable(queue::MessageRef message, const Gather* gather);
   void follow_route(const std::vector<QueueId>& queues);
   // Gives the message to its queues; returns how many outcomes are still to come.
   std::uint32_t publish_to(const queue::MessageRef& message, std::uint64_t publish_seq,

@@ -8,6 +8,7 @@
 
 #include "config/model/refusals.h"
 #include "server/core/clients/loop_connections.h"
+#include "server/core/clients/loop_gathers.h"
 #include "server/core/queues/home_queues.h"
 #include "server/frontends/amqp/publisher.h"
 #include "server/frontends/amqp/session.h"
@@ -128,7 +129,11 @@ std::uint32_t Publisher::commit(bool* refused) {
   for (PendingPublish& pending : publishes) {
     const bool unroutable =
         pending.queues.empty() ? !pending.replied : none_left(session_.loop(), pending.queues);
-    if (pending.mandatory && unroutable) return_unroutable(pending.message);
+    if (pending.mandatory && unroutable) return_unroutable(pending.message, pending.gather.get());
+    if (pending.gather != nullptr && !unroutable)
+      gathers_of(session_.loop()).open(std::move(pending.gather), pending.queues.size());
+    if (pending.replied)
+      gathers_of(session_.loop()).take_reply(session_.client().vhost_name(), pending.message);
     pending.routed.remember(pending.message);
     outcomes += publish_to(pending.message, 1, pending.queues, pending.routed.duplicate, refused);
   }

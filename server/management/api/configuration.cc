@@ -27,6 +27,7 @@ void write_limits(JsonWriter& out, const config::Limits& limits, const Alarms::S
       .field("disk_free_limit", alarms.disk_limit)
       .field("paging_budget", limits.paging_budget_bytes)
       .field("output_buffer", limits.output_buffer_bytes);
+  out.field("gather_max", limits.gather_max).field("gather_memory", limits.gather_memory_bytes);
 }
 
 void write_access(JsonWriter& out, const config::Settings& settings) {

@@ -80,6 +80,18 @@ void write_object_totals(JsonWriter& out, Call& call, const StatsSnapshot& stats
   for (const auto& [name, count] : totals) out.field(name, count);
 }
 
+void write_gather_counts(JsonWriter& out, const GatherCounts& gathers) {
+  out.field("open", gathers.open).field("memory_bytes", gathers.memory_bytes);
+  out.field("started", gathers.started)
+      .field("completed", gathers.completed)
+      .field("timed_out", gathers.timed_out)
+      .field("truncated", gathers.truncated)
+      .field("abandoned", gathers.abandoned);
+  out.field("refused", gathers.refused)
+      .field("late_replies", gathers.late_replies)
+      .field("dropped_answers", gathers.dropped_answers);
+}
+
 HttpResponse get_overview(Call& call) {
   const StatsSnapshot stats(call.node);
   const Rates rates(call);
@@ -107,6 +119,7 @@ HttpResponse get_overview(Call& call) {
     out.object("object_totals", [&] { write_object_totals(out, call, stats); });
     out.object("churn_rates", [&] { rates.churn(out, call.history.of(stats.node)); });
     if (!call.has(Role::kMonitoring)) return;
+    out.object("gathers", [&] { write_gather_counts(out, stats.node.gathers); });
     out.objects("listeners", call.node.ports, [&](const BrokerContext::Port& port) {
       out.field("node", call.node.name)
           .field("protocol", port.protocol)

@@ -136,6 +136,26 @@ void write_deaths(Exposition& out, const TotalsByType& totals) {
   }
 }
 
+void write_gather_metrics(Exposition& out, const GatherCounts& gathers) {
+  out.single("leveret_gathers_open", "Gathers that wait for replies", gathers.open);
+  out.single("leveret_gather_memory_bytes", "Memory that open gathers take", gathers.memory_bytes);
+  out.single("leveret_gathers_started_total", "Gathers started", gathers.started);
+  out.single("leveret_gathers_completed_total", "Gathers that got all expected replies",
+             gathers.completed);
+  out.single("leveret_gathers_timed_out_total", "Gathers that reached their timeout",
+             gathers.timed_out);
+  out.single("leveret_gathers_truncated_total", "Gathers answered early because of a size limit",
+             gathers.truncated);
+  out.single("leveret_gathers_abandoned_total", "Gathers ended because the requester was gone",
+             gathers.abandoned);
+  out.single("leveret_gathers_refused_total", "Gather requests refused at a limit",
+             gathers.refused);
+  out.single("leveret_gather_late_replies_total", "Replies dropped because their gather had ended",
+             gathers.late_replies);
+  out.single("leveret_gather_dropped_answers_total", "Answers that could not be delivered",
+             gathers.dropped_answers);
+}
+
 void write_object_counts(Exposition& out, const StatsSnapshot& stats) {
   std::uint64_t channels = 0, publishers = 0, consumers = 0;
   MonotonicMs oldest = 0;
@@ -195,6 +215,7 @@ HttpResponse answer_metrics(BrokerContext& node, const HttpRequest& request) {
     write_object_counts(out, stats);
     write_message_totals(out, stats.node);
     write_deaths(out, stats.node.queues);
+    write_gather_metrics(out, stats.node.gathers);
     write_store_and_alarms(out, node, stats.node);
     write_cluster_metrics(out, node.replication_status());
   }

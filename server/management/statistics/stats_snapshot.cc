@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "server/core/clients/connection.h"
+#include "server/core/clients/loop_gathers.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/home_queues.h"
 #include "server/runtime/loop/call.h"
@@ -362,6 +363,7 @@ NodeState::NodeState(BrokerContext& node)
       connection_totals.published_for_confirm += part.published_for_confirm;
       connection_totals.sizes += part.sizes;
       counts += part.churn;
+      gathers += gathers_of(loop).counts();
       for (std::size_t type = 0; type < queues.size(); ++type)
         queues[type] += queues_of(loop).totals()[type];
       confirm_times += journal_of(loop).confirm_times();

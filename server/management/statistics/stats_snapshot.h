@@ -11,6 +11,7 @@
 #include "server/core/clients/connection_counters.h"
 #include "server/core/clients/connection_state.h"
 #include "server/core/control/listing.h"
+#include "server/core/counters/gather_counts.h"
 #include "server/management/statistics/broker_context.h"
 
 // Reads the current state of the broker's objects. Call these functions from a thread that may
@@ -119,6 +120,7 @@ struct NodeState {
   std::uint64_t descriptors_max = 0;
   std::uint64_t message_memory = 0;  // bytes
   ConnectionTotals connection_totals;
+  GatherCounts gathers;
   TotalsByType queues;
   TimeHistogram confirm_times;
   TimeHistogram sync_times;

@@ -13,6 +13,7 @@ constexpr std::uint64_t kPagingPart = 3;
 constexpr std::uint64_t kPagingPartMost = 2;  // of a budget that is configured
 // At a restart an entry of a fan-out takes about six times the memory that it takes in the journal.
 constexpr std::uint64_t kJournalPart = 6;
+constexpr std::uint64_t kGatherPart = 8;
 // Of all the memory: a large message is in it once while it comes, and once more while its room
 // grows.
 constexpr std::uint64_t kMessagePart = 4;
@@ -48,6 +49,8 @@ MemoryPlan plan_memory(const config::Limits& limits, std::uint64_t available) {
   plan.pages.keep_bytes = plan.pages.page_bytes / kKeepPart;
   plan.journal = std::max(plan.watermark / kJournalPart, kJournalLeast);
   plan.message = std::min(limits.max_message_size, available / kMessagePart);
+  plan.gathers = limits.gather_memory_bytes.value_or(
+      std::clamp(plan.watermark / kGatherPart, kMebibyte, 128 * kMebibyte));
   return plan;
 }
 

@@ -30,6 +30,8 @@ struct MemoryPlan {
   std::uint64_t journal = 256u << 20;
   // A larger message would take too much of it by itself.
   std::uint64_t message = 128u << 20;
+  // Open gathers with the replies that they have collected. These cannot move to the disk.
+  std::uint64_t gathers = 128u << 20;
 };
 
 // `available`: see available_memory().

@@ -19,3 +19,4 @@ test_batch(tools/ctl/command_table tools/ctl/errors tools/ctl/rabbitmqadmin tool
 test_batch(links/shovels/maker links/shovels/outbox links/shovels/position links/shovels/properties
            management/api/endpoints management/api/lists management/api/message_filter
            management/statistics/low_disks management/statistics/trend)
+test_batch(core/gather/gather_options core/gather/gather_table core/gather/reply_json)

@@ -19,7 +19,7 @@ const std::string kTopKeys =
 const std::string kLimitKeys =
     "frame_max, channel_max, heartbeat, handshake_timeout, max_message_size, connection_max, "
     "consumers_per_channel, memory_watermark, disk_free_limit, paging_budget, output_buffer, "
-    "read_interval, consumer_timeout";
+    "read_interval, consumer_timeout, gather_max, gather_memory";
 
 TEST(YamlErrors, SyntaxErrorsNameTheirPlace) {
   expect_errors({

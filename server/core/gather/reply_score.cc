@@ -1,0 +1,55 @@
+#include "server/core/gather/reply_score.h"
+
+#include <charconv>
+#include <cmath>
+#include <cstdint>
+
+#include "config/model/router_settings.h"
+#include "protocol/base/words.h"
+#include "protocol/properties.h"
+
+namespace leveret::server {
+namespace {
+
+ReplyScore score_of_text(std::string_view text) {
+  using config::rule::Value;
+  if (const auto whole = whole_number<std::int64_t>(text)) return {Value::of_integer(*whole), {}};
+  double real = 0;
+  const char* end = text.data() + text.size();
+  const auto parsed = std::from_chars(text.data(), end, real);
+  if (parsed.ec == std::errc() && parsed.ptr == end && std::isfinite(real))
+    return {Value::of_real(real), {}};
+  return {{}, std::string(text)};
+}
+
+}  // namespace
+
+ReplyScore score_reply(const GatherRanking& ranking, const queue::Message& reply,
+                       exchange::MessageFields& fields) {
+  static const std::uint64_t body_bytes_max = config::RouterSettings().body_bytes_max;
+  exchange::RouteRequest request{.exchange = reply.exchange(),
+                                 .routing_key = reply.routing_key(),
+                                 .properties = reply.properties(),
+                                 .body = reply.body()};
+  if (ranking.field->kind != config::rule::Field::Kind::kJson) {
+    protocol::BasicProperties properties;
+    protocol::parse_properties(reply.properties(), &properties);
+    request.headers = properties.headers.value_or(protocol::FieldTable());
+  }
+  fields.forget();
+  fields.show(request, body_bytes_max);
+  const config::rule::Value value = fields.get(*ranking.field);
+  if (value.is_number()) return {value, {}};
+  return value.text.empty() ? ReplyScore() : score_of_text(value.text);
+}
+
+bool is_better_score(const GatherRanking& ranking, const ReplyScore& a, const ReplyScore& b) {
+  if (a.number.is_number() != b.number.is_number()) return a.number.is_number();
+  if (a.text.empty() != b.text.empty()) return b.text.empty();
+  const std::partial_ordering order = a.number.is_number()
+                                          ? config::rule::compare(a.number, b.number)
+                                          : std::partial_ordering(a.text <=> b.text);
+  return ranking.prefers_highest ? std::is_gt(order) : std::is_lt(order);
+}
+
+}  // namespace leveret::server
