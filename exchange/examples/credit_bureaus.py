@@ -1,4 +1,4 @@
-"""A recipient list with scatter-gather: the amount chooses the credit bureaus, and the requester gets the best offer."""
+"""Scatter-gather: the amount chooses the credit bureaus, and the requester gets the best offer."""
 import json
 from functools import partial
 

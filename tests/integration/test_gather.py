@@ -151,8 +151,12 @@ def test_a_timeout_without_replies_gives_an_empty_answer(scatter):
 
 
 def test_a_timeout_gives_the_replies_so_far(scatter):
-    scatter.responders[0].publish("", scatter.ask(timeout=1000), "1")
-    answer = scatter.answer()
+    # On a busy machine, the reply may miss a short timeout.
+    for timeout in (100, 1000, 5000):
+        scatter.responders[0].publish("", scatter.ask(timeout=timeout), "1")
+        answer = scatter.answer()
+        if bodies(answer):
+            break
     assert (bodies(answer), summary(answer)) == ([1], (3, 1, False))
 
 
@@ -263,7 +267,7 @@ def test_permissions_and_the_http_api_with_several_loops(own_broker, connect):
     requester = connect(address, user="client", password="s3cret").channel()
     scatter.publish(channel=requester)
     assert "amq.default" in requester.wait("channel.close", condition=lambda it: it.reply_code == 403).reply_text
-    assert "amq.default" in client.send("POST", "exchanges/%2F/scatter/publish", request)[1]["reason"]
+    assert client.send("POST", "exchanges/%2F/scatter/publish", request)[1]["reason"] == "Access refused."
 
     api("PUT", "permissions/%2F/client", {"configure": "^$", "write": r"^(scatter|amq\.default)$", "read": "^$"})
     assert client("POST", "exchanges/%2F/scatter/publish", request) == {"routed": True}

@@ -101,9 +101,15 @@ void append_properties_json(std::string_view encoded, std::string* out) {
 
 // Returns false if the body alone would take more than `room` bytes.
 bool append_body_json(std::string_view body, std::size_t room, std::string* out) {
+  // Without this, the punctuation after a large body would double the capacity of the string.
+  const auto make_room = [room, out](std::size_t size) {
+    constexpr std::size_t kKeyAndPunctuationBytes = 24;
+    if (size <= room) out->reserve(out->size() + size + kKeyAndPunctuationBytes);
+    return size <= room;
+  };
   if (body.size() > room) return false;
   if (!protocol::valid_utf8(body)) {
-    if (body.size() / 3 * 4 > room) return false;
+    if (!make_room((body.size() + 2) / 3 * 4)) return false;
     out->append(R"(,"body_base64":")").append(encode_base64(body)).push_back('"');
     return true;
   }
@@ -111,11 +117,12 @@ bool append_body_json(std::string_view body, std::size_t room, std::string* out)
   // Programs on Windows write a byte order mark before JSON. Rules skip it too.
   const std::string_view json = body.substr(body.starts_with("\xEF\xBB\xBF") ? 3 : 0);
   if (is_embeddable_json(json)) {
+    if (!make_room(json.size())) return false;
     *out += json;
     return true;
   }
   const std::size_t size = size_in_json_string(body);
-  if (size > room) return false;
+  if (!make_room(size)) return false;
   append_json_string(body, size, out);
   return true;
 }
