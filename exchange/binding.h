@@ -15,6 +15,8 @@
 
 namespace leveret::exchange {
 
+class DeduplicationCache;
+
 struct ExchangeSpec {
   std::string name = {};
   ExchangeType type = ExchangeType::kDirect;
@@ -29,6 +31,8 @@ struct ExchangeSpec {
   // Of one that routes as x-router.
   config::RouterSettings router = {};
   std::shared_ptr<RouterCounters> counters = {};
+  // Of one that routes as x-message-deduplication. Null: its matcher makes its own.
+  std::shared_ptr<DeduplicationCache> cache = {};
 };
 
 // One binding. Two bindings are the same if their first five parts are (arguments byte for byte).

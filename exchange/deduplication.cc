@@ -3,13 +3,12 @@
 #include <chrono>
 #include <utility>
 
+#include "exchange/deduplication_claims.h"
 #include "exchange/match_context.h"
 #include "protocol/deduplication_value.h"
 
 namespace leveret::exchange {
 namespace {
-
-constexpr std::string_view kTtlHeader = "x-cache-ttl";
 
 class SteadyClock final : public Clock {
  public:
@@ -39,37 +38,37 @@ std::unique_ptr<Matcher> DeduplicationMatcher::clone() const {
 
 void DeduplicationMatcher::add(const BoundKey& binding) {
   all_.add(binding);
+  ++bindings_;
 }
 
 void DeduplicationMatcher::remove(const BoundKey& binding) {
   all_.remove(binding);
+  --bindings_;
 }
 
 void DeduplicationMatcher::match(const RouteRequest& request, MatchContext& context) const {
-  if (const auto value = protocol::deduplication_value(request.headers)) {
-    if (request.probe) {
-      if (cache_->contains(*value)) return;
-    } else {
-      const auto ttl = request.headers.find(kTtlHeader);
-      if (!cache_->enter(*value, ttl ? ttl->integer() : std::nullopt)) {
-        context.duplicate = true;
-        return;
-      }
-      context.deduplications.push_back(cache_.get());
+  if (auto value = protocol::deduplication_value(request.headers)) {
+    if (!context.claims) {
+      context.claims =
+          std::make_shared<DeduplicationClaims>(std::move(*value), own_cache_ttl(request.headers));
     }
+    // Without bindings the message is unroutable here, even if an alternate exchange takes it.
+    const bool only_looks = request.probe || bindings_ == 0;
+    const bool passes = request.deduplicate_later || (only_looks ? context.claims->probe(*cache_)
+                                                                 : context.claims->claim(cache_));
+    if (!passes) return;
   }
   all_.match(request, context);
 }
 
-std::unique_ptr<Matcher> make_deduplication_matcher(const config::DeduplicationSettings& settings) {
-  return std::make_unique<DeduplicationMatcher>(
-      std::make_shared<DeduplicationCache>(settings, kClock));
+std::shared_ptr<DeduplicationCache> make_deduplication_cache(protocol::FieldTable arguments) {
+  return std::make_shared<DeduplicationCache>(config::deduplication_settings(arguments), kClock);
 }
 
 const TypeDefinition kMessageDeduplicationType{
     [](const ExchangeSpec& spec) -> std::unique_ptr<Matcher> {
-      return make_deduplication_matcher(
-          config::deduplication_settings(protocol::FieldTable(spec.arguments)));
+      return std::make_unique<DeduplicationMatcher>(
+          spec.cache ? spec.cache : make_deduplication_cache(protocol::FieldTable(spec.arguments)));
     },
 };
 

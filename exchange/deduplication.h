@@ -11,7 +11,7 @@ namespace leveret::exchange {
 // x-message-deduplication: every destination, whatever the key, unless the message's
 // x-deduplication-header has a value that came before. The header x-cache-ttl says for how many
 // milliseconds the value is remembered, if not as long as the exchange's argument says. Clones
-// share the cache; it begins empty with each exchange, and at each start of the broker.
+// share the cache. A message only claims its value here; see DeduplicationClaims.
 class DeduplicationMatcher final : public Matcher {
  public:
   explicit DeduplicationMatcher(std::shared_ptr<DeduplicationCache> cache);
@@ -24,10 +24,11 @@ class DeduplicationMatcher final : public Matcher {
 
  private:
   FanoutMatcher all_;
+  std::size_t bindings_ = 0;
   std::shared_ptr<DeduplicationCache> cache_;
 };
 
-// With an empty cache, on the system's monotonic clock.
-std::unique_ptr<Matcher> make_deduplication_matcher(const config::DeduplicationSettings& settings);
+// An empty cache for an exchange with these arguments, on the system's monotonic clock.
+std::shared_ptr<DeduplicationCache> make_deduplication_cache(protocol::FieldTable arguments);
 
 }  // namespace leveret::exchange

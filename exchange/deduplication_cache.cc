@@ -9,13 +9,22 @@ constexpr MonotonicMs kNever = std::numeric_limits<MonotonicMs>::max();
 
 }  // namespace
 
+std::optional<std::int64_t> own_cache_ttl(protocol::FieldTable headers) {
+  const auto ttl = headers.find(kCacheTtlHeader);
+  return ttl ? ttl->integer() : std::nullopt;
+}
+
 DeduplicationCache::DeduplicationCache(const config::DeduplicationSettings& settings,
                                        const Clock& clock)
     : settings_(settings), clock_(clock) {}
 
 bool DeduplicationCache::enter(std::string_view value, std::optional<std::int64_t> ttl_ms) {
-  const std::optional<std::int64_t> ttl = ttl_ms ? ttl_ms : settings_.ttl_ms;
   const Lock lock(mutex_);
+  return insert(value, ttl_ms);
+}
+
+bool DeduplicationCache::insert(std::string_view value, std::optional<std::int64_t> ttl_ms) {
+  const std::optional<std::int64_t> ttl = ttl_ms ? ttl_ms : settings_.ttl_ms;
   const MonotonicMs now = clock_.now_ms();
   drop_expired(now);
   if (by_value_.contains(value)) return false;
@@ -43,6 +52,38 @@ bool DeduplicationCache::contains(std::string_view value) const {
 std::size_t DeduplicationCache::size() const {
   const Lock lock(mutex_);
   return by_age_.size();
+}
+
+DeduplicationCache::Answer DeduplicationCache::claim(const std::string& value,
+                                                     const Accepted& accepted) {
+  const Lock lock(mutex_);
+  drop_expired(clock_.now_ms());
+  if (by_value_.contains(value)) return {.duplicate = true};
+  if (const auto at = claimed_.find(value); at != claimed_.end())
+    return {.duplicate = true, .original = at->second};
+  if (accepted) claimed_.emplace(value, accepted);
+  return {.key_queue = key_queue_};
+}
+
+void DeduplicationCache::accept(const std::string& value, std::optional<std::int64_t> ttl_ms) {
+  const Lock lock(mutex_);
+  claimed_.erase(value);
+  insert(value, ttl_ms);
+}
+
+void DeduplicationCache::release(const std::string& value) {
+  const Lock lock(mutex_);
+  claimed_.erase(value);
+}
+
+std::optional<QueueId> DeduplicationCache::key_queue() const {
+  const Lock lock(mutex_);
+  return key_queue_;
+}
+
+void DeduplicationCache::set_key_queue(std::optional<QueueId> queue) {
+  const Lock lock(mutex_);
+  key_queue_ = queue;
 }
 
 void DeduplicationCache::drop_expired(MonotonicMs now) {

@@ -1,8 +1,10 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <list>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,9 +14,14 @@
 #include "config/model/exchange_rules.h"
 #include "exchange/persistent/hash.h"
 #include "protocol/base/clock.h"
+#include "protocol/base/ids.h"
 #include "protocol/base/mutex.h"
 
 namespace leveret::exchange {
+
+inline constexpr std::string_view kCacheTtlHeader = "x-cache-ttl";
+// For how many milliseconds a message wants its value remembered. Empty: it does not say.
+std::optional<std::int64_t> own_cache_ttl(protocol::FieldTable headers);
 
 // The values that an x-message-deduplication exchange has seen lately.
 //
@@ -28,11 +35,32 @@ class DeduplicationCache {
   // False: the value is in already, and stays as it was. Else it is in from now on, for `ttl_ms`,
   // by default that of the cache; with 0 or less it is not kept at all.
   bool enter(std::string_view value, std::optional<std::int64_t> ttl_ms);
-  // Takes back an enter() for a message that was refused, so that it can be published again.
   void forget(std::string_view value);
   bool contains(std::string_view value) const;
   // With those that have expired since the last enter().
   std::size_t size() const;
+  const config::DeduplicationSettings& settings() const { return settings_; }
+
+  // Claims; see DeduplicationClaims. A claim takes no room in the cache, so a message that is
+  // refused makes it forget nothing.
+
+  // Becomes true when the queues have accepted the message that holds a claim.
+  using Accepted = std::shared_ptr<std::atomic<bool>>;
+  struct Answer {
+    bool duplicate = false;
+    Accepted original = {};  // of a duplicate whose original is undecided
+    std::optional<QueueId> key_queue = {};
+  };
+  // Unless it is a duplicate, the value is claimed until accept() or release(). With null it is
+  // only looked up.
+  Answer claim(const std::string& value, const Accepted& accepted);
+  // Ends the claim and enters the value.
+  void accept(const std::string& value, std::optional<std::int64_t> ttl_ms);
+  void release(const std::string& value);
+
+  // The queue that stores the values. Empty: they are in memory only.
+  std::optional<QueueId> key_queue() const;
+  void set_key_queue(std::optional<QueueId> queue);
 
  private:
   struct Entry;
@@ -47,6 +75,7 @@ class DeduplicationCache {
     std::size_t operator()(std::string_view value) const { return hash_bytes(value); }
   };
 
+  bool insert(std::string_view value, std::optional<std::int64_t> ttl_ms) LV_REQUIRES(mutex_);
   void drop_expired(MonotonicMs now) LV_REQUIRES(mutex_);
   void drop(ByAge::iterator entry) LV_REQUIRES(mutex_);
 
@@ -58,6 +87,8 @@ class DeduplicationCache {
   ByExpiry by_expiry_ LV_GUARDED_BY(mutex_);
   boost::unordered_flat_map<std::string_view, ByAge::iterator, Hash> by_value_
       LV_GUARDED_BY(mutex_);
+  boost::unordered_flat_map<std::string, Accepted, Hash> claimed_ LV_GUARDED_BY(mutex_);
+  std::optional<QueueId> key_queue_ LV_GUARDED_BY(mutex_);
 };
 
 }  // namespace leveret::exchange

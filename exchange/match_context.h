@@ -14,8 +14,6 @@
 
 namespace leveret::exchange {
 
-class DeduplicationCache;
-
 // What the matchers of one message share: where destinations go, and working memory that is kept
 // from message to message.
 struct MatchContext {
@@ -34,17 +32,15 @@ struct MatchContext {
     std::string_view exchange;
     RouterCounters* counters = nullptr;
   } costliest;
-  // The caches that the message has entered.
-  std::vector<DeduplicationCache*> deduplications;
-  bool duplicate = false;  // a cache had its value already
+  // Null until a message with a deduplication value meets an exchange that looks at it.
+  std::shared_ptr<DeduplicationClaims> claims;
 
   void begin(std::vector<QueueId>* queues, std::uint64_t work_max = config::rule::kMessageWorkMax) {
     found.begin(queues);
     headers.forget();
     fields.forget(work_max);
     costliest.work = 0;
-    deduplications.clear();
-    duplicate = false;
+    claims.reset();
     histories.clear();
   }
 };

@@ -2,12 +2,11 @@
 
 #include <algorithm>
 #include <random>
+#include <utility>
 
-#include "exchange/deduplication_cache.h"
 #include "exchange/delayed.h"
 #include "exchange/match_context.h"
 #include "protocol/base/assert.h"
-#include "protocol/deduplication_value.h"
 
 namespace leveret::exchange {
 namespace {
@@ -88,13 +87,10 @@ void divert(const RouteTables& tables, ExchangeSlot start, MatchContext& context
 }
 
 // Undoes what the exchanges on its way have noted of a message that is not routed after all.
-RouteOutcome give_up(const RouteRequest& request, MatchContext& context,
-                     std::vector<QueueId>* queues) {
+RouteOutcome give_up(MatchContext& context, std::vector<QueueId>* queues) {
   context.found.begin(queues);
   context.histories.clear();
-  if (const auto value = protocol::deduplication_value(request.headers)) {
-    for (DeduplicationCache* cache : context.deduplications) cache->forget(*value);
-  }
+  context.claims.reset();
   return {.status = RouteStatus::kTooCostly, .cacheable = false};
 }
 
@@ -110,6 +106,10 @@ Router::~Router() = default;
 
 const std::vector<std::shared_ptr<History>>& Router::histories() const {
   return context_->histories;
+}
+
+std::shared_ptr<DeduplicationClaims> Router::take_claims() {
+  return std::move(context_->claims);
 }
 
 std::uint64_t Router::rule_work() const {
@@ -136,7 +136,7 @@ RouteOutcome Router::route(const RouteSnapshot& snapshot, const RouteRequest& re
     if (start == nullptr) return {.status = RouteStatus::kNoExchange};
   }
   if (request.require_all && !all_keys_have_queues(tables, start, request, context, queues)) {
-    if (context.fields.budget().exceeded()) return give_up(request, context, queues);
+    if (context.fields.budget().exceeded()) return give_up(context, queues);
     if (start != nullptr && !request.mandatory) divert(tables, *start, context);
   } else if (start != nullptr) {
     context.found.visit_exchange(*start);
@@ -146,8 +146,7 @@ RouteOutcome Router::route(const RouteSnapshot& snapshot, const RouteRequest& re
     });
   }
   RouteOutcome outcome = ask_exchanges(tables, request, Alternates::kFollowed, context);
-  if (context.fields.budget().exceeded()) return give_up(request, context, queues);
-  outcome.duplicate = context.duplicate;
+  if (context.fields.budget().exceeded()) return give_up(context, queues);
   outcome.to_control_queue =
       tables.control_queues && std::any_of(queues->begin(), queues->end(), [&](const QueueId& id) {
         return tables.is_control_queue(id);

@@ -12,6 +12,7 @@
 
 namespace leveret::exchange {
 
+class DeduplicationClaims;
 struct MatchContext;
 struct RouterCounters;
 
@@ -38,6 +39,9 @@ struct RouteRequest {
   std::vector<ExchangeSlot>* visited = nullptr;
   // What the rules of all x-routers on its way may spend together.
   std::uint64_t work_max = config::rule::kMessageWorkMax;
+  // Deduplicating exchanges let the message pass and claim nothing. If take_claims() is not null
+  // afterwards, the caller routes the message again before it publishes it.
+  bool deduplicate_later = false;
 };
 
 enum class RouteStatus : std::uint8_t {
@@ -65,8 +69,6 @@ struct RouteOutcome {
   bool delayed = false;
   // One of the queues is a router's control queue.
   bool to_control_queue = false;
-  // An x-message-deduplication exchange on its way has seen its value before.
-  bool duplicate = false;
 };
 
 // Finds the queues a message goes to: bindings, exchange-to-exchange bindings, alternate exchanges.
@@ -89,6 +91,9 @@ class Router {
                      std::vector<QueueId>* queues);
   // Those that are to remember the message of the last route().
   const std::vector<std::shared_ptr<History>>& histories() const;
+  // What the message of the last route() has found in deduplicating exchanges; null if it has met
+  // none. Claims that nobody takes are released by the next route().
+  std::shared_ptr<DeduplicationClaims> take_claims();
   // What rules have spent in the last route().
   std::uint64_t rule_work() const;
   // REQUIRES: the last route() was kTooCostly, and its snapshot is still alive.

@@ -12,6 +12,7 @@
 #include "server/core/alarms/alarms.h"
 #include "server/core/clients/loop_connections.h"
 #include "server/core/control/control.h"
+#include "server/core/control/key_queues.h"
 #include "server/core/control/load.h"
 #include "server/core/control/queue_deletion.h"
 #include "server/core/credentials/certificate_renewal.h"
@@ -131,6 +132,7 @@ config::StoredDefinitions Broker::load_database() {
   database_->avoid_store_ids(std::max(store_->store().last_id(), store_->streams().last_id()));
   control_loop().add_part<Routers>(control_loop().add_part<Control>(control_loop(), *database_));
   load_definitions(control(), stored);
+  restore_key_queues(control(), store_->store());
   registry_ = std::make_unique<Registry>(control(), stored, source_.file,
                                          std::bind_front(&Broker::publish_users, this));
   return stored;

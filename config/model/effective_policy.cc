@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "config/model/exchange_rules.h"
 #include "config/model/policy_keys.h"
 #include "config/model/stream_arguments.h"
 
@@ -237,6 +238,7 @@ EffectiveExchange effective_exchange(const std::optional<std::string>& alternate
   ClaimsByKey claims;
   add_claims(result.policy.policies, PolicyKey::kNoStreams, &Claims::policy, &claims);
   if (alternate_argument) claims[kAlternateKey].argument = true;
+  if (router_arguments.find("x-cache-persistence")) claims[kCachePersistenceKey].argument = true;
   for (const std::string_view key : kRouterKeys) {
     if (router_arguments.find(key)) claims[key].argument = true;
   }

@@ -64,10 +64,7 @@ std::optional<AmqpError> check_deduplication(FieldTable arguments) {
   }
   const std::optional<FieldValue> persistence = arguments.find(kCachePersistence);
   if (!persistence || persistence->string() == "memory") return std::nullopt;
-  if (persistence->string() == "disk") {
-    return precondition_error(
-        "Invalid argument, 'x-cache-persistence' can't be 'disk': the cache is kept in memory");
-  }
+  if (asks_for_disk_cache(arguments)) return std::nullopt;
   return precondition_error(
       "Invalid argument, 'x-cache-persistence' must be either 'disk' or 'memory'");
 }
@@ -124,6 +121,21 @@ DeduplicationSettings deduplication_settings(FieldTable arguments) {
     settings.ttl_ms = positive_number(*ttl);
   }
   return settings;
+}
+
+bool asks_for_disk_cache(FieldTable arguments) {
+  const std::optional<FieldValue> persistence = arguments.find(kCachePersistence);
+  return persistence && persistence->string() == "disk";
+}
+
+std::optional<AmqpError> check_cache_durability(std::string_view type, bool durable,
+                                                FieldTable arguments) {
+  if (durable || !asks_for_disk_cache(arguments) ||
+      routing_type_name(type, arguments) != "x-message-deduplication") {
+    return std::nullopt;
+  }
+  return precondition_error(
+      "Invalid argument, 'x-cache-persistence' can be 'disk' only for a durable exchange");
 }
 
 // Erlang's list_to_integer: a sign, then digits.

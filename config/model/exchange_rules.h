@@ -33,9 +33,8 @@ struct DeduplicationSettings {
 // hash-header and hash-property exclude each other, and the property is correlation_id, message_id
 // or timestamp; x-recent-history: a length is positive; 406 with RabbitMQ's texts. Where RabbitMQ
 // answers 541, to a value that is no string, 406, too. x-message-deduplication: x-cache-size is
-// there and positive, x-cache-ttl and x-cache-persistence as its plugin wants them, but a cache on
-// disk is refused, as it would be lost all the same. x-delayed-message: all that the type asks for
-// that it delays.
+// there and positive, x-cache-ttl and x-cache-persistence as its plugin wants them, and see
+// check_cache_durability(). x-delayed-message: all that the type asks for that it delays.
 std::optional<protocol::AmqpError> check_type_arguments(const ObjectName& exchange,
                                                         std::string_view type,
                                                         protocol::FieldTable arguments);
@@ -48,6 +47,14 @@ HashSource hash_source(protocol::FieldTable arguments);
 
 // REQUIRES: check_type_arguments() for x-message-deduplication passed.
 DeduplicationSettings deduplication_settings(protocol::FieldTable arguments);
+
+// The policy key for the argument x-cache-persistence.
+inline constexpr std::string_view kCachePersistenceKey = "cache-persistence";
+// Whether x-cache-persistence is 'disk'.
+bool asks_for_disk_cache(protocol::FieldTable arguments);
+// 406 if a deduplicating exchange asks for a cache on disk but would not survive a restart itself.
+std::optional<protocol::AmqpError> check_cache_durability(std::string_view type, bool durable,
+                                                          protocol::FieldTable arguments);
 
 // The weight that the key of a binding to an x-consistent-hash exchange stands for: a decimal
 // integer from 1 on, 406 with RabbitMQ's texts for all else. Unlike in RabbitMQ, where a large

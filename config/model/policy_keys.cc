@@ -61,6 +61,9 @@ constexpr PolicyKey router_key(std::string_view what) {
 bool a_strategy(const FieldValue& value) {
   return one_of(value, {"at-most-once", "at-least-once"});
 }
+bool a_cache_persistence(const FieldValue& value) {
+  return one_of(value, {"memory", "disk"});
+}
 bool a_queue_mode(const FieldValue& value) {
   return one_of(value, {"default", "lazy"});
 }
@@ -91,6 +94,7 @@ using Key = PolicyKey;
 // that existing policies load, and do nothing; those with `any` whatever they say.
 constexpr auto kPolicyKeys = std::to_array<PolicyKey>({
     {"alternate-exchange", Key::kNoStreams, false, a_string, "alternate exchange name"},
+    {"cache-persistence", Key::kNoStreams, false, a_cache_persistence, "cache persistence"},
     {"consumer-disconnected-timeout", Key::kQuorumOnly, false, any, ""},
     {"consumer-timeout", Key::kNoStreams, false, non_negative, "consumer timeout"},
     {"dead-letter-exchange", Key::kNoStreams, false, a_string, "dead letter exchange name"},

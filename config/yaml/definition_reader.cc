@@ -228,6 +228,10 @@ ExchangeDefinition DefinitionReader::read_exchange(const YamlValue& item) const 
     if (routes_as == "x-router") arguments.fail(explanation(*error));
     arguments.fail(explanation(*error) + "; expected " + expected_arguments(error->text));
   }
+  if (const auto error = check_cache_durability(exchange.type, exchange.durable,
+                                                protocol::FieldTable(exchange.arguments))) {
+    fields.require("arguments").fail(explanation(*error) + "; expected durable: true");
+  }
   return exchange;
 }
 

@@ -69,6 +69,25 @@ RestoredQueue Store::take_restored(StoreId id) {
   return queue;
 }
 
+void Store::visit_restored(StoreId id, const std::function<void(Entry&)>& visit) {
+  const Lock lock(restored_mutex_);
+  const auto at = recovered_.queues.find(id);
+  if (at == recovered_.queues.end()) return;
+  for (Entry& entry : at->second.entries) visit(entry);
+  for (const Page& page : at->second.pages) {
+    if (page.resident) continue;
+    // The worker does not touch the segments before the loops run.
+    for (PageMessage& read : segments_.read(id, page.location, options_.on_damage)) {
+      if (!page.alive.contains(read.seq.value)) continue;
+      Entry entry{.seq = read.seq,
+                  .message = std::move(read.message),
+                  .published_at = read.published_wall_ms - wall_minus_monotonic_,
+                  .page = 1};
+      visit(entry);
+    }
+  }
+}
+
 std::pair<std::uint64_t, std::uint64_t> Store::drop_unclaimed() {
   const Lock lock(restored_mutex_);
   std::uint64_t messages = 0;

@@ -55,6 +55,10 @@ class Store {
   const Recovered& recovered() const LV_ANALYSIS(no_thread_safety_analysis) { return recovered_; }
   // What is known of a durable queue; empty if nothing. Any thread; once for each.
   RestoredQueue take_restored(StoreId id);
+  // Shows each message of a queue that is not taken yet, in no particular order. Blocks while it
+  // reads pages. `visit` may replace the message of an entry that is in no page.
+  // REQUIRES: no loop runs yet.
+  void visit_restored(StoreId id, const std::function<void(Entry&)>& visit);
   // Forgets messages of queues that nobody asked for: how many messages of how many queues. No
   // state is saved before.
   std::pair<std::uint64_t, std::uint64_t> drop_unclaimed();

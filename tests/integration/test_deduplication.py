@@ -165,7 +165,7 @@ PERSISTENCE = "PRECONDITION_FAILED - Invalid argument, 'x-cache-persistence' "
     ({"x-cache-size": 1, "x-cache-ttl": 0},
      "PRECONDITION_FAILED - Invalid argument, 'x-cache-ttl' must be an integer greater than 0"),
     ({"x-cache-size": 1, "x-cache-persistence": "tape"}, PERSISTENCE + "must be either 'disk' or 'memory'"),
-    ({"x-cache-size": 1, "x-cache-persistence": "disk"}, PERSISTENCE + "can't be 'disk': the cache is kept in memory"),
+    ({"x-cache-size": 1, "x-cache-persistence": "disk"}, PERSISTENCE + "can be 'disk' only for a durable exchange"),
 ])
 def test_bad_arguments_are_refused(connect, name, arguments, text):
     connect().channel().refused("exchange.declare", 406, text, exchange=name("x"), type=TYPE, arguments=arguments)

@@ -308,6 +308,7 @@ void ClientContext::publish(const PublishRequest& request, std::uint64_t seq,
   const auto route = [this, incoming, seq, &counters, then = std::move(then)](
                          queue::MessageRef message, bool replied) {
     const std::vector<QueueId>& queues = incoming->route(&message);
+    const Claims claims = incoming->take_claims();
     if (incoming->routed().too_costly) return then({.error = std::nullopt, .refused = true});
     if (!incoming->fits_on_disk(*message, queues))
       return then({disk_full_error(message->body_size())});
@@ -317,8 +318,7 @@ void ClientContext::publish(const PublishRequest& request, std::uint64_t seq,
     counters.add_published(vhost_name(), incoming->exchange(), counts, /*for_confirm=*/seq != 0);
     incoming->routed().remember(message);
     const ChannelAddress from{connection_.id(), connection_.loop().index(), {}, 0};
-    const Published published =
-        enqueue_publish(connection_, from, seq, message, queues, incoming->routed().duplicate);
+    const Published published = enqueue_publish(connection_, from, seq, message, queues, claims);
     then({std::nullopt, routed, published.refused, published.outcomes});
   };
   incoming->deliver_if_reply(queue::Message::create(parts, request.body), route);

@@ -165,7 +165,8 @@ void IncomingPublish::deliver_reply(queue::MessageRef message,
   then(std::move(message), true);
 }
 
-const std::vector<QueueId>& IncomingPublish::route(queue::MessageRef* message) {
+const std::vector<QueueId>& IncomingPublish::route(queue::MessageRef* message,
+                                                   bool deduplicate_later) {
   const bool plain = extra_keys_.empty() && !require_all_;
   if (const std::vector<QueueId>* known = plain ? cached_route() : nullptr) {
     routed_.reset();
@@ -180,6 +181,7 @@ const std::vector<QueueId>& IncomingPublish::route(queue::MessageRef* message) {
       (*message)->body()};
   request.require_all = require_all_;
   request.mandatory = mandatory_;
+  request.deduplicate_later = deduplicate_later;
   routed_ = route_message(loop, *client.vhost(), MessageSource::kClient, request, &queues);
   if (plain && routed_.cacheable)
     route_cache_.put(exchange_, routing_key_, route_versions(), queues);
@@ -189,20 +191,24 @@ const std::vector<QueueId>& IncomingPublish::route(queue::MessageRef* message) {
   return queues;
 }
 
+IncomingPublish::RouteAgain IncomingPublish::route_again() const {
+  return
+      [vhost = *connection_.client().vhost(), name = exchange_, key = routing_key_,
+       keys = extra_keys_, headers = headers_, require_all = require_all_, mandatory = mandatory_](
+          Loop& loop, const queue::Message& message, std::vector<QueueId>* queues) {
+        const std::vector<std::string_view> extra(keys.begin(), keys.end());
+        exchange::RouteRequest request{
+            name, key, extra, FieldTable(headers), message.properties(), message.body()};
+        request.require_all = require_all;
+        request.mandatory = mandatory;
+        return route_message(loop, vhost, MessageSource::kClient, request, queues);
+      };
+}
+
 bool IncomingPublish::fits_on_disk(const queue::Message& message,
                                    const std::vector<QueueId>& queues) const {
   if (message.persistent() || has_disk_room(message.body_size())) return true;
   return !routed_.delayed && !connection_.client().vhost()->routes->tables().any_stores_all(queues);
-}
-
-void await_original(Loop& loop, const ChannelAddress& from, std::uint64_t seq,
-                    Published* published) {
-  if (store_of(loop).failed()) {
-    published->refused = true;
-    return;
-  }
-  queues_of(loop).duplicate_confirms().send_after_originals({from, seq, true, 0});
-  ++published->outcomes;
 }
 
 protocol::AmqpError disk_full_error(std::uint64_t body_size) {

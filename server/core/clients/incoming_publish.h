@@ -2,6 +2,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -12,10 +14,13 @@
 #include "server/core/clients/direct_reply.h"
 #include "server/core/clients/route_cache.h"
 #include "server/core/durability/turn_journal.h"
+#include "server/core/queues/deduplicated_publish.h"
 #include "server/core/queues/ingress.h"
 #include "server/core/queues/publishing.h"
 
 namespace leveret::server {
+
+using Claims = std::shared_ptr<exchange::DeduplicationClaims>;
 
 // The steps of a client's publish, in their order, for every protocol. A publisher keeps one object
 // for all its messages, because it caches routes and reuses its strings. ClientContext::publish()
@@ -48,8 +53,15 @@ class IncomingPublish {
   void deliver_if_reply(queue::MessageRef message, Then then);
   // Returns the queues, valid until the next message is routed on this loop. May replace *message
   // by a copy that names its sender.
-  const std::vector<QueueId>& route(queue::MessageRef* message);
+  // `deduplicate_later`: see exchange::RouteRequest.
+  const std::vector<QueueId>& route(queue::MessageRef* message, bool deduplicate_later = false);
   const Routed& routed() const { return routed_; }
+  // Routed::claims. They must not stay here, because a claim blocks its value for other messages.
+  Claims take_claims() { return std::move(routed_.claims); }
+  // Returns a function that routes the current message once more, by the present routes. It may be
+  // called after other messages have been routed.
+  using RouteAgain = std::function<Routed(Loop&, const queue::Message&, std::vector<QueueId>*)>;
+  RouteAgain route_again() const;
   // As the other fits_on_disk(), for a transient message that its queues store.
   bool fits_on_disk(const queue::Message& message, const std::vector<QueueId>& queues) const;
   void count(std::size_t queues, bool is_routed, Counts* counts) const {
@@ -112,20 +124,15 @@ void IncomingPublish::deliver_if_reply(queue::MessageRef message, Then then) {
   then(std::move(message), false);
 }
 
-// Adds an outcome to *published that comes once the original of a duplicate is durable.
-void await_original(Loop& loop, const ChannelAddress& from, std::uint64_t seq,
-                    Published* published);
-
-// Gives a client's routed message to its queues; see publish_to_queues(). `duplicate` is
-// Routed::duplicate.
+// Gives a client's routed message to its queues; see publish_to_queues(). `claims` is
+// Routed::claims.
 inline Published enqueue_publish(Connection& connection, const ChannelAddress& from,
                                  std::uint64_t seq, const queue::MessageRef& message,
-                                 const std::vector<QueueId>& queues, bool duplicate) {
-  Published published = publish_to_queues(connection.loop(), from, seq, message, queues,
-                                          &connection.client().vhost()->routes->tables());
-  if (duplicate && seq != 0) [[unlikely]]
-    await_original(connection.loop(), from, seq, &published);
-  return published;
+                                 const std::vector<QueueId>& queues, const Claims& claims) {
+  const exchange::RouteTables* routes = &connection.client().vhost()->routes->tables();
+  if (claims) [[unlikely]]
+    return publish_deduplicated(connection.loop(), from, seq, message, queues, routes, claims);
+  return publish_to_queues(connection.loop(), from, seq, message, queues, routes);
 }
 
 protocol::AmqpError disk_full_error(std::uint64_t body_size);

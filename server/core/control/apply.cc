@@ -9,6 +9,7 @@
 #include "config/model/exchange_types.h"
 #include "server/core/control/bindings.h"
 #include "server/core/control/exchanges.h"
+#include "server/core/control/key_queues.h"
 #include "server/core/control/queues.h"
 #include "server/core/control/rows.h"
 #include "server/core/control/vhosts.h"
@@ -109,6 +110,7 @@ void apply_policies_to(Control& control, Vhost& vhost, const std::string& name,
   const config::EffectivePolicy before = record.policy;
   const bool differs = bring_into_force(control, vhost, &record);
   if (before != record.policy) log_policy("exchange", vhost, name, record.policy, /*fresh=*/false);
+  review_key_queue(control, vhost, record);
   if (!differs) return;
   vhost.routes.put_exchange(record.spec);
   control.turn.changed(vhost);

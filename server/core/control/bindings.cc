@@ -12,6 +12,7 @@
 #include "server/core/control/exchanges.h"
 #include "server/core/control/rows.h"
 #include "server/core/queues/message_history.h"
+#include "server/core/queues/stored_keys.h"
 
 namespace leveret::server {
 namespace {
@@ -76,7 +77,7 @@ void change_binding(Control& control, const BindingChange& change,
   }
   if (!binding.to_exchange) {
     QueueRecord* queue = vhost->find_queue(binding.destination);
-    if (queue == nullptr || queue->from_arguments.delays) {
+    if (queue == nullptr || queue->from_arguments.delays || is_key_queue(binding.destination)) {
       return missing(config::no_queue_error(binding.destination, change.vhost));
     }
     if (queue->deleting) return queue->after_delete.push_back(again);

@@ -7,9 +7,11 @@
 
 #include "config/model/exchange_rules.h"
 #include "config/model/refusals.h"
+#include "exchange/deduplication.h"
 #include "exchange/delayed.h"
 #include "server/core/control/definition_events.h"
 #include "server/core/control/delay_queues.h"
+#include "server/core/control/key_queues.h"
 #include "server/core/control/rows.h"
 #include "server/core/queues/delayed_message.h"
 #include "server/core/queues/message_history.h"
@@ -76,6 +78,11 @@ ErrorResult compare_exchange(const std::string& vhost, const ExchangeRecord& rec
       return error;
     }
   }
+  // The client would otherwise rely on keys that a restart forgets.
+  if (record.spec.cache && !record.spec.cache->key_queue() &&
+      config::asks_for_disk_cache(protocol::FieldTable(wanted.arguments))) {
+    return inequivalent("x-cache-persistence", object, "disk", "memory");
+  }
   return config::compare_exchange_arguments({vhost, wanted.name},
                                             protocol::FieldTable(record.spec.arguments),
                                             protocol::FieldTable(wanted.arguments));
@@ -126,6 +133,14 @@ void declare_exchange(Control& control, const ExchangeDeclaration& wanted,
                                                 protocol::FieldTable(wanted.arguments))) {
     return reply(control.loop, std::move(error));
   }
+  if (auto error = config::check_cache_durability(wanted.type, wanted.durable,
+                                                  protocol::FieldTable(wanted.arguments))) {
+    return reply(control.loop, std::move(error));
+  }
+  const auto after_old_keys = [&control, reply, again](const ErrorResult& error) {
+    error ? reply(control.loop, error) : again();
+  };
+  if (waits_for_key_queue(control, *vhost, wanted.name, after_old_keys)) return;
   if (auto error = control.watcher->prepare(*vhost, wanted)) {
     return reply(control.loop, std::move(error));
   }
@@ -148,6 +163,8 @@ void put_exchange(Control& control, Vhost& vhost, const ExchangeDeclaration& wan
     record.spec.counters = std::make_shared<exchange::RouterCounters>();
     control.router_totals.add(record.spec.counters);
   }
+  if (exchange::routing_type(record.spec) == exchange::ExchangeType::kMessageDeduplication)
+    record.spec.cache = exchange::make_deduplication_cache(protocol::FieldTable(wanted.arguments));
   bring_into_force(control, vhost, &record);
   log_policy("exchange", vhost, wanted.name, record.policy, /*fresh=*/true);
   if (exchange::routing_type(record.spec) == exchange::ExchangeType::kRecentHistory) {
@@ -158,6 +175,7 @@ void put_exchange(Control& control, Vhost& vhost, const ExchangeDeclaration& wan
   if (type == exchange::ExchangeType::kDelayedMessage && control.turn.is_recording()) {
     record.spec.delay_queue = put_delay_queue(control, vhost, record);
   }
+  if (control.turn.is_recording()) review_key_queue(control, vhost, record);
   vhost.routes.put_exchange(record.spec);
   if (is_stored(record)) control.turn.record(put_change(vhost, record));
   emit_exchange_event(control.turn, LifecycleEvent::Kind::kExchangeCreated, vhost, record);
@@ -218,6 +236,7 @@ void take_exchange(Control& control, Vhost& vhost, const std::string& name, Remo
   removal->exchanges.push_back(std::move(at->second));
   vhost.exchanges.erase(at);
   drop_delay_queue(control, vhost, removal->exchanges.back());
+  drop_key_queue(control, vhost, removal->exchanges.back());
   control.turn.changed(vhost);
 }
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "server/core/control/rows.h"
+#include "server/core/queues/stored_keys.h"
 
 namespace leveret::server {
 namespace {
@@ -74,6 +75,7 @@ std::vector<ListedQueue> list_queues(const Control& control, const Selection& wh
                                      ListCursor* cursor) {
   std::vector<ListedQueue> all;
   const auto add = [&](const Vhost& vhost, const std::string& name, const QueueRecord& record) {
+    if (is_key_queue(name)) return;
     all.push_back({to_definition(vhost, name, record), record.id, record.owner, record.policy,
                    record.in_force});
   };
@@ -90,7 +92,7 @@ std::vector<ObjectName> list_names(const Control& control, ObjectKind kind, cons
       all.push_back({vhost.name, ""});
   };
   const auto add = [&](const Vhost& vhost, const std::string& name, const auto&) {
-    all.push_back({vhost.name, name});
+    if (!is_key_queue(name)) all.push_back({vhost.name, name});
   };
   if (kind == ObjectKind::kQueue) {
     walk_objects(control, which, &Vhost::queues, cursor, add_default, add);
@@ -103,7 +105,8 @@ std::vector<ObjectName> list_names(const Control& control, ObjectKind kind, cons
 std::size_t count_objects(const Control& control, ObjectKind kind, const std::string& vhost) {
   const Vhost* found = control.vhosts.find(vhost);
   if (found == nullptr) return 0;
-  return kind == ObjectKind::kQueue ? found->queues.size() : 1 + found->exchanges.size();
+  return kind == ObjectKind::kQueue ? found->queues.size() - found->key_queue_count()
+                                    : 1 + found->exchanges.size();
 }
 
 std::vector<std::string> names_at(const Control& control, ObjectKind kind, const std::string& vhost,
@@ -112,7 +115,13 @@ std::vector<std::string> names_at(const Control& control, ObjectKind kind, const
   if (count == 0) return names;
   const Vhost& found = *control.vhosts.find(vhost);
   if (kind == ObjectKind::kQueue) {
-    add_names_at(found.queues, first, count, &names);
+    // Key queues are not listed. Their names are next to each other.
+    auto at = iterator_at(found.queues, first);
+    if (at->first >= kKeyQueuePrefix)
+      at = iterator_at(found.queues, first + found.key_queue_count());
+    for (; names.size() < count; ++at) {
+      if (!is_key_queue(at->first)) names.push_back(at->first);
+    }
   } else {
     // The default exchange has no record, and comes first.
     if (first == 0) names.emplace_back();
@@ -129,7 +138,8 @@ std::vector<ListedBinding> list_bindings(const Control& control, const Selection
       for (exchange::Binding& binding : bindings) all.push_back({std::move(binding), vhost->name});
     };
     const auto add_default = [&](const std::string& queue, const QueueRecord& record) {
-      if (!record.from_arguments.delays) all.push_back({{"", queue, false, queue}, vhost->name});
+      if (!record.from_arguments.delays && !is_key_queue(queue))
+        all.push_back({{"", queue, false, queue}, vhost->name});
     };
     if (end != BindingEnd::kSource) {
       if (end == BindingEnd::kQueue) each_selected(vhost->queues, which.name, add_default);

@@ -11,6 +11,7 @@
 #include "server/core/control/delay_queues.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/file_origins.h"
+#include "server/core/control/key_queues.h"
 #include "server/core/control/queues.h"
 #include "server/core/control/rows.h"
 #include "server/core/control/vhosts.h"
@@ -71,7 +72,7 @@ void load_exchanges(Control& control, const config::StoredDefinitions& stored,
 void load_queues(Control& control, const config::StoredDefinitions& stored) {
   for (const config::StoredQueue& queue : stored.queues) {
     Vhost& vhost = require_vhost(control, queue.definition.vhost);
-    if (load_delay_queue(control, vhost, queue)) continue;
+    if (load_delay_queue(control, vhost, queue) || load_key_queue(control, vhost, queue)) continue;
     QueueDeclaration wanted;
     wanted.vhost = queue.definition.vhost;
     wanted.name = queue.definition.name;

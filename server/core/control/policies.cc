@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "exchange/delayed.h"
+#include "server/core/queues/stored_keys.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -13,7 +14,7 @@ Policies::Policies(const config::Configuration& configuration)
 
 config::EffectiveQueue Policies::in_force(const Vhost& vhost, const std::string& name,
                                           const config::QueueSettings& from_arguments) const {
-  if (from_arguments.delays) return {from_arguments, {}};
+  if (from_arguments.delays || is_key_queue(name)) return {from_arguments, {}};
   const auto target = config::target_of(from_arguments.type);
   config::EffectiveQueue result =
       config::effective_queue(from_arguments, policies_.match(vhost.name, target, name),
@@ -28,7 +29,7 @@ bool Policies::apply_to(const Vhost& vhost, ExchangeRecord* exchange) const {
   config::EffectiveExchange now = config::effective_exchange(
       exchange->alternate_argument,
       policies_.match(vhost.name, config::PolicyTarget::kExchange, spec.name),
-      is_router ? protocol::FieldTable(spec.arguments) : protocol::FieldTable());
+      is_router || spec.cache ? protocol::FieldTable(spec.arguments) : protocol::FieldTable());
   if (!is_router) now.router = {};
   const bool differs =
       now.alternate_exchange != spec.alternate_exchange || now.router != spec.router;

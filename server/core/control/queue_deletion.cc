@@ -13,6 +13,7 @@
 #include "server/core/control/rows.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/home_queues.h"
+#include "server/core/queues/stored_keys.h"
 #include "server/runtime/loop/ask.h"
 #include "server/runtime/process/log_area.h"
 
@@ -278,6 +279,13 @@ void delete_queue(Control& control, const DeleteQueue& wanted, const Reply<Queue
   if (queue->deleting) return queue->after_delete.push_back(again);
   if (queue->from_arguments.delays) {
     return reply(control.loop, {config::delay_queue_error(wanted.name, wanted.vhost), 0});
+  }
+  if (is_key_queue(wanted.name)) {
+    return reply(control.loop,
+                 {make_error(protocol::ReplyCode::kAccessRefused,
+                             "queue '" + wanted.name + "' in vhost '" + wanted.vhost +
+                                 "' holds the keys of an exchange; delete the exchange instead"),
+                  0});
   }
   if (queue->exclusive && queue->owner != wanted.connection) {
     return reply(control.loop, {config::locked_error(wanted.name, wanted.vhost), 0});

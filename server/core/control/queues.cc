@@ -8,6 +8,7 @@
 #include "server/core/control/definition_events.h"
 #include "server/core/control/rows.h"
 #include "server/core/queues/home_queues.h"
+#include "server/core/queues/stored_keys.h"
 
 namespace leveret::server {
 namespace {
@@ -168,7 +169,7 @@ void put_queue(Control& control, Vhost& vhost, const QueueDeclaration& wanted, Q
   control.loop.send(record.id.loop, Task([identity, settings = record.in_force](Loop& home) {
                       queues_of(home).add(identity, settings);
                     }));
-  if (!record.from_arguments.delays) {
+  if (!record.from_arguments.delays && !is_key_queue(wanted.name)) {
     vhost.routes.put_queue(wanted.name, record.id, queue::stores_every_message(record.in_force));
     emit_queue_created(control.turn, vhost, wanted.name, record);
   }
@@ -185,7 +186,7 @@ std::vector<exchange::Binding> erase_queue(Control& control, Vhost& vhost,
   if (auto* owner = control.connections.find(record.owner)) owner->exclusive_queues.erase(name);
   control.homes.release(record.id);
   ++control.churn[NodeCount::kQueueDeleted];
-  const bool is_visible = !record.from_arguments.delays;
+  const bool is_visible = !record.from_arguments.delays && !is_key_queue(name);
   vhost.queues.erase(name);
   control.turn.changed(vhost);
   std::vector<exchange::Binding> bindings = vhost.routes.remove_queue(name);

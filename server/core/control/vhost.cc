@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/core/queues/stored_keys.h"
+
 namespace leveret::server {
 
 ExchangeRecord* Vhost::find_exchange(std::string_view exchange) {
@@ -24,8 +26,17 @@ std::size_t Vhost::queue_count() const {
   const auto delays = [](const auto& exchange) {
     return exchange.second.spec.delay_queue.has_value();
   };
-  return queues.size() -
+  return queues.size() - key_queue_count() -
          static_cast<std::size_t>(std::count_if(exchanges.begin(), exchanges.end(), delays));
+}
+
+std::size_t Vhost::key_queue_count() const {
+  std::size_t count = 0;
+  for (auto at = queues.lower_bound(kKeyQueuePrefix); at != queues.end() && is_key_queue(at->first);
+       ++at) {
+    ++count;
+  }
+  return count;
 }
 
 Vhost* Vhosts::find(std::string_view name) const {

@@ -46,7 +46,7 @@ struct QueueRecord {
   std::uint64_t store_id = 0;  // 0: not stored
   config::Origin origin = config::Origin::kClient;
   bool deleting = false;
-  bool leaving = false;  // a delay queue whose exchange has gone
+  bool leaving = false;  // a delay queue or a key queue whose exchange has gone
   std::vector<std::function<void()>> after_delete;
 };
 
@@ -78,8 +78,9 @@ struct Vhost {
   ExchangeRecord* find_exchange(std::string_view exchange);
   QueueRecord* find_queue(const std::string& queue);
   QueueRecord* find_queue(const std::string& queue, const QueueId& id);
-  // Without the queues of delayed exchanges.
+  // Without the queues of delayed exchanges, and without key queues.
   std::size_t queue_count() const;
+  std::size_t key_queue_count() const;
 };
 
 // All vhosts, by name.

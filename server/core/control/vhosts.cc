@@ -7,6 +7,7 @@
 #include "config/model/exchange_types.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/queue_deletion.h"
+#include "server/core/queues/stored_keys.h"
 
 namespace leveret::server {
 namespace {
@@ -27,11 +28,12 @@ void erase_vhost(Control& control, const std::string& name) {
   });
 }
 
-// A delayed exchange must not outlive its queue, which therefore goes with it.
+// An exchange must not outlive its delay queue or its key queue, which therefore goes with it.
 void delete_delayed_exchanges(Control& control, const Vhost& vhost) {
   std::vector<std::string> names;
   for (const auto& [name, exchange] : vhost.exchanges) {
-    if (exchange.spec.delay_queue) names.push_back(name);
+    if (exchange.spec.delay_queue || vhost.queues.contains(key_queue_name(name)))
+      names.push_back(name);
   }
   for (const std::string& name : names) {
     delete_exchange(control, vhost.name, name, /*if_unused=*/false,

@@ -145,7 +145,7 @@ bool DeadLetters::publish(const Letter& letter) {
   if (route->routed.too_costly) return true;
   const queue::MessageRef message = copy(letter, *route);
   route->routed.remember(message);
-  publish_once(letter, message,
+  publish_once(letter, message, route->routed,
                [route = *route](const QueueHost& host) { return route.leads_to(host); });
   return true;
 }
@@ -164,18 +164,20 @@ bool DeadLetters::publish_delayed(const Letter& letter) {
   const Routed routed = find_targets(letter, *vhost, request);
   if (routed.too_costly) return true;
   routed.remember(resumed.message);
-  publish_once(letter, resumed.message, nullptr);
+  publish_once(letter, resumed.message, routed, nullptr);
   return true;
 }
 
 void DeadLetters::publish_once(const Letter& letter, const queue::MessageRef& message,
+                               const Routed& routed,
                                const std::function<bool(const QueueHost&)>& takes) {
   const std::vector<QueueId> targets = targets_;
   const bool stored = letter.effect.appended && !targets.empty();
-  if (stored || has_remote(targets)) {
+  if (stored || has_remote(targets) || (routed.claims && !targets.empty())) {
     JointLetter joint;
     joint.message = message;
     joint.takes = takes;
+    joint.claims = routed.claims;
     joint.moved = [this, number = moving_.begin()] { moving_.end(number); };
     return publish_across_loops(letter, std::move(joint), targets);
   }

@@ -50,6 +50,14 @@ class DeadLetters {
   void run() {
     if (!running_ && !letters_.empty()) publish_all();
   }
+  // Calls work(), and publishes the letters that it causes only afterwards.
+  template <typename Work>
+  void run_after(Work work) {
+    const bool was_running = std::exchange(running_, true);
+    work();
+    running_ = was_running;
+    run();
+  }
   // Some are on their way to queues of other loops: the records that move them are to come.
   bool any_moving() const { return moving_.any(); }
   // Runs when those that are on their way now have their records in what this loop writes next.
@@ -104,7 +112,7 @@ class DeadLetters {
   bool publish_delayed(const Letter& letter);
   // Brings the message to its targets_ and takes it out of its queue. `takes`: whether a queue is
   // to have it; empty: all are.
-  void publish_once(const Letter& letter, const queue::MessageRef& message,
+  void publish_once(const Letter& letter, const queue::MessageRef& message, const Routed& routed,
                     const std::function<bool(const QueueHost&)>& takes);
   void settle(const Letter& letter);
 

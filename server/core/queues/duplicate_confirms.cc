@@ -5,14 +5,20 @@
 #include <utility>
 
 #include "server/core/durability/turn_journal.h"
+#include "server/core/queues/home_queues.h"
 #include "server/runtime/loop/ask.h"
 
 namespace leveret::server {
 
 void DuplicateConfirms::send_after_originals(const PublishedMail& mail) {
   loop_.assert_home();
-  if (loop_.loops().count() == 1) return journal_of(loop_).send_when_durable(mail);
-  for_next_round_.push_back(mail);
+  after_originals([this, mail] { journal_of(loop_).send_when_durable(mail); });
+}
+
+void DuplicateConfirms::after_originals(std::function<void()> then) {
+  loop_.assert_home();
+  if (loop_.loops().count() == 1 && !claiming_.any()) return then();
+  for_next_round_.push_back(std::move(then));
   if (in_round_.empty()) begin_round();
 }
 
@@ -26,15 +32,18 @@ void DuplicateConfirms::begin_round() {
   const auto await_own_publishes = [](Loop& there, const Reply<Done>& reply) {
     gather<Done>(
         there, [](Loop&) { return std::vector<Done>(); },
-        [reply](Loop& same, const auto&) { reply(same, {}); });
+        [reply](Loop& same, const auto&) {
+          queues_of(same).duplicate_confirms().claiming().when_ended(
+              [&same, reply] { reply(same, {}); });
+        });
   };
   ask_each<Done>(loop_, all, await_own_publishes, [this](Loop&, const auto&) { end_round(); });
 }
 
 void DuplicateConfirms::end_round() {
-  const std::vector<PublishedMail> ready = std::exchange(in_round_, {});
+  const std::vector<std::function<void()>> ready = std::exchange(in_round_, {});
   if (!for_next_round_.empty()) begin_round();
-  for (const PublishedMail& mail : ready) journal_of(loop_).send_when_durable(mail);
+  for (const auto& then : ready) then();
 }
 
 }  // namespace leveret::server

@@ -1,7 +1,9 @@
 #pragma once
 
+#include <functional>
 #include <vector>
 
+#include "server/core/queues/under_way.h"
 #include "server/runtime/loop/loop.h"
 
 namespace leveret::server {
@@ -20,6 +22,12 @@ class DuplicateConfirms {
   // As TurnJournal::send_when_durable(), but it also waits for every message that any loop has
   // routed so far.
   void send_after_originals(const PublishedMail& mail);
+  // Runs `then` when every message that any loop has routed so far is accepted or refused, and its
+  // record is in the journal or in this loop's next write. That may be at once.
+  void after_originals(std::function<void()> then);
+  // Joint publishes of this loop that hold deduplication claims, until their records are made.
+  // Storing a key takes a second exchange of mail, which a round would not cover otherwise.
+  UnderWay& claiming() { return claiming_; }
 
  private:
   // One round runs at a time, because it costs a message between each pair of loops.
@@ -27,8 +35,9 @@ class DuplicateConfirms {
   void end_round();
 
   Loop& loop_;
-  std::vector<PublishedMail> in_round_;
-  std::vector<PublishedMail> for_next_round_;
+  UnderWay claiming_;
+  std::vector<std::function<void()>> in_round_;
+  std::vector<std::function<void()>> for_next_round_;
 };
 
 }  // namespace leveret::server

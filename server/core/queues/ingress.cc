@@ -1,6 +1,7 @@
 #include "server/core/queues/ingress.h"
 
 #include "exchange/content/router_counters.h"
+#include "exchange/deduplication_claims.h"
 #include "exchange/extra_keys.h"
 #include "server/runtime/process/log_area.h"
 
@@ -58,7 +59,9 @@ Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
   routed.routes_version = vhost.routes->version();
   routed.cacheable = outcome.cacheable && outcome.status == exchange::RouteStatus::kOk;
   routed.delayed = outcome.delayed;
-  routed.duplicate = outcome.duplicate;
+  routed.claims = routes_of(loop).router().take_claims();
+  // Nobody learns whether the queues accept a replayed message.
+  if (source == kHistoryReplay && routed.claims) routed.claims->decide(!queues->empty());
   const Histories& histories = routes_of(loop).router().histories();
   if (!histories.empty() && source != kHistoryReplay) routed.histories = histories;
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <vector>
 
 #include "exchange/router.h"
@@ -30,7 +31,7 @@ struct Routed {
   void reset() {
     histories.clear();
     rule_work = 0;
-    too_costly = delayed = to_control_queue = duplicate = false;
+    too_costly = delayed = to_control_queue = false;
   }
 
   Histories histories;
@@ -38,11 +39,13 @@ struct Routed {
   std::uint64_t rule_work = 0;  // that content rules have spent
   // The rules have exceeded the work limit. There are no queues, but the message is not unroutable.
   bool too_costly = false;
-  // For these four, see exchange::RouteOutcome.
+  // For these three, see exchange::RouteOutcome.
   bool cacheable = false;
   bool delayed = false;
   bool to_control_queue = false;
-  bool duplicate = false;
+  // Null unless the message has met a deduplicating exchange. Whoever publishes the message passes
+  // them on. If they are dropped instead, the exchange does not remember the message.
+  std::shared_ptr<exchange::DeduplicationClaims> claims;
 };
 
 // Replaces *queues with the destinations of the message, by the rules for its source. Permissions

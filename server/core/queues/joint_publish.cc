@@ -5,11 +5,14 @@
 #include <optional>
 #include <utility>
 
+#include "exchange/deduplication_claims.h"
 #include "queue/store/open_record.h"
 #include "server/core/durability/turn_journal.h"
+#include "server/core/queues/delayed_message.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/publishing.h"
 #include "server/core/queues/queue_host.h"
+#include "server/core/queues/stored_keys.h"
 #include "server/runtime/loop/ask.h"
 #include "server/runtime/loop/loop.h"
 
@@ -38,6 +41,19 @@ struct Joint {
   bool stored_apart = false;
   bool awaits_original = false;
 
+  // The rest is for a message that has claimed a deduplication value.
+  std::shared_ptr<exchange::DeduplicationClaims> claims;
+  std::uint64_t claiming = 0;  // its number in DuplicateConfirms::claiming()
+  bool has_one_queue = false;
+  bool stored = false;        // by a queue that has accepted it, or would have been
+  bool other_record = false;  // some queue does have it in another record
+  bool keys_placed = false;
+  queue::MessageRef held_back;  // what the record holds instead of `message`, if anything
+
+  const queue::MessageRef& recorded() const { return held_back ? held_back : message; }
+  bool lacks_keys() const {
+    return claims && !keys_placed && accepted && stored && claims->has_key_queue();
+  }
   Targets all() const {
     Targets targets;
     for (const auto& [index, part] : held) targets.insert(targets.end(), part.begin(), part.end());
@@ -50,6 +66,9 @@ struct Part {
   bool taken = false;
   bool stored_apart = false;
   bool awaits_original = false;
+  bool stored = false;
+  bool other_record = false;
+  queue::MessageRef held_back;
   Targets targets;
 };
 
@@ -59,13 +78,30 @@ Part publish_here(Loop& loop, const Joint& joint, const std::vector<QueueId>& qu
   for (const QueueId& id : queues) {
     QueueHost* host = queues_of(loop).find(id);
     if (host == nullptr || (joint.takes && !joint.takes(*host))) continue;
+    part.stored |= host->core().stores(*joint.message);
+    // A delay queue stores a changed copy. If no other queue needs the record, the copy can share
+    // it with the keys.
+    if (joint.claims && joint.has_one_queue && host->settings().delays) {
+      part.held_back = hold_back(*joint.message, loop.wall_ms());
+      (host->publish_held_unwritten(part.held_back) ? part.taken : part.refused) = true;
+      continue;
+    }
     part.awaits_original |= host->has_unwritten_original();
     (host->publish_unwritten(joint.message, joint.past_limits) ? part.taken : part.refused) = true;
     part.stored_apart |= host->settings().delays || host->settings().deduplicates;
   }
-  bool apart = false;
-  part.targets = record.hold(&apart);
-  part.stored_apart |= apart;
+  part.targets = record.hold(&part.other_record);
+  part.stored_apart |= part.other_record;
+  return part;
+}
+
+Part publish_key_here(Loop& loop, const QueueId& key_queue, const queue::MessageRef& key) {
+  Part part;
+  QueueHost* host = queues_of(loop).find(key_queue);
+  if (host == nullptr) return part;
+  queue::store::OpenRecord record(store_of(loop), key);
+  host->publish_unwritten(key);
+  part.targets = record.hold();
   return part;
 }
 
@@ -80,15 +116,68 @@ void release(Loop& loop, const Joint& joint) {
   }
 }
 
+void take(Loop& loop, const std::shared_ptr<Joint>& joint, std::uint16_t index, Part part);
+
+// Adds the key queues to the targets of the record. This comes after all other queues have
+// answered, so that a refused message neither leaves a key nor pushes an old one out.
+void place_keys(Loop& loop, const std::shared_ptr<Joint>& joint) {
+  joint->keys_placed = true;
+  joint->loops_left = 1;
+  for (const auto& claim : joint->claims->claims()) {
+    if (!claim.key_queue) continue;
+    ++joint->loops_left;
+    const QueueId id = *claim.key_queue;
+    const queue::MessageRef key = key_of(*joint->message, *claim.cache);
+    if (id.loop == loop.index()) {
+      take(loop, joint, id.loop, publish_key_here(loop, id, key));
+      continue;
+    }
+    ask<Part>(
+        loop, id.loop,
+        [id, key](Loop& home, const Reply<Part>& reply) {
+          reply(home, publish_key_here(home, id, key));
+        },
+        [joint, id](Loop& back, Part part) { take(back, joint, id.loop, std::move(part)); });
+  }
+  take(loop, joint, loop.index(), {});
+}
+
+// For a message that some queue has in another record. A power cut may lose that record and keep a
+// later one, and a key without its message would drop the resend. So the keys get a record of their
+// own once the message is durable. then() runs when that record is made, or the store has failed.
+void store_keys_afterwards(Loop& loop, const Joint& done, const std::function<void()>& then) {
+  auto keys = std::make_shared<Joint>();
+  keys->claims = done.claims;
+  keys->message = key_of(*done.message, *done.claims->claims().front().cache);
+  keys->finish = [then](Loop& home, const Joint& placed) {
+    store_of(home).write_held(placed.message, placed.all());
+    then();
+  };
+  queues_of(loop).duplicate_confirms().after_originals([&loop, keys, then] {
+    if (store_of(loop).failed()) return then();
+    store_of(loop).when_durable(
+        [&loop, keys, then](bool durable) { durable ? place_keys(loop, keys) : then(); });
+  });
+}
+
 void take(Loop& loop, const std::shared_ptr<Joint>& joint, std::uint16_t index, Part part) {
   joint->accepted &= !part.refused;
   joint->taken |= part.taken;
   joint->stored_apart |= part.stored_apart;
   joint->awaits_original |= part.awaits_original;
-  if (!part.targets.empty()) joint->held[index] = std::move(part.targets);
+  joint->stored |= part.stored;
+  joint->other_record |= part.other_record;
+  if (part.held_back) joint->held_back = std::move(part.held_back);
+  if (!part.targets.empty()) {
+    Targets& held = joint->held[index];
+    held.insert(held.end(), part.targets.begin(), part.targets.end());
+  }
   if (--joint->loops_left > 0) return;
+  if (joint->lacks_keys() && !joint->other_record) return place_keys(loop, joint);
   const auto complete = [&loop, joint] {
+    if (joint->claims) joint->claims->decide(joint->accepted && joint->taken);
     joint->finish(loop, *joint);
+    if (joint->claiming != 0) queues_of(loop).duplicate_confirms().claiming().end(joint->claiming);
     if (!joint->source) return release(loop, *joint);
     // Until the record is durable a power cut would put the letter back where it died, and whoever
     // had got it here would get it again without the redelivered flag.
@@ -115,13 +204,20 @@ void place(Loop& home, const std::shared_ptr<Joint>& joint, const std::vector<Qu
           [&home, joint, queues, reply] { place(home, joint, queues, reply); });
     }
   }
-  reply(home, publish_here(home, *joint, queues));
+  if (!joint->claims) return reply(home, publish_here(home, *joint, queues));
+  // A message that dies at once must stay in the record with its keys. Its dead letter would
+  // otherwise take its place, in another record.
+  Part part;
+  queues_of(home).dead_letters().run_after([&] { part = publish_here(home, *joint, queues); });
+  reply(home, std::move(part));
 }
 
 void start(Loop& loop, const std::shared_ptr<Joint>& joint, const std::vector<QueueId>& queues) {
   std::map<std::uint16_t, std::vector<QueueId>> by_loop;
   for (const QueueId& id : queues) by_loop[id.loop].push_back(id);
   joint->loops_left = by_loop.size();
+  joint->has_one_queue = queues.size() == 1;
+  if (joint->claims) joint->claiming = queues_of(loop).duplicate_confirms().claiming().begin();
   for (auto& [index, ids] : by_loop) {
     const auto placed = [joint, home = index](Loop& back, Part part) {
       take(back, joint, home, std::move(part));
@@ -141,8 +237,8 @@ void start(Loop& loop, const std::shared_ptr<Joint>& joint, const std::vector<Qu
 void write_letter(Loop& loop, const Joint& joint, queue::store::QueueStore::Key source,
                   const queue::Effect& dead) {
   queue::store::QueueStore& store = store_of(loop);
-  if (!joint.stored_apart) return store.write_held(joint.message, joint.all(), source, dead);
-  store.write_held(joint.message, joint.all());
+  if (!joint.stored_apart) return store.write_held(joint.recorded(), joint.all(), source, dead);
+  store.write_held(joint.recorded(), joint.all());
   // The letter's other record may still get lost, and this one be kept. Who waits for the
   // settlement, too, is told after this.
   store.when_durable([&store, source, dead](bool durable) {
@@ -155,14 +251,21 @@ void write_letter(Loop& loop, const Joint& joint, queue::store::QueueStore::Key 
 void publish_jointly(Loop& loop, const JointPublish& publish, const std::vector<QueueId>& queues) {
   auto joint = std::make_shared<Joint>();
   joint->message = publish.message;
+  joint->claims = publish.claims;
   const std::uint64_t bytes = publish.message->footprint();
   joint->finish = [from = publish.from, seq = publish.publish_seq, bytes](Loop& home,
                                                                           const Joint& done) {
     const Targets all = done.all();
-    store_of(home).write_held(done.message, all);
+    store_of(home).write_held(done.recorded(), all);
     PublishedMail answer{from, seq, done.accepted, bytes};
-    if ((!all.empty() || done.stored_apart) && seq != 0) {
+    if (done.lacks_keys()) {
+      store_keys_afterwards(home, done,
+                            [&home, answer] { journal_of(home).send_when_durable(answer); });
+    } else if ((!all.empty() || done.stored_apart) && seq != 0) {
       confirm_when_durable(home, answer, done.awaits_original);
+    } else if (done.claims) {
+      // All queues may be on this loop. The publisher then does not expect the answer yet.
+      home.send(from.loop, answer);
     } else {
       home.tell(from.loop, answer);
     }
@@ -175,6 +278,7 @@ void dead_letter_jointly(Loop& loop, const JointLetter& letter,
   auto joint = std::make_shared<Joint>();
   joint->message = letter.message;
   joint->takes = letter.takes;
+  joint->claims = letter.claims;
   joint->source = {letter.source, letter.dead.seq.value};
   joint->past_limits = letter.settle_kept != nullptr;
   joint->durable = letter.durable;
@@ -184,8 +288,9 @@ void dead_letter_jointly(Loop& loop, const JointLetter& letter,
     if (settle) {
       write_letter(home, done, letter.source, *settle);
     } else {
-      store_of(home).write_held(done.message, done.all());
+      store_of(home).write_held(done.recorded(), done.all());
     }
+    if (done.lacks_keys()) store_keys_afterwards(home, done, [] {});
     letter.moved();
   };
   // Until its record is written a saved state must have the letter. One that is kept is in its

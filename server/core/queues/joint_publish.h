@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -10,6 +11,10 @@
 #include "queue/message.h"
 #include "queue/store/queue_store.h"
 #include "server/runtime/loop/mail.h"
+
+namespace leveret::exchange {
+class DeduplicationClaims;
+}  // namespace leveret::exchange
 
 namespace leveret::server {
 
@@ -20,6 +25,9 @@ struct JointPublish {
   ChannelAddress from;
   std::uint64_t publish_seq = 0;  // 0: nobody waits for the outcome
   queue::MessageRef message;
+  // Decided when all queues have answered. If they have accepted the message and one of them stores
+  // it, its record also holds the keys; see stored_keys.h. May be null.
+  std::shared_ptr<exchange::DeduplicationClaims> claims = {};
 };
 
 // Publishes a stored message to queues of several loops so that a crash leaves it in all of
@@ -40,6 +48,8 @@ struct JointLetter {
   // returns its settlement, or nothing if there is none. Such a letter goes into queues past their
   // limits.
   std::function<std::optional<queue::Effect>(bool taken)> settle_kept;
+  // As in JointPublish.
+  std::shared_ptr<exchange::DeduplicationClaims> claims;
 };
 
 // Publishes a dead letter in that way: the record that brings it into its queues takes it out of

@@ -14,6 +14,7 @@
 #include "server/core/queues/paging.h"
 #include "server/core/queues/pending_deletion.h"
 #include "server/core/queues/queue_dispatcher.h"
+#include "server/core/queues/stored_keys.h"
 #include "server/core/queues/stream_dispatcher.h"
 #include "server/core/queues/stream_host.h"
 #include "server/runtime/loop/loop.h"
@@ -73,6 +74,8 @@ QueueState QueueHost::report() {
   loop_.assert_home();
   QueueState state;
   state.depth = counts();
+  // Keys that come and go must not count as messages that are published and dropped.
+  if (is_key_queue(identity_.name)) return state;
   QueueTotals& totals = queues_of(loop_).totals()[static_cast<std::size_t>(settings().type)];
   totals += {statistics_.report(&state), core_.take_deaths()};
   state.memory = sizeof(QueueHost) + sizeof(QueueDispatcher) + core_.bytes_in_memory() +
@@ -132,6 +135,15 @@ bool QueueHost::publish_delayed(const queue::Message& message) {
   const auto result = core_.publish(held, loop_.now(), effects.get());
   execute(*effects);
   if (record.close()) store_of(loop_).note_appended();
+  return result == queue::MessageQueue::PublishResult::kAccepted;
+}
+
+bool QueueHost::publish_held_unwritten(const queue::MessageRef& held) {
+  loop_.assert_home();
+  statistics_.count(Count::kPublish);
+  EffectsLease effects(loop_);
+  const auto result = core_.publish_unwritten(held, loop_.now(), effects.get());
+  execute(*effects);
   return result == queue::MessageQueue::PublishResult::kAccepted;
 }
 

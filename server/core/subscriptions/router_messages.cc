@@ -23,11 +23,13 @@ bool publish(Loop& loop, const VhostView& vhost, std::string_view exchange,
   std::vector<QueueId> queues;
   const exchange::RouteRequest request{exchange, message->routing_key(), {},
                                        headers,  message->properties(),  message->body()};
-  route_message(loop, vhost, MessageSource::kBroker, request, &queues).remember(message);
+  const Routed routed = route_message(loop, vhost, MessageSource::kBroker, request, &queues);
+  routed.remember(message);
   if (queues.empty()) return false;
   // The message is delivered like a dead letter, but there is no source queue to remove it from.
   JointLetter letter;
   letter.message = message;
+  letter.claims = routed.claims;
   letter.moved = [] {};
   letter.durable = then;
   dead_letter_jointly(loop, letter, queues);

@@ -103,7 +103,8 @@ void Publisher::finish_publish() {
 }
 
 void Publisher::route_publish(queue::MessageRef message, bool replied) {
-  const std::vector<QueueId>& queues = incoming_.route(&message);
+  const std::vector<QueueId>& queues = incoming_.route(&message, mode_ == Mode::kTransaction);
+  const Claims claims = incoming_.take_claims();
   // A refusal may destroy the channel, and this object with it.
   Session& session = session_;
   const std::uint64_t rule_work = incoming_.routed().rule_work;
@@ -112,7 +113,7 @@ void Publisher::route_publish(queue::MessageRef message, bool replied) {
   } else if (!incoming_.fits_on_disk(*message, queues)) {
     fail(disk_full_error(message->body_size()));
   } else {
-    accept_publish(std::move(message), queues, replied);
+    accept_publish(std::move(message), queues, replied, claims);
   }
   // One read may bring thousands of messages. Rule work counts like fan-out, so that the loop
   // serves other clients between costly ones.
@@ -121,7 +122,7 @@ void Publisher::route_publish(queue::MessageRef message, bool replied) {
 }
 
 void Publisher::accept_publish(queue::MessageRef message, const std::vector<QueueId>& queues,
-                               bool replied) {
+                               bool replied, const Claims& claims) {
   const bool unroutable = queues.empty() && !replied;
   if (incoming_.exchange() != counted_exchange_) {
     pass_on_counts();
@@ -140,12 +141,13 @@ void Publisher::accept_publish(queue::MessageRef message, const std::vector<Queu
                              session_.client().vhost()->routes,
                              {}});
     if (incoming_.exchange().empty() && !replied) note_missing(&tx_publishes_.back().missing);
+    if (claims) tx_publishes_.back().route_again = incoming_.route_again();
     return;
   }
   routed.remember(message);
   if (unroutable && incoming_.is_mandatory()) return_unroutable(message);
   if (!replied) remember_publish(*message, queues);
-  hand_out(message, queues, routed.duplicate);
+  hand_out(message, queues, claims);
 }
 
 void Publisher::remember_publish(const queue::Message& message,
@@ -156,19 +158,19 @@ void Publisher::remember_publish(const queue::Message& message,
 }
 
 void Publisher::hand_out(const queue::MessageRef& message, const std::vector<QueueId>& queues,
-                         bool duplicate) {
+                         const Claims& claims) {
   follow_route(queues);
   if (queues.size() > 1) session_.note_fan_out(queues.size());
   if (mode_ == Mode::kPlain) {
     bool refused = false;
-    publish_to(message, 0, queues, duplicate, &refused);
+    publish_to(message, 0, queues, claims, &refused);
     return;
   }
   // One more outcome than the queues give, settled last: whatever they answer in between, the tag
   // is not told before all of them were asked.
   const std::uint64_t tag = confirms_.add(1);
   bool refused = false;
-  const std::uint32_t pending = publish_to(message, tag, queues, duplicate, &refused);
+  const std::uint32_t pending = publish_to(message, tag, queues, claims, &refused);
   if (pending > 0) confirms_.expect_more(tag, pending);
   settle_publish(tag, !refused);
 }
@@ -184,10 +186,10 @@ void Publisher::follow_route(const std::vector<QueueId>& queues) {
 }
 
 std::uint32_t Publisher::publish_to(const queue::MessageRef& message, std::uint64_t publish_seq,
-                                    const std::vector<QueueId>& queues, bool duplicate,
+                                    const std::vector<QueueId>& queues, const Claims& claims,
                                     bool* refused) {
   const Published published =
-      enqueue_publish(session_, channel_.address(), publish_seq, message, queues, duplicate);
+      enqueue_publish(session_, channel_.address(), publish_seq, message, queues, claims);
   session_.note_published(published);
   *refused |= published.refused;
   return published.outcomes;

@@ -73,6 +73,8 @@ class Publisher {
     exchange::RouteSnapshotRef routes;
     // Names that the default exchange was given and that no queue had.
     std::vector<std::string> missing;
+    // Set if a deduplicating exchange is on its route. That exchange decides at the commit.
+    IncomingPublish::RouteAgain route_again = {};
   };
   // Closes the channel or the connection for basic.publish.
   void fail(protocol::AmqpError error);
@@ -81,15 +83,16 @@ class Publisher {
   void refuse_too_costly();
   // `replied`: a requester has it.
   void route_publish(queue::MessageRef message, bool replied);
-  void accept_publish(queue::MessageRef message, const std::vector<QueueId>& queues, bool replied);
+  void accept_publish(queue::MessageRef message, const std::vector<QueueId>& queues, bool replied,
+                      const Claims& claims);
   void hand_out(const queue::MessageRef& message, const std::vector<QueueId>& queues,
-                bool duplicate = false);
+                const Claims& claims = {});
   void remember_publish(const queue::Message& message, const std::vector<QueueId>& queues);
   void return_unroutable(const queue::MessageRef& message);
   void follow_route(const std::vector<QueueId>& queues);
   // Gives the message to its queues; returns how many outcomes are still to come.
   std::uint32_t publish_to(const queue::MessageRef& message, std::uint64_t publish_seq,
-                           const std::vector<QueueId>& queues, bool duplicate, bool* refused);
+                           const std::vector<QueueId>& queues, const Claims& claims, bool* refused);
 
   // Adds counts_ to those of the channel, the exchange and the loop.
   void pass_on_counts();

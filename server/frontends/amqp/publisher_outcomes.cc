@@ -124,13 +124,18 @@ std::uint32_t Publisher::commit(bool* refused) {
   session_.loop().assert_home();
   std::uint32_t outcomes = 0;
   std::vector<PendingPublish> publishes = std::exchange(tx_publishes_, {});
+  for (PendingPublish& pending : publishes) {
+    if (!pending.route_again) continue;
+    pending.routed = pending.route_again(session_.loop(), *pending.message, &pending.queues);
+    *refused |= pending.routed.too_costly;
+  }
   find_queues_again(&publishes);
   for (PendingPublish& pending : publishes) {
     const bool unroutable =
         pending.queues.empty() ? !pending.replied : none_left(session_.loop(), pending.queues);
     if (pending.mandatory && unroutable) return_unroutable(pending.message);
     pending.routed.remember(pending.message);
-    outcomes += publish_to(pending.message, 1, pending.queues, pending.routed.duplicate, refused);
+    outcomes += publish_to(pending.message, 1, pending.queues, pending.routed.claims, refused);
   }
   return outcomes;
 }

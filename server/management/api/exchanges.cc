@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "exchange/content/router_counters.h"
+#include "exchange/deduplication_cache.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/lists.h"
 #include "server/management/api/name_page.h"
@@ -42,6 +43,12 @@ HttpResponse get_exchanges(Call& call) {
           out.field("without_recipient", router->without_recipient.load())
               .field("bodies_too_large", router->bodies_too_large.load())
               .field("malformed", router->malformed.load());
+        });
+      }
+      if (const auto& cache = exchange.spec.cache) {
+        out.object("deduplication", [&] {
+          out.field("values", cache->size())
+              .field("persistence", cache->key_queue() ? "disk" : "memory");
         });
       }
       if (!one) return;

@@ -136,7 +136,8 @@ class PolicyPreview {
     compare(kTarget, exchange,
             config::effective_exchange(
                 alternate, after_.match(vhost_, kTarget, exchange.definition.name),
-                exchange::is_router(exchange.spec) ? arguments : protocol::FieldTable())
+                exchange::is_router(exchange.spec) || exchange.spec.cache ? arguments
+                                                                          : protocol::FieldTable())
                 .policy);
   }
 

@@ -4,12 +4,15 @@
 #include <atomic>
 #include <gtest/gtest.h>
 #include <limits>
+#include <map>
+#include <memory>
 #include <rapidcheck/gtest.h>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "broker_words.h"
+#include "exchange/deduplication_claims.h"
 
 namespace leveret::exchange {
 namespace {
@@ -145,6 +148,44 @@ RC_GTEST_PROP(DeduplicationCacheProperty, ItIsAListOfTheLatestValues, ()) {
   }
 }
 
+RC_GTEST_PROP(DeduplicationClaimsProperty, OnlyAcceptedMessagesAreRemembered, ()) {
+  const FakeClock clock;
+  const auto size = *rc::gen::inRange<std::size_t>(1, 5);
+  const auto cache =
+      std::make_shared<DeduplicationCache>(config::DeduplicationSettings{.size = size}, clock);
+  NaiveCache naive{size, std::nullopt};
+  struct Open {
+    std::unique_ptr<DeduplicationClaims> original;
+    std::vector<std::unique_ptr<DeduplicationClaims>> duplicates;
+  };
+  std::map<std::string, Open> open;
+  for (const int step : *rc::gen::container<std::vector<int>>(rc::gen::inRange(0, 5))) {
+    const std::string value(1, static_cast<char>('a' + *rc::gen::inRange(0, 6)));
+    const auto at = open.find(value);
+    if (step < 2 || at == open.end()) {
+      auto claims = std::make_unique<DeduplicationClaims>(value, std::nullopt);
+      const bool is_new = at == open.end() && !naive.contains(value, clock.now);
+      RC_ASSERT(claims->claim(cache) == is_new);
+      RC_ASSERT(claims->is_duplicate() == !is_new);
+      RC_ASSERT(claims->originals_accepted() == (at == open.end()));
+      if (is_new) {
+        open[value].original = std::move(claims);
+      } else if (at != open.end()) {
+        at->second.duplicates.push_back(std::move(claims));
+      }
+      continue;
+    }
+    const bool accepted = step == 2;
+    if (step < 4) at->second.original->decide(accepted);
+    at->second.original.reset();
+    if (accepted) naive.enter(value, std::nullopt, clock.now);
+    for (const auto& duplicate : at->second.duplicates)
+      RC_ASSERT(duplicate->originals_accepted() == accepted);
+    open.erase(at);
+    RC_ASSERT(cache->size() == naive.entries.size());
+  }
+}
+
 std::string header(std::string_view value) {
   return FieldTableBuilder().string("x-deduplication-header", value).take();
 }
@@ -164,7 +205,13 @@ class Deduplication : public ::testing::Test {
                                  .arguments = FieldTableBuilder().int32("x-cache-size", 5).take()});
   }
   std::string publish(const std::string& headers) {
-    return routes.publish("d", {.key = "k", .headers = headers});
+    return accept("d", {.key = "k", .headers = headers});
+  }
+  // Routes a message that its queues then accept.
+  std::string accept(std::string_view exchange, const Routes::Message& message) {
+    std::string queues = routes.publish(exchange, message);
+    if (const auto claims = routes.router.take_claims()) claims->decide(true);
+    return queues;
   }
 
   Routes routes;
@@ -172,8 +219,8 @@ class Deduplication : public ::testing::Test {
 
 TEST_F(Deduplication, OnlyTheFirstOfAValueIsRoutedAndWhateverTheKey) {
   EXPECT_EQ(publish(header("a")), "q");
-  EXPECT_EQ(routes.publish("d", {.key = "odd", .headers = header("a")}), "");
-  EXPECT_EQ(routes.publish("d", {.key = "odd", .headers = header("b")}), "q");
+  EXPECT_EQ(accept("d", {.key = "odd", .headers = header("a")}), "");
+  EXPECT_EQ(accept("d", {.key = "odd", .headers = header("b")}), "q");
   EXPECT_FALSE(routes.outcome.cacheable);
 }
 
@@ -204,6 +251,16 @@ TEST_F(Deduplication, OlderSnapshotsShareTheCache) {
       *old, {.exchange = "d", .routing_key = "k", .headers = protocol::FieldTable(headers)},
       &queues);
   EXPECT_TRUE(queues.empty());
+}
+
+TEST_F(Deduplication, WithoutBindingsItRemembersNothing) {
+  routes.exchange("ae", "fanout");
+  put("ae");
+  routes.bind(Routes::to_queue("ae", "spare"));
+  routes.builder.unbind(Routes::to_queue("d", "q", "k"));
+  EXPECT_EQ(publish(header("a")), "spare");
+  routes.bind(Routes::to_queue("d", "q"));
+  EXPECT_EQ(publish(header("a")), "q");
 }
 
 TEST_F(Deduplication, AProbeSeesDuplicatesAndEntersNothing) {
@@ -250,9 +307,9 @@ TEST_F(Deduplication, ADelayedExchangeMayRouteLikeIt) {
                                .delay_queue = QueueId{1, 1, 0}});
   routes.bind(Routes::to_queue("late", "q"));
   const std::string delayed = header("a") + FieldTableBuilder().int32("x-delay", 50).take();
-  EXPECT_EQ(routes.publish("late", {.key = "", .headers = delayed}), "other");
-  EXPECT_EQ(routes.publish("late", {.key = "", .headers = header("a")}), "q");
-  EXPECT_EQ(routes.publish("late", {.key = "", .headers = header("a")}), "");
+  EXPECT_EQ(accept("late", {.key = "", .headers = delayed}), "other");
+  EXPECT_EQ(accept("late", {.key = "", .headers = header("a")}), "q");
+  EXPECT_EQ(accept("late", {.key = "", .headers = header("a")}), "");
 }
 
 }  // namespace

@@ -105,7 +105,7 @@ TEST(DeduplicationArguments, NeedACacheSize) {
   }
 }
 
-TEST(DeduplicationArguments, TimeToLiveIsPositiveAndTheCacheInMemory) {
+TEST(DeduplicationArguments, TimeToLiveIsPositiveAndThePersistenceKnown) {
   const auto with = [](auto&& builder) { return check(kDeduplication, builder.take()); };
   EXPECT_EQ(with(cache_of(5).int64("x-cache-ttl", 1)), "ok");
   EXPECT_EQ(with(cache_of(5).string("x-cache-ttl", "1000")), "ok");
@@ -118,10 +118,16 @@ TEST(DeduplicationArguments, TimeToLiveIsPositiveAndTheCacheInMemory) {
       "'memory'";
   EXPECT_EQ(with(cache_of(5).string("x-cache-persistence", "tape")), odd);
   EXPECT_EQ(with(cache_of(5).int32("x-cache-persistence", 1)), odd);
-  // The plugin takes it.
-  EXPECT_EQ(with(cache_of(5).string("x-cache-persistence", "disk")),
-            "PRECONDITION_FAILED - Invalid argument, 'x-cache-persistence' can't be 'disk': the "
-            "cache is kept in memory");
+  EXPECT_EQ(with(cache_of(5).string("x-cache-persistence", "disk")), "ok");
+}
+
+TEST(DeduplicationArguments, ACacheOnDiskNeedsADurableExchange) {
+  const std::string disk = cache_of(5).string("x-cache-persistence", "disk").take();
+  const std::string memory = cache_of(5).take();
+  EXPECT_TRUE(check_cache_durability(kDeduplication, false, protocol::FieldTable(disk)));
+  EXPECT_FALSE(check_cache_durability(kDeduplication, true, protocol::FieldTable(disk)));
+  EXPECT_FALSE(check_cache_durability(kDeduplication, false, protocol::FieldTable(memory)));
+  EXPECT_FALSE(check_cache_durability("fanout", false, protocol::FieldTable(disk)));
 }
 
 TEST(DeduplicationArguments, SayWhatIsRemembered) {

@@ -1,0 +1,54 @@
+#include "exchange/deduplication_claims.h"
+
+#include <algorithm>
+#include <atomic>
+#include <utility>
+
+namespace leveret::exchange {
+
+DeduplicationClaims::DeduplicationClaims(std::string value, std::optional<std::int64_t> ttl_ms)
+    : value_(std::move(value)), ttl_ms_(ttl_ms) {}
+
+bool DeduplicationClaims::claim(const std::shared_ptr<DeduplicationCache>& cache) {
+  if (!accepted_) accepted_ = std::make_shared<std::atomic<bool>>(false);
+  // A value that is not going to be remembered must not keep other messages out meanwhile.
+  const bool is_kept = ttl_ms_.value_or(1) > 0;
+  DeduplicationCache::Answer answer = cache->claim(value_, is_kept ? accepted_ : nullptr);
+  if (answer.duplicate) {
+    duplicate_ = true;
+    if (answer.original) originals_.push_back(std::move(answer.original));
+    return false;
+  }
+  if (is_kept) claims_.push_back({cache, answer.key_queue});
+  return true;
+}
+
+bool DeduplicationClaims::probe(const DeduplicationCache& cache) {
+  const bool known = cache.contains(value_);
+  duplicate_ |= known;
+  return !known;
+}
+
+void DeduplicationClaims::decide(bool accepted) {
+  if (std::exchange(decided_, true)) return;
+  for (const Claim& claim : claims_) {
+    if (accepted) {
+      claim.cache->accept(value_, ttl_ms_);
+    } else {
+      claim.cache->release(value_);
+    }
+  }
+  if (accepted_) *accepted_ = accepted;
+}
+
+bool DeduplicationClaims::has_key_queue() const {
+  return std::any_of(claims_.begin(), claims_.end(),
+                     [](const Claim& claim) { return claim.key_queue.has_value(); });
+}
+
+bool DeduplicationClaims::originals_accepted() const {
+  return std::all_of(originals_.begin(), originals_.end(),
+                     [](const auto& accepted) { return accepted->load(); });
+}
+
+}  // namespace leveret::exchange
