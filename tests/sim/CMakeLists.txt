@@ -26,6 +26,7 @@ function(simulation program test)
 endfunction()
 
 simulation(test_sim Simulation.OfTheStoreLosesNothing sim_test.cc simulation.cc stream_simulation.cc)
+target_sources(test_sim PRIVATE key_simulation.cc)
 if(LEVERET_CLUSTER)
   simulation(test_cluster_sim Simulation.OfAClusterLosesNothing
              cluster/brokers.cc cluster/cluster_test.cc cluster/election_test.cc cluster/machine.cc
