@@ -16,7 +16,7 @@ namespace leveret::exchange {
 // The caches remember the value only if the queues then accept the message. The owner reports that
 // with decide(). Claims that are destroyed without a decision count as refused.
 //
-// Used by the thread that has routed the message.
+// Used by the thread that has routed the message. After routing, any thread may read claims().
 class DeduplicationClaims {
  public:
   struct Claim {

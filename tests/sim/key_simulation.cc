@@ -21,7 +21,7 @@
 namespace leveret::sim {
 namespace {
 
-class KeySimulation {
+class KeySimulation final : public server::Receiver {
  public:
   explicit KeySimulation(std::uint64_t seed)
       : random_(seed), disk_(seed), plan_(draw_plan(random_)), size_(pick(4) == 0 ? 8 : 10'000) {
@@ -53,12 +53,21 @@ class KeySimulation {
     check_end();
   }
 
+  // For the consumer of kAutoAck.
+  Taken deliver(const queue::Effect& delivery) override {
+    const std::size_t number = attempts_.at(*read_body(delivery.message->body())).value;
+    require(!cache_has_room() || cache_->contains(cached_as(number)),
+            "a message is delivered before its key is written", number);
+    return Taken::kYes;
+  }
+
  private:
   enum Name : QueueName {
     kKept = 1,
     kTwin,
     kStream,
     kConsumed,
+    kAutoAck,
     kFull,
     kDelays,
     kDeduplicates,
@@ -136,6 +145,10 @@ class KeySimulation {
     for (std::size_t i = 0; i < plan_.loops; ++i) life_->turn(i, nullptr);
     cache_->set_key_queue(host(kKeys).id());
     life_->store().drop_unclaimed();
+    server::Consumer consumer;
+    consumer.to.loop = host(kAutoAck).id().loop;
+    consumer.terms.no_ack = true;
+    life_->turn(consumer.to.loop, [&] { host(kAutoAck).consume(consumer, this, 0); });
   }
 
   void stop(bool has_power) {
@@ -159,7 +172,7 @@ class KeySimulation {
       const bool has_key = cache_->contains(cached_as(number));
       const int stored = copies[first][number];
       require(!has_key || value.may_have_key, "a refused message has left a key", number);
-      if (first != kConsumed && first != kStream) {
+      if (first != kConsumed && first != kAutoAck && first != kStream) {
         require(stored > 0 || !has_key, "a key is stored without its message", number);
         require(stored > 0 || !value.confirmed, "a confirmed message is lost", number);
       }
@@ -184,7 +197,8 @@ class KeySimulation {
                                                         {kConsumed},
                                                         {kDeduplicates, kConsumed},
                                                         {kDelays},
-                                                        {kDying}};
+                                                        {kDying},
+                                                        {kAutoAck}};
     Value& value = values_.emplace_back();
     value.queues = routes[pick(routes.size())];
     value.is_short = value.queues.front() == kConsumed && pick(2) == 0;

@@ -87,7 +87,13 @@ Part publish_here(Loop& loop, const Joint& joint, const std::vector<QueueId>& qu
       continue;
     }
     part.awaits_original |= host->has_unwritten_original();
+    // A consumer without acknowledgements would get the message before its key is written, and
+    // after a crash once more.
+    const bool waits_for_key = joint.claims && joint.claims->has_key_queue() &&
+                               host->stream() == nullptr && host->core().stores(*joint.message);
+    if (waits_for_key) host->core().hold_deliveries(true);
     (host->publish_unwritten(joint.message, joint.past_limits) ? part.taken : part.refused) = true;
+    if (waits_for_key) host->on_lease_changed();  // sets the hold to what it was
     part.stored_apart |= host->settings().delays || host->settings().deduplicates;
   }
   part.targets = record.hold(&part.other_record);
