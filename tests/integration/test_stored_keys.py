@@ -192,10 +192,10 @@ bindings: [{{source: file, destination: q}}, {{source: once, destination: q}}]
 
     def set_policy(persistence):
         api("PUT", "policies/%2F/p", {"pattern": ".*", "definition": {"cache-persistence": persistence}})
+        eventually(lambda: api("GET", "exchanges/%2F/once")["deduplication"]["persistence"] == persistence)
 
     for persistence in ("disk", "memory", "disk"):
         set_policy(persistence)
-        eventually(lambda: api("GET", "exchanges/%2F/once")["deduplication"]["persistence"] == persistence)  # noqa: B023
     for _ in range(2):
         channel = confirming(daemon)
         send(channel, "a")
