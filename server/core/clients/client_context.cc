@@ -334,6 +334,7 @@ void ClientContext::publish(const PublishRequest& request, std::uint64_t seq,
       if (gather == nullptr) return then({gather_limit_error()});
     }
     const std::vector<QueueId>& queues = incoming->route(&message);
+    const Claims claims = incoming->take_claims();
     if (incoming->routed().too_costly) return then({.error = std::nullopt, .refused = true});
     if (!incoming->fits_on_disk(*message, queues))
       return then({disk_full_error(message->body_size())});
@@ -345,8 +346,7 @@ void ClientContext::publish(const PublishRequest& request, std::uint64_t seq,
     incoming->routed().remember(message);
     if (gather != nullptr) gathers_of(connection_.loop()).open(std::move(gather), queues.size());
     const ChannelAddress from{connection_.id(), connection_.loop().index(), {}, 0};
-    const Published published =
-        enqueue_publish(connection_, from, seq, message, queues, incoming->routed().duplicate);
+    const Published published = enqueue_publish(connection_, from, seq, message, queues, claims);
     then({std::nullopt, routed, published.refused, published.outcomes});
   };
   incoming->deliver_if_reply(queue::Message::create(parts, request.body), route);

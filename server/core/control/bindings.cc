@@ -13,6 +13,7 @@
 #include "server/core/control/rows.h"
 #include "server/core/control/rule_warnings.h"
 #include "server/core/queues/message_history.h"
+#include "server/core/queues/stored_keys.h"
 
 namespace leveret::server {
 namespace {
@@ -80,7 +81,7 @@ void change_binding(Control& control, const BindingChange& change,
   }
   if (!binding.to_exchange) {
     QueueRecord* queue = vhost->find_queue(binding.destination);
-    if (queue == nullptr || queue->from_arguments.delays) {
+    if (queue == nullptr || queue->from_arguments.delays || is_key_queue(binding.destination)) {
       return missing(config::no_queue_error(binding.destination, change.vhost));
     }
     if (queue->deleting) return queue->after_delete.push_back(again);

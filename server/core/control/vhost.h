@@ -48,7 +48,7 @@ struct QueueRecord {
   bool is_legacy = false;          // see QueueFlags::knows_redelivery_arguments
   bool logged_difference = false;  // a declaration of a legacy queue had other arguments
   bool deleting = false;
-  bool leaving = false;  // a delay queue whose exchange has gone
+  bool leaving = false;  // a delay queue or a key queue whose exchange has gone
   std::vector<std::function<void()>> after_delete;
 };
 
@@ -80,8 +80,9 @@ struct Vhost {
   ExchangeRecord* find_exchange(std::string_view exchange);
   QueueRecord* find_queue(const std::string& queue);
   QueueRecord* find_queue(const std::string& queue, const QueueId& id);
-  // Without the queues of delayed exchanges.
+  // Without the queues of delayed exchanges, and without key queues.
   std::size_t queue_count() const;
+  std::size_t key_queue_count() const;
 };
 
 // All vhosts, by name.

@@ -119,7 +119,8 @@ void Publisher::route_publish(queue::MessageRef message, bool replied) {
     gather = incoming_.reserve_gather();
     if (gather == nullptr) return refuse_gather();
   }
-  const std::vector<QueueId>& queues = incoming_.route(&message);
+  const std::vector<QueueId>& queues = incoming_.route(&message, mode_ == Mode::kTransaction);
+  const Claims claims = incoming_.take_claims();
   // A refusal may destroy the channel, and this object with it.
   Session& session = session_;
   const std::uint64_t rule_work = incoming_.routed().rule_work;
@@ -128,7 +129,7 @@ void Publisher::route_publish(queue::MessageRef message, bool replied) {
   } else if (!incoming_.fits_on_disk(*message, queues)) {
     fail(disk_full_error(message->body_size()));
   } else {
-    accept_publish(std::move(message), queues, replied, gather);
+    accept_publish(std::move(message), queues, replied, gather, claims);
   }
   // One read may bring thousands of messages. Rule work counts like fan-out, so that the loop
   // serves other clients between costly ones.
@@ -137,7 +138,7 @@ void Publisher::route_publish(queue::MessageRef message, bool replied) {
 }
 
 void Publisher::accept_publish(queue::MessageRef message, const std::vector<QueueId>& queues,
-                               bool replied, GatherPtr& gather) {
+                               bool replied, GatherPtr& gather, const Claims& claims) {
   const bool unroutable = queues.empty() && !replied;
   if (incoming_.exchange() != counted_exchange_) {
     pass_on_counts();
@@ -157,6 +158,7 @@ void Publisher::accept_publish(queue::MessageRef message, const std::vector<Queu
                              {},
                              std::move(gather)});
     if (incoming_.exchange().empty() && !replied) note_missing(&tx_publishes_.back().missing);
+    if (claims) tx_publishes_.back().route_again = incoming_.route_again();
     return;
   }
   routed.update_slip(&message);
@@ -165,7 +167,7 @@ void Publisher::accept_publish(queue::MessageRef message, const std::vector<Queu
   if (gather != nullptr) [[unlikely]]
     gathers_of(session_.loop()).open(std::move(gather), queues.size());
   if (!replied) remember_publish(*message, queues);
-  hand_out(message, queues, routed.duplicate);
+  hand_out(message, queues, claims);
 }
 
 void Publisher::remember_publish(const queue::Message& message,
@@ -176,19 +178,19 @@ void Publisher::remember_publish(const queue::Message& message,
 }
 
 void Publisher::hand_out(const queue::MessageRef& message, const std::vector<QueueId>& queues,
-                         bool duplicate) {
+                         const Claims& claims) {
   follow_route(queues);
   if (queues.size() > 1) session_.note_fan_out(queues.size());
   if (mode_ == Mode::kPlain) {
     bool refused = false;
-    publish_to(message, 0, queues, duplicate, &refused);
+    publish_to(message, 0, queues, claims, &refused);
     return;
   }
   // One more outcome than the queues give, settled last: whatever they answer in between, the tag
   // is not told before all of them were asked.
   const std::uint64_t tag = confirms_.add(1);
   bool refused = false;
-  const std::uint32_t pending = publish_to(message, tag, queues, duplicate, &refused);
+  const std::uint32_t pending = publish_to(message, tag, queues, claims, &refused);
   if (pending > 0) confirms_.expect_more(tag, pending);
   settle_publish(tag, !refused);
 }
@@ -204,10 +206,10 @@ void Publisher::follow_route(const std::vector<QueueId>& queues) {
 }
 
 std::uint32_t Publisher::publish_to(const queue::MessageRef& message, std::uint64_t publish_seq,
-                                    const std::vector<QueueId>& queues, bool duplicate,
+                                    const std::vector<QueueId>& queues, const Claims& claims,
                                     bool* refused) {
   const Published published =
-      enqueue_publish(session_, channel_.address(), publish_seq, message, queues, duplicate);
+      enqueue_publish(session_, channel_.address(), publish_seq, message, queues, claims);
   session_.note_published(published);
   *refused |= published.refused;
   return published.outcomes;

@@ -125,6 +125,11 @@ std::uint32_t Publisher::commit(bool* refused) {
   session_.loop().assert_home();
   std::uint32_t outcomes = 0;
   std::vector<PendingPublish> publishes = std::exchange(tx_publishes_, {});
+  for (PendingPublish& pending : publishes) {
+    if (!pending.route_again) continue;
+    pending.routed = pending.route_again(session_.loop(), *pending.message, &pending.queues);
+    *refused |= pending.routed.too_costly;
+  }
   find_queues_again(&publishes);
   for (PendingPublish& pending : publishes) {
     const bool unroutable =
@@ -136,7 +141,7 @@ std::uint32_t Publisher::commit(bool* refused) {
       gathers_of(session_.loop()).take_reply(session_.client().vhost_name(), pending.message);
     pending.routed.update_slip(&pending.message);
     pending.routed.remember(pending.message);
-    outcomes += publish_to(pending.message, 1, pending.queues, pending.routed.duplicate, refused);
+    outcomes += publish_to(pending.message, 1, pending.queues, pending.routed.claims, refused);
   }
   return outcomes;
 }
