@@ -171,6 +171,14 @@ def test_the_diagnosis_says_when_messages_match_no_consumer(api, connect):
     eventually(lambda: api("GET", "queues/%2F/q?explain=true")["trouble"] == "")
 
 
+def test_a_rule_with_wrong_quotes_is_logged_once_with_its_correction(api, connect):
+    channel = connect(api.daemon.address).channel()
+    declare(channel, "q")
+    for rule in ('key = "a"', 'key = "a"', "x-key = 'a'"):
+        channel.consume("q", arguments={"x-rule": rule})
+    assert api.daemon.wait_log('write "x-key"').count("write 'a' for text") == 1
+
+
 def test_a_backlog_on_the_disk_blocks_nobody_and_keeps_its_order_through_a_crash(start_daemon, connect):
     api = Api(start_daemon(QUICK_HASHES + "limits: {paging_budget: 1MiB}\n"))
     channel = connect(api.daemon.address).channel()

@@ -1,9 +1,13 @@
 #include "server/core/queues/consumer_dispatcher.h"
 
 #include <algorithm>
+#include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "config/model/router_binding.h"
+#include "config/rule/warnings.h"
 #include "server/core/queues/effects_lease.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/queue_host.h"
@@ -38,7 +42,21 @@ ConsumeResult ConsumerDispatcher::consume(const Consumer& consumer, Receiver* lo
   loop_.assert_home();
   if (auto error = host_.check_owner(consumer.to.connection)) return {std::move(error), {}, 0};
   if (auto error = check_consumer(consumer, global_prefetch)) return {std::move(error), {}, 0};
+  log_rule_warnings(consumer);
   return {std::nullopt, add_link(consumer, local, global_prefetch), host_.ack_timeout_ms()};
+}
+
+void ConsumerDispatcher::log_rule_warnings(const Consumer& consumer) {
+  const auto rule = protocol::FieldTable(consumer.arguments).find(config::kRuleArgument);
+  if (!rule) return;
+  const std::vector<std::string> warnings = config::rule::warnings(rule->payload);
+  const std::size_t hash = std::hash<std::string_view>()(rule->payload);
+  if (warnings.empty() || std::exchange(last_warned_rule_, hash) == hash) return;
+  for (const std::string& warning : warnings) {
+    log_of(LogArea::kQueue)
+        .warn("check the rule of consumer '{}' of queue '{}' in vhost '{}': {}", consumer.tag,
+              host_.identity().name, host_.identity().vhost, warning);
+  }
 }
 
 ConsumerId ConsumerDispatcher::add_link(const Consumer& consumer, Receiver* local,

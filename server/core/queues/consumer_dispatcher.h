@@ -122,6 +122,10 @@ class ConsumerDispatcher {
 
   ConsumerId add_link(const Consumer& consumer, Receiver* local, std::uint16_t global_prefetch);
 
+  void log_rule_warnings(const Consumer& consumer);
+
+  // The hash of its text. Workers that share a rule, or that reconnect, cause one warning.
+  std::size_t last_warned_rule_ = 0;
   Links links_;
   std::shared_ptr<InnerConsumer> inner_;  // If set, it has the only link.
 };

@@ -120,6 +120,12 @@ class QueueAnswer {
         .field("message_bytes_paged_out", state.bytes_of(depth.paged));
     if (state.stream) write_stream(out, *state.stream);
     if (depth.dead > 0) out.field("messages_dlx", depth.dead);
+    if (const auto& selection = state.selection) {
+      out.field("messages_delayed", selection->delayed)
+          .field("messages_unmatched", selection->unmatched)
+          .field("message_groups", selection->groups)
+          .field("rule_work_exceeded", selection->too_costly);
+    }
     const double capacity = state.could_deliver ? 1 : 0;
     out.field("consumers", depth.consumers)
         .field("consumer_capacity", capacity)

@@ -4,8 +4,11 @@
 #include <cmath>
 #include <fmt/format.h>
 #include <map>
+#include <set>
 #include <utility>
 
+#include "config/model/router_binding.h"
+#include "protocol/utf8.h"
 #include "server/management/ui/texts.h"
 
 namespace leveret::server {
@@ -14,7 +17,7 @@ namespace {
 constexpr std::int64_t kMinuteMs = 60'000;
 constexpr auto kTroubles =
     std::to_array<std::string_view>({"full", "undeliverable", "paused", "stuck", "redelivers",
-                                     "dead_letters", "no_consumer", "grows"});
+                                     "dead_letters", "no_consumer", "unmatched", "grows"});
 
 // Applies Little's law. The short period suits a consumer that has just started, and the long
 // period suits a slow one.
@@ -67,6 +70,7 @@ bool QueueDiagnosis::is(std::string_view what) const {
   const bool unserved = depth_.ready > 0 && depth_.consumers == 0;
   if (what == "dead_letters") return unserved && queue_.state.head_is_dead_letter;
   if (what == "no_consumer") return unserved;
+  if (what == "unmatched") return selection_.unmatched > 0;
   if (what != "grows")
     throw std::invalid_argument(
         fmt::format("only should be not_empty, {}", fmt::join(kTroubles, ", ")));
@@ -89,8 +93,8 @@ Severity QueueDiagnosis::severity() const {
   const std::string_view what = trouble();
   if (what.empty()) return Severity::kNone;
   if (what == "paused") return Severity::kNotice;
-  return (what == "dead_letters" || what == "no_consumer") && in_ == 0 ? Severity::kNotice
-                                                                       : Severity::kWarning;
+  const bool only_waits = what == "dead_letters" || what == "no_consumer" || what == "unmatched";
+  return only_waits && in_ == 0 ? Severity::kNotice : Severity::kWarning;
 }
 
 std::int64_t QueueDiagnosis::weight() const {
@@ -138,7 +142,33 @@ std::string QueueDiagnosis::describe_consumers(const std::vector<ConsumerRow>& c
                       {"time", duration_text(each.value_or(0))}});
 }
 
+std::string QueueDiagnosis::describe_rules(const std::vector<ConsumerRow>& consumers) const {
+  constexpr std::size_t kRulesMax = 3;
+  constexpr std::size_t kRuleBytesShown = 200;
+  std::set<std::string> rules;
+  for (const ConsumerRow& row : consumers) {
+    const auto rule = protocol::FieldTable(row.consumer->arguments).find(config::kRuleArgument);
+    if (!rule || !row.is_active() || rules.size() == kRulesMax) continue;
+    rules.emplace(rule->payload.substr(0, protocol::utf8_cut(rule->payload, kRuleBytesShown)));
+  }
+  if (rules.empty()) return "";
+  const std::string list = fmt::format("{}", fmt::join(rules, "; "));
+  return " " + format_text("why.rules", {{"rules", list}});
+}
+
 std::string QueueDiagnosis::reason(const std::vector<ConsumerRow>& consumers) const {
+  std::string text = main_reason(consumers);
+  if (selection_.delayed > 0) text += " " + format_text("why.delayed", {{"n", selection_.delayed}});
+  if (settings_.group_by && queue_.state.could_deliver &&
+      depth_.ready > selection_.delayed + selection_.unmatched) {
+    text += " " + format_text("why.groups", {{"n", selection_.groups}});
+  }
+  if (selection_.too_costly > 0 && selection_.unmatched > 0)
+    text += " " + format_text("why.costly_selector", {{"n", selection_.too_costly}});
+  return text;
+}
+
+std::string QueueDiagnosis::main_reason(const std::vector<ConsumerRow>& consumers) const {
   if (const auto& stream = queue_.state.stream) {
     const bool is_bounded = settings_.max_age_ms || settings_.max_length_bytes;
     return format_text(is_bounded ? "why.stream" : "why.endless_stream",
@@ -160,6 +190,8 @@ std::string QueueDiagnosis::reason(const std::vector<ConsumerRow>& consumers) co
     if (policy == nullptr) return format_text("why.paused", values);
     return format_text("why.paused_by_policy", {{"n", depth_.ready}, {"name", policy->name}});
   }
+  if (what == "unmatched")
+    return format_text("why.unmatched", {{"n", selection_.unmatched}}) + describe_rules(consumers);
   if (what == "grows") return describe_flow("why.grows") + " " + describe_consumers(consumers);
   if (what == "stuck")
     return format_text("why.stuck", values) + " " + describe_consumers(consumers);

@@ -20,7 +20,8 @@ class QueueDiagnosis {
   QueueDiagnosis(const QueueRow& queue, Trend trend, std::int64_t unserved_ms);
 
   // Returns the first problem that applies: "full", "undeliverable", "paused", "stuck",
-  // "redelivers", "dead_letters", "no_consumer" or "grows". The result is empty if none does.
+  // "redelivers", "dead_letters", "no_consumer", "unmatched" or "grows". The result is empty if
+  // none does.
   std::string_view trouble() const;
   // Tests for one of these problems, or for "not_empty". Throws std::invalid_argument for any other
   // word.
@@ -36,12 +37,17 @@ class QueueDiagnosis {
   // Whether the queue only holds messages until they expire into another queue or become due.
   bool is_delay_queue() const;
   bool is_full() const;
+  std::string main_reason(const std::vector<ConsumerRow>& consumers) const;
+  // Empty, or a sentence with a leading space.
+  std::string describe_rules(const std::vector<ConsumerRow>& consumers) const;
   std::string describe_flow(std::string_view key) const;
   std::string describe_consumers(const std::vector<ConsumerRow>& consumers) const;
 
   const QueueRow& queue_;
   const queue::QueueCounts& depth_ = queue_.state.depth;
   const config::QueueSettings& settings_ = queue_.listed.settings;
+  const queue::SelectionCounts selection_ =
+      queue_.state.selection.value_or(queue::SelectionCounts());
   const Trend trend_;
   const std::int64_t unserved_ms_;
   const std::int64_t in_ = trend_.last_minute(Count::kPublish);

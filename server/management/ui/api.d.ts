@@ -53,7 +53,9 @@ type Queue = Resource &
   Numbers<
     'consumers' | 'change_per_minute' | 'memory' | 'message_bytes' | 'messages_persistent' | 'messages_paged_out'
   > & {
-    trouble: '' | 'full' | 'undeliverable' | 'paused' | 'stuck' | 'redelivers' | 'dead_letters' | 'no_consumer' | 'grows';
+    trouble:
+      | '' | 'full' | 'undeliverable' | 'paused' | 'stuck' | 'redelivers' | 'dead_letters' | 'no_consumer' | 'unmatched'
+      | 'grows';
     severity: Severity | 'none';
     reason: string;
     may_send: boolean;

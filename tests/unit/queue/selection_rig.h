@@ -29,6 +29,7 @@ class NameReader final : public FieldReader, private config::rule::FieldSource {
     if (text == "costly") budget().spend(2 * config::rule::kMessageWorkMax);
     return text.empty() ? config::rule::Value() : config::rule::Value::of_text(text);
   }
+  config::rule::Elements get_each(const config::rule::Field&) override { return {}; }
 
   const Message* message_ = nullptr;
 };
