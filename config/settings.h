@@ -106,11 +106,16 @@ struct Limits {
   std::optional<std::uint64_t> paging_budget_bytes;
   // Output that waits for one connection before its consumers are no longer fed.
   std::uint32_t output_buffer_bytes = 524288;
+  // Open gathers of the whole broker, and the bytes that they hold; empty: as the memory watermark
+  // allows.
+  std::uint32_t gather_max = 100000;
+  std::optional<std::uint64_t> gather_memory_bytes;
 };
 
 // Where Leveret means to do better than RabbitMQ, and can be told to do the same.
 struct Compatibility {
   OverflowDrops overflow_drops = OverflowDrops::kLowestPriority;
+  bool rabbitmq4_quorum_queues = false;  // see use_rabbitmq4_defaults()
   // 406 as from RabbitMQ 4; else the connection is closed with 503, as by RabbitMQ 3.
   bool unknown_exchange_type_closes_channel = false;
   std::string

@@ -12,8 +12,17 @@
 
 namespace leveret::exchange {
 
+class DeduplicationClaims;
 struct MatchContext;
 struct RouterCounters;
+
+// The key by which x-routing-slip exchanges route. Where an entry is missing, the next line
+// applies.
+enum class SlipStep : std::uint8_t {
+  kLastDone,  // The last entry of x-routing-slip-done, for a message that repeats its step.
+  kNext,      // The first entry of x-routing-slip.
+  kRoutingKey,
+};
 
 struct RouteRequest {
   std::string_view exchange = {};
@@ -34,10 +43,14 @@ struct RouteRequest {
   // message goes to the alternate exchange alone, and if it is mandatory not even there.
   bool require_all = false;
   bool mandatory = false;
+  SlipStep slip_step = SlipStep::kNext;
   // Gets the exchanges that were asked, unless it is null.
   std::vector<ExchangeSlot>* visited = nullptr;
   // What the rules of all x-routers on its way may spend together.
   std::uint64_t work_max = config::rule::kMessageWorkMax;
+  // Deduplicating exchanges let the message pass and claim nothing. If take_claims() is not null
+  // afterwards, the caller routes the message again before it publishes it.
+  bool deduplicate_later = false;
 };
 
 enum class RouteStatus : std::uint8_t {
@@ -63,10 +76,10 @@ struct RouteOutcome {
   bool cacheable = true;
   // An x-delayed-message keeps it for now.
   bool delayed = false;
+  // A binding of an x-routing-slip exchange has matched the next step of the message's slip.
+  bool took_slip_step = false;
   // One of the queues is a router's control queue.
   bool to_control_queue = false;
-  // An x-message-deduplication exchange on its way has seen its value before.
-  bool duplicate = false;
 };
 
 // Finds the queues a message goes to: bindings, exchange-to-exchange bindings, alternate exchanges.
@@ -89,6 +102,9 @@ class Router {
                      std::vector<QueueId>* queues);
   // Those that are to remember the message of the last route().
   const std::vector<std::shared_ptr<History>>& histories() const;
+  // What the message of the last route() has found in deduplicating exchanges; null if it has met
+  // none. Claims that nobody takes are released by the next route().
+  std::shared_ptr<DeduplicationClaims> take_claims();
   // What rules have spent in the last route().
   std::uint64_t rule_work() const;
   // REQUIRES: the last route() was kTooCostly, and its snapshot is still alive.

@@ -45,24 +45,37 @@ void MessageQueue::reject(MessageSeq seq, Effects* effects) {
   }
 }
 
-void MessageQueue::requeue(std::span<const MessageSeq> seqs, Effects* effects) {
+void MessageQueue::requeue(std::span<const MessageSeq> seqs, ReturnKind kind, MonotonicMs now,
+                           Effects* effects) {
   for (MessageSeq seq : seqs) {
     auto unacked = take_unacked(seq);
     if (!unacked) continue;
     Entry entry = std::move(unacked->entry);
     entry.redelivered = true;
-    ++entry.delivery_count;
-    if (settings_.delivery_limit && *settings_.delivery_limit >= 0 &&
+    const bool counts = kind == ReturnKind::kFailed || !settings_.counts_only_failures;
+    if (counts) ++entry.delivery_count;
+    if (counts && settings_.delivery_limit && *settings_.delivery_limit >= 0 &&
         entry.delivery_count > static_cast<std::uint64_t>(*settings_.delivery_limit)) {
       discard(entry, DeadLetterReason::kDeliveryLimit, effects);
       continue;
     }
+    std::optional<MonotonicMs> due;
+    if (selection_) {
+      const auto delay = retry_delay(settings_, kind == ReturnKind::kFailed, entry.delivery_count);
+      if (delay > 0) due = now + delay;
+      if (due && entry.appended) write_retry_time(entry, *due);
+    }
     // Its count must survive, too.
-    if (settings_.delivery_limit && entry.appended) paged_.append_again(entry, effects);
-    paged_.add_deadline(entry);
-    ready_.put_back(std::move(entry));
+    if (settings_.uses_delivery_count() && entry.appended) paged_.append_again(entry, effects);
+    put_back(std::move(entry), due);
   }
   enforce_limits(effects);
+}
+
+void MessageQueue::put_back(Entry entry, std::optional<MonotonicMs> due) {
+  if (selection_) selection_->note_returned(entry, due);
+  paged_.add_deadline(entry);
+  ready_.put_back(std::move(entry));
 }
 
 void MessageQueue::release(std::span<const MessageSeq> seqs, Effects* effects) {
@@ -78,8 +91,7 @@ void MessageQueue::release(std::span<const MessageSeq> seqs, Effects* effects) {
 void MessageQueue::undeliver(MessageSeq seq) {
   auto unacked = take_unacked(seq);
   if (!unacked) return;
-  paged_.add_deadline(unacked->entry);
-  ready_.put_back(std::move(unacked->entry));
+  put_back(std::move(unacked->entry));
 }
 
 void MessageQueue::apply_settings(const config::QueueSettings& settings, MonotonicMs now,
@@ -87,8 +99,12 @@ void MessageQueue::apply_settings(const config::QueueSettings& settings, Monoton
   const bool ttl_changed = settings.message_ttl_ms != settings_.message_ttl_ms;
   // As in RabbitMQ, a queue that was idle before has all of its new time.
   if (settings.expires_ms != settings_.expires_ms) last_used_ = now;
+  const bool groups_changed = settings.group_by != settings_.group_by;
   settings_ = settings;
+  consumers_.set_queue_paused(settings_.paused);
+  if (settings_.paused) held_back_ = false;
   apply_deduplication();
+  apply_selection_settings(groups_changed, now);
   if (ttl_changed) {
     deadlines_.clear();
     paged_.review_deadlines();
@@ -212,6 +228,8 @@ std::optional<MonotonicMs> MessageQueue::soonest_deadline() const {
   if (next) next = std::max(*next, expires_next_at_);
   next = paged_.next_look(next);
   if (dead_.retry_at() != kNever) next = std::min(next.value_or(kNever), dead_.retry_at());
+  if (selection_ && selection_->next_retry() != kNever)
+    next = std::min(next.value_or(kNever), selection_->next_retry());
   if (settings_.expires_ms && consumers_.empty()) {
     const MonotonicMs unused_at = last_used_ + *settings_.expires_ms;
     next = next ? std::min(*next, unused_at) : unused_at;
@@ -221,6 +239,7 @@ std::optional<MonotonicMs> MessageQueue::soonest_deadline() const {
 
 void MessageQueue::on_timer(MonotonicMs now, Effects* effects) {
   expire(now, effects);
+  if (selection_) selection_->end_waits(now);
   dead_.retry(now, effects);
   if (!settings_.expires_ms || !consumers_.empty()) return;
   if (last_used_ + *settings_.expires_ms > now) return;

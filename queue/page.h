@@ -42,6 +42,8 @@ class SeqSet {
   std::uint64_t first() const { return first_; }
   std::uint64_t last() const { return last_; }
   bool contains(std::uint64_t seq) const;
+  // The lowest seq in the set that is at least `seq`.
+  std::optional<std::uint64_t> first_from(std::uint64_t seq) const;
   std::uint64_t size() const;
   // Bit i of the whole stands for first() + i.
   const std::vector<std::uint64_t>& words() const { return words_; }
@@ -107,11 +109,14 @@ struct Page {
   MonotonicMs own_expiry_min = kNever;  // by the messages' own expiration
   // Messages due before this are in the queue's memory, too; without a value: none is.
   std::optional<MonotonicMs> unread_due;
+  bool implicit_priorities = false;  // `level` comes from implicit_priority_of()
   bool resident = false;
   bool stored = false;
-  bool failed = false;    // could not be written; `run` stays
-  bool loading = false;   // kPageIn is under way
-  PageLocation location;  // if stored
+  bool failed = false;     // could not be written; `run` stays
+  bool loading = false;    // kPageIn is under way
+  bool fetched = false;    // Its messages are, or will be, loose entries of the ready list.
+  bool unchanged = false;  // It is fetched, and none of its messages has been returned since.
+  PageLocation location;   // if stored
   // What is to be written; null once stored.
   std::shared_ptr<const std::vector<Entry>> run;
 };

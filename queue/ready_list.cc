@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/base/assert.h"
+#include "queue/implicit_priority.h"
 
 namespace leveret::queue {
 namespace {
@@ -27,14 +28,17 @@ bool holds(const Ring<Entry>& ring, std::size_t begin, std::uint64_t bytes) {
 
 }  // namespace
 
-ReadyList::ReadyList(std::uint8_t priority_max) : levels_(std::size_t{priority_max} + 1) {}
+ReadyList::ReadyList(std::uint8_t priority_max, bool implicit_priorities)
+    : levels_(std::size_t{priority_max} + 1), implicit_priorities_(implicit_priorities) {}
 
 std::size_t ReadyList::level_of(const Message& message) const {
-  return std::min<std::size_t>(message.priority(), levels_.size() - 1);
+  const std::uint8_t priority =
+      implicit_priorities_ ? implicit_priority_of(message) : message.priority();
+  return std::min<std::size_t>(priority, levels_.size() - 1);
 }
 
-ReadyList::Level& ReadyList::level_for(std::uint8_t priority) {
-  const std::size_t at = std::min<std::size_t>(priority, levels_.size() - 1);
+ReadyList::Level& ReadyList::level_for(const Message& message) {
+  const std::size_t at = level_of(message);
   highest_ = std::max(highest_, at);
   return levels_[at];
 }
@@ -51,7 +55,7 @@ void ReadyList::note_removed(Level& level, const Entry& entry) {
 }
 
 void ReadyList::push(Entry entry) {
-  Level& level = level_for(entry.message->priority());
+  Level& level = level_for(*entry.message);
   note_added(entry);
   ++level.count;
   Ring<Entry>& ring = level.pages.empty() ? level.head : level.tail;
@@ -59,7 +63,7 @@ void ReadyList::push(Entry entry) {
 }
 
 void ReadyList::put_back(Entry entry) {
-  Level& level = level_for(entry.message->priority());
+  Level& level = level_for(*entry.message);
   note_added(entry);
   ++level.count;
   const std::uint64_t seq = entry.seq.value;
@@ -137,6 +141,10 @@ std::size_t ReadyList::places() const {
 }
 
 std::optional<Entry> ReadyList::take(MessageSeq seq, std::uint8_t priority) {
+  // 0 may stand for a message without a priority.
+  if (implicit_priorities_ && priority == 0) {
+    if (auto entry = take(seq, kImplicitPriorityDefault)) return entry;
+  }
   Level& level = levels_[std::min<std::size_t>(priority, levels_.size() - 1)];
   if (const auto at = level.returned.find(seq.value); at != level.returned.end()) {
     Entry entry = std::move(at->second);
@@ -319,6 +327,13 @@ void ReadyList::pages_gone(Level& level) {
 std::size_t ReadyList::place_of(const Ring<Entry>& ring, MessageSeq seq) {
   std::size_t low = 0;
   std::size_t high = ring.size();
+  if (high == 0 || seq <= ring[0].seq) return 0;
+  // Seqs are often consecutive, and they always increase.
+  const std::uint64_t distance = seq.value - ring[0].seq.value;
+  if (distance < high) {
+    if (ring[distance].seq == seq) return distance;
+    high = distance;
+  }
   while (low < high) {
     const std::size_t middle = low + (high - low) / 2;
     if (ring[middle].seq < seq) {
@@ -333,17 +348,79 @@ std::size_t ReadyList::place_of(const Ring<Entry>& ring, MessageSeq seq) {
 void ReadyList::copy_between(std::size_t level, MessageSeq after, MessageSeq before,
                              std::size_t most, std::vector<Entry>* out) const {
   const Level& from = levels_[level];
+  const auto begin = std::ssize(*out);
+  std::size_t limit = most;
   const auto copy = [&](const Entry& entry) {
-    if (entry.seq >= before || out->size() >= most) return false;
+    if (entry.seq >= before || out->size() >= limit) return false;
     if (entry.message) out->push_back(entry);
     return true;
   };
   auto back = from.returned.upper_bound(after.value);
   while (back != from.returned.end() && copy(back->second)) ++back;
+  // Loose entries may lie between those of the rings.
+  const auto middle = std::ssize(*out);
+  limit += static_cast<std::size_t>(middle - begin);
   for (const Ring<Entry>* ring : {&from.head, &from.tail}) {
     std::size_t at = place_of(*ring, MessageSeq(after.value + 1));
     while (at < ring->size() && copy((*ring)[at])) ++at;
   }
+  std::inplace_merge(out->begin() + begin, out->begin() + middle, out->end(),
+                     [](const Entry& a, const Entry& b) { return a.seq < b.seq; });
+  out->resize(std::min(out->size(), std::max(most, static_cast<std::size_t>(begin))));
+}
+
+const Entry* ReadyList::first_from(std::size_t level, MessageSeq from) const {
+  const Level& in = levels_[level];
+  const auto loose_entry = in.returned.lower_bound(from.value);
+  const Entry* first = loose_entry == in.returned.end() ? nullptr : &loose_entry->second;
+  for (const Ring<Entry>* ring : {&in.head, &in.tail}) {
+    for (std::size_t at = place_of(*ring, from); at < ring->size(); ++at) {
+      const Entry& entry = (*ring)[at];
+      if (first != nullptr && first->seq <= entry.seq) return first;
+      if (entry.message) return &entry;
+    }
+  }
+  return first;
+}
+
+void ReadyList::loosen(std::size_t level) {
+  Level& in = levels_[level];
+  for (Ring<Entry>* ring : {&in.head, &in.tail}) {
+    for (std::size_t i = 0; i < ring->size(); ++i) {
+      Entry& entry = (*ring)[i];
+      const std::uint64_t seq = entry.seq.value;
+      if (entry.message) in.returned.emplace_hint(in.returned.end(), seq, std::move(entry));
+    }
+    ring->clear();
+  }
+}
+
+void ReadyList::add_loose(std::size_t level, std::vector<Entry> entries) {
+  if (entries.empty()) return;
+  Level& in = levels_[level];
+  const auto behind = in.returned.upper_bound(entries.back().seq.value);
+  for (Entry& entry : entries) {
+    note_added(entry);
+    ++in.count;
+    const std::uint64_t seq = entry.seq.value;
+    in.returned.emplace_hint(behind, seq, std::move(entry));
+  }
+}
+
+std::vector<Entry> ReadyList::take_loose(std::size_t level, std::uint64_t first,
+                                         std::uint64_t last) {
+  Loose& entries = levels_[level].returned;
+  std::vector<Entry> run;
+  for (auto at = entries.lower_bound(first); at != entries.end() && at->first <= last;) {
+    run.push_back(std::move(at->second));
+    at = entries.erase(at);
+  }
+  return run;
+}
+
+void ReadyList::insert_page_at(std::size_t level, std::size_t index, PageNumber page) {
+  std::deque<PageNumber>& numbers = levels_[level].pages;
+  numbers.insert(numbers.begin() + static_cast<std::ptrdiff_t>(index), page);
 }
 
 }  // namespace leveret::queue

@@ -11,7 +11,9 @@
 #include "config/restart_only.h"
 #include "server/core/alarms/alarms.h"
 #include "server/core/clients/loop_connections.h"
+#include "server/core/clients/loop_gathers.h"
 #include "server/core/control/control.h"
+#include "server/core/control/key_queues.h"
 #include "server/core/control/load.h"
 #include "server/core/control/queue_deletion.h"
 #include "server/core/credentials/certificate_renewal.h"
@@ -59,7 +61,7 @@ std::string password_mechanisms(const config::LoginMethods& methods) {
 }
 
 // The store has given the loop its TurnJournal.
-void add_parts(Loop& loop, RunningStore& store) {
+void add_parts(Loop& loop, RunningStore& store, const std::shared_ptr<GatherUsage>& gather_usage) {
   add_stream_part(loop, store.streams());
   loop.add_part<LoopRoutes>(loop);
   loop.add_part<Paging>(loop);
@@ -69,6 +71,8 @@ void add_parts(Loop& loop, RunningStore& store) {
     });
   });
   loop.add_part<Users>();
+  // It must outlive the connections, whose transactions may hold gathers.
+  loop.add_part<LoopGathers>(loop, gather_usage);
   loop.add_part<LoopConnections>(loop);
 }
 
@@ -106,8 +110,9 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
       .failed = [this] { on_store_failed(); }};
   store_ = std::make_unique<RunningStore>(loops_, settings.data_dir, settings.durability,
                                           memory.journal, events, replication_.store);
+  const auto gather_usage = std::make_shared<GatherUsage>();
   for (std::uint16_t i = 0; i < loops_.count(); ++i) {
-    add_parts(loops_.at(i), *store_);
+    add_parts(loops_.at(i), *store_, gather_usage);
     if (const auto* lease = replication_.controls.lease_until)
       queues_of(loops_.at(i)).set_lease(*lease);
   }
@@ -131,6 +136,7 @@ config::StoredDefinitions Broker::load_database() {
   database_->avoid_store_ids(std::max(store_->store().last_id(), store_->streams().last_id()));
   control_loop().add_part<Routers>(control_loop().add_part<Control>(control_loop(), *database_));
   load_definitions(control(), stored);
+  restore_key_queues(control(), store_->store());
   registry_ = std::make_unique<Registry>(control(), stored, source_.file,
                                          std::bind_front(&Broker::publish_users, this));
   return stored;
@@ -303,6 +309,10 @@ void Broker::publish_settings() {
   loops_.send_to_all(control_loop(), [settings](Loop& loop) {
     paging_of(loop).set_plan(settings->memory);
     connections_of(loop).set_settings(settings);
+    const MemoryPlan& memory = settings->memory;
+    gathers_of(loop).set_limits({.gathers = settings->limits.gather_max,
+                                 .bytes = memory.gathers,
+                                 .answer_bytes = std::min(memory.message, memory.gathers)});
   });
 }
 

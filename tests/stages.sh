@@ -132,7 +132,7 @@ unit_tests() {
 # The release build runs more seeds than the sanitizers, and each property a hundred times.
 sanitized_unit_tests() {
   LEVERET_SIM_SEEDS=$(by_length 500 2000) LEVERET_SIM_CLUSTER_SEEDS=$(by_length 100 500) \
-    RC_PARAMS=max_success=$(by_length 20 100) unit_tests "$1"
+    LEVERET_SIM_KEY_SEEDS=$(by_length 30 200) RC_PARAMS=max_success=$(by_length 20 100) unit_tests "$1"
 }
 
 # wire_tests BUILD LOOPS FILES OPTION...: FILES is a pattern of their names. The tests wait more than they work, so
@@ -224,7 +224,7 @@ stage_cluster() { npm_install tests/interop/node && cluster_tests full 1; }
 stage_wire_follower() {
   local names='confirms|tx|get|large_messages|frame_max|framing_errors|exclusive|qos|direct_reply_to|permissions'
   local files
-  names+='|recover|mandatory|negotiation|stream_clients'
+  names+='|recover|mandatory|negotiation|stream_clients|gather'
   mapfile -t files < <(find tests/integration -name 'test_*.py' | grep -E "$(by_length "test_($names)[.]py" .)" | sort)
   use_daemon full && LEVERET_TEST_THROUGH_FOLLOWER=1 pytest "${files[@]}"
 }

@@ -6,7 +6,9 @@
 #include <map>
 #include <utility>
 
+#include "config/model/exchange_rules.h"
 #include "config/model/policy_keys.h"
+#include "config/model/redelivery_keys.h"
 #include "config/model/stream_arguments.h"
 
 namespace leveret::config {
@@ -25,6 +27,7 @@ constexpr std::string_view kDeadLetterRoutingKey = "dead-letter-routing-key";
 constexpr std::string_view kDeadLetterStrategy = "dead-letter-strategy";
 constexpr std::string_view kMessageDeduplication = "x-message-deduplication";
 constexpr std::string_view kOverflow = "overflow";
+constexpr std::string_view kPausedKey = "paused";
 
 struct NumberKey {
   std::string_view name;
@@ -34,6 +37,8 @@ struct NumberKey {
 };
 constexpr NumberKey kNumbers[] = {
     {"consumer-timeout", &QueueSettings::consumer_timeout_ms},
+    {kRetryMaxKey, &QueueSettings::retry_max_ms},
+    {kRetryMinKey, &QueueSettings::retry_min_ms},
     {"delivery-limit", &QueueSettings::delivery_limit},
     {"expires", &QueueSettings::expires_ms, kExpiryMaxMs},
     {"max-age", &QueueSettings::max_age_ms},
@@ -81,7 +86,9 @@ void add_claims(const AppliedPolicies& policies, std::uint8_t types, Policy Clai
   for (const Policy& policy : policies) {
     for (const FieldTable::Entry& entry : FieldTable(policy->definition)) {
       const PolicyKey* key = find_policy_key(entry.name);
-      if (key == nullptr || (key->types & types) == 0) continue;
+      if (key == nullptr || (reached_types(*key, policy->apply_to) & types) == 0) continue;
+      if (key->was_unchecked && !key->fits(entry.value)) continue;
+      if (key->name == kRetryTypeKey && lacks_retry_min(FieldTable(policy->definition))) continue;
       Policy& strongest = (*claims)[key->name].*holder;
       if (!strongest) strongest = policy;
     }
@@ -101,6 +108,8 @@ ClaimsByKey claims_on_queue(const QueueSettings& from_arguments, const Effective
   if (from_arguments.dead_letter_exchange) claims[kDeadLetterExchange].argument = true;
   if (from_arguments.dead_letter_routing_key) claims[kDeadLetterRoutingKey].argument = true;
   if (from_arguments.dead_letter_strategy) claims[kDeadLetterStrategy].argument = true;
+  if (from_arguments.group_by) claims[kGroupByKey].argument = true;
+  if (from_arguments.retry_type) claims[kRetryTypeKey].argument = true;
   return claims;
 }
 
@@ -144,6 +153,11 @@ void take_string(std::string_view key, Source source, const Claims& claims,
   if (source == Source::kPolicy) *to = string_in(claims.policy, key);
 }
 
+bool pauses_queues(const Policy& policy) {
+  const auto value = value_in(policy, kPausedKey);
+  return value && value->boolean().value_or(false);
+}
+
 // Sets what the key steers in *settings.
 Source settle(std::string_view key, const Claims& claims, QueueSettings* settings) {
   for (const NumberKey& number : kNumbers) {
@@ -160,6 +174,12 @@ Source settle(std::string_view key, const Claims& claims, QueueSettings* setting
     }
     return source;
   }
+  // Whoever pauses the queue wins.
+  if (key == kPausedKey) {
+    settings->paused |= pauses_queues(claims.policy) || pauses_queues(claims.operator_policy);
+    return !claims.policy || pauses_queues(claims.operator_policy) ? Source::kOperatorPolicy
+                                                                   : Source::kPolicy;
+  }
   // The plugin looks at the policy first.
   if (key == kMessageDeduplication && claims.policy) {
     settings->deduplicates = value_in(claims.policy, key)->boolean().value_or(false);
@@ -171,6 +191,10 @@ Source settle(std::string_view key, const Claims& claims, QueueSettings* setting
     take_string(key, source, claims, &settings->dead_letter_exchange);
   } else if (key == kDeadLetterRoutingKey) {
     take_string(key, source, claims, &settings->dead_letter_routing_key);
+  } else if (key == kGroupByKey) {
+    take_string(key, source, claims, &settings->group_by);
+  } else if (key == kRetryTypeKey && source != Source::kArgument) {
+    settings->retry_type = read_retry_type(*value_in(from(source, key, claims).policy, key));
   } else if (key == kDeadLetterStrategy && source == Source::kPolicy) {
     settings->dead_letter_strategy = string_in(claims.policy, key) == "at-least-once"
                                          ? DeadLetterStrategy::kAtLeastOnce
@@ -197,6 +221,11 @@ const EffectiveKey* EffectivePolicy::find(std::string_view name) const {
   const auto at = std::find_if(keys.begin(), keys.end(),
                                [&](const EffectiveKey& key) { return key.name == name; });
   return at == keys.end() ? nullptr : &*at;
+}
+
+const PolicyDefinition* EffectivePolicy::pausing_policy() const {
+  const EffectiveKey* key = find(kPausedKey);
+  return key != nullptr && pauses_queues(key->policy) ? key->policy.get() : nullptr;
 }
 
 std::string EffectivePolicy::to_text() const {
@@ -228,6 +257,16 @@ EffectiveQueue effective_queue(const QueueSettings& from_arguments, AppliedPolic
   return result;
 }
 
+void use_rabbitmq4_defaults(EffectiveQueue* queue) {
+  constexpr std::int64_t kDeliveryLimit = 20;
+  QueueSettings& settings = queue->settings;
+  if (settings.type != QueueType::kQuorum) return;
+  settings.counts_only_failures = true;
+  settings.implicit_priorities = !settings.max_priority;
+  if (!settings.declines_delivery_limit && queue->policy.find("delivery-limit") == nullptr)
+    settings.delivery_limit = kDeliveryLimit;
+}
+
 EffectiveExchange effective_exchange(const std::optional<std::string>& alternate_argument,
                                      AppliedPolicies policies,
                                      protocol::FieldTable router_arguments) {
@@ -237,6 +276,7 @@ EffectiveExchange effective_exchange(const std::optional<std::string>& alternate
   ClaimsByKey claims;
   add_claims(result.policy.policies, PolicyKey::kNoStreams, &Claims::policy, &claims);
   if (alternate_argument) claims[kAlternateKey].argument = true;
+  if (router_arguments.find("x-cache-persistence")) claims[kCachePersistenceKey].argument = true;
   for (const std::string_view key : kRouterKeys) {
     if (router_arguments.find(key)) claims[key].argument = true;
   }

@@ -3,6 +3,7 @@
 #include <array>
 #include <initializer_list>
 
+#include "config/model/redelivery_keys.h"
 #include "config/model/router_settings.h"
 #include "protocol/erlang_text.h"
 #include "protocol/limits.h"
@@ -61,6 +62,9 @@ constexpr PolicyKey router_key(std::string_view what) {
 bool a_strategy(const FieldValue& value) {
   return one_of(value, {"at-most-once", "at-least-once"});
 }
+bool a_cache_persistence(const FieldValue& value) {
+  return one_of(value, {"memory", "disk"});
+}
 bool a_queue_mode(const FieldValue& value) {
   return one_of(value, {"default", "lazy"});
 }
@@ -84,6 +88,15 @@ bool a_max_age(const FieldValue& value) {
 bool an_overflow(const FieldValue& value) {
   return one_of(value, {"drop-head", "reject-publish", "reject-publish-dlx"});
 }
+bool a_group_field(const FieldValue& value) {
+  return value.string() && group_field_problem(value.payload).empty();
+}
+bool a_retry_type(const FieldValue& value) {
+  return read_retry_type(value).has_value();
+}
+bool a_retry_wait(const FieldValue& value) {
+  return read_retry_wait(value).has_value();
+}
 
 using Key = PolicyKey;
 
@@ -91,19 +104,23 @@ using Key = PolicyKey;
 // that existing policies load, and do nothing; those with `any` whatever they say.
 constexpr auto kPolicyKeys = std::to_array<PolicyKey>({
     {"alternate-exchange", Key::kNoStreams, false, a_string, "alternate exchange name"},
+    {"cache-persistence", Key::kNoStreams, false, a_cache_persistence, "cache persistence"},
     {"consumer-disconnected-timeout", Key::kQuorumOnly, false, any, ""},
     {"consumer-timeout", Key::kNoStreams, false, non_negative, "consumer timeout"},
     {"dead-letter-exchange", Key::kNoStreams, false, a_string, "dead letter exchange name"},
     {"dead-letter-routing-key", Key::kNoStreams, false, a_routing_key, "dead letter routing key"},
     {"dead-letter-strategy", Key::kQuorumOnly, false, a_strategy, "dead letter strategy"},
-    {"delayed-retry-max", Key::kQuorumOnly, true, any, ""},
-    {"delayed-retry-min", Key::kQuorumOnly, true, any, ""},
-    {"delayed-retry-type", Key::kQuorumOnly, true, any, ""},
-    {"delivery-limit", Key::kQuorumOnly, true, an_integer, "delivery limit"},
+    {kRetryMaxKey, Key::kClassicIfNamed, true, a_retry_wait, "retry delay in milliseconds", true},
+    {kRetryMinKey, Key::kClassicIfNamed, true, a_retry_wait, "retry delay in milliseconds", true},
+    {kRetryTypeKey, Key::kClassicIfNamed, true, a_retry_type,
+     "retry type (disabled, all, failed, returned)", true},
+    {"delivery-limit", Key::kClassicIfNamed, true, an_integer, "delivery limit"},
     {"expires", Key::kNoStreams, true, positive, "queue expiry"},
     {"federation-upstream", Key::kNoStreams, false, any, ""},
     {"federation-upstream-pattern", Key::kNoStreams, false, any, ""},
     {"federation-upstream-set", Key::kNoStreams, false, any, ""},
+    {kGroupByKey, Key::kNoStreams, false, a_group_field,
+     "field to group by (such as routing_key or body.customer.id)"},
     {"ha-mode", Key::kClassicOnly, false, any, ""},
     {"ha-params", Key::kClassicOnly, false, any, ""},
     {"ha-promote-on-failure", Key::kClassicOnly, false, any, ""},
@@ -119,6 +136,7 @@ constexpr auto kPolicyKeys = std::to_array<PolicyKey>({
     {"member-placement-tag", Key::kQuorumOnly, true, any, ""},
     {"message-ttl", Key::kNoStreams, true, non_negative, "message TTL"},
     {"overflow", Key::kNoStreams, true, an_overflow, "overflow value"},
+    {"paused", Key::kNoStreams, true, a_boolean, "boolean"},
     {"queue-leader-locator", Key::kAllTypes, false, a_leader_locator, "queue leader locator value"},
     {"queue-master-locator", Key::kClassicOnly, true, any, ""},
     {"queue-mode", Key::kClassicOnly, false, a_queue_mode, "queue-mode value"},
@@ -134,6 +152,7 @@ constexpr auto kPolicyKeys = std::to_array<PolicyKey>({
     router_key<2>("boolean"),
     router_key<3>("announce exchange name"),
     router_key<4>("body size (16 MiB at most)"),
+    router_key<5>("boolean"),
 });
 
 std::string map_text(FieldTable table) {
@@ -161,6 +180,25 @@ const PolicyKey* find_policy_key(std::string_view name) {
     if (key.name == name) return &key;
   }
   return nullptr;
+}
+
+std::uint8_t reached_types(const PolicyKey& key, ApplyTo apply_to) {
+  if (key.types != Key::kClassicIfNamed) return key.types;
+  return apply_to == ApplyTo::kClassicQueues ? Key::kClassicOnly : Key::kQuorumOnly;
+}
+
+std::string classic_queue_warning(const PolicyDefinition& policy) {
+  if (policy.apply_to != ApplyTo::kAll && policy.apply_to != ApplyTo::kQueues) return {};
+  std::string names;
+  for (const FieldTable::Entry& entry : FieldTable(policy.definition)) {
+    const PolicyKey* key = find_policy_key(entry.name);
+    if (key == nullptr || key->types != Key::kClassicIfNamed) continue;
+    names += (names.empty() ? "" : ", ") + std::string(key->name);
+  }
+  if (names.empty()) return {};
+  return "classic queues do not get " + names +
+         " from this policy; use apply-to classic_queues for them, or quorum_queues if that is "
+         "intended";
 }
 
 std::string erlang_text(const FieldValue& value) {

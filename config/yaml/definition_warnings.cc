@@ -13,7 +13,10 @@
 #include <vector>
 
 #include "config/model/exchange_rules.h"
+#include "config/model/pattern.h"
+#include "config/model/policy_keys.h"
 #include "config/model/router_binding.h"
+#include "config/rule/warnings.h"
 #include "protocol/base/spelling.h"
 #include "protocol/base/words.h"
 
@@ -173,6 +176,16 @@ class DefinitionWarnings {
     }
   }
 
+  void check_policy_reach(const std::vector<PolicyDefinition>& policies,
+                          const std::vector<YamlValue>& items) {
+    for (std::size_t i = 0; i < items.size(); ++i) {
+      const std::string warning = classic_queue_warning(policies[i]);
+      // In an export from RabbitMQ, the policy means what it meant there.
+      if (warning.empty() || items[i].node().foreign) continue;
+      if (may_match_classic_queues(policies[i])) warn(items[i], warning);
+    }
+  }
+
   void check_exchange_references() {
     for (std::size_t i = 0; i < sources_.policies.size(); ++i) {
       const PolicyDefinition& policy = all_.policies[i];
@@ -201,6 +214,26 @@ class DefinitionWarnings {
 
   void warn(const YamlValue& at, const std::string& message) {
     configuration_.notices.push_back(at.located(message));
+  }
+
+  // Judges by the queues of the file that the policy matches, or else by the vhost's default type.
+  bool may_match_classic_queues(const PolicyDefinition& policy) const {
+    const auto vhost =
+        std::find_if(all_.vhosts.begin(), all_.vhosts.end(),
+                     [&](const VhostDefinition& it) { return it.name == policy.vhost; });
+    const std::string& default_type = vhost->default_queue_type;
+    std::string error;
+    const auto pattern = Pattern::compile(policy.pattern.empty() ? ".*" : policy.pattern, &error);
+    bool matches_any = false;
+    for (const QueueDefinition& queue : all_.queues) {
+      if (queue.vhost != policy.vhost || !pattern || !pattern->matches(queue.name)) continue;
+      const std::string arguments = with_default_type(queue.arguments, default_type, queue.durable,
+                                                      /*exclusive=*/false, queue.auto_delete);
+      const auto type = protocol::FieldTable(arguments).find("x-queue-type");
+      if (!type || type->string() == "classic") return true;
+      matches_any = true;
+    }
+    return !matches_any && default_type != "quorum";
   }
 
   void check_tags(const UserDefinition& user, const YamlValue& item) {
@@ -248,11 +281,24 @@ class DefinitionWarnings {
     return nearest_name(name, names);
   }
 
+  void check_rule(protocol::FieldTable arguments, const YamlValue& at) {
+    const auto text = arguments.find(kRuleArgument);
+    for (const std::string& warning : rule::warnings(text ? text->payload : "")) {
+      if (at.node().secret) {
+        return warn(at,
+                    "the rule from the environment seems to have wrong quotes; write text in "
+                    "single quotes, and a name with hyphens in double quotes");
+      }
+      warn(at, warning);
+    }
+  }
+
   void check_binding(const BindingDefinition& binding, const YamlValue& item) {
     const std::string_view type = routing_types_[binding.vhost][binding.source];
     const protocol::FieldTable arguments(binding.arguments);
     const YamlValue written = *field_of_item(item, "arguments");
     for (const auto& [name, value] : written.entries()) {
+      if (type == "x-router" && name == kRuleArgument) check_rule(arguments, value);
       const std::string problem = type == "x-router" ? router_argument_problem(name, arguments)
                                   : type == "headers"
                                       ? headers_argument_problem(name, arguments)
@@ -284,6 +330,9 @@ void warn_about_definitions(const YamlFields& top, const DefinitionSources& sour
   warnings.check_logins(top);
   if (const auto section = top.find("topic_permissions"))
     warnings.check_topic_permissions(*section);
+  warnings.check_policy_reach(configuration->definitions.policies, sources.policies);
+  warnings.check_policy_reach(configuration->definitions.operator_policies,
+                              sources.operator_policies);
   warnings.check_exchange_references();
   warnings.check_bindings();
 }

@@ -23,6 +23,9 @@ enum class Form : std::uint8_t { kMilliseconds, kBytes, kCount, kSwitch, kWord, 
 struct Known {
   std::string_view name;
   Form form;
+  // Earlier releases accepted any value, so the checks of arguments and policies judge an invalid
+  // one.
+  bool was_ignored = false;
 };
 
 // The keys of queue policies. As queue arguments they have the prefix x-.
@@ -49,6 +52,11 @@ constexpr auto kQueueKeys = std::to_array<Known>({
     {"dead-letter-strategy", Form::kWord},
     {"dead-letter-exchange", Form::kName},
     {"dead-letter-routing-key", Form::kName},
+    {"group-by", Form::kRule},
+    {"delayed-retry-type", Form::kWord},
+    {"delayed-retry-min", Form::kMilliseconds, true},
+    {"delayed-retry-max", Form::kMilliseconds, true},
+    {"paused", Form::kSwitch, true},
 });
 constexpr auto kExchangeKeys = std::to_array<Known>({
     {"alternate-exchange", Form::kName},
@@ -64,6 +72,7 @@ constexpr auto kExchangeKeys = std::to_array<Known>({
     {"x-declare-queues", Form::kSwitch},
     {"x-announce-exchange", Form::kName},
     {"x-max-examined-body", Form::kBytes},
+    {"x-decompress", Form::kSwitch},
 });
 // The arguments of bindings to headers exchanges. All other arguments there are headers to compare.
 constexpr auto kBindingKeys = std::to_array<Known>({{"x-match", Form::kWord}});
@@ -85,6 +94,9 @@ constexpr auto kWords = std::to_array<std::string_view>({"drop-head",
                                                          "least-leaders",
                                                          "at-most-once",
                                                          "at-least-once",
+                                                         "disabled",
+                                                         "failed",
+                                                         "returned",
                                                          "direct",
                                                          "fanout",
                                                          "topic",
@@ -124,11 +136,11 @@ bool is_plain_integer(const YamlNode& node) {
 
 // Converts a value to the form that RabbitMQ expects. Invalid words and names are left to the
 // checks of arguments and policies.
-void rewrite(Form form, const YamlValue& value, YamlNode* node) {
+void rewrite(const Known& known, const YamlValue& value, YamlNode* node) {
   if (node->kind != YamlNode::Kind::kScalar) return;
   std::optional<std::string> result;
   const char* expected = "";
-  switch (form) {
+  switch (known.form) {
     case Form::kName:
       // A number such as 404 may be a name. `false` stays a boolean, and is refused later.
       if (node->text.find_first_of("0123456789") != std::string::npos) node->plain = false;
@@ -161,6 +173,7 @@ void rewrite(Form form, const YamlValue& value, YamlNode* node) {
       expected = "an integer";
       break;
   }
+  if (!result && known.was_ignored) return;
   if (!result) value.fail_expected(expected);
   node->text = *result;
   node->plain = true;
@@ -224,7 +237,7 @@ class ArgumentReader {
  private:
   void apply(const Known* known, YamlEntry* entry, const std::string& path) const {
     if (known == nullptr) return;
-    rewrite(known->form, YamlValue(file_, entry->value, path + "." + entry->key), &entry->value);
+    rewrite(*known, YamlValue(file_, entry->value, path + "." + entry->key), &entry->value);
   }
 
   // RabbitMQ refuses policies with unknown keys. Another spelling of a known key is corrected here,

@@ -154,7 +154,8 @@ Limits read_limits(const YamlValue& value) {
   const YamlFields fields(
       value, {"frame_max", "channel_max", "heartbeat", "handshake_timeout", "max_message_size",
               "connection_max", "consumers_per_channel", "memory_watermark", "disk_free_limit",
-              "paging_budget", "output_buffer", "read_interval", "consumer_timeout"});
+              "paging_budget", "output_buffer", "read_interval", "consumer_timeout", "gather_max",
+              "gather_memory"});
   Limits result;
   if (const auto size = fields.find("frame_max")) {
     result.frame_max = static_cast<std::uint32_t>(
@@ -203,11 +204,18 @@ Limits read_limits(const YamlValue& value) {
     result.output_buffer_bytes =
         static_cast<std::uint32_t>(size->size(protocol::kFrameMin, 1073741824));
   }
+  result.gather_max =
+      static_cast<std::uint32_t>(fields.integer_or("gather_max", result.gather_max, 1, kUint32Max));
+  if (const auto size = fields.find("gather_memory")) {
+    // A smaller limit would leave room for hardly any gather.
+    result.gather_memory_bytes = size->size(65536, INT64_MAX);
+  }
   return result;
 }
 
 Compatibility read_compatibility(const YamlValue& value) {
-  const YamlFields fields(value, {"overflow_drops", "unknown_exchange_type", "rabbitmq_version"});
+  const YamlFields fields(
+      value, {"overflow_drops", "unknown_exchange_type", "rabbitmq_version", "quorum_queues"});
   Compatibility result;
   if (const auto version = fields.find("rabbitmq_version")) {
     const std::string text = version->name();
@@ -219,6 +227,10 @@ Compatibility read_compatibility(const YamlValue& value) {
   if (const auto closes = fields.find("unknown_exchange_type")) {
     constexpr auto kNames = std::to_array<std::string_view>({"close_connection", "close_channel"});
     result.unknown_exchange_type_closes_channel = closes->choice(kNames) == 1;
+  }
+  if (const auto quorum = fields.find("quorum_queues")) {
+    constexpr auto kNames = std::to_array<std::string_view>({"rabbitmq_3", "rabbitmq_4"});
+    result.rabbitmq4_quorum_queues = quorum->choice(kNames) == 1;
   }
   if (const auto drops = fields.find("overflow_drops")) {
     constexpr auto kNames =

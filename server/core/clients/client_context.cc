@@ -3,11 +3,13 @@
 #include "config/model/refusals.h"
 #include "server/core/clients/direct_reply.h"
 #include "server/core/clients/incoming_publish.h"
+#include "server/core/clients/loop_gathers.h"
 #include "server/core/clients/names.h"
 #include "server/core/clients/questions.h"
 #include "server/core/control/bindings.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/queue_deletion.h"
+#include "server/core/control/queue_pause.h"
 #include "server/core/control/queues.h"
 
 namespace leveret::server {
@@ -181,6 +183,14 @@ void ClientContext::declare_reply_address(const std::string& name, Callback<Decl
     then({std::nullopt, name, /*ready=*/0, /*consumers=*/1});
   };
   if (name == kReplyTo) return answer(true);
+  if (const auto gather = parse_gather_address(name)) {
+    if (gather->loop >= connection_.loop().loops().count()) return answer(false);
+    const auto is_open = [token = gather->token, vhost = vhost_name()](Loop& home,
+                                                                       const auto& reply) {
+      reply(home, gathers_of(home).is_open(token, vhost));
+    };
+    return connection_.ask<bool>(gather->loop, is_open, answer);
+  }
   const auto address = parse_direct_reply_name(name);
   if (!address || address->loop >= connection_.loop().loops().count()) return answer(false);
   connection_.ask<bool>(
@@ -201,6 +211,17 @@ void ClientContext::delete_queue(DeleteQueue wanted, Callback<QueueDeleted> then
       connection_,
       [wanted](Control& control, const Reply<QueueDeleted>& reply) {
         server::delete_queue(control, wanted, reply);
+      },
+      std::move(then));
+}
+
+void ClientContext::pause_queue(std::string_view name, bool paused, Callback<ErrorResult> then) {
+  const QueuePause wanted{vhost_name(), strip_line_ends(name), paused};
+  if (auto refusal = access().configure_queue(wanted.name)) return then(refusal);
+  ask_control<ErrorResult>(
+      connection_,
+      [wanted](Control& control, const Reply<ErrorResult>& reply) {
+        server::pause_queue(control, wanted, reply);
       },
       std::move(then));
 }
@@ -307,7 +328,13 @@ void ClientContext::publish(const PublishRequest& request, std::uint64_t seq,
   throttle_.count(parts.body_size);
   const auto route = [this, incoming, seq, &counters, then = std::move(then)](
                          queue::MessageRef message, bool replied) {
+    GatherPtr gather;
+    if (incoming->starts_gather()) {
+      gather = incoming->reserve_gather();
+      if (gather == nullptr) return then({gather_limit_error()});
+    }
     const std::vector<QueueId>& queues = incoming->route(&message);
+    const Claims claims = incoming->take_claims();
     if (incoming->routed().too_costly) return then({.error = std::nullopt, .refused = true});
     if (!incoming->fits_on_disk(*message, queues))
       return then({disk_full_error(message->body_size())});
@@ -315,10 +342,11 @@ void ClientContext::publish(const PublishRequest& request, std::uint64_t seq,
     Counts counts;
     incoming->count(queues.size(), routed, &counts);
     counters.add_published(vhost_name(), incoming->exchange(), counts, /*for_confirm=*/seq != 0);
+    incoming->routed().update_slip(&message);
     incoming->routed().remember(message);
+    if (gather != nullptr) gathers_of(connection_.loop()).open(std::move(gather), queues.size());
     const ChannelAddress from{connection_.id(), connection_.loop().index(), {}, 0};
-    const Published published =
-        enqueue_publish(connection_, from, seq, message, queues, incoming->routed().duplicate);
+    const Published published = enqueue_publish(connection_, from, seq, message, queues, claims);
     then({std::nullopt, routed, published.refused, published.outcomes});
   };
   incoming->deliver_if_reply(queue::Message::create(parts, request.body), route);

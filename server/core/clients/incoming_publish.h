@@ -2,6 +2,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -10,12 +12,16 @@
 #include "protocol/properties.h"
 #include "server/core/clients/connection.h"
 #include "server/core/clients/direct_reply.h"
+#include "server/core/clients/incoming_gather.h"
 #include "server/core/clients/route_cache.h"
 #include "server/core/durability/turn_journal.h"
+#include "server/core/queues/deduplicated_publish.h"
 #include "server/core/queues/ingress.h"
 #include "server/core/queues/publishing.h"
 
 namespace leveret::server {
+
+using Claims = std::shared_ptr<exchange::DeduplicationClaims>;
 
 // The steps of a client's publish, in their order, for every protocol. A publisher keeps one object
 // for all its messages, because it caches routes and reuses its strings. ClientContext::publish()
@@ -46,10 +52,26 @@ class IncomingPublish {
   // which goes on with route(). That happens later if another loop has to be asked.
   template <typename Then>
   void deliver_if_reply(queue::MessageRef message, Then then);
+  // The message is addressed to a gather, which may have ended.
+  bool is_gather_reply() const {
+    return exchange_.empty() && routing_key_.starts_with(kGatherAddressPrefix);
+  }
+  // The message has the header x-gather. The caller then needs reserve_gather() before route(), so
+  // that no exchange remembers a refused request, and LoopGathers::open() before enqueue_publish().
+  bool starts_gather() const { return starts_gather_; }
+  // Returns null if the request must be refused with gather_limit_error().
+  GatherPtr reserve_gather() { return gather_->reserve(); }
   // Returns the queues, valid until the next message is routed on this loop. May replace *message
   // by a copy that names its sender.
-  const std::vector<QueueId>& route(queue::MessageRef* message);
+  // `deduplicate_later`: see exchange::RouteRequest.
+  const std::vector<QueueId>& route(queue::MessageRef* message, bool deduplicate_later = false);
   const Routed& routed() const { return routed_; }
+  // Routed::claims. They must not stay here, because a claim blocks its value for other messages.
+  Claims take_claims() { return std::move(routed_.claims); }
+  // Returns a function that routes the current message once more, by the present routes. It may be
+  // called after other messages have been routed.
+  using RouteAgain = std::function<Routed(Loop&, const queue::Message&, std::vector<QueueId>*)>;
+  RouteAgain route_again() const;
   // As the other fits_on_disk(), for a transient message that its queues store.
   bool fits_on_disk(const queue::Message& message, const std::vector<QueueId>& queues) const;
   void count(std::size_t queues, bool is_routed, Counts* counts) const {
@@ -57,7 +79,8 @@ class IncomingPublish {
     (*counts)[Count::kRouted] += queues;
     if (!is_routed) ++(*counts)[mandatory_ ? Count::kReturned : Count::kDropped];
   }
-  // The last steps are routed().remember() and enqueue_publish(). A transaction delays them.
+  // The last steps are routed().update_slip(), routed().remember() and enqueue_publish(). A
+  // transaction delays them.
 
   const std::string& exchange() const { return exchange_; }
   const std::string& routing_key() const { return routing_key_; }
@@ -82,7 +105,9 @@ class IncomingPublish {
   }
   bool has_fixed_queue() const { return !connection_.client().fixed_queue().empty(); }
   void redirect_to_fixed_queue();
-  ErrorResult authorize() const;
+  ErrorResult authorize();
+  ErrorResult authorize_default_exchange();
+  ErrorResult read_gather(std::string_view raw, protocol::BasicProperties* properties);
   ErrorResult read_properties(std::string_view raw, std::string_view reply_address,
                               queue::Message::Parts* parts);
   ErrorResult read_header_keys(protocol::FieldTable headers, std::string* without_bcc,
@@ -102,7 +127,11 @@ class IncomingPublish {
   bool mandatory_ = false;
   bool require_all_ = false;
   bool repeatable_ = true;
+  bool starts_gather_ = false;
   Routed routed_;
+  std::unique_ptr<IncomingGather> gather_;  // null before the first gather
+  // The version of the rights that last allowed a publish to the default exchange.
+  std::uint64_t default_exchange_rights_ = 0;
 };
 
 template <typename Then>
@@ -112,20 +141,15 @@ void IncomingPublish::deliver_if_reply(queue::MessageRef message, Then then) {
   then(std::move(message), false);
 }
 
-// Adds an outcome to *published that comes once the original of a duplicate is durable.
-void await_original(Loop& loop, const ChannelAddress& from, std::uint64_t seq,
-                    Published* published);
-
-// Gives a client's routed message to its queues; see publish_to_queues(). `duplicate` is
-// Routed::duplicate.
+// Gives a client's routed message to its queues; see publish_to_queues(). `claims` is
+// Routed::claims.
 inline Published enqueue_publish(Connection& connection, const ChannelAddress& from,
                                  std::uint64_t seq, const queue::MessageRef& message,
-                                 const std::vector<QueueId>& queues, bool duplicate) {
-  Published published = publish_to_queues(connection.loop(), from, seq, message, queues,
-                                          &connection.client().vhost()->routes->tables());
-  if (duplicate && seq != 0) [[unlikely]]
-    await_original(connection.loop(), from, seq, &published);
-  return published;
+                                 const std::vector<QueueId>& queues, const Claims& claims) {
+  const exchange::RouteTables* routes = &connection.client().vhost()->routes->tables();
+  if (claims) [[unlikely]]
+    return publish_deduplicated(connection.loop(), from, seq, message, queues, routes, claims);
+  return publish_to_queues(connection.loop(), from, seq, message, queues, routes);
 }
 
 protocol::AmqpError disk_full_error(std::uint64_t body_size);

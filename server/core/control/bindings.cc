@@ -11,7 +11,9 @@
 #include "server/core/control/definition_events.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/rows.h"
+#include "server/core/control/rule_warnings.h"
 #include "server/core/queues/message_history.h"
+#include "server/core/queues/stored_keys.h"
 
 namespace leveret::server {
 namespace {
@@ -46,6 +48,9 @@ void bind_to(Control& control, Vhost& vhost, const ExchangeRecord& source,
   if (!add_binding(control, vhost, change.binding, change.origin)) {
     return turn.wait(turn.change_count(), reply, again);
   }
+  // The configuration's own warnings name the line of the file.
+  if (change.origin != config::Origin::kConfiguration)
+    log_rule_warnings(vhost.name, source.spec, change.binding);
   if (!source.spec.history) return turn.wait(changes_before, reply, again);
   // What comes from now on takes the binding; what came before is replayed before the answer.
   const auto replay_first = [reply, change, history = source.spec.history,
@@ -76,7 +81,7 @@ void change_binding(Control& control, const BindingChange& change,
   }
   if (!binding.to_exchange) {
     QueueRecord* queue = vhost->find_queue(binding.destination);
-    if (queue == nullptr || queue->from_arguments.delays) {
+    if (queue == nullptr || queue->from_arguments.delays || is_key_queue(binding.destination)) {
       return missing(config::no_queue_error(binding.destination, change.vhost));
     }
     if (queue->deleting) return queue->after_delete.push_back(again);

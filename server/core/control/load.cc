@@ -11,8 +11,10 @@
 #include "server/core/control/delay_queues.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/file_origins.h"
+#include "server/core/control/key_queues.h"
 #include "server/core/control/queues.h"
 #include "server/core/control/rows.h"
+#include "server/core/control/rule_warnings.h"
 #include "server/core/control/vhosts.h"
 #include "server/runtime/process/log_area.h"
 
@@ -71,7 +73,7 @@ void load_exchanges(Control& control, const config::StoredDefinitions& stored,
 void load_queues(Control& control, const config::StoredDefinitions& stored) {
   for (const config::StoredQueue& queue : stored.queues) {
     Vhost& vhost = require_vhost(control, queue.definition.vhost);
-    if (load_delay_queue(control, vhost, queue)) continue;
+    if (load_delay_queue(control, vhost, queue) || load_key_queue(control, vhost, queue)) continue;
     QueueDeclaration wanted;
     wanted.vhost = queue.definition.vhost;
     wanted.name = queue.definition.name;
@@ -82,9 +84,11 @@ void load_queues(Control& control, const config::StoredDefinitions& stored) {
     wanted.origin = queue.origin;
     QueueRecord record;
     record.store_id = queue.store_id;
+    record.is_legacy = !queue.flags.knows_redelivery_arguments;
     const std::vector<std::string> left_out = config::restore_queue_arguments(
-        {wanted.vhost, wanted.name}, protocol::FieldTable(wanted.arguments),
-        &record.from_arguments);
+        {wanted.vhost, wanted.name}, protocol::FieldTable(wanted.arguments), &record.from_arguments,
+        record.is_legacy);
+    record.from_arguments.paused = queue.flags.paused;
     for (const std::string& refusal : left_out) {
       log_of(LogArea::kDefinitions)
           .error("an argument of a stored queue has no effect any more: {}", refusal);
@@ -104,7 +108,11 @@ void load_bindings(Control& control, const config::StoredDefinitions& stored, bo
     if (complete &&
         !exchange::RouteBuilder::validate(exchange::routing_type(source->second.spec), binding)) {
       vhost.routes.bind(binding);
-      if (origin == config::Origin::kConfiguration) vhost.file_bindings.insert(binding);
+      if (origin == config::Origin::kConfiguration) {
+        vhost.file_bindings.insert(binding);
+      } else {
+        log_rule_warnings(vhost.name, source->second.spec, binding);
+      }
       continue;
     }
     if (!complete && origin == config::Origin::kConfiguration && source != vhost.exchanges.end() &&

@@ -8,6 +8,8 @@
 #include "server/core/control/definition_events.h"
 #include "server/core/control/rows.h"
 #include "server/core/queues/home_queues.h"
+#include "server/core/queues/stored_keys.h"
+#include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
 namespace {
@@ -37,7 +39,24 @@ ErrorResult compare_queue(const Vhost& vhost, const QueueRecord& record,
   const std::string arguments = arguments_of(vhost, wanted, &record);
   return config::compare_queue_arguments({vhost.name, wanted.name},
                                          protocol::FieldTable(record.arguments),
-                                         protocol::FieldTable(arguments));
+                                         protocol::FieldTable(arguments), record.is_legacy);
+}
+
+// Such a declaration has always succeeded, but its arguments do not take effect.
+void log_legacy_difference(const Vhost& vhost, QueueRecord& record,
+                           const QueueDeclaration& wanted) {
+  if (!record.is_legacy || wanted.passive || record.logged_difference) return;
+  const std::string arguments = arguments_of(vhost, wanted, &record);
+  const auto difference = config::compare_queue_arguments({vhost.name, wanted.name},
+                                                          protocol::FieldTable(record.arguments),
+                                                          protocol::FieldTable(arguments));
+  if (!difference) return;
+  record.logged_difference = true;
+  log_of(LogArea::kDefinitions)
+      .warn(
+          "a queue from an earlier release keeps its arguments; use a policy, or delete the "
+          "queue and declare it again: {}",
+          difference->text);
 }
 
 std::uint16_t choose_home(Control& control, const QueueDeclaration& wanted) {
@@ -90,6 +109,7 @@ void declare_queue(Control& control, const QueueDeclaration& wanted,
     if (auto error = compare_queue(*vhost, record, wanted)) {
       return reply(control.loop, {std::move(error), {}});
     }
+    log_legacy_difference(*vhost, record, wanted);
     // The queue may have been created a moment ago, and not yet be stored and known to every loop.
     control.turn.wait(
         [reply, id = record.id](Loop& loop) {
@@ -168,7 +188,7 @@ void put_queue(Control& control, Vhost& vhost, const QueueDeclaration& wanted, Q
   control.loop.send(record.id.loop, Task([identity, settings = record.in_force](Loop& home) {
                       queues_of(home).add(identity, settings);
                     }));
-  if (!record.from_arguments.delays) {
+  if (!record.from_arguments.delays && !is_key_queue(wanted.name)) {
     vhost.routes.put_queue(wanted.name, record.id, queue::stores_every_message(record.in_force));
     emit_queue_created(control.turn, vhost, wanted.name, record);
   }
@@ -185,7 +205,7 @@ std::vector<exchange::Binding> erase_queue(Control& control, Vhost& vhost,
   if (auto* owner = control.connections.find(record.owner)) owner->exclusive_queues.erase(name);
   control.homes.release(record.id);
   ++control.churn[NodeCount::kQueueDeleted];
-  const bool is_visible = !record.from_arguments.delays;
+  const bool is_visible = !record.from_arguments.delays && !is_key_queue(name);
   vhost.queues.erase(name);
   control.turn.changed(vhost);
   std::vector<exchange::Binding> bindings = vhost.routes.remove_queue(name);

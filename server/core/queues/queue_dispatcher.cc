@@ -4,7 +4,9 @@
 #include <utility>
 #include <vector>
 
+#include "config/model/stream_arguments.h"
 #include "protocol/properties.h"
+#include "queue/message_headers.h"
 #include "server/core/queues/delivery_count.h"
 #include "server/core/queues/effects_lease.h"
 #include "server/core/queues/home_queues.h"
@@ -14,6 +16,20 @@
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
+namespace {
+
+// Leaves *selector empty if the consumer has no x-rule.
+std::optional<protocol::AmqpError> read_selector(const QueueIdentity& queue,
+                                                 const Consumer& consumer,
+                                                 std::shared_ptr<const queue::Selector>* selector) {
+  std::shared_ptr<const config::rule::Expression> rule;
+  auto error = config::parse_consumer_rule({queue.vhost, queue.name},
+                                           protocol::FieldTable(consumer.arguments), &rule);
+  if (rule) *selector = std::make_shared<queue::Selector>(std::move(rule));
+  return error;
+}
+
+}  // namespace
 
 QueueDispatcher::QueueDispatcher(Loop& loop, QueueHost& host)
     : ConsumerDispatcher(loop, host), core_(host.core()) {}
@@ -25,15 +41,19 @@ std::optional<protocol::AmqpError> QueueDispatcher::check_consumer(
   if (auto error = config::parse_consumer_arguments(
           {identity.vhost, identity.name}, protocol::FieldTable(consumer.arguments), &ignored))
     return error;
+  std::shared_ptr<const queue::Selector> selector;
+  if (auto error = read_selector(identity, consumer, &selector)) return error;
   const bool is_shared = has_consumers() || core_.settings().single_active_consumer;
   if (core_.has_exclusive_consumer() || (consumer.terms.exclusive && is_shared))
     return identity.error(protocol::ReplyCode::kAccessRefused, "in exclusive use");
   return std::nullopt;
 }
 
-ConsumerId QueueDispatcher::add_consumer(const Consumer& /*consumer*/,
+ConsumerId QueueDispatcher::add_consumer(const Consumer& consumer,
                                          const queue::ConsumerSpec& terms) {
-  return core_.add_consumer(terms, loop_.now());
+  queue::ConsumerSpec spec = terms;
+  read_selector(host_.identity(), consumer, &spec.selector);
+  return core_.add_consumer(spec, loop_.now());
 }
 
 void QueueDispatcher::remove_consumer(const ConsumerLink& link, queue::Effects* effects) {
@@ -51,8 +71,12 @@ bool QueueDispatcher::pump(std::size_t budget) {
 void QueueDispatcher::deliver(queue::Effect& delivery) {
   loop_.assert_home();
   // As in RabbitMQ 3.10, a consumer is not told a delivery count of 0.
-  if (delivery.delivery_count > 0 && host_.counts_deliveries() && !delivery.withheld)
-    delivery.message = with_delivery_count(*delivery.message, delivery.delivery_count);
+  if (delivery.delivery_count > 0 && host_.counts_deliveries() && !delivery.withheld) {
+    queue::MessageRef counted = with_delivery_count(*delivery.message, delivery.delivery_count);
+    // No space was reserved for the count if a policy turned it on after the consumer started.
+    if (queue::header_fits(*counted, link_of(delivery).terms.frame_max))
+      delivery.message = std::move(counted);
+  }
   if (paging_of(loop_).holds_deliveries() && !delivery.withheld) [[unlikely]]
     pause_for_memory(link_of(delivery));
   send(delivery);
@@ -70,8 +94,12 @@ void QueueDispatcher::settle(SettleMail::Kind kind, std::span<const MessageSeq> 
       for (MessageSeq seq : seqs) core_.reject(seq, effects.get());
       break;
     case SettleMail::Kind::kNack:
+    case SettleMail::Kind::kRecover:
+      core_.requeue(seqs, queue::ReturnKind::kReturned, loop_.now(), effects.get());
+      break;
+    case SettleMail::Kind::kFail:
     case SettleMail::Kind::kRequeue:
-      core_.requeue(seqs, effects.get());
+      core_.requeue(seqs, queue::ReturnKind::kFailed, loop_.now(), effects.get());
       break;
     case SettleMail::Kind::kRelease:
       core_.release(seqs, effects.get());

@@ -14,6 +14,7 @@
 #include "server/core/queues/paging.h"
 #include "server/core/queues/pending_deletion.h"
 #include "server/core/queues/queue_dispatcher.h"
+#include "server/core/queues/stored_keys.h"
 #include "server/core/queues/stream_dispatcher.h"
 #include "server/core/queues/stream_host.h"
 #include "server/runtime/loop/loop.h"
@@ -23,10 +24,10 @@ namespace leveret::server {
 QueueHost::QueueHost(Loop& loop, QueueIdentity identity, const config::QueueSettings& settings)
     : loop_(loop),
       identity_(std::move(identity)),
-      core_(
-          {identity_.store_id != 0, identity_.auto_delete, StreamHost::core_settings(settings),
-           store_of(loop).journal_file(), paging_of(loop).page_sizes(), paging_of(loop).thrifty()},
-          loop.now()),
+      core_({identity_.store_id != 0, identity_.auto_delete, StreamHost::core_settings(settings),
+             store_of(loop).journal_file(), paging_of(loop).page_sizes(), paging_of(loop).thrifty(),
+             &queues_of(loop).field_reader()},
+            loop.now()),
       statistics_(loop.now()),
       gets_(loop, *this),
       timer_(loop, [this] { on_timer(); }) {
@@ -73,11 +74,14 @@ QueueState QueueHost::report() {
   loop_.assert_home();
   QueueState state;
   state.depth = counts();
+  // Keys that come and go must not count as messages that are published and dropped.
+  if (is_key_queue(identity_.name)) return state;
   QueueTotals& totals = queues_of(loop_).totals()[static_cast<std::size_t>(settings().type)];
   totals += {statistics_.report(&state), core_.take_deaths()};
   state.memory = sizeof(QueueHost) + sizeof(QueueDispatcher) + core_.bytes_in_memory() +
                  state.depth.unacked_bytes;
   state.could_deliver = core_.consumers().any_ready();
+  state.selection = core_.selection_counts();
   dispatcher_->report(&state);
   return state;
 }
@@ -132,6 +136,15 @@ bool QueueHost::publish_delayed(const queue::Message& message) {
   const auto result = core_.publish(held, loop_.now(), effects.get());
   execute(*effects);
   if (record.close()) store_of(loop_).note_appended();
+  return result == queue::MessageQueue::PublishResult::kAccepted;
+}
+
+bool QueueHost::publish_held_unwritten(const queue::MessageRef& held) {
+  loop_.assert_home();
+  statistics_.count(Count::kPublish);
+  EffectsLease effects(loop_);
+  const auto result = core_.publish_unwritten(held, loop_.now(), effects.get());
+  execute(*effects);
   return result == queue::MessageQueue::PublishResult::kAccepted;
 }
 
@@ -260,10 +273,13 @@ void QueueHost::postpone_dead_letter(const queue::Effect& dead, std::uint64_t ro
 void QueueHost::apply_settings(const config::QueueSettings& settings) {
   loop_.assert_home();
   const std::int64_t ack_timeout_before = ack_timeout_ms();
+  const bool pause_changes = settings.paused != core_.settings().paused;
   EffectsLease effects(loop_);
   if (stream_) stream_->apply_settings(settings);
   core_.apply_settings(StreamHost::core_settings(settings), loop_.now(), effects.get());
   execute(*effects);
+  // After a pause begins, the gets that wait for the disk are answered, too.
+  if (pause_changes) resume_deliveries();
   if (ack_timeout_ms() != ack_timeout_before) dispatcher_->announce_ack_timeout();
 }
 
@@ -334,6 +350,8 @@ void QueueHost::execute(queue::Effects& effects) {
   }
   effects.clear();
   schedule_timer();
+  if (core_.take_wake_up()) [[unlikely]]
+    queues_of(loop_).mark_dirty(*this);
   queues_of(loop_).dead_letters().run();
 }
 

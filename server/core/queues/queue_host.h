@@ -72,14 +72,16 @@ class QueueHost final : public queue::store::StoredQueue {
   bool publish(const queue::MessageRef& message);
   // As publish(), for a message whose journal record is written later; see OpenRecord::hold().
   bool publish_unwritten(const queue::MessageRef& message, bool past_limits = false);
+  // As publish_unwritten(), for a delay queue. `held` comes from hold_back().
+  bool publish_held_unwritten(const queue::MessageRef& held);
   // Passes a publish directly to an idle no-ack consumer on this loop, which saves building a
   // Message. Returns false if that is not possible. The caller then uses publish().
   bool relay(const protocol::WholePublish& publish);
   bool would_refuse(const queue::Message& message) const { return core_.would_refuse(message); }
   // Whether a new message could be a duplicate of one whose record another loop has yet to write.
   bool has_unwritten_original() const { return settings().deduplicates && core_.has_unwritten(); }
-  // Whether the queue has both consumers and ready messages.
-  bool lags() const { return core_.has_ready() && dispatcher_->has_consumers(); }
+  // Whether the queue has consumers, and ready messages that they will take.
+  bool lags() const { return core_.has_backlog() && dispatcher_->has_consumers(); }
   // Whether the last delivery was at most a millisecond ago.
   bool delivers(MonotonicMs now) const { return now - statistics_.delivered_at() <= 1; }
 
@@ -102,7 +104,11 @@ class QueueHost final : public queue::store::StoredQueue {
   void return_window(ConsumerId id, std::uint64_t bytes) { dispatcher_->return_window(id, bytes); }
   void on_lease_changed() { dispatcher_->on_lease_changed(); }
   void feed_starved() { dispatcher_->review_memory_pauses(); }
-  bool pump(std::size_t budget) { return dispatcher_->pump(budget); }
+  bool pump(std::size_t budget) {
+    // A get goes first. It may be waiting for time to scan the queue.
+    if (!gets_.empty()) gets_.serve();
+    return dispatcher_->pump(budget);
+  }
   void settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs);
 
   // Other ways to take messages.
@@ -167,7 +173,9 @@ class QueueHost final : public queue::store::StoredQueue {
   bool pump_core(std::size_t budget);
   QueueStatistics& statistics() { return statistics_; }
   // Whether deliveries carry the header x-delivery-count.
-  bool counts_deliveries() const { return settings().type == config::QueueType::kQuorum; }
+  bool counts_deliveries() const {
+    return settings().type == config::QueueType::kQuorum || settings().uses_delivery_count();
+  }
   // The largest header frame that still fits `frame_max` after x-delivery-count has been added.
   std::uint32_t header_limit(std::uint32_t frame_max) const;
 

@@ -5,9 +5,6 @@
 
 #include "config/model/refusals.h"
 #include "config/model/router_binding.h"
-#include "config/model/router_settings.h"
-#include "exchange/content/message_fields.h"
-#include "exchange/router.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/stream_host.h"
 #include "server/runtime/process/log_area.h"
@@ -21,17 +18,7 @@ std::function<Filtered(const queue::Message&)> rule_filter(
     HomeQueues& queues, const std::shared_ptr<const config::rule::Expression>& rule) {
   if (!rule) return nullptr;
   return [&queues, rule](const queue::Message& message) {
-    thread_local exchange::MessageFields fields;
-    protocol::BasicProperties properties;
-    protocol::parse_properties(message.properties(), &properties);
-    const exchange::RouteRequest request{message.exchange(),
-                                         message.routing_key(),
-                                         {},
-                                         properties.headers.value_or(protocol::FieldTable()),
-                                         message.properties(),
-                                         message.body()};
-    fields.forget();
-    fields.show(request, config::RouterSettings().body_bytes_max);
+    config::rule::FieldSource& fields = queues.field_reader().open(message);
     const bool accepted = config::rule::holds(*rule, fields);
     queues.note_filter_work(fields.budget().spent());
     // The cost of one delivery in units of rule work. Costly filters use up the pump's budget.
@@ -126,12 +113,13 @@ void StreamDispatcher::cancel_for_costly_rule(const ConsumerLink& link) {
 void StreamDispatcher::settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) {
   loop_.assert_home();
   const bool done = kind == SettleMail::Kind::kAck || kind == SettleMail::Kind::kReject;
+  const bool is_nack = kind == SettleMail::Kind::kNack || kind == SettleMail::Kind::kFail;
   if (kind == SettleMail::Kind::kAck) host_.statistics().count(Count::kAck, seqs.size());
   queue::stream::Readers& readers = stream_.readers();
   for (const MessageSeq seq : seqs) {
     // As in RabbitMQ 4, a nack only returns credit. But a stored position must not move past a
     // message that the client has given back.
-    readers.settle(seq, done || (kind == SettleMail::Kind::kNack && !readers.resumes(seq)));
+    readers.settle(seq, done || (is_nack && !readers.resumes(seq)));
   }
 }
 

@@ -8,6 +8,7 @@
 
 #include "config/model/refusals.h"
 #include "server/core/clients/loop_connections.h"
+#include "server/core/clients/loop_gathers.h"
 #include "server/core/queues/home_queues.h"
 #include "server/frontends/amqp/publisher.h"
 #include "server/frontends/amqp/session.h"
@@ -124,13 +125,23 @@ std::uint32_t Publisher::commit(bool* refused) {
   session_.loop().assert_home();
   std::uint32_t outcomes = 0;
   std::vector<PendingPublish> publishes = std::exchange(tx_publishes_, {});
+  for (PendingPublish& pending : publishes) {
+    if (!pending.route_again) continue;
+    pending.routed = pending.route_again(session_.loop(), *pending.message, &pending.queues);
+    *refused |= pending.routed.too_costly;
+  }
   find_queues_again(&publishes);
   for (PendingPublish& pending : publishes) {
     const bool unroutable =
         pending.queues.empty() ? !pending.replied : none_left(session_.loop(), pending.queues);
-    if (pending.mandatory && unroutable) return_unroutable(pending.message);
+    if (pending.mandatory && unroutable) return_unroutable(pending.message, pending.gather.get());
+    if (pending.gather != nullptr && !unroutable)
+      gathers_of(session_.loop()).open(std::move(pending.gather), pending.queues.size());
+    if (pending.replied)
+      gathers_of(session_.loop()).take_reply(session_.client().vhost_name(), pending.message);
+    pending.routed.update_slip(&pending.message);
     pending.routed.remember(pending.message);
-    outcomes += publish_to(pending.message, 1, pending.queues, pending.routed.duplicate, refused);
+    outcomes += publish_to(pending.message, 1, pending.queues, pending.routed.claims, refused);
   }
   return outcomes;
 }

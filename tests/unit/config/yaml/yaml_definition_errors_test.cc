@@ -161,7 +161,7 @@ TEST(YamlDefinitionErrors, MistakesInExchangesAreRefusedWithTheirPlace) {
       {"exchanges: [{name: x, type: x-lvc}]",
        "f:1:29: exchanges[0].type: got 'x-lvc'; expected direct, fanout, topic, headers, "
        "x-consistent-hash, x-random, x-local-random, x-modulus-hash, x-delayed-message, "
-       "x-recent-history, x-message-deduplication, x-router or x-mqtt-topic"},
+       "x-recent-history, x-message-deduplication, x-router, x-mqtt-topic or x-routing-slip"},
       {"exchanges: [{name: x, type: x-recent-history, arguments: {x-recent-history-length: 0}}]",
        "f:1:58: exchanges[0].arguments: Invalid argument 0, 'x-recent-history-length' must be a "
        "positive integer; expected how many it remembers"},
@@ -225,8 +225,8 @@ TEST(YamlDefinitionErrors, MistakesInQueuesAreRefusedWithTheirPlace) {
        "f:1:46: queues[0].arguments.x-queue-type: invalid arg 'x-queue-type' for queue 'q' in "
        "vhost '/': \"unsupported queue type 'ring'\"; expected a valid "
        "argument"},
-      {"queues: [{name: q, arguments: {x-delivery-limit: 1}}]",
-       "f:1:50: queues[0].arguments.x-delivery-limit: invalid arg 'x-delivery-limit' for queue 'q' "
+      {"queues: [{name: q, arguments: {x-max-age: 1D}}]",
+       "f:1:43: queues[0].arguments.x-max-age: invalid arg 'x-max-age' for queue 'q' "
        "in vhost '/' of queue type rabbit_classic_queue; expected a valid argument"},
       {"queues: [{name: q, durable: false, arguments: {x-queue-type: quorum}}]",
        "f:1:10: queues[0]: invalid property 'non-durable' for queue 'q' in vhost '/'; expected a "
