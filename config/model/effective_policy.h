@@ -63,7 +63,8 @@ struct EffectiveExchange {
   RouterSettings router;
 };
 
-// The exchange's own arguments win over policies. `router_arguments`: those of an x-router.
+// The exchange's own arguments win over policies. `router_arguments`: those of an x-router, or
+// of a deduplicating exchange.
 EffectiveExchange effective_exchange(const std::optional<std::string>& alternate_argument,
                                      AppliedPolicies policies,
                                      protocol::FieldTable router_arguments = {});

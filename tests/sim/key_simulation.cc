@@ -318,6 +318,8 @@ class KeySimulation final : public server::Receiver {
   }
 
   void check_end() {
+    // A broker does this at each start. Without any saved state, verify() needs journal file 1.
+    life_->store().save_state(true);
     life_->settle_down();
     std::size_t streamed = 0;
     for (std::size_t number = 0; number < values_.size(); ++number) {
@@ -330,8 +332,11 @@ class KeySimulation final : public server::Receiver {
             "the stream has a wrong number of messages", in_stream);
     const std::size_t keys = host(kKeys).counts().ready;
     require(keys <= size_, "too many keys are stored", keys);
+    stop(true);
     const auto verified = queue::store::verify(disk_, {});
-    require(verified && verified->sound(), "the files are not valid", 0);
+    require(verified && !verified->refusal, "the files cannot be verified", 0);
+    for (const queue::store::Damage& damage : verified->damages)
+      require(false, (damage.file + ", " + damage.what + ", offset").c_str(), damage.offset);
   }
 
   Random random_;
