@@ -175,7 +175,7 @@ bool read(const Row& row, Stored<ExchangeDefinition>* to) {
 // version, which the older nodes of a cluster refuse during an upgrade.
 std::string queue_flags_entry(unsigned bits) {
   return protocol::FieldTableBuilder()
-      .int32("x-leveret-flags", static_cast<std::int32_t>(bits))
+      .int32("leveret-flags", static_cast<std::int32_t>(bits))
       .take();
 }
 constexpr unsigned kQueueIsPaused = 1;

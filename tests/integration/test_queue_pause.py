@@ -75,4 +75,5 @@ def test_what_cannot_be_paused(api, connect):
     reader = api.add_user("reader", "management", {"configure": "^held$", "write": ".*", "read": ".*"})
     assert [reader.send("PUT", f"queues/%2F/{it}/pause")[0] for it in ("q", "held")] == [401, 204]
     assert state_of(api, "q") == "running"
-    channel.refused("queue.declare", 406, queue="s", durable=True, arguments={"x-queue-type": "stream", "x-paused": True})
+    channel.refused("queue.declare", 406, queue="s", durable=True,
+                    arguments={"x-queue-type": "stream", "x-paused": True})
