@@ -10,6 +10,16 @@
 // Looking at ready messages, and taking single ones out of the middle.
 
 namespace leveret::queue {
+namespace {
+
+// Whoever browses may publish the messages again.
+void hide_retry_times(std::vector<Entry>* entries) {
+  for (Entry& entry : *entries) {
+    if (entry.redelivered) entry.message = without_retry_time(entry.message);
+  }
+}
+
+}  // namespace
 
 MessageQueue::Look MessageQueue::look(Cursor* cursor, std::size_t most) const {
   if (!cursor->last) cursor->last = MessageSeq(last_seq_);
@@ -37,6 +47,7 @@ MessageQueue::Look MessageQueue::look(Cursor* cursor, std::size_t most) const {
     }
     break;
   }
+  hide_retry_times(&seen.entries);
   return seen;
 }
 
@@ -58,6 +69,7 @@ std::vector<Entry> MessageQueue::still_ready(PageNumber number, MessageSeq after
          .redelivered = loaded.redelivered || mark_.maybe_delivered_before_start(seq)});
   }
   if (page != nullptr) add_loose_entries(*page, after, &entries);
+  hide_retry_times(&entries);
   return entries;
 }
 

@@ -8,6 +8,8 @@
 namespace leveret::config {
 
 std::shared_ptr<const rule::Field> parse_group_field(std::string_view text) {
+  // This is valid for a table in a header called "headers", but would silently group nothing.
+  if (text.starts_with("headers.")) return nullptr;
   // The parser reads conditions, and IS NULL makes one of any value.
   std::string error;
   const auto parsed = rule::parse(std::string(text) + " IS NULL", &error);
@@ -21,7 +23,7 @@ std::shared_ptr<const rule::Field> parse_group_field(std::string_view text) {
 
 std::string group_field_problem(std::string_view text) {
   if (parse_group_field(text)) return {};
-  return "expected one field, such as routing_key, tenant, properties.correlation_id or "
+  return "expected one field, such as routing_key, tenant (a header), properties.correlation_id or "
          "body.customer.id; a header name with a hyphen needs double quotes";
 }
 

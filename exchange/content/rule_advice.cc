@@ -17,7 +17,8 @@ std::string describe_mismatch(const config::rule::TypeMismatch& mismatch) {
   if (mismatch.text != nullptr) {
     const std::string& name = mismatch.text->spelling;
     return problem + "; " + name + " is text in this message, so write CAST(" + name +
-           " AS NUMBER)";
+           " AS NUMBER)" +
+           (mismatch.text->has_each ? ", with = instead of IN before an array" : "");
   }
   if (mismatch.number == nullptr) return problem + "; convert the text with CAST(... AS NUMBER)";
   return problem + "; " + mismatch.number->spelling +

@@ -171,6 +171,20 @@ def test_the_diagnosis_says_when_messages_match_no_consumer(api, connect):
     eventually(lambda: api("GET", "queues/%2F/q?explain=true")["trouble"] == "")
 
 
+def test_the_diagnosis_does_not_blame_the_standby_of_a_single_active_consumer(api, connect):
+    channel = connect(api.daemon.address).channel()
+    declare(channel, "q", single_active_consumer=True)
+    send(channel, "q", "b1")
+    for key in "ab":
+        channel.consume("q", arguments={"x-rule": f"key = '{key}'"})
+    eventually(lambda: "not match the single active consumer" in api("GET", "queues/%2F/q?explain=true")["reason"])
+
+
+def test_a_header_with_a_prefix_is_refused_as_the_group_field(channel, name):
+    channel.send("queue.declare", queue=name("q"), arguments={"x-group-by": "headers.key"})
+    assert channel.wait("channel.close").reply_code == 406
+
+
 def test_a_rule_with_wrong_quotes_is_logged_once_with_its_correction(api, connect):
     channel = connect(api.daemon.address).channel()
     declare(channel, "q")

@@ -190,8 +190,10 @@ std::string QueueDiagnosis::main_reason(const std::vector<ConsumerRow>& consumer
     if (policy == nullptr) return format_text("why.paused", values);
     return format_text("why.paused_by_policy", {{"n", depth_.ready}, {"name", policy->name}});
   }
-  if (what == "unmatched")
-    return format_text("why.unmatched", {{"n", selection_.unmatched}}) + describe_rules(consumers);
+  if (what == "unmatched") {
+    const char* key = settings_.single_active_consumer ? "why.unmatched_active" : "why.unmatched";
+    return format_text(key, {{"n", selection_.unmatched}}) + describe_rules(consumers);
+  }
   if (what == "grows") return describe_flow("why.grows") + " " + describe_consumers(consumers);
   if (what == "stuck")
     return format_text("why.stuck", values) + " " + describe_consumers(consumers);

@@ -344,7 +344,10 @@ class SelectionRun {
       } else if (cursor.levels_done > options_.settings.max_priority.value_or(0)) {
         return seqs;
       }
-      for (const Entry& entry : look.entries) seqs.push_back(entry.seq.value);
+      for (const Entry& entry : look.entries) {
+        RC_ASSERT(entry.message->properties() == kNoProperties);
+        seqs.push_back(entry.seq.value);
+      }
     }
   }
 
