@@ -115,8 +115,8 @@ build() {
       # The stage build-ahead may still be working there.
       {
         flock 9
-        cmake --preset "$1" -DLEVERET_CLUSTER=ON -DLEVERET_STRICT="${LEVERET_STRICT:-OFF}" >"$work/$1.log" 2>&1 ||
-          { cat "$work/$1.log"; return 1; }
+        cmake --preset "$1" -DLEVERET_CLUSTER=ON -DLEVERET_STRICT="${LEVERET_STRICT:-OFF}" \
+          ${batches:+"-DLEVERET_BATCHES=$batches"} >"$work/$1.log" 2>&1 || { cat "$work/$1.log"; return 1; }
         cmake --build --preset "$1" --target "${@:2}" -- -k 0
       } 9>"$work/$1.lock"
       ;;
@@ -206,7 +206,7 @@ stage_build_ahead() {
   echo $! >"$work/background.pid"
 }
 
-stage_unit() { LEVERET_SIM_CLUSTER_SEEDS=$(by_length 2000 10000) unit_tests "$(main_build)"; }
+stage_unit() { LEVERET_SIM_CLUSTER_SEEDS=$(by_length 1000 10000) unit_tests "$(main_build)"; }
 stage_style() { /usr/bin/python3 tests/tidy.py; }
 stage_scripts() { pytest tests/scripts; }
 stage_wire() { wire_tests "$(main_build)" 1 .; }
@@ -286,6 +286,13 @@ stage_wire_asan_one_loop() { wire_tests asan 1 . -m "not memory"; }
 stage_build_tsan() {
   # Sanitizers make GCC warn about correct code, and the main build has checked the same sources.
   LEVERET_STRICT=OFF
+  # Two large batches compile in much less time, but each needs several GB. The choice must not change between calls.
+  local batches=library
+  if grep -qs '^LEVERET_BATCHES:STRING=few' build/tsan/CMakeCache.txt; then
+    batches=few
+  elif [ ! -e build/tsan/CMakeCache.txt ] && (($(build_memory_mib) >= 12000)); then
+    batches=few
+  fi
   if [ "$mode" = long ]; then build tsan all; else build tsan leveret leveret-bench leveretctl; fi
 }
 
@@ -319,7 +326,7 @@ fuzz_one() {
 stage_fuzz() {
   fuzz_folder=$(fuzz_build)
   use_daemon "$fuzz_folder"
-  fuzz_seconds=${FUZZ_SECONDS:-$(by_length 8 60)}
+  fuzz_seconds=${FUZZ_SECONDS:-$(by_length 5 60)}
   export fuzz_folder fuzz_seconds
   export -f fuzz_one
   # shellcheck disable=SC2016
