@@ -124,15 +124,16 @@ Selection::Found Selection::search_level(std::size_t level, MonotonicMs now, Eff
     involve(level, next.seq);
 
     const bool is_grouped = !group_field_ || next.seq <= grouped_up_to_;
-    if (involved_.empty() || (is_grouped && waits_.contains(next.seq))) {
-      pass_involved(level, next.seq);
-    } else if (next.entry == nullptr) {
+    // A message that waits need not be read from the disk to be passed.
+    const bool is_of_use = !involved_.empty() && !(is_grouped && waits_.contains(next.seq));
+    if (is_of_use && next.entry == nullptr) {
       if (!fetch(level, next.page, effects)) suspend_involved();
-    } else if (!is_grouped && parts_.ready.levels() > 1 && grouped_up_to_ + 1 < next.seq) {
+    } else if (is_of_use && !is_grouped && parts_.ready.levels() > 1 &&
+               grouped_up_to_ + 1 < next.seq) {
       // An older message of the same group may have a lower priority.
       if (!group_before(next.seq, effects)) suspend_involved();
       if (grouped_up_to_ + 1 == next.seq) continue;
-    } else if (!is_available(*next.entry, now)) {
+    } else if (!is_of_use || !is_available(*next.entry, now)) {
       pass_involved(level, next.seq);
     } else {
       for (const Searcher& searcher : involved_) {

@@ -40,7 +40,8 @@ def make_batches(case: Case, options: argparse.Namespace) -> list[bytes]:
     body = FRAME_HEAD.pack(3, CHANNEL, options.size) + bytes(options.size) + b"\xce"
 
     def message() -> bytes:
-        table = struct.pack(">5sci4sci", b"\x04kind", b"I", rng.randrange(KINDS), b"\x03key", b"I", rng.randrange(case.keys))
+        kind, key = rng.randrange(KINDS), rng.randrange(case.keys)
+        table = struct.pack(">5sci4sci", b"\x04kind", b"I", kind, b"\x03key", b"I", key)
         header = struct.pack(">HHQHI", 60, 0, options.size, 0x3000, len(table)) + table + bytes([2 - options.transient])
         return b"".join((method, FRAME_HEAD.pack(2, CHANNEL, len(header)), header, b"\xce", body))
 

@@ -103,7 +103,8 @@ def test_group_order_overrides_priorities_and_selectors(channel, name):
 
 @both_types
 def test_the_wait_grows_with_the_delivery_count_and_the_message_is_unchanged(channel, name, queue_type):
-    queue = declare(channel, name("q"), queue_type, delayed_retry_type="all", delayed_retry_min=60, delayed_retry_max=150)
+    queue = declare(channel, name("q"), queue_type, delayed_retry_type="all", delayed_retry_min=60,
+                    delayed_retry_max=150)
     send(channel, queue, "a1")
     channel.consume(queue)
     delivery = channel.delivery()
@@ -132,8 +133,8 @@ def test_the_retry_type_says_whether_a_reject_or_a_nack_waits(channel, name, ret
 
 
 def test_a_wait_survives_a_crash_holds_back_only_its_group_and_ends_with_its_policy(api, connect):
-    policy = {"delayed-retry-type": "all", "delayed-retry-min": HOUR}
-    api("PUT", "policies/%2F/keys", {"pattern": "^q$", "apply-to": "classic_queues", "definition": policy | {"group-by": "key"}})
+    policy = {"delayed-retry-type": "all", "delayed-retry-min": HOUR, "group-by": "key"}
+    api("PUT", "policies/%2F/keys", {"pattern": "^q$", "apply-to": "classic_queues", "definition": policy})
     channel = connect(api.daemon.address).channel()
     declare(channel, "q")
     send(channel, "q", "a1", "a2")

@@ -219,8 +219,12 @@ void draw_list(std::mt19937& random, NaiveMessage* message, protocol::FieldTable
     const std::string comma = json_values.empty() ? "" : ", ";
     const std::string json = spell(value, '"', random);
     json_values += comma + json;
-    json_objects += comma + (value.index() == 0 ? R"({"w": [1]})"
-                                                : R"({"u": {}, "v": )" + json + R"(, "w": [[2]]})");
+    json_objects += comma;
+    if (value.index() == 0) {
+      json_objects += R"({"w": [1]})";
+    } else {
+      json_objects.append(R"({"u": {}, "v": )").append(json).append(R"(, "w": [[2]]})");
+    }
   }
   headers->array("t", values).array("r", tables);
   message->body += R"(, "t": [)" + json_values + R"(], "r": [)" + json_objects + "]";
