@@ -37,13 +37,12 @@ class StreamClient final : public server::Receiver {
  public:
   StreamClient(server::QueueHost& host, StreamBook& book, const char* start, std::uint16_t prefetch)
       : host_(host), book_(book), resumes_(std::string_view(start) == "resume") {
-    id_ = host.consume({{},
-                        1,
-                        "tag",
-                        {.prefetch = prefetch},
-                        protocol::FieldTableBuilder().string("x-stream-offset", start).take()},
-                       this, 0)
-              .id;
+    server::Consumer consumer;
+    consumer.key = 1;
+    consumer.tag = "tag";
+    consumer.terms.prefetch = prefetch;
+    consumer.arguments = protocol::FieldTableBuilder().string("x-stream-offset", start).take();
+    id_ = host.consume(consumer, this, 0).id;
   }
 
   Taken deliver(const queue::Effect& delivery) override {
