@@ -206,7 +206,11 @@ stage_build_ahead() {
   echo $! >"$work/background.pid"
 }
 
-stage_unit() { LEVERET_SIM_CLUSTER_SEEDS=$(by_length 1000 10000) unit_tests "$(main_build)"; }
+stage_unit() {
+  [ "$mode" != long ] || export LEVERET_SIM_SEEDS=10000
+  LEVERET_SIM_CLUSTER_SEEDS=$(by_length 1000 10000) unit_tests "$(main_build)"
+}
+
 stage_style() { /usr/bin/python3 tests/tidy.py; }
 stage_scripts() { pytest tests/scripts; }
 stage_wire() { wire_tests "$(main_build)" 1 .; }

@@ -99,7 +99,10 @@ class Ledger {
   void expect_selection(const Clock& clock) { clock_ = &clock; }
   // A consumer has returned the message, which must wait at least `ms`.
   void returned(Copy& copy, std::int64_t ms) const {
-    if (clock_ != nullptr) copy.retry_at = clock_->wall_ms() + ms;
+    if (clock_ == nullptr) return;
+    copy.retry_at = clock_->wall_ms() + ms;
+    // Until its record is noted. A message that exceeds its delivery limit gets none.
+    copy.returns = UINT32_MAX;
   }
 
   void add_queue(QueueName queue, bool has_delivery_limit);

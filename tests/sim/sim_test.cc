@@ -8,7 +8,7 @@ namespace leveret::sim {
 namespace {
 
 TEST(Simulation, OfTheStoreLosesNothing) {
-  run_seeds("LEVERET_SIM_SEEDS", 10000, [](std::uint64_t seed) {
+  run_seeds("LEVERET_SIM_SEEDS", 5000, [](std::uint64_t seed) {
     Simulation(seed).run();
     // One of streams takes several times as long.
     if (seed % 4 == 0) simulate_streams(seed);

@@ -45,7 +45,7 @@ MonotonicMs time_until_next_source(MonotonicMs answer_ms) {
   listing.serial = replication::decode<replication::ListRequest>(request)
                        .value_or(replication::ListRequest())
                        .serial;
-  listing.names = {"format"};
+  listing.names = {"definitions.db"};
   catch_up.receive(replication::encode(listing));
   worker.run_one();
   EXPECT_TRUE(replication::decode<replication::BlockRequest>(request));
