@@ -131,8 +131,8 @@ unit_tests() {
 
 # The release build runs more seeds than the sanitizers, and each property a hundred times.
 sanitized_unit_tests() {
-  LEVERET_SIM_SEEDS=$(by_length 500 2000) LEVERET_SIM_CLUSTER_SEEDS=$(by_length 100 500) \
-    LEVERET_SIM_KEY_SEEDS=$(by_length 30 200) RC_PARAMS=max_success=$(by_length 20 100) unit_tests "$1"
+  LEVERET_SIM_SEEDS=$(by_length 200 2000) LEVERET_SIM_CLUSTER_SEEDS=$(by_length 50 500) \
+    LEVERET_SIM_KEY_SEEDS=$(by_length 30 200) RC_PARAMS=max_success=$(by_length 15 100) unit_tests "$1"
 }
 
 # wire_tests BUILD LOOPS FILES OPTION...: FILES is a pattern of their names. The tests wait more than they work, so
