@@ -13,7 +13,7 @@ namespace leveret::exchange {
 
 // x-routing-slip: a direct exchange that takes its key from the message's slip. Extra keys apply
 // too. A malformed slip matches no binding. The matcher changes no header: it reports
-// RouteOutcome::took_slip_step, and whoever publishes the message advances the slip.
+// RouteOutcome::took_slip_step, and the caller advances the slip.
 class RoutingSlipMatcher final : public Matcher {
  public:
   std::unique_ptr<Matcher> clone() const override;

@@ -12,7 +12,7 @@
 namespace leveret::queue {
 namespace {
 
-// Whoever browses may publish the messages again.
+// A move publishes browsed messages again, and must not pass the stored header on.
 void hide_retry_times(std::vector<Entry>* entries) {
   for (Entry& entry : *entries) {
     if (entry.redelivered) entry.message = without_retry_time(entry.message);

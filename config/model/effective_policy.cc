@@ -174,7 +174,7 @@ Source settle(std::string_view key, const Claims& claims, QueueSettings* setting
     }
     return source;
   }
-  // Whoever pauses the queue wins.
+  // The queue is paused if its argument or either policy says so.
   if (key == kPausedKey) {
     settings->paused |= pauses_queues(claims.policy) || pauses_queues(claims.operator_policy);
     return !claims.policy || pauses_queues(claims.operator_policy) ? Source::kOperatorPolicy

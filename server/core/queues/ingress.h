@@ -54,7 +54,7 @@ struct Routed {
   bool cacheable = false;
   bool delayed = false;
   bool to_control_queue = false;
-  // Null unless the message has met a deduplicating exchange. Whoever publishes the message passes
+  // Null unless the message has met a deduplicating exchange. The publishing code passes
   // them on. If they are dropped instead, the exchange does not remember the message.
   std::shared_ptr<exchange::DeduplicationClaims> claims;
 };
