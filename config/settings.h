@@ -11,6 +11,7 @@
 #include "config/access_settings.h"
 #include "config/cluster_settings.h"
 #include "config/model/arguments.h"
+#include "config/protocol_settings.h"
 
 namespace leveret::config {
 
@@ -23,6 +24,8 @@ struct Listener {
   bool tls = false;
   bool proxy_protocol = false;  // every connection begins with a PROXY header
   bool beside_amqp = false;     // of HTTP: on the addresses of the AMQP listeners, not on `address`
+  ListenerProtocol protocol = ListenerProtocol::kAmqp;
+  bool websocket = false;
 
   bool operator==(const Listener&) const = default;
 };
@@ -140,6 +143,11 @@ struct Settings {
   std::optional<ClusterSettings> cluster;
   // Users that may only connect from loopback addresses.
   std::vector<std::string> loopback_users = {"guest"};
+  // MQTT, STOMP and WebSocket listeners. `listeners` has those of plain AMQP.
+  std::vector<Listener> other_listeners;
+  MqttSettings mqtt;
+  StompSettings stomp;
+  WebSocketSettings websocket;
 };
 
 }  // namespace leveret::config

@@ -295,6 +295,8 @@ void Broker::publish_settings() {
   auto settings = std::make_shared<RuntimeSettings>();
   settings->limits = configuration_.settings.limits;
   settings->compatibility = configuration_.settings.compatibility;
+  settings->mqtt = configuration_.settings.mqtt;
+  settings->stomp = configuration_.settings.stomp;
   settings->memory = plan_memory(settings->limits, available_memory());
   settings->limits.max_message_size = settings->memory.message;
   announced_cluster_name_ = node_->cluster_name();

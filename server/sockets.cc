@@ -64,6 +64,12 @@ void Sockets::open(std::initializer_list<Service> services) {
       case Service::kAmqp:
         open_amqp();
         break;
+      case Service::kMqtt:
+      case Service::kStomp:
+      case Service::kWebAmqp:
+      case Service::kWebMqtt:
+      case Service::kWebStomp:
+        break;
       case Service::kManagement:
         open_http(service, settings_.management, config::kManagementPort, credentials_.management);
         break;
@@ -93,6 +99,16 @@ void Sockets::open_amqp() {
     const std::string line =
         (secure ? "listening with TLS on " : "listening on ") + listener->address();
     open_.push_back({Service::kAmqp, std::move(listener), line});
+  }
+  for (const config::Listener& wanted : settings_.other_listeners) {
+    const Service service =
+        wanted.protocol == config::ListenerProtocol::kMqtt ? Service::kMqtt : Service::kStomp;
+    for (auto& listener : listen(service, {wanted}, credentials_.amqp)) {
+      const std::string name = listener_protocol(service, wanted.tls);
+      ports_.push_back({name, listener->where()});
+      const std::string line = fmt::format("{} on {}", name, listener->address());
+      open_.push_back({service, std::move(listener), line});
+    }
   }
 }
 

@@ -81,9 +81,13 @@ Listener read_short(const YamlValue& value, std::uint16_t port) {
 
 Listener read_listener(const YamlValue& value, std::uint16_t port) {
   if (value.node().kind == YamlNode::Kind::kScalar) return read_short(value, port);
-  const YamlFields fields(value, {"address", "port", "tls", "proxy_protocol"});
+  const YamlFields fields(value, {"address", "port", "tls", "proxy_protocol", "protocol"});
   Listener result{"", port, fields.boolean_or("tls", false),
                   fields.boolean_or("proxy_protocol", false)};
+  if (const auto protocol = fields.find("protocol")) {
+    if (protocol->text() == "mqtt") result.protocol = ListenerProtocol::kMqtt;
+    if (protocol->text() == "stomp") result.protocol = ListenerProtocol::kStomp;
+  }
   // 5671, 15671 and 15691 are the usual ports with TLS.
   if (result.tls) --result.port;
   if (const auto address = fields.find("address")) {

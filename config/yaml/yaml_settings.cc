@@ -249,7 +249,10 @@ Settings read_settings(const YamlFields& top) {
   if (const auto auth = top.find("auth")) result.auth = read_auth(*auth);
   const bool has_tls = result.tls.has_value();
   if (const auto listeners = top.find("listeners")) {
-    result.listeners = read_listeners_with(has_tls, *listeners, Listener{}.port);
+    for (const Listener& listener : read_listeners_with(has_tls, *listeners, Listener{}.port)) {
+      const bool plain_amqp = listener.protocol == ListenerProtocol::kAmqp && !listener.websocket;
+      (plain_amqp ? result.listeners : result.other_listeners).push_back(listener);
+    }
   }
   if (const auto http = top.find("management")) {
     result.management = read_http(*http, kManagementPort, has_tls);

@@ -13,8 +13,8 @@ namespace leveret::server {
 // Counts logins, and delays the answers to a host that keeps failing as one user. Any thread.
 class LoginAttempts {
  public:
-  enum class Protocol : std::uint8_t { kAmqp, kHttp };
-  static constexpr std::array kProtocols{"amqp091", "http"};
+  enum class Protocol : std::uint8_t { kAmqp, kHttp, kMqtt, kStomp };
+  static constexpr std::array kProtocols{"amqp091", "http", "mqtt", "stomp"};
   struct Tally {
     std::uint64_t succeeded = 0;
     std::uint64_t failed = 0;

@@ -16,6 +16,8 @@ struct RuntimeSettings {
   config::Compatibility compatibility;
   MemoryPlan memory;
   protocol::ServerOffer offer;
+  config::MqttSettings mqtt;
+  config::StompSettings stomp;
 };
 
 // The frame_max of an HTTP request, which gets no message that a usual AMQP client could not get.

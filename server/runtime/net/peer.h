@@ -22,6 +22,7 @@ struct Peer {
   std::uint16_t own_port = 0;
   bool is_loopback = false;
   std::shared_ptr<const TlsInfo> tls;  // null without TLS
+  bool websocket = false;
 
   // "127.0.0.1:40000 -> 127.0.0.1:5672", as RabbitMQ names connections.
   std::string name() const {

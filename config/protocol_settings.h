@@ -1,0 +1,72 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+// The settings of the protocols other than AMQP 0-9-1, and of the WebSocket transport.
+namespace leveret::config {
+
+enum class ListenerProtocol : std::uint8_t { kAmqp, kMqtt, kStomp };
+
+// The account of a client that sends no user name.
+struct AnonymousLogin {
+  bool allowed = false;
+  std::string user = "guest";
+  std::string password = "guest";
+
+  bool operator==(const AnonymousLogin&) const = default;
+};
+
+struct MqttSettings {
+  std::string vhost = "/";  // unless the user name is "vhost:user"
+  std::string exchange = "amq.topic";
+  AnonymousLogin anonymous;
+  bool certificate_login = false;
+  bool disconnect_on_unauthorized = true;
+  bool quorum_queues = false;  // the type of a persistent session's queue
+  // Unacknowledged deliveries to one client, unless its Receive Maximum is lower.
+  std::uint16_t prefetch = 128;
+  // Unacknowledged QoS 1 and 2 publishes of one client.
+  std::uint16_t receive_max = 1024;
+  std::uint16_t topic_alias_max = 16;
+  std::uint32_t session_expiry_max_s = 86400;  // UINT32_MAX: no limit
+  std::uint32_t packet_max_before_login = 65536;
+  std::uint32_t packet_max = 16U << 20;
+  std::uint32_t subscriptions_per_client = 1000;
+  // What the session of one client may hold. 0: no limit.
+  std::uint64_t session_max_messages = 100'000;
+  std::uint64_t session_max_bytes = 1ULL << 30;
+  // The retained messages of one vhost. 0: no limit.
+  std::uint64_t retained_max_messages = 1'000'000;
+  std::uint64_t retained_max_bytes = 1ULL << 30;
+
+  bool operator==(const MqttSettings&) const = default;
+};
+
+struct StompSettings {
+  std::string vhost = "/";  // for a client that sends no host header
+  std::string topic_exchange = "amq.topic";
+  AnonymousLogin anonymous;
+  bool certificate_login = false;
+  bool implicit_connect = false;
+  bool nack_requeues = true;
+  std::uint32_t frame_max_before_login = 65536;
+  std::uint32_t frame_max = 4U << 20;
+  std::uint32_t subscriptions_per_client = 1000;
+
+  bool operator==(const StompSettings&) const = default;
+};
+
+struct WebSocketSettings {
+  std::string amqp_path = "/ws";
+  std::string mqtt_path = "/ws";
+  std::string stomp_path = "/ws";
+  // Origins of web pages that may connect, beside pages of the broker's own host. "*": all.
+  std::vector<std::string> allowed_origins;
+  bool stomp_binary_frames = false;
+
+  bool operator==(const WebSocketSettings&) const = default;
+};
+
+}  // namespace leveret::config
