@@ -168,7 +168,7 @@ pageTest('the first view is light, a refresh is one request, and old figures say
 test('every sentence that the broker names is in the file of texts', () => {
   const management = new URL('../../server/management/', import.meta.url);
   const read = (path) => readFileSync(new URL(path, management), 'utf8');
-  const texts = JSON.parse(read('ui/web/texts.json'));
+  const texts = JSON.parse(read('ui/web/findings/texts.json'));
   const keys = readdirSync(new URL('diagnosis', management)).flatMap(
     (file) => read(`diagnosis/${file}`).match(/(?<=")(why|attention)\.\w+(?=")/g) ?? [],
   );

@@ -1,5 +1,9 @@
 // The types that the page's modules share.
-type TextKey = keyof typeof import('./web/texts.json');
+type TextKey =
+  | keyof typeof import('./web/texts.json')
+  | keyof typeof import('./web/findings/texts.json')
+  | keyof typeof import('./web/map/texts.json')
+  | keyof typeof import('./web/rules/texts.json');
 type Content = Node | string | number | false | null | undefined | Content[];
 type Params = Record<string, string | number | boolean | undefined>;
 type Attributes = Record<string, Params[string] | ((event: Event) => unknown)>;

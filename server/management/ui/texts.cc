@@ -13,9 +13,11 @@ namespace {
 
 const std::string& text_of(std::string_view key) {
   static const auto kTexts = [] {
-    const JsonFields file = JsonFields::parse(find_ui_file("texts.json")->bytes);
     std::map<std::string, std::string, std::less<>> texts;
-    for (const auto& [name, value] : file.all()) texts.emplace(name, value.payload);
+    for (const char* path : {"texts.json", "findings/texts.json"}) {
+      const JsonFields file = JsonFields::parse(find_ui_file(path)->bytes);
+      for (const auto& [name, value] : file.all()) texts.emplace(name, value.payload);
+    }
     return texts;
   }();
   return kTexts.at(std::string(key));

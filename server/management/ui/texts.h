@@ -7,8 +7,8 @@
 #include <string_view>
 #include <utility>
 
-// Formats the sentences that the API returns for display. The templates are in web/texts.json,
-// together with those of the management UI. Any thread.
+// Formats the sentences that the API returns for display. The templates are in
+// web/findings/texts.json and web/texts.json, which the management UI also uses. Any thread.
 
 namespace leveret::server {
 

@@ -1,7 +1,12 @@
 // Texts, and numbers with their units.
 
 /** @type {Record<TextKey, string>} */
-const texts = await (await fetch('texts.json')).json();
+const texts = Object.assign(
+  {},
+  ...(await Promise.all(
+    ['.', 'findings', 'map', 'rules'].map(async (folder) => (await fetch(`${folder}/texts.json`)).json()),
+  )),
+);
 const locale = texts['number.locale'];
 const numbers = new Intl.NumberFormat(locale, { maximumFractionDigits: 1 });
 
