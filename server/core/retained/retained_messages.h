@@ -1,0 +1,63 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "server/core/retained/retained_message.h"
+
+namespace leveret::server {
+
+class Loop;
+class RetainedStore;
+
+// An event loop's access to MQTT's retained messages. No function waits for the disk.
+//
+// Every callback runs on this loop, and never before the call has returned. It may run after the
+// caller's connection has closed, so it must look the connection up again. The callbacks of put()
+// run in the order of the calls. At shutdown, callbacks are dropped.
+//
+// A subscriber misses nothing if a publisher calls put() before it routes the message, and the
+// subscriber calls find() after its binding is installed.
+//
+// Home loop: the one that has it as a part.
+class RetainedMessages {
+ public:
+  using PutDone = std::function<void(RetainResult)>;
+  using Found = std::function<void(RetainedBatch)>;
+
+  // `store` must outlive the loop's last turn.
+  RetainedMessages(Loop& loop, RetainedStore& store) : loop_(loop), store_(store) {}
+
+  // Replaces the retained message of `topic`, which is an MQTT topic name with slashes. A message
+  // with an empty body deletes it. The message expires message->expiration_ms() after this call.
+  // `done` runs when the change is on stable storage (in a cluster: committed), or is refused.
+  // Leave `done` empty for QoS 0: such a change is stored within about 50 ms, and costs less.
+  void put(std::string_view vhost, std::string_view topic, queue::MessageRef message,
+           std::uint8_t qos, PutDone done = {});
+
+  // True: find() would return nothing for any filter, so the caller can skip it.
+  bool is_empty(std::string_view vhost) const;
+
+  // Finds the next messages that match `filter`, which is a valid MQTT topic filter without
+  // "$share/NAME/". `cursor` is empty at first, and then the `next` of the previous batch. A batch
+  // has at most 256 messages, and ends with the message that takes it past 256 KiB. It reflects
+  // every put() that was called before, on any loop. The caller checks the topic permissions.
+  void find(std::string_view vhost, std::string_view filter, std::string cursor, Found found);
+
+  // Backpressure. True: too many changes wait for the disk. put() still takes them, but the caller
+  // should stop reading from the publisher, and call when_ready().
+  bool is_congested() const;
+  // Runs `ready` once the changes that wait now have been written.
+  void when_ready(std::function<void()> ready);
+
+ private:
+  Loop& loop_;
+  RetainedStore& store_;
+};
+
+// REQUIRES: the loop is one for connections, and the caller runs on it.
+RetainedMessages& retained_of(Loop& loop);
+
+}  // namespace leveret::server
