@@ -1,6 +1,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -35,6 +37,23 @@ enum class RetainResult : std::uint8_t {
   kLimit,     // mqtt.retained_max_messages or mqtt.retained_max_bytes
   kDiskFull,  // a later attempt may succeed
   kFailed,    // a disk error, or the vhost has been deleted
+};
+
+// An amount of retained messages. The bytes are those of topics, properties and bodies.
+struct RetainedAmount {
+  std::uint64_t messages = 0;
+  std::uint64_t bytes = 0;
+
+  bool operator==(const RetainedAmount&) const = default;
+};
+using RetainedUsage = std::map<std::string, RetainedAmount, std::less<>>;  // by vhost
+
+struct RetainedQuery {
+  std::string vhost;
+  std::string filter;  // a valid MQTT topic filter
+  std::string cursor;  // the smallest topic that may be returned
+  // A batch ends with the message that reaches one of these.
+  RetainedAmount batch_max = {256, 64U << 10};
 };
 
 }  // namespace leveret::server

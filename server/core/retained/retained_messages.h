@@ -42,7 +42,7 @@ class RetainedMessages {
 
   // Finds the next messages that match `filter`, which is a valid MQTT topic filter without
   // "$share/NAME/". `cursor` is empty at first, and then the `next` of the previous batch. A batch
-  // has at most 256 messages, and ends with the message that takes it past 256 KiB. It reflects
+  // has at most 256 messages, and ends with the message that takes it past 64 KiB. It reflects
   // every put() that was called before, on any loop. The caller checks the topic permissions.
   void find(std::string_view vhost, std::string_view filter, std::string cursor, Found found);
 

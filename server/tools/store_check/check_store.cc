@@ -68,6 +68,8 @@ StoreReport look(const std::string& directory, store::Disk& disk, const Clock& c
     report.definitions.damages.insert(report.definitions.damages.begin(),
                                       {store::kFormatFileName, 0, 0, format.notice});
   }
+  report.retained = check_retained(directory);
+  if (!report.retained.refusal.empty()) throw CheckError(report.retained.refusal);
   report.store = value_of(store::verify(disk, progress("checking the store", clock)));
   if (report.store.refusal) throw CheckError(*report.store.refusal);
   check(queue::stream::verify_streams(disk, &report.store));
@@ -80,7 +82,8 @@ StoreReport look(const std::string& directory, store::Disk& disk, const Clock& c
 bool was_set_aside(const std::string& name) {
   return store::is_set_aside(name) || (name.starts_with("stream-") && name.ends_with(".damaged")) ||
          name == std::string(store::kFormatFileName) + ".damaged" ||
-         (name.starts_with("definitions.") && name.find(".damaged-") != std::string::npos);
+         ((name.starts_with("definitions.") || name.starts_with("retained.")) &&
+          name.find(".damaged-") != std::string::npos);
 }
 
 // What lies there from earlier times stays.
@@ -131,6 +134,7 @@ void mend(const std::string& directory, store::Disk& disk, const Clock& clock,
       for (const std::string& notice : recovered.notices) outcome.notices.push_back(notice);
     }
   }
+  if (!report->retained.damages.empty()) outcome.notices.push_back(repair_retained(directory));
   gather(directory, disk, *damaged);
   for (const std::string& name : value_of(damaged->list())) {
     if (std::binary_search(before.begin(), before.end(), name)) continue;

@@ -59,12 +59,15 @@ std::vector<KindOfFile> kinds_of(const StoreReport& report) {
     kinds.push_back({kNames[i], report.store.files[i].files, report.store.files[i].bytes});
   }
   kinds.push_back({"definitions", report.definitions.files, report.definitions.bytes});
+  if (report.retained.files > 0)
+    kinds.push_back({"retained", report.retained.files, report.retained.bytes});
   return kinds;
 }
 
 std::vector<Damage> damages_of(const StoreReport& report) {
   std::vector<Damage> all = report.definitions.damages;
   all.insert(all.end(), report.store.damages.begin(), report.store.damages.end());
+  all.insert(all.end(), report.retained.damages.begin(), report.retained.damages.end());
   return all;
 }
 
@@ -152,6 +155,15 @@ json::array json_damages(const std::vector<Damage>& damages) {
   return list;
 }
 
+json::array json_retained(const RetainedUsage& usage) {
+  json::array list;
+  for (const auto& [vhost, amount] : usage) {
+    list.push_back(json::object(
+        {{"vhost", readable(vhost)}, {"messages", amount.messages}, {"bytes", amount.bytes}}));
+  }
+  return list;
+}
+
 }  // namespace
 
 std::string text_report(const StoreReport& report) {
@@ -166,6 +178,12 @@ std::string text_report(const StoreReport& report) {
     line.number("messages", queue.counts.messages).number("bytes", queue.counts.bytes);
     if (queue.counts.missing > 0) line.number("missing", queue.counts.missing);
     text += line;
+  }
+  for (const auto& [vhost, amount] : report.retained.usage) {
+    text += Line("retained")
+                .text("vhost", vhost)
+                .number("messages", amount.messages)
+                .number("bytes", amount.bytes);
   }
   const std::vector<Damage> damages = damages_of(report);
   for (const Damage& damage : damages) text += damage_line("damage", damage);
@@ -221,6 +239,7 @@ std::string json_report(const StoreReport& report) {
   all["bytes"] = report.store.bytes();
   all["missing"] = report.store.missing();
   all["queues"] = std::move(queues);
+  if (report.retained.files > 0) all["retained"] = json_retained(report.retained.usage);
   all["damages"] = json_damages(damages_of(report));
   all["unfinished"] = json_damages(report.store.harmless);
   all["files"] = std::move(files);

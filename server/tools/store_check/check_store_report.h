@@ -7,6 +7,7 @@
 
 #include "queue/store/verify.h"
 #include "server/tools/store_check/definitions_check.h"
+#include "server/tools/store_check/retained_check.h"
 
 namespace leveret::server {
 
@@ -23,10 +24,13 @@ struct RepairOutcome {
 struct StoreReport {
   queue::store::Verification store;
   DefinitionsCheck definitions;
+  RetainedCheck retained;
   std::optional<RepairOutcome> repair;
 
   // Before a repair: nothing is damaged.
-  bool sound() const { return store.sound() && definitions.damages.empty(); }
+  bool sound() const {
+    return store.sound() && definitions.damages.empty() && retained.damages.empty();
+  }
 };
 
 // A line for each queue, damage and kind of file, then totals: a word, then name=value. Values that

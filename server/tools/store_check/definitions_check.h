@@ -4,19 +4,14 @@
 #include <map>
 #include <string>
 #include <utility>
-#include <vector>
 
-#include "queue/store/record_reader.h"
+#include "server/tools/store_check/database_copy.h"
 
 namespace leveret::server {
 
-struct DefinitionsCheck {
-  std::uint64_t files = 0;
-  std::uint64_t bytes = 0;
-  std::vector<queue::store::Damage> damages;
+struct DefinitionsCheck : DatabaseCheck {
   // Durable queues by store id: virtual host and name.
   std::map<std::uint64_t, std::pair<std::string, std::string>> queues;
-  std::string refusal;  // why they cannot be read, which is no damage; "": they can
 };
 
 // Reads both copies of the definitions of a directory that nobody uses, and changes nothing in it:

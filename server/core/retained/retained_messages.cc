@@ -1,0 +1,62 @@
+#include "server/core/retained/retained_messages.h"
+
+#include <utility>
+
+#include "server/core/retained/retained_store.h"
+#include "server/runtime/loop/loop.h"
+
+namespace leveret::server {
+namespace retained {
+namespace {
+
+// Wraps a callback for the store's thread. The wrapper gives the callback away, so that what it
+// has captured is destroyed on its own loop.
+template <typename Result>
+std::function<void(Result)> posted_to(Loop& loop, std::function<void(Result)> callback) {
+  return [&loop, held = std::move(callback)](Result result) mutable {
+    loop.post([given = std::exchange(held, nullptr), value = std::move(result)](Loop&) mutable {
+      given(std::move(value));
+    });
+  };
+}
+
+}  // namespace
+}  // namespace retained
+
+RetainedMessages& retained_of(Loop& loop) {
+  return loop.part<RetainedMessages>();
+}
+
+void RetainedMessages::put(std::string_view vhost, std::string_view topic,
+                           queue::MessageRef message, std::uint8_t qos, PutDone done) {
+  loop_.assert_home();
+  if (done) done = retained::posted_to(loop_, std::move(done));
+  store_.put(vhost, topic, std::move(message), qos, std::move(done));
+}
+
+bool RetainedMessages::is_empty(std::string_view vhost) const {
+  loop_.assert_home();
+  return store_.is_empty(vhost);
+}
+
+void RetainedMessages::find(std::string_view vhost, std::string_view filter, std::string cursor,
+                            Found found) {
+  loop_.assert_home();
+  if (is_empty(vhost))
+    return loop_.send(loop_.index(), Task([found = std::move(found)](Loop&) { found({}); }));
+  store_.find({std::string(vhost), std::string(filter), std::move(cursor)},
+              retained::posted_to(loop_, std::move(found)));
+}
+
+bool RetainedMessages::is_congested() const {
+  loop_.assert_home();
+  return store_.is_congested();
+}
+
+void RetainedMessages::when_ready(std::function<void()> ready) {
+  loop_.assert_home();
+  store_.flush(retained::posted_to<RetainResult>(
+      loop_, [ready = std::move(ready)](RetainResult) { ready(); }));
+}
+
+}  // namespace leveret::server

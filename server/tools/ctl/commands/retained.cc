@@ -1,0 +1,95 @@
+#include <algorithm>
+#include <fmt/format.h>
+#include <iterator>
+#include <utility>
+
+#include "protocol/base/url.h"
+#include "protocol/base/words.h"
+#include "server/tools/ctl/commands/groups.h"
+#include "server/tools/ctl/commands/handlers.h"
+#include "server/tools/ctl/interaction.h"
+#include "server/tools/ctl/table.h"
+
+namespace leveret::ctl {
+namespace retained_commands {
+namespace {
+
+constexpr std::size_t kPageMessages = 10'000;
+constexpr std::size_t kPayloadBytesShown = 100;
+
+std::size_t count_to_list(const Invocation& call) {
+  if (!call.has("count")) return SIZE_MAX;
+  const auto count = whole_number<std::size_t>(call.option("count"));
+  if (!count || *count == 0) throw Failure(EX_USAGE, "--count must be a number from 1 on.");
+  return *count;
+}
+
+void list_retained(const Invocation& call) {
+  const std::size_t most = count_to_list(call);
+  const char* filter = call.words.size() > 1 ? "/{1}" : "";
+  Rows rows;
+  std::string after;
+  do {
+    const JsonFields page = call.get(
+        fmt::format("retained/{{v}}{}?truncate={}&count={}&after={}", filter, kPayloadBytesShown,
+                    std::min(kPageMessages, most - rows.size()), percent_encode(after)));
+    Rows messages = page.objects("messages");
+    std::move(messages.begin(), messages.end(), std::back_inserter(rows));
+    after = page.text_or("next");
+  } while (!after.empty() && rows.size() < most);
+  print_table(call,
+              {"topic", "qos", "expires_in_ms", "payload_bytes", "payload_encoding", "payload"},
+              rows);
+}
+
+JsonFields request_deletion(const Invocation& call, bool dry_run) {
+  return JsonFields::parse(
+      call.ask("DELETE", fmt::format("retained/{{v}}/{{1}}?dry_run={}", dry_run)).body);
+}
+
+void delete_retained(const Invocation& call) {
+  const bool dry_run = call.has("dry-run");
+  if (!dry_run && needs_confirmation(call)) {
+    if (const std::int64_t count = request_deletion(call, true).integer("deleted"); count > 0) {
+      confirm(fmt::format("Delete {} in vhost '{}'?", count_of(count, "retained message"),
+                          call.fill("{v}")));
+    }
+  }
+  const JsonFields result = request_deletion(call, dry_run);
+  if (call.wants_json()) {
+    print_out("{}\n", plain_text({'F', result.all().bytes()}));
+  } else {
+    print_out("{} {}.\n", dry_run ? "Would delete" : "Deleted",
+              count_of(result.integer("deleted"), "retained message"));
+  }
+  if (const std::int64_t forbidden = result.integer("forbidden"); forbidden > 0) {
+    throw Failure(EX_NOPERM, fmt::format("The user's topic permissions do not allow deleting {}.",
+                                         count_of(forbidden, "other retained message")));
+  }
+}
+
+}  // namespace
+}  // namespace retained_commands
+
+CommandGroup retained_message_commands() {
+  std::vector<Command> commands{
+      {.usage = "list_retained [FILTER]",
+       .summary = "List the retained MQTT messages of a vhost",
+       .description = "`FILTER` is an MQTT topic filter. The default is `#`, which does not match "
+                      "topics that begin with `$`. The list is sorted by topic, and shows the "
+                      "first 100 bytes of each payload.",
+       .example = "list_retained 'sensors/+/temperature'",
+       .options = {{"count", "N", "List at most this many messages."}},
+       .announcement = "Listing retained messages in vhost '{v}'",
+       .run = retained_commands::list_retained},
+      {.usage = "delete_retained FILTER",
+       .summary = "Delete retained MQTT messages by topic filter",
+       .description = "Subscribers are not notified. On a terminal, it asks first.",
+       .example = "delete_retained 'sensors/hall-2/#'",
+       .options = {{"dry-run", "", "Only count the messages that would be deleted."}, kYesOption},
+       .run = retained_commands::delete_retained},
+  };
+  return {"Retained MQTT messages", std::move(commands)};
+}
+
+}  // namespace leveret::ctl
