@@ -23,6 +23,8 @@
 #include "server/core/queues/loop_routes.h"
 #include "server/core/queues/paging.h"
 #include "server/core/queues/stream_host.h"
+#include "server/core/retained/retained_messages.h"
+#include "server/core/retained/retained_store.h"
 #include "server/core/subscriptions/routers.h"
 #include "server/frontends/amqp/server_properties.h"
 #include "server/management/statistics/low_disks.h"
@@ -71,6 +73,7 @@ void add_parts(Loop& loop, RunningStore& store, const std::shared_ptr<GatherUsag
     });
   });
   loop.add_part<Users>();
+  loop.add_part<RetainedMessages>(loop, retained_store_of(loop.loops()));
   // It must outlive the connections, whose transactions may hold gathers.
   loop.add_part<LoopGathers>(loop, gather_usage);
   loop.add_part<LoopConnections>(loop);
@@ -110,6 +113,7 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
       .failed = [this] { on_store_failed(); }};
   store_ = std::make_unique<RunningStore>(loops_, settings.data_dir, settings.durability,
                                           memory.journal, events, replication_.store);
+  control_loop().add_part<RetainedStore>(settings.data_dir, *replication_.database, clock);
   const auto gather_usage = std::make_shared<GatherUsage>();
   for (std::uint16_t i = 0; i < loops_.count(); ++i) {
     add_parts(loops_.at(i), *store_, gather_usage);
@@ -250,6 +254,7 @@ int Broker::run() {
   for (std::uint16_t i = 0; i < loops_.count(); ++i) loops_.at(i).join();
   loops_.note_ended();
   history_->stop();
+  retained_store_of(loops_).stop();
   database_->stop();
   store_->stop();
   // Only now, because the threads that have just ended log as well.
@@ -307,6 +312,8 @@ void Broker::publish_settings() {
   settings->offer.frame_max = settings->limits.frame_max;
   settings->offer.heartbeat_s = settings->limits.heartbeat_s;
   node_->settings.set(configuration_.settings);
+  retained_store_of(loops_).set_limits(
+      {settings->mqtt.retained_max_messages, settings->mqtt.retained_max_bytes});
   node_->certificate_expiries.set(credentials_.expiries());
   loops_.send_to_all(control_loop(), [settings](Loop& loop) {
     paging_of(loop).set_plan(settings->memory);
@@ -331,6 +338,9 @@ void Broker::publish_users(const config::Catalog& before, const config::Catalog&
                     credentials_.amqp && credentials_.amqp->settings().login_from ==
                                              config::TlsSettings::LoginFrom::kSubject};
   if (node_->cluster_name() != announced_cluster_name_) publish_settings();
+  std::set<std::string> vhosts;
+  for (const auto& [key, vhost] : in_force.vhosts) vhosts.insert(vhost.name);
+  retained_store_of(loops_).set_vhosts(vhosts);
   node_->users.set(users);
   if (config::publish_limits_differ(before, in_force)) {
     publish_rates_ =

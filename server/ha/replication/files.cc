@@ -12,7 +12,7 @@ namespace leveret::replication {
 bool is_replicated(std::string_view name) {
   constexpr std::array kBeginnings{"journal-", "segment-", "state-", "stream-"};
   constexpr std::array kDatabases{"definitions.db", "definitions.mirror.db",
-                                  "definitions.salvaged.db"};
+                                  "definitions.salvaged.db", "retained.db"};
   const auto begins = [name](const char* beginning) { return name.starts_with(beginning); };
   if (name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-") != name.npos) return false;
   if (std::any_of(kDatabases.begin(), kDatabases.end(), begins)) return true;

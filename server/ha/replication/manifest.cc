@@ -17,7 +17,7 @@ constexpr std::size_t kRecentFiles = 64;
 
 // SQLite writes pages all over its files, which carry no checksums that would reveal an old page.
 std::size_t samples_kept_for(std::string_view name) {
-  return name.starts_with("definitions.") ? 64 : 4;
+  return name.starts_with("definitions.") || name.starts_with("retained.") ? 64 : 4;
 }
 
 }  // namespace

@@ -24,7 +24,9 @@ StandbySource::StandbySource(const config::Settings& settings, const Clock& cloc
                  {[this] { return backlog_.position(); }, nullptr}),
       standbys_(clock) {
   const std::vector<std::string> names = replication::list_replicated(disk);
-  const auto is_definitions = [](const std::string& name) { return name.ends_with(".db"); };
+  const auto is_definitions = [](const std::string& name) {
+    return name.starts_with("definitions.") && name.ends_with(".db");
+  };
   const auto is_store = [](const std::string& name) { return name.starts_with("journal-"); };
   // A broker that has run here before has both kinds of files. If one kind is missing, data was
   // lost, and a new id keeps the standbys from copying that loss.

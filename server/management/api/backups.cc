@@ -2,6 +2,7 @@
 #include <thread>
 
 #include "protocol/base/words.h"
+#include "server/core/retained/retained_store.h"
 #include "server/ha/backup/downloads.h"
 #include "server/management/api/endpoints.h"
 
@@ -27,6 +28,15 @@ void await_confirmed_changes(Call& call) {
     throw std::runtime_error(names.error().what);
 }
 
+// The store of retained messages does not overwrite its file while the snapshot exists.
+std::shared_ptr<backup::Snapshot> take_backup_snapshot(Call& call) {
+  const auto deferral = retained_store_of(call.node.loops).defer_checkpoints();
+  const auto both =
+      std::make_shared<std::pair<std::shared_ptr<void>, std::shared_ptr<backup::Snapshot>>>(
+          deferral, call.node.replication.take_snapshot());
+  return {both, both->second.get()};
+}
+
 HttpResponse begin_backup(Call& call) {
   const std::uint64_t idle_seconds = call.body().count_or("idle_timeout", 60, 3600);
   if (idle_seconds == 0) throw std::invalid_argument("idle_timeout is at least 1 second");
@@ -34,7 +44,7 @@ HttpResponse begin_backup(Call& call) {
   if (!controls.take_snapshot) throw std::invalid_argument("this broker cannot take backups");
   if (controls.lease_until != nullptr) await_confirmed_changes(call);
   const auto id = call.management.backups->begin(
-      controls.take_snapshot(), call.node.clock().wall_ms(), std::chrono::seconds(idle_seconds));
+      take_backup_snapshot(call), call.node.clock().wall_ms(), std::chrono::seconds(idle_seconds));
   if (!id) {
     throw ApiError(429, "too_many_requests",
                    fmt::format("{} backups are running already; try again later",

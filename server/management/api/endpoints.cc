@@ -51,6 +51,7 @@ const std::vector<ParsedEndpoint>& all_endpoints() {
                              policy_endpoints,
                              policy_preview_endpoints,
                              queue_endpoints,
+                             retained_endpoints,
                              route_endpoints,
                              search_endpoints,
                              batch_endpoints,

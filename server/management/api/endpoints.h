@@ -51,6 +51,7 @@ Endpoints parameter_endpoints();
 Endpoints policy_endpoints();
 Endpoints policy_preview_endpoints();
 Endpoints queue_endpoints();
+Endpoints retained_endpoints();
 Endpoints route_endpoints();
 Endpoints search_endpoints();
 Endpoints batch_endpoints();

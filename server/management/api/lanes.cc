@@ -34,6 +34,7 @@ bool names_one_object(const Match& match) {
 
 HttpLane& ApiLanes::of(const Match& match) {
   const Endpoint& endpoint = *match.endpoint;
+  if (endpoint.pattern.starts_with("retained/")) return endpoint.method == "GET" ? bulk : sends;
   if (endpoint.method == "GET") {
     if (is_health_word(split_at(endpoint.pattern, '/').first)) return health;
     return names_one_object(match) ? reads : lists;

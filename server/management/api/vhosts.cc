@@ -4,6 +4,7 @@
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/rate_samples.h"
+#include "server/management/api/retained.h"
 
 namespace leveret::server {
 namespace {
@@ -60,7 +61,7 @@ HttpResponse make_vhost(Call& call) {
 }
 
 HttpResponse delete_vhost(Call& call) {
-  return change_in_catalog(call, [&](Catalog& catalog) {
+  HttpResponse response = change_in_catalog(call, [&](Catalog& catalog) {
     if (found(catalog.vhosts.get({call["vhost"]})).protected_from_deletion) {
       throw ApiError(412, "precondition_failed",
                      "Refusing to delete virtual host '" + call["vhost"] +
@@ -68,6 +69,9 @@ HttpResponse delete_vhost(Call& call) {
     }
     return catalog.vhosts.remove({call["vhost"]});
   });
+  // Otherwise a crash could leave the retained messages to a new vhost of the same name.
+  await_retained_changes(call);
+  return response;
 }
 
 HttpResponse protect_vhost(Call& call) {

@@ -12,6 +12,7 @@
 #include "config/rabbitmq/compatible_version.h"
 #include "server/management/prometheus/cluster.h"
 #include "server/management/prometheus/objects.h"
+#include "server/management/prometheus/retained.h"
 
 namespace leveret::server {
 namespace {
@@ -216,6 +217,7 @@ HttpResponse answer_metrics(BrokerContext& node, const HttpRequest& request) {
     write_message_totals(out, stats.node);
     write_deaths(out, stats.node.queues);
     write_gather_metrics(out, stats.node.gathers);
+    write_retained_metrics(out, node.loops);
     write_store_and_alarms(out, node, stats.node);
     write_cluster_metrics(out, node.replication_status());
   }

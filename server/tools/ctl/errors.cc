@@ -20,7 +20,7 @@ constexpr auto kObjectPaths = std::to_array<std::string_view>(
      "permissions/:vhost/:user", "topic-permissions/:vhost/:user", "users/:user",
      "user-limits/:user", "connections/username/:user", "connections/:connection",
      "feature-flags/:feature flag", "vhosts/:vhost", "vhost-limits/:vhost", "bindings/:vhost",
-     "consumers/:vhost"});
+     "consumers/:vhost", "retained/:vhost"});
 
 bool matches_pattern(const std::vector<std::string>& segments,
                      const std::vector<std::string>& pattern) {

@@ -20,3 +20,4 @@ test_batch(links/shovels/maker links/shovels/outbox links/shovels/position links
            management/api/endpoints management/api/lists management/api/message_filter
            management/statistics/low_disks management/statistics/trend)
 test_batch(core/gather/gather_options core/gather/gather_table core/gather/reply_json)
+test_batch(core/retained/retained_model core/retained/retained_store)

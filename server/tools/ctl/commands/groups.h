@@ -8,6 +8,7 @@ namespace leveret::ctl {
 CommandGroup diagnosis_commands();
 CommandGroup message_commands();
 CommandGroup queue_commands();
+CommandGroup retained_message_commands();
 CommandGroup connection_commands();
 CommandGroup user_commands();
 CommandGroup vhost_commands();
