@@ -30,6 +30,7 @@ stage power-cut-xfs full tests 50 build "power cuts on XFS with two event loops"
 stage power-cut-declares full tests 30 build "power cuts after declares"
 stage kill-streams full tests 30 build "kill -9 with streams"
 stage power-cut-streams full tests 30 build "power cuts with streams and two event loops"
+stage power-cut-mqtt full tests 30 build "power cuts with MQTT sessions, retained messages and two event loops"
 stage cluster-faults full tests 100 build "three nodes with kills and network cuts"
 stage damage full tests 130 build "corrupt files"
 stage disk-faults full tests 100 build "full and failing disks"
@@ -215,7 +216,10 @@ stage_style() { /usr/bin/python3 tests/tidy.py; }
 stage_scripts() { pytest tests/scripts; }
 stage_wire() { wire_tests "$(main_build)" 1 .; }
 stage_docs() { use_daemon "$(main_build)" && pytest tests/docs; }
-stage_crash() { use_daemon "$(main_build)" && pytest tests/crash && crash_tests crash_loop.py --rounds 5; }
+stage_crash() {
+  use_daemon "$(main_build)" && pytest tests/crash && crash_tests crash_loop.py --rounds 5 &&
+    crash_tests crash_loop.py --rounds 3 --mqtt
+}
 stage_python_clients() { client_tests pika py-amqp kombu aio-pika celery queue-features; }
 
 # The stage wire-asan runs all other wire tests with two loops.
@@ -274,6 +278,7 @@ stage_power_cut_xfs() { crash_tests crash_loop.py --rounds "$(by_length 4 10)" -
 stage_power_cut_declares() { crash_tests crash_loop.py --rounds 100 --declares; }
 stage_kill_streams() { crash_tests crash_loop.py --rounds "$(by_length 5 30)" --streams; }
 stage_power_cut_streams() { crash_tests crash_loop.py --rounds "$(by_length 5 30)" --streams --mode powercut --loops 2; }
+stage_power_cut_mqtt() { crash_tests crash_loop.py --rounds "$(by_length 8 40)" --mqtt --mode powercut --loops 2; }
 stage_cluster_faults() { crash_tests ../cluster/fault_loop.py --faults "$(by_length 26 130)" --election-timeout 600ms; }
 stage_damage() { crash_tests damage.py --trials "$(by_length 6 30)" --verify; }
 stage_disk_faults() { crash_tests disk_faults.py; }

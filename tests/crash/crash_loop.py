@@ -241,12 +241,16 @@ def parse():
     add("--fs", choices=["ext4", "xfs"], default="ext4", help="for powercut")
     add("--declares", action="store_true", help="power cuts right after definitions are acknowledged")
     add("--streams", action="store_true", help="streams instead of queues: offsets, retention, compaction")
+    add("--mqtt", action="store_true", help="MQTT sessions and retained messages; kill or powercut")
     add("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     add("--without", nargs="+", default=[], metavar="QUEUE", help="publish nothing there, to look for other faults")
     add("--binary", help="the daemon; else LEVERET_BINARY or the release build")
     add("--loops", type=int, default=int(os.environ.get("LEVERET_LOOPS", "1")))
     add("--directory", type=Path, help="work here, and leave it")
-    return parser.parse_args()
+    options = parser.parse_args()
+    if options.mqtt and options.mode not in ("kill", "powercut"):
+        parser.error("--mqtt needs the mode kill or powercut")
+    return options
 
 
 def main():
@@ -266,6 +270,9 @@ def main():
         if options.declares:
             from declares import declare_rounds
             bad, kept = declare_rounds(options, disk, directory)
+        elif options.mqtt:
+            from mqtt_rounds import mqtt_rounds
+            bad, kept = mqtt_rounds(options, disk, directory)
         elif options.streams:
             from stream_rounds import stream_rounds
             bad, kept = stream_rounds(options, disk, directory)
