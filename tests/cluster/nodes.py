@@ -20,7 +20,7 @@ from daemon import SANITIZER_REPORT, binary  # noqa: E402
 
 SECRET = "only the nodes of this test know it"
 BROKEN = (SocketClosed, NoReply, ClosedByBroker, OSError)
-REPLICATED = ("journal-", "segment-", "state-", "stream-", "definitions.")
+REPLICATED = ("journal-", "segment-", "state-", "stream-", "definitions.", "retained.")
 PATIENCE = 90
 
 
