@@ -1,8 +1,8 @@
 """Crashes while MQTT clients with persistent sessions publish and receive at QoS 1 and 2, some of it retained."""
 import random
 import shutil
-import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from broker import NotStarted
 from ledger import KINDS
@@ -17,12 +17,10 @@ MESSAGES_MAX = 20_000       # of one publisher in a round, which is far below a 
 
 
 class MqttLife:
-    """One data directory, and the clients whose sessions it holds."""
+    """One data directory, and the clients whose sessions it holds. `crash` takes the broker and ends it."""
 
-    def __init__(self, options, disk, directory, rng):
-        self.options, self.disk, self.rng = options, disk, rng
-        disk.clear()
-        self.broker = MqttBroker(directory, disk.data, options.loops)
+    def __init__(self, broker, crash, rng):
+        self.broker, self.crash, self.rng = broker, crash, rng
         # A retained message waits for another sync, which would hide a missing sync of the queues.
         self.publishers = [Publisher(f"pub-qos{qos}-v{level}", qos, level, rng, retained_share)
                            for qos, level, retained_share in ((1, 4, 0), (1, 5, 0.5), (2, 4, 0.5), (2, 5, 0))]
@@ -54,12 +52,10 @@ class MqttLife:
         self.broker.check_alive()
         self.require_connected([*self.publishers, *self.online])
         # The clients go on during the crash, so that it finds the broker at work.
-        crash = threading.Thread(target=self.disk.crash, args=(self.broker,))
-        crash.start()
-        try:
-            run_until(self.clients, lambda: False, SILENCE_LIMIT)
-        finally:
-            crash.join()
+        with ThreadPoolExecutor(1) as thread:
+            crash = thread.submit(self.crash, self.broker)
+            run_until(self.clients, lambda: crash.done() and crash.exception(), SILENCE_LIMIT)
+            crash.result()
         self.allow(0)
 
     def require_connected(self, clients):
@@ -111,7 +107,8 @@ def mqtt_rounds(options, disk, directory):
                 if passed % FRESH_EVERY == 0:
                     if life:
                         life.end()
-                    life = MqttLife(options, disk, directory, rng)
+                    disk.clear()
+                    life = MqttLife(MqttBroker(directory, disk.data, options.loops), disk.crash, rng)
                     life.begin()
                 life.load_and_crash()
                 life.restart_and_check()
