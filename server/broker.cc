@@ -201,7 +201,8 @@ void Broker::open_ports() {
           services_->accept(service, std::move(transport));
         },
         note_expiries);
-    sockets_->open({Service::kAmqp, Service::kManagement, Service::kMetrics, Service::kLocal});
+    sockets_->open_for_clients();
+    sockets_->open({Service::kMetrics, Service::kLocal});
   }
   node_->ports = sockets_ ? sockets_->ports() : *replication_.ports;
   const Management management{*node_, *history_, *shovels_, [this] { take_signal(SIGTERM); }};

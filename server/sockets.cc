@@ -28,19 +28,21 @@ std::vector<config::Listener> beside_amqp(const config::Settings& settings, std:
   return all;
 }
 
+void add_resolved(const config::Settings& settings, config::Listener wanted,
+                  std::vector<config::Listener>* all) {
+  if (!wanted.beside_amqp) return all->push_back(std::move(wanted));
+  for (const config::Listener& one : beside_amqp(settings, wanted.port)) {
+    wanted.address = one.address;
+    all->push_back(wanted);
+  }
+}
+
 std::vector<config::Listener> http_listeners(const config::Settings& settings,
                                              const config::HttpSettings& http,
                                              std::uint16_t usual_port) {
   if (http.listeners.empty()) return beside_amqp(settings, http.port.value_or(usual_port));
   std::vector<config::Listener> all;
-  for (const config::Listener& wanted : http.listeners) {
-    if (!wanted.beside_amqp) {
-      all.push_back(wanted);
-      continue;
-    }
-    for (const config::Listener& one : beside_amqp(settings, wanted.port))
-      all.push_back({one.address, one.port, wanted.tls});
-  }
+  for (const config::Listener& wanted : http.listeners) add_resolved(settings, wanted, &all);
   return all;
 }
 
@@ -65,10 +67,15 @@ void Sockets::open(std::initializer_list<Service> services) {
         open_amqp();
         break;
       case Service::kMqtt:
-      case Service::kStomp:
-      case Service::kWebAmqp:
       case Service::kWebMqtt:
+        open_protocol(service, config::ListenerProtocol::kMqtt, service == Service::kWebMqtt);
+        break;
+      case Service::kStomp:
       case Service::kWebStomp:
+        open_protocol(service, config::ListenerProtocol::kStomp, service == Service::kWebStomp);
+        break;
+      case Service::kWebAmqp:
+        open_protocol(service, config::ListenerProtocol::kAmqp, /*websocket=*/true);
         break;
       case Service::kManagement:
         open_http(service, settings_.management, config::kManagementPort, credentials_.management);
@@ -80,6 +87,11 @@ void Sockets::open(std::initializer_list<Service> services) {
         open_local();
     }
   }
+}
+
+void Sockets::open_for_clients() {
+  open({Service::kAmqp, Service::kMqtt, Service::kStomp, Service::kWebAmqp, Service::kWebMqtt,
+        Service::kWebStomp, Service::kManagement});
 }
 
 std::vector<std::unique_ptr<Listener>> Sockets::listen(Service service,
@@ -100,15 +112,20 @@ void Sockets::open_amqp() {
         (secure ? "listening with TLS on " : "listening on ") + listener->address();
     open_.push_back({Service::kAmqp, std::move(listener), line});
   }
-  for (const config::Listener& wanted : settings_.other_listeners) {
-    const Service service =
-        wanted.protocol == config::ListenerProtocol::kMqtt ? Service::kMqtt : Service::kStomp;
-    for (auto& listener : listen(service, {wanted}, credentials_.amqp)) {
-      const std::string name = listener_protocol(service, wanted.tls);
-      ports_.push_back({name, listener->where()});
-      const std::string line = fmt::format("{} on {}", name, listener->address());
-      open_.push_back({service, std::move(listener), line});
-    }
+}
+
+void Sockets::open_protocol(Service service, config::ListenerProtocol protocol, bool websocket) {
+  std::vector<config::Listener> wanted;
+  for (const config::Listener& one : settings_.other_listeners) {
+    if (one.protocol == protocol && one.websocket == websocket)
+      add_resolved(settings_, one, &wanted);
+  }
+  if (wanted.empty()) return;
+  for (auto& listener : listen(service, wanted, credentials_.amqp)) {
+    const std::string name = listener_protocol(service, listener->where().tls);
+    ports_.push_back({name, listener->where()});
+    const std::string line = fmt::format("{} on {}", name, listener->address());
+    open_.push_back({service, std::move(listener), line});
   }
 }
 

@@ -30,6 +30,8 @@ class Sockets {
   // A usual port of HTTP that is taken is a warning, and so is a local socket that cannot be made;
   // for any other failure it throws std::runtime_error.
   void open(std::initializer_list<Service> services);
+  // Opens the listeners of every messaging protocol, and those of the management API.
+  void open_for_clients();
   // Those that are open take connections from now on.
   void start();
   // The local socket stays to the end, by which `leveretctl shutdown` tells it.
@@ -54,6 +56,7 @@ class Sockets {
                                                 const std::vector<config::Listener>& wanted,
                                                 const Tls& tls);
   void open_amqp();
+  void open_protocol(Service service, config::ListenerProtocol protocol, bool websocket);
   void open_http(Service service, const config::HttpSettings& http, std::uint16_t usual_port,
                  const Tls& tls);
   void open_local();

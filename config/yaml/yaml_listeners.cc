@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "config/listener_kinds.h"
 #include "config/yaml/yaml_scalar.h"
 #include "config/yaml/yaml_settings.h"
 
@@ -81,15 +82,22 @@ Listener read_short(const YamlValue& value, std::uint16_t port) {
 
 Listener read_listener(const YamlValue& value, std::uint16_t port) {
   if (value.node().kind == YamlNode::Kind::kScalar) return read_short(value, port);
-  const YamlFields fields(value, {"address", "port", "tls", "proxy_protocol", "protocol"});
+  const bool is_http = port == kManagementPort || port == kMetricsPort;
+  const YamlFields fields =
+      is_http ? YamlFields(value, {"address", "port", "tls", "proxy_protocol"})
+              : YamlFields(value,
+                           {"address", "port", "tls", "proxy_protocol", "protocol", "websocket"});
   Listener result{"", port, fields.boolean_or("tls", false),
                   fields.boolean_or("proxy_protocol", false)};
-  if (const auto protocol = fields.find("protocol")) {
-    if (protocol->text() == "mqtt") result.protocol = ListenerProtocol::kMqtt;
-    if (protocol->text() == "stomp") result.protocol = ListenerProtocol::kStomp;
+  if (is_http) {
+    // 15671 and 15691 are the usual ports with TLS.
+    if (result.tls) --result.port;
+  } else {
+    if (const auto name = fields.find("protocol"))
+      result.protocol = static_cast<ListenerProtocol>(name->choice(kListenerProtocols));
+    result.websocket = fields.boolean_or("websocket", false);
+    result.port = result.tls ? kind_of(result).tls_port : kind_of(result).port;
   }
-  // 5671, 15671 and 15691 are the usual ports with TLS.
-  if (result.tls) --result.port;
   if (const auto address = fields.find("address")) {
     result.address = read_address(*address, address->text());
   }
@@ -104,12 +112,21 @@ std::vector<Listener> read_listeners(const YamlValue& value, std::uint16_t port)
   const bool single = kind == YamlNode::Kind::kScalar || kind == YamlNode::Kind::kMap;
   std::vector<Listener> result;
   std::set<std::pair<std::string, std::uint16_t>> seen;
+  std::vector<YamlValue> on_amqp_port;
   for (const YamlValue& item : single ? std::vector{value} : value.items()) {
     Listener listener = read_listener(item, port);
     if (listener.port != 0 && !seen.emplace(listener.address, listener.port).second) {
       item.fail("is there twice; expected each address and port once");
     }
+    const bool takes_amqp_port = listener.port == port && !kListenerKinds.front().has(listener);
+    if (takes_amqp_port) on_amqp_port.push_back(item);
     result.push_back(std::move(listener));
+  }
+  const auto is_amqp = [](const Listener& it) { return kListenerKinds.front().has(it); };
+  if (!on_amqp_port.empty() && std::none_of(result.begin(), result.end(), is_amqp)) {
+    on_amqp_port.front().fail(
+        "has the port of the default AMQP listener; expected another port, or an AMQP listener in "
+        "this list");
   }
   return result;
 }

@@ -30,7 +30,8 @@ const std::initializer_list<std::string_view> kTopKeys = {
     "limits",    "compatibility", "loopback_users",    "definitions", "vhosts",
     "users",     "permissions",   "topic_permissions", "policies",    "operator_policies",
     "exchanges", "queues",        "bindings",          "shovels",     "tls",
-    "auth",      "management",    "metrics",           "replication", "cluster"};
+    "auth",      "management",    "metrics",           "replication", "cluster",
+    "mqtt",      "stomp",         "websocket"};
 
 // Templates for anchors, as compose files have them.
 void drop_templates(YamlNode* root) {
@@ -130,9 +131,10 @@ std::uint64_t digest_of(const YamlNode& node, std::string_view key = "") {
 }
 
 void note_cluster(const YamlFields& top, Configuration* result) {
-  for (const char* key : {"vhosts", "users", "permissions", "topic_permissions", "policies",
-                          "operator_policies", "exchanges", "queues", "bindings", "shovels", "auth",
-                          "limits", "compatibility", "loopback_users"}) {
+  for (const char* key :
+       {"vhosts", "users", "permissions", "topic_permissions", "policies", "operator_policies",
+        "exchanges", "queues", "bindings", "shovels", "auth", "limits", "compatibility",
+        "loopback_users", "mqtt", "stomp", "websocket"}) {
     if (const auto section = top.find(key)) result->digests[key] = digest_of(section->node());
   }
   if (const std::string& name = result->settings.cluster->preferred; !name.empty())
@@ -169,9 +171,13 @@ Configuration load_yaml(const std::string& text, const std::string& name) {
   result.definitions = read_definitions(top, &result.notices, &sources);
   warn_about_definitions(top, sources, &result);
   result.users_configured = top.find("users").has_value();
-  result.listeners_configured = top.find("listeners").has_value();
+  // A list with only other protocols keeps the default AMQP listener.
+  result.listeners_configured =
+      top.find("listeners").has_value() &&
+      (!result.settings.listeners.empty() || result.settings.other_listeners.empty());
   result.loopback_users_configured = top.find("loopback_users").has_value();
   if (conf) finish_rabbitmq_conf(*conf, name, &result);
+  if (!conf) note_sections_without_listener(top, result.settings, &result.notices);
   note_users_without_password(top, &result.notices);
   note_unused_proxy(top, &result);
   if (result.settings.cluster) note_cluster(top, &result);

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <tuple>
 
+#include "config/listener_kinds.h"
 #include "config/yaml/yaml_scalar.h"
 #include "protocol/base/spelling.h"
 #include "protocol/base/words.h"
@@ -250,10 +251,11 @@ Settings read_settings(const YamlFields& top) {
   const bool has_tls = result.tls.has_value();
   if (const auto listeners = top.find("listeners")) {
     for (const Listener& listener : read_listeners_with(has_tls, *listeners, Listener{}.port)) {
-      const bool plain_amqp = listener.protocol == ListenerProtocol::kAmqp && !listener.websocket;
+      const bool plain_amqp = kListenerKinds.front().has(listener);
       (plain_amqp ? result.listeners : result.other_listeners).push_back(listener);
     }
   }
+  read_protocol_sections(top, &result);
   if (const auto http = top.find("management")) {
     result.management = read_http(*http, kManagementPort, has_tls);
   }

@@ -10,8 +10,14 @@ namespace leveret::config {
 Settings read_settings(const YamlFields& top);
 
 // Reads one listener or a list of them. Each is {address, port}, "ADDRESS:PORT", a port or an
-// address. `port` is the default port. Throws ConfigError.
+// address. `port` is the default port. Unless that is the management or metrics port, a listener
+// may also have `protocol` and `websocket`, which change the default. Throws ConfigError.
 std::vector<Listener> read_listeners(const YamlValue& value, std::uint16_t port);
+
+// yaml_protocols.cc: the sections mqtt, stomp and websocket. settings->tls must be read before.
+void read_protocol_sections(const YamlFields& top, Settings* settings);
+void note_sections_without_listener(const YamlFields& top, const Settings& settings,
+                                    std::vector<std::string>* notices);
 
 // yaml_cluster.cc
 ReplicationSettings read_replication(const YamlValue& value);

@@ -71,7 +71,7 @@ void ClusterProcess::run() {
   log_of(LogArea::kCluster)
       .info("node {} of the cluster {} listens for other nodes on {}", cluster.node, cluster.name,
             loops_.listen(cluster.listen));
-  if (cluster.proxies_clients) sockets_.open({Service::kAmqp, Service::kManagement});
+  if (cluster.proxies_clients) sockets_.open_for_clients();
   sockets_.open({Service::kMetrics, Service::kLocal});
   sockets_.start();
   loops_.start(/*with_relay=*/true);
@@ -106,8 +106,7 @@ int ClusterProcess::run_broker(const std::shared_ptr<cluster::ClusterDisk>& disk
   TlsFiles tls_files;
   call_on(loops_.ports_loop(), [&](Loop&) {
     try {
-      if (!settings_.cluster->proxies_clients)
-        sockets_.open({Service::kAmqp, Service::kManagement});
+      if (!settings_.cluster->proxies_clients) sockets_.open_for_clients();
     } catch (const std::runtime_error& error) {
       problem = error.what();
     }
@@ -181,7 +180,7 @@ void ClusterProcess::on_failed(const std::string& what) {
 }
 
 void ClusterProcess::accept_tunnel(Service service, std::unique_ptr<Transport> tunnel) {
-  if (service == Service::kAmqp || service == Service::kManagement)
+  if (service != Service::kMetrics && service != Service::kLocal)
     return broker_.load()->accept(service, std::move(tunnel));
   // A std::function must be copyable, so it cannot hold the unique_ptr itself.
   const auto holder = std::make_shared<std::unique_ptr<Transport>>(std::move(tunnel));

@@ -1,8 +1,10 @@
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 
+#include "config/listener_kinds.h"
 #include "server/management/api/endpoints.h"
 
 // Reports the settings in effect under the keys of the configuration file. No secret is included.
@@ -47,6 +49,65 @@ void write_access(JsonWriter& out, const config::Settings& settings) {
   });
 }
 
+void write_protocol_login(JsonWriter& out, const config::AnonymousLogin& anonymous,
+                          bool certificate_login) {
+  if (anonymous.allowed) {
+    out.object("anonymous", [&] { out.field("user", anonymous.user); });
+  } else {
+    out.field("anonymous", false);
+  }
+  out.field("certificate_login", certificate_login);
+}
+
+void write_mqtt_settings(JsonWriter& out, const config::MqttSettings& mqtt) {
+  out.field("vhost", mqtt.vhost).field("exchange", mqtt.exchange);
+  write_protocol_login(out, mqtt.anonymous, mqtt.certificate_login);
+  out.field("disconnect_on_unauthorized", mqtt.disconnect_on_unauthorized)
+      .field("quorum_queues", mqtt.quorum_queues)
+      .field("prefetch", mqtt.prefetch)
+      .field("receive_max", mqtt.receive_max)
+      .field("topic_alias_max", mqtt.topic_alias_max);
+  out.field("session_expiry_max", mqtt.session_expiry_max_s == UINT32_MAX
+                                      ? std::string("unlimited")
+                                      : std::to_string(mqtt.session_expiry_max_s) + "s");
+  out.field("packet_max_before_login", mqtt.packet_max_before_login)
+      .field("packet_max", mqtt.packet_max)
+      .field("subscriptions_per_client", mqtt.subscriptions_per_client);
+  out.field("session_max_messages", mqtt.session_max_messages)
+      .field("session_max_bytes", mqtt.session_max_bytes)
+      .field("retained_max_messages", mqtt.retained_max_messages)
+      .field("retained_max_bytes", mqtt.retained_max_bytes);
+}
+
+void write_stomp_settings(JsonWriter& out, const config::StompSettings& stomp) {
+  out.field("vhost", stomp.vhost).field("topic_exchange", stomp.topic_exchange);
+  write_protocol_login(out, stomp.anonymous, stomp.certificate_login);
+  out.field("implicit_connect", stomp.implicit_connect)
+      .field("nack_requeues", stomp.nack_requeues)
+      .field("frame_max_before_login", stomp.frame_max_before_login)
+      .field("frame_max", stomp.frame_max)
+      .field("subscriptions_per_client", stomp.subscriptions_per_client);
+}
+
+// A section is written only if one of the open listeners uses it.
+void write_protocols(JsonWriter& out, const config::Settings& first, const config::Settings& now) {
+  if (config::has_other_listener(first, config::ListenerProtocol::kMqtt))
+    out.object("mqtt", [&] { write_mqtt_settings(out, now.mqtt); });
+  if (config::has_other_listener(first, config::ListenerProtocol::kStomp))
+    out.object("stomp", [&] { write_stomp_settings(out, now.stomp); });
+  if (std::none_of(first.other_listeners.begin(), first.other_listeners.end(),
+                   [](const config::Listener& listener) { return listener.websocket; })) {
+    return;
+  }
+  out.object("websocket", [&] {
+    out.field("amqp_path", now.websocket.amqp_path)
+        .field("mqtt_path", now.websocket.mqtt_path)
+        .field("stomp_path", now.websocket.stomp_path)
+        .field("allowed_origins", now.websocket.allowed_origins)
+        .field("stomp_binary_frames", now.websocket.stomp_binary_frames);
+  });
+}
+
 HttpResponse get_configuration(Call& call) {
   const auto now = call.node.settings.get();
   // The settings that are read from `first` do not change on a reload.
@@ -70,6 +131,7 @@ HttpResponse get_configuration(Call& call) {
           .field("allowed_origins", first.management.allowed_origins);
     });
     write_access(out, *now);
+    write_protocols(out, first, *now);
   });
 }
 

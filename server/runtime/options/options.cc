@@ -327,8 +327,8 @@ const char* help_text() {
   --force-promote      take over even if the warm standby has never synchronised, its source still
                        runs, or its files were changed; or set LEVERET_FORCE_PROMOTE=true
   --secret-file FILE   with --follow: the secret, in place of the configuration's
-  --port N             listen on port N in place of the configured ones; 0: any free port, printed
-  --bind ADDR          listen on ADDR in place of the configured addresses
+  --port N             the AMQP port in place of the configured ones; 0: any free port, printed
+  --bind ADDR          listen on ADDR in place of the configured addresses, for every protocol
   --management-port N  the management API's port in place of 15672; 0: any free port, printed
   --metrics-port N     the same for the metrics, in place of 15692
   --log-format FORMAT  text or json
@@ -376,6 +376,8 @@ void apply_overrides(const Options& options, config::Configuration* configuratio
       options.action == Options::Action::kCheckConfig) {
     apply_surroundings(options, configuration, followed);
   }
+  for (config::Listener& listener : settings.other_listeners)
+    listener.address = options.bind.value_or(listener.address);
 }
 
 }  // namespace leveret::server

@@ -1,0 +1,207 @@
+#include <algorithm>
+#include <cctype>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "config/listener_kinds.h"
+#include "config/yaml/yaml_settings.h"
+#include "protocol/limits.h"
+
+// The sections mqtt, stomp and websocket.
+
+namespace leveret::config {
+namespace protocol_sections {
+namespace {
+
+// MQTT's length field cannot describe a larger packet.
+constexpr std::uint64_t kMqttPacketMax = 268'435'455;
+// A smaller limit could refuse an ordinary login.
+constexpr std::uint64_t kPacketMin = 128;
+
+template <typename Number>
+void read_count(const YamlFields& fields, std::string_view key, std::int64_t min, Number* out) {
+  constexpr auto kMax = static_cast<std::int64_t>(static_cast<Number>(-1));
+  *out = static_cast<Number>(fields.integer_or(key, *out, min, kMax));
+}
+
+void read_switch(const YamlFields& fields, std::string_view key, bool* out) {
+  *out = fields.boolean_or(key, *out);
+}
+
+void read_name(const YamlFields& fields, std::string_view key, std::string* out) {
+  if (const auto value = fields.find(key)) *out = value->name();
+}
+
+void read_packet_size(const YamlFields& fields, std::string_view key, std::uint64_t max,
+                      std::uint32_t* out) {
+  if (const auto value = fields.find(key))
+    *out = static_cast<std::uint32_t>(value->size(kPacketMin, max));
+}
+
+// For both of these, 0 and `unlimited` mean no limit.
+void read_message_limit(const YamlFields& fields, std::string_view key, std::uint64_t* out) {
+  *out = static_cast<std::uint64_t>(
+      fields.limit_or(key, static_cast<std::int64_t>(*out), 0, INT64_MAX));
+}
+
+void read_byte_limit(const YamlFields& fields, std::string_view key, std::uint64_t* out) {
+  if (const auto value = fields.find(key))
+    *out = value->is_unlimited() ? 0 : value->size(0, INT64_MAX);
+}
+
+// Reads false, true (the user guest), or {user, password}.
+AnonymousLogin read_anonymous(const YamlFields& section) {
+  AnonymousLogin result;
+  const auto value = section.find("anonymous");
+  if (!value) return result;
+  if (value->node().kind == YamlNode::Kind::kScalar) {
+    result.allowed = !value->is_off() && value->boolean();
+    return result;
+  }
+  const YamlFields fields(*value, {"user", "password"});
+  return {true, fields.require("user").name(), fields.require("password").text()};
+}
+
+bool read_certificate_login(const YamlFields& section, const Settings& settings) {
+  if (!section.boolean_or("certificate_login", false)) return false;
+  if (!settings.tls || settings.tls->client_certificates == TlsSettings().client_certificates) {
+    section.require("certificate_login")
+        .fail(
+            "needs verified client certificates; expected tls.client_certificates to be optional "
+            "or required");
+  }
+  return true;
+}
+
+std::uint32_t read_session_expiry(const YamlValue& value) {
+  if (value.is_unlimited()) return UINT32_MAX;
+  const std::int64_t ms = value.duration_ms(std::int64_t{UINT32_MAX} * 1000, /*bare_unit_ms=*/1000);
+  if (ms % 1000 != 0) value.fail_expected("whole seconds, or unlimited");
+  return static_cast<std::uint32_t>(ms / 1000);
+}
+
+MqttSettings read_mqtt(const YamlValue& value, const Settings& settings) {
+  const YamlFields fields(
+      value,
+      {"vhost", "exchange", "anonymous", "certificate_login", "disconnect_on_unauthorized",
+       "quorum_queues", "prefetch", "receive_max", "topic_alias_max", "session_expiry_max",
+       "packet_max_before_login", "packet_max", "subscriptions_per_client", "session_max_messages",
+       "session_max_bytes", "retained_max_messages", "retained_max_bytes"});
+  MqttSettings result;
+  read_name(fields, "vhost", &result.vhost);
+  read_name(fields, "exchange", &result.exchange);
+  result.anonymous = read_anonymous(fields);
+  result.certificate_login = read_certificate_login(fields, settings);
+  read_switch(fields, "disconnect_on_unauthorized", &result.disconnect_on_unauthorized);
+  read_switch(fields, "quorum_queues", &result.quorum_queues);
+  read_count(fields, "prefetch", 1, &result.prefetch);
+  read_count(fields, "receive_max", 1, &result.receive_max);
+  read_count(fields, "topic_alias_max", 0, &result.topic_alias_max);
+  if (const auto expiry = fields.find("session_expiry_max"))
+    result.session_expiry_max_s = read_session_expiry(*expiry);
+  read_packet_size(fields, "packet_max_before_login", kMqttPacketMax,
+                   &result.packet_max_before_login);
+  read_packet_size(fields, "packet_max", kMqttPacketMax, &result.packet_max);
+  read_count(fields, "subscriptions_per_client", 1, &result.subscriptions_per_client);
+  read_message_limit(fields, "session_max_messages", &result.session_max_messages);
+  read_byte_limit(fields, "session_max_bytes", &result.session_max_bytes);
+  read_message_limit(fields, "retained_max_messages", &result.retained_max_messages);
+  read_byte_limit(fields, "retained_max_bytes", &result.retained_max_bytes);
+  return result;
+}
+
+StompSettings read_stomp(const YamlValue& value, const Settings& settings) {
+  const YamlFields fields(
+      value, {"vhost", "topic_exchange", "anonymous", "certificate_login", "implicit_connect",
+              "nack_requeues", "frame_max_before_login", "frame_max", "subscriptions_per_client"});
+  StompSettings result;
+  read_name(fields, "vhost", &result.vhost);
+  read_name(fields, "topic_exchange", &result.topic_exchange);
+  result.anonymous = read_anonymous(fields);
+  result.certificate_login = read_certificate_login(fields, settings);
+  read_switch(fields, "implicit_connect", &result.implicit_connect);
+  if (result.implicit_connect && !result.anonymous.allowed && !result.certificate_login) {
+    fields.require("implicit_connect")
+        .fail("needs a login without a password; expected anonymous or certificate_login too");
+  }
+  read_switch(fields, "nack_requeues", &result.nack_requeues);
+  read_packet_size(fields, "frame_max_before_login", protocol::kBodySizeMax,
+                   &result.frame_max_before_login);
+  read_packet_size(fields, "frame_max", protocol::kBodySizeMax, &result.frame_max);
+  read_count(fields, "subscriptions_per_client", 1, &result.subscriptions_per_client);
+  return result;
+}
+
+void read_url_path(const YamlFields& fields, std::string_view key, std::string* out) {
+  const auto value = fields.find(key);
+  if (!value) return;
+  *out = value->name();
+  if (!out->starts_with('/') || out->find_first_of("?# ") != out->npos)
+    value->fail_expected("a path such as /ws, without a query");
+}
+
+// A browser sends SCHEME://HOST[:PORT] in lower case, so any other entry could never match.
+std::vector<std::string> read_origins(const YamlValue& value) {
+  std::vector<std::string> origins = value.names();
+  for (std::string& origin : origins) {
+    std::transform(origin.begin(), origin.end(), origin.begin(),
+                   [](unsigned char letter) { return static_cast<char>(std::tolower(letter)); });
+    if (origin == "*" || origin == "null") continue;
+    if (origin.ends_with('/')) origin.pop_back();
+    const std::size_t scheme_end = origin.find("://");
+    if (scheme_end == 0 || scheme_end == origin.npos ||
+        origin.find_first_of("/* ", scheme_end + 3) != origin.npos) {
+      value.fail("'" + origin +
+                 "' is not an origin; expected one such as https://app.example.com:8443, or '*'");
+    }
+    if ((origin.starts_with("http:") && origin.ends_with(":80")) ||
+        (origin.starts_with("https:") && origin.ends_with(":443"))) {
+      origin.resize(origin.rfind(':'));
+    }
+  }
+  return origins;
+}
+
+WebSocketSettings read_websocket(const YamlValue& value) {
+  const YamlFields fields(
+      value, {"amqp_path", "mqtt_path", "stomp_path", "allowed_origins", "stomp_binary_frames"});
+  WebSocketSettings result;
+  read_url_path(fields, "amqp_path", &result.amqp_path);
+  read_url_path(fields, "mqtt_path", &result.mqtt_path);
+  read_url_path(fields, "stomp_path", &result.stomp_path);
+  if (const auto origins = fields.find("allowed_origins"))
+    result.allowed_origins = read_origins(*origins);
+  read_switch(fields, "stomp_binary_frames", &result.stomp_binary_frames);
+  return result;
+}
+
+}  // namespace
+}  // namespace protocol_sections
+
+void read_protocol_sections(const YamlFields& top, Settings* settings) {
+  if (const auto section = top.find("mqtt"))
+    settings->mqtt = protocol_sections::read_mqtt(*section, *settings);
+  if (const auto section = top.find("stomp"))
+    settings->stomp = protocol_sections::read_stomp(*section, *settings);
+  if (const auto section = top.find("websocket"))
+    settings->websocket = protocol_sections::read_websocket(*section);
+}
+
+void note_sections_without_listener(const YamlFields& top, const Settings& settings,
+                                    std::vector<std::string>* notices) {
+  const auto note = [&](std::string_view key, bool is_used, const std::string& listener_key) {
+    const auto section = top.find(key);
+    if (!section || is_used) return;
+    notices->push_back(
+        section->located("has no effect, because no listener has `" + listener_key + "`"));
+  };
+  note("mqtt", has_other_listener(settings, ListenerProtocol::kMqtt), "protocol: mqtt");
+  note("stomp", has_other_listener(settings, ListenerProtocol::kStomp), "protocol: stomp");
+  note("websocket",
+       std::any_of(settings.other_listeners.begin(), settings.other_listeners.end(),
+                   [](const Listener& listener) { return listener.websocket; }),
+       "websocket: true");
+}
+
+}  // namespace leveret::config
