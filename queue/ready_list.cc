@@ -265,7 +265,7 @@ std::vector<Entry> ReadyList::take_returned(std::size_t level_at, std::uint64_t 
 }
 
 void ReadyList::insert_first_page(std::size_t level, PageNumber page) {
-  levels_[level].pages.push_front(page);
+  insert_page_at(level, 0, page);
 }
 
 void ReadyList::append_page(const Page& page) {
@@ -295,7 +295,7 @@ void ReadyList::load_first_page(std::size_t level_at, std::vector<Entry> entries
     ++level.count;
     level.head.push_back(std::move(entry));
   }
-  level.pages.pop_front();
+  level.pages.erase(level.pages.begin());
   if (level.pages.empty()) pages_gone(level);
 }
 
@@ -419,7 +419,7 @@ std::vector<Entry> ReadyList::take_loose(std::size_t level, std::uint64_t first,
 }
 
 void ReadyList::insert_page_at(std::size_t level, std::size_t index, PageNumber page) {
-  std::deque<PageNumber>& numbers = levels_[level].pages;
+  std::vector<PageNumber>& numbers = levels_[level].pages;
   numbers.insert(numbers.begin() + static_cast<std::ptrdiff_t>(index), page);
 }
 

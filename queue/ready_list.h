@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -80,7 +79,7 @@ class ReadyList {
   // memory, in order, until it has `most`.
   void copy_between(std::size_t level, MessageSeq after, MessageSeq before, std::size_t most,
                     std::vector<Entry>* out) const;
-  const std::deque<PageNumber>& pages(std::size_t level) const { return levels_[level].pages; }
+  const std::vector<PageNumber>& pages(std::size_t level) const { return levels_[level].pages; }
   std::size_t levels() const { return levels_.size(); }
   std::size_t level_of(const Message& message) const;
 
@@ -137,7 +136,7 @@ class ReadyList {
   struct Level {
     Loose returned;
     Ring<Entry> head;
-    std::deque<PageNumber> pages;
+    std::vector<PageNumber> pages;  // an empty deque would cost every idle queue 600 bytes
     Ring<Entry> tail;
     std::uint64_t count = 0;
     std::size_t gaps = 0;  // that take() left in the rings since close_gaps(), at most

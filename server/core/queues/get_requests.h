@@ -1,8 +1,8 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
+#include <list>
 #include <optional>
 
 #include "queue/message_queue.h"
@@ -42,7 +42,7 @@ class GetRequests {
 
   Loop& loop_;
   QueueHost& host_;
-  std::deque<Request> waiting_;
+  std::list<Request> waiting_;  // unlike a deque, it takes no memory while it is empty
 };
 
 }  // namespace leveret::server
