@@ -53,7 +53,6 @@ void OutputQueue::consume(std::size_t n) {
 void OutputQueue::release() {
   copied_.release();
   borrowed_.clear();
-  borrowed_.shrink_to_fit();
   borrowed_bytes_ = 0;
   placed_ = 0;
 }

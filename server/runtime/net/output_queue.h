@@ -3,7 +3,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
+#include <list>
 #include <string_view>
 #include <sys/uio.h>
 
@@ -45,7 +45,7 @@ class OutputQueue {
   };
 
   Buffer copied_;
-  std::deque<Borrowed> borrowed_;
+  std::list<Borrowed> borrowed_;  // unlike a deque, it takes no memory while it is empty
   std::size_t borrowed_bytes_ = 0;
   // Copied bytes that already have a place before some borrowed entry.
   std::size_t placed_ = 0;
