@@ -30,18 +30,22 @@ std::string quote(std::string_view name) {
   return result;
 }
 
-// RabbitMQ inserts the bare name. Quoting it keeps a user named "a.b" out of the topics of "axb".
-std::string expand(std::string pattern, const PermissionDefinition& permission) {
-  const std::pair<std::string_view, std::string> variables[] = {
-      {"{username}", quote(permission.user)}, {"{vhost}", quote(permission.vhost)}};
-  for (const auto& [variable, value] : variables) {
-    std::size_t at = 0;
-    while ((at = pattern.find(variable, at)) != std::string::npos) {
-      pattern.replace(at, variable.size(), value);
-      at += value.size();
-    }
+constexpr std::string_view kClientIdVariable = "{client_id}";
+
+std::string replace_variable(std::string pattern, std::string_view variable,
+                             const std::string& value) {
+  std::size_t at = 0;
+  while ((at = pattern.find(variable, at)) != std::string::npos) {
+    pattern.replace(at, variable.size(), value);
+    at += value.size();
   }
   return pattern;
+}
+
+// RabbitMQ inserts the bare name. Quoting it keeps a user named "a.b" out of the topics of "axb".
+std::string expand(std::string pattern, const PermissionDefinition& permission) {
+  pattern = replace_variable(std::move(pattern), "{username}", quote(permission.user));
+  return replace_variable(std::move(pattern), "{vhost}", quote(permission.vhost));
 }
 
 }  // namespace
@@ -55,10 +59,27 @@ VhostAccess::VhostAccess(const PermissionDefinition& permission,
       read_(compile_or_nothing(permission.read)) {
   for (const TopicPermissionDefinition& topic : topic_permissions) {
     if (topic.user != permission.user || topic.vhost != permission.vhost) continue;
-    topics_.try_emplace(topic.exchange,
-                        TopicPatterns{compile_or_nothing(expand(topic.write, permission)),
-                                      compile_or_nothing(expand(topic.read, permission))});
+    TopicPermissionDefinition expanded = topic;
+    expanded.write = expand(topic.write, permission);
+    expanded.read = expand(topic.read, permission);
+    topics_.try_emplace(topic.exchange, TopicPatterns{compile_or_nothing(expanded.write),
+                                                      compile_or_nothing(expanded.read)});
+    if ((expanded.write + expanded.read).find(kClientIdVariable) != std::string::npos)
+      per_client_.push_back(std::move(expanded));
   }
+}
+
+std::shared_ptr<const Rights> VhostAccess::for_client(std::string_view client_id) const {
+  if (per_client_.empty()) return nullptr;
+  // The copy has the version of this object. That is safe, because a connection never has both.
+  auto copy = std::make_shared<VhostAccess>(*this);
+  copy->per_client_ = std::vector<TopicPermissionDefinition>();
+  const auto compile = [id = quote(client_id)](const std::string& pattern) {
+    return compile_or_nothing(replace_variable(pattern, kClientIdVariable, id));
+  };
+  for (const TopicPermissionDefinition& topic : per_client_)
+    copy->topics_[topic.exchange] = {compile(topic.write), compile(topic.read)};
+  return copy;
 }
 
 bool VhostAccess::allows(Access access, std::string_view name) const {

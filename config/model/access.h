@@ -41,6 +41,11 @@ class Rights {
                             std::string_view routing_key) const = 0;
   // False: allows_topic() is always true.
   virtual bool has_topic_permissions() const { return true; }
+  // The rights of an MQTT client, whose id replaces {client_id} in topic permissions. Null: they
+  // are the same as these.
+  virtual std::shared_ptr<const Rights> for_client(std::string_view /*client_id*/) const {
+    return nullptr;
+  }
   // Of this object alone, and never 0: what was found out with it can be told from what another one
   // says, even if that lies where this one was.
   std::uint64_t version() const { return version_; }
@@ -67,6 +72,7 @@ class VhostAccess final : public Rights {
   bool allows_topic(Access access, std::string_view exchange,
                     std::string_view routing_key) const override;
   bool has_topic_permissions() const override;
+  std::shared_ptr<const Rights> for_client(std::string_view client_id) const override;
 
  private:
   struct TopicPatterns {
@@ -78,6 +84,8 @@ class VhostAccess final : public Rights {
   Pattern write_;
   Pattern read_;
   NameMap<TopicPatterns> topics_;  // by exchange
+  // The entries that name {client_id}. Their other variables are expanded.
+  std::vector<TopicPermissionDefinition> per_client_;
 };
 
 // All users with their permissions. Immutable once built; each change builds a new one.

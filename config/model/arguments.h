@@ -70,6 +70,8 @@ struct QueueSettings {
   // It holds the messages of an x-delayed-message exchange until they are due. No argument asks for
   // it.
   bool delays = false;
+  // The expiration property of messages has no effect. No argument asks for it.
+  bool ignores_expiration = false;
   // Of streams, for which max_length_bytes is the size of their files.
   std::optional<std::int64_t> max_age_ms;
   std::optional<std::int64_t> segment_bytes;
