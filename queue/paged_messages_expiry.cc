@@ -45,6 +45,7 @@ void PagedMessages::add_deadline(const Entry& entry) {
 MonotonicMs PagedMessages::page_deadline(const Page& page) const {
   if (page.resident || page.count == 0 || settings_.type == config::QueueType::kStream)
     return kNever;
+  if (settings_.ignores_expiration) return kNever;
   if (page.unread_due) return *page.unread_due;
   MonotonicMs at = page.own_expiry_min;
   if (settings_.message_ttl_ms && page.published_min != kNever) {

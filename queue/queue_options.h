@@ -36,8 +36,10 @@ inline MonotonicMs expiry(const config::QueueSettings& settings, const Message& 
                           MonotonicMs published_at) {
   MonotonicMs at = kNever;
   if (settings.message_ttl_ms) at = published_at + *settings.message_ttl_ms;
-  if (message.expiration_ms() >= 0 && settings.type != config::QueueType::kStream)
+  if (message.expiration_ms() >= 0 && settings.type != config::QueueType::kStream &&
+      !settings.ignores_expiration) {
     at = std::min(at, published_at + message.expiration_ms());
+  }
   return at;
 }
 

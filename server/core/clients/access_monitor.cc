@@ -28,7 +28,7 @@ ClientContext& AccessMonitor::client() {
 
 void AccessMonitor::load_rights(const std::string& vhost) {
   const Users& users = connection_.loop().part<Users>();
-  client().rights_ = rights_of(users, client().identity(), vhost);
+  client().rights_ = client_rights(users, client().identity(), vhost, client().client_id());
   rights_since_ = connection_.loop().now();
   if (client().identity().source == Identity::Source::kService)
     backend_generation_ = backend_generation(users, Identity::Source::kService);
@@ -96,7 +96,8 @@ void AccessMonitor::follow_backend() {
 
 void AccessMonitor::renew_rights() {
   const Loop& loop = connection_.loop();
-  auto rights = rights_of(loop.part<Users>(), client().identity(), client().vhost_name());
+  auto rights = client_rights(loop.part<Users>(), client().identity(), client().vhost_name(),
+                              client().client_id());
   rights_since_ = loop.now();
   if (rights && rights == client().rights_) return;
   if (const auto* of_service = dynamic_cast<const ServiceRights*>(rights.get()))

@@ -352,6 +352,14 @@ void ClientContext::publish(const PublishRequest& request, std::uint64_t seq,
   incoming->deliver_if_reply(queue::Message::create(parts, request.body), route);
 }
 
+std::shared_ptr<const config::Rights> client_rights(const Users& users, const Identity& user,
+                                                    const std::string& vhost,
+                                                    std::string_view client_id) {
+  auto rights = rights_of(users, user, vhost);
+  auto own = rights && !client_id.empty() ? rights->for_client(client_id) : nullptr;
+  return own ? own : rights;
+}
+
 protocol::AmqpError header_too_large_error(const queue::Message& message, std::uint32_t frame_max) {
   return make_error(ReplyCode::kContentTooLarge,
                     "message from exchange '" + std::string(message.exchange()) +

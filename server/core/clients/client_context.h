@@ -18,6 +18,7 @@
 namespace leveret::server {
 
 class Connection;
+struct Users;
 
 template <typename Result>
 using Callback = std::function<void(const Result&)>;
@@ -80,6 +81,9 @@ class ClientContext {
   // shovel.
   const std::string& fixed_queue() const { return fixed_queue_; }
   void set_fixed_queue(const std::string& queue) { fixed_queue_ = queue; }
+  // MQTT's client id, for {client_id} in topic permissions. To be set before open_vhost().
+  const std::string& client_id() const { return client_id_; }
+  void set_client_id(std::string id) { client_id_ = std::move(id); }
   // Checks the user's access and the connection limits. On success, the connection is open.
   void open_vhost(const std::string& vhost, std::string client_name, Callback<ErrorResult> then);
   // After a move to another loop. False: the vhost has been deleted.
@@ -156,6 +160,7 @@ class ClientContext {
   Connection& connection_;
   Identity identity_;
   std::string client_name_;
+  std::string client_id_;
   std::string fixed_queue_;
   std::shared_ptr<const VhostView> vhost_;
   std::shared_ptr<const config::Rights> rights_;
@@ -167,6 +172,11 @@ class ClientContext {
   // The name for the next server-named queue. It is kept while the auth service is asked about it.
   std::string drawn_queue_name_;
 };
+
+// As rights_of(), for a client that may have an MQTT client id.
+std::shared_ptr<const config::Rights> client_rights(const Users& users, const Identity& user,
+                                                    const std::string& vhost,
+                                                    std::string_view client_id);
 
 // The refusal for a receiver whose frame_max is too small for the properties of the message.
 protocol::AmqpError header_too_large_error(const queue::Message& message, std::uint32_t frame_max);

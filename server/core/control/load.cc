@@ -12,6 +12,7 @@
 #include "server/core/control/exchanges.h"
 #include "server/core/control/file_origins.h"
 #include "server/core/control/key_queues.h"
+#include "server/core/control/mqtt_sessions.h"
 #include "server/core/control/queues.h"
 #include "server/core/control/rows.h"
 #include "server/core/control/rule_warnings.h"
@@ -73,6 +74,7 @@ void load_exchanges(Control& control, const config::StoredDefinitions& stored,
 void load_queues(Control& control, const config::StoredDefinitions& stored) {
   for (const config::StoredQueue& queue : stored.queues) {
     Vhost& vhost = require_vhost(control, queue.definition.vhost);
+    if (mqtt::load_ledger(control, vhost, queue)) continue;
     if (load_delay_queue(control, vhost, queue) || load_key_queue(control, vhost, queue)) continue;
     QueueDeclaration wanted;
     wanted.vhost = queue.definition.vhost;
@@ -144,6 +146,7 @@ void load_definitions(Control& control, const config::StoredDefinitions& stored)
   complete_delay_queues(control);
   load_bindings(control, stored, failures == 0);
   load_origins(control, stored);
+  mqtt::sweep_leftovers(control);
   if (stored.queues.empty() && stored.exchanges.empty() && stored.bindings.empty()) return;
   log_of(LogArea::kDefinitions)
       .info("definitions loaded: {} exchanges, {} queues, {} bindings in {} vhosts",

@@ -3,14 +3,24 @@
 #include <utility>
 
 #include "exchange/delayed.h"
+#include "server/core/queues/mqtt_names.h"
 #include "server/core/queues/stored_keys.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
+namespace {
+
+// `limit`: 0 means none.
+void use_default_limit(std::uint64_t limit, std::optional<std::int64_t>* setting) {
+  if (limit != 0 && !*setting) *setting = static_cast<std::int64_t>(limit);
+}
+
+}  // namespace
 
 Policies::Policies(const config::Configuration& configuration)
     : policies_(configuration.definitions.policies, configuration.definitions.operator_policies),
-      compatibility_(configuration.settings.compatibility) {}
+      compatibility_(configuration.settings.compatibility),
+      mqtt_(configuration.settings.mqtt) {}
 
 config::EffectiveQueue Policies::in_force(const Vhost& vhost, const std::string& name,
                                           const config::QueueSettings& from_arguments) const {
@@ -20,6 +30,11 @@ config::EffectiveQueue Policies::in_force(const Vhost& vhost, const std::string&
       config::effective_queue(from_arguments, policies_.match(vhost.name, target, name),
                               policies_.match_operator(vhost.name, target, name));
   result.settings.overflow_drops = compatibility_.overflow_drops;
+  if (from_arguments.type != config::QueueType::kStream &&
+      (mqtt::client_of_session(name) || name.starts_with(mqtt::kGroupPrefix))) {
+    use_default_limit(mqtt_.session_max_messages, &result.settings.max_length);
+    use_default_limit(mqtt_.session_max_bytes, &result.settings.max_length_bytes);
+  }
   if (compatibility_.rabbitmq4_quorum_queues) config::use_rabbitmq4_defaults(&result);
   return result;
 }

@@ -28,6 +28,7 @@ class Policies {
  private:
   config::PolicySet policies_;
   config::Compatibility compatibility_;
+  config::MqttSettings mqtt_;
 };
 
 // `fresh`: of an object that is new, about which nothing is said unless a policy applies.

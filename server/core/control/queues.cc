@@ -6,8 +6,10 @@
 
 #include "config/model/refusals.h"
 #include "server/core/control/definition_events.h"
+#include "server/core/control/mqtt_sessions.h"
 #include "server/core/control/rows.h"
 #include "server/core/queues/home_queues.h"
+#include "server/core/queues/mqtt_names.h"
 #include "server/core/queues/stored_keys.h"
 #include "server/runtime/process/log_area.h"
 
@@ -63,6 +65,13 @@ std::uint16_t choose_home(Control& control, const QueueDeclaration& wanted) {
   Connections::Connection* client = control.connections.find(wanted.connection);
   if (wanted.exclusive || client == nullptr) return wanted.loop;
   return control.homes.choose_home(client->declarer, wanted.loop);
+}
+
+// The queues of an MQTT session live on the loop of its client id, whoever creates them.
+std::uint16_t final_home(const Control& control, const QueueDeclaration& wanted) {
+  std::optional<std::string_view> client_id = mqtt::client_of_session(wanted.name);
+  if (!client_id) client_id = mqtt::client_of_ledger(wanted.name);
+  return client_id ? mqtt::home_of_client(*client_id, control.loop.loops().count()) : wanted.loop;
 }
 
 void undo_create(Control& control, Vhost& vhost, const std::string& name) {
@@ -165,7 +174,7 @@ ErrorResult create_queue(Control& control, Vhost& vhost, const QueueDeclaration&
 }
 
 void put_queue(Control& control, Vhost& vhost, const QueueDeclaration& wanted, QueueRecord record) {
-  record.id = control.homes.take_queue_id(wanted.loop);
+  record.id = control.homes.take_queue_id(final_home(control, wanted));
   record.durable = wanted.durable;
   record.exclusive = wanted.exclusive;
   record.auto_delete = wanted.auto_delete;
@@ -210,6 +219,7 @@ std::vector<exchange::Binding> erase_queue(Control& control, Vhost& vhost,
   control.turn.changed(vhost);
   std::vector<exchange::Binding> bindings = vhost.routes.remove_queue(name);
   if (is_visible) emit_queue_deleted(control.turn, vhost, name, bindings);
+  if (mqtt::client_of_session(name)) mqtt::note_gone(control, vhost, name);
   return bindings;
 }
 

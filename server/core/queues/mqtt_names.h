@@ -1,0 +1,53 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "server/core/queues/stored_keys.h"
+
+// The names of the queues that hold MQTT sessions. Any thread.
+namespace leveret::server::mqtt {
+
+// RabbitMQ's name, so that its permissions and policies keep their meaning.
+inline constexpr std::string_view kSessionPrefix = "mqtt-subscription-";
+inline constexpr std::string_view kSessionSuffix = "qos1";
+// The ledger of a session holds the packet ids of its unfinished QoS 2 exchanges. It is a key
+// queue, and therefore hidden. No client can declare an exchange that would have this key queue.
+inline constexpr std::string_view kLedgerPrefix = "amq.deduplication-amq.mqtt-";
+static_assert(kLedgerPrefix.starts_with(kKeyQueuePrefix));
+// A shared subscription has a queue and an exchange of the same name. The exchange routes nothing.
+// Each member session is bound to it, so it is auto-deleted with its last member.
+inline constexpr std::string_view kGroupPrefix = "mqtt-shared-";
+// In bytes. All names stay within the 255 bytes of a queue name.
+inline constexpr std::size_t kClientIdMax = 220;
+
+inline std::string session_queue_name(std::string_view client_id) {
+  return std::string(kSessionPrefix).append(client_id).append(kSessionSuffix);
+}
+inline std::string ledger_name(std::string_view client_id) {
+  return std::string(kLedgerPrefix).append(client_id);
+}
+
+// These two return the client id, or nothing for another kind of queue.
+inline std::optional<std::string_view> client_of_session(std::string_view queue) {
+  if (!queue.starts_with(kSessionPrefix)) return std::nullopt;
+  queue.remove_prefix(kSessionPrefix.size());
+  if (!queue.ends_with(kSessionSuffix)) return std::nullopt;
+  return queue.substr(0, queue.size() - kSessionSuffix.size());
+}
+inline std::optional<std::string_view> client_of_ledger(std::string_view queue) {
+  if (!queue.starts_with(kLedgerPrefix)) return std::nullopt;
+  return queue.substr(kLedgerPrefix.size());
+}
+
+// The event loop of a client id. Its connection and its queues all live there, so a takeover needs
+// no coordination between threads. The result is not stored, and may differ after a restart.
+inline std::uint16_t home_of_client(std::string_view client_id, std::uint16_t loops) {
+  return static_cast<std::uint16_t>(std::hash<std::string_view>()(client_id) % loops);
+}
+
+}  // namespace leveret::server::mqtt
