@@ -1,0 +1,47 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "protocol/mqtt/decoder.h"
+#include "server/core/control/mqtt_sessions.h"
+
+namespace leveret::server::mqtt {
+
+class MqttConnection;
+
+// The steps from CONNECT to CONNACK. Each either calls the next, waits for an answer, or ends the
+// connection. The session is touched only after the client has passed every check.
+//
+// Lifetime: owned by its connection until CONNACK is written.
+class ConnectSteps {
+ public:
+  // Copies the packet.
+  ConnectSteps(MqttConnection& connection, const protocol::mqtt::Frame& frame);
+
+  void start();
+  // After the move to the loop of the client id. Does nothing at other times.
+  void go_on_at_home();
+
+ private:
+  bool choose_client_id();
+  void log_in();
+  void open_vhost();
+  void check_access();
+  void take_over();
+  void open_stored_session();
+  void on_session_opened(const SessionQueues& queues);
+  void await_ledger();
+  void accept();
+
+  MqttConnection& connection_;
+  const std::string body_;
+  const std::uint8_t flags_;
+  protocol::mqtt::Connect packet_;  // views into body_
+  SessionTerms terms_;
+  bool is_moving_ = false;
+  bool session_present_ = false;
+  int attempts_ = 0;
+};
+
+}  // namespace leveret::server::mqtt

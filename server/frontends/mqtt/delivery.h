@@ -1,0 +1,47 @@
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "queue/message.h"
+#include "server/runtime/loop/mail.h"
+
+namespace leveret::server::mqtt {
+
+class MqttConnection;
+
+// A message that a queue has given to an MQTT connection.
+struct Delivery {
+  queue::MessageRef message = {};
+  QueueId queue = {};
+  MessageSeq seq = {};
+  MonotonicMs published_at = 0;
+  std::uint64_t store_key = 0;  // see DeliverMail
+  ConsumerKey group = 0;        // the consumer of a shared subscription; 0: the session's queue
+  std::uint32_t returns = 0;    // how often consumers have given it back
+  bool redelivered = false;
+  bool no_ack = false;
+  bool is_stored = false;
+
+  // Set by match_delivery().
+  std::uint8_t qos = 0;
+  bool retain = false;
+  std::vector<std::uint32_t> subscription_ids = {};
+
+  // Set when it is admitted.
+  bool is_settled = false;  // nothing is left to send
+  std::uint16_t packet_id = 0;
+  std::uint64_t sync = 0;  // the number of the sync that it waits for; 0: none
+};
+
+enum class Match : std::uint8_t {
+  kWanted,
+  kUnwanted,   // for example because of No Local, or after UNSUBSCRIBE
+  kForbidden,  // by the user's permissions
+};
+
+// Compares the message with the client's subscriptions. The exchange has routed it by one of them,
+// but knows nothing of their options. May throw PermissionUnknown.
+Match match_delivery(MqttConnection& connection, Delivery* delivery);
+
+}  // namespace leveret::server::mqtt

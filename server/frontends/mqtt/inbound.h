@@ -1,0 +1,81 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include <boost/unordered/unordered_flat_map.hpp>
+
+#include "protocol/mqtt/ack_queue.h"
+#include "server/core/clients/incoming_publish.h"
+#include "server/frontends/mqtt/message_mapping.h"
+
+namespace leveret::server::mqtt {
+
+class MqttConnection;
+
+// The reason code that comes closest to an error of the client layer.
+Reason reason_for(const protocol::AmqpError& error);
+
+// Publishes the messages of one client, and acknowledges them once they are stored.
+//
+// Lifetime: owned by its connection, and used on that loop.
+class Inbound {
+ public:
+  explicit Inbound(MqttConnection& connection);
+
+  // These two return false if the packet has had no effect and must be handled again. The
+  // connection's input is held until then. on_publish() may throw PermissionUnknown.
+  bool on_publish(wire::Publish publish);
+  bool on_pubrel(std::uint16_t id);
+  // A QoS 2 message of an earlier connection awaits its PUBREL.
+  void restore(std::uint16_t id, MessageSeq marker) { unreleased_[id] = {marker, true}; }
+
+  // One outcome of the publish with this number has come.
+  void settle(std::uint64_t number, Reason reason);
+  void write_acks();
+
+  void report(ChannelState* state);
+  // Adds what was counted since the last call to the totals of the exchange.
+  void pass_on_counts();
+
+ private:
+  struct Unreleased {
+    MessageSeq marker;  // 0: it is not stored
+    bool is_restored = false;
+  };
+
+  // False: the connection has ended.
+  bool resolve_alias(wire::Publish* publish);
+  // True: input is held, because the packet needs something that is not there yet.
+  bool must_wait(const wire::Publish& publish);
+  bool holds_for_acks();
+  void refuse(const wire::Publish& publish, const protocol::AmqpError& error);
+  // `number`: the entry in acks_, or 0.
+  void retain(const wire::Publish& publish, const queue::MessageRef& message, std::uint64_t number);
+  Reason route(const wire::Publish& publish, queue::MessageRef message, std::uint64_t number);
+  // False: the id was not in use. Otherwise its removal is on its way to the disk.
+  bool forget(std::uint16_t id);
+  // Makes the entry wait until the ledger is stored, if there is one.
+  void wait_for_ledger(std::uint64_t number);
+  // False: the failure cannot be written yet, or not at all.
+  bool prepare_failure(const wire::AckQueue::Entry& entry);
+
+  MqttConnection& connection_;
+  IncomingPublish incoming_;
+  wire::AckQueue acks_;
+  // QoS 2 messages between PUBLISH and PUBREL, by packet id.
+  boost::unordered_flat_map<std::uint16_t, Unreleased> unreleased_;
+  std::uint32_t unreleased_here_ = 0;  // those that this connection has published
+  std::vector<std::string> aliases_;   // by alias, from 1; empty: not set
+  std::string key_;
+  std::string properties_;
+  Counts counts_;
+  Counts unreported_;
+  bool holds_input_ = false;
+  bool has_failed_ = false;
+  bool has_logged_refusal_ = false;
+  bool wants_acks_ = false;
+};
+
+}  // namespace leveret::server::mqtt

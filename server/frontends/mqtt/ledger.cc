@@ -1,0 +1,119 @@
+#include "server/frontends/mqtt/ledger.h"
+
+#include <array>
+#include <utility>
+
+#include "protocol/big_endian.h"
+#include "queue/store/open_record.h"
+#include "server/core/durability/turn_journal.h"
+#include "server/core/queues/home_queues.h"
+#include "server/frontends/mqtt/message_mapping.h"
+
+namespace leveret::server::mqtt {
+namespace {
+
+// A marker of a sent message has this exchange name. Its body is the packet id in two bytes and the
+// seq in eight, both big-endian. This format is stored.
+constexpr std::string_view kSentMarker = "amq.mqtt.sent";
+constexpr std::size_t kSentMarkerBytes = 10;
+
+Ledger::Restored read_marker(MessageSeq marker, const queue::Message& message) {
+  const std::string_view body = message.body();
+  if (message.exchange() != kSentMarker || body.size() != kSentMarkerBytes)
+    return {marker, envelope_of(message).packet_id, {}};
+  return {marker, protocol::load_u16(body.data()), MessageSeq(protocol::load_u64(body.data() + 2))};
+}
+
+}  // namespace
+
+Ledger::Ledger(SocketConnection& connection, const QueueId& queue)
+    : connection_(connection), id_(queue) {
+  Consumer consumer;
+  consumer.to = {connection.id(), connection.loop().index(), {}, 0};
+  if (QueueHost* queue_host = host()) consumer_ = queue_host->consume(consumer, this, 0).id;
+}
+
+QueueHost* Ledger::host() const {
+  return queues_of(connection_.loop()).find(id_);
+}
+
+bool Ledger::is_loaded() const {
+  const QueueHost* queue_host = host();
+  return queue_host == nullptr || queue_host->counts().ready == 0;
+}
+
+Receiver::Taken Ledger::deliver(const queue::Effect& delivery) {
+  held_.insert(delivery.seq);
+  if (is_loading_) restored_.push_back(read_marker(delivery.seq, *delivery.message));
+  if (!removed_early_.empty()) connection_.touch_output();
+  return Taken::kYes;
+}
+
+std::vector<Ledger::Restored> Ledger::take_restored() {
+  is_loading_ = false;
+  const std::vector<Restored> all = std::exchange(restored_, {});
+  std::vector<Restored> current;
+  std::set<std::pair<bool, std::uint16_t>> seen;
+  for (auto at = all.rbegin(); at != all.rend(); ++at) {
+    if (at->packet_id != 0 && seen.emplace(at->sent == MessageSeq(), at->packet_id).second) {
+      current.push_back(*at);
+    } else {
+      remove(at->marker);
+    }
+  }
+  return {current.rbegin(), current.rend()};
+}
+
+MessageSeq Ledger::last_marker() const {
+  QueueHost* queue_host = host();
+  return MessageSeq(queue_host == nullptr ? 0 : queue_host->core().last_seq());
+}
+
+MessageSeq Ledger::add_sent(std::uint16_t packet_id, MessageSeq message) {
+  QueueHost* queue_host = host();
+  if (queue_host == nullptr) return {};
+  std::array<char, kSentMarkerBytes> body{};
+  protocol::store_u16(body.data(), packet_id);
+  protocol::store_u64(body.data() + 2, message.value);
+  const queue::MessageRef marker = queue::Message::create(
+      {kSentMarker, "", std::string_view("\0\0", 2), body.size(), /*persistent=*/true},
+      {body.data(), body.size()});
+  const queue::store::OpenRecord record(store_of(connection_.loop()), marker);
+  queue_host->publish(marker);
+  return last_marker();
+}
+
+void Ledger::settle(SettleMail::Kind kind, const std::vector<MessageSeq>& markers) const {
+  if (QueueHost* queue_host = host()) queue_host->settle(kind, markers);
+}
+
+void Ledger::remove(MessageSeq marker) {
+  if (marker == MessageSeq()) return;
+  if (held_.erase(marker) > 0) return settle(SettleMail::Kind::kAck, {marker});
+  removed_early_.insert(marker);
+}
+
+void Ledger::when_stored(std::function<void()> then) {
+  if (!removed_early_.empty()) return waiting_.push_back(std::move(then));
+  Loop& loop = connection_.loop();
+  store_of(loop).when_durable([&loop, id = connection_.id(), then = std::move(then)](bool durable) {
+    const Connection* connection = connections_of(loop).find(id);
+    if (durable && connection != nullptr && connection->is_open()) then();
+  });
+}
+
+void Ledger::flush() {
+  // The queue delivers in order.
+  while (!removed_early_.empty() && held_.contains(*removed_early_.begin()))
+    remove(removed_early_.extract(removed_early_.begin()).value());
+  if (!removed_early_.empty()) return;
+  for (auto& then : std::exchange(waiting_, {})) when_stored(std::move(then));
+}
+
+void Ledger::release() {
+  if (QueueHost* queue_host = host()) queue_host->cancel(consumer_);
+  settle(SettleMail::Kind::kRelease, {held_.begin(), held_.end()});
+  held_.clear();
+}
+
+}  // namespace leveret::server::mqtt

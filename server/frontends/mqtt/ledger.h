@@ -1,0 +1,69 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <set>
+#include <vector>
+
+#include "server/core/clients/socket_connection.h"
+#include "server/core/queues/receiver.h"
+
+namespace leveret::server::mqtt {
+
+// The stored packet ids of a session's unfinished QoS 2 exchanges. Each is a message in a hidden
+// queue, called a marker and named by its seq. The connection consumes that queue, and removes a
+// marker by acknowledging it.
+//
+//   received   The client's own message, with its packet id in a header. The publisher adds id()
+//              to the message's queues, so one journal record holds both.
+//   sent       The packet id, and the seq of the message in the session's queue. While that queue
+//              has the message, PUBLISH is repeated. Afterwards PUBREL is.
+//
+// Lifetime: owned by its connection, and used on that loop, which is also the queue's.
+class Ledger final : private Receiver {
+ public:
+  struct Restored {
+    MessageSeq marker;
+    std::uint16_t packet_id = 0;
+    MessageSeq sent;  // 0: a received message
+  };
+
+  // Begins to load the markers.
+  Ledger(SocketConnection& connection, const QueueId& queue);
+
+  const QueueId& id() const { return id_; }
+  bool is_loaded() const;
+  // Ends the loading. If a packet id appears twice in one direction, only the later marker counts.
+  std::vector<Restored> take_restored();
+
+  // The marker that was added last.
+  MessageSeq last_marker() const;
+  MessageSeq add_sent(std::uint16_t packet_id, MessageSeq message);
+  // Does nothing for 0.
+  void remove(MessageSeq marker);
+  // Runs then() when all that this loop has changed so far is durable. It never runs if the store
+  // fails or the connection ends first.
+  void when_stored(std::function<void()> then);
+
+  // To be called before the connection writes.
+  void flush();
+  // The connection ends. The markers stay for the next one.
+  void release();
+
+ private:
+  Taken deliver(const queue::Effect& delivery) override;
+  QueueHost* host() const;
+  void settle(SettleMail::Kind kind, const std::vector<MessageSeq>& markers) const;
+
+  SocketConnection& connection_;
+  const QueueId id_;
+  ConsumerId consumer_;
+  bool is_loading_ = true;
+  std::vector<Restored> restored_;
+  std::set<MessageSeq> held_;
+  // Markers that were removed before the queue had delivered them, and who waits for those.
+  std::set<MessageSeq> removed_early_;
+  std::vector<std::function<void()>> waiting_;
+};
+
+}  // namespace leveret::server::mqtt

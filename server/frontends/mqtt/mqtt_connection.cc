@@ -1,0 +1,291 @@
+#include "server/frontends/mqtt/mqtt_connection.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/mqtt/encoder.h"
+#include "server/core/clients/questions.h"
+#include "server/frontends/mqtt/client_ids.h"
+#include "server/frontends/mqtt/connect_steps.h"
+#include "server/frontends/mqtt/factory.h"
+#include "server/frontends/mqtt/inbound.h"
+#include "server/frontends/mqtt/ledger.h"
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::server {
+
+void add_mqtt_part(Loop& loop) {
+  loop.add_part<mqtt::ClientIds>(loop);
+}
+
+std::shared_ptr<Connection> make_mqtt_connection(Loop& loop, ConnectionId id,
+                                                 std::unique_ptr<Transport> transport) {
+  return std::make_shared<mqtt::MqttConnection>(loop, id, std::move(transport));
+}
+
+}  // namespace leveret::server
+
+namespace leveret::server::mqtt {
+
+MqttConnection::MqttConnection(Loop& loop, ConnectionId id, std::unique_ptr<Transport> transport)
+    : SocketConnection(loop, id, ConnectionKind::kClient, std::move(transport)) {}
+
+MqttConnection::~MqttConnection() = default;
+
+std::uint32_t MqttConnection::packet_max() const {
+  return static_cast<std::uint32_t>(
+      std::min<std::uint64_t>(options().packet_max, settings().limits.max_message_size));
+}
+
+Inbound& MqttConnection::inbound() {
+  if (!inbound_) inbound_ = std::make_unique<Inbound>(*this);
+  return *inbound_;
+}
+
+// Input.
+
+std::string_view MqttConnection::handle_input(std::string_view input) {
+  if (stage_ == Stage::kConnecting && !is_paused()) connect_->go_on_at_home();
+  while (stage_ != Stage::kConnecting && accepts_requests()) {
+    const wire::Frame frame = wire::peek_frame(input);
+    if (frame.status == wire::Frame::Status::kNoHeader || !admits(frame) ||
+        frame.status == wire::Frame::Status::kNoBody || !handle_packet(frame)) {
+      break;
+    }
+    input.remove_prefix(frame.size);
+  }
+  return input;
+}
+
+bool MqttConnection::admits(const wire::Frame& frame) {
+  if (frame.status == wire::Frame::Status::kMalformed)
+    return accepts({Reason::kMalformedPacket, "a packet's length has more than four bytes"});
+  if (stage_ == Stage::kNew) {
+    if (frame.type != wire::PacketType::kConnect)
+      return accepts({Reason::kProtocolError, "the first packet is not CONNECT"});
+    if (frame.size <= options().packet_max_before_login) return true;
+    return accepts({Reason::kPacketTooLarge, "CONNECT exceeds mqtt.packet_max_before_login"});
+  }
+  if (frame.size > packet_max()) {
+    fail(Reason::kPacketTooLarge, fmt::format("a packet of {} bytes exceeds the limit of {} bytes",
+                                              frame.size, packet_max()));
+    return false;
+  }
+  PublishThrottle& throttle = client().throttle();
+  return frame.type != wire::PacketType::kPublish || !throttle.watches() ||
+         passes_throttle(throttle.admit_message());
+}
+
+bool MqttConnection::accepts(const wire::Fault& fault) {
+  if (fault) fail(fault.reason, fault.text);
+  return !fault;
+}
+
+bool MqttConnection::handle_packet(const wire::Frame& frame) try {
+  using enum wire::PacketType;
+  const wire::Version version = agreed_.version;
+  if (frame.type == kPublish) {
+    wire::Publish publish;
+    return accepts(wire::decode_publish(frame, version, &publish)) && inbound().on_publish(publish);
+  }
+  if (frame.type >= kPuback && frame.type <= kPubcomp) {
+    wire::Ack ack;
+    if (!accepts(wire::decode_ack(frame, version, &ack))) return false;
+    if (frame.type == kPubrel) return inbound().on_pubrel(ack.id);
+    outbound_.on_ack(frame.type, ack);
+  } else if (frame.type == kSubscribe || frame.type == kUnsubscribe) {
+    // Filters beyond the subscription limit get a reason code each, up to this many.
+    const std::size_t entries_max = std::size_t{options().subscriptions_per_client} + 1000;
+    wire::Subscribe request;
+    if (!accepts(wire::decode_subscribe(frame, version, entries_max, &request))) return false;
+    frame.type == kSubscribe ? subscriptions_.subscribe(request)
+                             : subscriptions_.unsubscribe(request);
+  } else if (frame.type == kPingreq) {
+    if (accepts(wire::decode_ping(frame))) wire::write_pingresp(output().buffer());
+  } else if (frame.type == kDisconnect) {
+    wire::Disconnect disconnect;
+    if (accepts(wire::decode_disconnect(frame, version, &disconnect))) on_disconnect(disconnect);
+  } else if (stage_ == Stage::kNew) {
+    connect_ = std::make_unique<ConnectSteps>(*this, frame);
+    connect_->start();
+  } else {
+    fail(Reason::kProtocolError,
+         fmt::format("a packet of type {} is not allowed here", static_cast<int>(frame.type)));
+  }
+  return true;
+} catch (const PermissionUnknown& unknown) {
+  // The packet has had no effect, and stays in the input.
+  ask_auth_service(unknown, [] {});
+  return false;
+}
+
+void MqttConnection::with_permissions(const std::function<void()>& step) try {
+  step();
+} catch (const PermissionUnknown& unknown) {
+  ask_auth_service(unknown, [this, step] { with_permissions(step); });
+}
+
+void MqttConnection::later(std::function<void()> task) {
+  loop().send(loop().index(), Task(if_open([task = std::move(task)](Loop&) { task(); })));
+}
+
+void MqttConnection::on_joined_loop() {
+  later([this] {
+    if (stage_ == Stage::kConnecting) connect_->go_on_at_home();
+  });
+}
+
+// SocketConnection allows two and a half intervals of silence, and MQTT one and a half.
+MonotonicMs MqttConnection::heartbeat_interval_ms() const {
+  return stage_ == Stage::kConnected ? MonotonicMs{agreed_.keep_alive_s} * 600 : 0;
+}
+
+void MqttConnection::change_definitions(SessionChange change, Callback<SessionQueues> then) {
+  change.vhost = client().vhost_name();
+  change.client_id = client_id();
+  change.connection = id();
+  change.is_stored = agreed_.is_stored;
+  change.needs_ledger &= agreed_.is_stored;
+  change.quorum = options().quorum_queues;
+  ask_control<SessionQueues>(
+      *this,
+      [change = std::move(change)](Control& control, const Reply<SessionQueues>& reply) {
+        change_session(control, change, reply);
+      },
+      [this, then = std::move(then)](const SessionQueues& queues) {
+        if (queues.ledger && !ledger_) {
+          ledger_ = std::make_unique<Ledger>(*this, *queues.ledger);
+          ledger_->take_restored();
+        }
+        then(queues);
+      });
+}
+
+// What queues send.
+
+void MqttConnection::on_publish_outcome(const PublishedMail& mail) {
+  inbound().settle(mail.publish_seq,
+                   mail.accepted ? Reason::kSuccess : Reason::kImplementationError);
+}
+
+bool MqttConnection::on_delivery(const DeliverMail& mail) {
+  if (subscriptions_.find_shared(mail.consumer) == nullptr) return false;
+  outbound_.take_shared(mail);
+  output_.defer_credit({mail.queue, mail.queue_consumer, mail.message->footprint()});
+  return true;
+}
+
+void MqttConnection::on_consumer_cancelled(const CancelMail& mail) {
+  if (mail.consumer != 0 && subscriptions_.find_shared(mail.consumer) == nullptr) return;
+  fail(Reason::kAdministrativeAction,
+       "a queue of the session was deleted, or the user may no longer read it");
+}
+
+void MqttConnection::write_collected() {
+  if (stage_ != Stage::kConnected) return;
+  connect_.reset();
+  const std::size_t size_before = output_.size();
+  if (inbound_) inbound_->write_acks();
+  output_.note_unasked(size_before);
+  outbound_.flush();
+  subscriptions_.feed_retained();
+  if (ledger_) ledger_->flush();
+}
+
+std::optional<ConnectionState> MqttConnection::report() {
+  if (stage_ != Stage::kConnected) return std::nullopt;
+  ConnectionState state = report_common();
+  state.protocol = agreed_.version == wire::Version::k5     ? kMqtt5
+                   : agreed_.version == wire::Version::k311 ? kMqtt311
+                                                            : kMqtt31;
+  state.client_properties = protocol::FieldTableBuilder()
+                                .string("client_id", client_id())
+                                .string("connection_name", client_id())
+                                .take();
+  state.frame_max = packet_max();
+  state.heartbeat_s = agreed_.keep_alive_s;
+  // The API and the metrics find message rates and consumers on channels.
+  ChannelState& channel = state.channels.emplace_back();
+  channel.number = address().channel.value;
+  channel.created_at = created_at_;
+  channel.prefetch = agreed_.send_quota;
+  channel.consumers = consumers();
+  outbound_.report(&channel);
+  if (inbound_) inbound_->report(&channel);
+  return state;
+}
+
+// The end.
+
+void MqttConnection::close_by_server(const protocol::AmqpError& error) {
+  if (stage_ != Stage::kConnected) return fail(Reason::kServerUnavailable, error.text);
+  fail(is_interrupted() ? Reason::kServerShuttingDown : Reason::kAdministrativeAction, error.text);
+}
+
+void MqttConnection::fail(Reason reason, std::string_view text) {
+  if (has_ended() || stage_ == Stage::kClosing) return;
+  const bool is_routine =
+      reason == Reason::kSessionTakenOver || reason == Reason::kServerShuttingDown;
+  log_of(LogArea::kConnection)
+      .log(is_routine ? spdlog::level::info : spdlog::level::err,
+           "connection {} (MQTT client '{}'): {}", name(), client_id(), text);
+  // The rest of the packet, and the header of the property.
+  constexpr std::size_t kOverhead = 16;
+  std::string properties;
+  if (wire::is_valid_string(text) && text.size() + kOverhead <= agreed_.packet_max)
+    wire::append_property(&properties, {wire::PropertyId::kReasonString, 0, text});
+  if (stage_ == Stage::kConnected && inbound_) inbound_->write_acks();
+  const Stage before = std::exchange(stage_, Stage::kClosing);
+  if (before == Stage::kConnecting) {
+    wire::write_connack(output().buffer(), agreed_.version, reason, false, properties);
+  } else if (before == Stage::kConnected && agreed_.version == wire::Version::k5) {
+    wire::write_disconnect(output().buffer(), reason, properties);
+  }
+  flush();
+  end("closed by the server");
+}
+
+void MqttConnection::on_disconnect(const wire::Disconnect& disconnect) {
+  if (const auto asked = disconnect.session_expiry_s) {
+    const std::uint32_t expiry_s = std::min(*asked, options().session_expiry_max_s);
+    if (agreed_.expiry_s == 0 && expiry_s != 0)
+      return fail(Reason::kProtocolError, "DISCONNECT sets a session expiry, and CONNECT had none");
+    if (std::exchange(agreed_.expiry_s, expiry_s) != expiry_s && expiry_s != 0)
+      send_expiry_to_control();
+  }
+  if (disconnect.reason == Reason::kSuccess) will_.reset();
+  if (inbound_) inbound_->write_acks();
+  stage_ = Stage::kClosing;
+  flush();
+  end("closed by the client");
+}
+
+void MqttConnection::send_expiry_to_control() {
+  const SessionTerms terms{
+      .vhost = client().vhost_name(), .client_id = client_id(), .expiry_s = agreed_.expiry_s};
+  send_to_control(loop(), [terms](Control& control) {
+    set_session_expiry(control, terms, [](Loop&, Done) {});
+  });
+}
+
+void MqttConnection::release_messages(LoopSet* /*loops*/) {
+  stage_ = Stage::kClosing;
+  subscriptions_.cancel_consumers();
+  outbound_.release();
+  if (ledger_) ledger_->release();
+  if (inbound_) inbound_->pass_on_counts();
+  if (has_client_id_) loop().part<ClientIds>().release({client().vhost_name(), client_id()}, id());
+  if (will_) leave_will();
+  if (agreed_.is_stored && agreed_.expiry_s == 0) send_expiry_to_control();
+}
+
+void MqttConnection::leave_will() {
+  Testator testator{client().identity(), client().vhost_name(), client_id(), options().exchange,
+                    agreed_.style};
+  // The end of the session cuts the delay short.
+  const std::uint32_t delay_s = std::min(will_->delay_s, agreed_.expiry_s);
+  if (delay_s == 0) return publish_will(loop(), testator, *will_);
+  loop().part<ClientIds>().delay_will(std::move(testator), std::move(*will_), delay_s);
+}
+
+}  // namespace leveret::server::mqtt

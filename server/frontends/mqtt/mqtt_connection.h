@@ -1,0 +1,127 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "protocol/mqtt/decoder.h"
+#include "server/core/clients/socket_connection.h"
+#include "server/core/control/mqtt_sessions.h"
+#include "server/frontends/mqtt/outbound.h"
+#include "server/frontends/mqtt/subscriptions.h"
+
+namespace leveret::server::mqtt {
+
+class ConnectSteps;
+class Inbound;
+class Ledger;
+struct Will;
+
+// What CONNECT and CONNACK have agreed on.
+struct Agreement {
+  wire::Version version = wire::Version::k311;
+  TopicStyle style;
+  bool is_stored = false;  // the session is durable, even if expiry_s is 0
+  std::uint16_t keep_alive_s = 0;
+  std::uint16_t send_quota = 0;   // unfinished deliveries
+  std::uint16_t aliases_max = 0;  // for deliveries
+  std::uint32_t expiry_s = 0;
+  std::uint32_t packet_max = UINT32_MAX;  // that the client takes, in bytes
+};
+
+// One MQTT client. This class cuts the input into packets, ends the connection, and delegates:
+//
+//   ConnectSteps    CONNECT: login, takeover, and opening the session
+//   Inbound         PUBLISH and PUBREL from the client
+//   Subscriptions   SUBSCRIBE and UNSUBSCRIBE, and the consumers of the session
+//   Outbound        deliveries and their acknowledgements
+//   Ledger          the stored state of QoS 2
+//
+// Home loop: after the login, that of its client id; see home_of_client().
+class MqttConnection final : public SocketConnection {
+ public:
+  MqttConnection(Loop& loop, ConnectionId id, std::unique_ptr<Transport> transport);
+  ~MqttConnection() override;
+
+  void close_by_server(const protocol::AmqpError& error) override;
+  std::optional<ConnectionState> report() override;
+  std::vector<ConsumerState> consumers() const override { return subscriptions_.consumers(); }
+  bool on_delivery(const DeliverMail& mail) override;
+  void on_consumer_cancelled(const CancelMail& mail) override;
+
+  // For the classes to which it delegates.
+
+  const config::MqttSettings& options() const { return settings().mqtt; }
+  const Agreement& agreed() const { return agreed_; }
+  const std::string& client_id() const { return client().client_id(); }
+  SessionPlace place() const { return {options().exchange, agreed_.style, client_id()}; }
+  ChannelAddress address() const { return {id(), loop().index(), ChannelId(1), 0}; }
+  // In bytes, after the login.
+  std::uint32_t packet_max() const;
+  Subscriptions& subscriptions() { return subscriptions_; }
+  Outbound& outbound() { return outbound_; }
+  Inbound& inbound();
+  // Null: the session is not stored, or has not used QoS 2.
+  Ledger* ledger() const { return ledger_.get(); }
+
+  // Tells the client why, as far as its version allows, and closes the socket. Not for the middle
+  // of a queue's command.
+  void fail(Reason reason, std::string_view text);
+  // Runs task() soon, unless the connection has ended by then.
+  void later(std::function<void()> task);
+  // Runs step(), and again if the auth service had to be asked first. Input waits meanwhile.
+  void with_permissions(const std::function<void()>& step);
+  // Asks the control loop. The session's fields of `change` are filled in here.
+  void change_definitions(SessionChange change, Callback<SessionQueues> then);
+  // Returns a function that runs then() if the connection is still open. For this loop only.
+  template <typename Then>
+  auto if_open(Then then) {
+    return [&here = loop(), connection_id = id(), then](auto&&... arguments) {
+      const Connection* self = connections_of(here).find(connection_id);
+      if (self != nullptr && self->is_open()) then(std::forward<decltype(arguments)>(arguments)...);
+    };
+  }
+
+ private:
+  friend class ConnectSteps;
+
+  enum class Stage : std::uint8_t { kNew, kConnecting, kConnected, kClosing };
+
+  std::string_view handle_input(std::string_view input) override;
+  void on_publish_outcome(const PublishedMail& mail) override;
+  void write_collected() override;
+  void send_blocked(bool /*blocked*/, const std::string& /*reason*/) override {}
+  MonotonicMs heartbeat_interval_ms() const override;
+  void send_heartbeat() override {}
+  bool can_move() const override { return stage_ == Stage::kConnecting; }
+  void on_leaving_loop() override {}
+  void on_joined_loop() override;
+  void release_messages(LoopSet* loops) override;
+
+  // Checks what the fixed header shows. False: the packet has to wait, or has been refused.
+  bool admits(const wire::Frame& frame);
+  // False: the packet has to be handled again later.
+  bool handle_packet(const wire::Frame& frame);
+  // True: there is no fault. Otherwise the connection has ended.
+  bool accepts(const wire::Fault& fault);
+  void on_disconnect(const wire::Disconnect& disconnect);
+  void send_expiry_to_control();
+  void leave_will();
+
+  Stage stage_ = Stage::kNew;
+  bool has_client_id_ = false;  // in this loop's ClientIds
+  Agreement agreed_;
+  Subscriptions subscriptions_{*this};
+  Outbound outbound_{*this};
+  // An idle connection has none of these, unless it has a will or has published.
+  std::unique_ptr<ConnectSteps> connect_;
+  std::unique_ptr<Inbound> inbound_;
+  std::unique_ptr<Ledger> ledger_;
+  std::unique_ptr<Will> will_;
+};
+
+}  // namespace leveret::server::mqtt

@@ -1,0 +1,69 @@
+#include "server/frontends/mqtt/retained_feed.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "queue/store/open_record.h"
+#include "server/core/durability/turn_journal.h"
+#include "server/core/retained/retained_messages.h"
+#include "server/frontends/mqtt/mqtt_connection.h"
+
+namespace leveret::server::mqtt {
+
+void RetainedFeed::add(const std::string& filter, const wire::SubscriptionOptions& options) {
+  // A search that has begun goes on, because each SUBSCRIBE gets its messages.
+  searches_.remove_if(
+      [&filter](const Search& one) { return one.filter == filter && !one.is_started; });
+  searches_.push_back({filter, options});
+}
+
+void RetainedFeed::remove(const std::string& filter) {
+  searches_.remove_if([&filter](const Search& one) { return one.filter == filter; });
+}
+
+bool RetainedFeed::go_on() {
+  if (is_reading_ || searches_.empty()) return is_reading_;
+  Search& search = searches_.front();
+  const QueueHost* host = connection_.subscriptions().session_queue();
+  if (host == nullptr) return false;
+  // A busy subscriber's queue may never be empty, so a short one is enough.
+  constexpr std::uint64_t kReadyMax = 256;
+  constexpr std::uint64_t kReadyBytesMax = 256 * 1024;
+  if (const queue::QueueCounts depth = host->counts();
+      depth.ready >= kReadyMax || depth.ready_bytes >= kReadyBytesMax) {
+    return true;
+  }
+  is_reading_ = search.is_started = true;
+  retained_of(connection_.loop())
+      .find(connection_.client().vhost_name(), connection_.agreed().style.normalized(search.filter),
+            search.cursor,
+            connection_.if_open([this](const RetainedBatch& batch) { on_found(batch); }));
+  return true;
+}
+
+void RetainedFeed::on_found(const RetainedBatch& batch) {
+  is_reading_ = false;
+  const auto newer = std::exchange(newer_keys_, {});
+  // The next flush reads on.
+  connection_.touch_output();
+  QueueHost* host = connection_.subscriptions().session_queue();
+  if (host == nullptr || searches_.empty() || !searches_.front().is_started) return;
+  if (batch.failed)
+    return connection_.fail(Reason::kUnspecifiedError, "the retained messages cannot be read");
+  const wire::SubscriptionOptions options = searches_.front().options;
+  if (batch.next) {
+    searches_.front().cursor = *batch.next;
+  } else {
+    searches_.pop_front();
+  }
+  for (const RetainedMessage& retained : batch.messages) {
+    if (newer.contains(retained.message->routing_key())) continue;
+    const Address address{std::min(retained.qos, options.qos), true, options.id};
+    const queue::MessageRef copy =
+        addressed_copy(*retained.message, address, retained.remaining_ms);
+    const queue::store::OpenRecord record(store_of(connection_.loop()), copy);
+    host->publish(copy);
+  }
+}
+
+}  // namespace leveret::server::mqtt

@@ -1,0 +1,103 @@
+#include "server/frontends/mqtt/subscription.h"
+
+#include <algorithm>
+
+#include "protocol/limits.h"
+#include "protocol/mqtt/topics.h"
+#include "server/core/queues/mqtt_names.h"
+
+namespace leveret::server::mqtt {
+namespace {
+
+constexpr std::string_view kFilterArgument = "x-mqtt-filter";
+// RabbitMQ's table, with its keys.
+constexpr std::string_view kOptionsArgument = "x-mqtt-subscription-opts";
+
+std::string_view without_group(std::string_view filter) {
+  const auto shared = wire::split_shared(filter);
+  return shared ? shared->filter : filter;
+}
+
+wire::SubscriptionOptions stored_options(protocol::FieldTable table) {
+  const auto field = [table](std::string_view name) {
+    return table.find(name).value_or(protocol::FieldValue());
+  };
+  wire::SubscriptionOptions options;
+  options.qos =
+      static_cast<std::uint8_t>(std::clamp<std::int64_t>(field("qos").integer().value_or(1), 0, 2));
+  options.no_local = field("no-local").boolean().value_or(false);
+  options.retain_as_published = field("retain-as-published").boolean().value_or(false);
+  options.retain_handling = static_cast<wire::RetainHandling>(
+      std::clamp<std::int64_t>(field("retain-handling").integer().value_or(0), 0, 2));
+  options.id = static_cast<std::uint32_t>(
+      std::clamp<std::int64_t>(field("id").integer().value_or(0), 0, wire::kVarintMax));
+  return options;
+}
+
+}  // namespace
+
+Subscription Subscription::make(std::string_view filter, const wire::SubscriptionOptions& options,
+                                TopicStyle style) {
+  std::string scratch;
+  return {std::string(filter), std::string(style.to_key(without_group(filter), &scratch)), options};
+}
+
+std::optional<Subscription> Subscription::restore(const exchange::Binding& binding,
+                                                  const SessionPlace& place) {
+  const protocol::FieldTable arguments(binding.arguments);
+  const auto named = arguments.find(kFilterArgument).value_or(protocol::FieldValue()).string();
+  const std::string text = named ? std::string(*named) : place.style.to_filter(binding.routing_key);
+  if (!wire::is_valid_filter(text)) return std::nullopt;
+  const auto table = arguments.find(kOptionsArgument).value_or(protocol::FieldValue()).table();
+  Subscription restored =
+      make(text, stored_options(table.value_or(protocol::FieldTable())), place.style);
+  const exchange::Binding usual = restored.session_binding(place);
+  if (binding.source != usual.source || !restored.fits()) return std::nullopt;
+  if (binding != usual) restored.imported = std::make_unique<exchange::Binding>(binding);
+  return restored;
+}
+
+std::string Subscription::group_name() const {
+  return std::string(kGroupPrefix) + filter.substr(filter.find('/') + 1);
+}
+
+bool Subscription::fits() const {
+  if (!is_shared()) return filter.size() <= protocol::kShortStringMax;
+  // Line ends are stripped from the names of queues.
+  return group_name().size() <= protocol::kShortStringMax &&
+         filter.find_first_of("\r\n") == filter.npos;
+}
+
+exchange::Binding Subscription::session_binding(const SessionPlace& place) const {
+  if (imported) return *imported;
+  protocol::FieldTableBuilder table;
+  if (options.id != 0) table.int32("id", static_cast<std::int32_t>(options.id));
+  if (options.no_local) table.boolean("no-local", true);
+  table.int32("qos", options.qos);
+  if (options.retain_as_published) table.boolean("retain-as-published", true);
+  if (options.retain_handling != wire::RetainHandling::kAlways)
+    table.int32("retain-handling", static_cast<std::int32_t>(options.retain_handling));
+  exchange::Binding binding;
+  binding.source = is_shared() ? group_name() : std::string(place.exchange);
+  binding.destination = session_queue_name(place.client_id);
+  binding.routing_key = place.style.to_binding_key(without_group(filter));
+  // The order is that of exchange::sort_arguments().
+  protocol::FieldTableBuilder arguments;
+  if (place.style.to_filter(binding.routing_key) != filter)
+    arguments.string(kFilterArgument, filter);
+  binding.arguments = arguments.table(kOptionsArgument, table.bytes()).take();
+  return binding;
+}
+
+exchange::Binding Subscription::group_binding(const SessionPlace& place) const {
+  return {.source = std::string(place.exchange),
+          .destination = group_name(),
+          .routing_key = place.style.to_binding_key(without_group(filter))};
+}
+
+ErrorResult Subscription::check_filter(const AccessCheck& access, const SessionPlace& place) const {
+  if (auto refusal = access.bind_from(place.exchange)) return refusal;
+  return access.bind_topic(place.exchange, place.style.to_binding_key(without_group(filter)));
+}
+
+}  // namespace leveret::server::mqtt

@@ -1,0 +1,56 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "exchange/binding.h"
+#include "server/core/clients/access_check.h"
+#include "server/core/clients/connection_state.h"
+#include "server/frontends/mqtt/message_mapping.h"
+
+namespace leveret::server::mqtt {
+
+// Where the subscriptions of a session are bound. The views must outlive it.
+struct SessionPlace {
+  std::string_view exchange;
+  TopicStyle style;
+  std::string_view client_id;
+};
+
+// One subscription of a session. It is stored as a binding to the session's queue, whose arguments
+// hold the filter and the options.
+struct Subscription {
+  // REQUIRES: the filter is valid.
+  static Subscription make(std::string_view filter, const wire::SubscriptionOptions& options,
+                           TopicStyle style);
+  // Empty: somebody else has made the binding for another purpose.
+  static std::optional<Subscription> restore(const exchange::Binding& binding,
+                                             const SessionPlace& place);
+
+  bool is_shared() const { return filter.starts_with("$share/"); }
+  // The name of the queue of a shared subscription.
+  std::string group_name() const;
+  // False: a routing key or a queue name could not hold it.
+  bool fits() const;
+  exchange::Binding session_binding(const SessionPlace& place) const;
+  // From the exchange to the queue of a shared subscription.
+  exchange::Binding group_binding(const SessionPlace& place) const;
+  // The user's permission to read from the exchange with this filter. May throw PermissionUnknown.
+  ErrorResult check_filter(const AccessCheck& access, const SessionPlace& place) const;
+
+  std::string filter;  // as the client has sent it
+  std::string levels;  // without "$share/GROUP/", and with the separator of routing keys
+  wire::SubscriptionOptions options;
+  // The result of check_filter() under the rights of that version. 0: it was not checked.
+  bool is_allowed = false;
+  std::uint64_t checked_version = 0;
+  // A restored binding that differs from session_binding(), such as one from RabbitMQ.
+  std::unique_ptr<exchange::Binding> imported = {};
+  // Of a shared subscription, from the time that it begins to consume.
+  std::unique_ptr<ConsumerState> consumer = {};
+};
+
+}  // namespace leveret::server::mqtt

@@ -1,0 +1,289 @@
+#include "server/frontends/mqtt/subscriptions.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "protocol/mqtt/encoder.h"
+#include "server/core/queues/home_queues.h"
+#include "server/core/queues/mqtt_names.h"
+#include "server/core/retained/retained_messages.h"
+#include "server/frontends/mqtt/inbound.h"
+#include "server/frontends/mqtt/mqtt_connection.h"
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::server::mqtt {
+
+// A SUBSCRIBE packet while its bindings are being made.
+struct Subscriptions::Request {
+  std::uint16_t id = 0;
+  std::vector<Reason> reasons;
+  std::map<std::string, Subscription> granted;  // by filter; the last of equal filters counts
+  std::string refusal;                          // the first that concerns a permission
+};
+
+Subscription* Subscriptions::find(std::string_view filter) {
+  const auto at = std::ranges::find(all_, filter, &Subscription::filter);
+  return at == all_.end() ? nullptr : &*at;
+}
+
+Subscription* Subscriptions::find_shared(ConsumerKey key) {
+  for (Subscription& subscription : all_) {
+    if (subscription.consumer && subscription.consumer->key == key) return &subscription;
+  }
+  return nullptr;
+}
+
+void Subscriptions::note_changed() {
+  has_no_local_ =
+      std::ranges::any_of(all_, [](const Subscription& one) { return one.options.no_local; });
+}
+
+ErrorResult Subscriptions::check_access(const Subscription& subscription) const {
+  const AccessCheck access = connection_.client().access();
+  const SessionPlace place = connection_.place();
+  std::vector<std::string> queues{session_queue_name(place.client_id)};
+  if (subscription.is_shared()) queues.push_back(subscription.group_name());
+  for (const std::string& queue : queues) {
+    if (auto refusal = access.configure_queue(queue)) return refusal;
+    if (auto refusal = access.read_queue(queue)) return refusal;
+    if (auto refusal = access.bind({std::string(place.exchange), queue})) return refusal;
+  }
+  return subscription.check_filter(access, place);
+}
+
+void Subscriptions::subscribe(const wire::Subscribe& request) {
+  const SessionPlace place = connection_.place();
+  const auto pending = std::make_shared<Request>();
+  pending->id = request.id;
+  std::size_t total = all_.size();
+  for (const auto& [filter, options] : request.entries) {
+    Subscription wanted = Subscription::make(filter, options, place.style);
+    const bool is_new = find(filter) == nullptr && !pending->granted.contains(wanted.filter);
+    auto reason = static_cast<Reason>(options.qos);
+    if (!wanted.fits()) {
+      reason = Reason::kTopicFilterInvalid;
+    } else if (is_new && total >= connection_.options().subscriptions_per_client) {
+      reason = Reason::kQuotaExceeded;
+    } else if (const ErrorResult refusal = check_access(wanted)) {
+      reason = Reason::kNotAuthorized;
+      if (pending->refusal.empty()) pending->refusal = refusal->text;
+    } else {
+      total += is_new ? 1 : 0;
+      pending->granted.insert_or_assign(std::string(filter), std::move(wanted));
+    }
+    pending->reasons.push_back(reason);
+  }
+  if (pending->granted.empty()) return conclude(*pending);
+
+  SessionChange change;
+  bool needs_acks = connection_.agreed().is_stored;
+  for (const auto& [filter, wanted] : pending->granted) {
+    change.bind.push_back(wanted.session_binding(place));
+    if (const Subscription* old = find(filter);
+        old != nullptr && old->session_binding(place) != change.bind.back()) {
+      change.unbind.push_back(old->session_binding(place));
+    }
+    if (wanted.is_shared()) change.groups.push_back(wanted.group_binding(place));
+    change.needs_ledger |= wanted.options.qos == 2;
+    needs_acks |= wanted.options.qos > 0;
+  }
+  connection_.change_definitions(
+      std::move(change), [this, pending, needs_acks](const SessionQueues& queues) {
+        if (!queues.error)
+          return consume_session(!needs_acks, [this, pending] { conclude(*pending); });
+        log_of(LogArea::kConnection)
+            .error("connection {} (MQTT client '{}'): cannot subscribe: {}", connection_.name(),
+                   connection_.client_id(), queues.error->text);
+        pending->granted.clear();
+        for (Reason& reason : pending->reasons) {
+          if (!is_failure(reason)) reason = reason_for(*queues.error);
+        }
+        conclude(*pending);
+      });
+}
+
+void Subscriptions::conclude(Request& request) {
+  const bool has_retained =
+      !retained_of(connection_.loop()).is_empty(connection_.client().vhost_name());
+  std::vector<std::string> groups;
+  for (auto& [filter, wanted] : request.granted) {
+    Subscription* old = find(filter);
+    const wire::RetainHandling handling = wanted.options.retain_handling;
+    if (wanted.is_shared()) {
+      groups.push_back(filter);
+    } else if (has_retained && (handling == wire::RetainHandling::kAlways ||
+                                (handling == wire::RetainHandling::kIfNew && old == nullptr))) {
+      if (!feed_) feed_ = std::make_unique<RetainedFeed>(connection_);
+      feed_->add(filter, wanted.options);
+    }
+    if (old == nullptr) {
+      all_.push_back(std::move(wanted));
+    } else {
+      old->options = wanted.options;
+      old->imported.reset();
+    }
+  }
+  note_changed();
+  answer(wire::PacketType::kSuback, request.id, request.reasons);
+  if (!request.refusal.empty()) {
+    // As in RabbitMQ, only a client that cannot be told the reason is disconnected.
+    if (connection_.options().disconnect_on_unauthorized &&
+        connection_.agreed().version != wire::Version::k5) {
+      return connection_.fail(Reason::kNotAuthorized, request.refusal);
+    }
+    log_of(LogArea::kAuth)
+        .warn("connection {} (MQTT client '{}'): subscription refused: {}", connection_.name(),
+              connection_.client_id(), request.refusal);
+  }
+  // The search must begin before the client's next message can be retained.
+  feed_retained();
+  consume_groups(std::move(groups), [] {});
+}
+
+void Subscriptions::unsubscribe(const wire::Subscribe& request) {
+  const SessionPlace place = connection_.place();
+  SessionChange change;
+  std::vector<Reason> reasons;
+  std::vector<std::string> filters;
+  for (const wire::Subscribe::Entry& entry : request.entries) {
+    const Subscription* old = find(entry.filter);
+    const bool exists = old != nullptr && std::ranges::find(filters, entry.filter) == filters.end();
+    reasons.push_back(exists ? Reason::kSuccess : Reason::kNoSubscriptionExisted);
+    if (!exists) continue;
+    filters.push_back(old->filter);
+    change.unbind.push_back(old->session_binding(place));
+  }
+  if (filters.empty()) return answer(wire::PacketType::kUnsuback, request.id, reasons);
+  // The queue of a group may be deleted before the answer comes, which would end the connection.
+  for (const std::string& filter : filters) {
+    if (const auto consumer = std::move(find(filter)->consumer)) cancel(*consumer);
+  }
+  connection_.change_definitions(
+      std::move(change), [this, id = request.id, reasons, filters](const SessionQueues& queues) {
+        if (queues.error) return connection_.fail(reason_for(*queues.error), queues.error->text);
+        for (const std::string& filter : filters) {
+          std::erase_if(all_, [&filter](const Subscription& one) { return one.filter == filter; });
+          if (feed_) feed_->remove(filter);
+        }
+        note_changed();
+        answer(wire::PacketType::kUnsuback, id, reasons);
+      });
+}
+
+void Subscriptions::answer(wire::PacketType type, std::uint16_t id,
+                           const std::vector<Reason>& reasons) {
+  wire::write_subscribe_ack(connection_.output().buffer(), connection_.agreed().version, type, id,
+                            reasons);
+  connection_.note_output();
+}
+
+void Subscriptions::resume(const std::vector<exchange::Binding>& bindings,
+                           const std::function<void()>& then) {
+  for (const exchange::Binding& binding : bindings) {
+    std::optional<Subscription> restored = Subscription::restore(binding, connection_.place());
+    if (restored) all_.push_back(std::move(*restored));
+  }
+  note_changed();
+  consume_session(/*no_ack=*/false, then);
+}
+
+void Subscriptions::rejoin_groups() {
+  connection_.with_permissions([this] {
+    SessionChange change;
+    std::vector<std::string> filters;
+    for (const Subscription& subscription : all_) {
+      // A session from imported definitions has no ledger yet.
+      change.needs_ledger |= subscription.options.qos == 2 && connection_.ledger() == nullptr;
+      if (!subscription.is_shared() || check_access(subscription)) continue;
+      // The queue of the group may have been deleted while the client was away.
+      change.groups.push_back(subscription.group_binding(connection_.place()));
+      filters.push_back(subscription.filter);
+    }
+    if (filters.empty() && !change.needs_ledger) return;
+    connection_.change_definitions(std::move(change), [this, filters](const SessionQueues& queues) {
+      if (queues.error) return connection_.fail(reason_for(*queues.error), queues.error->text);
+      consume_groups(filters, [] {});
+    });
+  });
+}
+
+void Subscriptions::feed_retained() {
+  if (feed_ && !feed_->go_on()) feed_.reset();
+}
+
+// Consumers.
+
+QueueHost* Subscriptions::session_queue() const {
+  if (session_.id == ConsumerId()) return nullptr;
+  return queues_of(connection_.loop()).find(session_.queue);
+}
+
+// A clean session whose subscriptions all have QoS 0 consumes without acknowledgements, which costs
+// less. Its consumer is replaced once it needs them.
+void Subscriptions::consume_session(bool no_ack, const std::function<void()>& then) {
+  if (session_.id != ConsumerId() && (no_ack || !session_.terms.no_ack)) return then();
+  cancel(session_);
+  session_.queue_name = session_queue_name(connection_.client_id());
+  session_.terms = {.no_ack = no_ack};
+  connection_.outbound().note_new_consumer();
+  consume(session_, &connection_.outbound(), then);
+}
+
+void Subscriptions::consume_groups(std::vector<std::string> filters,
+                                   const std::function<void()>& then) {
+  std::erase_if(filters, [this](const std::string& filter) { return !!find(filter)->consumer; });
+  if (filters.empty()) return then();
+  Subscription& next = *find(filters.front());
+  next.consumer = std::make_unique<ConsumerState>();
+  next.consumer->key = ++last_key_;
+  next.consumer->queue_name = next.group_name();
+  next.consumer->terms = {.prefetch = connection_.agreed().send_quota};
+  consume(*next.consumer, nullptr, [this, filters, then] {
+    // Going through the loop keeps the stack flat for a client with many groups.
+    if (filters.size() == 1) return then();
+    connection_.pause_for(0, [this, filters, then] { consume_groups(filters, then); });
+  });
+}
+
+void Subscriptions::consume(ConsumerState& consumer, Receiver* local,
+                            const std::function<void()>& then) {
+  connection_.with_permissions([this, &consumer, local, then] {
+    ErrorResult error;
+    const auto queue = connection_.client().find_readable_queue(consumer.queue_name, &error);
+    if (!queue) return connection_.fail(reason_for(*error), error->text);
+    consumer.to = connection_.address();
+    consumer.tag = "mqtt";
+    consumer.queue = queue->id();
+    connection_.client().consume(
+        *queue, consumer, local, 0, [this, &consumer, then](const ConsumeResult& result) {
+          if (result.error) return connection_.fail(reason_for(*result.error), result.error->text);
+          consumer.id = result.id;
+          then();
+        });
+  });
+}
+
+void Subscriptions::cancel(ConsumerState& consumer) {
+  const ConsumerId id = std::exchange(consumer.id, {});
+  if (id == ConsumerId()) return;
+  tell_queue(connection_.loop(), consumer.queue, [id](QueueHost& host) { host.cancel(id); });
+}
+
+void Subscriptions::cancel_consumers() {
+  cancel(session_);
+  for (Subscription& subscription : all_) {
+    if (subscription.consumer) cancel(*subscription.consumer);
+  }
+}
+
+std::vector<ConsumerState> Subscriptions::consumers() const {
+  std::vector<ConsumerState> states;
+  if (session_.id != ConsumerId()) states.push_back(session_);
+  for (const Subscription& subscription : all_) {
+    if (subscription.consumer) states.push_back(*subscription.consumer);
+  }
+  return states;
+}
+
+}  // namespace leveret::server::mqtt
