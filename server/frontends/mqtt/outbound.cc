@@ -20,8 +20,8 @@ bool is_ready_in(const queue::MessageQueue& core, MessageSeq seq) {
     const queue::MessageQueue::Look seen = core.look(&cursor, 1);
     if (seen.page != nullptr && seen.page->alive.contains(seq.value)) return true;
     if (std::ranges::find(seen.entries, seq, &queue::Entry::seq) != seen.entries.end()) return true;
-    // A look that finds nothing has gone through all lower priorities, from their beginning.
-    if (seen.page == nullptr && seen.entries.empty() && cursor.after == MessageSeq()) return false;
+    // A look that finds nothing has gone through all lower priorities, too.
+    if (seen.page == nullptr && seen.entries.empty()) return false;
   }
 }
 

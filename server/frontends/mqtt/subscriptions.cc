@@ -138,7 +138,7 @@ void Subscriptions::conclude(Request& request) {
   }
   // The search must begin before the client's next message can be retained.
   feed_retained();
-  consume_groups(std::move(groups), [] {});
+  consume_groups(std::move(groups));
 }
 
 void Subscriptions::unsubscribe(const wire::Subscribe& request) {
@@ -203,7 +203,7 @@ void Subscriptions::rejoin_groups() {
     if (filters.empty() && !change.needs_ledger) return;
     connection_.change_definitions(std::move(change), [this, filters](const SessionQueues& queues) {
       if (queues.error) return connection_.fail(reason_for(*queues.error), queues.error->text);
-      consume_groups(filters, [] {});
+      consume_groups(filters);
     });
   });
 }
@@ -230,19 +230,20 @@ void Subscriptions::consume_session(bool no_ack, const std::function<void()>& th
   consume(session_, &connection_.outbound(), then);
 }
 
-void Subscriptions::consume_groups(std::vector<std::string> filters,
-                                   const std::function<void()>& then) {
-  std::erase_if(filters, [this](const std::string& filter) { return !!find(filter)->consumer; });
-  if (filters.empty()) return then();
-  Subscription& next = *find(filters.front());
+void Subscriptions::consume_groups(std::vector<std::string> filters) {
+  while (!filters.empty() && find(filters.back())->consumer) filters.pop_back();
+  if (filters.empty()) return;
+  Subscription& next = *find(filters.back());
+  filters.pop_back();
   next.consumer = std::make_unique<ConsumerState>();
   next.consumer->key = ++last_key_;
   next.consumer->queue_name = next.group_name();
   next.consumer->terms = {.prefetch = connection_.agreed().send_quota};
-  consume(*next.consumer, nullptr, [this, filters, then] {
+  const auto rest = std::make_shared<std::vector<std::string>>(std::move(filters));
+  consume(*next.consumer, nullptr, [this, rest] {
     // Going through the loop keeps the stack flat for a client with many groups.
-    if (filters.size() == 1) return then();
-    connection_.pause_for(0, [this, filters, then] { consume_groups(filters, then); });
+    if (!rest->empty())
+      connection_.pause_for(0, [this, rest] { consume_groups(std::move(*rest)); });
   });
 }
 

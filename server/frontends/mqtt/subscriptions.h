@@ -55,9 +55,9 @@ class Subscriptions {
   void answer(wire::PacketType type, std::uint16_t id, const std::vector<Reason>& reasons);
   void note_changed();
 
-  // The following may wait, and then call then(). They end the connection after an error.
+  // The following may hold the input for a while. They end the connection after an error.
   void consume_session(bool no_ack, const std::function<void()>& then);
-  void consume_groups(std::vector<std::string> filters, const std::function<void()>& then);
+  void consume_groups(std::vector<std::string> filters);
   void consume(ConsumerState& consumer, Receiver* local, const std::function<void()>& then);
   void cancel(ConsumerState& consumer);
 
