@@ -27,6 +27,7 @@
 #include "server/core/retained/retained_store.h"
 #include "server/core/subscriptions/routers.h"
 #include "server/frontends/amqp/server_properties.h"
+#include "server/frontends/mqtt/factory.h"
 #include "server/management/statistics/low_disks.h"
 #include "server/runtime/loop/asio_events.h"
 #include "server/runtime/process/logging.h"
@@ -74,6 +75,7 @@ void add_parts(Loop& loop, RunningStore& store, const std::shared_ptr<GatherUsag
   });
   loop.add_part<Users>();
   loop.add_part<RetainedMessages>(loop, retained_store_of(loop.loops()));
+  add_mqtt_part(loop);
   // It must outlive the connections, whose transactions may hold gathers.
   loop.add_part<LoopGathers>(loop, gather_usage);
   loop.add_part<LoopConnections>(loop);
