@@ -27,6 +27,7 @@
 #include "server/core/retained/retained_store.h"
 #include "server/core/subscriptions/routers.h"
 #include "server/frontends/amqp/server_properties.h"
+#include "server/frontends/mqtt/factory.h"
 #include "server/management/statistics/low_disks.h"
 #include "server/runtime/loop/asio_events.h"
 #include "server/runtime/process/logging.h"
@@ -74,6 +75,7 @@ void add_parts(Loop& loop, RunningStore& store, const std::shared_ptr<GatherUsag
   });
   loop.add_part<Users>();
   loop.add_part<RetainedMessages>(loop, retained_store_of(loop.loops()));
+  add_mqtt_part(loop);
   // It must outlive the connections, whose transactions may hold gathers.
   loop.add_part<LoopGathers>(loop, gather_usage);
   loop.add_part<LoopConnections>(loop);
@@ -205,7 +207,8 @@ void Broker::open_ports() {
           services_->accept(service, std::move(transport));
         },
         note_expiries);
-    sockets_->open({Service::kAmqp, Service::kManagement, Service::kMetrics, Service::kLocal});
+    sockets_->open_for_clients();
+    sockets_->open({Service::kMetrics, Service::kLocal});
   }
   node_->ports = sockets_ ? sockets_->ports() : *replication_.ports;
   const Management management{*node_, *history_, *shovels_, [this] { take_signal(SIGTERM); }};
