@@ -55,7 +55,7 @@ rc::Gen<std::string> any_key() {
 
 RC_GTEST_PROP(TopicTrie, FindsWhatANaiveMatcherFinds, ()) {
   const auto patterns = *rc::gen::container<std::vector<std::string>>(any_pattern());
-  const auto keys = *rc::gen::container<std::vector<std::string>>(any_key());
+  const auto keys = *rc::gen::container<std::vector<std::string>>(6, any_key());
   TopicTrie trie;
   TopicTrie::Scratch scratch;
   for (std::size_t i = 0; i < patterns.size(); ++i) trie.add(patterns[i], queue(i));

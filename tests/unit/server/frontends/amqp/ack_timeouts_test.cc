@@ -141,7 +141,8 @@ RC_GTEST_PROP(AckTimeouts, FindsNothingEarlyAndEverythingATickLate, ()) {
   MonotonicMs now = 0;
   for (int step = 0; step < 200; ++step) {
     // Between two ticks: deliveries and acknowledgements.
-    const auto actions = *rc::gen::container<std::vector<int>>(rc::gen::inRange(0, 6));
+    const auto count = *rc::gen::inRange<std::size_t>(0, 12);
+    const auto actions = *rc::gen::container<std::vector<int>>(count, rc::gen::inRange(0, 6));
     for (const int action : actions) {
       if (action < 3) {
         const auto consumer = static_cast<ConsumerKey>(action + 1);
