@@ -15,6 +15,11 @@ FIRST_RELEASE = "a7facba"
 # Most of clang-tidy's time goes into library headers, so groups that include the same ones share a batch.
 SERVER_BATCHES = {"core": "core", "frontends": "core", "runtime": "runtime", "toolchain": "toolchain", "ha": "ha",
                   "tools": "tools"}
+# Without the static analyzer, these checks take a third of the time. The compiler's warnings find much of the same.
+SLOW_CHECKS = ["clang-analyzer-*", "performance-type-promotion-in-math-fn", *(f"bugprone-{name}" for name in (
+    "assert-side-effect", "chained-comparison", "inc-dec-in-conditions", "infinite-loop", "misplaced-widening-cast",
+    "multiple-new-in-one-expression", "multiple-statement-macro", "not-null-terminated-result", "standalone-empty",
+    "stringview-nullptr", "suspicious-semicolon", "suspicious-string-compare", "undelegated-constructor"))]
 
 
 def git(*arguments):
@@ -41,7 +46,7 @@ def batch_of(name):
     return parts[:-1][:3 if parts[0] == "tests" else 1]
 
 
-def clang_tidy_commands(names, build, folder, analyzer):
+def clang_tidy_commands(names, build, folder, all_checks):
     words = (word for entry in json.loads((build / "compile_commands.json").read_text())
              for word in shlex.split(entry["command"]))
     defines = sorted({word for word in words if word.startswith("-D")})
@@ -53,7 +58,8 @@ def clang_tidy_commands(names, build, folder, analyzer):
         source = folder / f"UnifiedSource{number}.cc"
         source.write_text("".join(f'#include "{name}"\n' for name in batch))
         yield ["clang-tidy-19", "--quiet", "--config-file=.clang-tidy", f"--header-filter={'|'.join(batch)}",
-               *([] if analyzer else ["--checks=-clang-analyzer-*"]), str(source), "--", "-std=c++20", "-I.", *defines]
+               *([] if all_checks else ["--checks=" + ",".join(f"-{name}" for name in SLOW_CHECKS)]),
+               str(source), "--", "-std=c++20", "-I.", *defines]
 
 
 def other_commands(names, folder):
@@ -84,7 +90,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("files", nargs="*", help="in place of all that are new")
     parser.add_argument("--build", type=Path, default=ROOT / "build/release", help="a configured build directory")
-    parser.add_argument("--analyzer", action="store_true", help="with Clang's static analyzer, which is slow")
+    parser.add_argument("--all-checks", action="store_true", help="with Clang's static analyzer and other slow checks")
     options = parser.parse_args()
     try:
         names = options.files or new_files()
@@ -93,7 +99,7 @@ def main():
         return 0
     with tempfile.TemporaryDirectory(prefix="leveret-lint.") as folder, ThreadPoolExecutor(2) as pool:
         sources = [name for name in names if name.endswith((".h", ".cc"))]
-        commands = [*clang_tidy_commands(sources, options.build, Path(folder), options.analyzer),
+        commands = [*clang_tidy_commands(sources, options.build, Path(folder), options.all_checks),
                     *other_commands(names, Path(folder))]
         results = list(pool.map(passes, commands))
     print(f"lint: {sum(results)} passed, {results.count(False)} failed")

@@ -72,8 +72,13 @@ if [ ${#named[@]} -eq 0 ]; then
 fi
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/leveret-tests.XXXXXX")
-# A stage may leave a process group running, and names it in background.pid.
-trap '[ ! -s "$work/background.pid" ] || kill -- "-$(cat "$work/background.pid")" 2>/dev/null; rm -rf "$work"' EXIT
+# A stage may leave a process group running, and adds it to background.pid.
+clean_up() {
+  local group
+  [ ! -s "$work/background.pid" ] || while read -r group; do kill -- "-$group" 2>/dev/null; done <"$work/background.pid"
+  rm -rf "$work"
+}
+trap clean_up EXIT
 unset CDPATH
 export root work mode stage_file LC_ALL=C.UTF-8
 

@@ -20,7 +20,7 @@ stage other-clients full tests 60 build "clients in C, Go, Java, JavaScript, PHP
 stage operations full tests 60 build "the HTTP API, rabbitmqadmin, promtool and Flower"
 stage ui full tests 120 build "the management UI in Chromium"
 stage format full check 10 "" "clang-format"
-stage lint full tests 600 build "clang-tidy, ruff, shellcheck, mypy, eslint, tsc and clippy"
+stage lint-ahead full build 60 build "starts the linters, which use idle CPU time after those builds"
 stage instructions full tests 40 build "instructions per message"
 stage installed full check 15 build "cmake --install and the Debian package"
 stage first-start full check 250 "" "server/run.sh builds without Rust and serves a client"
@@ -48,6 +48,7 @@ stage wire-tsan full tests 300 build-tsan "wire tests under TSan"
 stage cluster-tsan full tests 120 build-tsan "clusters under TSan"
 stage build-fuzz full build 200 "" "the fuzzers"
 stage fuzz full tests 150 build-fuzz "every parser under libFuzzer"
+stage lint full tests 600 lint-ahead "clang-tidy, ruff, shellcheck, mypy, eslint, tsc and clippy"
 
 # install_for_stages STAGE...
 install_for_stages() {
@@ -64,12 +65,12 @@ install_for_stages() {
         packages+=(gcc librabbitmq-dev amqp-tools golang-go golang-github-rabbitmq-amqp091-go-dev ruby-bunny
           default-jdk-headless librabbitmq-client-java php-cli php-amqp php-amqplib php-mbstring python3-aio-pika) ;;&
       ui) packages+=(chromium fonts-dejavu-core) ;;&
-      operations | format | lint) packages+=(python3-venv) ;;&
-      other-clients | cluster* | operations | ui | lint)
+      operations | format | lint*) packages+=(python3-venv) ;;&
+      other-clients | cluster* | operations | ui | lint*)
         is_at_least "$(version_of node)" 18.18 || packages+=('nodejs>=18.18')
         command -v npm >/dev/null || packages+=(npm)
         ;;&
-      lint) packages+=(clang-tidy-19 shellcheck git mypy) ;;
+      lint*) packages+=(clang-tidy-19 shellcheck git mypy) ;;
       instructions) packages+=(valgrind) ;;
       installed | first-start) packages+=(dpkg-dev file amqp-tools) ;;
       crash) packages+=(gcc mount util-linux e2fsprogs) ;;
@@ -83,7 +84,7 @@ install_for_stages() {
   if [[ " $* " = *" build"* ]] && { is_full_run || [ "$LEVERET_CLUSTER" = ON ]; }; then
     install_cluster_packages || return 1
   fi
-  if [[ " $* " =~ \ (other-clients|cluster|operations|ui|lint)\  ]]; then need_program node 18.18; fi
+  if [[ " $* " =~ \ (other-clients|cluster|operations|ui|lint-ahead)\  ]]; then need_program node 18.18; fi
 }
 
 is_full_run() { [[ $mode = full || $mode = long ]]; }
@@ -123,51 +124,44 @@ build() {
   esac
 }
 
-# unit_tests BUILD
+# unit_tests BUILD OPTION...
 unit_tests() {
   use_daemon "$1"
-  ctest --test-dir "build/$1" --output-on-failure --no-tests=error -j 2 -L unit
+  ctest --test-dir "build/$1" --output-on-failure --no-tests=error -j 2 -L unit "${@:2}"
 }
 
-# The release build runs more seeds than the sanitizers, and each property a hundred times.
+# The release build runs more seeds than the sanitizers, and each property a hundred times. The two sweeps
+# over a database's bytes spend their time in SQLite, which the sanitizers do not see.
 sanitized_unit_tests() {
   LEVERET_SIM_SEEDS=$(by_length 200 2000) LEVERET_SIM_CLUSTER_SEEDS=$(by_length 50 500) \
-    LEVERET_SIM_KEY_SEEDS=$(by_length 30 200) RC_PARAMS=max_success=$(by_length 15 100) unit_tests "$1"
+    LEVERET_SIM_KEY_SEEDS=$(by_length 30 200) RC_PARAMS=max_success=$(by_length 15 100) \
+    unit_tests "$1" -E "$(by_length 'MetadataDamage.(WhateverIsInTheHeader|AFlippedBitAnywhere)' '^$')"
 }
 
-# wire_tests BUILD LOOPS FILES OPTION...: FILES is a pattern of their names. The tests wait more than they work, so
-# four parts go side by side.
-wire_tests() {
-  local part code=0 pids=() files
-  use_daemon "$1" "$2"
-  for part in 0 1 2 3; do
-    mapfile -t files < <(find tests/integration -name 'test_*.py' | sort | grep -E "$3" | awk "NR % 4 == $part")
-    pytest --maxfail 20 "${@:4}" "${files[@]}" >"$work/wire.$part" 2>&1 &
-    pids+=($!)
-  done
-  for part in 0 1 2 3; do
-    wait "${pids[$part]}" || code=1
-    cat "$work/wire.$part"
-  done
-  return $code
-}
-
-# cluster_tests BUILD LOOPS OPTION...: in three parts side by side.
-cluster_tests() {
-  local part code=0 pids=() files
-  use_daemon "$1" "$2"
-  for part in 0 1 2; do
-    mapfile -t files < <(find tests/cluster -name 'test_*.py' -printf '%s %p\n' | sort -rn | awk "NR % 3 == $part {print \$2}")
-    pytest -m "$(by_length 'not long' '')" "${@:3}" "${files[@]}" >"$work/cluster.$part" 2>&1 &
-    pids+=($!)
-  done
-  for part in 0 1 2; do
+# pytest_side_by_side JOBS PARTS FOLDER FILES OPTION...: splits the test files whose names match the pattern FILES into
+# PARTS, and runs JOBS of them at a time. With more parts than jobs, no job stands idle while another has much left.
+pytest_side_by_side() {
+  local part code=0 files
+  for ((part = 0; part < $2; ++part)); do
+    mapfile -t files < <(find "$3" -name 'test_*.py' -printf '%s %p\n' | sort -rn | grep -E "$4" |
+      awk "(NR - 1) % $2 == $part {print \$2}")
+    [ ${#files[@]} -gt 0 ] || continue
+    while (($(jobs -pr | wc -l) >= $1)); do wait -n; done
     # Exit code 5 says that the options select no test of this part.
-    wait "${pids[$part]}" || [ $? = 5 ] || code=1
-    cat "$work/cluster.$part"
+    { pytest "${@:5}" "${files[@]}" || [ $? = 5 ] || echo "part $part" >>"$work/parts-failed"; } >"$work/part.$part" 2>&1 &
   done
+  wait
+  cat "$work"/part.*
+  [ ! -e "$work/parts-failed" ] || code=1
+  rm -f "$work"/part.* "$work/parts-failed"
   return $code
 }
+
+# wire_tests BUILD LOOPS FILES OPTION...: the tests wait more than they work, so four run at a time.
+wire_tests() { use_daemon "$1" "$2" && pytest_side_by_side 4 16 tests/integration "$3" --maxfail 10 "${@:4}"; }
+
+# cluster_tests BUILD LOOPS OPTION...
+cluster_tests() { use_daemon "$1" "$2" && pytest_side_by_side 3 16 tests/cluster . -m "$(by_length 'not long' '')" "${@:3}"; }
 
 # crash_tests PROGRAM ARGUMENT...: some of them need root, and say so.
 crash_tests() {
@@ -193,18 +187,22 @@ python_tool() {
 stage_build() { build "$(main_build)" leveret leveretctl leveret-bench; }
 stage_build_tests() { build "$(main_build)" all; }
 
-# Most tests wait more than they work. The stages of these builds finish them, and report their errors.
-stage_build_ahead() {
+# when_idle COMMANDS: runs them in the background on idle CPU time, after those of earlier calls. Most tests wait
+# more than they work.
+when_idle() {
   if (($(build_memory_mib) < 8000)); then
-    echo "With less than 8 GB of free memory, nothing is built beside the tests."
+    echo "With less than 8 GB of free memory, nothing runs beside the tests."
     return
   fi
   # A new session gets a scheduler group of its own, and that group needs the low priority too.
   # shellcheck disable=SC2016
-  setsid nice -n 19 ionice -c 3 bash -c 'echo 19 >/proc/self/autogroup; stage() { :; }; . server/packages.sh
-    . "$stage_file"; stage_build_asan; stage_build_tsan' </dev/null >/dev/null 2>&1 &
-  echo $! >"$work/background.pid"
+  setsid nice -n 19 ionice -c 3 flock "$work/idle.lock" bash -c 'echo 19 >/proc/self/autogroup; stage() { :; }
+    . server/packages.sh; . "$stage_file"; eval "$0"' "$1" </dev/null >/dev/null 2>&1 &
+  echo $! >>"$work/background.pid"
 }
+
+# The stages of these builds finish them, and report their errors.
+stage_build_ahead() { when_idle 'stage_build_asan; stage_build_tsan'; }
 
 stage_unit() {
   [ "$mode" != long ] || export LEVERET_SIM_SEEDS=10000
@@ -255,15 +253,27 @@ stage_format() {
     xargs -0 $program --dry-run -Werror
 }
 
-stage_lint() {
-  local options=()
-  [ "$mode" != long ] || options=(--analyzer)
+stage_lint_ahead() {
   python_tool ruff 0.17.8 && npm_install tests/ui || return 1
   if ! cargo clippy --version >/dev/null 2>&1; then
     if [ -n "$(installed_version cargo-web)" ]; then install_missing rust-web-clippy; else install_missing rust-clippy; fi
   fi
-  /usr/bin/python3 tests/lint.py --build build/full "${options[@]}"
+  when_idle lint_once
 }
+
+# Leaves the linters' output and exit code in the work directory, unless they are there already.
+lint_once() {
+  local options=()
+  [ "$mode" != long ] || options=(--all-checks)
+  {
+    flock 9
+    [ ! -s "$work/lint.code" ] || return 0
+    PATH=$root/build/tools/bin:$PATH /usr/bin/python3 tests/lint.py --build build/full "${options[@]}" >"$work/lint.log" 2>&1
+    echo $? >"$work/lint.code"
+  } 9>"$work/lint.lock"
+}
+
+stage_lint() { lint_once && cat "$work/lint.log" && [ "$(cat "$work/lint.code")" = 0 ]; }
 
 stage_instructions() { use_daemon full && tests/bench/instructions.py --binary "$LEVERET_BINARY"; }
 stage_installed() { use_daemon full && bash tests/installed.sh build/full; }
