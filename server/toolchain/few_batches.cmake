@@ -26,6 +26,14 @@ set(message_path_exceptions
     server/core/durability/data_directory.cc
     server/core/durability/running_store.cc server/runtime/loop/asio_events.cc server/runtime/net/listen
     server/runtime/net/local_socket.cc server/runtime/net/tls_context.cc server/ha/network/dialer.cc
+    protocol/amqp_error.cc protocol/reply_code.cc protocol/sasl.cc config/rule/parser.cc
+    queue/store/file_name.cc queue/store/reserve.cc queue/store/unfinished.cc
+    server/runtime/net/connect.cc server/runtime/net/proxy_header.cc server/runtime/net/tls_files.cc
+    server/runtime/net/tls_names.cc server/core/counters/series.cc server/core/rate_limits/publish_rates.cc
+    server/core/queues/browser.cc server/core/queues/pending_deletion.cc server/core/clients/names.cc
+    server/ha/cluster/peer_table.cc server/ha/network/handshakes.cc server/ha/network/tcp_state.cc
+    server/ha/replication/audit.cc server/ha/replication/checkpoint_file.cc
+    server/ha/replication/staging.cc server/ha/replication/standby_tracker.cc server/ha/replication/stopped_replica.cc
     server/ha/replication/database_on_disk.cc server/ha/replication/snapshot_)
 
 function(add_to_few_batches)
