@@ -9,16 +9,7 @@ namespace leveret::config {
 
 std::shared_ptr<const rule::Field> parse_group_field(std::string_view text) {
   // This is valid for a table in a header called "headers", but would silently group nothing.
-  if (text.starts_with("headers.")) return nullptr;
-  // The parser reads conditions, and IS NULL makes one of any value.
-  std::string error;
-  const auto parsed = rule::parse(std::string(text) + " IS NULL", &error);
-  if (parsed && parsed->op == rule::Operator::kIsNull &&
-      parsed->operands.front().op == rule::Operator::kField &&
-      text.find("[*]") == std::string_view::npos) {
-    return parsed->operands.front().field;
-  }
-  return nullptr;
+  return text.starts_with("headers.") ? nullptr : rule::parse_field(text);
 }
 
 std::string group_field_problem(std::string_view text) {

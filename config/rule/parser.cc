@@ -461,4 +461,18 @@ std::optional<Expression> parse(std::string_view text, std::string* error) {
   return std::nullopt;
 }
 
+std::shared_ptr<const Field> parse_field(std::string_view text) {
+  std::string_view rest = text;
+  for (Token token = take_token(&rest); token.kind != Token::Kind::kEnd;
+       token = take_token(&rest)) {
+    if (token.is("*")) return nullptr;
+  }
+  // The parser reads conditions, and IS NULL makes one of any value.
+  std::string error;
+  const auto condition = parse(std::string(text) + " IS NULL", &error);
+  if (!condition || condition->op != Operator::kIsNull) return nullptr;
+  const Expression& operand = condition->operands.front();
+  return operand.op == Operator::kField ? operand.field : nullptr;
+}
+
 }  // namespace leveret::config::rule

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -17,5 +18,9 @@ inline constexpr std::size_t kRuleDepthMax = 64;
 // invalid rule, returns nothing and sets *error to a text such as "column 7: expected a value,
 // found the end". Columns count characters from 1.
 std::optional<Expression> parse(std::string_view text, std::string* error);
+
+// Parses the name of one field, such as body.customer.id. Returns null for any other text, and for
+// a path with [*], which has no single value.
+std::shared_ptr<const Field> parse_field(std::string_view text);
 
 }  // namespace leveret::config::rule

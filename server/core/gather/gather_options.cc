@@ -52,19 +52,13 @@ std::shared_ptr<const GatherRanking> parse_gather_ranking(std::string_view text)
   const char* begin = rest.data();
   rule::Token token = rule::take_token(&rest);
   for (; !token.is(")"); token = rule::take_token(&rest)) {
-    // A path with a wildcard has no single value.
-    if (token.kind == rule::Token::Kind::kEnd || token.is("*")) return nullptr;
+    if (token.kind == rule::Token::Kind::kEnd) return nullptr;
   }
   if (rule::take_token(&rest).kind != rule::Token::Kind::kEnd) return nullptr;
-  // The rule parser reads only conditions, so the field is made part of one.
-  std::string error;
-  const auto condition = rule::parse(std::string(begin, token.text.data()) + " IS NULL", &error);
-  if (!condition || condition->op != rule::Operator::kIsNull ||
-      condition->operands.front().op != rule::Operator::kField) {
-    return nullptr;
-  }
+  auto field = rule::parse_field(std::string_view(begin, token.text.data()));
+  if (!field) return nullptr;
   return std::make_shared<const GatherRanking>(
-      GatherRanking{std::string(text), function.is("MAX"), condition->operands.front().field});
+      GatherRanking{std::string(text), function.is("MAX"), std::move(field)});
 }
 
 struct GatherHeaderValues {

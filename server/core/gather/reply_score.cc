@@ -1,28 +1,12 @@
 #include "server/core/gather/reply_score.h"
 
-#include <charconv>
-#include <cmath>
 #include <cstdint>
 
 #include "config/model/router_settings.h"
-#include "protocol/base/words.h"
+#include "config/rule/text_functions.h"
 #include "protocol/properties.h"
 
 namespace leveret::server {
-namespace {
-
-ReplyScore score_of_text(std::string_view text) {
-  using config::rule::Value;
-  if (const auto whole = whole_number<std::int64_t>(text)) return {Value::of_integer(*whole), {}};
-  double real = 0;
-  const char* end = text.data() + text.size();
-  const auto parsed = std::from_chars(text.data(), end, real);
-  if (parsed.ec == std::errc() && parsed.ptr == end && std::isfinite(real))
-    return {Value::of_real(real), {}};
-  return {{}, std::string(text)};
-}
-
-}  // namespace
 
 ReplyScore score_reply(const GatherRanking& ranking, const queue::Message& reply,
                        exchange::MessageFields& fields) {
@@ -40,7 +24,8 @@ ReplyScore score_reply(const GatherRanking& ranking, const queue::Message& reply
   fields.show(request, body_bytes_max);
   const config::rule::Value value = fields.get(*ranking.field);
   if (value.is_number()) return {value, {}};
-  return value.text.empty() ? ReplyScore() : score_of_text(value.text);
+  const config::rule::Value number = config::rule::number_in(value.text);
+  return number.is_number() ? ReplyScore{number, {}} : ReplyScore{{}, std::string(value.text)};
 }
 
 bool is_better_score(const GatherRanking& ranking, const ReplyScore& a, const ReplyScore& b) {
