@@ -15,6 +15,7 @@ module(runtime/process json)
 module(runtime/loop)
 module(runtime/net loop)
 module(runtime/http net loop process json)
+module(runtime/websocket http net)
 module(runtime/options)
 
 module(core/counters)
@@ -75,7 +76,7 @@ target_link_libraries(leveret_amqp PRIVATE OpenSSL::Crypto)
 leveret_library(server . ha/roles)
 target_link_libraries(leveret_server PUBLIC leveret_api leveret_prometheus leveret_subscriptions leveret_store_check
                                             leveret_cluster leveret_network leveret_credentials leveret_options
-                                            leveret_ping leveret_ctl leveret_commit)
+                                            leveret_ping leveret_ctl leveret_commit leveret_websocket)
 
 add_executable(leveret main.cc)
 target_link_libraries(leveret PRIVATE leveret_server)

@@ -7,6 +7,7 @@
 #include "server/management/prometheus/metrics.h"
 #include "server/management/ui/serve.h"
 #include "server/runtime/process/memory.h"
+#include "server/runtime/websocket/websocket_transport.h"
 
 namespace leveret::server {
 
@@ -47,6 +48,7 @@ HttpPlan Services::plan_local(const HttpRequest& request) {
 }
 
 void Services::accept(Service service, std::unique_ptr<Transport> transport) {
+  if (service >= Service::kWebAmqp) return accept_websocket(service, std::move(transport));
   if (service != Service::kAmqp) {
     return server_.accept(std::move(transport), service == Service::kManagement ? management_
                                                 : service == Service::kMetrics  ? metrics_
@@ -60,6 +62,18 @@ void Services::accept(Service service, std::unique_ptr<Transport> transport) {
       to, Task([shared, id = ConnectionId(++last_connection_)](Loop& loop) {
         connections_of(loop).accept(std::make_shared<Session>(loop, id, std::move(*shared)));
       }));
+}
+
+void Services::accept_websocket(Service service, std::unique_ptr<Transport> transport) {
+  const auto serve = [&](Service plain, config::ListenerProtocol carried) {
+    const auto settings = node_.settings.get();
+    accept(plain,
+           websocket::serve_over(std::move(transport), carried, {settings, &settings->websocket}));
+  };
+  if (service == Service::kWebMqtt) return serve(Service::kMqtt, config::ListenerProtocol::kMqtt);
+  if (service == Service::kWebStomp)
+    return serve(Service::kStomp, config::ListenerProtocol::kStomp);
+  serve(Service::kAmqp, config::ListenerProtocol::kAmqp);
 }
 
 HttpResponse Services::answer(Service service, const HttpRequest& request) {

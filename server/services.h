@@ -25,6 +25,7 @@ class Services {
   HttpResponse answer(Service service, const HttpRequest& request);
 
  private:
+  void accept_websocket(Service service, std::unique_ptr<Transport> transport);
   HttpPlan plan_management(const HttpRequest& request);
   HttpPlan plan_metrics(const HttpRequest& request);
   HttpPlan plan_local(const HttpRequest& request);

@@ -5,6 +5,7 @@
 
 # Sources that a message passes through: these folders and files, less the exceptions.
 set(message_path
+    server/runtime/websocket/frames.cc server/runtime/websocket/message_writer.cc
     protocol/ exchange/ queue/ config/rule/ config/model/access.cc config/model/pattern.cc
     server/frontends/amqp/ server/core/clients/ server/links/amqp_client/ server/ha/cluster/ server/core/counters/
     server/core/durability/ server/runtime/loop/ server/runtime/net/ server/ha/network/ server/core/queues/
