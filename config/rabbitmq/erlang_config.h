@@ -26,5 +26,7 @@ std::vector<ErlangSetting> settings_of_erlang_arguments(std::string_view text);
 // Whether the setting is about users, logins, TLS or listeners, and may allow less than the
 // default.
 bool may_restrict_access(const ErlangSetting& setting);
+// The same for a setting that matters only while MQTT or STOMP is served.
+bool may_restrict_other_protocols(const ErlangSetting& setting);
 
 }  // namespace leveret::config

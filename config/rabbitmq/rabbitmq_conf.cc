@@ -156,6 +156,7 @@ RabbitmqConf parse_rabbitmq_conf(const std::string& text, const std::string& nam
   convert_limits(conf, &result.root);
   convert_log(conf, &result.root);
   convert_network(conf, &result.root);
+  result.plugin_listeners = convert_protocols(conf, &result.root);
   convert_auth(conf, &result.root);
   convert_loopback_users(conf, &result.root);
   convert_default_user(conf, &result);

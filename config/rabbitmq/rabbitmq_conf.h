@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "config/settings.h"
 #include "config/yaml/yaml_tree.h"
 
 namespace leveret::config {
@@ -20,7 +21,8 @@ struct RabbitmqConf {
   YamlNode default_user;
   bool has_default_password = false;
   bool loads_definitions = false;
-  std::vector<std::string> variables;  // the environment variables that had an effect
+  std::vector<std::string> variables;      // the environment variables that had an effect
+  std::vector<Listener> plugin_listeners;  // see Configuration
 };
 
 // Reads the drop-ins too. *notices gets a line for each key that has no effect. Throws ConfigError

@@ -22,13 +22,13 @@ constexpr std::string_view kNoMeaning = "has no meaning here";
 constexpr std::string_view kQuota =
     "is not enforced: Leveret has no such limit in rabbitmq.conf. Use vhost limits, user limits "
     "or operator policies.";
+constexpr std::string_view kUseConnectionMax = "is not enforced: set connection_max";
 constexpr std::string_view kStaysOn = "has no effect: this type cannot be turned off";
 constexpr std::string_view kNoClientCertificate =
     "has no effect: Leveret presents no certificate to the auth service";
 
 // Ignoring these keys gives nobody more access. They take precedence over kGuardedPrefixes.
 constexpr auto kHarmlessKeys = std::to_array<LeftoverRule>({
-    {"anonymous_login_", "has no effect: Leveret has no anonymous login"},
     {"auth_cache.", "has no effect: a connection keeps the auth service's answers for one minute"},
     {"auth_http.connection_timeout", "has no effect: auth_http.request_timeout covers connecting"},
     {"auth_http.ssl_options.certfile", kNoClientCertificate},
@@ -53,13 +53,23 @@ constexpr auto kHarmlessKeys = std::to_array<LeftoverRule>({
     {"management.oauth_disable_basic_auth",
      "has no effect: set management.disable_basic_auth to refuse passwords"},
     {"management.restrictions.quorum_queue_replica_operations.", kNoMeaning},
+    {"mqtt.ignore_colons_in_username", "has no effect: a colon in a user name selects the vhost"},
+    {"mqtt.max_connections", kUseConnectionMax},
+    {"mqtt.retained_message_store", "has no effect: retained messages are always stored on disk"},
     {"queue_types.", kStaysOn},
-    {"ranch_connection_max", "is not enforced: set connection_max"},
+    {"ranch_connection_max", kUseConnectionMax},
     {"runtime_parameters.limits.", kQuota},
     {"ssl_allow_poodle_attack", kNoMeaning},
     {"ssl_handshake_timeout", "has no effect: handshake_timeout covers the TLS handshake"},
     {"ssl_options.crl_sources.", kNoMeaning},
+    {"stomp.max_connections", kUseConnectionMax},
     {"vhost_max", kQuota},
+    {"web_mqtt.max_connections", kUseConnectionMax},
+    {"web_mqtt.ssl.max_connections", kUseConnectionMax},
+    {"web_mqtt.tcp.max_connections", kUseConnectionMax},
+    {"web_stomp.max_connections", kUseConnectionMax},
+    {"web_stomp.ssl.max_connections", kUseConnectionMax},
+    {"web_stomp.tcp.max_connections", kUseConnectionMax},
 });
 
 // Tuning of RabbitMQ's HTTP server, as the last part of a key.
@@ -75,6 +85,12 @@ constexpr auto kRestrictingSwitches = std::to_array<LeftoverRule>({
     {"management.restrictions.operator_policy_changes.disabled",
      "cannot be honoured: administrators can always create operator policies. Remove the key if "
      "that is acceptable."},
+    {"web_stomp.use_http_auth",
+     "cannot be honoured: Leveret does not read the Authorization header of a WebSocket, so these "
+     "clients would be anonymous. Remove the key, and send login and passcode in CONNECT."},
+    {"web_mqtt.use_http_auth",
+     "cannot be honoured: Leveret does not read the Authorization header of a WebSocket, so these "
+     "clients would be anonymous. Remove the key, and send user name and password in CONNECT."},
 });
 
 // Any key that begins like this may restrict access, also one of a future RabbitMQ.
@@ -90,6 +106,10 @@ constexpr auto kGuardedPrefixes = std::to_array<LeftoverRule>({
      "of the issuers in ssl_options.cacertfile, and remove the key."},
     {"definitions.https",
      "cannot be honoured: Leveret reads definitions from local files only. Use load_definitions."},
+    {"mqtt.ssl_cert_client_id_from",
+     "cannot be honoured: Leveret does not compare client IDs with certificates. Remove the key if "
+     "that is acceptable."},
+    {"anonymous", kMayRestrict},
     {"auth", kMayRestrict},
     {"default_pass", kMayRestrict},
     {"default_perm", kMayRestrict},
@@ -103,13 +123,27 @@ constexpr auto kGuardedPrefixes = std::to_array<LeftoverRule>({
     {"management.restrictions", kMayRestrict},
     {"management.ssl", kMayRestrict},
     {"management.tcp", kMayRestrict},
+    {"mqtt.allow", kMayRestrict},
+    {"mqtt.default_", kMayRestrict},
+    {"mqtt.listener", kMayRestrict},
+    {"mqtt.ssl", kMayRestrict},
     {"prometheus.auth", kMayRestrict},
     {"prometheus.ssl", kMayRestrict},
     {"prometheus.tcp", kMayRestrict},
     {"rabbit.", kMayRestrict},
     {"rabbitmq_default_", kMayRestrict},
     {"ssl", kMayRestrict},
+    {"stomp.default_pass", kMayRestrict},
+    {"stomp.default_user", kMayRestrict},
+    {"stomp.listener", kMayRestrict},
+    {"stomp.ssl", kMayRestrict},
     {"tls", kMayRestrict},
+    {"web_mqtt.allow", kMayRestrict},
+    {"web_mqtt.ssl", kMayRestrict},
+    {"web_mqtt.tcp.i", kMayRestrict},
+    {"web_stomp.allow", kMayRestrict},
+    {"web_stomp.ssl", kMayRestrict},
+    {"web_stomp.tcp.i", kMayRestrict},
 });
 
 // RabbitMQ refuses a misspelt key. A typo in one of these would leave the broker open.
@@ -117,7 +151,8 @@ constexpr auto kCriticalKeys = std::to_array<std::string_view>(
     {"default_user", "default_pass", "load_definitions", "loopback_users", "proxy_protocol",
      "auth_backends.1", "auth_mechanisms.1", "listeners.tcp", "listeners.tcp.1",
      "listeners.tcp.default", "ssl_options.verify", "management.tcp.ip", "prometheus.tcp.ip",
-     "management.disable_basic_auth", "management.load_definitions"});
+     "management.disable_basic_auth", "management.load_definitions", "mqtt.allow_anonymous",
+     "anonymous_login_user", "stomp.default_user"});
 
 template <typename Rules>
 const LeftoverRule* rule_for(const Rules& rules, std::string_view key) {
@@ -128,7 +163,8 @@ const LeftoverRule* rule_for(const Rules& rules, std::string_view key) {
 }
 
 bool tunes_http(std::string_view key) {
-  return (key.starts_with("management.") || key.starts_with("prometheus.")) &&
+  return (key.starts_with("management.") || key.starts_with("prometheus.") ||
+          key.starts_with("web_")) &&
          std::any_of(kHttpTuning.begin(), kHttpTuning.end(),
                      [key](std::string_view end) { return key.ends_with(end); });
 }

@@ -77,66 +77,9 @@ void convert_peer_checks(ConfSettings& conf, const std::string& prefix, YamlNode
   }
 }
 
-// The keys that begin with `prefix`, as a section `tls`. Its kind is kNull if there are none.
-YamlNode convert_tls(ConfSettings& conf, const std::string& prefix) {
-  YamlNode tls;
-  if (const ConfSetting* first = conf.peek(prefix)) tls.place = first->key_place;
-  if (const ConfSetting* certificate = conf.take(prefix + "certfile")) {
-    const ConfSetting* key = conf.take(prefix + "keyfile");
-    conf_copy(&tls, "certificate", certificate);
-    conf_copy(&tls, "key", key != nullptr ? key : certificate);
-  } else if (const ConfSetting* key = conf.take(prefix + "keyfile")) {
-    conf.fail(*key, "has no certificate. Set " + prefix + "certfile.");
-  }
-  conf_copy(&tls, "key_password", conf.take(prefix + "password"));
-  convert_peer_checks(conf, prefix, &tls);
-  convert_versions_and_ciphers(conf, prefix, &tls);
-  // Leveret never renegotiates or resumes a session, and the others only tune Erlang's TLS.
-  for (const char* key :
-       {"honor_cipher_order", "honor_ecc_order", "secure_renegotiate", "client_renegotiation",
-        "reuse_sessions", "hibernate_after", "log_alert", "log_level", "bypass_pem_cache"}) {
-    conf.take(prefix + key);
-  }
-  if (const ConfSetting* file = conf.take(prefix + "dhfile"))
-    conf.note(*file, "has no effect: Leveret chooses parameters that match the certificate's key");
-  return tls;
-}
-
 bool has_certificate(const YamlNode& tls) {
   return std::any_of(tls.entries.begin(), tls.entries.end(),
                      [](const YamlEntry& entry) { return entry.key == "certificate"; });
-}
-
-void convert_certificate_login(ConfSettings& conf, YamlNode* tls) {
-  const ConfSetting* from = conf.take("ssl_cert_login_from");
-  const ConfSetting* type = conf.take("ssl_cert_login_san_type");
-  const ConfSetting* index = conf.take("ssl_cert_login_san_index");
-  if (from == nullptr) return;
-  const std::size_t part = conf.choice(
-      *from, {"distinguished_name", "common_name", "subject_alternative_name", "subject_alt_name"});
-  if (part == 1) conf_copy(tls, "login_from", from);
-  if (part <= 1) return;
-  if (type != nullptr) conf.choice(*type, {"dns", "email", "uri"});
-  if (index != nullptr) conf.choice(*index, {"0"});
-  conf_set(tls, "login_from",
-           type != nullptr ? conf_scalar(*type) : conf_scalar("dns", from->value_place));
-}
-
-YamlNode listener_node(std::string_view address, YamlNode port, bool secure) {
-  YamlNode result;
-  result.place = port.place;
-  if (!address.empty()) conf_set(&result, "address", conf_scalar(address, result.place));
-  if (secure) conf_set(&result, "tls", conf_scalar("true", result.place));
-  conf_set(&result, "port", std::move(port));
-  return result;
-}
-
-// A port on all addresses, or ADDRESS:PORT, where :::5672 is port 5672 of ::.
-YamlNode amqp_listener(const ConfSetting& setting, bool secure) {
-  const std::string_view value = setting.value;
-  const std::size_t colon = value.rfind(':');
-  return listener_node(colon == value.npos ? "*" : value.substr(0, colon),
-                       conf_scalar(value.substr(colon + 1), setting.value_place), secure);
 }
 
 // RabbitMQ keeps its plain port open when the file adds TLS listeners.
@@ -259,6 +202,61 @@ void convert_management_rules(ConfSettings& conf, YamlNode* section) {
 }
 
 }  // namespace
+
+YamlNode convert_tls(ConfSettings& conf, const std::string& prefix) {
+  YamlNode tls;
+  if (const ConfSetting* first = conf.peek(prefix)) tls.place = first->key_place;
+  if (const ConfSetting* certificate = conf.take(prefix + "certfile")) {
+    const ConfSetting* key = conf.take(prefix + "keyfile");
+    conf_copy(&tls, "certificate", certificate);
+    conf_copy(&tls, "key", key != nullptr ? key : certificate);
+  } else if (const ConfSetting* key = conf.take(prefix + "keyfile")) {
+    conf.fail(*key, "has no certificate. Set " + prefix + "certfile.");
+  }
+  conf_copy(&tls, "key_password", conf.take(prefix + "password"));
+  convert_peer_checks(conf, prefix, &tls);
+  convert_versions_and_ciphers(conf, prefix, &tls);
+  // Leveret never renegotiates or resumes a session, and the others only tune Erlang's TLS.
+  for (const char* key :
+       {"honor_cipher_order", "honor_ecc_order", "secure_renegotiate", "client_renegotiation",
+        "reuse_sessions", "hibernate_after", "log_alert", "log_level", "bypass_pem_cache"}) {
+    conf.take(prefix + key);
+  }
+  if (const ConfSetting* file = conf.take(prefix + "dhfile"))
+    conf.note(*file, "has no effect: Leveret chooses parameters that match the certificate's key");
+  return tls;
+}
+
+void convert_certificate_login(ConfSettings& conf, YamlNode* tls) {
+  const ConfSetting* from = conf.take("ssl_cert_login_from");
+  const ConfSetting* type = conf.take("ssl_cert_login_san_type");
+  const ConfSetting* index = conf.take("ssl_cert_login_san_index");
+  if (from == nullptr) return;
+  const std::size_t part = conf.choice(
+      *from, {"distinguished_name", "common_name", "subject_alternative_name", "subject_alt_name"});
+  if (part == 1) conf_copy(tls, "login_from", from);
+  if (part <= 1) return;
+  if (type != nullptr) conf.choice(*type, {"dns", "email", "uri"});
+  if (index != nullptr) conf.choice(*index, {"0"});
+  conf_set(tls, "login_from",
+           type != nullptr ? conf_scalar(*type) : conf_scalar("dns", from->value_place));
+}
+
+YamlNode listener_node(std::string_view address, YamlNode port, bool secure) {
+  YamlNode result;
+  result.place = port.place;
+  if (!address.empty()) conf_set(&result, "address", conf_scalar(address, result.place));
+  if (secure) conf_set(&result, "tls", conf_scalar("true", result.place));
+  conf_set(&result, "port", std::move(port));
+  return result;
+}
+
+YamlNode amqp_listener(const ConfSetting& setting, bool secure) {
+  const std::string_view value = setting.value;
+  const std::size_t colon = value.rfind(':');
+  return listener_node(colon == value.npos ? "*" : value.substr(0, colon),
+                       conf_scalar(value.substr(colon + 1), setting.value_place), secure);
+}
 
 void convert_network(ConfSettings& conf, YamlNode* root) {
   YamlNode tls = convert_tls(conf, "ssl_options.");

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "config/settings.h"
 #include "config/yaml/yaml_tree.h"
 
 // The lines of a rabbitmq.conf, and helpers that build Leveret's configuration tree from them.
@@ -83,6 +84,15 @@ void conf_append(YamlNode* root, std::string_view path, YamlNode item);
 
 // rabbitmq_conf_network.cc: listeners, TLS, and the management and metrics ports.
 void convert_network(ConfSettings& conf, YamlNode* root);
+// The keys that begin with `prefix`, as a section `tls`. Its kind is kNull if there are none.
+YamlNode convert_tls(ConfSettings& conf, const std::string& prefix);
+void convert_certificate_login(ConfSettings& conf, YamlNode* tls);
+YamlNode listener_node(std::string_view address, YamlNode port, bool secure);
+// A port on all addresses, or ADDRESS:PORT, where :::5672 is port 5672 of ::.
+YamlNode amqp_listener(const ConfSetting& setting, bool secure);
+// rabbitmq_conf_protocols.cc: MQTT and STOMP, after convert_network(). Returns the default
+// listeners, which open only if their plugins are enabled.
+std::vector<Listener> convert_protocols(ConfSettings& conf, YamlNode* root);
 // rabbitmq_conf_auth.cc: back ends, mechanisms, OAuth 2 and the HTTP auth service.
 void convert_auth(ConfSettings& conf, YamlNode* root);
 

@@ -109,6 +109,7 @@ void settle_default_user(const RabbitmqConf& conf, const std::string& name, Conf
 void finish_rabbitmq_conf(const RabbitmqConf& conf, const std::string& name,
                           Configuration* result) {
   result->variables_used = conf.variables;
+  result->plugin_listeners = conf.plugin_listeners;
   settle_default_user(conf, name, result);
   for (HttpSettings* http : {&result->settings.management, &result->settings.metrics}) {
     for (Listener& listener : http->listeners) listener.beside_amqp = listener.address.empty();

@@ -20,6 +20,8 @@ struct Configuration {
   bool users_configured = false;
   bool from_rabbitmq_conf = false;
   std::vector<std::string> variables_used;  // of the environment, by a rabbitmq.conf
+  // Of a rabbitmq.conf: the default listeners that open if their plugins are enabled.
+  std::vector<Listener> plugin_listeners;
   // Whether the file has these keys, whatever they say: defaults for containers stand in if not.
   bool listeners_configured = false;
   bool loopback_users_configured = false;

@@ -70,7 +70,7 @@ def test_what_cannot_be_honoured_stops_the_start(tmp_path, lines, reason):
 
 def test_what_allows_nothing_more_only_gets_a_warning(tmp_path):
     warned = ["auth_backends.2 = ldap", "auth_mechanisms.2 = ANONYMOUS", "auth_oauth2.resource_server_id = mq",
-              "management.tcp.idle_timeout = 1", "vhost_max = 5", "mqtt.listeners.tcp.1 = 1883",
+              "management.tcp.idle_timeout = 1", "vhost_max = 5", "mqtt.max_connections = 9",
               "default_users.a.tags = b"]
     silent = ["auth_backends.1 = internal", "auth_mechanisms.1 = PLAIN", "prometheus.authentication.enabled = false"]
     code, output = check_config(tmp_path, "\n".join(warned + silent))
@@ -113,7 +113,7 @@ def test_the_password_of_the_environment_applies_beside_default_keys(tmp_path, m
      "advanced.config has no effect"),
     ("rabbitmq-env.conf", "#NODE_PORT=1\nexport NODE_IP_ADDRESS=127.0.0.1", 1, "sets NODE_IP_ADDRESS"),
     ("enabled_plugins", "[rabbitmq_management,rabbitmq_trust_store].", 1, "enables rabbitmq_trust_store"),
-    ("enabled_plugins", "[rabbitmq_management, % rabbitmq_trust_store\n rabbitmq_mqtt].", 0, "has no rabbitmq_mqtt"),
+    ("enabled_plugins", "[rabbitmq_management, % rabbitmq_trust_store\n rabbitmq_top].", 0, "has no rabbitmq_top"),
     ("enabled_plugins", "[rabbitmq_management].", 0, "the metrics port is open"),
 ])
 def test_files_beside_it_are_not_ignored_silently(tmp_path, name, text, code, words):
@@ -138,9 +138,9 @@ def test_further_files_and_plugins_may_be_named_by_variables(tmp_path):
     (tmp_path / "more/a.conf").write_text("auth_backends.1 = ldap")
     for files in ("more", "more/*.conf"):
         assert "a.conf:1" in check_config(tmp_path, "", RABBITMQ_CONFIG_FILES=str(tmp_path / files))[1]
-    (tmp_path / "plugins").write_text("[rabbitmq_mqtt].")
+    (tmp_path / "plugins").write_text("[rabbitmq_top].")
     output = check_config(tmp_path, "", name="leveret.yaml", RABBITMQ_ENABLED_PLUGINS_FILE=str(tmp_path / "plugins"))[1]
-    assert "has no rabbitmq_mqtt" in output
+    assert "has no rabbitmq_top" in output
 
 
 @pytest.mark.parametrize("variable", ["LEVERET_CONFIG_FILE", "RABBITMQ_CONFIG_FILE"])

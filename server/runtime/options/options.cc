@@ -9,9 +9,11 @@
 #include <string_view>
 #include <sys/stat.h>
 
+#include "config/rabbitmq/enabled_plugins.h"
 #include "config/rabbitmq/rabbitmq_conf.h"
 #include "config/yaml/yaml_environment.h"
 #include "server/runtime/options/environment.h"
+#include "server/runtime/options/protocol_plugins.h"
 #include "server/runtime/options/rabbitmq_files.h"
 
 namespace leveret::server {
@@ -96,12 +98,6 @@ void set_option(Options* options, const std::string& name, const std::string& va
 }
 
 constexpr const char* kContainerFile = "/etc/leveret/leveret.yaml";
-constexpr const char* kRabbitmqFile = "/etc/rabbitmq/rabbitmq.conf";
-
-std::string container_rabbitmq_conf() {
-  const std::string named = config::named_rabbitmq_conf();
-  return named.empty() ? kRabbitmqFile : named;
-}
 
 // The file that LEVERET_CONFIG_FILE names; null: it names none.
 const char* named_config_file() {
@@ -121,7 +117,7 @@ std::string find_container_file() {
   if (named != nullptr && std::string_view(named) != kContainerFile)
     return is_there(named) ? named : "";
   if (is_there(kContainerFile)) return kContainerFile;
-  const std::string path = container_rabbitmq_conf();
+  const std::string path = config::usual_rabbitmq_conf();
   return is_there(path) || !config::rabbitmq_drop_ins(path).empty() ? path : "";
 }
 
@@ -169,8 +165,8 @@ std::string missing_file_text() {
   const char* own = named_config_file();
   if (own != nullptr && std::string_view(own) != kContainerFile)
     return std::string("LEVERET_CONFIG_FILE names ") + own;
-  const std::string other = container_rabbitmq_conf();
-  return other == kRabbitmqFile ? "" : "RABBITMQ_CONFIG_FILE names " + other;
+  const std::string other = config::usual_rabbitmq_conf();
+  return other == config::kUsualRabbitmqConf ? "" : "RABBITMQ_CONFIG_FILE names " + other;
 }
 
 // The clients of a container are outside of it. Adds the variables of RabbitMQ that it follows.
@@ -195,8 +191,12 @@ void apply_surroundings(const Options& options, config::Configuration* configura
                         const std::vector<std::string>& followed) {
   apply_environment(configuration, followed);
   std::string main_file = configuration->from_rabbitmq_conf ? options.config_file : "";
-  if (options.container && options.config_file.empty()) main_file = container_rabbitmq_conf();
-  check_enabled_plugins(main_file, configuration);
+  if (options.container && options.config_file.empty()) main_file = config::usual_rabbitmq_conf();
+  // In an image, `rabbitmq-plugins enable` also counts beside Leveret's own configuration.
+  const config::EnabledPlugins plugins = config::read_enabled_plugins(
+      main_file.empty() && options.container ? config::usual_rabbitmq_conf() : main_file);
+  check_enabled_plugins(plugins, main_file, configuration);
+  apply_protocol_plugins(plugins, /*replaces_rabbitmq=*/!main_file.empty(), configuration);
   if (main_file.empty()) return;
   check_rabbitmq_files(main_file, configuration);
   refuse_ignored_variables(*configuration, followed);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "config/plugins.h"
+#include "config/rabbitmq/enabled_plugins.h"
 #include "config/rabbitmq/erlang_config.h"
 #include "config/yaml/yaml_text.h"
 #include "protocol/base/words.h"
@@ -39,18 +40,22 @@ std::optional<std::string> text_if_present(const std::string& path) {
 }
 
 void refuse_restrictions(const std::string& source,
-                         const std::vector<config::ErlangSetting>& settings) {
+                         const std::vector<config::ErlangSetting>& settings,
+                         const config::Configuration& configuration) {
+  const bool serves_others = !configuration.settings.other_listeners.empty();
   for (const config::ErlangSetting& setting : settings) {
-    if (config::may_restrict_access(setting))
+    if (config::may_restrict_access(setting) ||
+        (serves_others && config::may_restrict_other_protocols(setting)))
       refuse_ignored_setting(source, setting.key + " of " + setting.application);
   }
 }
 
-void check_erlang_file(const std::string& path, std::vector<std::string>* notices) {
+void check_erlang_file(const std::string& path, config::Configuration* configuration) {
   const auto settings = config::settings_of_erlang_file(text_if_present(path).value_or(""));
-  refuse_restrictions(path, settings);
+  refuse_restrictions(path, settings, *configuration);
   if (!settings.empty())
-    notices->push_back(path + " has no effect: Leveret does not read settings as Erlang terms");
+    configuration->notices.push_back(
+        path + " has no effect: Leveret does not read settings as Erlang terms");
 }
 
 constexpr auto kArgumentVariables =
@@ -58,7 +63,7 @@ constexpr auto kArgumentVariables =
                                 "RABBITMQ_SERVER_START_ARGS"});
 
 // A shell script that sets RabbitMQ's variables, with or without their prefix.
-void check_environment_file(const std::string& path, std::vector<std::string>* notices) {
+void check_environment_file(const std::string& path, config::Configuration* configuration) {
   constexpr auto kRestricting =
       std::to_array<std::string_view>({"NODE_IP_ADDRESS", "CONFIG_FILE", "CONFIG_FILES",
                                        "ADVANCED_CONFIG_FILE", "DEFAULT_USER", "DEFAULT_PASS"});
@@ -73,51 +78,40 @@ void check_environment_file(const std::string& path, std::vector<std::string>* n
     if (has_word(kRestricting, name)) refuse_ignored_setting(path, words.back());
     if (name.ends_with("_ARGS")) {
       const bool quoted = value.starts_with('"') || value.starts_with('\'');
-      refuse_restrictions(path, config::settings_of_erlang_arguments(value.substr(quoted ? 1 : 0)));
+      refuse_restrictions(path, config::settings_of_erlang_arguments(value.substr(quoted ? 1 : 0)),
+                          *configuration);
     }
   }
-  if (sets_any) notices->push_back(path + " has no effect: set its variables in the environment");
-}
-
-std::vector<std::string> plugin_names(const std::string& text) {
-  std::vector<std::string> names;
-  for (const std::string& line : split_words(text, "\n")) {
-    for (std::string& name : split_words(split_at(line, '%').first, "[],.'\" \t\r"))
-      names.push_back(std::move(name));
-  }
-  return names;
+  if (sets_any)
+    configuration->notices.push_back(path + " has no effect: set its variables in the environment");
 }
 
 }  // namespace
 
 void check_rabbitmq_files(const std::string& main_file, config::Configuration* configuration) {
-  std::vector<std::string>* notices = &configuration->notices;
   const auto with_extension = [](const std::string& path) {
     return path.ends_with(".config") ? path : path + ".config";
   };
   check_erlang_file(with_extension(variable_or("RABBITMQ_ADVANCED_CONFIG_FILE",
                                                beside_file(main_file, "advanced"))),
-                    notices);
+                    configuration);
   if (main_file.ends_with(".conf")) {
     const std::string stem = main_file.substr(0, main_file.rfind('.'));
-    check_erlang_file(with_extension(stem), notices);
+    check_erlang_file(with_extension(stem), configuration);
   }
   check_environment_file(
-      variable_or("RABBITMQ_CONF_ENV_FILE", beside_file(main_file, "rabbitmq-env.conf")), notices);
+      variable_or("RABBITMQ_CONF_ENV_FILE", beside_file(main_file, "rabbitmq-env.conf")),
+      configuration);
   for (const char* name : kArgumentVariables)
-    refuse_restrictions(name, config::settings_of_erlang_arguments(variable_or(name, "")));
+    refuse_restrictions(name, config::settings_of_erlang_arguments(variable_or(name, "")),
+                        *configuration);
 }
 
-void check_enabled_plugins(const std::string& main_file, config::Configuration* configuration) {
-  std::string source = "RABBITMQ_ENABLED_PLUGINS";
-  std::optional<std::string> text = variable_or(source.c_str(), "");
-  if (text->empty()) {
-    source = variable_or("RABBITMQ_ENABLED_PLUGINS_FILE",
-                         main_file.empty() ? "" : beside_file(main_file, "enabled_plugins"));
-    text = text_if_present(source);
-  }
-  if (!text) return;
-  const std::vector<std::string> names = plugin_names(*text);
+void check_enabled_plugins(const config::EnabledPlugins& plugins, const std::string& main_file,
+                           config::Configuration* configuration) {
+  if (!plugins.names) return;
+  const std::string& source = plugins.source;
+  const std::vector<std::string>& names = *plugins.names;
   const auto note = [&](const std::string& message) {
     configuration->notices.push_back(source + message);
   };
@@ -128,7 +122,8 @@ void check_enabled_plugins(const std::string& main_file, config::Configuration* 
           " enables rabbitmq_trust_store, which Leveret does not have. Put the "
           "issuers' certificates in ssl_options.cacertfile, and remove the plugin.");
     }
-    if (name != "ALL" && !has_word(config::kBuiltInPlugins, name))
+    if (name != "ALL" && !has_word(config::kBuiltInPlugins, name) &&
+        !config::is_protocol_plugin(name))
       note(": Leveret has no " + name + ", so this entry has no effect");
   }
   if (main_file.empty() || has_word(names, "ALL")) return;

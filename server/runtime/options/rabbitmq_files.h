@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "config/rabbitmq/enabled_plugins.h"
 #include "config/yaml/yaml_loader.h"
 
 namespace leveret::server {
@@ -15,6 +16,7 @@ void check_rabbitmq_files(const std::string& main_file, config::Configuration* c
 // Adds a notice for each enabled plugin of RabbitMQ that Leveret lacks. `main_file` is as above, or
 // empty if the configuration is Leveret's own. Otherwise a plugin that restricts access throws
 // EnvironmentError.
-void check_enabled_plugins(const std::string& main_file, config::Configuration* configuration);
+void check_enabled_plugins(const config::EnabledPlugins& plugins, const std::string& main_file,
+                           config::Configuration* configuration);
 
 }  // namespace leveret::server

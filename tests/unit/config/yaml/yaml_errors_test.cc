@@ -15,7 +15,8 @@ const std::string kTopKeys =
     "listeners, data_dir, durability, loops, logging, limits, compatibility, loopback_users, "
     "definitions, vhosts, users, permissions, topic_permissions, policies, operator_policies, "
     "exchanges, "
-    "queues, bindings, shovels, tls, auth, management, metrics, replication, cluster";
+    "queues, bindings, shovels, tls, auth, management, metrics, replication, cluster, "
+    "mqtt, stomp, websocket";
 const std::string kLimitKeys =
     "frame_max, channel_max, heartbeat, handshake_timeout, max_message_size, connection_max, "
     "consumers_per_channel, memory_watermark, disk_free_limit, paging_budget, output_buffer, "

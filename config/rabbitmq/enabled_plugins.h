@@ -1,0 +1,39 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+// RabbitMQ's list of enabled plugins. In Leveret, it decides whether MQTT and STOMP are served.
+
+namespace leveret::config {
+
+struct EnabledPlugins {
+  static constexpr const char* kVariable = "RABBITMQ_ENABLED_PLUGINS";
+
+  // True if the list names the plugin, or one that depends on it.
+  bool enables(std::string_view plugin) const;
+
+  std::string source;  // the file's path, or kVariable
+  // Null: there is neither the variable nor the file.
+  std::optional<std::vector<std::string>> names;
+};
+
+inline constexpr const char* kUsualRabbitmqConf = "/etc/rabbitmq/rabbitmq.conf";
+
+// The rabbitmq.conf of a container: the one that RABBITMQ_CONFIG_FILE names, or the usual one.
+std::string usual_rabbitmq_conf();
+
+// Reads the variable, or else the file that RABBITMQ_ENABLED_PLUGINS_FILE names, or else the file
+// enabled_plugins beside `main_file`, which may be empty. Throws ConfigError if a file exists and
+// cannot be read.
+EnabledPlugins read_enabled_plugins(const std::string& main_file);
+
+// True for the plugins of MQTT and STOMP, which are off unless they are enabled.
+bool is_protocol_plugin(std::string_view name);
+
+// The plugin that `name` depends on and so enables too. Empty: there is none.
+std::string_view plugin_required_by(std::string_view name);
+
+}  // namespace leveret::config
