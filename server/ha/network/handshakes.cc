@@ -77,8 +77,8 @@ void Handshakes::serve_incoming(ConnectionId id, Incoming& incoming) {
   if (size <= kTunnelRequestMax && input.size() < 4 + size) return;
   Incoming tunnel = take_incoming(id);
   if (size > kTunnelRequestMax) return;
-  if (const auto request = replication::decode<TunnelRequest>(tunnel.input.view().substr(4, size)))
-    open_tunnel(*request, std::move(tunnel.transport));
+  const auto request = replication::decode<TunnelRequest>(tunnel.input.view().substr(4, size));
+  if (request && request->service.known()) open_tunnel(*request, std::move(tunnel.transport));
 }
 
 void Handshakes::report_refusal(const TlsTransport& transport) {

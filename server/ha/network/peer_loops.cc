@@ -35,7 +35,7 @@ PeerLoops::PeerLoops(const Clock& clock, const std::string& data_dir, const std:
                   {[this](std::shared_ptr<OpenedLink> opened) { links_.accept(std::move(opened)); },
                    callbacks_.links.takes_tunnels,
                    [this](const TunnelRequest& request, std::unique_ptr<Transport> link) {
-                     callbacks_.links.tunnel(request.service,
+                     callbacks_.links.tunnel(request.service.known().value(),
                                              tunnels_->open(std::move(link), request));
                    }}),
       // A leader may send a full window at once, which has to fit with its headers.

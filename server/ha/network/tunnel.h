@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -21,6 +22,21 @@ namespace leveret::server {
 
 inline constexpr char kTunnelOpen = '+';
 
+// A Service as it is sent between nodes. Releases without MQTT read it as one byte, and would give
+// a tunnel of any unknown service the administration API without a login. So the later services
+// have numbers that do not fit a byte, which makes those releases refuse the request.
+class TunnelService {
+ public:
+  static void fields(auto& self, auto& visit) { visit(self.number_); }
+
+  TunnelService(Service service);  // NOLINT(google-explicit-constructor)
+  // Empty: this release does not know the service.
+  std::optional<Service> known() const;
+
+ private:
+  std::uint16_t number_;
+};
+
 struct TunnelRequest {
   static constexpr replication::Kind kKind = replication::Kind::kTunnel;
   static void fields(auto& self, auto& visit) {
@@ -30,7 +46,7 @@ struct TunnelRequest {
     visit.added(self.node);
   }
 
-  Service service = Service::kAmqp;
+  TunnelService service = Service::kAmqp;
   Peer client;  // as the follower sees it
   // The client's TLS session, which ends at the follower. `protocol` is empty for a plain client.
   TlsInfo tls;

@@ -30,6 +30,24 @@ TEST(Tunnel, TheLinkDecidesWhetherInputIsBufferedNotTheClient) {
   }
 }
 
+TEST(Tunnel, AReleaseWithoutMqttCannotReadTheRequestOfALaterService) {
+  for (int number = 0; number <= static_cast<int>(Service::kWebStomp); ++number) {
+    const auto service = static_cast<Service>(number);
+    const std::string bytes = replication::encode(TunnelRequest{service, {}, {}, "b"});
+    EXPECT_EQ(replication::decode<TunnelRequest>(bytes).value().service.known(), service);
+    replication::Decoder older(std::string_view(bytes).substr(1));
+    Service read = Service::kAmqp;
+    older(read);
+    EXPECT_EQ(older.ok(), service <= Service::kLocal);
+    EXPECT_EQ(read, service);
+  }
+}
+
+TEST(Tunnel, AServiceOfALaterReleaseIsNotKnown) {
+  const std::string bytes = replication::encode(TunnelRequest{static_cast<Service>(99), {}, {}});
+  EXPECT_FALSE(replication::decode<TunnelRequest>(bytes).value().service.known());
+}
+
 // The follower's side of a tunnel stays open, as it seems to when the follower is cut off.
 struct SilentTunnel {
   SilentTunnel(TunnelEnds& all, const std::string& node, const std::string& source_host) {
