@@ -125,6 +125,11 @@ class NodeStatus {
   static const char* purpose(const JsonFields& listener) {
     const std::string protocol = listener.text("protocol");
     if (protocol.starts_with("amqp")) return "AMQP 0-9-1";
+    if (protocol.starts_with("mqtt")) return "MQTT";
+    if (protocol.starts_with("stomp")) return "STOMP";
+    if (protocol.ends_with("web-amqp")) return "AMQP 0-9-1 over WebSockets";
+    if (protocol.ends_with("web-mqtt")) return "MQTT over WebSockets";
+    if (protocol.ends_with("web-stomp")) return "STOMP over WebSockets";
     return protocol.ends_with("prometheus") ? "metrics" : "HTTP API";
   }
 

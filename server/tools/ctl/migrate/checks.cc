@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "config/model/pattern.h"
+#include "config/rabbitmq/enabled_plugins.h"
 #include "protocol/base/words.h"
 
 namespace leveret::ctl::migration {
@@ -41,6 +42,21 @@ std::string some_of(const std::vector<std::string>& names) {
   return shown == std::ssize(names)
              ? first
              : fmt::format("{} and {} more", first, std::ssize(names) - shown);
+}
+
+// RabbitMQ's plugin for connections such as "Web MQTT 3-1-1". Empty: Leveret lacks the protocol.
+std::string plugin_of_protocol(std::string_view name) {
+  const std::string prefix = name.starts_with("Web ") ? "rabbitmq_web_" : "rabbitmq_";
+  if (name.find("MQTT") != name.npos) return prefix + "mqtt";
+  return name.find("STOMP") != name.npos ? prefix + "stomp" : "";
+}
+
+std::set<std::string> plugins_of(auto& broker) {
+  std::set<std::string> plugins;
+  for (const JsonFields& node : broker.list("nodes?columns=enabled_plugins")) {
+    for (const std::string& plugin : node.words("enabled_plugins")) plugins.insert(plugin);
+  }
+  return plugins;
 }
 
 std::set<std::string> names_in(const Rows& rows) {
@@ -212,6 +228,14 @@ class Inspection {
     for (const auto& [name, count] : by_protocol) {
       if (name.empty() || name.ends_with("0-9-1") || name.ends_with("0-9") || name.ends_with("0-8"))
         continue;
+      if (const std::string plugin = plugin_of_protocol(name); !plugin.empty()) {
+        if (plugins_of(new_).contains(plugin)) continue;
+        findings_.problems.push_back(fmt::format(
+            "RabbitMQ has {} with the protocol {}, for which Leveret has no listener. Add one to "
+            "`listeners`.",
+            counted(count, "connection"), name));
+        continue;
+      }
       findings_.problems.push_back(
           fmt::format("RabbitMQ has {} with the protocol {}, which Leveret does not speak.",
                       counted(count, "connection"), name));
@@ -226,9 +250,17 @@ class Inspection {
 
   void check_plugins() {
     std::set<std::string> others;
-    for (const JsonFields& node : old_.list("nodes?columns=enabled_plugins")) {
-      for (const std::string& plugin : node.words("enabled_plugins")) {
-        if (!has_word(kCoveredPlugins, plugin) && !old_.is_leveret()) others.insert(plugin);
+    for (const std::string& plugin : plugins_of(old_)) {
+      if (has_word(kCoveredPlugins, plugin) || old_.is_leveret()) continue;
+      if (!config::is_protocol_plugin(plugin)) {
+        others.insert(plugin);
+      } else if (!plugins_of(new_).contains(plugin)) {
+        findings_.notes.push_back(fmt::format(
+            "RabbitMQ has {} enabled. Leveret has this protocol, but no listener for it.", plugin));
+      }
+      if (plugin == "rabbitmq_mqtt") {
+        findings_.notes.emplace_back(
+            "Retained MQTT messages are not moved, and MQTT clients have to subscribe again.");
       }
     }
     if (others.empty()) return;
