@@ -95,7 +95,9 @@ void write_connection(JsonWriter& out, const Call& call, const ConnectionState& 
       .field("node", call.node.name)
       .field("state", connection.flow);
   out.field("type", connection.kind == ConnectionKind::kClient ? "network" : "direct");
-  out.field("protocol", connection.protocol.name).field("auth_mechanism", connection.mechanism);
+  out.field("protocol",
+            std::string(connection.peer.websocket ? "Web " : "").append(connection.protocol.name));
+  out.field("auth_mechanism", connection.mechanism);
   out.field("host", connection.peer.own_host).field("port", connection.peer.own_port);
   out.field("channels", connection.channels.size()).field("channel_max", connection.channel_max);
   out.field("frame_max", connection.frame_max).field("timeout", connection.heartbeat_s);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include <vector>
 
+#include "config/listener_kinds.h"
 #include "config/model/exchange_types.h"
 #include "config/plugins.h"
 #include "config/rabbitmq/compatible_version.h"
@@ -35,6 +36,24 @@ constexpr std::array kFeatureFlags{"drop_unroutable_metric",
                                    "user_limits",
                                    "virtual_host_metadata"};
 
+const char* context_description(const std::string& protocol) {
+  if (protocol.ends_with("web-amqp")) return "RabbitMQ Web AMQP";
+  if (protocol.ends_with("web-mqtt")) return "RabbitMQ Web MQTT";
+  if (protocol.ends_with("web-stomp")) return "RabbitMQ Web STOMP";
+  return protocol.ends_with("prometheus") ? "RabbitMQ Prometheus" : "RabbitMQ Management";
+}
+
+// The built-in plugins, and those whose protocols have a listener.
+std::vector<std::string_view> active_plugins(const config::Settings& settings) {
+  std::vector all(config::kBuiltInPlugins.begin(), config::kBuiltInPlugins.end());
+  for (const config::Listener& listener : settings.other_listeners) {
+    const std::string_view plugin = config::kind_of(listener).plugin;
+    if (!plugin.empty() && std::find(all.begin(), all.end(), plugin) == all.end())
+      all.push_back(plugin);
+  }
+  return all;
+}
+
 // The web listeners. As in RabbitMQ, only `monitoring` sees them.
 void write_contexts(JsonWriter& out, const Call& call, bool with_node) {
   out.array("contexts", [&] {
@@ -42,8 +61,7 @@ void write_contexts(JsonWriter& out, const Call& call, bool with_node) {
       if (!port.protocol.starts_with("http") || !call.has(Role::kMonitoring)) continue;
       out.object([&] {
         if (with_node) out.field("node", call.node.name).field("ssl_opts", kEmptyArray);
-        out.field("description", port.protocol.ends_with("prometheus") ? "RabbitMQ Prometheus"
-                                                                       : "RabbitMQ Management");
+        out.field("description", context_description(port.protocol));
         out.field("path", "/").field("ip", port.where.address);
         out.field("port", std::to_string(port.where.port));
         if (port.where.tls) out.field("ssl", true);
@@ -186,8 +204,7 @@ void write_node(JsonWriter& out, const Call& call, const NodeState& state) {
       .field("db_dir", settings->data_dir);
   out.field("log_files", as_list(settings->log.file))
       .field("config_files", as_list(node.config_file));
-  out.field("enabled_plugins",
-            std::vector(config::kBuiltInPlugins.begin(), config::kBuiltInPlugins.end()));
+  out.field("enabled_plugins", active_plugins(node.started_with));
   out.objects("applications", std::array{"rabbit"}, [&](const char* name) {
     out.field("name", name)
         .field("description", "Leveret " LEVERET_VERSION)
@@ -238,6 +255,7 @@ HttpResponse list_attempts(Call& call) {
   const auto tallies = call.node.users.get()->services->attempts.tallies();
   Listing list(call);
   for (std::size_t i = 0; i < tallies.size(); ++i) {
+    if (!call.node.serves(LoginAttempts::kProtocols[i])) continue;
     list.add([i, tally = tallies[i]](JsonWriter& out) {
       out.field("protocol", LoginAttempts::kProtocols[i])
           .field("auth_attempts", tally.succeeded + tally.failed);

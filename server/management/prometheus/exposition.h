@@ -46,6 +46,10 @@ class Exposition {
   void histogram(std::string_view name, std::string_view help, const auto& values, double unit,
                  const std::string& labels = "") {
     begin(name, help, "histogram");
+    histogram_samples(values, unit, labels);
+  }
+  // One more set of labels of the current histogram.
+  void histogram_samples(const auto& values, double unit, const std::string& labels) {
     buckets(values.kBounds, values.buckets, unit, labels);
     sample(labels, static_cast<double>(values.sum) / unit, "_sum");
     sample(labels, static_cast<double>(values.count()), "_count");

@@ -12,6 +12,7 @@
 #include "config/rabbitmq/compatible_version.h"
 #include "server/management/prometheus/cluster.h"
 #include "server/management/prometheus/objects.h"
+#include "server/management/prometheus/protocols.h"
 
 namespace leveret::server {
 namespace {
@@ -66,13 +67,15 @@ void write_process(Exposition& out, const BrokerContext& node, const NodeState& 
   out.single("queues_deleted_total", "Queues deleted", counts[kQueueDeleted]);
 }
 
-void write_logins(Exposition& out, LoginServices& services) {
+void write_logins(Exposition& out, const BrokerContext& node, LoginServices& services) {
   const auto tallies = services.attempts.tallies();
   const auto write = [&](const char* name, const char* help, auto value) {
     out.begin(name, help);
-    for (std::size_t i = 0; i < tallies.size(); ++i)
+    for (std::size_t i = 0; i < tallies.size(); ++i) {
+      if (!node.serves(LoginAttempts::kProtocols[i])) continue;
       out.sample(Exposition::labels({{"protocol", LoginAttempts::kProtocols[i]}}),
                  static_cast<double>(value(tallies[i])));
+    }
   };
   write("auth_attempts_total", "Logins", [](auto& it) { return it.succeeded + it.failed; });
   write("auth_attempts_succeeded_total", "Logins accepted", [](auto& it) { return it.succeeded; });
@@ -81,32 +84,14 @@ void write_logins(Exposition& out, LoginServices& services) {
              services.passwords.computed());
 }
 
-// The totals are not split by protocol, because the broker has only one.
-std::string protocol_label() {
-  return Exposition::labels({{"protocol", kAmqp091.metric_label}});
-}
-
-void write_message_totals(Exposition& out, const NodeState& state) {
+void write_message_totals(Exposition& out, BrokerContext& node, const NodeState& state) {
   using enum Count;
-  const auto published = [&](const char* what, const char* help, std::uint64_t value) {
-    out.single(fmt::format("global_messages_{}_total", what), help, value, protocol_label());
-  };
-  const Counts& counts = state.connection_totals.published;
-  published("received", "Messages that clients have published", counts[kPublish]);
-  published("received_confirm", "Messages published for a confirm",
-            state.connection_totals.published_for_confirm);
-  published("confirmed", "Messages confirmed", counts[kConfirm]);
-  published("routed", "Copies given to queues", counts[kRouted]);
-  published("unroutable_dropped", "Messages that nobody got", counts[kDropped]);
-  published("unroutable_returned", "Messages returned", counts[kReturned]);
-  out.histogram("message_size_bytes", "Sizes of published bodies", state.connection_totals.sizes, 1,
-                protocol_label());
-
+  write_publishes_by_protocol(out, node);
   const auto consumed = [&](const char* what, const char* help, CountSelector selector) {
     out.begin(fmt::format("global_messages_{}_total", what), help);
     for (std::size_t type = 0; type < state.queues.size(); ++type) {
-      out.sample(Exposition::labels(
-                     {{"protocol", kAmqp091.metric_label}, {"queue_type", kQueueTypeLabels[type]}}),
+      out.sample(Exposition::labels({{"protocol", delivery_protocol_label(node)},
+                                     {"queue_type", kQueueTypeLabels[type]}}),
                  static_cast<double>(selector.of(state.queues[type].counts)));
     }
   };
@@ -157,12 +142,11 @@ void write_gather_metrics(Exposition& out, const GatherCounts& gathers) {
 }
 
 void write_object_counts(Exposition& out, const StatsSnapshot& stats) {
-  std::uint64_t channels = 0, publishers = 0, consumers = 0;
+  std::uint64_t channels = 0, consumers = 0;
   MonotonicMs oldest = 0;
   for (const ConnectionState& connection : stats.connections) {
     for (const ChannelState& channel : connection.channels) {
       ++channels;
-      if (channel.counts[Count::kPublish] > 0) ++publishers;
       consumers += channel.consumers.size();
       oldest = std::max(oldest, channel.oldest_unacked_ms);
     }
@@ -171,9 +155,6 @@ void write_object_counts(Exposition& out, const StatsSnapshot& stats) {
   out.single("connections", "Open connections", stats.connections.size());
   out.single("channels", "Open channels", channels);
   out.single("consumers", "Consumers", consumers);
-  out.single("global_publishers", "Open channels that have published", publishers,
-             protocol_label());
-  out.single("global_consumers", "Consumers", consumers, protocol_label());
   out.single("leveret_oldest_unacked_age_seconds", "Since the oldest open delivery",
              static_cast<double>(oldest) / 1000);
 }
@@ -210,10 +191,11 @@ HttpResponse answer_metrics(BrokerContext& node, const HttpRequest& request) {
   Exposition out(view->second, request.query);
   write_identity(out, node, view->first);
   write_process(out, node, stats.node);
-  if (out.wants("auth_attempt_metrics")) write_logins(out, *node.users.get()->services);
+  if (out.wants("auth_attempt_metrics")) write_logins(out, node, *node.users.get()->services);
   if (out.wants("")) {
     write_object_counts(out, stats);
-    write_message_totals(out, stats.node);
+    write_clients_by_protocol(out, node, stats);
+    write_message_totals(out, node, stats.node);
     write_deaths(out, stats.node.queues);
     write_gather_metrics(out, stats.node.gathers);
     write_store_and_alarms(out, node, stats.node);

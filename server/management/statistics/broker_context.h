@@ -25,6 +25,13 @@ struct BrokerContext {
   std::string cluster_name() const;
   // Returns an empty status without replication. This call may block.
   replication::Status replication_status() const;
+  // Whether figures about `protocol` are reported: those about "mqtt" and "stomp" only if a
+  // listener has that protocol.
+  bool serves(std::string_view protocol) const {
+    bool found = protocol != "mqtt" && protocol != "stomp";
+    for (const Port& port : ports) found |= port.protocol.find(protocol) != std::string::npos;
+    return found;
+  }
   const Clock& clock() const { return loops.control().clock(); }
 
   Loops& loops;
