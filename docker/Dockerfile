@@ -43,7 +43,7 @@ RUN chmod 0755 /usr/local/bin/leveret-entrypoint && leveret --version && \
 # There is no USER: the entry point makes the data the broker's own, and then drops to user 999.
 WORKDIR /var/lib/leveret
 VOLUME /var/lib/leveret
-EXPOSE 5671 5672 5680 15671 15672 15691 15692
+EXPOSE 1883 5671 5672 5680 8883 15671 15672 15673 15674 15675 15676 15677 15678 15691 15692 61613 61614
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=6s --start-period=30s --retries=3 \
   CMD ["leveret-entrypoint", "ping"]

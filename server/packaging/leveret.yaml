@@ -9,6 +9,8 @@ data_dir: /var/lib/leveret
 #
 # listeners:
 #   - {address: 0.0.0.0, port: 5672}
+#   - {address: 0.0.0.0, port: 1883, protocol: mqtt}
+#   - {address: 0.0.0.0, port: 61613, protocol: stomp}
 # users:
 #   - {name: app, password: change-me}
 # permissions:
