@@ -63,7 +63,7 @@ install_for_stages() {
       other-clients | cluster* | operations)
         packages+=(gcc librabbitmq-dev amqp-tools golang-go golang-github-rabbitmq-amqp091-go-dev ruby-bunny
           default-jdk-headless librabbitmq-client-java php-cli php-amqp php-amqplib php-mbstring python3-aio-pika) ;;&
-      ui) packages+=(chromium fonts-dejavu-core) ;;&
+      ui) packages+=(chromium fonts-dejavu-core mosquitto-clients) ;;&
       operations | format | lint) packages+=(python3-venv) ;;&
       other-clients | cluster* | operations | ui | lint)
         is_at_least "$(version_of node)" 18.18 || packages+=('nodejs>=18.18')
