@@ -1,7 +1,6 @@
 #include "server/frontends/amqp/channel.h"
 
 #include <algorithm>
-#include <array>
 #include <set>
 #include <utility>
 
@@ -10,6 +9,7 @@
 #include "protocol/frame_encoder.h"
 #include "protocol/methods.h"
 #include "queue/message_headers.h"
+#include "server/core/clients/delivery_settlement.h"
 #include "server/core/clients/direct_reply.h"
 #include "server/core/clients/names.h"
 #include "server/core/durability/turn_journal.h"
@@ -275,36 +275,8 @@ void Channel::note_settled(const std::vector<UnackedDeliveries::Entry>& entries)
 }
 
 void Channel::apply_settle(SettleMail::Kind kind, std::vector<UnackedDeliveries::Entry>& entries) {
-  Loop& loop = session_.loop();
-  // An acknowledgement holds once it was answered for, even if this process dies before the queue's
-  // loop has heard of it.
-  if (kind == SettleMail::Kind::kAck) {
-    counts_[Count::kAck] += entries.size();
-    for (const auto& entry : entries) {
-      if (entry.store_key != 0) store_of(loop).settle_elsewhere(entry.store_key, entry.seq);
-    }
-  }
-  if (entries.size() == 1 && entries.front().queue.loop == loop.index()) {
-    const std::array seqs{entries.front().seq};
-    if (QueueHost* host = queues_of(loop).find(entries.front().queue)) host->settle(kind, seqs);
-    return;
-  }
-  // One queue at a time, in the order given within each.
-  const auto by_queue = [](const auto& a, const auto& b) { return a.queue < b.queue; };
-  if (!std::is_sorted(entries.begin(), entries.end(), by_queue)) {
-    std::stable_sort(entries.begin(), entries.end(), by_queue);
-  }
-  std::vector<MessageSeq> seqs;
-  for (auto at = entries.begin(); at != entries.end();) {
-    const QueueId queue = at->queue;
-    seqs.clear();
-    for (; at != entries.end() && at->queue == queue; ++at) seqs.push_back(at->seq);
-    if (queue.loop != loop.index()) {
-      loop.send(queue.loop, SettleMail{kind, queue, seqs});
-    } else if (QueueHost* host = queues_of(loop).find(queue)) {
-      host->settle(kind, seqs);
-    }
-  }
+  if (kind == SettleMail::Kind::kAck) counts_[Count::kAck] += entries.size();
+  settle_deliveries(session_.loop(), kind, entries);
 }
 
 void Channel::recover() {

@@ -5,9 +5,7 @@
 
 #include "config/model/refusals.h"
 #include "protocol/methods.h"
-#include "server/core/durability/turn_journal.h"
-#include "server/core/queues/dead_letter.h"
-#include "server/core/queues/home_queues.h"
+#include "server/core/clients/delivery_settlement.h"
 #include "server/frontends/amqp/channel.h"
 #include "server/frontends/amqp/methods/reply.h"
 #include "server/frontends/amqp/session.h"
@@ -40,18 +38,9 @@ void Channel::commit() {
     apply_settle(pending.kind, pending.entries);
   }
   // The settlements must be durable, too.
-  const auto tell = [settled = PublishedMail{address(), 1, true, 0}](Loop& home) {
-    queues_of(home).dead_letters().when_moved([&home, settled] {
-      if (!store_of(home).waits()) return journal_of(home).send_when_durable(settled);
-      // Some settlements reach the store only when a dead letter is durable, which was waited for
-      // before this.
-      store_of(home).when_durable(
-          [&home, settled](bool) { journal_of(home).send_when_durable(settled); });
-    });
-  };
   for (std::uint16_t index : settled_on) {
     ++commit_outcomes_;
-    session_.loop().tell(index, Task(tell));
+    confirm_settlements(session_.loop(), index, {address(), 1, true, 0});
   }
   update_global_pause();
   if (commit_outcomes_ == 0) {
