@@ -1,0 +1,338 @@
+#include "server/frontends/stomp/session.h"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <utility>
+
+#include "server/frontends/stomp/stomp_connection.h"
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::server {
+
+std::shared_ptr<Connection> make_stomp_connection(Loop& loop, ConnectionId id,
+                                                  std::unique_ptr<Transport> transport) {
+  return std::make_shared<stomp::StompSession>(loop, id, std::move(transport));
+}
+
+}  // namespace leveret::server
+
+namespace leveret::server::stomp {
+
+wire::Error to_stomp_error(const protocol::AmqpError& error) {
+  std::string message(protocol::reply_name(error.code));
+  for (char& c : message) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return {std::move(message), error.text};
+}
+
+StompSession::StompSession(Loop& home, ConnectionId connection,
+                           std::unique_ptr<Transport> transport)
+    : SocketConnection(home, connection, ConnectionKind::kClient, std::move(transport)) {}
+
+// Input.
+
+std::string_view StompSession::handle_input(std::string_view input) {
+  using Status = wire::FrameParser::Status;
+  while (accepts_requests() && !lingers()) {
+    resume_at_receipts_.reset();
+    input = wire::skip_line_ends(input);
+    if (input.empty()) break;
+    if (receipts_.size() >= wire::Receipts::kPendingMax &&
+        waits_for_receipts(wire::Receipts::kPendingMax / 2))
+      break;
+    // Before the frame is complete, so that its body is not read during an alarm.
+    if (is_open() && client().throttle().watches() && input.starts_with("SEND") &&
+        !passes_throttle(client().throttle().admit_message()))
+      break;
+    const config::StompSettings& limits = settings().stomp;
+    const auto parsed = parser_.parse(input, version(),
+                                      is_open() ? limits.frame_max : limits.frame_max_before_login);
+    if (parsed.status == Status::kIncomplete) break;
+    if (parsed.status == Status::kInvalid) {
+      note_receipt(parser_.frame());
+      refuse(parser_.error());
+    } else if (handle_frame(parser_.frame()) == Handled::kDone) {
+      input.remove_prefix(parsed.bytes);
+    }
+  }
+  return lingers() ? std::string_view() : input;
+}
+
+wire::MaybeError StompSession::note_receipt(const wire::Frame& frame) {
+  const auto receipt = frame.find("receipt");
+  if (receipt && receipt->size() > wire::kReceiptBytesMax) {
+    wanted_receipt_.reset();
+    return wire::invalid_header("receipt", *receipt,
+                                std::to_string(wire::kReceiptBytesMax) + " bytes at most");
+  }
+  wanted_receipt_ = receipt;
+  return std::nullopt;
+}
+
+Handled StompSession::handle_frame(const wire::Frame& frame) try {
+  if (const auto error = note_receipt(frame)) return refuse(*error);
+  return is_open() ? dispatch(frame) : handshake_.on_frame(frame);
+} catch (const PermissionUnknown& unknown) {
+  ask_auth_service(unknown, [] {});
+  return Handled::kRepeat;
+}
+
+Handled StompSession::dispatch(const wire::Frame& frame) {
+  switch (frame.command) {
+    case wire::Command::kSend:
+      return sender_.on_send(frame);
+    case wire::Command::kSubscribe:
+      return subscriptions_.on_subscribe(frame);
+    case wire::Command::kUnsubscribe:
+      return subscriptions_.on_unsubscribe(frame);
+    case wire::Command::kAck:
+    case wire::Command::kNack:
+      return deliveries_.on_settlement(frame);
+    case wire::Command::kBegin:
+      return transactions_.on_begin(frame);
+    case wire::Command::kCommit:
+      return transactions_.on_commit(frame);
+    case wire::Command::kAbort:
+      return transactions_.on_abort(frame);
+    case wire::Command::kDisconnect:
+      return disconnect();
+    case wire::Command::kConnect:
+      break;
+  }
+  return refuse(wire::Error{"Bad CONNECT", "This connection has logged in already."});
+}
+
+void StompSession::attempt(const std::function<void()>& step) {
+  try {
+    step();
+  } catch (const PermissionUnknown& unknown) {
+    ask_auth_service(unknown, [this, step] { attempt(step); });
+  }
+}
+
+// Receipts.
+
+wire::FrameWriter StompSession::begin_frame(std::string_view command) {
+  wrote_since_heart_beat_ = true;
+  touch_output();
+  return {output_.buffer(), version(), command};
+}
+
+Handled StompSession::complete() {
+  if (!wanted_receipt_) return Handled::kDone;
+  receipts_.add({.id = wanted_receipt_, .outcomes = 0});
+  // At once, so that the receipt of a SUBSCRIBE comes before its messages.
+  write_receipts();
+  return Handled::kDone;
+}
+
+void StompSession::settle_receipt(std::uint64_t number, bool accepted) {
+  receipts_.settle(number, accepted);
+  touch_output();
+}
+
+void StompSession::on_publish_outcome(const PublishedMail& mail) {
+  settle_receipt(mail.publish_seq, mail.accepted);
+}
+
+bool StompSession::waits_for_receipts(std::size_t most) {
+  if (receipts_.size() <= most) return false;
+  // Whatever has paused the input also resumes it, and the caller then asks again.
+  if (is_paused()) return true;
+  resume_at_receipts_ = most;
+  hold_input();
+  return true;
+}
+
+void StompSession::write_receipts() {
+  while (is_open()) {
+    const auto entry = receipts_.take_ready();
+    if (!entry) return;
+    if (entry->refused) {
+      return send_error({"Message refused",
+                         "The broker has not accepted a message, or could not store a change. A "
+                         "queue may be at its length limit. Connect again, and send the messages "
+                         "that have no receipt once more."},
+                        entry->id, {});
+    }
+    sender_.count_confirmed(entry->messages);
+    if (entry->id && !entry->silent)
+      begin_frame("RECEIPT").header("receipt-id", *entry->id).finish();
+  }
+}
+
+void StompSession::write_collected() {
+  write_receipts();
+  if (!is_open() || !resume_at_receipts_ || receipts_.size() > *resume_at_receipts_) return;
+  resume_at_receipts_.reset();
+  release_input();
+}
+
+// Opening and closing.
+
+bool StompSession::open_channel() {
+  if (client().is_at_channel_limit()) {
+    refuse(protocol::make_error(protocol::ReplyCode::kNotAllowed,
+                                "user '" + client().user() + "' has reached its limit of " +
+                                    std::to_string(client().channels_max()) +
+                                    " channels; a STOMP connection counts as one"));
+    return false;
+  }
+  has_channel_ = true;
+  client().count_channels(1);
+  count(NodeCount::kChannelCreated);
+  emit(LifecycleEvent::Kind::kChannelCreated,
+       [](protocol::FieldTableBuilder& fields) { fields.int32("channel", kChannelNumber); });
+  schedule_heart_beat();
+  return true;
+}
+
+void StompSession::release_messages(LoopSet* loops) {
+  if (!has_channel_) return;
+  transactions_.discard_all();
+  sender_.pass_on_counts();
+  // The consumers go first, or they would get the requeued messages again.
+  subscriptions_.cancel_all(loops);
+  deliveries_.requeue_all(loops);
+  client().count_channels(-1);
+  count(NodeCount::kChannelClosed);
+  emit(LifecycleEvent::Kind::kChannelClosed,
+       [](protocol::FieldTableBuilder& fields) { fields.int32("channel", kChannelNumber); });
+}
+
+Handled StompSession::disconnect() {
+  if (waits_for_receipts(0)) return Handled::kRepeat;
+  close_gracefully([this] {
+    if (wanted_receipt_) begin_frame("RECEIPT").header("receipt-id", *wanted_receipt_).finish();
+    linger_briefly(Phase::kClosed);
+  });
+  return Handled::kDone;
+}
+
+Handled StompSession::refuse(const wire::Error& error) {
+  write_receipts();
+  send_error(error, wanted_receipt_, {});
+  return Handled::kDone;
+}
+
+Handled StompSession::refuse(const protocol::AmqpError& error) {
+  return refuse(to_stomp_error(error));
+}
+
+void StompSession::close_with(const wire::Error& error, const wire::Header& extra) {
+  write_receipts();
+  send_error(error, std::nullopt, extra);
+  // The end of the client's stream must be read, even while publishers are blocked.
+  resume_reading();
+}
+
+void StompSession::close_by_server(const protocol::AmqpError& error) {
+  if (phase() == Phase::kHandshake || phase() == Phase::kRefused)
+    return end("closed by the server");
+  if (!is_open()) return;
+  close_with(to_stomp_error(error));
+  flush();
+}
+
+void StompSession::send_error(const wire::Error& error, const std::optional<std::string>& receipt,
+                              const wire::Header& extra) {
+  if (phase() > Phase::kOpen) return;
+  log_of(LogArea::kConnection)
+      .error("connection {} ({}): STOMP error '{}': {}", name(),
+             client().user().empty() ? "not logged in" : client().user(), error.message,
+             error.detail);
+  wire::FrameWriter frame = begin_frame("ERROR");
+  frame.header("message", error.message).header("content-type", "text/plain");
+  if (!is_open()) frame.header("version", wire::kSupportedVersions);
+  if (receipt) frame.header("receipt-id", *receipt);
+  if (!extra.name.empty()) frame.header(extra.name, extra.value);
+  frame.finish(error.detail + "\n");
+  linger_briefly(is_open() ? Phase::kFailed : Phase::kRefused);
+}
+
+// Many clients wait for the broker to close the socket. But closing it while the client still sends
+// resets the connection, and the client might then lose the last frames.
+void StompSession::linger_briefly(Phase next) {
+  constexpr MonotonicMs kUsualMs = 500;
+  constexpr MonotonicMs kSlowReaderMs = 30'000;
+  linger(next, waits_to_write() || output_.is_full() ? kSlowReaderMs : kUsualMs);
+}
+
+// Heart-beats. SocketConnection watches those of the client. The broker's have an interval of their
+// own in STOMP, and so a timer of their own.
+
+void StompSession::schedule_heart_beat() {
+  const MonotonicMs interval = handshake_.agreement().send_interval_ms;
+  if (interval == 0) return;
+  const auto beat = [connection = id(), timer = ++heart_beat_timer_](Loop& home) {
+    auto* self = connections_of(home).find_as<StompSession>(connection);
+    if (self == nullptr || !self->is_open() || self->heart_beat_timer_ != timer) return;
+    if (!std::exchange(self->wrote_since_heart_beat_, false) && self->output_.empty()) {
+      self->output_.buffer().append("\n");
+      self->touch_output();
+    }
+    self->schedule_heart_beat();
+  };
+  // A frame may leave just after one look, so the silence lasts up to two of these periods.
+  loop().call_at(loop().now() + interval * 9 / 20, beat);
+}
+
+// A blocked publisher is not read. If it has died, this write finds that out.
+void StompSession::send_heartbeat() {
+  if (!is_open() || !client().throttle().is_blocked()) return;
+  output_.buffer().append("\n");
+  touch_output();
+}
+
+// What other loops and the management code ask for.
+
+bool StompSession::can_move() const {
+  return subscriptions_.empty() && deliveries_.is_quiet() && receipts_.size() == 0;
+}
+
+void StompSession::on_leaving_loop() {
+  sender_.pass_on_counts();
+  deliveries_.forget_timer();
+}
+
+bool StompSession::on_delivery(const DeliverMail& mail) {
+  Subscription* subscription = subscriptions_.find(mail.consumer);
+  if (subscription == nullptr) return false;
+  deliveries_.deliver(*subscription, mail.message, mail.seq, mail.redelivered, mail.store_key);
+  output_.defer_credit({mail.queue, mail.queue_consumer, mail.message->footprint()});
+  touch_output();
+  return true;
+}
+
+void StompSession::on_consumer_cancelled(const CancelMail& mail) {
+  subscriptions_.on_cancelled(mail.consumer);
+}
+
+void StompSession::on_ack_timeout_changed(const AckTimeoutMail& mail) {
+  if (Subscription* subscription = subscriptions_.find(mail.consumer))
+    deliveries_.set_ack_timeout(*subscription, mail.timeout_ms);
+}
+
+std::optional<ConnectionState> StompSession::report() {
+  if (!is_open()) return std::nullopt;
+  ConnectionState state = report_common();
+  state.protocol = std::array{kStomp10, kStomp11, kStomp12}[static_cast<std::size_t>(version())];
+  state.mechanism = handshake_.mechanism();
+  state.client_properties = protocol::FieldTableBuilder().string("product", "STOMP client").take();
+  state.frame_max = settings().stomp.frame_max;
+  state.channel_max = 1;
+  state.heartbeat_s =
+      static_cast<std::uint16_t>(std::min<MonotonicMs>(heartbeat_interval_ms() / 1000, UINT16_MAX));
+  ChannelState& channel = state.channels.emplace_back();
+  sender_.report(&channel);
+  channel.number = kChannelNumber;
+  channel.created_at = created_at_;
+  channel.counts = counts_;
+  channel.unconfirmed = receipts_.unconfirmed_messages();
+  channel.consumers = subscriptions_.states();
+  deliveries_.report(&channel);
+  transactions_.report(&channel);
+  return state;
+}
+
+}  // namespace leveret::server::stomp

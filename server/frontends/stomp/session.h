@@ -1,0 +1,121 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "protocol/stomp/frame_parser.h"
+#include "protocol/stomp/frame_writer.h"
+#include "protocol/stomp/receipts.h"
+#include "server/core/clients/socket_connection.h"
+#include "server/frontends/stomp/common.h"
+#include "server/frontends/stomp/deliveries.h"
+#include "server/frontends/stomp/handshake.h"
+#include "server/frontends/stomp/sender.h"
+#include "server/frontends/stomp/subscriptions.h"
+#include "server/frontends/stomp/transactions.h"
+
+namespace leveret::server::stomp {
+
+// One STOMP connection. It cuts the input into frames, passes them to its members, and writes
+// receipts and errors. To the rest of the broker it is a connection with one channel.
+//
+// Used on the connection's loop; see Connection.
+class StompSession final : public SocketConnection {
+ public:
+  static constexpr std::uint16_t kChannelNumber = 1;
+
+  StompSession(Loop& home, ConnectionId connection, std::unique_ptr<Transport> transport);
+
+  void close_by_server(const protocol::AmqpError& error) override;
+  std::optional<ConnectionState> report() override;
+  std::vector<ConsumerState> consumers() const override { return subscriptions_.states(); }
+  const UnackedDeliveries* unacked_of(const ChannelAddress& /*channel*/) const override {
+    return &deliveries_.unacked();
+  }
+  bool on_delivery(const DeliverMail& mail) override;
+  void on_consumer_cancelled(const CancelMail& mail) override;
+  void on_ack_timeout_changed(const AckTimeoutMail& mail) override;
+
+  // For its members.
+
+  StompHandshake& handshake() { return handshake_; }
+  Sender& sender() { return sender_; }
+  Subscriptions& subscriptions() { return subscriptions_; }
+  Deliveries& deliveries() { return deliveries_; }
+  Transactions& transactions() { return transactions_; }
+  wire::Receipts& receipts() { return receipts_; }
+  Counts& counts() { return counts_; }
+  wire::Version version() const { return handshake_.agreement().version; }
+  ChannelAddress address() const { return {id(), loop().index(), ChannelId(kChannelNumber), 0}; }
+
+  // The vhost is open. False: ERROR was sent.
+  bool open_channel();
+  wire::FrameWriter begin_frame(std::string_view command);
+  // The header `receipt` of the frame that is being handled.
+  const std::optional<std::string>& wanted_receipt() const { return wanted_receipt_; }
+  // The frame that is being handled has had its effect. Sends its receipt, if it wants one.
+  Handled complete();
+  // Gives one outcome to an entry of receipts().
+  void settle_receipt(std::uint64_t number, bool accepted);
+  // True: more than `most` receipts are pending, and the input waits for them.
+  bool waits_for_receipts(std::size_t most);
+  // Sends ERROR for the frame that is being handled, and closes the connection.
+  Handled refuse(const wire::Error& error);
+  Handled refuse(const protocol::AmqpError& error);
+  // As refuse(), for an error that no frame has caused. `extra` is one more header.
+  void close_with(const wire::Error& error, const wire::Header& extra = {});
+  // Runs a step of a frame's work. If the step needs an answer of the auth service, it runs again.
+  void attempt(const std::function<void()>& step);
+
+ private:
+  std::string_view handle_input(std::string_view input) override;
+  Handled handle_frame(const wire::Frame& frame);
+  Handled dispatch(const wire::Frame& frame);
+  Handled disconnect();
+  wire::MaybeError note_receipt(const wire::Frame& frame);
+  void write_receipts();
+  void send_error(const wire::Error& error, const std::optional<std::string>& receipt,
+                  const wire::Header& extra);
+  void linger_briefly(Phase next);
+  void schedule_heart_beat();
+
+  void release_messages(LoopSet* loops) override;
+  void on_publish_outcome(const PublishedMail& mail) override;
+  void write_collected() override;
+  // STOMP has no frame for this. The client notices only that it is not read.
+  void send_blocked(bool /*blocked*/, const std::string& /*reason*/) override {}
+  MonotonicMs heartbeat_interval_ms() const override {
+    return handshake_.agreement().receive_interval_ms;
+  }
+  void send_heartbeat() override;
+  bool can_move() const override;
+  void on_leaving_loop() override;
+  void on_joined_loop() override { schedule_heart_beat(); }
+
+  wire::FrameParser parser_;
+  wire::Receipts receipts_;
+  std::optional<std::string> wanted_receipt_;
+  // The input waits until no more than so many receipts are pending.
+  std::optional<std::size_t> resume_at_receipts_;
+  std::uint32_t heart_beat_timer_ = 0;  // counts the timers; only the last one acts
+  bool wrote_since_heart_beat_ = false;
+  bool has_channel_ = false;
+  Counts counts_;
+
+  StompHandshake handshake_{*this};
+  Sender sender_{*this};
+  Subscriptions subscriptions_{*this};
+  Deliveries deliveries_{*this};
+  Transactions transactions_{*this};
+};
+
+// The form in which RabbitMQ passes an AMQP error to a STOMP client: "not_found", for example.
+wire::Error to_stomp_error(const protocol::AmqpError& error);
+
+}  // namespace leveret::server::stomp

@@ -1,0 +1,288 @@
+#include "server/frontends/stomp/subscriptions.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "config/model/refusals.h"
+#include "config/model/router_binding.h"
+#include "config/rule/parser.h"
+#include "server/core/queues/home_queues.h"
+#include "server/frontends/stomp/session.h"
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::server::stomp {
+
+struct Subscriptions::Setup {
+  SubscribeRequest request;
+  exchange::Binding binding;
+  config::ConsumerArguments arguments;
+  std::shared_ptr<const config::rule::Expression> rule;
+  bool is_temporary = false;
+
+  std::string& queue_name() { return request.queue.declaration.name; }
+};
+
+Receiver::Taken Subscription::deliver(const queue::Effect& delivery) {
+  if (delivery.appended) session->note_reliance();
+  session->deliveries().deliver(*this, delivery.message, delivery.seq, delivery.redelivered, 0);
+  return session->after_delivery(queue, delivery.consumer);
+}
+
+Handled Subscriptions::on_subscribe(const wire::Frame& frame) {
+  const auto setup = std::make_shared<Setup>();
+  SubscribeRequest& request = setup->request;
+  auto error = read_subscribe_request(frame, session_.settings().stomp.topic_exchange, &request);
+  if (!error) error = check_room(request.id);
+  if (error) return session_.refuse(*error);
+  if (const ErrorResult refusal = prepare(*setup)) return session_.refuse(*refusal);
+  // Deliveries are cheapest on the loop of their queue.
+  const auto existing = session_.client().vhost()->routes->find_queue(setup->queue_name());
+  if (existing && session_.move_towards(existing->loop, true)) return Handled::kRepeat;
+
+  const bool declares = request.destination.kind != wire::Destination::Kind::kExistingQueue;
+  if ((!declares && request.queue.is_specific) ||
+      (!request.needs_binding() && frame.find("x-queue-name"))) {
+    log_of(LogArea::kConnection)
+        .warn("connection {}: the queue headers of subscription {} have no effect on {}",
+              session_.name(), wire::in_quotes(request.id),
+              wire::in_quotes(*frame.find("destination")));
+  }
+  if (!declares) {
+    go_on({}, setup, &Subscriptions::consume);
+  } else if (existing && !request.needs_binding() && !request.queue.is_specific) {
+    go_on({}, setup, &Subscriptions::look_for_queue);
+  } else {
+    go_on({}, setup, &Subscriptions::declare_queue);
+  }
+  return Handled::kDone;
+}
+
+wire::MaybeError Subscriptions::check_room(const std::string& name) const {
+  if (by_name_.contains(name)) {
+    return wire::Error{"Duplicated subscription identifier",
+                       "This connection has a subscription " + wire::in_quotes(name) + " already."};
+  }
+  for (const std::uint32_t limit : {session_.settings().stomp.subscriptions_per_client,
+                                    session_.settings().limits.consumers_per_channel}) {
+    if (limit == 0 || by_key_.size() < limit) continue;
+    return wire::Error{"Too many subscriptions",
+                       "A connection may have " + std::to_string(limit) +
+                           " subscriptions and temporary queues at most."};
+  }
+  return std::nullopt;
+}
+
+// Makes the checks of the later steps in advance, so that a refused frame leaves no queue behind.
+ErrorResult Subscriptions::prepare(Setup& setup) const {
+  const SubscribeRequest& request = setup.request;
+  const ClientContext& client = session_.client();
+  if (auto refusal = client.access().read_queue(setup.queue_name())) return refusal;
+  // Only the queue knows its type, and refuses what does not go with that.
+  if (auto error =
+          config::parse_consumer_arguments({client.vhost_name(), setup.queue_name()},
+                                           protocol::FieldTable(request.consumer_arguments),
+                                           &setup.arguments, config::QueueType::kStream))
+    return error;
+  if (request.selector) {
+    std::string problem;
+    auto rule = config::rule::parse(*request.selector, &problem);
+    if (!rule) return config::precondition_error("invalid selector: " + problem);
+    setup.rule = std::make_shared<config::rule::Expression>(std::move(*rule));
+  }
+  if (!request.needs_binding()) return std::nullopt;
+  exchange::Binding& binding = setup.binding;
+  binding.source = request.destination.exchange;
+  binding.destination = setup.queue_name();
+  binding.routing_key = request.destination.key;
+  if (auto refusal = client.access().bind(binding)) return refusal;
+  const auto source = client.vhost()->routes->find_exchange(binding.source);
+  if (!source) return config::no_exchange_error(binding.source, client.vhost_name());
+  if (source->type == exchange::ExchangeType::kRouter && request.selector) {
+    binding.arguments =
+        protocol::FieldTableBuilder().string(config::kRuleArgument, *request.selector).take();
+  }
+  if (!has_topics(source->type)) return std::nullopt;
+  return client.access().bind_topic(binding.source, binding.routing_key);
+}
+
+void Subscriptions::go_on(const ErrorResult& error, const SetupPtr& setup,
+                          void (Subscriptions::*step)(const SetupPtr&)) {
+  if (!error) return session_.attempt([this, setup, step] { (this->*step)(setup); });
+  session_.refuse(*error);
+}
+
+// The queue may be in the middle of its deletion. A passive declaration waits for the result.
+void Subscriptions::look_for_queue(const SetupPtr& setup) {
+  QueueDeclaration wanted = setup->request.queue.declaration;
+  wanted.passive = true;
+  session_.client().declare_queue(wanted, /*with_counts=*/false, [this, setup](const auto& result) {
+    if (result.error && result.error->code == protocol::ReplyCode::kNotFound)
+      return go_on({}, setup, &Subscriptions::declare_queue);
+    go_on(result.error, setup, &Subscriptions::consume);
+  });
+}
+
+void Subscriptions::declare_queue(const SetupPtr& setup) {
+  const auto declared = [this, setup](const ClientContext::DeclaredQueue& result) {
+    setup->queue_name() = result.name;
+    go_on(result.error, setup,
+          setup->request.needs_binding() ? &Subscriptions::bind_queue : &Subscriptions::consume);
+  };
+  session_.client().declare_queue(setup->request.queue.declaration, /*with_counts=*/false,
+                                  declared);
+}
+
+void Subscriptions::bind_queue(const SetupPtr& setup) {
+  session_.client().change_binding(setup->binding, /*add=*/true, [this, setup](const auto& error) {
+    go_on(error, setup, &Subscriptions::consume);
+  });
+}
+
+void Subscriptions::consume(const SetupPtr& setup) {
+  ErrorResult refusal;
+  const auto readable = session_.client().find_readable_queue(setup->queue_name(), &refusal);
+  if (!readable) {
+    session_.refuse(*refusal);
+    return;
+  }
+  const SubscribeRequest& request = setup->request;
+  Subscription& added = *(by_key_[++last_key_] = std::make_unique<Subscription>());
+  added.session = &session_;
+  added.name = request.id;
+  added.has_id = request.has_id;
+  added.has_binding = request.needs_binding();
+  added.ack = request.ack;
+  if (request.owns_queue) added.filter = setup->rule;
+  added.own_ack_timeout_ms = setup->arguments.timeout_ms;
+  added.to = session_.address();
+  added.key = last_key_;
+  // RabbitMQ's consumer tags. A stream stores the offset of its consumer under this name.
+  added.tag = (request.has_id ? "T_" : "Q_") + request.id;
+  added.terms = {.no_ack = request.ack == AckMode::kAuto,
+                 .prefetch = request.prefetch,
+                 .priority = setup->arguments.priority};
+  added.arguments = request.consumer_arguments;
+  added.queue = readable->id();
+  added.queue_name = readable->name();
+  by_name_.emplace(added.name, &added);
+  const auto started = [this, &added, setup](const QueueHost::ConsumeResult& result) {
+    if (result.error) {
+      remove(added.key);
+      session_.refuse(*result.error);
+      return;
+    }
+    added.id = result.id;
+    emit(LifecycleEvent::Kind::kConsumerCreated, added);
+    session_.deliveries().set_ack_timeout(added, result.ack_timeout_ms);
+    if (!setup->is_temporary) session_.complete();
+  };
+  session_.client().consume(*readable, added, &added, 0, started);
+}
+
+const Subscription* Subscriptions::find_temporary(std::string_view reply_to) const {
+  const auto at = by_name_.find(reply_to);
+  return at == by_name_.end() ? nullptr : at->second;
+}
+
+Handled Subscriptions::add_temporary(std::string_view reply_to) {
+  const auto setup = std::make_shared<Setup>();
+  setup->is_temporary = true;
+  setup->request.id = reply_to;
+  auto error = wire::check_name("reply-to", reply_to, wire::kIdBytesMax);
+  if (!error) error = check_room(setup->request.id);
+  if (error) return session_.refuse(*error);
+  setup->request.queue.declaration.exclusive = true;
+  setup->request.queue.declaration.auto_delete = true;
+  go_on({}, setup, &Subscriptions::declare_queue);
+  return Handled::kRepeat;
+}
+
+Handled Subscriptions::on_unsubscribe(const wire::Frame& frame) {
+  const auto name = frame.find("id") ? frame.find("id") : frame.find("destination");
+  if (!name) return session_.refuse(wire::missing_header("Missing destination or id", "id"));
+  const auto at = by_name_.find(*name);
+  if (at == by_name_.end()) {
+    return session_.refuse(
+        wire::Error{"No subscription found",
+                    "This connection has no subscription " + wire::in_quotes(*name) + "."});
+  }
+  Subscription& leaving = *at->second;
+  bool durable = false;
+  if (const auto error = read_durable_flag(frame, &durable)) return session_.refuse(*error);
+  leaving.is_leaving = true;
+  session_.client().cancel(leaving, [this, &leaving, deletes = durable && leaving.has_binding] {
+    const std::string queue_name = leaving.queue_name;
+    const QueueId queue = leaving.queue;
+    session_.deliveries().requeue(leaving);
+    remove(leaving.key);
+    if (deletes) return session_.attempt([this, queue_name] { delete_queue(queue_name); });
+    session_.deliveries().complete_after(queue);
+  });
+  return Handled::kDone;
+}
+
+void Subscriptions::delete_queue(const std::string& name) {
+  DeleteQueue wanted;
+  wanted.name = name;
+  session_.client().delete_queue(wanted, [this](const QueueDeleted& result) {
+    if (result.error) {
+      session_.refuse(*result.error);
+    } else {
+      session_.complete();
+    }
+  });
+}
+
+void Subscriptions::on_cancelled(ConsumerKey key) {
+  const Subscription* cancelled = find(key);
+  if (cancelled == nullptr || cancelled->is_leaving) return;
+  const std::string name = cancelled->name;
+  session_.close_with(
+      {"Server cancelled subscription",
+       "The broker has cancelled subscription " + wire::in_quotes(name) +
+           ". The usual reasons are that queue " + wire::in_quotes(cancelled->queue_name) +
+           " was deleted, or that the user may no longer read it."},
+      {"subscription", name});
+}
+
+Subscription* Subscriptions::find(ConsumerKey key) const {
+  const auto at = by_key_.find(key);
+  return at == by_key_.end() ? nullptr : at->second.get();
+}
+
+std::vector<ConsumerState> Subscriptions::states() const {
+  std::vector<ConsumerState> all;
+  all.reserve(by_key_.size());
+  for (const auto& [key, subscription] : by_key_) all.push_back(*subscription);
+  return all;
+}
+
+void Subscriptions::cancel_all(Connection::LoopSet* loops) {
+  Loop& loop = session_.loop();
+  by_name_.clear();
+  for (const auto& [key, subscription] : std::exchange(by_key_, {})) {
+    // ClientContext cancels a consumer whose queue has not answered yet.
+    if (subscription->id == ConsumerId()) continue;
+    emit(LifecycleEvent::Kind::kConsumerDeleted, *subscription);
+    if (subscription->queue.loop != loop.index()) loops->insert(subscription->queue.loop);
+    tell_queue(loop, subscription->queue,
+               [id = subscription->id](QueueHost& host) { host.cancel(id); });
+  }
+}
+
+void Subscriptions::remove(ConsumerKey key) {
+  const Subscription& gone = *by_key_.at(key);
+  if (gone.id != ConsumerId()) emit(LifecycleEvent::Kind::kConsumerDeleted, gone);
+  by_name_.erase(gone.name);
+  by_key_.erase(key);
+}
+
+void Subscriptions::emit(LifecycleEvent::Kind kind, const Subscription& subscription) const {
+  session_.emit(kind, [&](protocol::FieldTableBuilder& fields) {
+    fields.int32("channel", StompSession::kChannelNumber)
+        .string("queue", subscription.queue_name)
+        .string("consumer_tag", subscription.tag);
+  });
+}
+
+}  // namespace leveret::server::stomp

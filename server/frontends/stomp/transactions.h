@@ -1,0 +1,73 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "server/frontends/stomp/common.h"
+#include "server/frontends/stomp/deliveries.h"
+#include "server/frontends/stomp/sender.h"
+
+namespace leveret::server::stomp {
+
+// What a client has sent between BEGIN and COMMIT. None of it has had an effect yet.
+struct Transaction {
+  struct Message {
+    std::string exchange, routing_key, properties, body;
+
+    Publication view() const { return {exchange, routing_key, properties, body}; }
+  };
+  struct PendingSettlement : Settlement {
+    Deliveries::Entries taken = {};  // filled by the commit
+  };
+
+  std::vector<Message> messages;
+  std::vector<PendingSettlement> settlements;
+  std::uint64_t bytes = 0;  // of memory, roughly
+
+  // The progress of the commit. Its frame is handled again after each wait.
+  std::size_t checked = 0;
+  std::size_t published = 0;
+  bool has_taken = false;
+  std::uint64_t receipt = 0;  // the number of the entry that collects the outcomes of `messages`
+};
+
+// BEGIN, COMMIT and ABORT frames. It is a member of its session, and used on that loop.
+class Transactions {
+ public:
+  static constexpr std::size_t kOpenMax = 64;
+
+  explicit Transactions(StompSession& session) : session_(session) {}
+
+  Handled on_begin(const wire::Frame& frame);
+  Handled on_commit(const wire::Frame& frame);
+  Handled on_abort(const wire::Frame& frame);
+
+  // Finds the transaction that the frame names. *found stays as it is if the frame names none.
+  wire::MaybeError find(const wire::Frame& frame, Transaction** found);
+  // These two complete the frame, or refuse it because the transactions take too much memory.
+  Handled add(Transaction& transaction, const Publication& publication);
+  Handled add(Transaction& transaction, const Settlement& settlement);
+
+  void discard_all();
+  void report(ChannelState* state) const;
+
+ private:
+  // Null: ERROR was sent.
+  Transaction* require(const wire::Frame& frame);
+  // These return false if ERROR was sent. The transaction no longer exists then.
+  bool charge(Transaction& transaction, std::uint64_t bytes);
+  bool prepare_commit(Transaction& transaction);
+  bool publish_messages(Transaction& transaction);
+  void apply_settlements(Transaction& transaction);
+  void erase(const wire::Frame& frame);
+
+  StompSession& session_;
+  std::map<std::string, Transaction, std::less<>> open_;
+  std::uint64_t bytes_ = 0;  // of all open transactions
+};
+
+}  // namespace leveret::server::stomp
