@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/frontends/amqp/session.h"
+#include "server/frontends/stomp/stomp_connection.h"
 #include "server/management/prometheus/metrics.h"
 #include "server/management/ui/serve.h"
 #include "server/runtime/process/memory.h"
@@ -47,7 +48,7 @@ HttpPlan Services::plan_local(const HttpRequest& request) {
 }
 
 void Services::accept(Service service, std::unique_ptr<Transport> transport) {
-  if (service != Service::kAmqp) {
+  if (service != Service::kAmqp && service != Service::kStomp) {
     return server_.accept(std::move(transport), service == Service::kManagement ? management_
                                                 : service == Service::kMetrics  ? metrics_
                                                                                 : local_);
@@ -57,7 +58,9 @@ void Services::accept(Service service, std::unique_ptr<Transport> transport) {
   const auto shared = std::make_shared<std::unique_ptr<Transport>>(std::move(transport));
   const auto to = static_cast<std::uint16_t>(last_connection_ % node_.loops.count());
   node_.loops.control().send(
-      to, Task([shared, id = ConnectionId(++last_connection_)](Loop& loop) {
+      to, Task([service, shared, id = ConnectionId(++last_connection_)](Loop& loop) {
+        if (service == Service::kStomp)
+          return connections_of(loop).accept(make_stomp_connection(loop, id, std::move(*shared)));
         connections_of(loop).accept(std::make_shared<Session>(loop, id, std::move(*shared)));
       }));
 }
