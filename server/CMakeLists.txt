@@ -36,6 +36,7 @@ module(ha/cluster replication process)
 module(ha/network backup replication net loop process)
 
 module(frontends/amqp clients events queues durability auth net loop process)
+module(frontends/stomp clients control events queues durability auth net loop process)
 
 module(links/amqp_client amqp clients auth net loop)
 module(links/shovels amqp_client clients control auth net loop process)
@@ -76,6 +77,7 @@ leveret_library(server . ha/roles)
 target_link_libraries(leveret_server PUBLIC leveret_api leveret_prometheus leveret_subscriptions leveret_store_check
                                             leveret_cluster leveret_network leveret_credentials leveret_options
                                             leveret_ping leveret_ctl leveret_commit)
+target_link_libraries(leveret_server PUBLIC leveret_stomp)
 
 add_executable(leveret main.cc)
 target_link_libraries(leveret PRIVATE leveret_server)

@@ -8,7 +8,8 @@ set(message_path
     protocol/ exchange/ queue/ config/rule/ config/model/access.cc config/model/pattern.cc
     server/frontends/amqp/ server/core/clients/ server/links/amqp_client/ server/ha/cluster/ server/core/counters/
     server/core/durability/ server/runtime/loop/ server/runtime/net/ server/ha/network/ server/core/queues/
-    server/core/gather/ server/core/rate_limits/ server/ha/replication/ server/links/shovels/transfer.cc)
+    server/core/gather/ server/core/rate_limits/ server/ha/replication/ server/links/shovels/transfer.cc
+    server/frontends/stomp/session.cc server/frontends/stomp/sender.cc server/frontends/stomp/deliveries.cc)
 set(message_path_exceptions
     protocol/base/
     protocol/connection_handshake.cc protocol/erlang_text.cc exchange/binding_index.cc
