@@ -13,6 +13,7 @@
 #include "server/management/prometheus/cluster.h"
 #include "server/management/prometheus/objects.h"
 #include "server/management/prometheus/protocols.h"
+#include "server/management/prometheus/retained.h"
 
 namespace leveret::server {
 namespace {
@@ -198,6 +199,7 @@ HttpResponse answer_metrics(BrokerContext& node, const HttpRequest& request) {
     write_message_totals(out, node, stats.node);
     write_deaths(out, stats.node.queues);
     write_gather_metrics(out, stats.node.gathers);
+    write_retained_metrics(out, node.loops);
     write_store_and_alarms(out, node, stats.node);
     write_cluster_metrics(out, node.replication_status());
   }
