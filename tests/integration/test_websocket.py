@@ -179,6 +179,29 @@ def test_the_listeners_appear_in_the_api_the_health_checks_and_the_cli(web):
     assert "protocol: http/web-mqtt, purpose: MQTT over WebSockets" in printed
 
 
+def test_metrics_count_each_publish_under_its_protocol(web):
+    before = Api(web).metrics()
+    with WebSocket(web.at("http/web-mqtt"), headers=MQTT) as mqtt, WebSocket(web.at("http/web-stomp")) as stomp:
+        mqtt.sendall(mqtt_connect())
+        assert mqtt.receive_frame() == (BINARY, CONNACK)
+        mqtt.sendall(b"\x32\x08\0\1t\0\1abc")
+        assert mqtt.receive_frame() == (BINARY, b"\x40\2\0\1")
+        stomp.sendall(STOMP_CONNECT)
+        stomp.receive_frame()
+        for _ in range(2):
+            stomp.sendall(b"SEND\ndestination:/topic/t\nreceipt:r\n\nhello\0")
+            assert stomp.receive_frame()[1].startswith(b"RECEIPT\n")
+        after = Api(web).metrics()
+
+    def added(name):
+        series = [f'rabbitmq_{name}{{protocol="{label}"}}' for label in ("amqp091", "mqtt311", "mqtt50", "stomp")]
+        return [after[one] - before[one] for one in series]
+
+    assert added("global_messages_received_total") == [0, 1, 0, 2]
+    assert added("message_size_bytes_sum") == [0, 3, 0, 10]
+    assert after['rabbitmq_global_publishers{protocol="mqtt311"}'] == 1
+
+
 def test_a_reload_changes_paths_and_origins_for_new_connections(web):
     try:
         web.reload(CONFIG.replace('["HTTPS://App.Example:443/"]', '"*", amqp_path: /a/b'), "configuration reloaded")

@@ -82,7 +82,7 @@ class WebSocketTransport final : public Transport {
 
 Transport::Result WebSocketTransport::read(char* into, std::size_t room) {
   if (end_) return {0, *end_};
-  Result result = socket_->read(into, upgrade_ ? std::min(room, kUpgradeRequestMax) : room);
+  Result result = socket_->read(into, room);
   if (upgrade_) {
     // The PROXY header and the TLS handshake complete the peer.
     copy_peer();
