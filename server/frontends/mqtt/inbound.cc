@@ -4,6 +4,7 @@
 
 #include "protocol/limits.h"
 #include "protocol/mqtt/encoder.h"
+#include "server/core/clients/protocol_totals.h"
 #include "server/core/retained/retained_messages.h"
 #include "server/frontends/mqtt/ledger.h"
 #include "server/frontends/mqtt/mqtt_connection.h"
@@ -52,6 +53,7 @@ bool Inbound::on_publish(wire::Publish publish) {
     return true;
   }
   connection_.note_publish(parts.body_size);
+  protocol_totals_of(connection_.loop(), connection_.client_protocol()).sizes.add(parts.body_size);
   queue::MessageRef message = queue::Message::create(parts, publish.payload);
   std::uint64_t number = 0;
   if (publish.qos > 0) {
@@ -255,6 +257,8 @@ bool Inbound::prepare_failure(const wire::AckQueue::Entry& entry) {
 void Inbound::pass_on_counts() {
   if (unreported_ == Counts()) return;
   counts_ += unreported_;
+  protocol_totals_of(connection_.loop(), connection_.client_protocol())
+      .add_published(unreported_, wants_acks_);
   connections_of(connection_.loop())
       .counters()
       .add_published(connection_.client().vhost_name(), connection_.options().exchange,

@@ -195,9 +195,7 @@ void MqttConnection::write_collected() {
 std::optional<ConnectionState> MqttConnection::report() {
   if (stage_ != Stage::kConnected) return std::nullopt;
   ConnectionState state = report_common();
-  state.protocol = agreed_.version == wire::Version::k5     ? kMqtt5
-                   : agreed_.version == wire::Version::k311 ? kMqtt311
-                                                            : kMqtt31;
+  state.protocol = client_protocol();
   state.client_properties = protocol::FieldTableBuilder()
                                 .string("client_id", client_id())
                                 .string("connection_name", client_id())

@@ -57,6 +57,10 @@ class MqttConnection final : public SocketConnection {
 
   const config::MqttSettings& options() const { return settings().mqtt; }
   const Agreement& agreed() const { return agreed_; }
+  const ClientProtocol& client_protocol() const {
+    if (agreed_.version == wire::Version::k5) return kMqtt5;
+    return agreed_.version == wire::Version::k311 ? kMqtt311 : kMqtt31;
+  }
   const std::string& client_id() const { return client().client_id(); }
   SessionPlace place() const { return {options().exchange, agreed_.style, client_id()}; }
   ChannelAddress address() const { return {id(), loop().index(), ChannelId(1), 0}; }

@@ -6,6 +6,7 @@
 #include "config/model/refusals.h"
 #include "protocol/stomp/message_mapping.h"
 #include "server/core/clients/loop_gathers.h"
+#include "server/core/clients/protocol_totals.h"
 #include "server/frontends/stomp/requests.h"
 #include "server/frontends/stomp/session.h"
 
@@ -47,6 +48,7 @@ Handled Sender::on_send(const wire::Frame& frame) {
   if (!check(publication)) return Handled::kDone;
   has_declared_for_frame_ = false;
   session_.note_publish(frame.body.size());
+  protocol_totals_of(session_.loop(), kStomp12).sizes.add(frame.body.size());
   if (transaction != nullptr) return session_.transactions().add(*transaction, publication);
 
   const std::optional<std::string>& wanted = session_.wanted_receipt();
@@ -145,6 +147,7 @@ void Sender::count_publish(std::size_t queues, bool is_routed, bool has_receipt)
 void Sender::pass_on_counts() {
   if (counts_[Count::kPublish] + counts_[Count::kConfirm] == 0) return;
   session_.counts() += counts_;
+  protocol_totals_of(session_.loop(), kStomp12).add_published(counts_, counted_for_confirm_);
   connections_of(session_.loop())
       .counters()
       .add_published(session_.client().vhost_name(), counted_exchange_, counts_,
