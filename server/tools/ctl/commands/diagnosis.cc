@@ -71,7 +71,7 @@ CommandGroup diagnosis_commands() {
        .run = list_alarms},
       {.usage = "listeners",
        .summary = "List the ports that the broker listens on",
-       .description = "Lists the AMQP, management and metrics listeners.",
+       .description = "Lists the messaging, management and metrics listeners.",
        .example = "listeners",
        .run = print_listeners},
   };
