@@ -15,6 +15,14 @@
 namespace leveret::server::mqtt {
 namespace {
 
+// Tells the queue of a group from one that an application has given such a name.
+constexpr std::string_view kGroupArgument = "x-mqtt-shared";
+
+bool is_group_queue(std::string_view name, const QueueRecord& record) {
+  return name.starts_with(kGroupPrefix) &&
+         protocol::FieldTable(record.arguments).find(kGroupArgument).has_value();
+}
+
 // Empty: the queue does not expire. The connection deletes a session whose interval is 0. If the
 // broker crashes first, the queue expires a second after the restart.
 std::optional<std::int64_t> queue_expiry_ms(std::uint32_t expiry_s) {
@@ -102,6 +110,7 @@ ErrorResult ensure_group_queue(Control& control, Vhost& vhost, const std::string
     return std::nullopt;
   }
   QueueDeclaration wanted = durable_queue(vhost, name, quorum);
+  wanted.arguments += protocol::FieldTableBuilder().boolean(kGroupArgument, true).take();
   wanted.loop = control.homes.take_home();
   if (auto error = create_queue(control, vhost, wanted)) return error;
   // This deletes the queue again if a later step fails, and the group gets no member.
@@ -155,8 +164,9 @@ void delete_if_orphaned(Control& control, const std::string& vhost_name, const s
   const QueueRecord* record = vhost == nullptr ? nullptr : vhost->find_queue(name);
   if (record == nullptr || record->deleting || control.loop.loops().stopping()) return;
   const std::optional<std::string_view> client_id = client_of_ledger(name);
-  const bool is_needed = client_id ? vhost->queues.contains(session_queue_name(*client_id))
-                                   : vhost->exchanges.contains(name);
+  const bool is_needed = client_id
+                             ? vhost->queues.contains(session_queue_name(*client_id))
+                             : vhost->exchanges.contains(name) || !is_group_queue(name, *record);
   if (!is_needed) delete_queues(control, *vhost, {name}, [](const ErrorResult&) {});
 }
 
@@ -271,18 +281,16 @@ void sweep_leftovers(Control& control) {
       if (const auto client_id = client_of_ledger(name)) {
         if (!vhost->queues.contains(session_queue_name(*client_id)))
           review_later(control, *vhost, name);
-      } else if (name.starts_with(kGroupPrefix) && vhost->routes.source_count(name) == 0) {
+      } else if (is_group_queue(name, record) && vhost->routes.source_count(name) == 0) {
         empty_groups.push_back(name);
       }
     }
-    // All members of these groups were clean sessions. A queue that an application has given such
-    // a name has no such exchange, and stays.
+    // The last members of these groups were clean sessions, or left just before a crash.
     for (const std::string& name : empty_groups) {
-      const ExchangeRecord* members = vhost->find_exchange(name);
-      if (members == nullptr || !members->auto_delete || !members->spec.internal) continue;
       const Turn::Recording recording(control.turn, true);
       Removal removal;
-      take_exchange(control, *vhost, name, &removal);
+      if (vhost->exchanges.contains(name)) take_exchange(control, *vhost, name, &removal);
+      review_later(control, *vhost, name);
     }
   }
 }

@@ -35,8 +35,7 @@ void ConnectSteps::start() {
   agreed.keep_alive_s = packet_.keep_alive_s;
   agreed.packet_max = std::min(packet_.packet_max, wire::kVarintMax);
   agreed.aliases_max = std::min(packet_.topic_alias_max, options.topic_alias_max);
-  agreed.send_quota =
-      options.prefetch == 0 ? packet_.receive_max : std::min(packet_.receive_max, options.prefetch);
+  agreed.send_quota = std::min(packet_.receive_max, options.prefetch);
   const bool lasts = agreed.version != wire::Version::k5 && !packet_.clean_start;
   agreed.expiry_s =
       std::min(lasts ? UINT32_MAX : packet_.session_expiry_s, options.session_expiry_max_s);
@@ -192,8 +191,8 @@ void ConnectSteps::on_session_opened(const SessionQueues& queues) {
   // A session with a short expiry may have ended while the answer was on its way.
   const QueueHost* host = queues_of(connection_.loop()).find(*queues.queue);
   if (host == nullptr || host->is_leaving()) {
-    constexpr int kAttemptsMax = 5;
-    if (++attempts_ < kAttemptsMax) return open_stored_session();
+    constexpr int kOpenAttempts = 5;
+    if (++attempts_ < kOpenAttempts) return open_stored_session();
     return connection_.fail(Reason::kServerUnavailable, "the session's queue has been deleted");
   }
   connection_.agreed_.is_stored = true;

@@ -33,11 +33,13 @@ MqttConnection::MqttConnection(Loop& loop, ConnectionId id, std::unique_ptr<Tran
 MqttConnection::~MqttConnection() = default;
 
 std::uint32_t MqttConnection::packet_max() const {
+  loop_->assert_home();
   return static_cast<std::uint32_t>(
       std::min<std::uint64_t>(options().packet_max, settings().limits.max_message_size));
 }
 
 Inbound& MqttConnection::inbound() {
+  loop_->assert_home();
   if (!inbound_) inbound_ = std::make_unique<Inbound>(*this);
   return *inbound_;
 }
@@ -119,13 +121,17 @@ bool MqttConnection::handle_packet(const wire::Frame& frame) try {
   return false;
 }
 
-void MqttConnection::with_permissions(const std::function<void()>& step) try {
-  step();
-} catch (const PermissionUnknown& unknown) {
-  ask_auth_service(unknown, [this, step] { with_permissions(step); });
+void MqttConnection::with_permissions(const std::function<void()>& step) {
+  loop_->assert_home();
+  try {
+    step();
+  } catch (const PermissionUnknown& unknown) {
+    ask_auth_service(unknown, [this, step] { with_permissions(step); });
+  }
 }
 
 void MqttConnection::later(std::function<void()> task) {
+  loop_->assert_home();
   loop().send(loop().index(), Task(if_open([task = std::move(task)](Loop&) { task(); })));
 }
 
@@ -141,6 +147,7 @@ MonotonicMs MqttConnection::heartbeat_interval_ms() const {
 }
 
 void MqttConnection::change_definitions(SessionChange change, Callback<SessionQueues> then) {
+  loop_->assert_home();
   change.vhost = client().vhost_name();
   change.client_id = client_id();
   change.connection = id();
@@ -169,6 +176,7 @@ void MqttConnection::on_publish_outcome(const PublishedMail& mail) {
 }
 
 bool MqttConnection::on_delivery(const DeliverMail& mail) {
+  loop_->assert_home();
   if (subscriptions_.find_shared(mail.consumer) == nullptr) return false;
   outbound_.take_shared(mail);
   output_.defer_credit({mail.queue, mail.queue_consumer, mail.message->footprint()});
@@ -176,6 +184,7 @@ bool MqttConnection::on_delivery(const DeliverMail& mail) {
 }
 
 void MqttConnection::on_consumer_cancelled(const CancelMail& mail) {
+  loop_->assert_home();
   if (mail.consumer != 0 && subscriptions_.find_shared(mail.consumer) == nullptr) return;
   fail(Reason::kAdministrativeAction,
        "a queue of the session was deleted, or the user may no longer read it");
@@ -193,6 +202,7 @@ void MqttConnection::write_collected() {
 }
 
 std::optional<ConnectionState> MqttConnection::report() {
+  loop_->assert_home();
   if (stage_ != Stage::kConnected) return std::nullopt;
   ConnectionState state = report_common();
   state.protocol = agreed_.version == wire::Version::k5     ? kMqtt5
@@ -218,11 +228,13 @@ std::optional<ConnectionState> MqttConnection::report() {
 // The end.
 
 void MqttConnection::close_by_server(const protocol::AmqpError& error) {
+  loop_->assert_home();
   if (stage_ != Stage::kConnected) return fail(Reason::kServerUnavailable, error.text);
   fail(is_interrupted() ? Reason::kServerShuttingDown : Reason::kAdministrativeAction, error.text);
 }
 
 void MqttConnection::fail(Reason reason, std::string_view text) {
+  loop_->assert_home();
   if (has_ended() || stage_ == Stage::kClosing) return;
   const bool is_routine =
       reason == Reason::kSessionTakenOver || reason == Reason::kServerShuttingDown;
