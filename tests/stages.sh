@@ -59,7 +59,7 @@ install_for_stages() {
       scripts | wire* | docs | crash | python-clients | cluster* | operations | ui)
         packages+=(python3-pytest python3-pytest-timeout python3-pika python3-jwt python3-cryptography openssl) ;;&
       docs) packages+=(curl) ;;
-      wire*) packages+=(gcc mount util-linux iproute2) ;;
+      wire*) packages+=(gcc mount util-linux iproute2 mosquitto-clients python3-paho-mqtt) ;;
       python-clients | operations) packages+=(python3-amqp python3-kombu python3-aio-pika python3-celery) ;;&
       other-clients | cluster* | operations)
         packages+=(gcc librabbitmq-dev amqp-tools golang-go golang-github-rabbitmq-amqp091-go-dev ruby-bunny
