@@ -4,9 +4,12 @@
 #include <utility>
 
 #include "server/frontends/amqp/session.h"
+#include "server/frontends/mqtt/factory.h"
+#include "server/frontends/stomp/stomp_connection.h"
 #include "server/management/prometheus/metrics.h"
 #include "server/management/ui/serve.h"
 #include "server/runtime/process/memory.h"
+#include "server/runtime/websocket/websocket_transport.h"
 
 namespace leveret::server {
 
@@ -47,7 +50,8 @@ HttpPlan Services::plan_local(const HttpRequest& request) {
 }
 
 void Services::accept(Service service, std::unique_ptr<Transport> transport) {
-  if (service != Service::kAmqp) {
+  if (service >= Service::kWebAmqp) return accept_websocket(service, std::move(transport));
+  if (service != Service::kAmqp && service != Service::kMqtt && service != Service::kStomp) {
     return server_.accept(std::move(transport), service == Service::kManagement ? management_
                                                 : service == Service::kMetrics  ? metrics_
                                                                                 : local_);
@@ -57,9 +61,25 @@ void Services::accept(Service service, std::unique_ptr<Transport> transport) {
   const auto shared = std::make_shared<std::unique_ptr<Transport>>(std::move(transport));
   const auto to = static_cast<std::uint16_t>(last_connection_ % node_.loops.count());
   node_.loops.control().send(
-      to, Task([shared, id = ConnectionId(++last_connection_)](Loop& loop) {
+      to, Task([service, shared, id = ConnectionId(++last_connection_)](Loop& loop) {
+        if (service == Service::kMqtt)
+          return connections_of(loop).accept(make_mqtt_connection(loop, id, std::move(*shared)));
+        if (service == Service::kStomp)
+          return connections_of(loop).accept(make_stomp_connection(loop, id, std::move(*shared)));
         connections_of(loop).accept(std::make_shared<Session>(loop, id, std::move(*shared)));
       }));
+}
+
+void Services::accept_websocket(Service service, std::unique_ptr<Transport> transport) {
+  const auto serve = [&](Service plain, config::ListenerProtocol carried) {
+    const auto settings = node_.settings.get();
+    accept(plain,
+           websocket::serve_over(std::move(transport), carried, {settings, &settings->websocket}));
+  };
+  if (service == Service::kWebMqtt) return serve(Service::kMqtt, config::ListenerProtocol::kMqtt);
+  if (service == Service::kWebStomp)
+    return serve(Service::kStomp, config::ListenerProtocol::kStomp);
+  serve(Service::kAmqp, config::ListenerProtocol::kAmqp);
 }
 
 HttpResponse Services::answer(Service service, const HttpRequest& request) {

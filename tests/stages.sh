@@ -30,6 +30,7 @@ stage power-cut-xfs full tests 50 build "power cuts on XFS with two event loops"
 stage power-cut-declares full tests 30 build "power cuts after declares"
 stage kill-streams full tests 30 build "kill -9 with streams"
 stage power-cut-streams full tests 30 build "power cuts with streams and two event loops"
+stage power-cut-mqtt full tests 30 build "power cuts with MQTT sessions, retained messages and two event loops"
 stage cluster-faults full tests 100 build "three nodes with kills and network cuts"
 stage damage full tests 130 build "corrupt files"
 stage disk-faults full tests 100 build "full and failing disks"
@@ -59,12 +60,12 @@ install_for_stages() {
       scripts | wire* | docs | crash | python-clients | cluster* | operations | ui)
         packages+=(python3-pytest python3-pytest-timeout python3-pika python3-jwt python3-cryptography openssl) ;;&
       docs) packages+=(curl) ;;
-      wire*) packages+=(gcc mount util-linux iproute2) ;;
+      wire*) packages+=(gcc mount util-linux iproute2 mosquitto-clients python3-paho-mqtt python3-stomp) ;;
       python-clients | operations) packages+=(python3-amqp python3-kombu python3-aio-pika python3-celery) ;;&
       other-clients | cluster* | operations)
         packages+=(gcc librabbitmq-dev amqp-tools golang-go golang-github-rabbitmq-amqp091-go-dev ruby-bunny
           default-jdk-headless librabbitmq-client-java php-cli php-amqp php-amqplib php-mbstring python3-aio-pika) ;;&
-      ui) packages+=(chromium fonts-dejavu-core) ;;&
+      ui) packages+=(chromium fonts-dejavu-core mosquitto-clients) ;;&
       operations | format | lint*) packages+=(python3-venv) ;;&
       other-clients | cluster* | operations | ui | lint*)
         is_at_least "$(version_of node)" 18.18 || packages+=('nodejs>=18.18')
@@ -213,7 +214,10 @@ stage_style() { /usr/bin/python3 tests/tidy.py; }
 stage_scripts() { pytest tests/scripts; }
 stage_wire() { wire_tests "$(main_build)" 1 .; }
 stage_docs() { use_daemon "$(main_build)" && pytest tests/docs; }
-stage_crash() { use_daemon "$(main_build)" && pytest tests/crash && crash_tests crash_loop.py --rounds 5; }
+stage_crash() {
+  use_daemon "$(main_build)" && pytest tests/crash && crash_tests crash_loop.py --rounds 5 &&
+    crash_tests crash_loop.py --rounds 3 --mqtt
+}
 stage_python_clients() { client_tests pika py-amqp kombu aio-pika celery queue-features; }
 
 # The stage wire-asan runs all other wire tests with two loops.
@@ -284,6 +288,7 @@ stage_power_cut_xfs() { crash_tests crash_loop.py --rounds "$(by_length 4 10)" -
 stage_power_cut_declares() { crash_tests crash_loop.py --rounds 100 --declares; }
 stage_kill_streams() { crash_tests crash_loop.py --rounds "$(by_length 5 30)" --streams; }
 stage_power_cut_streams() { crash_tests crash_loop.py --rounds "$(by_length 5 30)" --streams --mode powercut --loops 2; }
+stage_power_cut_mqtt() { crash_tests crash_loop.py --rounds "$(by_length 8 40)" --mqtt --mode powercut --loops 2; }
 stage_cluster_faults() { crash_tests ../cluster/fault_loop.py --faults "$(by_length 26 130)" --election-timeout 600ms; }
 stage_damage() { crash_tests damage.py --trials "$(by_length 6 30)" --verify; }
 stage_disk_faults() { crash_tests disk_faults.py; }

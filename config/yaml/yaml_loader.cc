@@ -30,7 +30,8 @@ const std::initializer_list<std::string_view> kTopKeys = {
     "limits",    "compatibility", "loopback_users",    "definitions", "vhosts",
     "users",     "permissions",   "topic_permissions", "policies",    "operator_policies",
     "exchanges", "queues",        "bindings",          "shovels",     "tls",
-    "auth",      "management",    "metrics",           "replication", "cluster"};
+    "auth",      "management",    "metrics",           "replication", "cluster",
+    "mqtt",      "stomp",         "websocket"};
 
 // Templates for anchors, as compose files have them.
 void drop_templates(YamlNode* root) {
@@ -108,6 +109,7 @@ void settle_default_user(const RabbitmqConf& conf, const std::string& name, Conf
 void finish_rabbitmq_conf(const RabbitmqConf& conf, const std::string& name,
                           Configuration* result) {
   result->variables_used = conf.variables;
+  result->plugin_listeners = conf.plugin_listeners;
   settle_default_user(conf, name, result);
   for (HttpSettings* http : {&result->settings.management, &result->settings.metrics}) {
     for (Listener& listener : http->listeners) listener.beside_amqp = listener.address.empty();
@@ -130,9 +132,10 @@ std::uint64_t digest_of(const YamlNode& node, std::string_view key = "") {
 }
 
 void note_cluster(const YamlFields& top, Configuration* result) {
-  for (const char* key : {"vhosts", "users", "permissions", "topic_permissions", "policies",
-                          "operator_policies", "exchanges", "queues", "bindings", "shovels", "auth",
-                          "limits", "compatibility", "loopback_users"}) {
+  for (const char* key :
+       {"vhosts", "users", "permissions", "topic_permissions", "policies", "operator_policies",
+        "exchanges", "queues", "bindings", "shovels", "auth", "limits", "compatibility",
+        "loopback_users", "mqtt", "stomp", "websocket"}) {
     if (const auto section = top.find(key)) result->digests[key] = digest_of(section->node());
   }
   if (const std::string& name = result->settings.cluster->preferred; !name.empty())
@@ -169,9 +172,13 @@ Configuration load_yaml(const std::string& text, const std::string& name) {
   result.definitions = read_definitions(top, &result.notices, &sources);
   warn_about_definitions(top, sources, &result);
   result.users_configured = top.find("users").has_value();
-  result.listeners_configured = top.find("listeners").has_value();
+  // A list with only other protocols keeps the default AMQP listener.
+  result.listeners_configured =
+      top.find("listeners").has_value() &&
+      (!result.settings.listeners.empty() || result.settings.other_listeners.empty());
   result.loopback_users_configured = top.find("loopback_users").has_value();
   if (conf) finish_rabbitmq_conf(*conf, name, &result);
+  if (!conf) note_sections_without_listener(top, result.settings, &result.notices);
   note_users_without_password(top, &result.notices);
   note_unused_proxy(top, &result);
   if (result.settings.cluster) note_cluster(top, &result);
