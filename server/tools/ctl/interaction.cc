@@ -14,6 +14,11 @@
 #include "server/tools/ctl/terminal.h"
 
 namespace leveret::ctl {
+namespace {
+
+volatile std::sig_atomic_t has_caught_interruption = 0;
+
+}  // namespace
 
 std::string count_of(std::int64_t count, std::string_view noun) {
   return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
@@ -94,6 +99,25 @@ void ProgressLine::draw_until_done() const {
     last_drawn = Clock::now();
   }
   if (last_drawn != start) std::fputs(kEraseLine, stderr);
+}
+
+void catch_interruptions() {
+  // Ctrl-C also ends a program that reads our output, such as tee.
+  std::signal(SIGPIPE, SIG_IGN);
+  struct sigaction action {};
+  action.sa_handler = [](int) { has_caught_interruption = 1; };
+  action.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
+  for (const int number : {SIGINT, SIGTERM, SIGHUP}) {
+    struct sigaction before {};
+    // nohup has asked for SIGHUP to be ignored.
+    if (::sigaction(number, nullptr, &before) == 0 &&
+        (number != SIGHUP || before.sa_handler != SIG_IGN))
+      ::sigaction(number, &action, nullptr);
+  }
+}
+
+bool is_interrupted() {
+  return has_caught_interruption != 0;
 }
 
 }  // namespace leveret::ctl

@@ -51,4 +51,9 @@ class ProgressLine {
 // thread.
 std::optional<std::string> read_password(std::string_view prompt);
 
+// From now on, SIGINT, SIGTERM and SIGHUP only make is_interrupted() true, so that the command can
+// clean up. The same signal a second time ends the process at once.
+void catch_interruptions();
+bool is_interrupted();
+
 }  // namespace leveret::ctl

@@ -74,6 +74,22 @@ CommandGroup diagnosis_commands() {
        .description = "Lists the AMQP, management and metrics listeners.",
        .example = "listeners",
        .run = print_listeners},
+      {.usage = "demo",
+       .summary = "Run a small shop with live traffic, to try things out",
+       .description =
+           "Creates the vhost `demo`, or the one that `--vhost` names, with 21 queues, a router "
+           "and a few problems. Its clients log in as the new user `VHOST-shop`, and publish about "
+           "nine messages per second. Every administrator gets all permissions in the vhost.\n"
+           "Press Ctrl+C to end the demo. It then deletes the vhost with everything in it, and the "
+           "user. Both have the tag `leveret-demo`. The command refuses to use a vhost or a user "
+           "without that tag, and it first deletes what a killed demo has left behind.",
+       .example = "demo --duration 10m",
+       .options = {{"duration", "TIME",
+                    "End after this time, such as `90s`. `0` only cleans up after a killed demo."},
+                   {"user", "USER", "Also give this user all permissions in the vhost."},
+                   {"amqp-url", "URL",
+                    "The broker's AMQP address. Default: taken from its listeners."}},
+       .run = run_demo},
   };
   return {"Diagnosis", std::move(commands)};
 }

@@ -26,6 +26,7 @@ void list_alarms(const Invocation& call);
 void print_cluster_status(const Invocation& call);
 void print_listeners(const Invocation& call);
 void print_node_status(const Invocation& call);
+void run_demo(const Invocation& call);
 void run_top(const Invocation& call);
 void take_backup(const Invocation& call);
 

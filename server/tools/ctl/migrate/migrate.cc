@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <csignal>
 #include <fmt/format.h>
 #include <optional>
 #include <set>
@@ -10,6 +9,7 @@
 #include <thread>
 #include <vector>
 
+#include "server/tools/ctl/interaction.h"
 #include "server/tools/ctl/migrate/checks.h"
 #include "server/tools/ctl/migrate/console.h"
 #include "server/tools/ctl/migrate/final_check.h"
@@ -17,24 +17,6 @@
 
 namespace leveret::ctl::migration {
 namespace {
-
-volatile std::sig_atomic_t migration_is_interrupted = 0;
-
-// A second signal ends the process at once. That loses nothing, but leaves the shovels running.
-void catch_interruptions() {
-  // Ctrl-C also ends a program that reads our output, such as tee.
-  std::signal(SIGPIPE, SIG_IGN);
-  struct sigaction action {};
-  action.sa_handler = [](int) { migration_is_interrupted = 1; };
-  action.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
-  for (const int number : {SIGINT, SIGTERM, SIGHUP}) {
-    struct sigaction before {};
-    // nohup has asked for SIGHUP to be ignored.
-    if (::sigaction(number, nullptr, &before) == 0 &&
-        (number != SIGHUP || before.sa_handler != SIG_IGN))
-      ::sigaction(number, &action, nullptr);
-  }
-}
 
 class Migration {
  public:
@@ -49,6 +31,7 @@ class Migration {
   void run() {
     check();
     if (settings_.dry_run) return console_.say("This was a dry run, so nothing was changed.");
+    // A second signal loses nothing, but leaves the shovels running.
     catch_interruptions();
     std::optional<FinalCheck> result;
     try {
@@ -91,7 +74,7 @@ class Migration {
   // Empty: interrupted. Outlasts an outage of either broker for as long as --timeout says.
   std::optional<FinalCheck> move() {
     std::optional<Time> failing_since;
-    while (migration_is_interrupted == 0) {
+    while (!is_interrupted()) {
       try {
         step();
         if (last_check_.is_over) return last_check_;
