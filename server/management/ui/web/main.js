@@ -2,10 +2,11 @@
 import { param, viewName } from './core/address.js';
 import { fill, h } from './core/dom.js';
 import { focusLink, refresh } from './core/live.js';
-import { hasTag, loadSession, session } from './core/session.js';
+import { loadSession, session } from './core/session.js';
 import { sayError, t } from './core/words.js';
-import { MENU, applyTheme, buildFrame } from './frame/frame.js';
+import { applyTheme, buildFrame } from './frame/frame.js';
 import { logIn } from './frame/login.js';
+import { currentEntry } from './frame/menu.js';
 import { finishSignOn } from './frame/sign-on.js';
 import { button, heading, noticeLine } from './parts/blocks.js';
 
@@ -15,8 +16,7 @@ let visit = 0;
 /** @returns {Promise<Content>} */
 async function buildView() {
   try {
-    if (!MENU.some(([, views, tag]) => views.includes(viewName()) && (!tag || hasTag(tag))))
-      throw new Error(t('error.no_view'));
+    if (!currentEntry()) throw new Error(t('error.no_view'));
     return await (await import(`./views/${viewName()}.js`)).default();
   } catch (error) {
     return [

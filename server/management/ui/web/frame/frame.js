@@ -5,28 +5,10 @@ import { live } from '../core/live.js';
 import { hasTag, session } from '../core/session.js';
 import { t } from '../core/words.js';
 import { logOut } from './login.js';
+import { currentEntry, manualAddress, menuLinks } from './menu.js';
 import { startPulse } from './pulse.js';
 import { openSearch } from './search.js';
-import { aside, bar, button, chooser, noticeLine } from '../parts/blocks.js';
-
-/**
- * The views of each entry, its own first, and the tag that it needs.
- * @type {[TextKey, string[], string?][]}
- */
-export const MENU = [
-  ['now', ['now']],
-  ['queues', ['queues', 'queue']],
-  ['route', ['route']],
-  ['map', ['map']],
-  ['exchanges', ['exchanges', 'exchange']],
-  ['clients', ['clients', 'client', 'channel']],
-  ['policies', ['policies']],
-  ['shovels', ['shovels'], 'monitoring'],
-  ['users', ['users', 'user'], 'administrator'],
-  ['vhosts', ['vhosts', 'vhost']],
-  ['definitions', ['definitions'], 'administrator'],
-  ['node', ['node'], 'monitoring'],
-];
+import { aside, bar, button, chooser, noticeLine, withIcon } from '../parts/blocks.js';
 
 export function applyTheme(theme = localStorage.getItem('leveret.theme') ?? '') {
   document.documentElement.style.colorScheme = theme;
@@ -54,8 +36,9 @@ export function buildFrame(main) {
     applyTheme(),
     applyTheme,
   );
+  const help = h('a', { class: 'button quiet' }, withIcon('manual', t('help')));
   const opener = button(
-    t('menu'),
+    withIcon('menu', t('menu')),
     () => {
       opener.ariaExpanded = String(opener.ariaExpanded !== 'true');
     },
@@ -85,10 +68,11 @@ export function buildFrame(main) {
         'header',
         {},
         bar(
-          button(t('search'), openSearch, { class: 'search', 'aria-keyshortcuts': '/' }),
+          button(withIcon('search', t('search')), openSearch, { class: 'search', 'aria-keyshortcuts': '/' }),
           vhosts,
           pulse.age,
           pulse.pause,
+          help,
         ),
         pulse.trouble,
         alarms,
@@ -102,18 +86,11 @@ export function buildFrame(main) {
     event.preventDefault();
     openSearch();
   };
-  const showLinks = () =>
-    patch(
-      links,
-      MENU.map(
-        ([title, views, tag]) =>
-          (!tag || hasTag(tag)) &&
-          h('a', { href: addressOf(views[0]), 'aria-current': views.includes(viewName()) && 'page' }, t(title)),
-      ),
-    );
+  const showLinks = () => patch(links, menuLinks());
   addEventListener('refreshed', showLinks);
   return () => {
     showLinks();
+    help.href = manualAddress();
     opener.ariaExpanded = 'false';
     const open = session.vhosts.filter((it) => hasTag('administrator') || it.may_enter);
     const choices = [['', t('vhosts.all')], ...open.map(({ name }) => [name, name])];
@@ -121,10 +98,10 @@ export function buildFrame(main) {
       fill(
         vhosts,
         chooser('vhosts.shown', choices, param('in'), (name) =>
-          goTo(addressOf(MENU.find(([, views]) => views.includes(viewName()))?.[1][0] ?? 'now', { in: name })),
+          goTo(addressOf(currentEntry()?.views[0] ?? 'now', { in: name })),
         ),
       );
-    // Now has them at the top of its own list.
+    // The overview has the alarms at the top of its own list.
     fill(alarms, viewName() !== 'now' && alarmLines);
   };
 }

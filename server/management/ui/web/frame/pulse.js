@@ -2,21 +2,27 @@
 import { h, patch } from '../core/dom.js';
 import { freshness, refresh } from '../core/live.js';
 import { t } from '../core/words.js';
-import { button, chooser } from '../parts/blocks.js';
+import { button, chooser, withIcon } from '../parts/blocks.js';
 
 export function startPulse() {
   let seconds = Number(localStorage.getItem('leveret.refresh')) || 5;
   let paused = false;
   const age = h('small', { class: 'age' });
   const trouble = h('div', { role: 'alert' });
-  const pause = button('', () => {
-    paused = !paused;
-    tick();
-  });
+  const pause = button(
+    '',
+    () => {
+      paused = !paused;
+      tick();
+    },
+    { class: 'quiet' },
+  );
   const show = () => {
     const time = t('unit.s', { n: Math.round((Date.now() - freshness.at) / 1000) });
-    patch(age, freshness.at > 0 && t(paused || freshness.problem ? 'pulse.old' : 'pulse.live', { time }));
-    patch(pause, t(paused ? 'pulse.resume' : 'pulse.pause'));
+    const stale = paused || freshness.problem;
+    age.className = `age ${stale ? 'warning' : 'done'}`;
+    patch(age, freshness.at > 0 && h('span', {}, t(stale ? 'pulse.old' : 'pulse.live', { time })));
+    patch(pause, paused ? withIcon('play', t('pulse.resume')) : withIcon('pause', t('pulse.pause')));
     patch(
       trouble,
       freshness.problem && h('p', { class: 'note alarm' }, t('pulse.problem', { problem: freshness.problem })),

@@ -4,6 +4,7 @@ import { debounced, fill, h } from '../core/dom.js';
 import { refresh } from '../core/live.js';
 import { session } from '../core/session.js';
 import { sayError, sayValue, shortened, t } from '../core/words.js';
+import { icon } from './icons.js';
 
 const NAME_SHOWN = 64;
 
@@ -26,7 +27,7 @@ export function tell(text, kind = 'done') {
 }
 
 /**
- * @param {string} label
+ * @param {Content} label
  * @param {() => unknown} action what it throws is told
  * @param {Attributes} attributes
  */
@@ -41,6 +42,34 @@ export function button(label, action, attributes = {}) {
   return h('button', { type: 'button', onclick, ...attributes }, label);
 }
 
+/**
+ * The label of a button or link, with an icon in front.
+ * @param {import('./icons.js').IconName} name
+ * @param {string} text
+ */
+export const withIcon = (name, text) => [icon(name), h('span', {}, text)];
+/**
+ * The main action of a list.
+ * @param {TextKey} label
+ * @param {() => unknown} action
+ */
+export const addButton = (label, action) => button(withIcon('add', t(label)), action, { class: 'primary' });
+/**
+ * A link that looks like a button.
+ * @param {Content} label
+ * @param {string} href
+ */
+export const linkButton = (label, href) => h('a', { class: 'button', href }, label);
+
+/** @param {Content[]} children */
+export const panel = (...children) => h('div', { class: 'panel' }, children);
+/**
+ * A group of badges. As the first action of heading(), it is placed next to the title.
+ * @param {Content[]} children
+ */
+export const badges = (...children) => h('span', { class: 'badges' }, children);
+/** @param {Content[]} children */
+export const nowrap = (...children) => h('span', { class: 'nowrap' }, children);
 /** @param {Content[]} children */
 export const bar = (...children) => h('div', { class: 'bar' }, children);
 /** @param {Content[]} children */
@@ -64,9 +93,10 @@ export const folded = (title, ...children) => h('details', {}, h('summary', {}, 
 /**
  * @param {string} text
  * @param {string} severity
+ * @param {string} [title] the tooltip
  */
-export const badge = (text, severity = 'none') =>
-  h('span', { class: `badge ${severity}` }, shortened(text, NAME_SHOWN));
+export const badge = (text, severity = 'none', title = undefined) =>
+  h('span', { class: `badge ${severity}`, title }, shortened(text, NAME_SHOWN));
 /** @param {string} name */
 export const exchangeName = (name) => name || t('exchange.default');
 /**

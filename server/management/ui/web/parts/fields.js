@@ -39,9 +39,10 @@ export function makeField(label, input, parse, echo = () => '') {
   };
   input.addEventListener('input', review);
   review();
+  const caption = h('div', { class: 'caption' }, h('label', { for: input.id }, t(label)));
   return {
     input,
-    node: h('div', { class: `field ${input.type}` }, h('label', { for: input.id }, t(label)), input, below),
+    node: h('div', { class: `field ${input.type}` }, caption, input, below),
     get value() {
       try {
         return parse(input.value);
@@ -86,7 +87,23 @@ export function selectField(label, options, chosen = '') {
 }
 
 /** @param {TextKey} label */
-export function checkField(label, checked = false) {
+export function checkField(label, checked = false, hint = '') {
   const input = h('input', { type: 'checkbox', checked });
-  return makeField(label, input, () => input.checked);
+  return makeField(
+    label,
+    input,
+    () => input.checked,
+    () => hint,
+  );
+}
+
+/**
+ * Shows the name that the setting has in the API and in the configuration file, beside the field's label.
+ * @template {Field<unknown>} AnyField
+ * @param {string} key
+ * @param {AnyField} field
+ */
+export function withKey(key, field) {
+  field.node.querySelector('.caption')?.append(h('code', {}, key));
+  return field;
 }
