@@ -12,6 +12,7 @@ COPY config config
 COPY exchange exchange
 COPY queue queue
 COPY server server
+COPY docs/*.md docs/
 # For --version: docker build --build-arg COMMIT=$(git rev-parse --short HEAD) ...
 ARG COMMIT=
 RUN cmake --preset release -DLEVERET_TESTS=OFF -DLEVERET_CLUSTER=ON -DLEVERET_COMMIT="$COMMIT" && \

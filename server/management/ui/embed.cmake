@@ -10,6 +10,8 @@ if(NOT CMAKE_SCRIPT_MODE_FILE)
                         "or run 'npm install dygraphs' and set DYGRAPHS_DIR to the full path of node_modules/dygraphs.")
   endif()
   file(GLOB_RECURSE web CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/web/*)
+  file(GLOB manual CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/*.md)
+  list(APPEND web ${manual})
   add_custom_command(
     OUTPUT page_files.cc
     COMMAND ${CMAKE_COMMAND} -Dlibrary=${LEVERET_DYGRAPHS} -Dlicence=${LEVERET_DYGRAPHS_LICENCE}
@@ -35,6 +37,23 @@ foreach(name ${names})
 endforeach()
 embed(dygraph.js ${library})
 embed(dygraph-licence.txt ${licence})
+
+# The manual is plain text, so it needs no escaping, which would take seconds at its size.
+function(embed_text name text)
+  string(MD5 version "${text}")
+  set(rows "${rows}{\"${name}\", \"${version}\", R\"manual(${text})manual\"sv},\n" PARENT_SCOPE)
+endfunction()
+
+file(GLOB manual ${CMAKE_CURRENT_LIST_DIR}/../../../docs/*.md)
+foreach(path ${manual})
+  get_filename_component(name ${path} NAME_WLE)
+  file(READ ${path} text)
+  embed_text(manual/${name}.md "${text}")
+  string(REGEX MATCH "# [^\n]*" title "${text}")
+  string(APPEND pages "${name} ${title}\n")
+endforeach()
+embed_text(manual/pages.txt "${pages}")
+
 file(WRITE page_files.cc "#include \"server/management/ui/files.h\"
 using namespace std::literals;
 std::span<const leveret::server::UiFile> leveret::server::ui_files() {
