@@ -22,7 +22,13 @@ async function freeAddress() {
 const nodes = { a: await freeAddress(), b: await freeAddress(), c: await freeAddress() };
 // The node of the page's address is slowest to stand for election, and so stays a follower.
 const section = (node) => ({
-  cluster: { name: 'shop', node, nodes, secret: 'a secret of this test', election_timeout: node === 'c' ? '60s' : '1s' },
+  cluster: {
+    name: 'shop',
+    node,
+    nodes,
+    secret: 'a secret of this test',
+    election_timeout: node === 'c' ? '60s' : '1s',
+  },
 });
 const folder = mkdtempSync(`${tmpdir()}/leveret-nodes.`);
 const others = Object.fromEntries(
@@ -46,7 +52,7 @@ pageTest(
     const row = page.getByRole('row').filter({ hasText: nodes[next] });
     await row.getByText('up to date').waitFor();
     await row.getByRole('button').click();
-    await press('Let it lead');
+    await press('Make leader');
     await eventually(async () => (await api('GET', 'cluster').catch(() => ({}))).leader === next);
     assert.ok(others[before].kill('SIGKILL'));
     // Sessions are the leader's.

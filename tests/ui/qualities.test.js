@@ -1,4 +1,4 @@
-// What holds for every view. With SCREENSHOTS=FOLDER each is also saved as a picture.
+// What holds for every view.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -28,12 +28,17 @@ async function inspect({ page }, title, colours) {
     const overflows = await page
       .locator('html, dialog')
       .evaluateAll((all) => all.some((one) => one.scrollWidth > one.clientWidth));
-    if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/${title}-${width}.png` });
     assert.ok(!overflows, `${title} is wider than ${width} px`);
   }
   if (!colours) return;
-  if (!(await page.evaluate('Boolean(window.axe)'))) await page.evaluate(axe.source);
-  const { violations } = await page.evaluate('axe.run({resultTypes: ["violations"]})');
+  // The frame is the same in every view, so axe checks the whole document only once.
+  const first = !(await page.evaluate('Boolean(window.axe)'));
+  if (first) await page.evaluate(axe.source);
+  const { violations } = await page.evaluate(
+    (scope) =>
+      window.axe.run(document.querySelector('dialog') ?? scope, { resultTypes: ['violations'], preload: false }),
+    first ? 'html' : 'main',
+  );
   assert.deepEqual(
     violations
       .filter((one) => ['serious', 'critical'].includes(one.impact))
@@ -76,6 +81,7 @@ async function allPlaces({ api }, { queue, exchange, key, user, vhost }) {
     ['channel', { name: channel.name }],
     ['user', { name: user }],
     ['vhost', { name: vhost }],
+    ['manual', { name: 'management-ui' }],
   ];
 }
 
@@ -157,11 +163,11 @@ pageTest('the first view is light, a refresh is one request, and old figures say
   assert.ok(bytes > 50_000 && bytes < 200_000, `${bytes} bytes`);
   const asked = new Set();
   it.page.on('request', (request) => request.url().includes('/api/') && asked.add(request.url()));
-  await it.choose('Refresh', '2');
+  await it.choose('Refresh interval', '2');
   await it.api('PUT', 'queues/%2F/q');
   await it.page.getByRole('link', { name: '1', exact: true }).waitFor();
   it.daemon.kill();
-  await it.sees('The figures are not current.');
+  await it.sees('The figures are out of date.');
   assert.equal(asked.size, 1);
 });
 

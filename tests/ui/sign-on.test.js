@@ -47,7 +47,7 @@ pageTest(
     await it.visit('queues');
     await it.press('Log out');
     await it.press('Single sign-on');
-    await it.sees('That gave no token');
+    await it.sees('did not return a token');
     await it.press('Single sign-on');
     await it.sees('Logged in as operator');
     assert.equal(it.page.url(), `${it.url}/#/queues?`);

@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { eventually, letDie, numbered, openShop, pageTest, send } from './rig.js';
 
 const queue = (name, tab = '') => ['queue', { vhost: '/', name, tab }];
+const search = ({ page }) => page.locator('main').getByRole('button', { name: 'Search' }).click();
 
 async function downloaded({ page, press }, button) {
   const [download] = await Promise.all([page.waitForEvent('download'), press(button)]);
@@ -25,7 +26,7 @@ pageTest('the first view says which queue grows, and why', async (it) => {
   );
   assert.deepEqual(await it.page.locator('.findings a').allInnerTexts(), ['orders.us', 'orders.eu']);
   await it.follow('orders.us');
-  await it.follow('In progress');
+  await it.follow('Unacked');
   await it.sees('#125');
   await it.visit('queues');
   assert.equal(await it.page.locator('tbody a').first().innerText(), 'orders.us');
@@ -45,9 +46,10 @@ pageTest('clients go by their own names, and one that is closed is told why', as
     'orders.eu',
     'orders',
   ]);
+  await it.page.getByRole('cell', { name: 'AMQP 0-9-1' }).waitFor();
   await it.follow('shop');
   await it.press('Close the connection');
-  await it.sees('Close the connection of shop? 2 messages in progress');
+  await it.sees('Close the connection of shop? 2 unacked messages');
   await it.type({ Reason: 'maintenance' });
   const [[error]] = await Promise.all([once(shop.connection, 'close'), it.press('Close the connection')]);
   assert.match(error.message, /maintenance/);
@@ -56,7 +58,7 @@ pageTest('clients go by their own names, and one that is closed is told why', as
 pageTest('a queue is declared with a duration in words, and the form outlasts errors and a login', async (it) => {
   await it.visit('queues');
   await it.press('Add a queue');
-  await it.type({ Name: 'jobs', 'Messages expire after': '30' });
+  await it.type({ Name: 'jobs', 'Message TTL': '30' });
   await it.choose('Type', 'quorum');
   await it.press('Add');
   await it.page.locator(':focus[aria-invalid=true]').fill('1m30s');
@@ -64,7 +66,7 @@ pageTest('a queue is declared with a duration in words, and the form outlasts er
   await it.page.context().clearCookies();
   await it.logIn('guest', 'guest');
   await it.press('Add');
-  await it.sees('jobs is added.');
+  await it.sees('Added jobs.');
   assert.deepEqual((await it.api('GET', 'queues/%2F/jobs')).arguments, {
     'x-message-ttl': 90_000,
     'x-queue-type': 'quorum',
@@ -93,16 +95,16 @@ pageTest('a binding is made with help for the name, and taken away', async (it) 
 pageTest('the route is explained without publishing, and a test message says where it went', async (it) => {
   const shop = await openShop(it);
   await it.visit('route', { exchange: 'orders', key: 'order.mars.lost' });
-  await it.sees('No queue would get it: none of 2 bindings of orders matches order.mars.lost.');
-  await it.sees('orders.eu would need order.eu.#');
+  await it.sees('The message would reach no queue: none of 2 bindings of orders matches order.mars.lost.');
+  await it.sees('orders.eu does not match order.eu.#');
   await it.api('PUT', 'policies/%2F/rest', { pattern: '^orders$', definition: { 'alternate-exchange': 'dead' } });
-  await it.press('Where would it go?');
+  await it.press('Test the route');
   await it.sees('alternate exchange dead (set by the policy rest)');
   assert.equal(await it.depth('dead.orders'), 0);
   await it.type({ 'Routing key': 'order.eu.new', Headers: '"tries": 3', Body: 'héllo' });
-  await it.press('Publish this');
+  await it.press('Publish the message');
   await it.sees('Published to 1 queue: orders.eu.');
-  await it.sees('(set by the policy orders-dead). From there it reaches dead.orders.');
+  await it.sees('(set by the policy orders-dead). From there they reach dead.orders.');
   await it.sees('orders · order.eu.new · héllo');
   const { content, properties } = await shop.get('orders.eu');
   assert.deepEqual([String(content), properties.headers], ['héllo', { tries: 3 }]);
@@ -114,7 +116,7 @@ pageTest(
     await it.sees(/Disk: .* free, limit 900 TB. Publishers are paused/);
     await it.visit('route');
     await it.sees('Publishers are paused');
-    await it.press('Publish this');
+    await it.press('Publish the message');
     await it.sees('publishers are blocked: low on disk');
   },
   { limits: { disk_free_limit: '900000GB' } },
@@ -130,14 +132,14 @@ pageTest('looking at messages counts no delivery', async (it) => {
   await it.press('Next');
   await it.sees('{"order":19}');
   assert.equal(await it.page.locator('.messages > li').count(), 12);
-  await it.choose('Order', 'From the last');
-  await it.press('Look');
+  await it.choose('Order', 'Last to first');
+  await search(it);
   await it.page.locator('.messages > li').first().getByText('(binary)').click();
   await it.sees('00 ff 41');
   assert.deepEqual([...(await downloaded(it, 'Download the body'))], [0, 255, 65]);
-  await it.type({ 'Find in body, key and headers': ':7}' });
-  await it.press('Look');
-  await it.sees('All that match');
+  await it.type({ 'Search body, routing key and headers': ':7}' });
+  await search(it);
+  await it.sees('All matching messages');
   assert.deepEqual(
     JSON.parse(await downloaded(it, 'Download')).map((one) => one.payload),
     ['{"order":7}'],
@@ -151,15 +153,15 @@ pageTest('a move goes to no mistyped queue, and takes no more than it has said',
   await send(shop, 'dead', '', numbered(12));
   await it.visit(...queue('dead.orders'));
   await it.press('Move');
-  await it.type({ 'To the queue': 'orders.ue' });
+  await it.type({ 'Destination queue': 'orders.ue' });
   await it.press('Continue');
   await it.sees('There is no queue orders.ue. Did you mean orders.eu?');
-  await it.type({ 'To the queue': 'orders.eu' });
+  await it.type({ 'Destination queue': 'orders.eu' });
   await it.press('Continue');
   await it.sees('Move 12 messages from dead.orders to orders.eu?');
   await send(shop, 'dead', '', ['late']);
   await it.press('Move 12 messages');
-  await it.sees('12 moved, 1 left.');
+  await it.sees('Moved 12; 1 left.');
   assert.equal(await it.depth('orders.eu'), 12);
 });
 
@@ -173,11 +175,11 @@ pageTest('one dead letter is deleted, and the others go back after a preview', a
   await it.page.locator('.messages > li', { hasText: '{"order":1}' }).getByRole('checkbox').check();
   await it.press('Delete');
   await it.press('Delete 1 message');
-  await it.sees('1 deleted, 3 left.');
-  await it.press('Back to where they died');
+  await it.sees('Deleted 1; 3 left.');
+  await it.press('Replay to original queue');
   assert.match(await it.page.locator('dialog tbody').innerText(), /orders.eu\s+2.*orders.us\s+1/s);
-  await it.press('Send 3 back');
-  await it.sees('3 sent back, 0 left.');
+  await it.press('Replay 3 messages');
+  await it.sees('Replayed 3; 0 left.');
   assert.deepEqual([await it.depth('orders.eu'), await it.depth('orders.us')], [2, 1]);
 });
 
@@ -187,13 +189,13 @@ pageTest('purge and delete name the queue and the number, and Enter says no', as
   await send(shop, '', 'orders.eu', numbered(2435));
   await shop.get('orders.eu');
   await it.press('Purge');
-  await it.sees('Delete 2,434 waiting messages of orders.eu for good? 1 in progress stays.');
+  await it.sees('Permanently delete 2,434 ready messages from orders.eu? 1 unacked message is not affected.');
   await it.page.keyboard.press('Enter');
   await it.press('Purge');
   await it.press('Delete 2,434 messages');
-  await it.sees('is purged');
+  await it.sees('Purged orders.eu.');
   await it.press('Delete the queue');
-  await it.sees('Delete the queue orders.eu with its 1 message for good?');
+  await it.sees('Permanently delete the queue orders.eu and its 1 message?');
   await it.press('Delete the queue');
   await it.sees('Deleted.');
   assert.equal((await it.api('GET', 'queues')).length, 2);
@@ -206,13 +208,13 @@ pageTest('a user is added in one step, and is offered only what the role allows'
   await it.type({ Name: 'guest', Password: 's3cret' });
   await it.choose('Role', 'Reader');
   await it.press('Add');
-  await it.sees('guest exists already.');
+  await it.sees('guest already exists.');
   await it.type({ Name: 'support' });
   await it.press('Add');
   await it.follow('support');
-  await it.follow('Test');
-  await it.press('Ask');
-  await it.sees('No: the user may do that with nothing in /.');
+  await it.follow('Test permissions');
+  await it.press('Test');
+  await it.sees('Denied: the user does not have this permission in the vhost /.');
   await it.api('PUT', 'users/app', { password: 's3cret', tags: '' });
   await it.press('Log out');
   await it.logIn('app', 's3cret');
@@ -229,11 +231,11 @@ pageTest('a user is added in one step, and is offered only what the role allows'
     queue('orders.eu'),
   ]) {
     await it.visit(...place);
-    if (place[1]?.tab === '') await it.sees('All messages:');
+    if (place[1]?.tab === '') await it.sees('All messages');
     assert.deepEqual(
       await it.page
         .locator('a, button')
-        .filter({ hasText: /^(Add|Unbind|Delete the|Move|Publish|Users|Node)/ })
+        .filter({ hasText: /^(Add|Unbind|Delete the|Move|Pause delivery|Publish|Users|Node)/ })
         .allInnerTexts(),
       [],
     );
@@ -244,15 +246,16 @@ pageTest('a policy says while it is typed that it loses, or what it would drop',
   await send(await openShop(it), '', 'orders.eu', numbered(25));
   await it.visit('policies');
   await it.press('Add a policy');
-  await it.type({ Name: 'short', Pattern: '^orders', Priority: '1', 'Most messages': '10' });
-  await it.sees('Matches 2 queues, changes none: orders-dead has priority 5, this one 1.');
+  await it.type({ Name: 'short', Pattern: '^orders', Priority: '1', 'Max length': '10' });
+  await it.sees('None of them will change, because orders-dead has priority 5 and this policy has 1.');
   await it.type({ Priority: '9' });
-  await it.sees('Matches 2 queues, changes 2. 15 messages would be dropped at once.');
+  await it.sees('Matches 2 queues, of which 2 will change.');
+  await it.sees(/^15 messages will be dropped immediately.$/);
   await it.press('Save');
   await it.sees('Save the policy short?');
   assert.equal(await it.depth('orders.eu'), 25);
-  await it.press('Save and drop them');
-  await it.sees('short is saved');
+  await it.press('Save anyway');
+  await it.sees('Saved short.');
   assert.equal(await it.depth('orders.eu'), 10);
 });
 
@@ -261,15 +264,19 @@ pageTest('an export has the password hashes, and an import names its conflicts f
   await it.visit('definitions');
   const file = JSON.parse(await downloaded(it, 'Export'));
   assert.ok(file.users[0].password_hash);
+  await it.page.getByLabel('Include password hashes').uncheck();
+  await it.sees('will not be a complete backup');
+  delete file.users[0].password_hash;
   file.queues[0].durable = false;
   file.queues.push({ vhost: '/', name: 'fresh' });
-  await it.page.getByLabel('File of').setInputFiles({
+  await it.page.getByLabel('Definitions file').setInputFiles({
     name: 'all.json',
     mimeType: 'application/json',
     buffer: Buffer.from(`\ufeff${JSON.stringify(file)}`, 'utf16le'),
   });
-  await it.press('See what would change');
-  await it.sees(/1 new, \d+ the same, 1 in conflict/);
+  await it.press('Preview the import');
+  await it.sees(/1 new, \d+ unchanged, 1 in conflict/);
+  await it.sees('This user has no password in the file: guest.');
   await it.sees('durable is true here and false in the import');
   assert.equal((await it.api('GET', 'queues')).length, 3);
   await it.press('Import');
@@ -288,13 +295,13 @@ pageTest('a vhost gets limits, a topic permission, an exchange and a shovel, and
   await it.visit('vhosts');
   await submit('Add a vhost', { Name: 'b' });
   await it.follow('Limits');
-  await submit('Change the limits', { 'Most queues': '7' });
+  await submit('Edit the limits', { 'Max queues': '7' });
   await it.visit('user', { name: 'guest', tab: 'topics', in: 'b' });
   await submit('Set a permission', { Exchange: 'x', Write: '^a' });
-  await submit('Change password or tags', { Tags: 'administrator, ops' });
+  await submit('Edit password or tags', { Tags: 'administrator, ops' });
   await it.visit('exchanges', { in: 'b' });
   await submit('Add an exchange', { Name: 'x' }, 'Add');
-  await it.sees('Fed by');
+  await it.sees('Incoming bindings');
   await it.visit('shovels', { in: 'b' });
   await it.press('Add a shovel');
   await it.page.getByLabel('URI').first().fill('amqp://');
@@ -309,7 +316,7 @@ pageTest('a vhost gets limits, a topic permission, an exchange and a shovel, and
   );
   await it.visit('vhost', { name: 'b' });
   await it.press('Delete the vhost');
-  await it.sees('Delete the vhost b with 1 queue and 2 messages for good?');
+  await it.sees('Permanently delete the vhost b with 1 queue and 2 messages?');
 });
 
 pageTest('a stream is declared, read from an offset, and copied from but never emptied', async (it) => {
@@ -317,21 +324,21 @@ pageTest('a stream is declared, read from an offset, and copied from but never e
   await it.visit('queues');
   await it.press('Add a queue');
   await it.choose('Type', 'stream');
-  await it.type({ Name: 'events', 'A stream keeps messages for': '7d' });
+  await it.type({ Name: 'events', 'Max age': '7d' });
   await it.press('Add');
-  await it.sees('events is added.');
+  await it.sees('Added events.');
   await it.sees('7D');
   await send(shop, '', 'events', numbered(5000));
   await it.visit(...queue('events'));
   await it.sees('A stream that keeps 5,000 messages');
-  await it.type({ 'Begin at offset': '4321' });
-  await it.press('Look');
+  await it.type({ 'From offset': '4321' });
+  await search(it);
   await it.page.getByLabel('Select message 4321').check();
   assert.equal(await it.page.getByRole('button', { name: /Purge|Move|Delete/ }).count(), 0);
   await it.press('Copy');
-  await it.type({ 'To the queue': 'orders.eu' });
+  await it.type({ 'Destination queue': 'orders.eu' });
   await it.press('Continue');
   await it.press('Copy 1 message');
-  await it.sees('1 copied.');
+  await it.sees('Copied 1.');
   assert.equal(String((await shop.get('orders.eu')).content), '{"order":4321}');
 });

@@ -14,10 +14,14 @@ type Depths = Figures<'messages' | 'messages_ready' | 'messages_unacknowledged'>
 
 type Finding = Named & Texts<'kind' | 'trouble' | 'text'> & { severity: Severity };
 type Hits = { guessed: boolean; items: (Named & { kind: 'queue' | 'exchange' | 'client' | 'user'; label: string })[] };
+type GatherCount =
+  | 'open' | 'started' | 'completed' | 'timed_out' | 'truncated' | 'abandoned' | 'refused' | 'late_replies'
+  | 'dropped_answers';
 type Overview = Counted &
   Texts<'cluster_name' | 'product_version'> & {
     queue_totals: Depths;
     object_totals: Numbers<'queues' | 'exchanges' | 'connections' | 'channels' | 'consumers'>;
+    gathers: Numbers<GatherCount | 'memory_bytes'>;
     exchange_types: { name: string }[];
     listeners: { protocol: string; ip_address: string; port: number }[];
   };
@@ -46,8 +50,16 @@ type Resource = Named &
     type: string;
     policy?: string;
     settings: Setting[];
+    arguments: Table;
+    effective_policy_definition?: Table;
+    exclusive?: boolean;
+    internal?: boolean;
   };
-type Exchange = Resource & { internal: boolean; binding_count: number };
+type Exchange = Resource & {
+  internal: boolean;
+  binding_count: number;
+  deduplication?: { values: number; persistence: string };
+};
 type Queue = Resource &
   Depths &
   Numbers<
@@ -59,6 +71,12 @@ type Queue = Resource &
     severity: Severity | 'none';
     reason: string;
     may_send: boolean;
+    state: 'running' | 'paused';
+    paused_by_policy?: string;
+    messages_delayed?: number;
+    messages_unmatched?: number;
+    message_groups?: number;
+    rule_work_exceeded?: number;
     segments?: number;
     first_offset?: number;
     next_offset?: number;
@@ -76,7 +94,7 @@ type Binding = Texts<'vhost' | 'source' | 'destination' | 'destination_type' | '
 };
 
 type Client = Named &
-  Texts<'user' | 'peer_host' | 'auth_mechanism'> &
+  Texts<'user' | 'peer_host' | 'protocol' | 'auth_mechanism'> &
   Partial<Texts<'user_provided_name' | 'ssl_protocol' | 'ssl_cipher' | `peer_cert_${string}`>> &
   Numbers<'peer_port' | 'channels' | 'channel_max' | 'frame_max' | 'timeout' | 'connected_at'> &
   Figures<'recv_oct' | 'send_oct'> & {
@@ -155,6 +173,7 @@ type Policy = Named &
   };
 type PolicyEffect = Numbers<'queues' | 'exchanges' | 'changed' | 'lost' | 'expiring'> & {
   lost_is_bound: boolean;
+  warning?: string;
   objects: {
     name: string;
     before: Table;

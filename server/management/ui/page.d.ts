@@ -22,6 +22,10 @@ interface Column<Row> {
   cell: (row: Row) => Content;
   /** The field of the API that it shows and sorts by. */
   sort?: string;
+  /** The fields of the API that it needs, if `sort` is not enough. */
+  fields?: string;
+  /** It has a sparkline, so the list asks for the recent history. */
+  trend?: boolean;
   number?: boolean;
   /** It stays on a phone. */
   phone?: boolean;

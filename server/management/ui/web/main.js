@@ -40,7 +40,12 @@ async function showView() {
   updateFrame();
   const title = main.querySelector('h1');
   document.title = `${title?.textContent} · ${t('product')}`;
-  if (title?.textContent !== sameTitle) {
+  // A view can ask to be opened at one of its headings.
+  const start = main.querySelector('[data-start]');
+  if (start instanceof HTMLElement) {
+    start.scrollIntoView();
+    start.focus();
+  } else if (title?.textContent !== sameTitle) {
     scrollTo(0, 0);
     if (mine > 1) title?.focus({ preventScroll: true });
   } else if (document.activeElement === document.body && !focusLink(location.hash)) title?.focus();

@@ -8,7 +8,7 @@ export const session = { name: '', tags: [], vhosts: [] };
 export async function loadSession() {
   const [me, vhosts] = await readSeveral([
     'whoami',
-    'vhosts?disable_stats=true&explain=true&columns=name,may_enter,may_declare',
+    'vhosts?disable_stats=true&explain=true&columns=name,may_enter,may_declare,default_queue_type',
   ]);
   Object.assign(session, { name: me.name, tags: me.tags, vhosts });
 }

@@ -45,6 +45,9 @@ export const bytesPerSecond = (n = 0) => t('unit.rate', { n: sayBytes(n) });
 /** @param {number} ms since 1970 */
 export const sayTime = (ms) =>
   new Date(ms).toLocaleString(locale, { dateStyle: 'medium', timeStyle: 'medium', hourCycle: 'h23' });
+/** @param {number} ms since 1970 */
+export const sayTimeAndAge = (ms) =>
+  ms > Date.now() ? sayTime(ms) : t('time.ago', { time: sayTime(ms), age: sayDuration(Date.now() - ms) });
 /** @param {unknown} truth */
 export const yesOrNo = (truth) => t(truth ? 'yes' : 'no');
 /** @param {unknown} value */
@@ -73,8 +76,8 @@ export function spellDuration(ms) {
  */
 export function saySetting(key, value) {
   if (typeof value !== 'number' || value < 0) return sayValue(value);
-  if (/(ttl|expires|timeout)$/.test(key)) return spellDuration(value);
-  return key.endsWith('bytes') ? sayBytes(value) : String(value);
+  if (/(ttl|expires|timeout|retry-min|retry-max)$/.test(key)) return spellDuration(value);
+  return /(bytes|examined-body)$/.test(key) ? sayBytes(value) : String(value);
 }
 
 /** @param {Table} settings */

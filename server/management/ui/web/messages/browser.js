@@ -1,15 +1,15 @@
-// A look at the waiting messages. It stands still until it is asked again, so that it can be read.
+// Browses the ready messages. The list does not refresh by itself, so that it can be read.
 import { noteInAddress, param } from '../core/address.js';
 import { request } from '../core/api.js';
 import { fill, h, patch } from '../core/dom.js';
 import { refresh } from '../core/live.js';
 import { sayError, t } from '../core/words.js';
 import { batchButtons, consumeForm } from './actions.js';
+import { deadLetterSummary } from './dead-letters.js';
 import { bodyBytes, deathsOf, messageDetails } from './message.js';
-import { aside, bar, button, saveFile } from '../parts/blocks.js';
-import { selectField, textField } from '../parts/fields.js';
-import { fieldGrid, form } from '../parts/forms.js';
-import { numberField } from '../parts/value-fields.js';
+import { aside, bar, button, chooser, saveFile } from '../parts/blocks.js';
+import { lineInput } from '../parts/fields.js';
+import { form } from '../parts/forms.js';
 
 const SHOWN = 20;
 const BYTES_SHOWN = 32_000;
@@ -28,22 +28,23 @@ async function downloadBody(path, { id }) {
 /**
  * @param {Omit<Batch, 'filter'>} source
  * @param {Message[]} messages
- * @param {string} contains what they were searched for
+ * @param {Record<string, string>} filter what they were searched for
  */
-function selectableList(source, messages, contains) {
+function selectableList(source, messages, filter) {
+  const filtered = Object.values(filter).some(Boolean);
   if (!messages.length)
-    return h('p', { class: 'empty' }, t(contains || param('from') ? 'list.no_match' : 'messages.none'));
-  const actions = bar();
+    return h('p', { class: 'empty' }, t(filtered || param('from') ? 'list.no_match' : 'messages.none'));
+  const actions = h('div', { class: 'bar batch' });
   const showActions = () => {
     const ids = messages.filter((_, i) => boxes[i].checked).map((it) => it.id);
     patch(actions, [
       h(
         'b',
         {},
-        t(ids.length ? 'messages.selected' : contains ? 'messages.matching' : 'messages.all', { n: ids.length }),
+        t(ids.length ? 'messages.selected' : filtered ? 'messages.matching' : 'messages.all', { n: ids.length }),
       ),
       batchButtons(
-        { ...source, filter: ids.length ? { ids } : { contains } },
+        { ...source, filter: ids.length ? { ids } : filter },
         messages.some((it) => deathsOf(it).length),
       ),
     ]);
@@ -78,48 +79,73 @@ function selectableList(source, messages, contains) {
  * @param {string} path
  */
 export function messageBrowser(queue, path) {
-  const text = textField('messages.find', { value: param('find') });
-  const order = selectField(
-    'messages.order',
-    [
-      ['', t('messages.forwards')],
-      ['back', t('messages.backwards')],
-    ],
-    param('order'),
-  );
-  // People count the places of a queue from 1, and a stream has its offsets.
+  /** @type {(label: TextKey, attributes: Attributes) => HTMLInputElement} */
+  const input = (label, attributes) => lineInput({ 'aria-label': t(label), placeholder: t(label), ...attributes });
+  const text = input('messages.find', { type: 'search', value: param('find') });
+  // People count the positions in a queue from 1, and a stream has its offsets.
   const base = queue.type === 'stream' ? 0 : 1;
-  const from = numberField(
-    base ? 'messages.from' : 'messages.from_offset',
-    param('from') ? Number(param('from')) : undefined,
-    base,
-  );
+  const from = input(base ? 'messages.from' : 'messages.from_offset', {
+    type: 'number',
+    min: base,
+    value: param('from'),
+  });
+  const fromStart = () => (from.value = '');
+  const orders = [
+    ['', t('messages.forwards')],
+    ['back', t('messages.backwards')],
+  ];
+  const order = chooser('messages.order', orders, param('order'), fromStart);
+  let cause = param('died_in') ? { reason: param('reason'), died_in: param('died_in') } : undefined;
+  const summary = h('div', { class: 'bar dead-letters', hidden: true });
   const output = h('div', { tabindex: -1 });
   const source = { queue, path, changed: () => Promise.all([look(), refresh()]) };
 
+  /** @param {typeof cause} chosen */
+  function chooseCause(chosen) {
+    cause = chosen;
+    fromStart();
+    return look();
+  }
+
   async function look() {
-    const [contains, backwards] = [text.value, Boolean(order.value)];
-    if (output.isConnected) noteInAddress({ find: contains, order: order.value, from: from.input.value });
+    const filter = { contains: text.value, ...cause };
+    const backwards = Boolean(order.value);
+    if (output.isConnected)
+      noteInAddress({
+        find: text.value,
+        order: order.value,
+        from: from.value,
+        reason: cause?.reason,
+        died_in: cause?.died_in,
+      });
     /** @type {Look} */
     const { messages, more } = await request('POST', `${path}/peek`, {
       count: SHOWN,
       truncate: BYTES_SHOWN,
-      filter: { contains },
+      filter,
       backwards,
-      position: from.value === undefined ? undefined : from.value - base + Number(backwards),
+      position: from.value ? Number(from.value) - base + Number(backwards) : undefined,
     });
     const next = () => {
-      from.input.value = String(Number(messages.at(-1)?.position) + base + (backwards ? -1 : 1));
+      from.value = String(Number(messages.at(-1)?.position) + base + (backwards ? -1 : 1));
       output.focus();
       return look();
     };
-    fill(output, [selectableList(source, messages, contains), more && bar(button(t('list.next'), next))]);
+    if (cause || !summary.hidden || messages.some((it) => deathsOf(it).length)) {
+      patch(summary, await deadLetterSummary(path, cause, chooseCause));
+      summary.hidden = !summary.hasChildNodes();
+    }
+    fill(output, [
+      selectableList(source, messages, filter),
+      bar(more && button(t('list.next'), next), aside(t('messages.harmless'))),
+    ]);
   }
 
-  text.input.oninput = order.input.oninput = () => (from.input.value = '');
+  text.oninput = fromStart;
   look().catch((error) => fill(output, h('p', { class: 'error' }, sayError(error))));
   return [
-    form(fieldGrid(text, order, from), t('messages.look'), look, aside(t('messages.harmless'))),
+    h('div', { class: 'message-search' }, form([text, order, from], t('messages.look'), look)),
+    summary,
     output,
     queue.type !== 'stream' && consumeForm(source),
   ];

@@ -1,9 +1,23 @@
 // How one message is shown.
 import { param } from '../core/address.js';
 import { h } from '../core/dom.js';
-import { sayBytes, sayCount, sayDuration, sayTime, sayValue, t, yesOrNo } from '../core/words.js';
-import { aside, badge, bar, exchangeName, facts, linkTo, section, valueList } from '../parts/blocks.js';
+import {
+  sayBytes,
+  sayCount,
+  sayDuration,
+  sayTime,
+  sayTimeAndAge,
+  sayValue,
+  spellDuration,
+  t,
+  yesOrNo,
+} from '../core/words.js';
+import { aside, badge, bar, exchangeName, linkTo, pairs, section, valueList } from '../parts/blocks.js';
+import { highlightJson, jsonBlock } from '../parts/json.js';
 import { table } from '../parts/table.js';
+
+// The latest time that a Date can hold.
+const MAX_DATE_MS = 8.64e15;
 
 /** @param {Message} message */
 export const bodyBytes = ({ payload, payload_encoding }) =>
@@ -31,25 +45,6 @@ function hexDump(bytes) {
 }
 
 /**
- * Only white space changes: numbers, escapes and the order of keys stay as they were sent.
- * @param {string} text
- */
-function laidOut(text) {
-  try {
-    JSON.parse(text);
-  } catch {
-    return text;
-  }
-  let depth = 0;
-  const newLine = (change = 0) => '\n' + '  '.repeat(Math.min((depth += change), 20));
-  return text.replace(/"(?:\\.|[^"\\])*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (token) => {
-    if (token === '{' || token === '[') return token + newLine(1);
-    if (token === '}' || token === ']') return newLine(-1) + token;
-    return token === ',' ? token + newLine() : token === ':' ? ': ' : token.trim();
-  });
-}
-
-/**
  * A client may have written that header, so it can hold anything.
  * @param {Message} message
  * @returns {Table[]}
@@ -70,6 +65,25 @@ const DEATH_COLUMNS = [
 ];
 
 /**
+ * @param {string} name of a property
+ * @param {unknown} value
+ */
+function sayProperty(name, value) {
+  if (name === 'delivery_mode' && (value === 1 || value === 2))
+    return t(value === 2 ? 'message.persistent' : 'message.transient');
+  if (name === 'expiration' && /^\d{1,15}$/.test(String(value))) return `${value} (${spellDuration(Number(value))})`;
+  if (name !== 'timestamp' || typeof value !== 'number' || value > MAX_DATE_MS) return sayValue(value);
+  // AMQP defines seconds, but many clients send milliseconds. As seconds, those would be after the year 5000.
+  return [sayTimeAndAge(value < 1e11 ? value * 1000 : value), ' ', aside(value)];
+}
+
+/** @param {string} payload */
+function firstLine(payload) {
+  const start = payload.slice(0, 200);
+  return /^\s*[{[]/.test(start) ? highlightJson(start) : start;
+}
+
+/**
  * @param {Message} message
  * @param {Content} actions
  */
@@ -85,7 +99,7 @@ export function messageDetails(message, actions = '') {
     h(
       'summary',
       {},
-      message.id !== undefined && `#${message.id} `,
+      message.id !== undefined && h('span', { class: 'faint' }, `#${message.id} `),
       h('b', {}, message.routing_key),
       ' ',
       aside(
@@ -99,19 +113,24 @@ export function messageDetails(message, actions = '') {
       ' ',
       deaths.length > 0 &&
         badge(t('message.died', { reason: sayValue(deaths[0].reason), queue: String(deaths[0].queue) }), 'warning'),
-      h('code', {}, binary ? t('message.binary') : message.payload.slice(0, 200)),
+      h('code', {}, binary ? t('message.binary') : firstLine(message.payload)),
     ),
-    h('pre', { tabindex: 0, class: binary && 'hex' }, binary ? hexDump(bytes) : laidOut(message.payload)),
+    binary ? h('pre', { tabindex: 0, class: 'hex' }, hexDump(bytes)) : jsonBlock(message.payload),
     bar(bytes.length < message.payload_bytes && aside(t('message.cut', { size: sayBytes(bytes.length) })), actions),
-    facts([
-      ['exchange', exchangeName(message.exchange)],
-      ['redelivered', yesOrNo(message.redelivered)],
-      [
-        'message.position',
-        message.position !== undefined && !('x-stream-offset' in headers) && sayCount(message.position + 1),
-      ],
-    ]),
-    valueList(properties),
+    section(
+      'message.properties',
+      pairs([
+        [t('exchange'), exchangeName(message.exchange)],
+        [t('redelivered'), yesOrNo(message.redelivered)],
+        [
+          t('message.position'),
+          message.position !== undefined && !('x-stream-offset' in headers) && sayCount(message.position + 1),
+        ],
+        ...Object.entries(properties).map(
+          ([name, value]) => /** @type {[string, Content]} */ ([name, sayProperty(name, value)]),
+        ),
+      ]),
+    ),
     ownHeaders.length > 0 && section('headers', valueList(Object.fromEntries(ownHeaders))),
     deaths.length > 0 && section('death.history', table(DEATH_COLUMNS, deaths)),
   );

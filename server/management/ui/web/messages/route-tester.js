@@ -6,7 +6,7 @@ import { refresh } from '../core/live.js';
 import { vhostNames } from '../core/session.js';
 import { sayTime, t } from '../core/words.js';
 import { wayOf } from './way.js';
-import { aside, exchangeName, folded, section } from '../parts/blocks.js';
+import { aside, exchangeName, folded, panel, section } from '../parts/blocks.js';
 import { makeField, selectField, textField } from '../parts/fields.js';
 import { blaming, fieldGrid, form } from '../parts/forms.js';
 import { jsonField, nameField } from '../parts/value-fields.js';
@@ -117,5 +117,5 @@ export function routeTester(fixed = {}) {
     publishButton,
   );
   if (param('exchange') || param('key')) setTimeout(() => element.isConnected && element.requestSubmit());
-  return [h('div', { class: 'halves' }, element, output), past];
+  return [h('div', { class: 'halves' }, panel(element), output), past];
 }

@@ -1,15 +1,28 @@
 // Connections, channels and consumers as rows, wherever they are listed.
 import { h } from '../core/dom.js';
 import { hasTag, session } from '../core/session.js';
-import { bytesPerSecond, sayCount, sayDuration, saySettings, sayTime, sayValue, t } from '../core/words.js';
-import { aside, badge, linkTo, vhostNote } from './blocks.js';
+import { bytesPerSecond, sayCount, sayDuration, saySettings, sayTime, t } from '../core/words.js';
+import { aside, badge, badges, linkTo, nowrap, vhostNote } from './blocks.js';
+import { stuckBadge } from './stuck-clients.js';
 import { numberColumn, rateColumn, textColumn } from './table.js';
 
-/** @param {{name: string, user: string, user_provided_name?: string}} client */
-export const clientName = (client) => client.user_provided_name || client.name.split(' -> ')[0];
+/** @typedef {{name: string, user: string, user_provided_name?: string, client_properties?: Table}} NamedClient */
+
+/**
+ * Returns an empty string unless the client has sent this property as text.
+ * @param {NamedClient} client
+ * @param {string} name
+ */
+export function clientProperty({ client_properties: properties }, name) {
+  return typeof properties?.[name] === 'string' ? properties[name] : '';
+}
+
+/** @param {NamedClient} client */
+export const clientName = (client) =>
+  client.user_provided_name || clientProperty(client, 'client_id') || client.name.split(' -> ')[0];
 /**
  * Only those who watch may open the connections of others.
- * @param {{name: string, user: string, user_provided_name?: string}} client
+ * @param {NamedClient} client
  */
 export const clientLink = (client) =>
   hasTag('monitoring') || client.user === session.name
@@ -28,26 +41,42 @@ export const linkList = (view, vhost, names, most = 3) =>
   ];
 
 /** @param {Client} client */
-export const stateBadge = ({ state }) => badge(t(`state.${state}`), state === 'blocked' ? 'warning' : 'none');
+export const stateBadge = (client) =>
+  (client.state === 'running' && stuckBadge(client)) ||
+  badge(t(`state.${client.state}`), client.state === 'running' ? 'done' : 'warning');
 
 /** @type {Column<Client>} */
-export const ADDRESS_COLUMN = { head: 'address', sort: 'peer_host', cell: (it) => `${it.peer_host}:${it.peer_port}` };
+export const ADDRESS_COLUMN = {
+  head: 'address',
+  sort: 'peer_host',
+  cell: ({ peer_host: host, peer_port: port }) => nowrap(host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`),
+};
+
+/** @param {Consumer} consumer */
+function consumerDetails({ arguments: given, ...it }) {
+  const others = Object.fromEntries(Object.entries(given).filter(([key]) => key !== 'x-rule'));
+  return [
+    it.consumer_tag,
+    ' ',
+    badges(
+      it.messages_unacknowledged > 0 && stuckBadge({ vhost: it.queue.vhost, consumes: [it.queue.name] }),
+      it.offset_lag !== undefined && badge(t('consumer.lag', { n: it.offset_lag })),
+      !it.active && badge(t('consumer.waits')),
+      it.exclusive && badge(t('feature.exclusive')),
+      !it.ack_required && badge(t('consumer.no_ack')),
+      aside(saySettings(others)),
+    ),
+  ];
+}
 
 /** @type {Column<Consumer>[]} */
 export const CONSUMER_COLUMNS = [
   { head: 'client', cell: ({ channel_details: it }) => clientLink({ ...it, name: it.connection_name }) },
   { head: 'queue', sort: 'queue.name', cell: (it) => linkTo('queue', it.queue) },
+  { head: 'consumer.tag', cell: consumerDetails },
   {
-    head: 'consumer.tag',
-    cell: (it) => [
-      it.consumer_tag,
-      ' ',
-      it.offset_lag !== undefined && badge(t('consumer.lag', { n: it.offset_lag })),
-      !it.active && badge(t('consumer.waits')),
-      it.exclusive && badge(t('feature.exclusive')),
-      !it.ack_required && badge(t('consumer.no_ack')),
-      aside(saySettings(it.arguments)),
-    ],
+    head: 'consumer.selector',
+    cell: ({ arguments: { 'x-rule': rule } }) => typeof rule === 'string' && h('code', {}, rule),
   },
   numberColumn('prefetch', 'prefetch_count', (n) => (n ? sayCount(n) : t('no_limit'))),
   numberColumn('unacked', 'messages_unacknowledged'),
@@ -84,11 +113,11 @@ function foldedChannels({ name, channels, first_channels }) {
       aside(t('client.channel', it)),
     );
   return (
-    channels &&
+    channels > 0 &&
     h(
       'details',
       {},
-      h('summary', {}, t('client.channels', { n: channels })),
+      h('summary', { class: 'nowrap' }, t('client.channels', { n: channels })),
       h('ul', { class: 'rows' }, first_channels.map(line)),
     )
   );
@@ -99,7 +128,8 @@ export const CLIENT_COLUMNS = [
   { head: 'client', sort: 'user_provided_name', cell: (it) => [clientLink(it), ' ', vhostNote(it)] },
   textColumn('user', 'user'),
   ADDRESS_COLUMN,
-  { head: 'state', sort: 'state', cell: stateBadge },
+  { head: 'node.protocol', sort: 'protocol', cell: (it) => nowrap(it.protocol) },
+  { head: 'state', sort: 'state', fields: 'state,consumes', cell: stateBadge },
   { head: 'client.consumes', sort: 'consumes', cell: (it) => linkList('queue', it.vhost, it.consumes) },
   { head: 'client.publishes', sort: 'publishes_to', cell: (it) => linkList('exchange', it.vhost, it.publishes_to) },
   { head: 'channels', sort: 'channels', cell: foldedChannels },
@@ -124,6 +154,6 @@ export const CLIENT_COLUMNS = [
     head: 'client.library',
     sort: 'client_properties.product',
     optional: true,
-    cell: (it) => sayValue(it.client_properties.product),
+    cell: (it) => clientProperty(it, 'product'),
   },
 ];

@@ -59,5 +59,5 @@ export const clusterNodes = () =>
         ['cluster.term', it.term],
         ['cluster.preferred', it.preferred],
       ]),
-    it.nodes.length ? table(COLUMNS, it.nodes) : h('p', {}, t('cluster.alone')),
+    it.nodes.length ? table(COLUMNS, it.nodes) : h('p', { class: 'empty' }, t('cluster.alone')),
   ]);

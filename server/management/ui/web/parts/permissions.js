@@ -4,8 +4,8 @@ import { h } from '../core/dom.js';
 import { live, refresh } from '../core/live.js';
 import { loadSession, vhostNames } from '../core/session.js';
 import { sayCount, t } from '../core/words.js';
-import { aside, bar, button, facts, fileNote, linkTo } from './blocks.js';
-import { selectField, textField } from './fields.js';
+import { aside, bar, button, facts, fileNote, linkTo, panel } from './blocks.js';
+import { selectField, textField, withKey } from './fields.js';
 import { blaming, deleteButton, fieldGrid, formDialog } from './forms.js';
 import { pagedList, textColumn } from './table.js';
 import { nameField, numberField } from './value-fields.js';
@@ -115,7 +115,9 @@ function permissionList(path, list, owner) {
 export function limitList(path, names, changeable) {
   /** @param {Record<string, number>} limits */
   const edit = (limits) => {
-    const fields = names.map((name) => numberField(`limit.${name}`, limits[name] >= 0 ? limits[name] : undefined));
+    const fields = names.map((name) =>
+      withKey(name, numberField(`limit.${name}`, limits[name] >= 0 ? limits[name] : undefined)),
+    );
     formDialog(t('limits'), [fieldGrid(...fields), aside(t('limits.hint'))], t('save'), async () => {
       for (const [i, { value }] of fields.entries())
         await request(value === undefined ? 'DELETE' : 'PUT', `${path}/${names[i]}`, { value });
@@ -123,7 +125,7 @@ export function limitList(path, names, changeable) {
     });
   };
   return live(path, (/** @type {{value: Record<string, number>}[]} */ [{ value } = { value: {} }]) => [
-    facts(names.map((name) => [`limit.${name}`, value[name] >= 0 ? sayCount(value[name]) : t('no_limit')])),
+    panel(facts(names.map((name) => [`limit.${name}`, value[name] >= 0 ? sayCount(value[name]) : t('no_limit')]))),
     changeable && button(t('limits.edit'), () => edit(value)),
   ]);
 }

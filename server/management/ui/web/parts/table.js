@@ -5,8 +5,10 @@ import { h } from '../core/dom.js';
 import { live, refreshWith } from '../core/live.js';
 import { perSecond, sayCount, t } from '../core/words.js';
 import { bar, button, filterInput, folded } from './blocks.js';
+import { withTrend } from './sparkline.js';
 
 const PAGE_SIZE = 50;
+const TREND_SECONDS = 60;
 
 /** @param {Column<never>} column */
 const classOf = (column) => [column.number && 'number', !column.phone && 'wide'].filter(Boolean).join(' ');
@@ -65,7 +67,8 @@ export function pagedList(plan) {
       use_regex: param('regex'),
       sort: order().replace(/^-/, ''),
       sort_reverse: order().startsWith('-'),
-      columns: plan.fields && [plan.fields, ...shown().flatMap((it) => it.sort ?? [])].join(),
+      columns: plan.fields && [plan.fields, ...shown().flatMap((it) => it.fields ?? it.sort ?? [])].join(),
+      chart: shown().some((it) => it.trend) && TREND_SECONDS,
     });
 
   /** @type {(column: Column<Row>) => [Attributes, Content]} */
@@ -89,7 +92,13 @@ export function pagedList(plan) {
     ),
   );
   return [
-    bar(filterInput('list.filter', 'filter', { page: '' }), plan.controls, options),
+    h(
+      'div',
+      { class: 'bar list-controls' },
+      filterInput('list.filter', 'filter', { page: '' }),
+      plan.controls,
+      options,
+    ),
     live(path, (/** @type {Page<Row>} */ page) => [
       table(shown(), page.items, page.total_count || param('only') ? 'list.no_match' : plan.empty, headOf),
       pageTurner(page, (n) => change('page', n)),
@@ -132,6 +141,34 @@ export const rateColumn = (head, name, optional = false) => ({
   sort: `message_stats.${name}_details.rate`,
   cell: (it) => perSecond(it.message_stats?.[`${name}_details`]?.rate),
 });
+
+/**
+ * A rate with a sparkline.
+ * @param {TextKey} head
+ * @param {string} name of a count in message_stats
+ * @returns {Column<Counted>}
+ */
+export const rateTrendColumn = (head, name) => ({
+  ...rateColumn(head, name),
+  trend: true,
+  fields: `message_stats.${name}_details`,
+  cell({ message_stats: stats }) {
+    const details = stats?.[`${name}_details`];
+    return withTrend(perSecond(details?.rate), details, 'done');
+  },
+});
+
+/** @type {Column<Depths & {severity?: string}>} */
+export const READY_COLUMN = {
+  head: 'waiting',
+  number: true,
+  phone: true,
+  trend: true,
+  sort: 'messages_ready',
+  fields: 'messages_ready,messages_ready_details',
+  cell: (it) =>
+    withTrend(sayCount(it.messages_ready), it.messages_ready_details, it.severity === 'none' ? undefined : it.severity),
+};
 
 /**
  * @template {string} Name

@@ -2,7 +2,7 @@ import { addressOf, goTo } from '../core/address.js';
 import { at, request } from '../core/api.js';
 import { loadSession } from '../core/session.js';
 import { t } from '../core/words.js';
-import { checkField, selectField, textField } from './fields.js';
+import { checkField, selectField, textField, withKey } from './fields.js';
 import { blaming, fieldGrid, formDialog } from './forms.js';
 import { requireNew } from './value-fields.js';
 
@@ -13,6 +13,8 @@ export function editVhost(vhost) {
   const tags = textField('tags', { value: vhost?.tags.join(', ') });
   const type = selectField('vhost.type', [['', t('unset')], 'classic', 'quorum', 'stream'], vhost?.default_queue_type);
   const guarded = checkField('vhost.protected', vhost?.protected_from_deletion);
+  withKey('default_queue_type', type);
+  withKey('protected_from_deletion', guarded);
   formDialog(
     t(vhost ? 'vhost.edit' : 'vhost.add'),
     fieldGrid(name, description, tags, type, guarded),

@@ -1,19 +1,21 @@
 import { param } from '../core/address.js';
 import { at } from '../core/api.js';
 import { live } from '../core/live.js';
-import { facts, heading, linkTo, section } from '../parts/blocks.js';
+import { facts, heading, linkTo, panel, section } from '../parts/blocks.js';
 import { FLOW_FIELDS, chart, chartPath, rateCurve } from '../parts/chart.js';
 import { CHANNEL_COLUMNS, CONSUMER_COLUMNS, linkList } from '../parts/client-columns.js';
 import { table } from '../parts/table.js';
 
 /** @param {Channel} it */
 const details = (it) => [
-  facts([
-    ['client', linkTo('client', it.connection_details)],
-    ['client.publishes', linkList('exchange', it.vhost, it.publishes_to, 50)],
-    ...CHANNEL_COLUMNS.slice(1).map(({ head, cell }) => /** @type {[TextKey, Content]} */ ([head, cell(it)])),
-  ]),
-  section('consumers', table(CONSUMER_COLUMNS, it.consumer_details)),
+  section('consumers', table(CONSUMER_COLUMNS, it.consumer_details, 'consumers.none')),
+  panel(
+    facts([
+      ['client', linkTo('client', it.connection_details)],
+      ['client.publishes', linkList('exchange', it.vhost, it.publishes_to, 50)],
+      ...CHANNEL_COLUMNS.slice(1).map(({ head, cell }) => /** @type {[TextKey, Content]} */ ([head, cell(it)])),
+    ]),
+  ),
 ];
 
 export default function () {

@@ -4,11 +4,23 @@ import { h } from '../core/dom.js';
 import { live } from '../core/live.js';
 import { hasTag, session } from '../core/session.js';
 import { bytesPerSecond, sayBytes, sayCount, t } from '../core/words.js';
-import { button, facts, folded, heading, section, valueList, vhostNote } from '../parts/blocks.js';
+import {
+  badge,
+  badges,
+  button,
+  facts,
+  folded,
+  heading,
+  panel,
+  section,
+  valueList,
+  vhostNote,
+} from '../parts/blocks.js';
 import { chart, chartPath, rateCurve } from '../parts/chart.js';
-import { CHANNEL_COLUMNS, CLIENT_COLUMNS, clientName } from '../parts/client-columns.js';
+import { CHANNEL_COLUMNS, CLIENT_COLUMNS, clientName, clientProperty } from '../parts/client-columns.js';
 import { textField } from '../parts/fields.js';
 import { formDialog } from '../parts/forms.js';
+import { stuckNotes, watchStuckQueues } from '../parts/stuck-clients.js';
 import { pagedList } from '../parts/table.js';
 
 /**
@@ -31,10 +43,11 @@ async function closeClient(client, path) {
 /** @param {Client} it */
 const details = (it) => [
   facts([
+    ['client.id', clientProperty(it, 'client_id')],
     ...CLIENT_COLUMNS.slice(1).map(({ head, cell }) => /** @type {[TextKey, Content]} */ ([head, cell(it)])),
     ['client.mechanism', it.auth_mechanism],
-    ['client.frame_max', sayBytes(it.frame_max)],
-    ['limit.max-channels', sayCount(it.channel_max)],
+    ['client.frame_max', it.frame_max > 0 && sayBytes(it.frame_max)],
+    ['limit.max-channels', it.channel_max > 0 && sayCount(it.channel_max)],
     ['client.cipher', it.ssl_cipher],
     ['client.subject', it.peer_cert_subject],
     ['client.issuer', it.peer_cert_issuer],
@@ -50,14 +63,16 @@ export default async function () {
   return [
     heading(
       clientName(client),
-      vhostNote(client),
+      badges(badge(client.protocol, 'notice'), client.ssl_protocol && badge(t('client.tls')), vhostNote(client)),
       (hasTag('administrator') || client.user === session.name) &&
         button(t('client.close'), () => closeClient(client, path), { class: 'danger' }),
     ),
+    watchStuckQueues(),
+    live(`${path}?explain=true`, stuckNotes),
     h(
       'div',
       { class: 'halves' },
-      live(`${path}?explain=true`, details),
+      panel(live(`${path}?explain=true`, details)),
       chart(chartPath(path, 'recv_oct_details,send_oct_details'), (/** @type {Client} */ it) => [
         rateCurve('in', it.recv_oct_details, bytesPerSecond),
         rateCurve('out', it.send_oct_details, bytesPerSecond),

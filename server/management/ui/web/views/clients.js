@@ -3,6 +3,7 @@ import { at } from '../core/api.js';
 import { t } from '../core/words.js';
 import { heading, tabs } from '../parts/blocks.js';
 import { CHANNEL_COLUMNS, CLIENT_COLUMNS, CONSUMER_COLUMNS } from '../parts/client-columns.js';
+import { watchStuckQueues } from '../parts/stuck-clients.js';
 import { pagedList } from '../parts/table.js';
 
 /** @param {string} list */
@@ -10,6 +11,7 @@ const pathOf = (list) => () => (param('in') ? at`vhosts/${param('in')}/${list}` 
 
 export default () => [
   heading(t('clients')),
+  watchStuckQueues(),
   tabs([
     [
       'connections',
@@ -18,7 +20,7 @@ export default () => [
         pagedList({
           path: pathOf('connections'),
           columns: CLIENT_COLUMNS,
-          fields: 'name,user,vhost,peer_port,first_channels',
+          fields: 'name,user,vhost,peer_port,first_channels,client_properties.client_id',
           order: 'user_provided_name',
           empty: 'clients.none',
         }),
@@ -28,6 +30,10 @@ export default () => [
       'channels',
       () => pagedList({ path: pathOf('channels'), columns: CHANNEL_COLUMNS, fields: 'confirm,transactional' }),
     ],
-    ['consumers', 'consumers', () => pagedList({ path: () => inChosenVhost('consumers'), columns: CONSUMER_COLUMNS })],
+    [
+      'consumers',
+      'consumers',
+      () => pagedList({ path: () => inChosenVhost('consumers'), columns: CONSUMER_COLUMNS, empty: 'consumers.none' }),
+    ],
   ]),
 ];

@@ -4,7 +4,7 @@ import { at, request } from '../core/api.js';
 import { fill, h } from '../core/dom.js';
 import { loadSession, vhostNames } from '../core/session.js';
 import { sayCount, t } from '../core/words.js';
-import { aside, heading, saveFile, section } from '../parts/blocks.js';
+import { aside, heading, panel, saveFile, section } from '../parts/blocks.js';
 import { FieldError, checkField, makeField, selectField, textField } from '../parts/fields.js';
 import { agreed, blaming, fieldGrid, form } from '../parts/forms.js';
 import { table, textColumn } from '../parts/table.js';
@@ -16,7 +16,9 @@ function exportForm() {
   const vhost = scopeField('from');
   const name = textField('export.name', { value: 'definitions.json', required: true });
   const hashes = checkField('export.hashes', true);
-  return form(fieldGrid(vhost, name, hashes), t('export'), async () =>
+  const warning = h('p', { class: 'note warning', hidden: true }, t('export.no_hashes'));
+  hashes.input.oninput = () => (warning.hidden = hashes.value);
+  return form([fieldGrid(vhost, name), hashes.node, warning], t('export'), async () =>
     saveFile(
       name.value,
       JSON.stringify(
@@ -33,6 +35,21 @@ async function textOf(file) {
   const bytes = new Uint8Array(await file.arrayBuffer());
   // PowerShell saves what is redirected as UTF-16.
   return new TextDecoder({ 0xff: 'utf-16le', 0xfe: 'utf-16be' }[bytes[0]] ?? 'utf-8').decode(bytes);
+}
+
+/**
+ * Warns about users who have no password in the file, because such a file does not restore their logins.
+ * @param {string} json definitions that the broker has accepted
+ */
+function passwordWarning(json) {
+  /** @type {{users?: Table[]}} */
+  const { users } = JSON.parse(json);
+  const names = (users ?? []).filter((it) => !it.password && !it.password_hash).map((it) => String(it.name));
+  const listed =
+    names.slice(0, 20).join(', ') + (names.length > 20 ? ` ${t('and_more', { n: names.length - 20 })}` : '');
+  return (
+    names.length > 0 && h('p', { class: 'note warning' }, t('import.no_password', { n: names.length, names: listed }))
+  );
 }
 
 const OUTCOMES = /** @type {const} */ (['new', 'changed', 'same', 'conflict', 'refused']);
@@ -84,11 +101,13 @@ function importForm() {
       /** @type {ImportReport} */
       const plan = await send('dry_run');
       const n = plan.new + plan.changed;
-      const preview = showReport(plan, 'import.plan');
+      // An import into one vhost ignores the users.
+      const warning = !vhost.value && file.value && passwordWarning(await textOf(file.value));
+      const preview = [warning, showReport(plan, 'import.plan')];
       fill(output, n === 0 && preview);
       if (!n || !(await agreed(t('import.question', { n, file: file.value?.name ?? '' }), t('import'), preview)))
         return;
-      fill(output, showReport(await send('report'), 'import.done'));
+      fill(output, [showReport(await send('report'), 'import.done'), warning]);
       await loadSession();
     }),
     output,
@@ -97,7 +116,7 @@ function importForm() {
 
 export default () => [
   heading(t('definitions')),
-  h('p', {}, t('definitions.about')),
-  section('export', exportForm()),
-  section('import', importForm()),
+  h('p', { class: 'faint' }, t('definitions.about')),
+  section('export', panel(exportForm())),
+  section('import', panel(importForm())),
 ];

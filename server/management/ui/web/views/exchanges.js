@@ -2,23 +2,32 @@ import { addressOf, goTo, inChosenVhost } from '../core/address.js';
 import { at, read, request } from '../core/api.js';
 import { vhostNames } from '../core/session.js';
 import { t } from '../core/words.js';
-import { button, heading, linkTo, vhostNote } from '../parts/blocks.js';
-import { checkField, selectField, textField } from '../parts/fields.js';
+import { addButton, aside, badge, badges, heading, linkTo, vhostNote } from '../parts/blocks.js';
+import { FEATURE_FIELDS, featureBadges } from '../parts/features.js';
+import { checkField, selectField, textField, withKey } from '../parts/fields.js';
 import { blaming, fieldGrid, formDialog } from '../parts/forms.js';
-import { sayFeatures } from '../parts/settings.js';
-import { numberColumn, pagedList, rateColumn, textColumn } from '../parts/table.js';
-import { jsonField, nameField, requireNew } from '../parts/value-fields.js';
+import { settingFields } from '../parts/setting-fields.js';
+import { numberColumn, pagedList, rateColumn, rateTrendColumn, textColumn } from '../parts/table.js';
+import { requireNew } from '../parts/value-fields.js';
+
+/** @param {Exchange} exchange */
+const cacheNote = ({ deduplication: cache }) =>
+  cache && aside(t('exchange.cached_values', { n: cache.values, persistence: cache.persistence }));
 
 /** @type {Column<Exchange>[]} */
 const COLUMNS = [
   { head: 'name', sort: 'name', phone: true, cell: (it) => [linkTo('exchange', it), ' ', vhostNote(it)] },
-  { ...textColumn('type', 'type'), phone: true },
-  { ...rateColumn('in', 'publish_in'), phone: true },
+  { head: 'type', sort: 'type', phone: true, cell: (it) => badge(it.type, 'notice') },
+  {
+    head: 'features',
+    fields: `${FEATURE_FIELDS},deduplication`,
+    cell: (it) => badges(featureBadges(it), cacheNote(it)),
+  },
+  { ...rateTrendColumn('in', 'publish_in'), phone: true },
   rateColumn('out', 'publish_out'),
   rateColumn('unroutable', 'unroutable'),
   numberColumn('bindings', 'binding_count'),
   textColumn('policy', 'policy', true),
-  { head: 'features', optional: true, sort: 'durable,auto_delete,internal', cell: sayFeatures },
 ];
 
 /** @param {string[]} vhosts */
@@ -32,18 +41,16 @@ async function addExchange(vhosts) {
     exchange_types.map((it) => it.name),
     'topic',
   );
-  const durable = checkField('field.durable', true);
-  const autoDelete = checkField('exchange.auto_delete');
-  const internal = checkField('exchange.internal');
-  const alternate = nameField(
-    'alternate',
-    () => 'exchange',
-    () => vhost.value,
-  );
-  const more = jsonField('arguments');
+  const durable = withKey('durable', checkField('field.durable', true, t('field.durable_hint')));
+  const autoDelete = withKey('auto_delete', checkField('exchange.auto_delete', false, t('exchange.auto_delete_hint')));
+  const internal = withKey('internal', checkField('exchange.internal', false, t('exchange.internal_hint')));
+  const settings = settingFields('argument', () => vhost.value);
+  const showFitting = () => settings.showFor(['exchange', type.value]);
+  type.input.oninput = showFitting;
+  showFitting();
   formDialog(
     t('exchange.add'),
-    fieldGrid(name, vhost, type, durable, autoDelete, internal, alternate, more),
+    [fieldGrid(name, vhost, type), fieldGrid(durable, autoDelete, internal), settings.node],
     t('add'),
     async () => {
       const path = at`exchanges/${vhost.value}/${name.value}`;
@@ -54,10 +61,10 @@ async function addExchange(vhosts) {
           durable: durable.value,
           auto_delete: autoDelete.value,
           internal: internal.value,
-          arguments: { ...more.value, ...(alternate.value && { 'alternate-exchange': alternate.value }) },
+          arguments: settings.value,
         }),
-        [/arg/, more],
-        [/./, name],
+        ...settings.suspects,
+        [/name|refused/, name],
       );
       goTo(addressOf('exchange', { vhost: vhost.value, name: name.value }));
       return t('added', { name: name.value });
@@ -68,7 +75,7 @@ async function addExchange(vhosts) {
 export default function () {
   const vhosts = vhostNames((it) => it.may_declare);
   return [
-    heading(t('exchanges'), vhosts.length > 0 && button(t('exchange.add'), () => addExchange(vhosts))),
+    heading(t('exchanges'), vhosts.length > 0 && addButton('exchange.add', () => addExchange(vhosts))),
     pagedList({ path: () => inChosenVhost('exchanges'), columns: COLUMNS, fields: 'vhost', order: '-binding_count' }),
   ];
 }

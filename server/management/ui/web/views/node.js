@@ -3,12 +3,13 @@ import { request } from '../core/api.js';
 import { h } from '../core/dom.js';
 import { live } from '../core/live.js';
 import { hasTag } from '../core/session.js';
-import { bytesPerSecond, sayBytes, sayDuration, sayTime, sayValue, t } from '../core/words.js';
-import { badge, bar, button, facts, heading, pairs, section, tabs } from '../parts/blocks.js';
+import { bytesPerSecond, sayBytes, sayDuration, sayTime, sayValue, spellDuration, t } from '../core/words.js';
+import { badge, bar, button, facts, heading, nowrap, pairs, panel, section, tabs } from '../parts/blocks.js';
 import { chart, chartPath, rangeChooser, rateCurve } from '../parts/chart.js';
 import { clusterNodes } from '../parts/cluster.js';
 import { textField } from '../parts/fields.js';
 import { formDialog } from '../parts/forms.js';
+import { gatherCounts } from '../parts/gathers.js';
 import { resourceTiles } from '../parts/resources.js';
 import { numberColumn, pagedList, table, textColumn } from '../parts/table.js';
 
@@ -108,6 +109,22 @@ const about = () => [
   h('p', {}, h('a', { href: 'dygraph-licence.txt' }, t('node.licence'))),
 ];
 
+const BYTE_KEYS = /(bytes|_size|memory|watermark|frame_max|disk_free_limit)$/;
+
+/**
+ * Sizes and durations get a unit. The key says which they are.
+ * @param {string} key
+ * @param {unknown} value
+ */
+function sayConfigured(key, value) {
+  if (value === null) return t('unset');
+  if (typeof value !== 'number' || value <= 0) return sayValue(value);
+  if (key.endsWith('_ms')) return spellDuration(value);
+  return BYTE_KEYS.test(key) && value >= 1000
+    ? `${sayBytes(value)} (${t('spelled.bytes', { n: value })})`
+    : String(value);
+}
+
 /**
  * @param {Table} settings
  * @returns {[string, string][]}
@@ -116,12 +133,12 @@ const flattened = (settings, prefix = '') =>
   Object.entries(settings).flatMap(([key, value]) =>
     value?.constructor === Object
       ? flattened(/** @type {Table} */ (value), `${prefix}${key}.`)
-      : [[prefix + key, value === null ? t('unset') : sayValue(value)]],
+      : [[prefix + key, sayConfigured(prefix + key, value)]],
   );
 
 /** @type {Column<{time: number, level: string, area: string, text: string}>[]} */
 const LOG_COLUMNS = [
-  numberColumn('time', 'time', (ms = 0) => sayTime(ms)),
+  { head: 'time', sort: 'time', cell: (it) => nowrap(sayTime(it.time)) },
   {
     head: 'log.level',
     cell: ({ level }) => badge(level, { warning: 'warning', error: 'alarm', critical: 'alarm' }[level]),
@@ -144,12 +161,13 @@ export default () => [
   heading(t('node')),
   tabs([
     ['resources', 'node.resources', resources],
-    ['about', 'node.about', about],
+    ['about', 'node.about', () => panel(about())],
     ['cluster', 'cluster', clusterNodes],
+    ['gathers', 'gathers', gatherCounts],
     hasTag('administrator') && [
       'configuration',
       'node.configuration',
-      () => live('configuration', (/** @type {Table} */ it) => pairs(flattened(it))),
+      () => live('configuration', (/** @type {Table} */ it) => panel(pairs(flattened(it)))),
     ],
     hasTag('administrator') && ['log', 'node.log', () => pagedList({ path: () => 'log', columns: LOG_COLUMNS })],
     ['api', 'node.api', () => live('/', endpointTable)],

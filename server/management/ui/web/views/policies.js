@@ -3,23 +3,32 @@ import { inChosenVhost } from '../core/address.js';
 import { at, request } from '../core/api.js';
 import { h } from '../core/dom.js';
 import { governedVhosts, hasTag, vhostNames } from '../core/session.js';
-import { saySettings, t } from '../core/words.js';
-import { aside, bar, button, fileNote, heading, tabs, vhostNote } from '../parts/blocks.js';
-import { checkField, selectField, textField } from '../parts/fields.js';
+import { saySetting, t } from '../core/words.js';
+import { addButton, bar, button, fileNote, heading, tabs, vhostNote } from '../parts/blocks.js';
+import { checkField, selectField, textField, withKey } from '../parts/fields.js';
 import { agreed, blaming, deleteButton, fieldGrid, formDialog, previewWhileTyping } from '../parts/forms.js';
-import { settingFields } from '../parts/settings.js';
+import { settingFields } from '../parts/setting-fields.js';
+import { TYPES_OF_TARGET } from '../parts/setting-keys.js';
 import { numberColumn, pagedList, table } from '../parts/table.js';
 import { numberField, requireNew } from '../parts/value-fields.js';
+
+/** @param {Table} settings */
+const settingLines = (settings) =>
+  Object.keys(settings).length
+    ? Object.entries(settings).map(([key, value]) =>
+        h('div', {}, h('code', { class: 'faint' }, key), ' ', saySetting(key, value)),
+      )
+    : t('unset');
 
 /** @type {Column<PolicyEffect['objects'][0]>[]} */
 const EFFECT_COLUMNS = [
   { head: 'name', cell: (it) => it.name },
-  { head: 'policy.before', cell: (it) => saySettings(it.before) || t('unset') },
+  { head: 'policy.before', cell: (it) => settingLines(it.before) },
   {
     head: 'policy.after',
     cell: (it) =>
       it.changes
-        ? saySettings(it.after) || t('unset')
+        ? settingLines(it.after)
         : t(it.outranked_by ? 'policy.wins' : 'policy.same', { name: it.outranked_by?.name ?? '' }),
   },
   {
@@ -52,7 +61,13 @@ function showEffect(effect, priority) {
     own: priority,
   });
   return [
-    h('p', { role: 'status', class: `note ${sayLoss(effect) ? 'alarm' : 'notice'}` }, sentence, ' ', sayLoss(effect)),
+    h(
+      'div',
+      { role: 'status' },
+      h('p', { class: 'note notice' }, sentence),
+      sayLoss(effect) && h('p', { class: 'note alarm' }, sayLoss(effect)),
+      effect.warning && h('p', { class: 'note warning' }, effect.warning),
+    ),
     objects.length > 0 && table(EFFECT_COLUMNS, objects),
   ];
 }
@@ -71,16 +86,24 @@ function editPolicy(list, policy) {
   );
   const target = selectField(
     'policy.target',
-    /** @type {const} */ (['queues', 'exchanges', 'all', 'classic_queues', 'quorum_queues', 'streams']).map((it) => [
-      it,
-      t(`target.${it}`),
-    ]),
+    // Operator policies apply only to queues.
+    Object.keys(TYPES_OF_TARGET)
+      .filter((it) => list === 'policies' || it !== 'exchanges')
+      .map((it) => [it, t(`target.${/** @type {Policy['apply-to']} */ (it)}`)]),
     policy?.['apply-to'],
   );
   const priority = numberField('policy.priority', policy?.priority ?? 0, -(2 ** 31));
-  const merge = checkField('policy.merge', policy?.merge);
-  const settings = settingFields('', () => vhost.value, policy?.definition, list !== 'policies');
-  target.input.oninput = () => settings.showFor(target.value === 'streams' ? 'streams' : 'all');
+  const merge = checkField('policy.merge', policy?.merge, t('policy.merge_hint'));
+  withKey('apply-to', target);
+  withKey('merge', merge);
+  const settings = settingFields(
+    list === 'policies' ? 'policy' : 'operator_policy',
+    () => vhost.value,
+    policy?.definition,
+  );
+  const showFitting = () => settings.showFor(TYPES_OF_TARGET[/** @type {Policy['apply-to']} */ (target.value)]);
+  target.input.oninput = showFitting;
+  showFitting();
   const path = () => at`${list}/${vhost.value}/${name.value || '~'}`;
   const body = () => ({
     pattern: pattern.value,
@@ -91,7 +114,7 @@ function editPolicy(list, policy) {
   });
   /** @returns {Promise<PolicyEffect>} */
   const tryOut = (given = body()) => request('POST', `${path()}/preview`, given);
-  const preview = h('div');
+  const preview = h('div', { class: 'preview' });
   const dialog = formDialog(
     t(policy ? 'policy.edit' : 'policy.add'),
     h(
@@ -119,7 +142,7 @@ function editPolicy(list, policy) {
   );
   dialog.className = 'broad';
   previewWhileTyping(dialog, preview, async () => {
-    if (!pattern.value) return aside(t('policy.preview'));
+    if (!pattern.value) return h('p', { class: 'empty' }, t('policy.preview'));
     if (Object.keys(settings.value).length) return showEffect(await tryOut(), priority.value ?? 0);
     // A policy needs some key; with any that all queues follow the broker can say what matches.
     const { queues, exchanges, objects } = await tryOut({
@@ -159,7 +182,7 @@ function policyList(list, vhosts) {
     { head: 'name', sort: 'name', cell: (it) => [it.name, ' ', vhostNote(it)] },
     { head: 'policy.pattern', cell: (it) => h('code', {}, it.pattern) },
     { head: 'policy.target', cell: (it) => t(`target.${it['apply-to']}`) },
-    { head: 'settings', cell: (it) => saySettings(it.definition) },
+    { head: 'settings', cell: (it) => settingLines(it.definition) },
     numberColumn('policy.priority', 'priority'),
     { head: 'actions', cell: (it) => fileNote(it) || (vhosts.includes(it.vhost) && policyActions(list, it)) },
   ];
@@ -167,7 +190,7 @@ function policyList(list, vhosts) {
     path: () => inChosenVhost(list),
     columns,
     order: '-priority',
-    controls: vhosts.length > 0 && button(t('policy.add'), () => editPolicy(list)),
+    controls: vhosts.length > 0 && addButton('policy.add', () => editPolicy(list)),
     empty: 'policies.none',
   });
 }

@@ -2,14 +2,16 @@
 import { addressOf, goTo, param } from '../core/address.js';
 import { at, read, request, withQuery } from '../core/api.js';
 import { h } from '../core/dom.js';
-import { live } from '../core/live.js';
+import { live, refresh } from '../core/live.js';
 import { sayBytes, sayCount, sayDuration, t } from '../core/words.js';
 import { messageBrowser } from '../messages/browser.js';
 import { routeTester } from '../messages/route-tester.js';
 import { bindingList } from '../parts/bindings.js';
-import { button, facts, heading, section, tabs, tell, vhostNote } from '../parts/blocks.js';
+import { aside, badge, badges, button, facts, heading, linkButton, panel } from '../parts/blocks.js';
+import { section, tabs, tell, vhostNote, withIcon } from '../parts/blocks.js';
 import { flowChart } from '../parts/chart.js';
 import { ADDRESS_COLUMN, CONSUMER_COLUMNS, clientLink } from '../parts/client-columns.js';
+import { featureBadges } from '../parts/features.js';
 import { agreed, deleteButton } from '../parts/forms.js';
 import { sayFeatures, settingTable } from '../parts/settings.js';
 import { numberColumn, pagedList, table, textColumn } from '../parts/table.js';
@@ -34,6 +36,40 @@ async function deletionQuestion(path) {
   return t('queue.delete_question', { name, n, consumers });
 }
 
+/**
+ * @param {string} path
+ * @param {Queue} queue
+ */
+function pauseButton(path, { name, state, paused_by_policy: policy }) {
+  if (policy) return aside(t('queue.paused_by', { name: policy }));
+  /** @type {(verb: string, outcome: TextKey) => Promise<void>} */
+  const send = async (verb, outcome) => {
+    await request('PUT', `${path}/${verb}`);
+    tell(t(outcome, { name }));
+    await refresh();
+  };
+  const pause = async () => {
+    if (await agreed(t('queue.pause_question', { name }), t('queue.pause'), h('p', {}, t('queue.pause_effect'))))
+      await send('pause', 'queue.paused');
+  };
+  return state === 'paused'
+    ? button(withIcon('play', t('queue.resume')), () => send('resume', 'queue.resumed'), { class: 'primary' })
+    : button(withIcon('pause', t('queue.pause')), pause);
+}
+
+const SUMMARY_FIELDS = [
+  'name,type,arguments,effective_policy_definition,state,paused_by_policy,reason,severity,consumers,first_offset,next_offset,segments',
+  'messages_ready,messages_unacknowledged,head_message_age_ms,message_bytes',
+  'messages_delayed,messages_unmatched,message_groups,rule_work_exceeded',
+].join();
+
+/**
+ * @param {Queue} queue
+ * @param {string} key without "x-"
+ */
+const uses = ({ arguments: given, effective_policy_definition: policy = {} }, key) =>
+  `x-${key}` in given || key in policy;
+
 /** @param {Queue} it */
 const summary = (it) => [
   h('p', { class: `note reason ${it.severity}` }, it.reason),
@@ -41,6 +77,10 @@ const summary = (it) => [
     [
       [it.type === 'stream' ? 'messages' : 'waiting', sayCount(it.messages_ready)],
       ['unacked', it.type !== 'stream' && sayCount(it.messages_unacknowledged)],
+      ['queue.delayed', uses(it, 'delayed-retry-type') && sayCount(it.messages_delayed)],
+      ['queue.groups', uses(it, 'group-by') && sayCount(it.message_groups)],
+      ['queue.unmatched', Boolean(it.messages_unmatched) && sayCount(it.messages_unmatched)],
+      ['queue.work_exceeded', Boolean(it.rule_work_exceeded) && sayCount(it.rule_work_exceeded)],
       ['stream.first', it.first_offset],
       ['stream.next', it.next_offset],
       ['stream.segments', it.segments],
@@ -59,6 +99,7 @@ const clients = (it) => [
     table(
       CONSUMER_COLUMNS.filter((column) => column.head !== 'queue'),
       it.consumer_details,
+      'consumers.none',
     ),
   ),
   it.positions &&
@@ -86,16 +127,18 @@ const clients = (it) => [
 /** @param {Queue} it */
 const settings = (it) => [
   settingTable(it),
-  facts([
-    ['type', it.type],
-    ['features', sayFeatures(it)],
-    ['queue.owner', it.owner_pid_details?.name],
-    ['policy', it.policy],
-    ['policy.operator', it.operator_policy],
-    ['queue.persistent', sayCount(it.messages_persistent)],
-    ['queue.paged', sayCount(it.messages_paged_out)],
-    ['memory', sayBytes(it.memory)],
-  ]),
+  panel(
+    facts([
+      ['type', it.type],
+      ['features', sayFeatures(it)],
+      ['queue.owner', it.owner_pid_details?.name],
+      ['policy', it.policy],
+      ['policy.operator', it.operator_policy],
+      ['queue.persistent', sayCount(it.messages_persistent)],
+      ['queue.paged', sayCount(it.messages_paged_out)],
+      ['memory', sayBytes(it.memory)],
+    ]),
+  ),
 ];
 
 /** @type {Column<Held>[]} */
@@ -113,44 +156,48 @@ export default async function () {
   /** @type {Queue} */
   const queue = await read(explained());
   const { vhost, name } = queue;
+  const overview = explained(SUMMARY_FIELDS);
+  const heldList = () => pagedList({ path: () => `${path}/unacked`, columns: HELD_COLUMNS, empty: 'held.none' });
+  const leave = () => goTo(addressOf('queues'));
+  const sections = tabs([
+    queue.may_read && ['messages', 'messages', () => messageBrowser(queue, path)],
+    ['held', 'unacked', () => [h('p', { class: 'faint' }, t('held.about')), heldList()]],
+    ['clients', 'clients', () => live(explained('consumer_details,publishers,positions'), clients)],
+    ['bindings', 'bindings', () => bindingList(`${path}/bindings`, queue.may_write && { vhost, destination: name })],
+    queue.may_send && ['publish', 'publish', () => routeTester({ vhost, exchange: '', key: name })],
+    [
+      'settings',
+      'settings',
+      () => [
+        live(path, settings),
+        queue.may_configure && deleteButton('queue.delete', path, () => deletionQuestion(path), leave),
+      ],
+    ],
+  ]);
+  const isStream = queue.type === 'stream';
   return [
     heading(
       name,
-      vhostNote(queue),
-      h('a', { href: addressOf('map', { vhost, kind: 'queue', first: name, last: name }) }, t('map.show')),
-      queue.may_read && queue.type !== 'stream' && button(t('queue.purge'), () => purge(path), { class: 'danger' }),
-    ),
-    live(
-      explained(
-        'type,first_offset,next_offset,segments,reason,severity,messages_ready,messages_unacknowledged,head_message_age_ms,consumers,message_bytes',
+      badges(
+        badge(queue.type, 'notice'),
+        queue.durable && badge(t('feature.durable')),
+        featureBadges(queue),
+        vhostNote(queue),
       ),
-      summary,
+      linkButton(withIcon('map', t('map.show')), addressOf('map', { vhost, kind: 'queue', first: name, last: name })),
+      queue.may_configure &&
+        !isStream &&
+        !queue.exclusive &&
+        live(overview, (/** @type {Queue} */ it) => pauseButton(path, it)),
+      queue.may_read && !isStream && button(t('queue.purge'), () => purge(path), { class: 'danger' }),
     ),
-    flowChart(path, queue.type === 'stream' ? 'messages' : 'waiting'),
-    tabs([
-      queue.may_read && ['messages', 'messages', () => messageBrowser(queue, path)],
-      [
-        'held',
-        'unacked',
-        () => [h('p', {}, t('held.about')), pagedList({ path: () => `${path}/unacked`, columns: HELD_COLUMNS })],
-      ],
-      ['clients', 'clients', () => live(explained('consumer_details,publishers,positions'), clients)],
-      ['bindings', 'bindings', () => bindingList(`${path}/bindings`, queue.may_write && { vhost, destination: name })],
-      queue.may_send && ['publish', 'publish', () => routeTester({ vhost, exchange: '', key: name })],
-      [
-        'settings',
-        'settings',
-        () => [
-          live(path, settings),
-          queue.may_configure &&
-            deleteButton(
-              'queue.delete',
-              path,
-              () => deletionQuestion(path),
-              () => goTo(addressOf('queues')),
-            ),
-        ],
-      ],
-    ]),
+    live(overview, summary),
+    // The charts are beside or below the tabs, so that the messages are visible without scrolling.
+    h(
+      'div',
+      { class: 'with-side' },
+      h('div', {}, sections),
+      h('div', {}, flowChart(path, isStream ? 'messages' : 'waiting')),
+    ),
   ];
 }

@@ -3,13 +3,15 @@ import { addressOf, goTo, inChosenVhost, param } from '../core/address.js';
 import { at, request, withQuery } from '../core/api.js';
 import { h, patch } from '../core/dom.js';
 import { refreshWith } from '../core/live.js';
-import { vhostNames } from '../core/session.js';
+import { session, vhostNames } from '../core/session.js';
 import { sayBytes, sayCount, sayDuration, t } from '../core/words.js';
-import { aside, badge, bar, button, heading, linkTo, vhostNote } from '../parts/blocks.js';
-import { checkField, selectField, textField } from '../parts/fields.js';
+import { addButton, aside, badge, badges, bar, button, heading, linkTo, vhostNote } from '../parts/blocks.js';
+import { FEATURE_FIELDS, featureBadges } from '../parts/features.js';
+import { checkField, selectField, textField, withKey } from '../parts/fields.js';
 import { blaming, fieldGrid, formDialog, previewWhileTyping } from '../parts/forms.js';
-import { sayFeatures, settingFields } from '../parts/settings.js';
-import { numberColumn, pagedList, rateColumn, textColumn } from '../parts/table.js';
+import { highlightJson } from '../parts/json.js';
+import { settingFields } from '../parts/setting-fields.js';
+import { READY_COLUMN, numberColumn, pagedList, rateColumn, rateTrendColumn, textColumn } from '../parts/table.js';
 import { requireNew } from '../parts/value-fields.js';
 
 /** @type {Column<Queue>[]} */
@@ -21,13 +23,18 @@ const COLUMNS = [
     cell: (it) => [
       linkTo('queue', it),
       ' ',
-      it.type === 'stream' && badge(t('stream')),
       it.trouble && badge(t(`trouble.${it.trouble}`), it.severity),
+      it.state === 'paused' && it.trouble !== 'paused' && badge(t('trouble.paused'), 'notice'),
       ' ',
       vhostNote(it),
     ],
   },
-  { ...numberColumn('waiting', 'messages_ready'), phone: true },
+  {
+    head: 'features',
+    fields: FEATURE_FIELDS,
+    cell: (it) => badges(it.type !== 'classic' && badge(it.type, 'notice'), featureBadges(it)),
+  },
+  READY_COLUMN,
   numberColumn('unacked', 'messages_unacknowledged'),
   {
     ...numberColumn('queue.change', 'change_per_minute', (n = 0) =>
@@ -36,7 +43,7 @@ const COLUMNS = [
     phone: true,
   },
   numberColumn('queue.oldest', 'head_message_age_ms', sayDuration),
-  rateColumn('in', 'publish'),
+  rateTrendColumn('in', 'publish'),
   rateColumn('out', 'deliver_get'),
   numberColumn('consumers', 'consumers'),
   rateColumn('acked', 'ack', true),
@@ -45,7 +52,8 @@ const COLUMNS = [
   numberColumn('memory', 'memory', sayBytes, true),
   textColumn('type', 'type', true),
   textColumn('policy', 'policy', true),
-  { head: 'features', optional: true, sort: 'durable,auto_delete,exclusive', cell: sayFeatures },
+  numberColumn('queue.delayed', 'messages_delayed', sayCount, true),
+  numberColumn('queue.groups', 'message_groups', sayCount, true),
 ];
 
 /** @param {string[]} vhosts */
@@ -53,23 +61,35 @@ function addQueue(vhosts) {
   const name = textField('name', { required: true, maxlength: 255 });
   const vhost = selectField('vhost', vhosts);
   const type = selectField('type', [['', t('queue.usual_type')], 'classic', 'quorum', 'stream']);
-  const durable = checkField('field.durable', true);
-  const autoDelete = checkField('queue.auto_delete');
-  const settings = settingFields('x-', () => vhost.value);
+  withKey('x-queue-type', type);
+  const durable = withKey('durable', checkField('field.durable', true, t('field.durable_hint')));
+  const autoDelete = withKey('auto_delete', checkField('queue.auto_delete', false, t('queue.auto_delete_hint')));
+  const flags = fieldGrid(durable, autoDelete);
+  const settings = settingFields('argument', () => vhost.value);
   const all = () => ({ ...settings.value, ...(type.value && { 'x-queue-type': type.value }) });
-  const showFitting = () => settings.showFor(type.value === 'stream' ? 'streams' : 'queues');
-  type.input.oninput = showFitting;
+  const showFitting = () => {
+    // Quorum queues and streams are always durable, and never auto-delete.
+    flags.hidden = type.value === 'quorum' || type.value === 'stream';
+    const usual = session.vhosts.find((it) => it.name === vhost.value)?.default_queue_type ?? '';
+    const usualApplies = durable.value && !autoDelete.value && ['quorum', 'stream'].includes(usual);
+    settings.showFor([type.value || (usualApplies ? usual : 'classic')]);
+  };
+  for (const { input } of [vhost, type, durable, autoDelete]) input.oninput = showFitting;
   showFitting();
   const preview = h('div');
   const dialog = formDialog(
     t('queue.add'),
-    [fieldGrid(name, vhost, type, durable, autoDelete), settings.node, preview],
+    [fieldGrid(name, vhost, type), flags, settings.node, preview],
     t('add'),
     async () => {
       const path = at`queues/${vhost.value}/${name.value}`;
       await requireNew(name, path);
       await blaming(
-        request('PUT', path, { durable: durable.value, auto_delete: autoDelete.value, arguments: all() }),
+        request('PUT', path, {
+          durable: flags.hidden || durable.value,
+          auto_delete: !flags.hidden && autoDelete.value,
+          arguments: all(),
+        }),
         ...settings.suspects,
         [/name|refused/, name],
       );
@@ -77,7 +97,10 @@ function addQueue(vhosts) {
       return t('added', { name: name.value });
     },
   );
-  previewWhileTyping(dialog, preview, () => [aside(t('queue.arguments')), h('pre', {}, JSON.stringify(all()))]);
+  previewWhileTyping(dialog, preview, () => [
+    aside(t('queue.arguments')),
+    h('pre', {}, highlightJson(JSON.stringify(all()))),
+  ]);
 }
 
 function quickFilters() {
@@ -103,11 +126,11 @@ function quickFilters() {
 export default function () {
   const vhosts = vhostNames((it) => it.may_declare);
   return [
-    heading(t('queues'), vhosts.length > 0 && button(t('queue.add'), () => addQueue(vhosts))),
+    heading(t('queues'), vhosts.length > 0 && addButton('queue.add', () => addQueue(vhosts))),
     pagedList({
       path: () => withQuery(inChosenVhost('queues'), { only: param('only') }),
       columns: COLUMNS,
-      fields: 'vhost,type,trouble,severity',
+      fields: 'name,vhost,state,trouble,severity',
       order: '-attention',
       controls: quickFilters(),
       empty: 'queues.none',

@@ -3,4 +3,4 @@ import { t } from '../core/words.js';
 import { routeTester } from '../messages/route-tester.js';
 import { heading } from '../parts/blocks.js';
 
-export default () => [heading(t('route')), h('p', {}, t('route.about')), routeTester()];
+export default () => [heading(t('route')), h('p', { class: 'faint' }, t('route.about')), routeTester()];

@@ -4,8 +4,8 @@ import { h } from '../core/dom.js';
 import { refresh } from '../core/live.js';
 import { governedVhosts } from '../core/session.js';
 import { t } from '../core/words.js';
-import { aside, badge, bar, button, fileNote, heading, vhostNote } from '../parts/blocks.js';
-import { checkField, selectField, textField } from '../parts/fields.js';
+import { addButton, aside, badge, bar, button, fileNote, heading, vhostNote } from '../parts/blocks.js';
+import { checkField, selectField, textField, withKey } from '../parts/fields.js';
 import { blaming, deleteButton, fieldGrid, formDialog } from '../parts/forms.js';
 import { numberColumn, pagedList } from '../parts/table.js';
 import { jsonField, requireNew } from '../parts/value-fields.js';
@@ -16,9 +16,9 @@ import { jsonField, requireNew } from '../parts/value-fields.js';
  */
 function endFields(side, given) {
   const value = (/** @type {string} */ key) => [given[`${side}-${key}`] ?? ''].flat().join(' ');
-  const uri = textField('shovel.uri', { value: value('uri') }, t('shovel.uri_hint'));
+  const uri = withKey(`${side}-uri`, textField('shovel.uri', { value: value('uri') }, t('shovel.uri_hint')));
   const kind = selectField(
-    'binding.kind',
+    'type',
     [
       ['queue', t('queue')],
       ['exchange', t('exchange')],
@@ -26,15 +26,24 @@ function endFields(side, given) {
     `${side}-exchange` in given ? 'exchange' : 'queue',
   );
   const name = textField('shovel.end', { value: value('queue') || value('exchange'), required: side === 'src' });
-  const key = textField('key', { value: value('exchange-key') });
+  withKey(`${side}-queue, ${side}-exchange`, name);
+  const key = withKey(`${side}-exchange-key`, textField('key', { value: value('exchange-key') }));
+  const showFitting = () => (key.node.hidden = kind.value === 'queue' && !value('exchange-key'));
+  kind.input.oninput = showFitting;
+  showFitting();
   return {
-    node: h('fieldset', {}, h('legend', {}, t(side === 'src' ? 'from' : 'to')), fieldGrid(uri, kind, name, key)),
+    node: h(
+      'fieldset',
+      {},
+      h('legend', {}, t(side === 'src' ? 'shovel.source' : 'shovel.destination')),
+      fieldGrid(uri, kind, name, key),
+    ),
     uri,
     /** @param {string} vhost */
     keys: (vhost) => ({
       [`${side}-uri`]: uri.value.trim() ? uri.value.trim().split(/\s+/) : at`amqp:///${vhost}`,
       ...((name.value || kind.value === 'exchange') && { [`${side}-${kind.value}`]: name.value }),
-      ...(key.value && { [`${side}-exchange-key`]: key.value }),
+      ...(!key.node.hidden && key.value && { [`${side}-exchange-key`]: key.value }),
     }),
   };
 }
@@ -46,7 +55,7 @@ async function editShovel(shovel) {
   const path = () => at`parameters/shovel/${vhost.value}/${name.value}`;
   const { 'src-delete-after': until = 'never', ...given } = shovel ? (await read(path())).value : {};
   const [from, to] = [endFields('src', given), endFields('dest', given)];
-  const once = checkField('shovel.once', until === 'queue-length');
+  const once = withKey('src-delete-after', checkField('shovel.once', until === 'queue-length'));
   const others = jsonField(
     'setting.others',
     Object.fromEntries(Object.entries(given).filter(([key]) => !/-(uri|queue|exchange|exchange-key)$/.test(key))),
@@ -92,15 +101,15 @@ const COLUMNS = [
   {
     head: 'state',
     sort: 'state',
-    cell: (it) => [badge(t(`state.${it.state}`), it.reason ? 'warning' : 'none'), ' ', it.reason],
+    cell: (it) => [badge(t(`state.${it.state}`), it.reason ? 'warning' : 'done'), ' ', it.reason],
   },
-  { head: 'from', cell: (it) => [it.src_queue ?? it.src_exchange, ' ', aside(it.src_uri)] },
-  { head: 'to', cell: (it) => [it.dest_queue ?? it.dest_exchange, ' ', aside(it.dest_uri)] },
+  { head: 'shovel.source', cell: (it) => [it.src_queue ?? it.src_exchange, ' ', aside(it.src_uri)] },
+  { head: 'shovel.destination', cell: (it) => [it.dest_queue ?? it.dest_exchange, ' ', aside(it.dest_uri)] },
   numberColumn('shovel.moved', 'forwarded'),
   { head: 'actions', cell: (it) => governedVhosts().includes(it.vhost) && shovelActions(it) },
 ];
 
 export default () => [
-  heading(t('shovels'), governedVhosts().length > 0 && button(t('shovel.add'), () => editShovel())),
+  heading(t('shovels'), governedVhosts().length > 0 && addButton('shovel.add', () => editShovel())),
   pagedList({ path: () => inChosenVhost('shovels'), columns: COLUMNS, empty: 'shovels.none' }),
 ];

@@ -4,7 +4,7 @@ import { fill, h } from '../core/dom.js';
 import { live } from '../core/live.js';
 import { session, vhostNames } from '../core/session.js';
 import { t, yesOrNo } from '../core/words.js';
-import { button, facts, fileNote, heading, tabs } from '../parts/blocks.js';
+import { button, facts, fileNote, heading, panel, tabs } from '../parts/blocks.js';
 import { checkField, selectField, textField } from '../parts/fields.js';
 import { deleteButton, fieldGrid, form, formDialog } from '../parts/forms.js';
 import { limitList, permissionTabs } from '../parts/permissions.js';
@@ -94,10 +94,12 @@ export default async function () {
       ],
     ),
     live(`${path}?explain=true&columns=tags,has_password`, (/** @type {User} */ it) =>
-      facts([
-        ['tags', it.tags.join(', ')],
-        ['user.has_password', yesOrNo(it.has_password)],
-      ]),
+      panel(
+        facts([
+          ['tags', it.tags.join(', ')],
+          ['user.has_password', yesOrNo(it.has_password)],
+        ]),
+      ),
     ),
     tabs([
       ...permissionTabs(path, { user: name }),

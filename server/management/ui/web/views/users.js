@@ -2,7 +2,7 @@ import { at, request } from '../core/api.js';
 import { h } from '../core/dom.js';
 import { vhostNames } from '../core/session.js';
 import { t, yesOrNo } from '../core/words.js';
-import { badge, button, folded, heading, linkTo } from '../parts/blocks.js';
+import { addButton, badge, badges, folded, heading, linkTo } from '../parts/blocks.js';
 import { linkList } from '../parts/client-columns.js';
 import { makeField, selectField, textField } from '../parts/fields.js';
 import { blaming, fieldGrid, formDialog } from '../parts/forms.js';
@@ -69,7 +69,7 @@ function addUser() {
 /** @type {Column<User>[]} */
 const COLUMNS = [
   { head: 'name', sort: 'name', cell: (it) => linkTo('user', it) },
-  { head: 'tags', sort: 'tags', cell: (it) => it.tags.join(', ') },
+  { head: 'tags', sort: 'tags', cell: (it) => badges(it.tags.map((tag) => badge(tag, 'notice'))) },
   {
     head: 'vhosts',
     sort: 'vhosts',
@@ -79,6 +79,6 @@ const COLUMNS = [
 ];
 
 export default () => [
-  heading(t('users'), button(t('user.add'), addUser)),
+  heading(t('users'), addButton('user.add', addUser)),
   pagedList({ path: () => 'users', columns: COLUMNS, fields: 'has_password' }),
 ];

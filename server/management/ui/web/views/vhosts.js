@@ -1,7 +1,7 @@
 import { hasTag } from '../core/session.js';
 import { t } from '../core/words.js';
-import { aside, button, heading, linkTo } from '../parts/blocks.js';
-import { numberColumn, pagedList, rateColumn, textColumn } from '../parts/table.js';
+import { addButton, aside, heading, linkTo } from '../parts/blocks.js';
+import { READY_COLUMN, numberColumn, pagedList, rateColumn, rateTrendColumn, textColumn } from '../parts/table.js';
 import { editVhost } from '../parts/vhost-form.js';
 
 /** @type {Column<Vhost>[]} */
@@ -13,13 +13,13 @@ const COLUMNS = [
     cell: (it) => [linkTo('vhost', it), ' ', aside(it.tags.join(', '))],
   },
   textColumn('description', 'description'),
-  { ...numberColumn('waiting', 'messages_ready'), phone: true },
+  READY_COLUMN,
   numberColumn('unacked', 'messages_unacknowledged'),
-  rateColumn('in', 'publish'),
+  rateTrendColumn('in', 'publish'),
   rateColumn('out', 'deliver_get'),
 ];
 
 export default () => [
-  heading(t('vhosts'), hasTag('administrator') && button(t('vhost.add'), () => editVhost())),
+  heading(t('vhosts'), hasTag('administrator') && addButton('vhost.add', () => editVhost())),
   pagedList({ path: () => 'vhosts', columns: COLUMNS, fields: 'tags' }),
 ];
