@@ -84,7 +84,7 @@ void print_directions(const Sandbox& sandbox, const std::optional<Url>& ui) {
     const std::string root = ui->shown() + (ui->path.ends_with('/') ? "#/" : "/#/");
     const std::string vhost = percent_encode(sandbox.vhost);
     print_out("  Overview  {}?in={}\n", root, vhost);
-    print_out("  Map       {}map?vhost={}\n", root, vhost);
+    print_out("  Map       {}map?in={}\n", root, vhost);
     print_out("  Rules     {}exchange?vhost={}&name=risk\n\n", root, vhost);
   }
   print_out("{}\nPress Ctrl+C to end the demo and delete the vhost.\n", shop_tour());

@@ -74,7 +74,7 @@ std::string_view shop_definitions() {
 std::span<const Feed> shop_feeds() {
   static constexpr std::string_view kOrder =
       R"({"order":%n%,"customer":"%ada|bob|chen|dana|emil|fay%","total":%8-800%,)"
-      R"("country":"%DE|DE|FR|FR|US|JP%","shipping":"%standard|standard|express%",)"
+      R"("country":"%DE|DE|FR|FR|US|JP%","express":%false|false|true%,)"
       R"("tags":["%new|returning|returning|vip%"],)"
       R"("items":[{"sku":"SKU-%100-140%","count":%1-4%}]})";
   static constexpr std::string_view kPayment = R"({"order":%n%,"amount":%8-800%,"card":"valid"})";
@@ -111,8 +111,8 @@ std::span<const Worker> shop_workers() {
       {"warehouse", "stock.reserve"},
       {"warehouse", "stock.reorder"},
       {"invoice-renderer", "invoices.pdf", Worker::kNeverAcks},
-      {"courier", "shipping.labels", 0, "", false, "body.shipping = 'express'"},
-      {"post-office", "shipping.labels", 0, "", false, "body.shipping <> 'express'"},
+      {"courier", "shipping.labels", 0, "", false, "body.express"},
+      {"post-office", "shipping.labels", 0, "", false, "NOT body.express"},
       {"risk-desk", "risk.review"},
       {"risk-desk", "risk.export"},
       {"risk-desk", "risk.vip"},
