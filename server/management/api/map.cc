@@ -8,6 +8,8 @@
 
 #include <boost/algorithm/string/predicate.hpp>
 
+#include "config/model/router_binding.h"
+#include "protocol/utf8.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/diagnosis/flow_map.h"
 #include "server/management/diagnosis/queue_diagnosis.h"
@@ -27,12 +29,18 @@ class FlowMapBuilder {
     std::erase_if(connections_, [&](const ConnectionState& it) {
       return it.vhost != call["vhost"] || !call.sees(it);
     });
-    add_exchanges(exchange_rows(call.node, {call["vhost"]}));
+    const std::vector<ListedExchange> exchanges = exchange_rows(call.node, {call["vhost"]});
+    add_exchanges(exchanges);
     for (const QueueRow& queue : queues_) add_queue(queue);
+    for (const ListedExchange& it : exchanges)
+      connect({kQueue, it.spec.router.control_queue}, {kExchange, it.definition.name}, kControl,
+              {1, ""});
     for (const ListedBinding& it : binding_rows(call.node, {call["vhost"]})) {
       if (!it.source.empty())
         connect({kExchange, it.source}, {it.to_exchange ? kExchange : kQueue, it.destination},
-                kBinding, {1, it.routing_key});
+                kBinding,
+                {1, it.routing_key, 0, true,
+                 routers_.contains(it.source) ? rule_in(it.arguments) : ""});
     }
     for (const ConnectionState& connection : connections_) {
       for (const ChannelState& channel : connection.channels) add_publisher(connection, channel);
@@ -54,6 +62,15 @@ class FlowMapBuilder {
   using enum FlowMap::Kind;
   using enum FlowMap::Way;
 
+  // A rule can have 8 KiB, which is more than a label or a tooltip can show.
+  static std::string rule_in(std::string_view arguments) {
+    constexpr std::size_t kRuleBytesShown = 300;
+    const auto value = protocol::FieldTable(arguments).find(config::kRuleArgument);
+    const std::string_view rule = value ? value->string().value_or("") : "";
+    const std::size_t end = protocol::utf8_cut(rule, kRuleBytesShown);
+    return std::string(rule.substr(0, end)) + (end < rule.size() ? "…" : "");
+  }
+
   void connect(const FlowMap::Key& from, const FlowMap::Key& to, FlowMap::Way way,
                const FlowMap::Line& line) {
     // An alternate exchange or a dead-letter exchange may not exist.
@@ -67,6 +84,7 @@ class FlowMapBuilder {
     for (const ListedExchange& it : exchanges) {
       FlowMap::Box& box = map.boxes[{kExchange, it.definition.name}];
       box.detail = it.definition.type;
+      if (it.spec.counters) routers_.insert(it.definition.name);
       box.in = std::max(history_.of(it).rate(Count::kPublish), 0.0);
     }
     for (const ListedExchange& it : exchanges) {
@@ -124,7 +142,8 @@ class FlowMapBuilder {
                                  history_.of(*row.connection, *row.channel).rate(delivered));
     connect(
         {kQueue, row.queue->name()}, client, kConsumes,
-        {1, "", rate, row.queue->state.depth.consumers == 1 || row.channel->consumers.size() == 1});
+        {1, "", rate, row.queue->state.depth.consumers == 1 || row.channel->consumers.size() == 1,
+         rule_in(row.consumer->arguments)});
   }
 
   const History& history_;
@@ -132,12 +151,14 @@ class FlowMapBuilder {
   const QueueRows queues_;
   const std::unordered_map<QueueId, const QueueRow*> by_id_ = queues_.by_id();
   std::set<FlowMap::Key> sources_, targets_;
+  std::set<std::string> routers_;  // other exchanges ignore x-rule
   // The default exchange routes to every queue. The map shows that only for the queues in this set,
   // which are known to get messages from it.
   std::set<std::string> by_name_;
 };
 
 HttpResponse get_map(Call& call) {
+  constexpr std::size_t kUngroupedBoxesMax = 60;
   constexpr std::size_t kBoxesOfAKind = 16;
   const std::string text = call.query("q"), kind = call.query("kind"), first = call.query("first"),
                     last = call.query("last");
@@ -150,13 +171,13 @@ HttpResponse get_map(Call& call) {
   };
   FlowMap map = FlowMapBuilder(call).map;
   if (!kind.empty() || !text.empty()) map.focus(chosen);
-  map.group(kBoxesOfAKind, chosen);
+  if (map.boxes.size() > kUngroupedBoxesMax) map.group(kBoxesOfAKind, chosen);
   return call.object([&](JsonWriter& out) {
     out.objects("boxes", map.boxes, [&](const auto& one) {
       const auto& [key, box] = one;
       out.field("kind", kind_of(key))
           .field("name", key.second)
-          .field("last", box.last)
+          .field("last", box.members > 1 ? box.last : key.second)
           .field("members", box.members)
           .field("chosen", chosen(key));
       out.field("detail", box.detail)
@@ -171,6 +192,7 @@ HttpResponse get_map(Call& call) {
       out.field("way", FlowMap::kWays[static_cast<std::size_t>(way)])
           .field("count", line.count)
           .field("key", line.key)
+          .field("rule", line.rule)
           .field("rate", std::round(line.rate * 10) / 10)
           .field("exact", line.exact);
     });

@@ -19,8 +19,16 @@ namespace leveret::server {
 struct FlowMap {
   enum class Kind : std::uint8_t { kPublisher, kExchange, kQueue, kConsumer };
   static constexpr std::array kKinds{"publisher", "exchange", "queue", "consumer"};
-  enum class Way : std::uint8_t { kPublishes, kBinding, kAlternate, kDeadLetter, kConsumes };
-  static constexpr std::array kWays{"publishes", "binding", "alternate", "dead_letter", "consumes"};
+  enum class Way : std::uint8_t {
+    kPublishes,
+    kBinding,
+    kAlternate,
+    kDeadLetter,
+    kConsumes,
+    kControl
+  };
+  static constexpr std::array kWays{"publishes",   "binding",  "alternate",
+                                    "dead_letter", "consumes", "control"};
 
   using Key = std::pair<Kind, std::string>;
   // One object, or a group of objects with names from the name in its key up to `last`.
@@ -36,11 +44,12 @@ struct FlowMap {
     std::uint64_t count = 0;
     std::string key;  // of the first binding
     double rate = 0;
-    bool exact = true;  // else the rate is an upper bound
+    bool exact = true;      // else the rate is an upper bound
+    std::string rule = {};  // of the first binding or consumer
 
     void operator+=(const Line& other) {
       *this = {count + other.count, count == 0 ? other.key : key, rate + other.rate,
-               exact && other.exact};
+               exact && other.exact, count == 0 ? other.rule : rule};
     }
   };
 
