@@ -247,7 +247,7 @@ pageTest('a policy says while it is typed that it loses, or what it would drop',
   await it.visit('policies');
   await it.press('Add a policy');
   await it.type({ Name: 'short', Pattern: '^orders', Priority: '1', 'Max length': '10' });
-  await it.sees('None of them will change, because orders-dead has priority 5 and this policy has 1.');
+  await it.sees('Nothing will change, because the policy orders-dead has priority 5 and this policy has 1.');
   await it.type({ Priority: '9' });
   await it.sees('Matches 2 queues, of which 2 will change.');
   await it.sees(/^15 messages will be dropped immediately.$/);

@@ -40,9 +40,9 @@ const MENU = [
       { title: 'users', icon: 'user', views: ['users', 'user'], tag: 'administrator' },
       { title: 'vhosts', icon: 'vhost', views: ['vhosts', 'vhost'] },
       { title: 'definitions', icon: 'definitions', views: ['definitions'], tag: 'administrator' },
-      { title: 'manual', icon: 'manual', views: ['manual'] },
     ],
   ],
+  ['menu.help', [{ title: 'manual', icon: 'manual', views: ['manual'] }]],
 ];
 
 /**

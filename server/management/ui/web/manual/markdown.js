@@ -130,6 +130,7 @@ function takeBlock(lines, resolve) {
  * @returns {Content}
  */
 function blocks(lines, resolve) {
+  /** @type {Content[]} */
   const content = [];
   while (lines.length) content.push(takeBlock(lines, resolve));
   return content;

@@ -34,7 +34,11 @@ const COLUMNS = [
     fields: FEATURE_FIELDS,
     cell: (it) => badges(it.type !== 'classic' && badge(it.type, 'notice'), featureBadges(it)),
   },
-  READY_COLUMN,
+  {
+    ...READY_COLUMN,
+    // A stream keeps messages after they are consumed, so they are no backlog.
+    cell: (it) => (it.type === 'stream' ? aside(t('stream.stored', { n: it.messages_ready })) : READY_COLUMN.cell(it)),
+  },
   numberColumn('unacked', 'messages_unacknowledged'),
   {
     ...numberColumn('queue.change', 'change_per_minute', (n = 0) =>
@@ -130,7 +134,7 @@ export default function () {
     pagedList({
       path: () => withQuery(inChosenVhost('queues'), { only: param('only') }),
       columns: COLUMNS,
-      fields: 'name,vhost,state,trouble,severity',
+      fields: 'name,vhost,type,state,trouble,severity',
       order: '-attention',
       controls: quickFilters(),
       empty: 'queues.none',
