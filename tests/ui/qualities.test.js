@@ -75,13 +75,13 @@ async function allPlaces({ api }, { queue, exchange, key, user, vhost }) {
   const channel = (await api('GET', 'channels')).find((one) => one.consumer_count);
   return [
     ...LISTS.map((view) => [view, view === 'route' ? { exchange, key } : {}]),
+    ['manual', { name: 'management-ui' }],
     ['queue', { vhost: '/', name: queue }],
     ['exchange', { vhost: '/', name: exchange }],
     ['client', { name: channel.connection_details.name }],
     ['channel', { name: channel.name }],
     ['user', { name: user }],
     ['vhost', { name: vhost }],
-    ['manual', { name: 'management-ui' }],
   ];
 }
 

@@ -109,7 +109,7 @@ const about = () => [
   h('p', {}, h('a', { href: 'dygraph-licence.txt' }, t('node.licence'))),
 ];
 
-const BYTE_KEYS = /(bytes|_size|memory|watermark|frame_max|disk_free_limit)$/;
+const BYTE_KEYS = /(bytes|_size|memory|watermark|buffer|budget|max_body|frame_max|disk_free_limit)$/;
 
 /**
  * Sizes and durations get a unit. The key says which they are.
@@ -117,9 +117,9 @@ const BYTE_KEYS = /(bytes|_size|memory|watermark|frame_max|disk_free_limit)$/;
  * @param {unknown} value
  */
 function sayConfigured(key, value) {
-  if (value === null) return t('unset');
+  if (value === null || value === '') return t('unset');
+  if (typeof value === 'string' && /^[1-9]\d*ms$/.test(value)) return spellDuration(parseInt(value));
   if (typeof value !== 'number' || value <= 0) return sayValue(value);
-  if (key.endsWith('_ms')) return spellDuration(value);
   return BYTE_KEYS.test(key) && value >= 1000
     ? `${sayBytes(value)} (${t('spelled.bytes', { n: value })})`
     : String(value);
