@@ -1,0 +1,79 @@
+// The next steps that a finding offers, as buttons.
+import { addressOf } from '../core/address.js';
+import { at, request } from '../core/api.js';
+import { refresh } from '../core/live.js';
+import { hasTag } from '../core/session.js';
+import { t } from '../core/words.js';
+import { button, linkButton, tell } from '../parts/blocks.js';
+
+/** @type {(label: TextKey, view: string, params?: Params) => Content} */
+const open = (label, view, params) => linkButton(t(label), addressOf(view, params));
+
+/**
+ * Opens the route tester, which asks at once.
+ * @param {string} vhost
+ * @param {string} exchange
+ * @param {string} [key]
+ */
+export const routeAddress = (vhost, exchange, key) => addressOf('route', { vhost, exchange, key });
+
+/** @param {Named} queue */
+async function resume({ vhost, name }) {
+  await request('PUT', at`queues/${vhost}/${name}/resume`);
+  tell(t('step.resumed', { name }));
+  await refresh();
+}
+
+/** @param {FullFinding} it */
+function queueSteps(it) {
+  const { vhost, name } = it;
+  /** @type {(label: TextKey, tab: string) => Content} */
+  const tab = (label, which) => open(label, 'queue', { vhost, name, tab: which });
+  const consumer = it.connection && open('step.consumer', 'client', { name: it.connection });
+  switch (it.trouble) {
+    case 'dead_letters_lost':
+      return linkButton(t('step.route'), routeAddress(vhost, it.exchange ?? '', it.routing_key));
+    case 'full':
+    case 'expired':
+    case 'rejected':
+    case 'delivery_limit':
+    case 'undeliverable':
+      return [consumer, tab('step.settings', 'settings')];
+    case 'paused':
+      return it.policy ? open('step.policies', 'policies') : button(t('step.resume'), () => resume(it));
+    case 'dead_letters':
+      return tab('step.replay', 'messages');
+    case 'no_consumer':
+      return tab('step.browse', 'messages');
+    default:
+      return consumer || tab('step.consumers', 'clients');
+  }
+}
+
+/** @param {FullFinding} it */
+function nodeStep(it) {
+  if (/^(memory|disk)/.test(it.trouble)) return open('step.largest', 'queues', { in: '', sort: '-messages_ready' });
+  if (it.trouble === 'files_near') return open('step.connections', 'clients');
+  return hasTag('monitoring') && open('step.node', 'node');
+}
+
+/** @param {FullFinding} it */
+function clientStep(it) {
+  if (it.trouble === 'flapping' && hasTag('administrator'))
+    return open('step.log', 'node', { tab: 'log', filter: 'connection' });
+  return open('step.connections', 'clients', { sort: it.trouble === 'blocked' ? 'state' : '-connected_at' });
+}
+
+/**
+ * @param {FullFinding} it
+ * @returns {Content}
+ */
+export function nextSteps(it) {
+  const { vhost, name } = it;
+  if (it.kind === 'queue') return queueSteps(it);
+  if (it.kind === 'node') return nodeStep(it);
+  if (it.kind === 'client') return clientStep(it);
+  if (it.kind === 'shovel') return open('step.shovels', 'shovels');
+  if (it.trouble === 'costly_rule') return open('step.rules', 'exchange', { vhost, name });
+  return linkButton(t('step.route'), routeAddress(vhost, name, it.unroutable_keys?.[0]?.routing_key));
+}
