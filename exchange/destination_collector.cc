@@ -17,6 +17,7 @@ void DestinationCollector::begin(std::vector<QueueId>* queues) {
   seen_.clear();
   visited_.clear();
   to_ask_.clear();
+  events_.clear();
 }
 
 void DestinationCollector::add(const DestinationSet& set) {
@@ -25,7 +26,7 @@ void DestinationCollector::add(const DestinationSet& set) {
   set.for_each([this, first](const Destination& destination) {
     ++given_;
     if (destination.is_exchange()) {
-      visit_exchange(destination.exchange_slot());
+      forward_to(destination.exchange_slot());
     } else if (first || first_sight(destination.queue_id())) {
       queues_->push_back(destination.queue_id());
     }
@@ -35,7 +36,7 @@ void DestinationCollector::add(const DestinationSet& set) {
 void DestinationCollector::add(const Destination& destination) {
   if (!destination.is_exchange()) return add_queue(destination.queue_id());
   ++given_;
-  visit_exchange(destination.exchange_slot());
+  forward_to(destination.exchange_slot());
 }
 
 void DestinationCollector::add_queue(QueueId id) {
@@ -45,6 +46,12 @@ void DestinationCollector::add_queue(QueueId id) {
 
 void DestinationCollector::visit_exchange(ExchangeSlot slot) {
   if (visited_.insert(slot)) to_ask_.push_back(slot);
+}
+
+void DestinationCollector::forward_to(ExchangeSlot slot) {
+  if (!visited_.insert(slot)) return;
+  to_ask_.push_back(slot);
+  note({slot, RouteEvent::Kind::kForwarded});
 }
 
 std::optional<ExchangeSlot> DestinationCollector::next_exchange() {

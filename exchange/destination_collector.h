@@ -7,6 +7,7 @@
 
 #include "exchange/destination_set.h"
 #include "exchange/persistent/epoch_set.h"
+#include "exchange/route_event.h"
 
 namespace leveret::exchange {
 
@@ -22,11 +23,15 @@ class DestinationCollector {
   void add_queue(QueueId id);
   // Asks an exchange later, unless that has been said already.
   void visit_exchange(ExchangeSlot slot);
+  // As visit_exchange(), for an exchange that gets the message from another one.
+  void forward_to(ExchangeSlot slot);
+  void note(RouteEvent event) { events_.push_back(event); }
 
   // The next exchange to ask; empty when all were asked.
   std::optional<ExchangeSlot> next_exchange();
   // Destinations given so far, repeated ones counted again.
   std::size_t given() const { return given_; }
+  const RouteEvents& events() const { return events_; }
 
  private:
   struct HashOfQueue {
@@ -44,6 +49,7 @@ class DestinationCollector {
   EpochSet<QueueId, HashOfQueue> seen_;
   EpochSet<ExchangeSlot, HashOfSlot> visited_;
   std::vector<ExchangeSlot> to_ask_;
+  RouteEvents events_;
 };
 
 }  // namespace leveret::exchange

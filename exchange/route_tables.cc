@@ -5,12 +5,24 @@
 #include "exchange/delayed.h"
 
 namespace leveret::exchange {
+namespace {
+
+// Rules and deduplication drop messages on purpose. A history keeps them for later bindings, and
+// MQTT clients publish whether or not anybody has subscribed.
+bool is_filter_type(ExchangeType type) {
+  return type == ExchangeType::kRouter || type == ExchangeType::kMessageDeduplication ||
+         type == ExchangeType::kRecentHistory || type == ExchangeType::kMqttTopic;
+}
+
+}  // namespace
 
 Exchange::Exchange(const ExchangeSpec& spec)
     : info{spec.type, spec.internal, routing_type(spec) == ExchangeType::kRoutingSlip},
       matcher(make_matcher(spec)),
       delay_queue(spec.delay_queue),
-      history(spec.history) {
+      history(spec.history),
+      name(spec.name),
+      is_filter(is_filter_type(routing_type(spec))) {
   set_alternate(spec.alternate_exchange);
 }
 
@@ -20,10 +32,12 @@ Exchange::Exchange(const Exchange& other)
       alternate(other.alternate),
       matcher(other.matcher->clone()),
       delay_queue(other.delay_queue),
-      history(other.history) {}
+      history(other.history),
+      name(other.name),
+      is_filter(other.is_filter) {}
 
-void Exchange::set_alternate(const std::optional<std::string>& name) {
-  alternate = SharedString(name.value_or(std::string()));
+void Exchange::set_alternate(const std::optional<std::string>& exchange) {
+  alternate = SharedString(exchange.value_or(std::string()));
 }
 
 const Exchange* RouteTables::find_exchange(std::string_view name) const {

@@ -30,7 +30,7 @@ class Exchange : public RefCounted {
   // Costs O(1): the bindings are shared until one of the two changes.
   Exchange(const Exchange& other);
 
-  void set_alternate(const std::optional<std::string>& name);
+  void set_alternate(const std::optional<std::string>& exchange);
 
   ExchangeInfo info;
   // Where a message goes that no binding takes; empty for nowhere.
@@ -40,6 +40,9 @@ class Exchange : public RefCounted {
   std::optional<QueueId> delay_queue;
   // Where it remembers messages; null but in an x-recent-history.
   std::shared_ptr<History> history;
+  SharedString name;
+  // A message that matches no binding here is normal, and not a sign of a mistake.
+  bool is_filter = false;
 };
 
 inline void intrusive_ptr_add_ref(const Exchange* exchange) {

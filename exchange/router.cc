@@ -18,7 +18,7 @@ enum class Alternates : std::uint8_t { kFollowed, kIgnored };
 bool visit_alternate(const RouteTables& tables, const Exchange& exchange, MatchContext& context) {
   if (exchange.alternate.empty()) return false;
   const ExchangeSlot* alternate = tables.exchange_slots.find(exchange.alternate.view());
-  if (alternate != nullptr) context.found.visit_exchange(*alternate);
+  if (alternate != nullptr) context.found.forward_to(*alternate);
   return alternate != nullptr;
 }
 
@@ -48,9 +48,10 @@ RouteOutcome ask_exchanges(const RouteTables& tables, const RouteRequest& reques
     if (exchange.matcher->looks_beyond_keys()) outcome.cacheable = false;
     // A destination that other exchanges gave already counts: the bindings took the message.
     if (context.found.given() != given_before || alternates == Alternates::kIgnored) continue;
-    if (!visit_alternate(tables, exchange, context) && !request.probe) {
-      exchange.matcher->note_unroutable();
-    }
+    if (visit_alternate(tables, exchange, context)) continue;
+    using enum RouteEvent::Kind;
+    context.found.note({*slot, exchange.is_filter ? kFiltered : kUnmatched});
+    if (!request.probe) exchange.matcher->note_unroutable();
   }
   outcome.took_slip_step = std::exchange(context.took_slip_step, false);
   return outcome;
@@ -88,7 +89,9 @@ void divert(const RouteTables& tables, ExchangeSlot start, MatchContext& context
   context.found.visit_exchange(start);
   context.found.next_exchange();
   const Exchange& exchange = **tables.exchanges.find(start);
-  if (!visit_alternate(tables, exchange, context)) exchange.matcher->note_unroutable();
+  if (visit_alternate(tables, exchange, context)) return;
+  context.found.note({start, RouteEvent::Kind::kUnmatched});
+  exchange.matcher->note_unroutable();
 }
 
 // Undoes what the exchanges on its way have noted of a message that is not routed after all.
@@ -117,6 +120,10 @@ std::shared_ptr<DeduplicationClaims> Router::take_claims() {
   return std::move(context_->claims);
 }
 
+const RouteEvents& Router::events() const {
+  return context_->found.events();
+}
+
 std::uint64_t Router::rule_work() const {
   return context_->fields.budget().spent();
 }
@@ -143,6 +150,8 @@ RouteOutcome Router::route(const RouteSnapshot& snapshot, const RouteRequest& re
   if (request.require_all && !all_keys_have_queues(tables, start, request, context, queues)) {
     if (context.fields.budget().exceeded()) return give_up(context, queues);
     if (start != nullptr && !request.mandatory) divert(tables, *start, context);
+    if (start != nullptr && request.mandatory)
+      context.found.note({*start, RouteEvent::Kind::kUnmatched});
   } else if (start != nullptr) {
     context.found.visit_exchange(*start);
   } else {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "config/rule/work_budget.h"
+#include "exchange/route_event.h"
 #include "exchange/route_snapshot.h"
 #include "protocol/field_table.h"
 
@@ -105,6 +106,8 @@ class Router {
   // What the message of the last route() has found in deduplicating exchanges; null if it has met
   // none. Claims that nobody takes are released by the next route().
   std::shared_ptr<DeduplicationClaims> take_claims();
+  // The events of the last route().
+  const RouteEvents& events() const;
   // What rules have spent in the last route().
   std::uint64_t rule_work() const;
   // REQUIRES: the last route() was kTooCostly, and its snapshot is still alive.
