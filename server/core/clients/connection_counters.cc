@@ -1,10 +1,38 @@
 #include "server/core/clients/connection_counters.h"
 
+#include <memory>
 #include <utility>
 
 #include "server/core/control/control.h"
+#include "server/core/queues/loop_routes.h"
 
 namespace leveret::server {
+namespace {
+
+// Other threads may be reading the old value, so it is replaced instead of changed.
+void add_exchange_flow(const ExchangeFlow& added, std::shared_ptr<const ExchangeFlow>* flow) {
+  auto sum = std::make_shared<ExchangeFlow>(*flow ? **flow : ExchangeFlow());
+  *sum += added;
+  *flow = std::move(sum);
+}
+
+void send_exchange_flows(Loop& from) {
+  auto added = routes_of(from).take_flows();
+  if (added.empty()) return;
+  from.loops().control().post([by_vhost = std::move(added)](Loop& home) {
+    for (const auto& [vhost_name, flows] : by_vhost) {
+      Vhost* vhost = home.part<Control>().vhosts.find(vhost_name);
+      if (vhost == nullptr) continue;
+      for (const auto& [name, flow] : flows) {
+        if (name.empty()) add_exchange_flow(flow, &vhost->default_exchange_flow);
+        if (ExchangeRecord* record = vhost->find_exchange(name))
+          add_exchange_flow(flow, &record->flow);
+      }
+    }
+  });
+}
+
+}  // namespace
 
 void ConnectionCounters::add_published(const std::string& vhost, const std::string& exchange,
                                        const Counts& counts, bool for_confirm) {
@@ -14,6 +42,7 @@ void ConnectionCounters::add_published(const std::string& vhost, const std::stri
 }
 
 void ConnectionCounters::send_exchange_counts(Loop& from) {
+  send_exchange_flows(from);
   if (by_exchange_.empty()) return;
   // Posted at once, so that a caller who asks the control loop next finds these counts there.
   from.loops().control().post([added = std::exchange(by_exchange_, {})](Loop& home) {

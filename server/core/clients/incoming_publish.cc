@@ -206,9 +206,14 @@ void IncomingPublish::deliver_reply(queue::MessageRef message,
 const std::vector<QueueId>& IncomingPublish::route(queue::MessageRef* message,
                                                    bool deduplicate_later) {
   const bool plain = extra_keys_.empty() && !require_all_;
-  if (const std::vector<QueueId>* known = plain ? cached_route() : nullptr) {
+  cached_ = plain ? cached_route() : nullptr;
+  if (cached_ != nullptr) {
     routed_.reset();
-    return *known;
+    if (!cached_->events.empty()) [[unlikely]] {
+      routed_.filtered = is_filtered(cached_->events);
+      count_events(cached_->events);
+    }
+    return cached_->queues;
   }
   const ClientContext& client = connection_.client();
   Loop& loop = connection_.loop();
@@ -227,12 +232,36 @@ const std::vector<QueueId>& IncomingPublish::route(queue::MessageRef* message,
   request.mandatory = mandatory_;
   request.deduplicate_later = deduplicate_later;
   routed_ = route_message(loop, *client.vhost(), MessageSource::kClient, request, &queues);
-  if (plain && routed_.cacheable)
-    route_cache_.put(exchange_, routing_key_, route_versions(), queues);
+  if (plain && routed_.cacheable) {
+    cached_ = route_cache_.put(exchange_, routing_key_, route_versions(), queues,
+                               routes_of(loop).router().events());
+  }
   // A router knows only the broker's own users, and would mistake a namesake for one of them.
   if (routed_.to_control_queue && client.is_own_user())
     *message = with_verified_sender(**message, client.user());
   return queues;
+}
+
+void IncomingPublish::count_events(const exchange::RouteEvents& events) const {
+  const VhostView& vhost = *connection_.client().vhost();
+  vhost.tallies->count(*vhost.routes, events);
+}
+
+void IncomingPublish::count_unroutable(Counts* counts) const {
+  ++(*counts)[mandatory_ ? Count::kReturned : Count::kDropped];
+  const ClientContext& client = connection_.client();
+  ExchangeTallies& tallies = *client.vhost()->tallies;
+  // The default exchange has no events.
+  if (exchange_.empty()) tallies.count("", FlowCount::kUnmatched);
+  // A returned message is not lost, and neither is one that a filter has left out.
+  if (mandatory_ || routed_.filtered) return;
+  const auto describe = [this, &client]() -> UnroutablePublisher {
+    const bool is_listed = connection_.kind() != ConnectionKind::kRequest;
+    return {client.user(), client_label(client.client_name(), client.user(), connection_.peer()),
+            is_listed ? connection_.name() : ""};
+  };
+  tallies.note_unroutable(exchange_, routing_key_, connection_.id(), describe,
+                          connection_.loop().now());
 }
 
 IncomingPublish::RouteAgain IncomingPublish::route_again() const {
@@ -245,7 +274,7 @@ IncomingPublish::RouteAgain IncomingPublish::route_again() const {
             name, key, extra, FieldTable(headers), message.properties(), message.body()};
         request.require_all = require_all;
         request.mandatory = mandatory;
-        return route_message(loop, vhost, MessageSource::kClient, request, queues);
+        return route_message(loop, vhost, MessageSource::kClientAgain, request, queues);
       };
 }
 

@@ -77,7 +77,8 @@ class IncomingPublish {
   void count(std::size_t queues, bool is_routed, Counts* counts) const {
     ++(*counts)[Count::kPublish];
     (*counts)[Count::kRouted] += queues;
-    if (!is_routed) ++(*counts)[mandatory_ ? Count::kReturned : Count::kDropped];
+    if (!is_routed) [[unlikely]]
+      count_unroutable(counts);
   }
   // The last steps are routed().update_slip(), routed().remember() and enqueue_publish(). A
   // transaction delays them.
@@ -93,18 +94,24 @@ class IncomingPublish {
   }
   // After route(): while route_versions() stay the same, a message with the same exchange, key and
   // properties would pass check() unchanged and reach the same queues.
-  bool is_repeatable() const { return repeatable_ && cached_route() != nullptr; }
+  bool is_repeatable() const { return repeatable_ && cached_ != nullptr; }
+  // A caller that repeats the publish without route() must pass these to count_events() each time.
+  // REQUIRES: is_repeatable().
+  const exchange::RouteEvents& route_events() const { return cached_->events; }
+  // REQUIRES: route_versions() are the same as when the events happened.
+  void count_events(const exchange::RouteEvents& events) const;
   const RouteCache& route_cache() const { return route_cache_; }
 
  private:
   bool has_disk_room(std::uint64_t bytes) const {
     return journal_of(connection_.loop()).commit_point().has_room(bytes);
   }
-  const std::vector<QueueId>* cached_route() const {
+  const RouteCache::Entry* cached_route() const {
     return route_cache_.find(exchange_, routing_key_, route_versions());
   }
   bool has_fixed_queue() const { return !connection_.client().fixed_queue().empty(); }
   void redirect_to_fixed_queue();
+  void count_unroutable(Counts* counts) const;
   ErrorResult authorize();
   ErrorResult authorize_default_exchange();
   ErrorResult read_gather(std::string_view raw, protocol::BasicProperties* properties);
@@ -116,6 +123,7 @@ class IncomingPublish {
 
   Connection& connection_;
   RouteCache route_cache_;
+  const RouteCache::Entry* cached_ = nullptr;  // the result of the last route(), if it is cached
   std::string exchange_;
   std::string routing_key_;
   // With a fixed queue, the two above lead to that queue, and the message gets these.

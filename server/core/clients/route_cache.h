@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "exchange/route_event.h"
 #include "protocol/base/ids.h"
 #include "server/core/clients/route_versions.h"
 
@@ -22,24 +23,27 @@ class RouteCache {
     RouteVersions versions;
     bool used = false;
     std::vector<QueueId> queues;
+    exchange::RouteEvents events;
   };
 
   // Null: not known under these versions.
-  const std::vector<QueueId>* find(std::string_view exchange, std::string_view routing_key,
-                                   const RouteVersions& versions) const {
+  const Entry* find(std::string_view exchange, std::string_view routing_key,
+                    const RouteVersions& versions) const {
     if (entries_.empty()) return nullptr;
     const Entry& entry = entries_[slot(exchange, routing_key)];
     if (entry.versions != versions || !entry.used || entry.routing_key != routing_key ||
         entry.exchange != exchange) {
       return nullptr;
     }
-    return &entry.queues;
+    return &entry;
   }
 
-  void put(std::string_view exchange, std::string_view routing_key, const RouteVersions& versions,
-           const std::vector<QueueId>& queues) {
+  // Returns null if the route is not kept.
+  const Entry* put(std::string_view exchange, std::string_view routing_key,
+                   const RouteVersions& versions, const std::vector<QueueId>& queues,
+                   const exchange::RouteEvents& events = {}) {
     // Long lists are found again faster than they are copied.
-    if (queues.size() > kQueuesMax) return;
+    if (queues.size() > kQueuesMax) return nullptr;
     if (entries_.empty()) entries_.resize(kEntries);
     Entry& entry = entries_[slot(exchange, routing_key)];
     entry.exchange.assign(exchange);
@@ -47,6 +51,8 @@ class RouteCache {
     entry.versions = versions;
     entry.used = true;
     entry.queues.assign(queues.begin(), queues.end());
+    entry.events.assign(events.begin(), events.end());
+    return &entry;
   }
 
   const std::vector<Entry>& entries() const { return entries_; }

@@ -62,10 +62,11 @@ std::vector<ListedExchange> list_exchanges(const Control& control, const Selecti
     if (!which.name.value_or("").empty()) return;
     all.emplace_back().definition.vhost = vhost.name;
     all.back().counts = vhost.default_exchange_counts;
+    all.back().flow = vhost.default_exchange_flow;
   };
   const auto add = [&](const Vhost& vhost, const std::string&, const ExchangeRecord& record) {
     all.push_back({to_definition(vhost, record), record.policy, record.spec, record.counts,
-                   vhost.routes.source_count(record.spec.name)});
+                   vhost.routes.source_count(record.spec.name), record.flow});
   };
   walk_objects(control, which, &Vhost::exchanges, cursor, add_default, add);
   return all;

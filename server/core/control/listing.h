@@ -34,7 +34,8 @@ struct ListedExchange {
   config::EffectivePolicy policy = {};
   exchange::ExchangeSpec spec = {};
   Counts counts = {};
-  std::size_t bindings = 0;  // from it
+  std::size_t bindings = 0;                       // from it
+  std::shared_ptr<const ExchangeFlow> flow = {};  // may be null
 };
 
 struct ListedQueue {

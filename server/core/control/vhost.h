@@ -15,7 +15,7 @@
 #include "config/metadata/metadata_encode.h"
 #include "config/model/effective_policy.h"
 #include "exchange/route_builder.h"
-#include "server/core/counters/counts.h"
+#include "server/core/counters/flow_counts.h"
 #include "server/runtime/loop/loop.h"
 
 namespace leveret::server {
@@ -30,7 +30,8 @@ struct ExchangeRecord {
   config::Origin origin = config::Origin::kClient;
   // A queue that is being deleted, and has its last binding: the database has forgotten both.
   std::string leaving_with;
-  Counts counts;  // as far as the loops have told
+  Counts counts;                             // as far as the loops have told
+  std::shared_ptr<const ExchangeFlow> flow;  // likewise; null until there is something to count
 };
 
 struct QueueRecord {
@@ -73,6 +74,7 @@ struct Vhost {
   std::map<std::string, ExchangeRecord, std::less<>> exchanges;
   std::map<std::string, QueueRecord, std::less<>> queues;  // in order, for pages of lists
   Counts default_exchange_counts;
+  std::shared_ptr<const ExchangeFlow> default_exchange_flow;
   bool changed = false;  // since the loops were last sent its routes
   bool leaving = false;  // it is being removed, and takes nothing new
 

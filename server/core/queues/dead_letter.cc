@@ -52,6 +52,27 @@ void DeadLetters::settle(const Letter& letter) {
   if (letter.effect.appended) store_of(loop_).settle(letter.source, letter.effect);
 }
 
+void DeadLetters::count_published(const Letter& letter, const Route& route) {
+  const auto vhost = routes_of(loop_).find(letter.vhost);
+  if (vhost == nullptr) return;
+  vhost->tallies->count(letter.exchange, FlowCount::kDeadLettersIn);
+  if (!route.events.empty()) vhost->tallies->count(*route.routes, route.events);
+  // The default exchange has no events.
+  if (letter.exchange.empty() && route.targets.empty())
+    vhost->tallies->count("", FlowCount::kUnmatched);
+}
+
+void DeadLetters::count_lost(const Letter& letter, QueueLosses::Cause cause) {
+  QueueHost* source = queues_of(loop_).find(letter.queue_id);
+  if (source == nullptr || letter.delayed) return;
+  ++queues_of(loop_).totals()[static_cast<std::size_t>(source->settings().type)].lost_dead_letters;
+  QueueLosses& losses = source->statistics().losses();
+  ++losses.counts[FlowCount::kDeadLettersLost];
+  losses.cause = cause;
+  losses.exchange = letter.exchange;
+  losses.routing_key = letter.key();
+}
+
 void DeadLetters::when_gone(queue::store::QueueStore::Key source, std::function<void()> then) {
   loop_.assert_home();
   const auto at = leaving_.find(source);
@@ -123,7 +144,12 @@ std::optional<DeadLetters::Route> DeadLetters::find_route(const Letter& letter, 
   Routed routed = find_targets(letter, *vhost,
                                {letter.exchange, letter.key(), extra, *properties.headers, encoded,
                                 dead.body(), false, probe});
-  return Route{std::move(history), std::move(encoded), targets_, std::move(routed)};
+  Route route{std::move(history), std::move(encoded), targets_, std::move(routed)};
+  if (probe) {
+    route.events = routes_of(loop_).router().events();
+    route.routes = vhost->routes;
+  }
+  return route;
 }
 
 queue::MessageRef DeadLetters::copy(const Letter& letter, const Route& route) {
@@ -143,8 +169,14 @@ bool DeadLetters::has_remote(const std::vector<QueueId>& targets) const {
 bool DeadLetters::publish(const Letter& letter) {
   if (letter.delayed) return publish_delayed(letter);
   const std::optional<Route> route = find_route(letter, false);
-  if (!route) return false;
+  if (!route) {
+    count_lost(letter, QueueLosses::Cause::kNoExchange);
+    return false;
+  }
   if (route->routed.too_costly) return true;
+  count_published(letter, *route);
+  if (route->targets.empty() && !route->routed.filtered)
+    count_lost(letter, QueueLosses::Cause::kNoRoute);
   const queue::MessageRef message = copy(letter, *route);
   route->routed.remember(message);
   publish_once(letter, message, route->routed,
@@ -165,6 +197,10 @@ bool DeadLetters::publish_delayed(const Letter& letter) {
                                  resumed.message->body()};
   const Routed routed = find_targets(letter, *vhost, request);
   if (routed.too_costly) return true;
+  if (targets_.empty() && !routed.filtered) {
+    vhost->tallies->note_unroutable(letter.exchange, request.routing_key, ConnectionId(), nullptr,
+                                    loop_.now());
+  }
   routed.update_slip(&resumed.message);
   routed.remember(resumed.message);
   publish_once(letter, resumed.message, routed, nullptr);
@@ -181,16 +217,19 @@ void DeadLetters::publish_once(const Letter& letter, const queue::MessageRef& me
     joint.message = message;
     joint.takes = takes;
     joint.claims = routed.claims;
+    joint.refused = [this, letter] { count_lost(letter, QueueLosses::Cause::kRefused); };
     joint.moved = [this, number = moving_.begin()] { moving_.end(number); };
     return publish_across_loops(letter, std::move(joint), targets);
   }
   // The letter goes nowhere, or is not stored where it was.
   queue::store::QueueStore& store = store_of(loop_);
   const queue::store::OpenRecord record(store, message);
+  bool taken = false;
   for (const QueueId& id : targets) {
     QueueHost* host = queues_of(loop_).find(id);
-    if (host != nullptr && (!takes || takes(*host))) host->publish(message);
+    if (host != nullptr && (!takes || takes(*host))) taken |= host->publish(message);
   }
+  if (!taken && !targets.empty()) count_lost(letter, QueueLosses::Cause::kRefused);
   if (letter.effect.appended) store.settle_with_record(letter.source, letter.effect);
 }
 

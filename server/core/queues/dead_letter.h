@@ -15,6 +15,7 @@
 #include "queue/effects.h"
 #include "queue/message.h"
 #include "queue/store/queue_store.h"
+#include "server/core/counters/flow_counts.h"
 #include "server/core/queues/death_history.h"
 #include "server/core/queues/ingress.h"
 #include "server/core/queues/under_way.h"
@@ -89,6 +90,9 @@ class DeadLetters {
     std::string properties;
     std::vector<QueueId> targets;
     Routed routed;  // if too_costly, see find_targets(); then the rest has no meaning
+    // Of a probe, whose events are counted only when the letter is published.
+    exchange::RouteEvents events = {};
+    exchange::RouteSnapshotRef routes = {};
 
     bool leads_to(const QueueHost& host) const;
   };
@@ -115,6 +119,10 @@ class DeadLetters {
   void publish_once(const Letter& letter, const queue::MessageRef& message, const Routed& routed,
                     const std::function<bool(const QueueHost&)>& takes);
   void settle(const Letter& letter);
+  // Counts the letter at its dead-letter exchange, when it is certain that it is published.
+  void count_published(const Letter& letter, const Route& route);
+  // Counts the letter as lost in the queue where it has died.
+  void count_lost(const Letter& letter, QueueLosses::Cause cause);
 
   // Letters that their queues keep.
   void publish_kept(const Letter& letter);

@@ -70,6 +70,7 @@ void DeadLetters::publish_postponed_delayed(Letter letter, QueueHost& source) {
 void DeadLetters::publish_kept_here(const Letter& letter, const Route& route) {
   const queue::MessageRef message = copy(letter, route);
   route.routed.remember(message);
+  count_published(letter, route);
   queue::store::QueueStore& store = store_of(loop_);
   const queue::store::OpenRecord record(store, message);
   for (const QueueId& id : route.targets) {
@@ -118,6 +119,7 @@ void DeadLetters::publish_kept_jointly(const Letter& letter, const Route& route,
   JointLetter joint;
   joint.message = copy(letter, route);
   route.routed.remember(joint.message);
+  count_published(letter, route);
   joint.takes = [route](const QueueHost& host) { return route.leads_to(host); };
   joint.moved = [this, number] { moving_.end(number); };
   joint.settle_kept = [this, letter](bool taken) -> std::optional<queue::Effect> {

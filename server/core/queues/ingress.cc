@@ -81,6 +81,8 @@ Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
                      exchange::RouteRequest request, std::vector<QueueId>* queues) {
   loop.assert_home();
   using enum MessageSource;
+  const bool is_counted = source == kClientAgain;
+  if (is_counted) source = kClient;
   if (source == kDelayEnded || source == kBroker) request.ignore_delay = true;
   if (source == kDelayEnded) request.require_all = exchange::requires_all(request.headers);
 
@@ -91,6 +93,10 @@ Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
         step_to_repeat(routes_of(loop).router(), *vhost.routes, request, &routed.rule_work);
   }
   const exchange::RouteOutcome outcome = run_router(loop, vhost, request, queues, &routed);
+  if (const auto& events = routes_of(loop).router().events(); !events.empty()) [[unlikely]] {
+    routed.filtered = is_filtered(events);
+    if (!request.probe && !is_counted) vhost.tallies->count(*vhost.routes, events);
+  }
   routed.routes_version = vhost.routes->version();
   routed.cacheable = outcome.cacheable && outcome.status == exchange::RouteStatus::kOk;
   routed.delayed = outcome.delayed;

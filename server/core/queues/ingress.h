@@ -15,6 +15,7 @@ namespace leveret::server {
 
 enum class MessageSource : std::uint8_t {
   kClient,
+  kClientAgain,  // a client's message that was routed and counted before
   kDeadLetter,
   kDelayEnded,     // a message that an x-delayed-message exchange has kept
   kHistoryReplay,  // a message that an x-recent-history exchange gives to a new binding
@@ -41,7 +42,7 @@ struct Routed {
     slip_change = exchange::SlipChange::kNone;
     histories.clear();
     rule_work = 0;
-    too_costly = delayed = to_control_queue = false;
+    too_costly = delayed = to_control_queue = filtered = false;
   }
 
   exchange::SlipChange slip_change = exchange::SlipChange::kNone;
@@ -54,14 +55,15 @@ struct Routed {
   bool cacheable = false;
   bool delayed = false;
   bool to_control_queue = false;
+  bool filtered = false;  // see is_filtered()
   // Null unless the message has met a deduplicating exchange. The publishing code passes
   // them on. If they are dropped instead, the exchange does not remember the message.
   std::shared_ptr<exchange::DeduplicationClaims> claims;
 };
 
 // Replaces *queues with the destinations of the message, by the rules for its source. Permissions
-// are the caller's concern. A rule that exceeds the full work limit is logged. Not for the control
-// loop.
+// are the caller's concern. A rule that exceeds the full work limit is logged. Unless the request
+// is a probe, the events of the route are counted. Not for the control loop.
 Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
                      exchange::RouteRequest request, std::vector<QueueId>* queues);
 

@@ -297,6 +297,7 @@ void dead_letter_jointly(Loop& loop, const JointLetter& letter,
       store_of(home).write_held(done.recorded(), done.all());
     }
     if (done.lacks_keys()) store_keys_afterwards(home, done, [] {});
+    if (!done.taken && letter.refused) letter.refused();
     letter.moved();
   };
   // Until its record is written a saved state must have the letter. One that is kept is in its

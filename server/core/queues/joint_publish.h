@@ -48,6 +48,7 @@ struct JointLetter {
   // returns its settlement, or nothing if there is none. Such a letter goes into queues past their
   // limits.
   std::function<std::optional<queue::Effect>(bool taken)> settle_kept;
+  std::function<void()> refused;  // no queue has taken it; may be empty
   // As in JointPublish.
   std::shared_ptr<exchange::DeduplicationClaims> claims;
 };

@@ -8,6 +8,15 @@ std::shared_ptr<const VhostView> LoopRoutes::find(std::string_view name) const {
   return at == vhosts_.end() ? nullptr : at->second;
 }
 
+std::map<std::string, ExchangeTallies::Flows> LoopRoutes::take_flows() {
+  loop_.assert_home();
+  std::map<std::string, ExchangeTallies::Flows> all;
+  for (const auto& [name, view] : vhosts_) {
+    if (auto flows = view->tallies->take(); !flows.empty()) all[name] = std::move(flows);
+  }
+  return all;
+}
+
 void LoopRoutes::install(const std::string& vhost, exchange::RouteSnapshotRef routes) {
   loop_.assert_home();
   if (routes == nullptr) {

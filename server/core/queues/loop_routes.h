@@ -10,6 +10,7 @@
 
 #include "exchange/route_snapshot.h"
 #include "exchange/router.h"
+#include "server/core/queues/exchange_tallies.h"
 #include "server/runtime/loop/loop.h"
 
 namespace leveret::server {
@@ -18,6 +19,7 @@ namespace leveret::server {
 struct VhostView {
   std::string name;
   exchange::RouteSnapshotRef routes;
+  std::shared_ptr<ExchangeTallies> tallies = std::make_shared<ExchangeTallies>();
 };
 
 // The part of a loop that has the routes of all vhosts as the control loop last published them.
@@ -32,6 +34,8 @@ class LoopRoutes {
   // Null routes remove the vhost.
   void install(const std::string& vhost, exchange::RouteSnapshotRef routes);
   void on_removed(std::function<void(const VhostView&)> call) { on_removed_ = std::move(call); }
+  // Returns, by vhost, what was counted at exchanges since the last call.
+  std::map<std::string, ExchangeTallies::Flows> take_flows();
 
   // For route_message(), which every message goes through.
   exchange::Router& router() { return router_; }

@@ -77,7 +77,9 @@ QueueState QueueHost::report() {
   // Keys that come and go must not count as messages that are published and dropped.
   if (is_key_queue(identity_.name)) return state;
   QueueTotals& totals = queues_of(loop_).totals()[static_cast<std::size_t>(settings().type)];
-  totals += {statistics_.report(&state), core_.take_deaths()};
+  const queue::Deaths deaths = core_.take_deaths();
+  statistics_.count_drops(deaths);
+  totals += {statistics_.report(&state), deaths};
   state.memory = sizeof(QueueHost) + sizeof(QueueDispatcher) + core_.bytes_in_memory() +
                  state.depth.unacked_bytes;
   state.could_deliver = core_.consumers().any_ready();

@@ -11,7 +11,7 @@
 
 #include "exchange/content/costly_rule.h"
 #include "queue/message_queue.h"
-#include "server/core/counters/counts.h"
+#include "server/core/counters/flow_counts.h"
 
 namespace leveret::server {
 
@@ -54,6 +54,7 @@ struct QueueState {
   std::vector<ConnectionId> consumer_connections;  // one for each consumer, in no order
   // Of a stream, all of whose messages count as ready, with the bytes of its files.
   std::shared_ptr<const StreamState> stream;
+  std::shared_ptr<const QueueLosses> losses;  // null if the queue has dropped nothing
 
   std::uint64_t messages() const { return depth.ready + depth.unacked; }
   std::uint64_t bytes() const { return depth.ready_bytes + depth.unacked_bytes; }
@@ -66,9 +67,11 @@ struct QueueState {
 struct QueueTotals {
   Counts counts;
   queue::Deaths deaths{};
+  std::uint64_t lost_dead_letters = 0;
 
   void operator+=(const QueueTotals& other) {
     counts += other.counts;
+    lost_dead_letters += other.lost_dead_letters;
     for (std::size_t fate = 0; fate < deaths.size(); ++fate) {
       for (std::size_t why = 0; why < deaths[fate].size(); ++why)
         deaths[fate][why] += other.deaths[fate][why];

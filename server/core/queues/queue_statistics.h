@@ -1,7 +1,9 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <utility>
 
 #include "protocol/base/clock.h"
@@ -20,6 +22,17 @@ class QueueStatistics {
   // `change` is positive for messages that enter the store, and negative for those that leave it.
   void count_persistent(std::int64_t change) { persistent_ += change; }
   void set_persistent(std::uint64_t messages) { persistent_ = static_cast<std::int64_t>(messages); }
+  QueueLosses& losses() {
+    if (!losses_) losses_ = std::make_unique<QueueLosses>();
+    return *losses_;
+  }
+  // Counts those of the deaths that had no dead-letter exchange.
+  void count_drops(const queue::Deaths& deaths) {
+    constexpr auto kFirst = static_cast<std::size_t>(FlowCount::kRejected);
+    for (std::size_t why = 0; why < deaths[0].size(); ++why) {
+      if (deaths[0][why] > 0) losses().counts[kFirst + why] += deaths[0][why];
+    }
+  }
 
   // The time of the last delivery to a consumer or to a basic.get; 0 if there was none.
   MonotonicMs delivered_at() const { return delivered_at_; }
@@ -34,6 +47,7 @@ class QueueStatistics {
     state->counts[Count::kUnacked] = state->depth.unacked;
     state->persistent = static_cast<std::uint64_t>(
         std::clamp<std::int64_t>(persistent_, 0, kDepth.of(state->counts)));
+    if (losses_) state->losses = std::make_shared<QueueLosses>(*losses_);
     state->created_at = created_at_;
     state->delivered_at = delivered_at_;
     return std::exchange(unreported_, {});
@@ -42,6 +56,7 @@ class QueueStatistics {
  private:
   Counts unreported_;
   Counts reported_;
+  std::unique_ptr<QueueLosses> losses_;  // null until the first loss
   std::int64_t persistent_ = 0;
   MonotonicMs delivered_at_ = 0;
   const MonotonicMs created_at_;

@@ -13,13 +13,19 @@ void append_short_string(std::string_view text, std::string* to) {
 }  // namespace
 
 void PublishMemo::put(const queue::Message& message, bool mandatory, const RouteVersions& versions,
-                      const std::vector<QueueId>& queues) {
+                      const std::vector<QueueId>& queues, const exchange::RouteEvents& events) {
   args_.assign(kTicketBytes, '\0');
   append_short_string(message.exchange(), &args_);
   append_short_string(message.routing_key(), &args_);
   args_.push_back(mandatory ? '\1' : '\0');
   properties_.assign(message.properties());
-  versions_ = versions;
+  forget();
+  if (events.empty()) {
+    versions_ = versions;
+  } else {
+    versions_with_events_ = versions;
+    events_ = events;
+  }
   exchange_size_ = static_cast<std::uint8_t>(message.exchange().size());
   key_size_ = static_cast<std::uint8_t>(message.routing_key().size());
   persistent_ = message.persistent();

@@ -30,9 +30,13 @@ void Publisher::begin_publish(std::string_view exchange, std::string_view routin
 bool Publisher::on_whole_publish(const protocol::WholePublish& publish) {
   session_.loop().assert_home();
   if (mode_ == Mode::kTransaction ||
-      !memo_.matches(publish.args, publish.properties, incoming_.route_versions()) ||
       publish.body.size() > session_.settings().limits.max_message_size) {
     return false;
+  }
+  const RouteVersions versions = incoming_.route_versions();
+  if (!memo_.matches(publish.args, publish.properties, versions)) {
+    if (!memo_.matches_with_events(publish.args, publish.properties, versions)) return false;
+    incoming_.count_events(memo_.events());
   }
   session_.note_publish(publish.body.size());
   ++counts_[Count::kPublish];
@@ -174,7 +178,8 @@ void Publisher::remember_publish(const queue::Message& message,
                                  const std::vector<QueueId>& queues) {
   if (queues.empty() || queues.size() > PublishMemo::kQueuesMax || !incoming_.is_repeatable())
     return;
-  memo_.put(message, incoming_.is_mandatory(), incoming_.route_versions(), queues);
+  memo_.put(message, incoming_.is_mandatory(), incoming_.route_versions(), queues,
+            incoming_.route_events());
 }
 
 void Publisher::hand_out(const queue::MessageRef& message, const std::vector<QueueId>& queues,

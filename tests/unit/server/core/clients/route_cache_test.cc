@@ -22,7 +22,7 @@ TEST(RouteCache, FindsWhatWasPut) {
   EXPECT_EQ(cache.find("ex", "key", {1, 1}), nullptr);
   cache.put("ex", "key", {1, 1}, queues(3));
   ASSERT_NE(cache.find("ex", "key", {1, 1}), nullptr);
-  EXPECT_EQ(*cache.find("ex", "key", {1, 1}), queues(3));
+  EXPECT_EQ(cache.find("ex", "key", {1, 1})->queues, queues(3));
   EXPECT_EQ(cache.find("ex", "kez", {1, 1}), nullptr);
   EXPECT_EQ(cache.find("ez", "key", {1, 1}), nullptr);
 }
@@ -31,7 +31,7 @@ TEST(RouteCache, KnowsThatARouteLeadsNowhere) {
   RouteCache cache;
   cache.put("ex", "key", {1, 0}, {});
   ASSERT_NE(cache.find("ex", "key", {1, 0}), nullptr);
-  EXPECT_TRUE(cache.find("ex", "key", {1, 0})->empty());
+  EXPECT_TRUE(cache.find("ex", "key", {1, 0})->queues.empty());
 }
 
 TEST(RouteCache, OtherRoutesOrAccessMeanUnknown) {
@@ -73,7 +73,7 @@ RC_GTEST_PROP(RouteCacheProperty, NeverAnswersForSomethingElse, ()) {
       RC_ASSERT(cache.find(exchange, routing_key, {version, 0}) != nullptr);
     }
     const auto* found = cache.find(exchange, routing_key, {version, 0});
-    if (found != nullptr) RC_ASSERT(*found == all.at(key));
+    if (found != nullptr) RC_ASSERT(found->queues == all.at(key));
   }
 }
 
