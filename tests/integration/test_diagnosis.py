@@ -53,7 +53,7 @@ def test_dropped_messages_and_flapping_need_attention_and_history_is_kept(api, c
     client.publish("x", "astray")
     for _ in range(35):
         connect(api.daemon.address).close()
-    eventually(lambda: [it["trouble"] for it in api("GET", "attention")] == ["no_consumer", "unroutable", "flapping"])
+    eventually(lambda: [it["trouble"] for it in api("GET", "attention")] == ["unroutable", "no_consumer", "flapping"])
     eventually(lambda: 30 in api("GET", "queues/%2F/q?chart=86400")["messages_details"]["chart"]["values"])
 
 

@@ -4,6 +4,7 @@
 
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/endpoints.h"
+#include "server/management/api/findings.h"
 
 namespace leveret::server {
 namespace {
@@ -21,12 +22,7 @@ bool shows_finding(Call& call, const Finding& it) {
 HttpResponse list_findings(Call& call, const std::vector<Finding>& findings) {
   Listing list(call, Listing::Pages::kOnRequest);
   for (const Finding& it : findings) {
-    const auto write = [&it](JsonWriter& out) {
-      out.field("severity", name_of(it.severity))
-          .field("trouble", it.trouble)
-          .field("kind", it.kind);
-      out.field("vhost", it.vhost).field("name", it.name).field("text", it.text());
-    };
+    const auto write = [&call, &it](JsonWriter& out) { write_finding(out, call, it); };
     if (shows_finding(call, it)) list.add(write, it.name);
   }
   return list.answer();

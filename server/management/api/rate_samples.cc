@@ -117,14 +117,39 @@ void Rates::message_stats(JsonWriter& out, const Trend& trend, bool always) cons
   });
 }
 
-void Rates::exchange_stats(JsonWriter& out, const Trend& trend) const {
+void Rates::exchange_stats(JsonWriter& out, const Trend& trend, const Trend& flow) const {
   using enum Count;
-  if (trend.now[kPublish] == 0) return;
+  if (kReceived.of(flow.now) == 0) return;
   out.object("message_stats", [&] {
     write(out, trend, messages_, Kind::kCounter,
           {{"publish_in_details", kPublish},
            {"publish_out_details", kRouted},
            {"unroutable_details", {kReturned, kDropped}}});
+    write(out, flow, messages_, Kind::kCounter,
+          {{"received_details", kReceived},
+           {"from_exchanges_details", FlowCount::kFromExchanges},
+           {"dead_letters_in_details", FlowCount::kDeadLettersIn},
+           {"routed_details", FlowCount::kRouted},
+           {"unmatched_details", FlowCount::kUnmatched}});
+  });
+}
+
+void Rates::drops(JsonWriter& out, const Trend& flow) const {
+  using enum FlowCount;
+  out.object("drops", [&] {
+    write(out, flow, messages_, Kind::kCounter,
+          {{"discarded_details", kDiscarded}, {"dead_letters_lost_details", kDeadLettersLost}});
+  });
+}
+
+void Rates::flow_totals(JsonWriter& out, const Trend& flow) const {
+  using enum FlowCount;
+  drops(out, flow);
+  out.object("flow", [&] {
+    write(out, flow, messages_, Kind::kCounter,
+          {{"enqueued_details", kEnqueued}, {"unroutable_details", kUnroutable}});
+    write(out, flow, lengths_, Kind::kLevel,
+          {{"backlog_details", kBacklog}, {"in_streams_details", kInStreams}});
   });
 }
 

@@ -19,7 +19,12 @@ class Rates {
 
   // Writes "message_stats". Without `always`, it is left out if no message was counted.
   void message_stats(JsonWriter& out, const Trend& trend, bool always = false) const;
-  void exchange_stats(JsonWriter& out, const Trend& trend) const;
+  // `flow` has FlowCounts, here and in the next two functions.
+  void exchange_stats(JsonWriter& out, const Trend& trend, const Trend& flow) const;
+  // Writes "drops" for a queue.
+  void drops(JsonWriter& out, const Trend& flow) const;
+  // Writes "drops" and "flow" for a sum of queues and exchanges.
+  void flow_totals(JsonWriter& out, const Trend& flow) const;
   void depths(JsonWriter& out, const Trend& trend) const;
   void bytes(JsonWriter& out, const Trend& trend) const;
   void churn(JsonWriter& out, const Trend& trend) const;

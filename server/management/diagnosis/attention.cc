@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <unordered_map>
 #include <utility>
 
@@ -99,53 +100,109 @@ void add_peers(Findings& all, const BrokerContext& node, const replication::Stat
   }
 }
 
+const ConnectionState* busiest_consumer(const std::vector<ConsumerRow>& consumers) {
+  const auto busiest = std::max_element(
+      consumers.begin(), consumers.end(),
+      [](const ConsumerRow& a, const ConsumerRow& b) { return a.unacked() < b.unacked(); });
+  return busiest == consumers.end() ? nullptr : busiest->connection;
+}
+
+void add_queue_losses(Findings& all, const QueueRow& queue, const QueueDiagnosis& diagnosis,
+                      const ConnectionState* consumer) {
+  for (const QueueLoss& loss : diagnosis.losses()) {
+    Finding finding{
+        Severity::kWarning, loss.trouble, "queue",
+        queue.vhost(),      queue.name(), [&queue, loss] { return describe_loss(queue, loss); },
+        loss.count};
+    finding.lost = loss.count;
+    finding.consumer = consumer;
+    if (loss.trouble == "dead_letters_lost") finding.dead_letter = queue.state.losses.get();
+    all.push_back(std::move(finding));
+  }
+}
+
 void add_queues(Findings& all, const StatsSnapshot& stats, const History& history) {
   std::unordered_map<const QueueRow*, std::vector<ConsumerRow>> consumers;
   for (const ConsumerRow& row : consumer_rows(stats.connections, stats.queues))
     consumers[row.queue].push_back(row);
   for (const QueueRow& queue : stats.queues) {
     const QueueDiagnosis diagnosis(queue, history);
-    if (diagnosis.trouble().empty()) continue;
-    all.push_back(
-        {diagnosis.severity(), diagnosis.trouble(), "queue", queue.vhost(), queue.name(),
-         [diagnosis, own = std::move(consumers[&queue])] { return diagnosis.reason(own); },
-         diagnosis.weight()});
+    if (diagnosis.severity() == Severity::kNone) continue;
+    const ConnectionState* consumer = busiest_consumer(consumers[&queue]);
+    add_queue_losses(all, queue, diagnosis, consumer);
+    if (diagnosis.trouble().empty() || diagnosis.is_trouble_a_loss()) continue;
+    Finding finding{
+        diagnosis.trouble_severity(),
+        diagnosis.trouble(),
+        "queue",
+        queue.vhost(),
+        queue.name(),
+        [diagnosis, own = std::move(consumers[&queue])] { return diagnosis.describe_state(own); },
+        diagnosis.weight()};
+    finding.consumer = consumer;
+    if (const auto* policy = queue.listed.policy.pausing_policy()) finding.policy = policy->name;
+    all.push_back(std::move(finding));
   }
 }
 
-void add_exchanges(Findings& all, const StatsSnapshot& stats, const History& history) {
-  for (const ListedExchange& exchange : stats.exchanges) {
-    const std::int64_t lost = history.of(exchange).last_minute(Count::kDropped);
-    // An exchange without bindings may be meant to have no listener, so that is only a notice.
-    if (lost > 0)
-      all.push_back({exchange.bindings > 0 || exchange.definition.name.empty() ? Severity::kWarning
-                                                                               : Severity::kNotice,
-                     "unroutable", "exchange", exchange.definition.vhost, exchange.definition.name,
-                     deferred_text("attention.unroutable", {{"n", lost}}), lost});
-  }
+void add_unroutable(Findings& all, const ListedExchange& row, const History& history) {
+  if (!row.flow) return;
+  const std::int64_t dropped = history.flow_of(row).last_minute(FlowCount::kUnroutable);
+  if (dropped <= 0) return;
+  // Such an exchange broadcasts, and may be meant to have no subscriber at times.
+  const bool has_no_subscriber =
+      row.bindings == 0 && (row.spec.type == exchange::ExchangeType::kFanout ||
+                            row.spec.type == exchange::ExchangeType::kTopic);
+  const char* text = has_no_subscriber             ? "attention.no_subscriber"
+                     : row.definition.name.empty() ? "attention.no_queue"
+                                                   : "attention.unroutable";
+  Finding finding{has_no_subscriber ? Severity::kNotice : Severity::kWarning,
+                  "unroutable",
+                  "exchange",
+                  row.definition.vhost,
+                  row.definition.name,
+                  deferred_text(text, {{"n", dropped}}),
+                  dropped};
+  finding.lost = has_no_subscriber ? 0 : dropped;
+  finding.exchange = &row;
+  all.push_back(std::move(finding));
 }
 
-void add_costly_rules(Findings& all, const BrokerContext& node, const StatsSnapshot& stats) {
-  using Event = exchange::CostlyRuleRecord::Event;
+void add_costly_rule(Findings& all, const BrokerContext& node,
+                     const std::optional<exchange::CostlyRuleRecord::Event>& event,
+                     std::string_view kind, const ObjectName& object) {
   // Longer than other findings, because a cancelled consumer does not repeat the event.
   constexpr MonotonicMs kShownMs = 600'000;
-  const auto add = [&](const std::optional<Event>& event, std::string_view kind,
-                       const std::string& vhost, const std::string& name, std::string_view text) {
-    if (!event || node.clock().now_ms() - event->at > kShownMs) return;
-    all.push_back(
-        {Severity::kWarning, "costly_rule", kind, vhost, name,
-         deferred_text(text, {{"n", event->count}, {"name", event->owner}, {"rule", event->rule}}),
-         static_cast<std::int64_t>(event->count)});
-  };
-  for (const ListedExchange& row : stats.exchanges) {
-    if (!row.spec.counters) continue;
-    add(row.spec.counters->costly_rule.last(), "exchange", row.definition.vhost,
-        row.definition.name, "attention.costly_rule");
+  if (!event || node.clock().now_ms() - event->at > kShownMs) return;
+  const char* text = kind == "queue" ? "attention.costly_filter" : "attention.costly_rule";
+  all.push_back(
+      {Severity::kWarning, "costly_rule", kind, object.vhost, object.name,
+       deferred_text(text, {{"n", event->count}, {"name", event->owner}, {"rule", event->rule}}),
+       static_cast<std::int64_t>(event->count)});
+}
+
+void add_exchange(Findings& all, const BrokerContext& node, const ListedExchange& row,
+                  const History& history) {
+  add_unroutable(all, row, history);
+  if (row.spec.counters) {
+    add_costly_rule(all, node, row.spec.counters->costly_rule.last(), "exchange",
+                    {row.definition.vhost, row.definition.name});
   }
+}
+
+void add_streams(Findings& all, const BrokerContext& node, const StatsSnapshot& stats) {
   for (const QueueRow& row : stats.queues) {
-    if (!row.state.stream) continue;
-    add(row.state.stream->costly_rule, "queue", row.vhost(), row.name(), "attention.costly_filter");
+    if (row.state.stream)
+      add_costly_rule(all, node, row.state.stream->costly_rule, "queue", {row.vhost(), row.name()});
   }
+}
+
+// An alarm stops every publisher, so not even lost messages may push it off the screen.
+Findings worst_first(Findings all) {
+  const auto rank = [](const Finding& it) { return std::tuple(it.severity, it.lost, it.weight); };
+  std::stable_sort(all.begin(), all.end(),
+                   [&rank](const Finding& a, const Finding& b) { return rank(a) > rank(b); });
+  return all;
 }
 
 void add_clients(Findings& all, const BrokerContext& node, const StatsSnapshot& stats,
@@ -191,6 +248,13 @@ std::vector<Finding> alarm_findings(const BrokerContext& node, const NodeState& 
   return all;
 }
 
+std::vector<Finding> exchange_findings(const BrokerContext& node, const ListedExchange& exchange,
+                                       const History& history) {
+  Findings all;
+  add_exchange(all, node, exchange, history);
+  return worst_first(std::move(all));
+}
+
 std::vector<Finding> all_findings(const BrokerContext& node, const StatsSnapshot& stats,
                                   const History& history, Shovels& shovels,
                                   const std::function<bool(const std::string&)>& sees) {
@@ -199,8 +263,8 @@ std::vector<Finding> all_findings(const BrokerContext& node, const StatsSnapshot
   add_near_limits(all, node, stats.node, status);
   add_peers(all, node, status);
   add_queues(all, stats, history);
-  add_exchanges(all, stats, history);
-  add_costly_rules(all, node, stats);
+  for (const ListedExchange& row : stats.exchanges) add_exchange(all, node, row, history);
+  add_streams(all, node, stats);
   add_clients(all, node, stats, sees);
   for (const auto& shovel : shovels.list()) {
     const std::string reason = shovel->status()->reason;
@@ -209,10 +273,7 @@ std::vector<Finding> all_findings(const BrokerContext& node, const StatsSnapshot
                      shovel->definition().name,
                      deferred_text("attention.shovel", {{"reason", reason}})});
   }
-  std::stable_sort(all.begin(), all.end(), [](const Finding& a, const Finding& b) {
-    return std::tie(a.severity, a.weight) > std::tie(b.severity, b.weight);
-  });
-  return all;
+  return worst_first(std::move(all));
 }
 
 }  // namespace leveret::server

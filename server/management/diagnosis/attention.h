@@ -14,7 +14,11 @@ namespace leveret::server {
 
 // Returns the alarms that block publishers.
 std::vector<Finding> alarm_findings(const BrokerContext& node, const NodeState& state);
-// Returns all findings, worst first. It considers only the clients for whose user sees() is true.
+// Returns the findings about one exchange, worst first.
+std::vector<Finding> exchange_findings(const BrokerContext& node, const ListedExchange& exchange,
+                                       const History& history);
+// Returns all findings: alarms, then lost messages, then the others by severity. It considers only
+// the clients for whose user sees() is true.
 std::vector<Finding> all_findings(const BrokerContext& node, const StatsSnapshot& stats,
                                   const History& history, Shovels& shovels,
                                   const std::function<bool(const std::string&)>& sees);

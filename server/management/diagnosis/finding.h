@@ -9,6 +9,10 @@
 
 namespace leveret::server {
 
+struct ConnectionState;
+struct ListedExchange;
+struct QueueLosses;
+
 enum class Severity : std::uint8_t { kNone, kNotice, kWarning, kAlarm };
 
 inline const char* name_of(Severity severity) {
@@ -23,6 +27,13 @@ struct Finding {
   std::string vhost, name;
   std::function<std::string()> text;  // a function, because most findings are never shown
   std::int64_t weight = 0;            // orders the findings of one severity, highest first
+  std::int64_t lost = 0;  // messages in the last minute; 0 if the finding is not about loss
+
+  // What helps with the next step. Each is null or empty where it does not apply.
+  const ConnectionState* consumer = nullptr;  // the one with the most unacked messages
+  const ListedExchange* exchange = nullptr;   // whose unroutable keys explain the finding
+  const QueueLosses* dead_letter = nullptr;   // where the last lost dead letter was sent
+  std::string_view policy = {};               // the one that pauses the queue
 };
 
 }  // namespace leveret::server

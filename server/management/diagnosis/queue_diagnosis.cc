@@ -35,10 +35,16 @@ QueueDiagnosis::QueueDiagnosis(const QueueRow& queue, const History& history)
     : queue_(queue),
       trend_(history.of(queue)),
       unserved_ms_(trend_.now_ms -
-                   std::max(trend_.created_ms, history.wall_of(queue.state.delivered_at))) {}
+                   std::max(trend_.created_ms, history.wall_of(queue.state.delivered_at))),
+      losses_(queue.state.losses ? find_losses(queue, history.losses_of(queue))
+                                 : std::vector<QueueLoss>()) {}
 
-QueueDiagnosis::QueueDiagnosis(const QueueRow& queue, Trend trend, std::int64_t unserved_ms)
-    : queue_(queue), trend_(std::move(trend)), unserved_ms_(unserved_ms) {}
+QueueDiagnosis::QueueDiagnosis(const QueueRow& queue, Trend trend, std::int64_t unserved_ms,
+                               const Trend& losses)
+    : queue_(queue),
+      trend_(std::move(trend)),
+      unserved_ms_(unserved_ms),
+      losses_(find_losses(queue, losses)) {}
 
 bool QueueDiagnosis::is_delay_queue() const {
   // A paused queue has no deliveries either, but for another reason.
@@ -57,6 +63,7 @@ bool QueueDiagnosis::is_full() const {
 
 bool QueueDiagnosis::is(std::string_view what) const {
   if (what == "not_empty") return queue_.state.messages() > 0;
+  if (what == "loss") return !losses_.empty();
   // A stream is meant to grow, and to keep what nobody reads.
   if (queue_.state.stream && has_word(kTroubles, what)) return false;
   if (what == "full") return is_full();
@@ -73,7 +80,7 @@ bool QueueDiagnosis::is(std::string_view what) const {
   if (what == "unmatched") return selection_.unmatched > 0;
   if (what != "grows")
     throw std::invalid_argument(
-        fmt::format("only should be not_empty, {}", fmt::join(kTroubles, ", ")));
+        fmt::format("only should be not_empty, loss, {}", fmt::join(kTroubles, ", ")));
   // The thresholds ignore the normal fluctuation of a busy queue. The current rate excludes a burst
   // that is already draining.
   return depth_.ready >= 10 && change_ >= std::max<std::int64_t>(10, in_ / 50) &&
@@ -89,7 +96,23 @@ std::string_view QueueDiagnosis::trouble() const {
   return "";
 }
 
+std::int64_t QueueDiagnosis::lost() const {
+  std::int64_t sum = 0;
+  for (const QueueLoss& loss : losses_) sum += loss.count;
+  return sum;
+}
+
+bool QueueDiagnosis::is_trouble_a_loss() const {
+  const std::string_view what = trouble();
+  return std::any_of(losses_.begin(), losses_.end(),
+                     [what](const QueueLoss& loss) { return loss.trouble == what; });
+}
+
 Severity QueueDiagnosis::severity() const {
+  return losses_.empty() ? trouble_severity() : Severity::kWarning;
+}
+
+Severity QueueDiagnosis::trouble_severity() const {
   const std::string_view what = trouble();
   if (what.empty()) return Severity::kNone;
   if (what == "paused") return Severity::kNotice;
@@ -104,7 +127,8 @@ std::int64_t QueueDiagnosis::weight() const {
   const Severity how_bad = severity();
   const std::int64_t growth =
       how_bad == Severity::kNone ? 0 : std::clamp<std::int64_t>(change_, 0, kMost);
-  return static_cast<std::int64_t>(how_bad) << 50 | growth << 25 |
+  return static_cast<std::int64_t>(!losses_.empty()) << 52 |
+         static_cast<std::int64_t>(how_bad) << 50 | growth << 25 |
          std::min(static_cast<std::int64_t>(depth_.ready), kMost);
 }
 
@@ -157,6 +181,15 @@ std::string QueueDiagnosis::describe_rules(const std::vector<ConsumerRow>& consu
 }
 
 std::string QueueDiagnosis::reason(const std::vector<ConsumerRow>& consumers) const {
+  std::vector<std::string> sentences;
+  sentences.reserve(losses_.size() + 1);
+  for (const QueueLoss& loss : losses_) sentences.push_back(describe_loss(queue_, loss));
+  if (losses_.empty() || (!trouble().empty() && !is_trouble_a_loss()))
+    sentences.push_back(describe_state(consumers));
+  return fmt::format("{}", fmt::join(sentences, " "));
+}
+
+std::string QueueDiagnosis::describe_state(const std::vector<ConsumerRow>& consumers) const {
   std::string text = main_reason(consumers);
   if (selection_.delayed > 0) text += " " + format_text("why.delayed", {{"n", selection_.delayed}});
   if (settings_.group_by && queue_.state.could_deliver &&

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/management/diagnosis/finding.h"
+#include "server/management/diagnosis/queue_losses.h"
 #include "server/management/statistics/history.h"
 
 namespace leveret::server {
@@ -17,21 +18,32 @@ class QueueDiagnosis {
  public:
   QueueDiagnosis(const QueueRow& queue, const History& history);
   // `unserved_ms` is the time since the queue's last delivery, or since its creation.
-  QueueDiagnosis(const QueueRow& queue, Trend trend, std::int64_t unserved_ms);
+  QueueDiagnosis(const QueueRow& queue, Trend trend, std::int64_t unserved_ms,
+                 const Trend& losses = {});
 
   // Returns the first problem that applies: "full", "undeliverable", "paused", "stuck",
   // "redelivers", "dead_letters", "no_consumer", "unmatched" or "grows". The result is empty if
   // none does.
   std::string_view trouble() const;
-  // Tests for one of these problems, or for "not_empty". Throws std::invalid_argument for any other
-  // word.
+  // Tests for one of these problems, for "not_empty" or for "loss". Throws std::invalid_argument
+  // for any other word.
   bool is(std::string_view what) const;
+  const std::vector<QueueLoss>& losses() const { return losses_; }
+  // The sum of losses().
+  std::int64_t lost() const;
+  // Whether trouble() is also among losses(), which then say more about it.
+  bool is_trouble_a_loss() const;
+  Severity trouble_severity() const;
+  // As trouble_severity(), but at least a warning if the queue loses messages.
   Severity severity() const;
-  // A sort key that orders queues by severity, then by growth, then by ready messages.
+  // A sort key that puts queues with losses first. It then orders by severity, then by growth, then
+  // by ready messages.
   std::int64_t weight() const;
   std::int64_t change() const { return change_; }
   // Describes the state of the queue in a sentence or two, even if it has no problem.
   std::string reason(const std::vector<ConsumerRow>& consumers) const;
+  // As reason(), without the losses.
+  std::string describe_state(const std::vector<ConsumerRow>& consumers) const;
 
  private:
   // Whether the queue only holds messages until they expire into another queue or become due.
@@ -50,6 +62,7 @@ class QueueDiagnosis {
       queue_.state.selection.value_or(queue::SelectionCounts());
   const Trend trend_;
   const std::int64_t unserved_ms_;
+  const std::vector<QueueLoss> losses_;
   const std::int64_t in_ = trend_.last_minute(Count::kPublish);
   const std::int64_t acks_ = trend_.last_minute(Count::kAck);
   const std::int64_t change_ = trend_.last_minute(kDepth);

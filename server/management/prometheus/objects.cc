@@ -20,7 +20,10 @@ namespace {
 struct SinceStart {
   SinceStart(BrokerContext& node, const NodeState& state)
       : published(state.connection_totals.published) {
-    for (const QueueTotals& of_type : state.queues) queues += of_type.counts;
+    for (const QueueTotals& of_type : state.queues) {
+      queues += of_type.counts;
+      lost_dead_letters += of_type.lost_dead_letters;
+    }
     call_on(node.loops.control(),
             [this](Loop& loop) { routers = loop.part<Control>().router_totals.sum(); });
     for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
@@ -31,6 +34,7 @@ struct SinceStart {
 
   Counts published;
   Counts queues;
+  std::uint64_t lost_dead_letters = 0;
   RouterTotals::Sum routers;
   SocketCounts sockets;
 };
@@ -137,6 +141,37 @@ void write_stream_metrics(Exposition& out, const QueueRows& queues) {
             [](auto& it) { return it.greatest_lag(); });
 }
 
+// Only the queues that have dropped a message have these series.
+void write_loss_metrics(Exposition& out, const QueueRows& queues, const SinceStart& total) {
+  Objects<QueueLosses> all(out);
+  for (const QueueRow& row : queues) {
+    if (row.state.losses)
+      all.add(row.vhost(), *row.state.losses, {{"vhost", row.vhost()}, {"queue", row.name()}});
+  }
+  all.write_total("leveret_queue_dead_letters_lost_total", "Dead letters that reached no queue",
+                  total.lost_dead_letters,
+                  [](auto& it) { return it.counts[FlowCount::kDeadLettersLost]; });
+  if (all.sums()) return;
+  all.count("leveret_queue_messages_discarded_total",
+            "Messages dropped for lack of a dead-letter exchange", kDiscarded);
+}
+
+// The aggregated view omits these, because their sum would fall when an exchange is deleted.
+void write_flow_metrics(Exposition& out, const std::vector<ListedExchange>& exchanges) {
+  Objects<ExchangeFlow> all(out);
+  if (all.sums()) return;
+  for (const ListedExchange& row : exchanges) {
+    const config::ExchangeDefinition& it = row.definition;
+    if (row.flow) all.add(it.vhost, *row.flow, {{"vhost", it.vhost}, {"exchange", it.name}});
+  }
+  all.count("leveret_exchange_messages_from_exchanges_total", "Messages from other exchanges",
+            FlowCount::kFromExchanges);
+  all.count("leveret_exchange_dead_letters_total", "Dead letters received",
+            FlowCount::kDeadLettersIn);
+  all.count("leveret_exchange_messages_unmatched_total", "Messages that matched no binding",
+            FlowCount::kUnmatched);
+}
+
 // `of`: "queue" or "channel".
 template <typename Object>
 void write_deliveries(Objects<Object>& all, const std::string& of, const Counts& total) {
@@ -168,6 +203,7 @@ void write_publishes(Objects<Object>& all, const std::string& of, const Counts& 
 void write_queue_metrics(Exposition& out, const QueueRows& queues, const SinceStart& total) {
   using enum Count;
   if (out.wants("queue_metrics")) write_stream_metrics(out, queues);
+  if (out.wants("queue_metrics")) write_loss_metrics(out, queues, total);
   Objects<QueueState> all(out);
   for (const QueueRow& row : queues)
     all.add(row.vhost(), row.state, {{"vhost", row.vhost()}, {"queue", row.name()}});
@@ -206,6 +242,7 @@ void write_exchange_metrics(Exposition& out, const std::vector<ListedExchange>& 
   }
   if (out.wants("exchange_metrics")) {
     write_publishes(all, "exchange", total.published);
+    write_flow_metrics(out, exchanges);
     routers.write_total("leveret_router_without_recipient_total", "Messages that no rule took",
                         total.routers.without_recipient,
                         [](auto& it) { return it.without_recipient.load(); });

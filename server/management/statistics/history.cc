@@ -27,6 +27,11 @@ History::Key History::key_of(const std::string& vhost) {
   return {Kind::kVhost, std::hash<std::string>()(vhost), 0};
 }
 
+History::Key History::flow_key(Key key) {
+  std::get<Kind>(key) = static_cast<Kind>(static_cast<int>(std::get<Kind>(key)) + 1);
+  return key;
+}
+
 // A sample takes 136 bytes. For an object whose counts change at every tick, the four results cost
 // 30 KB (kFinest), 15 KB (kFine), 4 KB (kCoarse) and 2 KB (one minute only).
 std::span<const Series::Tier> History::tiers_of(Kind kind, std::size_t busy_queues) {
@@ -38,8 +43,8 @@ std::span<const Series::Tier> History::tiers_of(Kind kind, std::size_t busy_queu
   static constexpr std::array<Series::Tier, 3> kCoarse{
       {{1, kMinute}, {10 * kMinute, kHour}, {3 * kHour, kDay}}};
   constexpr std::size_t kManyQueues = 500;
-  if (kind <= Kind::kTotal) return kFinest;
-  if (kind <= Kind::kQueue) return busy_queues > kManyQueues ? kCoarse : kFine;
+  if (kind <= Kind::kTotalFlow) return kFinest;
+  if (kind <= Kind::kQueueFlow) return busy_queues > kManyQueues ? kCoarse : kFine;
   return std::span(kFine).first(1);
 }
 
@@ -55,11 +60,14 @@ Trend History::trend(const Key& key, const Counts& now, MonotonicMs created_at) 
   return result;
 }
 
-Trend History::of_vhosts(const std::map<std::string, Counts>& vhosts) const {
-  Trend sum = trend(key_of(""), {}, 0);
+Trend History::sum_of_vhosts(Kind kind, const std::map<std::string, Counts>& vhosts) const {
+  const auto key = [kind](const std::string& name) {
+    return kind == Kind::kVhost ? key_of(name) : flow_key(key_of(name));
+  };
+  Trend sum = trend(key(""), {}, 0);
   for (const auto& [name, counts] : vhosts) {
     sum.now += counts;
-    for (const auto& series : trend(key_of(name), counts, 0).past) sum.past.push_back(series);
+    for (const auto& series : trend(key(name), counts, 0).past) sum.past.push_back(series);
   }
   return sum;
 }
@@ -86,7 +94,7 @@ void History::sample(std::int64_t tick) {
   const auto before = series_.get();
   const StatsSnapshot stats(node_, [&](const QueueId& id) { return before->contains(key_of(id)); });
   busy_queues_ = static_cast<std::size_t>(std::distance(
-      before->lower_bound({Kind::kQueue, 0, 0}), before->lower_bound({Kind::kExchange, 0, 0})));
+      before->lower_bound({Kind::kQueue, 0, 0}), before->lower_bound({Kind::kQueueFlow, 0, 0})));
   AllSeries all;
   const auto add = [&](const Key& key, const Counts& counts) {
     const auto known = before->find(key);
@@ -101,8 +109,16 @@ void History::sample(std::int64_t tick) {
   add({Kind::kNode, 0, 0}, stats.node.counts);
   add({Kind::kTotal, 0, 0}, stats.total());
   for (const auto& [vhost, counts] : stats.by_vhost()) add(key_of(vhost), counts);
-  for (const QueueRow& queue : stats.queues) add(key_of(queue.listed.id), queue.state.counts);
-  for (const ListedExchange& exchange : stats.exchanges) add(key_of(exchange), exchange.counts);
+  add({Kind::kTotalFlow, 0, 0}, total_flow(stats));
+  for (const auto& [vhost, flow] : flows_by_vhost(stats)) add(flow_key(key_of(vhost)), flow);
+  for (const QueueRow& queue : stats.queues) {
+    add(key_of(queue.listed.id), queue.state.counts);
+    if (queue.state.losses) add(flow_key(key_of(queue.listed.id)), queue.state.losses->counts);
+  }
+  for (const ListedExchange& exchange : stats.exchanges) {
+    add(key_of(exchange), exchange.counts);
+    add(flow_key(key_of(exchange)), server::flow_of(exchange));
+  }
   for (const ConnectionState& connection : stats.connections) {
     add({Kind::kConnection, connection.id.value, 0}, connection.counts);
     for (const ChannelState& channel : connection.channels)

@@ -9,6 +9,7 @@
 #include <string>
 #include <tuple>
 
+#include "server/management/statistics/flows.h"
 #include "server/management/statistics/stats_snapshot.h"
 #include "server/management/statistics/trend.h"
 
@@ -43,21 +44,53 @@ class History {
   Trend of(const NodeState& node) const { return trend({Kind::kNode, 0, 0}, node.counts, 0); }
   Trend of_total(const Counts& total) const { return trend({Kind::kTotal, 0, 0}, total, 0); }
   // Returns the sum of the trends of these vhosts.
-  Trend of_vhosts(const std::map<std::string, Counts>& vhosts) const;
+  Trend of_vhosts(const std::map<std::string, Counts>& vhosts) const {
+    return sum_of_vhosts(Kind::kVhost, vhosts);
+  }
+
+  // The following trends have FlowCounts.
+  Trend flow_of(const ListedExchange& exchange) const {
+    return trend(flow_key(key_of(exchange)), server::flow_of(exchange), 0);
+  }
+  Trend losses_of(const QueueRow& queue) const {
+    return trend(flow_key(key_of(queue.listed.id)), server::losses_of(queue),
+                 queue.state.created_at);
+  }
+  Trend flow_of_total(const Counts& total) const {
+    return trend({Kind::kTotalFlow, 0, 0}, total, 0);
+  }
+  Trend flow_of_vhosts(const std::map<std::string, Counts>& vhosts) const {
+    return sum_of_vhosts(Kind::kVhostFlow, vhosts);
+  }
+
   // Converts to milliseconds since 1970. It uses the offset of the wall clock at the broker's
   // start, so that setting the clock causes no jump in the history.
   std::int64_t wall_of(MonotonicMs time) const { return time + wall_minus_monotonic_; }
 
  private:
-  enum class Kind : std::uint8_t { kNode, kTotal, kVhost, kQueue, kExchange, kConnection };
+  // The kind of an object's FlowCounts follows the kind of its other counts.
+  enum class Kind : std::uint8_t {
+    kNode,
+    kTotal,
+    kTotalFlow,
+    kVhost,
+    kVhostFlow,
+    kQueue,
+    kQueueFlow,
+    kExchange,
+    kExchangeFlow,
+    kConnection
+  };
   using Key = std::tuple<Kind, std::uint64_t, std::uint64_t>;
   using AllSeries = std::map<Key, std::shared_ptr<const Series>>;
 
   static Key key_of(const QueueId& id);
   static Key key_of(const ListedExchange& exchange);
   static Key key_of(const std::string& vhost);
+  static Key flow_key(Key key);
   static std::span<const Series::Tier> tiers_of(Kind kind, std::size_t busy_queues);
   Trend trend(const Key& key, const Counts& now, MonotonicMs created_at) const;
+  Trend sum_of_vhosts(Kind kind, const std::map<std::string, Counts>& vhosts) const;
   void sample_at(MonotonicMs time);
   void sample(std::int64_t tick);
 

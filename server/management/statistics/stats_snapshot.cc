@@ -144,7 +144,7 @@ QueueRows QueueRows::with_counts(BrokerContext& node,
       QueueHost* host = queues_of(home).find(id);
       if (host == nullptr) return 1U;
       QueueState state = host->report();
-      if (state.counts == Counts() && !also(id)) return 1U;
+      if (state.counts == Counts() && !state.losses && !also(id)) return 1U;
       ListedQueue& listed = rows.listed_.emplace_back();
       listed.id = id;
       listed.definition.vhost = host->identity().vhost;

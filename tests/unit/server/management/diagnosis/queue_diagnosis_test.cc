@@ -14,14 +14,16 @@ struct QueueDiagnosisTest : testing::Test {
     constexpr std::int64_t kHourMs = 3'600'000;
     now[Count::kReady] = row.state.depth.ready;
     now[Count::kUnacked] = row.state.depth.unacked;
+    row.state.losses = losses;
     const auto past = std::make_shared<Series>();
     past->add(1, before, std::array{Series::Tier{1, 1000}});
-    return {row, {now, {past}, kHourMs}, unserved_ms};
+    return {row, {now, {past}, kHourMs}, unserved_ms, {losses->counts, {}, kHourMs}};
   }
 
   ListedQueue listed;
   QueueRow row{listed};
   Counts before, now;
+  std::shared_ptr<QueueLosses> losses = std::make_shared<QueueLosses>();
 };
 
 TEST_F(QueueDiagnosisTest, ABusyQueueThatIsALittleLongerDoesNotGrow) {
@@ -35,7 +37,8 @@ TEST_F(QueueDiagnosisTest, ABusyQueueThatIsALittleLongerDoesNotGrow) {
 TEST_F(QueueDiagnosisTest, AnOldBacklogWeighsLessThanASmallOneThatGrows) {
   before[Count::kReady] = row.state.depth.ready = 1'118'000;
   EXPECT_EQ(diagnose(150'000).reason({}),
-            "1,118,000 messages wait; nobody has consumed for 2.5 min.");
+            "1,118,000 messages are ready, and the queue has no consumer. Nothing has been "
+            "delivered for 2.5 min.");
   const std::int64_t old = diagnose().weight();
   before = {};
   now[Count::kPublish] = row.state.depth.ready = 20;
@@ -45,7 +48,8 @@ TEST_F(QueueDiagnosisTest, AnOldBacklogWeighsLessThanASmallOneThatGrows) {
 TEST_F(QueueDiagnosisTest, AQueueForRetriesIsMeantToHaveNoConsumer) {
   now[Count::kPublish] = row.state.depth.ready = 50;
   row.state.head_is_dead_letter = true;
-  EXPECT_EQ(diagnose().reason({}), "50 new dead letters in the last minute; 50 wait.");
+  EXPECT_EQ(diagnose().reason({}),
+            "50 dead letters arrived in the last minute. The queue holds 50.");
   listed.settings.message_ttl_ms = 90'000;
   listed.settings.dead_letter_exchange = "work";
   EXPECT_EQ(diagnose().severity(), Severity::kNone);
@@ -56,7 +60,7 @@ TEST_F(QueueDiagnosisTest, AConsumerIsStuckAfterAMinuteOrGoesInCircles) {
   EXPECT_EQ(diagnose(59'000).trouble(), "");
   EXPECT_EQ(diagnose(61'000).trouble(), "stuck");
   now[Count::kRedeliver] = 4000;
-  EXPECT_TRUE(diagnose().reason({}).starts_with("Messages keep coming back: 4,000"));
+  EXPECT_TRUE(diagnose().reason({}).starts_with("Messages are redelivered repeatedly: 4,000"));
 }
 
 TEST_F(QueueDiagnosisTest, AFullQueueMattersWhileItDropsOrRefuses) {
@@ -64,14 +68,40 @@ TEST_F(QueueDiagnosisTest, AFullQueueMattersWhileItDropsOrRefuses) {
   listed.settings.max_length = 1;
   EXPECT_EQ(diagnose().trouble(), "");
   listed.settings.overflow = config::Overflow::kRejectPublish;
-  EXPECT_EQ(diagnose().reason({}), "Full at 1 message: new ones are refused.");
+  EXPECT_EQ(diagnose().reason({}), "The queue is full at 1 message, and rejects new ones.");
 }
 
 TEST_F(QueueDiagnosisTest, OneThatShrinksSaysWhenItWillBeEmpty) {
   row.state.depth = {.ready = 600, .consumers = 1};
   before[Count::kReady] = 650;
-  EXPECT_EQ(diagnose().reason({}),
-            "Shrinks: at this pace its 600 waiting messages are gone in 1 min.");
+  EXPECT_EQ(
+      diagnose().reason({}),
+      "The queue is draining. At this rate, its 600 ready messages will be consumed in 1 min.");
+}
+
+TEST_F(QueueDiagnosisTest, OneLostMessageWeighsMoreThanAnyBacklog) {
+  now[Count::kPublish] = row.state.depth.ready = 100'000'000;
+  const std::int64_t backlog = diagnose().weight();
+  now[Count::kPublish] = row.state.depth.ready = 0;
+  losses->counts[FlowCount::kRejected] = 1;
+  EXPECT_GT(diagnose().weight(), backlog);
+  EXPECT_EQ(diagnose().severity(), Severity::kWarning);
+}
+
+TEST_F(QueueDiagnosisTest, DropsThatTheSettingsIntendAreNoLoss) {
+  losses->counts[FlowCount::kExpired] = 3;
+  EXPECT_EQ(diagnose().lost(), 0) << "the publisher has set the expiration";
+  listed.settings.message_ttl_ms = 0;
+  EXPECT_EQ(diagnose().lost(), 0);
+  listed.settings.message_ttl_ms = 1000;
+  EXPECT_EQ(diagnose().lost(), 3);
+  listed.definition.auto_delete = true;
+  EXPECT_EQ(diagnose().lost(), 0);
+  losses->counts[FlowCount::kOverflowed] = 4;
+  listed.settings.max_length = 1;
+  EXPECT_EQ(diagnose().lost(), 0);
+  listed.settings.max_length = 2;
+  EXPECT_EQ(diagnose().lost(), 4);
 }
 
 }  // namespace

@@ -1,0 +1,14 @@
+#pragma once
+
+#include "server/management/api/call.h"
+#include "server/management/diagnosis/finding.h"
+
+namespace leveret::server {
+
+// Writes the fields of a finding. It leaves out the routing keys and clients that the user may not
+// see. REQUIRES: the user may see the finding's object.
+void write_finding(JsonWriter& out, Call& call, const Finding& finding);
+// Writes "findings" and "unroutable_keys". REQUIRES: the user may see the exchange.
+void write_exchange_findings(JsonWriter& out, Call& call, const ListedExchange& exchange);
+
+}  // namespace leveret::server
