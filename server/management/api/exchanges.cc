@@ -5,6 +5,7 @@
 #include "exchange/content/router_counters.h"
 #include "exchange/deduplication_cache.h"
 #include "server/management/api/endpoints.h"
+#include "server/management/api/findings.h"
 #include "server/management/api/lists.h"
 #include "server/management/api/name_page.h"
 #include "server/management/api/policies.h"
@@ -37,7 +38,8 @@ HttpResponse get_exchanges(Call& call) {
           .field("binding_count", exchange.bindings);
       if (!exchange.policy.policies.empty())
         out.field("policy", exchange.policy.policies.front()->name);
-      if (with_stats) rates.exchange_stats(out, call.history.of(exchange));
+      if (with_stats)
+        rates.exchange_stats(out, call.history.of(exchange), call.history.flow_of(exchange));
       if (const auto& router = exchange.spec.counters) {
         out.object("router", [&] {
           out.field("without_recipient", router->without_recipient.load())
@@ -53,6 +55,7 @@ HttpResponse get_exchanges(Call& call) {
       }
       if (!one) return;
       if (call.asks("explain")) call.write_rights(out, "exchange", definition.name);
+      if (call.asks("explain")) write_exchange_findings(out, call, exchange);
       out.field("incoming", kEmptyArray).field("outgoing", kEmptyArray);
       write_settings(out, exchange.policy, protocol::FieldTable(definition.arguments));
     };

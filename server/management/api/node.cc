@@ -99,6 +99,10 @@ HttpResponse get_overview(Call& call) {
   std::erase_if(vhosts, [&](const auto& entry) { return !call.sees(entry.first); });
   const Trend trend = call.has(Role::kMonitoring) ? call.history.of_total(stats.total())
                                                   : call.history.of_vhosts(vhosts);
+  std::map<std::string, Counts> flows = flows_by_vhost(stats);
+  std::erase_if(flows, [&](const auto& entry) { return !call.sees(entry.first); });
+  const Trend flow = call.has(Role::kMonitoring) ? call.history.flow_of_total(total_flow(stats))
+                                                 : call.history.flow_of_vhosts(flows);
   return call.object([&](JsonWriter& out) {
     write_common(out, call.node);
     write_contexts(out, call, /*with_node=*/true);
@@ -115,6 +119,7 @@ HttpResponse get_overview(Call& call) {
         "sample_retention_policies",
         JsonWriter::Raw{R"({"global":[600,3600,86400],"basic":[60,3600,86400],"detailed":[60]})"});
     rates.message_stats(out, trend, /*always=*/true);
+    rates.flow_totals(out, flow);
     out.object("queue_totals", [&] { rates.depths(out, trend); });
     out.object("object_totals", [&] { write_object_totals(out, call, stats); });
     out.object("churn_rates", [&] { rates.churn(out, call.history.of(stats.node)); });

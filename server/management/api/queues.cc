@@ -80,6 +80,7 @@ class QueueAnswer {
         .field("trouble", diagnosis.trouble())
         .field("severity", name_of(diagnosis.severity()))
         .field("change_per_minute", diagnosis.change());
+    out.field("loss", diagnosis.lost() > 0).field("lost", diagnosis.lost());
     if (!one_) return;
     out.field("reason", diagnosis.reason(consumer_rows(connections_, queues_)));
     const bool shared = row.listed.exclusive_owner == ConnectionId();
@@ -108,6 +109,7 @@ class QueueAnswer {
     const Trend trend = call_.history.of(row);
     rates_.depths(out, trend);
     rates_.message_stats(out, trend);
+    if (state.losses) rates_.drops(out, call_.history.losses_of(row));
     write_idle(out, trend);
     out.field("messages_persistent", state.persistent).field("messages_paged_out", depth.paged);
     out.field("messages_ram", state.messages() - depth.paged)

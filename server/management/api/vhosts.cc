@@ -23,7 +23,12 @@ bool may_declare(Call& call, const std::string& vhost) {
 HttpResponse list_vhosts(Call& call) {
   const bool with_stats = !call.asks("disable_stats");
   std::map<std::string, Counts> counts;
-  if (with_stats) counts = StatsSnapshot(call.node).by_vhost();
+  std::map<std::string, Counts> flows;
+  if (with_stats) {
+    const StatsSnapshot stats(call.node);
+    counts = stats.by_vhost();
+    flows = flows_by_vhost(stats);
+  }
   const Rates rates(call);
   Listing list(call, Listing::Pages::kOnRequest);
   for (const auto* entry : selected(call, "vhost", call.catalog->vhosts)) {
@@ -44,6 +49,7 @@ HttpResponse list_vhosts(Call& call) {
       rates.depths(out, trend);
       rates.bytes(out, trend);
       rates.message_stats(out, trend);
+      rates.flow_totals(out, call.history.flow_of_vhosts({{vhost.name, flows[vhost.name]}}));
     };
     list.add(write, vhost.name);
   }
