@@ -73,7 +73,7 @@ def test_messages_are_explained_looked_at_and_moved(ctl, connect):
         channel.publish("", channel.queue("a"), body)
     channel.await_ready("a", 2)
     for command in ("why a", "attention", "top"):
-        assert "2 messages wait; nobody has consumed" in ctl(*command.split())
+        assert "2 messages are ready, and the queue has no consumer" in ctl(*command.split())
     assert "two" in ctl("peek", "a") and "\x1b" not in ctl("peek", "a")
     assert ctl("-s", "route", "amq.topic", "k.1").startswith("b\t")
     assert ctl("-s", "move", "a", "b", "--dry-run") == "b\t2\t2\n"

@@ -104,6 +104,10 @@ def test_lists_messages_and_routes_are_laid_out_for_a_person(terminal):
     for queue in ("jobs", "longer-name"):
         assert "Deleted 3 messages" in terminal("purge_queue", queue, "--yes").finish()
     assert "Nothing needs attention." in terminal("attention").finish()
+    terminal.channel.publish("", "jobs")
+    terminal.channel.publish("amq.topic", "typo")
+    terminal.channel.await_ready("jobs", 1)
+    assert re.search(r"(?s)loss: exchange 'amq.topic'.*warning: queue 'jobs'", terminal("attention").finish())
 
 
 def test_text_from_clients_cannot_control_the_terminal(terminal):

@@ -50,5 +50,5 @@ def test_what_the_destination_refuses_is_not_lost(api, client):
 
 def test_one_that_cannot_log_in_needs_attention_and_shows_no_password(api):
     shovel(api, src_queue="a", dest_queue="b", dest_uri=f"amqp://guest:s3cret@127.0.0.1:{api.daemon.address[1]}")
-    eventually(lambda: "This shovel moves nothing" in str(api("GET", "attention")))
+    eventually(lambda: "This shovel is not moving messages" in str(api("GET", "attention")))
     assert "s3cret" not in str([api("GET", path) for path in ("attention", "shovels", "log")])

@@ -119,7 +119,7 @@ def test_a_policy_drops_what_its_preview_says_under_a_slow_consumer(api, client)
     fill(declare(client(), SMALL | {"x-max-age": "1Y"}), 1000)
     slow = consume(client(), prefetch=1)
     eventually(lambda: state(api)["messages_ram"] == 0)
-    assert "999 behind" in state(api)["reason"] and api("GET", "attention") == []
+    assert "offset lag of 999" in state(api)["reason"] and api("GET", "attention") == []
     assert api.metrics()["leveret_stream_offset_lag"] == 999
     policy = {"pattern": "s", "apply-to": "streams", "definition": {"max-length-bytes": 12_000}}
     lost = api("POST", "policies/%2F/p/preview", policy)["lost"]

@@ -18,8 +18,10 @@ void list_attention(const Invocation& call) {
   const std::size_t width = std::max<std::size_t>(terminal_size(stdout).columns, 20) - 2;
   for (const JsonFields& finding : findings) {
     const std::string vhost = cell_text(finding, "vhost");
-    print_out("{}: {} '{}'{}\n  {}\n", cell_text(finding, "severity"), cell_text(finding, "kind"),
-              cell_text(finding, "name"), vhost.empty() ? "" : " in vhost '" + vhost + "'",
+    print_out("{}: {} '{}'{}\n  {}\n",
+              finding.flag("loss") ? "loss" : cell_text(finding, "severity"),
+              cell_text(finding, "kind"), cell_text(finding, "name"),
+              vhost.empty() ? "" : " in vhost '" + vhost + "'",
               fmt::join(wrap_text(cell_text(finding, "text"), width), "\n  "));
   }
 }

@@ -15,11 +15,12 @@ constexpr std::chrono::seconds kTopInterval(1);
 
 TopSnapshot fetch_top_snapshot(const Invocation& call) {
   const std::string queues = call.has("vhost") ? "queues/{v}" : "queues";
-  return {call.get("overview"), call.get("attention?page=1&page_size=20").objects("items"),
-          call.list(
-              queues +
-              "?explain=true&columns=vhost,name,messages_ready,messages_unacknowledged,consumers,"
-              "trouble,severity,message_stats.publish_details,message_stats.deliver_get_details")};
+  return {
+      call.get("overview"), call.get("attention?page=1&page_size=20").objects("items"),
+      call.list(queues +
+                "?explain=true&columns=vhost,name,messages_ready,messages_unacknowledged,consumers,"
+                "trouble,severity,loss,message_stats.publish_details,"
+                "message_stats.deliver_get_details")};
 }
 
 void print_top_reports(const Invocation& call, std::uint64_t count) {

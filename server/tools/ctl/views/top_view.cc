@@ -30,7 +30,10 @@ struct QueueFigures {
         out(message_rate(queue, "deliver_get_details")) {
     const std::string level = queue.text_or("severity", "none");
     severity = level == "none" ? 0 : level == "notice" ? 1 : 2;
+    if (queue.flag("loss")) severity = kLoss;
   }
+
+  static constexpr int kLoss = 3;
 
   const JsonFields* row;
   std::string name;
@@ -39,7 +42,7 @@ struct QueueFigures {
   std::uint64_t consumers;
   double in;
   double out;
-  int severity = 0;  // 0: no problem, 1: a notice, 2: a warning or worse
+  int severity = 0;  // 0: no problem, 1: a notice, 2: a warning, or kLoss
 };
 
 bool sorts_before(char key, const QueueFigures& a, const QueueFigures& b) {
@@ -89,7 +92,8 @@ void add_finding_lines(std::vector<ScreenLine>& lines, const Rows& findings, Ter
     const auto parts = wrap_text(finding_text(finding), std::max<std::size_t>(size.columns, 3) - 2);
     if (shown > 0 && lines.size() + parts.size() > end) break;
     const std::string severity = finding.text_or("severity");
-    const LineStyle style = severity == "notice"    ? LineStyle::kPlain
+    const LineStyle style = finding.flag("loss")    ? LineStyle::kAlarm
+                            : severity == "notice"  ? LineStyle::kPlain
                             : severity == "warning" ? LineStyle::kWarning
                                                     : LineStyle::kAlarm;
     for (const std::string& part : parts)
@@ -107,10 +111,12 @@ Grid queue_grid(const std::vector<QueueFigures>& queues, TopOrder order, std::si
   // A long name must not push all figures off the screen.
   const std::size_t name_width = std::max<std::size_t>(width, 80) - 56;
   for (const QueueFigures& queue : queues) {
-    grid.push_back({truncate_text(queue.name, name_width), cell_text(*queue.row, "trouble"),
-                    std::to_string(queue.ready), std::to_string(queue.unacked),
-                    std::to_string(queue.consumers), fmt::format("{:.1f}", queue.in),
-                    fmt::format("{:.1f}", queue.out), cell_text(*queue.row, "vhost")});
+    grid.push_back(
+        {truncate_text(queue.name, name_width),
+         queue.severity == QueueFigures::kLoss ? "loss" : cell_text(*queue.row, "trouble"),
+         std::to_string(queue.ready), std::to_string(queue.unacked),
+         std::to_string(queue.consumers), fmt::format("{:.1f}", queue.in),
+         fmt::format("{:.1f}", queue.out), cell_text(*queue.row, "vhost")});
   }
   return grid;
 }
@@ -138,9 +144,10 @@ std::vector<ScreenLine> top_screen(const TopSnapshot& snapshot, TopOrder order, 
   while (queues.size() > room) queues.pop_back();
   const std::vector<std::string> table = aligned_lines(queue_grid(queues, order, size.columns));
   lines.push_back({table[0], LineStyle::kHeader});
+  constexpr std::array kStyles{LineStyle::kPlain, LineStyle::kPlain, LineStyle::kWarning,
+                               LineStyle::kAlarm};
   for (std::size_t i = 0; i < queues.size(); ++i)
-    lines.push_back(
-        {table[i + 1], queues[i].severity > 1 ? LineStyle::kWarning : LineStyle::kPlain});
+    lines.push_back({table[i + 1], kStyles.at(static_cast<std::size_t>(queues[i].severity))});
 
   lines.resize(size.rows - 1);
   lines.push_back(
