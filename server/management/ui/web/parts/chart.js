@@ -76,7 +76,10 @@ function optionsFor(curves, rows) {
   const leftTicks = valueAxis(highest(left), left);
   const now = rows[rows.length - 1][0];
   /** @type {(curve: Curve, i: number) => [string, object]} */
-  const look = (curve, i) => [String(i), { axis: curve.say === left ? 'y1' : 'y2', strokePattern: DASHES[i] }];
+  const look = (curve, i) => [
+    String(i),
+    { axis: curve.say === left ? 'y1' : 'y2', fillGraph: !i, strokePattern: DASHES[i] },
+  ];
   return {
     file: rows,
     labels: ['time', ...Object.keys(curves)],
@@ -90,8 +93,7 @@ function optionsFor(curves, rows) {
     dateWindow: [Math.min(rows[0][0], now - SHORTEST_MS), now],
     colors: curves.map((it, i) => COLOURS[colourOf(it, i)]),
     strokeWidth: 1.6,
-    fillGraph: true,
-    fillAlpha: 0.09,
+    fillAlpha: 0.12,
     gridLineColor: '#8a94a3',
     axisLineColor: '#8a94a355',
     axisLabelFontSize: 11,

@@ -22,6 +22,7 @@ import { sparkline } from '../parts/sparkline.js';
 
 /** @typedef {Overview & FlowTotals} Totals */
 
+const SPARKLINE_POINTS = 30;
 const FIELDS = [
   'cluster_name,product_version,object_totals,flow,drops',
   'queue_totals.messages_unacknowledged,queue_totals.messages_unacknowledged_details',
@@ -33,18 +34,30 @@ function attention({ items, total_count }) {
   if (!items.length) return h('p', { class: 'note done all-well' }, withIcon('check', t('now.well')));
   const rest = total_count - items.length;
   const more = param('all')
-    ? linkTo('queues', {}, t('queues'))
-    : button(t('now.show_more'), () => refreshWith({ all: true }));
+    ? linkTo('queues', {}, t('now.more', { n: rest }))
+    : button(t('now.show_more', { n: rest }), () => refreshWith({ all: true }));
   return h(
     'section',
     { class: 'attention' },
-    h('header', {}, h('h2', {}, t('now.attention')), rest > 0 && [aside(t('now.more', { n: rest })), more]),
+    h('header', {}, h('h2', {}, t('now.attention')), rest > 0 && more),
     findingList(items),
   );
 }
 
 /** @type {(view: string, params?: Params) => string} */
 const inAllVhosts = (view, params) => addressOf(view, { in: '', ...params });
+
+/**
+ * Averages neighbours, because a tile is too narrow for a sample every five seconds.
+ * @param {number[]} values
+ */
+function smoothed(values) {
+  const size = Math.ceil(values.length / SPARKLINE_POINTS);
+  return Array.from({ length: size && Math.ceil(values.length / size) }, (_, i) => {
+    const group = values.slice(i * size, (i + 1) * size);
+    return group.reduce((sum, it) => sum + it) / group.length;
+  });
+}
 
 /**
  * A figure above its history.
@@ -54,7 +67,7 @@ const inAllVhosts = (view, params) => addressOf(view, { in: '', ...params });
  */
 function stat(figure, href, parts, tone = 'notice') {
   const values = parts[0].chart?.values.map((_, i) => parts.reduce((sum, it) => sum + (it.chart?.values[i] ?? 0), 0));
-  return [h('a', { href, class: tone }, figure), sparkline(values ?? [], tone)];
+  return [h('a', { href, class: tone }, figure), sparkline(smoothed(values ?? []), tone)];
 }
 
 /** @param {Totals} totals */
