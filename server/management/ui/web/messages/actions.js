@@ -23,7 +23,7 @@ const DESTINATION_COLUMNS = [
  * @param {'move' | 'copy' | 'redrive' | 'remove'} verb
  * @param {{destination?: string, count?: number}} terms
  */
-async function relocate({ queue, path, filter, changed }, verb, terms = {}) {
+export async function relocate({ queue, path, filter, changed }, verb, terms = {}) {
   /** @type {Relocation} */
   const plan = await request('POST', `${path}/${verb}`, { filter, ...terms, dry_run: true });
   if (!plan.matched) throw new Error(t('move.nothing'));
