@@ -7,6 +7,7 @@ type FullFinding = Finding &
     loss: boolean;
     unroutable_keys?: UnroutableKey[];
   };
+type DiagnosedQueue = Queue & { loss?: boolean };
 type ExchangeDiagnosis = { findings: FullFinding[]; unroutable_keys: UnroutableKey[] };
 type Drops = Figures<'discarded' | 'dead_letters_lost'>;
 /** The sums of a vhost or of the broker. */

@@ -20,7 +20,7 @@ function subjectOf(it) {
 
 /** @param {FullFinding} it */
 function labelOf(it) {
-  if (it.loss) return t('finding.loss');
+  if (it.loss) return t('trouble.loss');
   const hasOwnLabel = it.kind === 'queue' && QUEUE_TROUBLES.test(it.trouble);
   return t(/** @type {TextKey} */ (hasOwnLabel ? `trouble.${it.trouble}` : `severity.${it.severity}`));
 }

@@ -1,6 +1,6 @@
 // The next steps that a finding offers, as buttons.
 import { addressOf } from '../core/address.js';
-import { at, request } from '../core/api.js';
+import { at, read, request } from '../core/api.js';
 import { refresh } from '../core/live.js';
 import { hasTag } from '../core/session.js';
 import { t } from '../core/words.js';
@@ -24,6 +24,18 @@ async function resume({ vhost, name }) {
   await refresh();
 }
 
+/**
+ * Shows where the dead letters would go, and asks before it moves them.
+ * @param {Named} queue
+ */
+async function replay({ vhost, name }) {
+  const path = at`queues/${vhost}/${name}`;
+  // The first view does not need this module and its forms.
+  const { relocate } = await import('../messages/actions.js');
+  const outcome = await relocate({ queue: await read(path), path, filter: {}, changed: refresh }, 'redrive');
+  if (outcome) tell(outcome);
+}
+
 /** @param {FullFinding} it */
 function queueSteps(it) {
   const { vhost, name } = it;
@@ -42,7 +54,7 @@ function queueSteps(it) {
     case 'paused':
       return it.policy ? open('step.policies', 'policies') : button(t('step.resume'), () => resume(it));
     case 'dead_letters':
-      return tab('step.replay', 'messages');
+      return [tab('step.inspect', 'messages'), button(t('step.replay'), () => replay(it))];
     case 'no_consumer':
       return tab('step.browse', 'messages');
     default:
