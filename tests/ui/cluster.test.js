@@ -58,7 +58,7 @@ pageTest(
     // Sessions are the leader's.
     await page.goto(page.url().replace(/#.*/, ''));
     await logIn('guest', 'guest');
-    await sees(`Node ${before} is not heard. If one more goes, the cluster stops.`);
+    await sees(`Node ${before} is not reachable. If one more node fails, the cluster stops.`);
   },
   section('c'),
 );

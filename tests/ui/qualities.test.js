@@ -146,7 +146,7 @@ pageTest('among 10,000 queues one is found by keyboard, and by opening groups of
     await it.page.getByRole('link', { name: box }).press('Enter');
   await it.type({ 'Find on the map': 'orders.7777' });
   await it.page.getByRole('link', { name: 'orders.7777: queue' }).click();
-  await it.sees('Empty, and nothing has come');
+  await it.sees('The queue is empty, and no message arrived');
   await it.page.keyboard.type('/tenant.9999\n');
   await it.page.locator('h1:focus', { hasText: 'tenant.9999' }).waitFor();
   await it.visit('queues');

@@ -22,9 +22,9 @@ pageTest('the first view says which queue grows, and why', async (it) => {
   await send(shop, 'orders', 'order.eu.new', numbered(3));
   await it.visit('now');
   await it.sees(
-    /Grows by 320 a minute: 440 in, 120 out. Its only consumer, mail-worker, holds 5 of 5 allowed messages and takes/,
+    /grew by 320 in the last minute: 440 in, 120 out. .* mail-worker, has 5 unacked messages \(prefetch 5\) and takes/,
   );
-  assert.deepEqual(await it.page.locator('.findings a').allInnerTexts(), ['orders.us', 'orders.eu']);
+  assert.deepEqual(await it.page.locator('.subject a').allInnerTexts(), ['orders.us', 'orders.eu']);
   await it.follow('orders.us');
   await it.follow('Unacked');
   await it.sees('#125');
@@ -113,9 +113,9 @@ pageTest('the route is explained without publishing, and a test message says whe
 pageTest(
   'an alarm stands on every view, and publishing does not claim success',
   async (it) => {
-    await it.sees(/Disk: .* free, limit 900 TB. Publishers are paused/);
+    await it.sees(/Disk: .* free, limit 900 TB. Publishers are blocked/);
     await it.visit('route');
-    await it.sees('Publishers are paused');
+    await it.sees('Publishers are blocked');
     await it.press('Publish the message');
     await it.sees('publishers are blocked: low on disk');
   },

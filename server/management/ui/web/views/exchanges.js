@@ -23,9 +23,9 @@ const COLUMNS = [
     fields: `${FEATURE_FIELDS},deduplication`,
     cell: (it) => badges(featureBadges(it), cacheNote(it)),
   },
-  { ...rateTrendColumn('in', 'publish_in'), phone: true },
-  rateColumn('out', 'publish_out'),
-  rateColumn('unroutable', 'unroutable'),
+  { ...rateTrendColumn('in', 'received'), phone: true },
+  rateColumn('chart.routed', 'routed'),
+  rateColumn('chart.unmatched', 'unmatched'),
   numberColumn('bindings', 'binding_count'),
   textColumn('policy', 'policy', true),
 ];

@@ -60,7 +60,7 @@ function pauseButton(path, { name, state, paused_by_policy: policy }) {
 const SUMMARY_FIELDS = [
   'name,type,arguments,effective_policy_definition,state,paused_by_policy,reason,severity,consumers,first_offset,next_offset,segments',
   'messages_ready,messages_unacknowledged,head_message_age_ms,message_bytes',
-  'messages_delayed,messages_unmatched,message_groups,rule_work_exceeded',
+  'messages_delayed,messages_unmatched,message_groups,rule_work_exceeded,loss',
 ].join();
 
 /**
@@ -70,9 +70,9 @@ const SUMMARY_FIELDS = [
 const uses = ({ arguments: given, effective_policy_definition: policy = {} }, key) =>
   `x-${key}` in given || key in policy;
 
-/** @param {Queue} it */
+/** @param {DiagnosedQueue} it */
 const summary = (it) => [
-  h('p', { class: `note reason ${it.severity}` }, it.reason),
+  h('p', { class: `note reason ${it.loss ? 'alarm' : it.severity}` }, it.reason),
   facts(
     [
       [it.type === 'stream' ? 'messages' : 'waiting', sayCount(it.messages_ready)],

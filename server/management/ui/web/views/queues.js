@@ -14,7 +14,7 @@ import { settingFields } from '../parts/setting-fields.js';
 import { READY_COLUMN, numberColumn, pagedList, rateColumn, rateTrendColumn, textColumn } from '../parts/table.js';
 import { requireNew } from '../parts/value-fields.js';
 
-/** @type {Column<Queue>[]} */
+/** @type {Column<DiagnosedQueue>[]} */
 const COLUMNS = [
   {
     head: 'name',
@@ -23,6 +23,7 @@ const COLUMNS = [
     cell: (it) => [
       linkTo('queue', it),
       ' ',
+      it.loss && [badge(t('trouble.loss'), 'alarm'), ' '],
       it.trouble && badge(t(`trouble.${it.trouble}`), it.severity),
       it.state === 'paused' && it.trouble !== 'paused' && badge(t('trouble.paused'), 'notice'),
       ' ',
@@ -112,7 +113,7 @@ function quickFilters() {
   const show = () =>
     patch(
       element,
-      /** @type {const} */ (['grows', 'no_consumer', 'not_empty', 'dead_letters']).map((only) =>
+      /** @type {const} */ (['loss', 'grows', 'no_consumer', 'not_empty', 'dead_letters']).map((only) =>
         button(
           t(`trouble.${only}`),
           () => {
@@ -134,7 +135,7 @@ export default function () {
     pagedList({
       path: () => withQuery(inChosenVhost('queues'), { only: param('only') }),
       columns: COLUMNS,
-      fields: 'name,vhost,type,state,trouble,severity',
+      fields: 'name,vhost,type,state,trouble,severity,loss',
       order: '-attention',
       controls: quickFilters(),
       empty: 'queues.none',
