@@ -1,11 +1,17 @@
 #pragma once
 
+#include <cstdint>
 #include <memory>
+#include <string_view>
+#include <vector>
 
 #include "exchange/content/rule_index.h"
+#include "exchange/content/rule_statistics.h"
 #include "exchange/matcher.h"
 
 namespace leveret::exchange {
+
+class RouteSnapshot;
 
 // The matcher of an x-router exchange. A binding matches if its rule is true for the message. A
 // binding without a rule matches by routing key. The message goes to all matching destinations, or
@@ -22,15 +28,28 @@ class ContentMatcher final : public Matcher {
   bool looks_beyond_keys() const override { return true; }
   void note_unroutable() const override;
 
- private:
+  // Returns null if the exchange is missing or is not a router. The result points into `routes`.
+  static const ContentMatcher* find(const RouteSnapshot& routes, std::string_view exchange);
+  // All clones share the statistics. Returns null if nothing is counted.
+  const std::shared_ptr<RuleStatistics>& statistics() const { return statistics_; }
+  // Whether x-conflict gives a message only to the matching binding that prefers() ranks first.
+  bool chooses_one() const;
   bool prefers(const Recipient& one, const Recipient& other) const;
+  // Returns each matching binding once, whatever x-conflict says, except for the binding with the
+  // ordinal `left_out`. Counts nothing. The caller must check the budget of `message` afterwards.
+  std::vector<const Recipient*> find_all(const RouteRequest& request, std::int64_t left_out,
+                                         MessageFields& message) const;
+
+ private:
+  void count_matches(RuleIndex::Candidates& candidates) const;
 
   RuleIndex index_;
   SharedString name_;
   config::Conflict conflict_ = config::Conflict::kAll;
   std::uint64_t body_bytes_max_ = 0;
   bool decompresses_ = false;
-  std::shared_ptr<RouterCounters> counters_;  // Null if nothing is counted.
+  std::shared_ptr<RouterCounters> counters_;    // Null if nothing is counted.
+  std::shared_ptr<RuleStatistics> statistics_;  // Null if counters_ is null.
 };
 
 }  // namespace leveret::exchange

@@ -1,6 +1,7 @@
 #include "exchange/content/rule_advice.h"
 
 #include <algorithm>
+#include <cctype>
 #include <cstddef>
 #include <utility>
 
@@ -8,6 +9,7 @@
 #include "config/rule/parser.h"
 #include "config/rule/warnings.h"
 #include "exchange/content/message_fields.h"
+#include "protocol/base/spelling.h"
 
 namespace leveret::exchange {
 namespace {
@@ -39,6 +41,49 @@ void find_dotted_headers(const config::rule::Expression& part, MessageFields& me
 
 }  // namespace
 
+bool looks_like_rule(std::string_view text) {
+  std::string error;
+  const bool has_operator = text.find_first_of(" <>'") != text.npos;
+  return has_operator && config::rule::parse(text, &error).has_value();
+}
+
+bool resembles_rule_argument(std::string_view name) {
+  std::string letters;
+  for (const unsigned char c : name) {
+    if (std::isalpha(c) != 0) letters += static_cast<char>(std::tolower(c));
+  }
+  if (letters.starts_with('x')) letters.erase(0, 1);
+  // "role" is a word of its own.
+  return letters != "role" && edit_distance(letters, "rule", /*swap_is_one_edit=*/true) <= 1;
+}
+
+std::optional<std::string_view> misplaced_rule(const Binding& binding) {
+  const protocol::FieldTable arguments(binding.arguments);
+  if (arguments.find(config::kRuleArgument)) return std::nullopt;
+  for (const auto& [name, value] : arguments) {
+    if (value.string() && resembles_rule_argument(name)) return value.string();
+  }
+  if (looks_like_rule(binding.routing_key)) return binding.routing_key;
+  return std::nullopt;
+}
+
+std::vector<std::string> binding_warnings(const Binding& binding) {
+  const protocol::FieldTable arguments(binding.arguments);
+  if (const auto rule = arguments.find(config::kRuleArgument))
+    return config::rule::warnings(rule->payload);
+  for (const auto& entry : arguments) {
+    if (!resembles_rule_argument(entry.name)) continue;
+    return {"the argument " + std::string(entry.name) +
+            " is ignored, so this binding has no rule and gets every message with " +
+            (binding.routing_key.empty() ? "an empty routing key" : "its routing key") +
+            "; name the argument x-rule"};
+  }
+  if (!looks_like_rule(binding.routing_key)) return {};
+  return {
+      "the routing key looks like a rule, but it is compared as plain text; put it into the "
+      "argument x-rule"};
+}
+
 std::vector<RuleAdvice> advise_on_rules(const ExchangeSpec& router,
                                         const std::vector<Binding>& bindings,
                                         const RouteRequest& request) {
@@ -52,13 +97,14 @@ std::vector<RuleAdvice> advise_on_rules(const ExchangeSpec& router,
     const auto text = protocol::FieldTable(binding.arguments).find(config::kRuleArgument);
     std::string error;
     auto rule = text ? config::rule::parse(text->payload, &error) : std::nullopt;
-    if (!rule) continue;
-    std::vector<std::string> advice = config::rule::warnings(text->payload);
-    rules.push_back(std::move(*rule));
-    for (const auto& mismatch : find_type_mismatches(rules.back(), message)) {
-      advice.push_back(describe_mismatch(mismatch));
+    std::vector<std::string> advice = binding_warnings(binding);
+    if (rule) {
+      rules.push_back(std::move(*rule));
+      for (const auto& mismatch : find_type_mismatches(rules.back(), message)) {
+        advice.push_back(describe_mismatch(mismatch));
+      }
+      find_dotted_headers(rules.back(), message, &advice);
     }
-    find_dotted_headers(rules.back(), message, &advice);
     for (auto one = advice.begin(); one != advice.end(); ++one) {
       if (std::find(advice.begin(), one, *one) == one) all.push_back({&binding, *one});
       if (all.size() == kAdviceMax) return all;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "config/model/router_binding.h"
+#include "exchange/content/match_counter.h"
 #include "exchange/content/message_fields.h"
 #include "exchange/destination_set.h"
 #include "exchange/persistent/epoch_set.h"
@@ -22,6 +23,7 @@ struct Recipient {
   // These two fields identify the binding in reports.
   SharedString arguments = {};
   SharedString destination_name = {};
+  std::shared_ptr<const MatchCounter> matches = {};  // Null if nothing is counted.
 };
 
 // Finds the bindings that may match a message, without examining the others. The index is a tree in
@@ -42,6 +44,7 @@ class RuleIndex {
       matching.clear();
       undecided.clear();
       seen.clear();
+      taken.clear();
       stopped_at = nullptr;
     }
 
@@ -49,6 +52,8 @@ class RuleIndex {
     // Distinct recipients whose rules must still be evaluated.
     std::vector<const Recipient*> undecided;
     EpochSet<const void*, HashOfAddress> seen;
+    // For the matcher: the recipients that get the message. A recipient may be in it many times.
+    std::vector<const Recipient*> taken;
     // If the search has exceeded the message's budget, this is a recipient whose rule it was
     // working on.
     const Recipient* stopped_at = nullptr;

@@ -1,0 +1,96 @@
+#include "exchange/content/rule_trial.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <tuple>
+
+#include "exchange/content/content_matcher.h"
+#include "exchange/match_context.h"
+#include "protocol/base/assert.h"
+#include "protocol/utf8.h"
+
+namespace leveret::exchange {
+namespace trials {
+namespace {
+
+Recipient as_recipient(const Binding& draft) {
+  Recipient recipient{
+      .terms = {},
+      .destination = draft.to_exchange ? Destination::exchange({}) : Destination::queue({}),
+      .ordinal = draft.ordinal == 0 ? INT64_MAX : draft.ordinal,
+      .arguments = SharedString(draft.arguments),
+      .destination_name = SharedString(draft.destination)};
+  const auto error =
+      config::read_router_binding(protocol::FieldTable(draft.arguments), &recipient.terms);
+  LEVERET_ASSERT(!error);
+  return recipient;
+}
+
+Binding as_binding(const Recipient& recipient, std::string_view router) {
+  return {.source = std::string(router),
+          .destination = std::string(recipient.destination_name.view()),
+          .to_exchange = recipient.destination.is_exchange(),
+          .arguments = std::string(recipient.arguments.view()),
+          .ordinal = recipient.ordinal};
+}
+
+void read_fields(const config::rule::Expression& part, MessageFields& message,
+                 std::vector<RuleTrial::FieldValue>* fields) {
+  constexpr std::size_t kFieldsMax = 20;
+  constexpr std::size_t kTextBytesMax = 100;
+  for (const auto& operand : part.operands) read_fields(operand, message, fields);
+  if (!part.field || part.field->has_each || fields->size() == kFieldsMax) return;
+  const std::string& name = part.field->spelling;
+  if (std::any_of(fields->begin(), fields->end(), [&](const auto& it) { return it.name == name; }))
+    return;
+  config::rule::Value value = message.get(*part.field);
+  if (message.budget().exceeded()) return;
+  const std::string text(value.text.substr(0, protocol::utf8_cut(value.text, kTextBytesMax)));
+  value.text = {};
+  fields->push_back({name, value, text});
+}
+
+bool accepts(const Recipient& draft, std::string_view draft_key, const RouteRequest& request,
+             MessageFields& message) {
+  if (draft.terms.rule) return holds(*draft.terms.rule, message);
+  bool has_key = false;
+  for_each_key(request, [&](std::string_view key) { has_key |= key == draft_key; });
+  return has_key;
+}
+
+}  // namespace
+}  // namespace trials
+
+std::optional<RuleTrial> try_rules(const RouteSnapshot& routes, const RouteRequest& request,
+                                   const Binding* draft) {
+  const ContentMatcher* router = ContentMatcher::find(routes, request.exchange);
+  if (router == nullptr) return std::nullopt;
+  // The fields cache values under names that point into the rules, so the draft must outlive them.
+  const std::optional<Recipient> drafted =
+      draft != nullptr ? std::optional(trials::as_recipient(*draft)) : std::nullopt;
+  MessageFields message;
+  std::vector<const Recipient*> matching =
+      router->find_all(request, drafted ? drafted->ordinal : 0, message);
+  if (drafted && trials::accepts(*drafted, draft->routing_key, request, message))
+    matching.push_back(&*drafted);
+
+  RuleTrial trial;
+  trial.is_too_costly = message.budget().exceeded();
+  if (trial.is_too_costly) return trial;
+  std::sort(matching.begin(), matching.end(),
+            [router](const auto* one, const auto* other) { return router->prefers(*one, *other); });
+  trial.matches.reserve(matching.size());
+  for (const Recipient* recipient : matching) {
+    trial.matches.push_back({trials::as_binding(*recipient, request.exchange),
+                             drafted && recipient == &*drafted,
+                             router->chooses_one() && recipient != matching.front()});
+  }
+  std::stable_sort(trial.matches.begin(), trial.matches.end(), [](const auto& a, const auto& b) {
+    return std::tie(a.is_outranked, b.is_draft) < std::tie(b.is_outranked, a.is_draft);
+  });
+  if (drafted && drafted->terms.rule)
+    trials::read_fields(*drafted->terms.rule, message, &trial.fields);
+  return trial;
+}
+
+}  // namespace leveret::exchange
