@@ -90,7 +90,8 @@ def test_without_an_alternate_exchange_the_log_tells(start_daemon, connect):
     channel = connect(daemon.address).channel()
     channel.publish("r", "", "for nobody")
     tell(channel, "nonsense")
-    assert "drops a malformed control message" in daemon.wait_log("1 messages without a recipient, 1 malformed", 30)
+    log = daemon.wait_log("so far: 1 refused control messages", 30)
+    assert "drops a malformed control message" in log and "without a recipient" not in log
 
 
 def test_a_refused_message_does_not_go_round(start):

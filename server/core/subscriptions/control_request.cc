@@ -3,8 +3,10 @@
 #include <utility>
 
 #include "protocol/properties.h"
+#include "protocol/utf8.h"
 #include "queue/message_headers.h"
 #include "server/core/clients/access_check.h"
+#include "server/core/subscriptions/router_report.h"
 
 namespace leveret::server {
 namespace {
@@ -46,6 +48,9 @@ ControlRequest read_control_request(const queue::Message& message, const RouterN
                                     const config::AccessTable& users) {
   ControlRequest request;
   request.refusal = read_into(message, router, users, &request);
+  const std::string_view body = message.body();
+  request.body_start =
+      body.substr(0, protocol::utf8_cut(body, RefusedControlMessage::kTextBytesMax));
   return request;
 }
 

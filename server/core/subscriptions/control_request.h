@@ -32,6 +32,7 @@ struct Refusal {
 struct ControlRequest {
   exchange::ControlMessage message;
   std::string user;
+  std::string body_start;          // for the list of refused messages
   bool may_declare = false;        // the user may declare the message's queue
   std::optional<Refusal> refusal;  // if set, the request has no effect
 };

@@ -94,7 +94,12 @@ void Routers::reconcile(const RouterName& name) {
   const bool is_new = std::exchange(state.counters, router->spec.counters) != router->spec.counters;
   const config::RouterSettings before = std::exchange(state.settings, settings);
   move_reader(name, &state, find_control_queue(name, &state));
-  if (is_new) schedule_tick(control_.vhosts.find(name.vhost)->routes.next_expiry_ms());
+  find_statistics(name, &state);
+  if (is_new) {
+    state.subscribers.clear();
+    state.refused.clear();
+    schedule_tick(control_.vhosts.find(name.vhost)->routes.next_expiry_ms());
+  }
   const bool must_announce = is_new || before.control_queue != settings.control_queue ||
                              before.announce_exchange != settings.announce_exchange;
   if (!must_announce || !settings.announce_exchange) return;
@@ -162,6 +167,7 @@ void Routers::tick() {
   }
   for (auto& [name, state] : routers_) {
     log_counts(name, &state);
+    sample_rules(&state);
     // Retry a control queue that could not be declared or stored.
     if (!state.settings.control_queue.empty()) changed_.insert(name);
   }
@@ -169,16 +175,16 @@ void Routers::tick() {
 
 void Routers::log_counts(const RouterName& name, RouterState* state) {
   const exchange::RouterCounters& counters = *state->counters;
-  const std::array counts{counters.without_recipient.load(), counters.malformed.load(),
-                          counters.bodies_too_large.load()};
+  // Messages that match no rule are not logged, because that is normal for a filter.
+  const std::array counts{counters.malformed.load(), counters.bodies_too_large.load()};
   if (counts == state->logged_counts || loop_.now() < state->log_again_at) return;
   state->logged_counts = counts;
   state->log_again_at = loop_.now() + kCountsIntervalMs;
   log_of(LogArea::kDefinitions)
       .warn(
-          "router '{}' in vhost '{}' so far: {} messages without a recipient, {} malformed control "
-          "messages, {} bodies too large to examine",
-          name.exchange, name.vhost, counts[0], counts[1], counts[2]);
+          "router '{}' in vhost '{}' so far: {} refused control messages, {} bodies too large to "
+          "examine",
+          name.exchange, name.vhost, counts[0], counts[1]);
 }
 
 }  // namespace leveret::server

@@ -2,18 +2,23 @@
 
 #include <array>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
 #include <set>
+#include <string>
+#include <unordered_map>
+#include <vector>
 
 #include "server/core/control/control.h"
 #include "server/core/subscriptions/control_request.h"
+#include "server/core/subscriptions/router_report.h"
 
 namespace leveret::server {
 
 // Manages what x-router exchanges need beyond their bindings: the control queue and its reader,
-// announcements, subscriptions and their expiry, and log lines about their counters.
+// announcements, subscriptions and their expiry, match rates, and log lines about their counters.
 //
 // Home loop: control.
 class Routers final : public ExchangeWatcher {
@@ -29,6 +34,10 @@ class Routers final : public ExchangeWatcher {
   void apply_requests(const RouterName& name, const QueueId& control_queue,
                       ControlRequests requests, const ControlAnswer& answer);
 
+  // These two return nothing if there is no such router. Defined in router_report.cc.
+  std::optional<RouterReport> report(const RouterName& name);
+  std::optional<std::vector<ListedRule>> list_rules(const RouterName& name);
+
  private:
   // The state of a router at its last reconcile().
   struct RouterState {
@@ -37,8 +46,12 @@ class Routers final : public ExchangeWatcher {
     config::RouterSettings settings;
     std::optional<QueueId> control_queue;  // the queue that its reader consumes from
     std::string last_error;                // the logged reason why it has no control queue
-    std::array<std::uint64_t, 3> logged_counts{};
+    std::array<std::uint64_t, 2> logged_counts{};
     MonotonicMs log_again_at = 0;
+    std::shared_ptr<exchange::RuleStatistics> statistics;  // null until the first reconcile()
+    // The senders of the control messages that have made bindings, by the binding's ordinal.
+    std::unordered_map<std::int64_t, std::string> subscribers;
+    std::deque<RefusedControlMessage> refused;  // the newest first
   };
 
   // Declares the control queue if it is missing, or says why the router cannot have it.
@@ -61,6 +74,11 @@ class Routers final : public ExchangeWatcher {
   std::optional<Refusal> ensure_recipient(Vhost& vhost, const exchange::ExchangeSpec& router,
                                           const ControlRequest& request);
   void expire_subscriptions(Vhost& vhost);
+
+  // router_report.cc
+  void find_statistics(const RouterName& name, RouterState* state);
+  void sample_rules(RouterState* state);
+  void remember_refusal(const RouterName& name, const ControlRequest& request);
 
   Loop& loop_;
   Control& control_;

@@ -38,10 +38,13 @@ void Routers::apply_requests(const RouterName& name, const QueueId& control_queu
     if (request.refusal) ++refused;
   }
   schedule_tick(vhost.routes.next_expiry_ms());
-  control_.turn.wait(
-      [answer, requests, refused, counters = spec.counters](Loop& loop) {
+  control_.turn.wait_here(
+      [this, name, answer, requests, refused, counters = spec.counters] {
         counters->malformed += refused;
-        answer(loop, requests);
+        for (const ControlRequest& request : requests) {
+          if (request.refusal) remember_refusal(name, request);
+        }
+        answer(loop_, requests);
       },
       [not_now](const protocol::AmqpError&) { not_now(); });
 }
@@ -55,6 +58,8 @@ std::optional<Refusal> Routers::apply_request(Vhost& vhost, const exchange::Exch
   remove_bindings(control_, vhost, change.unbind, /*may_auto_delete=*/change.bind.empty());
   for (const exchange::Binding& binding : change.bind) {
     add_binding(control_, vhost, binding, config::Origin::kClient);
+    routers_[{vhost.name, router.name}].subscribers[vhost.routes.find(binding)->ordinal] =
+        request.user;
     log_rule_warnings(vhost.name, router, binding, change.unbind);
   }
   return std::nullopt;
