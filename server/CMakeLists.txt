@@ -44,7 +44,7 @@ module(management/statistics replication clients control queues durability alarm
 module(management/prometheus replication statistics clients control http loop counters)
 module(management/ui http json)
 module(management/diagnosis replication ui statistics shovels)
-module(management/api backup replication diagnosis shovels statistics clients control queues auth rate_limits http loop process json)
+module(management/api backup replication diagnosis shovels statistics subscriptions clients control queues auth rate_limits http loop process json)
 
 module(tools/ping net)
 module(tools/store_check replication durability loop)

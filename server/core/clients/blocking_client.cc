@@ -7,7 +7,9 @@
 
 #include "protocol/limits.h"
 #include "protocol/properties.h"
+#include "server/core/clients/questions.h"
 #include "server/core/clients/request_connection.h"
+#include "server/core/control/binding_replacement.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/runtime/net/client_stream.h"
 
@@ -130,6 +132,26 @@ void BlockingClient::change_binding(const exchange::Binding& binding, bool add) 
         frame_max_, {binding.source, binding.destination, binding.routing_key, binding.arguments});
   call<ErrorResult>([binding, add](RequestConnection& connection, const auto& then) {
     connection.client().change_binding(binding, add, then);
+  });
+}
+
+void BlockingClient::replace_binding(const exchange::Binding& old,
+                                     const exchange::Binding& wanted) {
+  require_fits_frame(frame_max_,
+                     {wanted.source, wanted.destination, wanted.routing_key, wanted.arguments});
+  call<ErrorResult>([old, wanted](RequestConnection& connection, const auto& then) {
+    for (const exchange::Binding* binding : {&old, &wanted}) {
+      if (const ErrorResult refusal = connection.client().access().bind(*binding))
+        return then(refusal);
+    }
+    BindingChange change;
+    change.vhost = connection.client().vhost_name();
+    change.connection = connection.id();
+    change.binding = wanted;
+    const auto question = [old, change](Control& control, const Reply<ErrorResult>& reply) {
+      server::replace_binding(control, old, change, reply);
+    };
+    ask_control<ErrorResult>(connection, question, then);
   });
 }
 

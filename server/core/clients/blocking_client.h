@@ -41,6 +41,9 @@ class BlockingClient {
   void declare_exchange(const ExchangeDeclaration& wanted);
   void delete_exchange(const std::string& name, bool if_unused);
   void change_binding(const exchange::Binding& binding, bool add);
+  // For a binding of a router; see server::replace_binding(). The user must be allowed to unbind
+  // `old` and to bind `wanted`.
+  void replace_binding(const exchange::Binding& old, const exchange::Binding& wanted);
   void declare_queue(const QueueDeclaration& wanted);
   // These two return the number of ready messages that were removed.
   std::uint64_t delete_queue(const DeleteQueue& wanted);

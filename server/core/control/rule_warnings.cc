@@ -4,7 +4,7 @@
 #include <string>
 
 #include "config/model/router_binding.h"
-#include "config/rule/warnings.h"
+#include "exchange/content/rule_advice.h"
 #include "exchange/delayed.h"
 #include "server/runtime/process/log_area.h"
 
@@ -19,7 +19,7 @@ void log_rule_warnings(std::string_view vhost, const exchange::ExchangeSpec& sou
     return rule ? rule->payload : std::string_view();
   };
   const std::string_view rule = rule_of(binding);
-  const std::vector<std::string> warnings = config::rule::warnings(rule);
+  const std::vector<std::string> warnings = exchange::binding_warnings(binding);
   const auto has_rule = [&](const exchange::Binding& one) { return rule_of(one) == rule; };
   if (warnings.empty() || std::any_of(replaced.begin(), replaced.end(), has_rule)) return;
   for (const std::string& warning : warnings) {

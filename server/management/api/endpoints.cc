@@ -52,6 +52,7 @@ const std::vector<ParsedEndpoint>& all_endpoints() {
                              policy_preview_endpoints,
                              queue_endpoints,
                              route_endpoints,
+                             router_endpoints,
                              search_endpoints,
                              batch_endpoints,
                              unacked_endpoints,

@@ -52,6 +52,7 @@ Endpoints policy_endpoints();
 Endpoints policy_preview_endpoints();
 Endpoints queue_endpoints();
 Endpoints route_endpoints();
+Endpoints router_endpoints();
 Endpoints search_endpoints();
 Endpoints batch_endpoints();
 Endpoints unacked_endpoints();

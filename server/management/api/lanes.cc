@@ -38,7 +38,7 @@ HttpLane& ApiLanes::of(const Match& match) {
     if (is_health_word(split_at(endpoint.pattern, '/').first)) return health;
     return names_one_object(match) ? reads : lists;
   }
-  if (pattern_ends_with(endpoint, {"route", "/preview"})) return lists;
+  if (pattern_ends_with(endpoint, {"route", "/preview", "/check"})) return lists;
   if (pattern_ends_with(endpoint, {"/peek", "/get"}) || is_import_endpoint(endpoint)) return bulk;
   if (pattern_ends_with(endpoint, {"/publish", "/move", "/copy", "/redrive", "/remove"}))
     return sends;

@@ -106,6 +106,8 @@ TEST(RouteAllocation, AWarmRouterAllocatesNothing) {
 
 TEST(RouteAllocation, RulesAllocateNothingOnceWarm) {
   RouterRig rig;
+  rig.spec.counters = std::make_shared<RouterCounters>();
+  rig.routes.put_exchange(rig.spec);
   rig.routes.bind(
       RouterRig::binding(0, "body.items[0].name LIKE 'a long%name _f a thing' AND size * 2 > 9"));
   rig.routes.bind(
