@@ -3,27 +3,34 @@ import { at, read } from '../core/api.js';
 import { h } from '../core/dom.js';
 import { live } from '../core/live.js';
 import { t } from '../core/words.js';
+import { exchangeFindings } from '../findings/exchange.js';
 import { routeTester } from '../messages/route-tester.js';
 import { bindingList } from '../parts/bindings.js';
-import { badge, exchangeName, facts, heading, tabs, vhostNote } from '../parts/blocks.js';
-import { chart, chartPath, rateCurve } from '../parts/chart.js';
+import { badge, badges, exchangeName, facts, heading, linkButton, tabs, vhostNote, withIcon } from '../parts/blocks.js';
+import { exchangeChart } from '../parts/chart.js';
+import { featureBadges } from '../parts/features.js';
 import { deleteButton } from '../parts/forms.js';
 import { sayFeatures, settingTable } from '../parts/settings.js';
 
-export default async function () {
-  const path = at`exchanges/${param('vhost')}/${param('name') || 'amq.default'}`;
-  /** @type {Exchange} */
-  const exchange = await read(`${path}?explain=true`);
-  const { vhost, name } = exchange;
+/**
+ * @param {Exchange} exchange
+ * @param {string} path
+ */
+function settings(exchange, path) {
+  const { name } = exchange;
   const question = async () =>
     t('exchange.delete_question', { name, n: (await read(path)).binding_count }) +
     (exchange.type === 'x-delayed-message' ? ` ${t('exchange.delayed')}` : '');
-  const settings = () => [
+  return [
     live(path, (/** @type {Exchange} */ it) => [
       settingTable(it),
       facts([
         ['features', sayFeatures(it)],
         ['policy', it.policy],
+        [
+          'exchange.cache',
+          it.deduplication && t('exchange.cached_values', { n: it.deduplication.values, ...it.deduplication }),
+        ],
       ]),
     ]),
     exchange.may_configure &&
@@ -31,27 +38,52 @@ export default async function () {
       !name.startsWith('amq.') &&
       deleteButton('exchange.delete', path, question, () => goTo(addressOf('exchanges'))),
   ];
+}
+
+/**
+ * The figures and the tabs that a router has instead of a list of bindings.
+ * @param {Exchange} exchange
+ */
+async function routerParts(exchange) {
+  const { refusedList, routerFigures, routerPath, ruleList } = await import('../rules/router.js');
+  /** @type {RouterReport} */
+  const report = await read(`${routerPath(exchange)}?columns=conflict,control_queue`);
+  /** @type {Parameters<typeof tabs>[0]} */
+  const ownTabs = [
+    ['rules', 'router.rules', () => ruleList(exchange, report)],
+    Boolean(report.control_queue) && ['control', 'router.refused', () => refusedList(exchange)],
+  ];
+  return { figures: routerFigures(exchange), ownTabs };
+}
+
+export default async function () {
+  const path = at`exchanges/${param('vhost')}/${param('name') || 'amq.default'}`;
+  /** @type {Exchange} */
+  const exchange = await read(`${path}?explain=true`);
+  const { vhost, name } = exchange;
+  const router = 'router' in exchange && (await routerParts(exchange));
+  const bindings = () =>
+    bindingList(`${path}/bindings/source`, exchange.may_read && name !== '' && { vhost, source: name });
+  /** @type {Parameters<typeof tabs>[0]} */
+  const firstTabs = router ? router.ownTabs : [['bindings', 'bindings', bindings]];
+  const sections = tabs([
+    ...firstTabs,
+    ['sources', 'exchange.sources', () => bindingList(`${path}/bindings/destination`, false)],
+    ['route', 'exchange.route', () => routeTester({ vhost, exchange: name })],
+    ['settings', 'settings', () => settings(exchange, path)],
+  ]);
   return [
     heading(
       exchangeName(name),
-      badge(exchange.type),
-      vhostNote(exchange),
-      h('a', { href: addressOf('map', { vhost, kind: 'exchange', first: name, last: name }) }, t('map.show')),
+      badges(badge(exchange.type, 'notice'), featureBadges(exchange), vhostNote(exchange)),
+      linkButton(
+        withIcon('map', t('map.show')),
+        addressOf('map', { vhost, kind: 'exchange', first: name, last: name }),
+      ),
     ),
-    chart(chartPath(path, 'message_stats'), (/** @type {Exchange} */ { message_stats: stats }) => [
-      rateCurve('in', stats?.publish_in_details),
-      rateCurve('out', stats?.publish_out_details),
-      rateCurve('unroutable', stats?.unroutable_details),
-    ]),
-    tabs([
-      [
-        'bindings',
-        'bindings',
-        () => bindingList(`${path}/bindings/source`, exchange.may_read && name !== '' && { vhost, source: name }),
-      ],
-      ['sources', 'exchange.sources', () => bindingList(`${path}/bindings/destination`, false)],
-      ['route', 'exchange.route', () => routeTester({ vhost, exchange: name })],
-      ['settings', 'settings', settings],
-    ]),
+    router && router.figures,
+    exchangeFindings(exchange),
+    exchangeChart(path),
+    h('div', {}, sections),
   ];
 }
