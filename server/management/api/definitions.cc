@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "config/rabbitmq/compatible_version.h"
+#include "exchange/content/subscription.h"
 #include "server/core/control/bindings.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/queues.h"
@@ -97,7 +98,7 @@ void export_objects(JsonWriter& out, const Call& call) {
   });
   out.array("bindings", [&] {
     for (const ListedBinding& it : bindings) {
-      if (!it.source.empty() && it.expires_at_ms == 0 &&
+      if (!it.source.empty() && !has_ttl(it) &&
           (it.to_exchange || queues.contains({it.vhost, it.destination})))
         write(it);
     }
