@@ -18,7 +18,7 @@ Binding binding_for(const ExchangeSpec& router, const ControlMessage& message,
   return {.source = router.name,
           .destination = message.queue,
           .arguments = arguments.take(),
-          .expires_at_ms = message.ttl_ms == 0 ? 0 : wall_ms + message.ttl_ms};
+          .expires_at_ms = message.ttl_ms == 0 ? kEndlessSubscription : wall_ms + message.ttl_ms};
 }
 
 }  // namespace

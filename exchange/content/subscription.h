@@ -12,6 +12,17 @@
 // A subscription is a binding with a rule. Its queue and its rule identify it.
 namespace leveret::exchange {
 
+// The expiry time of a subscription without a TTL. Other bindings have 0, and the time is stored,
+// so a subscription is still known as one after a restart.
+inline constexpr std::int64_t kEndlessSubscription = INT64_MAX;
+
+inline bool is_subscription(const Binding& binding) {
+  return binding.expires_at_ms != 0;
+}
+inline bool has_ttl(const Binding& binding) {
+  return is_subscription(binding) && binding.expires_at_ms != kEndlessSubscription;
+}
+
 // The changes that a control message makes to its router's bindings. `unbind` is applied first.
 struct SubscriptionChange {
   std::vector<Binding> unbind;

@@ -143,6 +143,19 @@ def test_an_edit_is_stored_with_its_age_or_not_at_all(start_daemon, connect):
     assert [(it["rule"], it["outranked"]) for it in matches] == [("n = 2", False), ("TRUE", True)]
 
 
+def test_a_subscription_without_a_ttl_is_exported_and_still_known_after_a_restart(start_daemon, connect):
+    api = Api(start_daemon(FILE))
+    router = Router(api, connect(api.daemon.address).channel(), "r", {"x-control-queue": "control"})
+    # The refusal of the second message is counted when the first has been stored.
+    for body in ("X:a", "wrong"):
+        router.channel.publish("", "control", body)
+    eventually(lambda: api("GET", router.path)["refused_count"] == 1)
+    api.kill_and_start()
+    [rule] = router.rules()
+    assert rule["origin"] == "control-message" and "expires_in_ms" not in rule
+    assert "r" in [binding["source"] for binding in api("GET", "definitions")["bindings"]]
+
+
 def test_the_check_reports_errors_warnings_and_matches(make_router):
     router = make_router({"x-conflict": "first"})
     old = router.add("a", "body.total > 1", priority=5)

@@ -43,7 +43,7 @@ bool keeps_rule(const Vhost& vhost, const exchange::Binding& old, exchange::Bind
 ErrorResult check_change(Vhost& vhost, const exchange::ExchangeSpec& router,
                          const exchange::Binding& old, const BindingChange& change) {
   const exchange::Binding& wanted = change.binding;
-  if (vhost.file_bindings.contains(old) || old.expires_at_ms != 0) {
+  if (vhost.file_bindings.contains(old) || is_subscription(old)) {
     return config::precondition_error(
         "the rule belongs to the configuration file or to a subscriber, and cannot be edited");
   }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "exchange/content/content_matcher.h"
+#include "exchange/content/subscription.h"
 #include "protocol/utf8.h"
 #include "server/core/subscriptions/routers.h"
 
@@ -64,7 +65,7 @@ std::optional<std::vector<ListedRule>> Routers::list_rules(const RouterName& nam
     if (statistics != nullptr) rule.matches = statistics->read(binding.ordinal, loop_.now());
     if (state != routers_.end() && state->second.subscribers.contains(binding.ordinal))
       rule.subscriber = state->second.subscribers.at(binding.ordinal);
-    if (!rule.subscriber.empty() || binding.expires_at_ms != 0) {
+    if (is_subscription(binding)) {
       rule.origin = RuleOrigin::kControlMessage;
     } else if (vhost.file_bindings.contains(binding)) {
       rule.origin = RuleOrigin::kConfiguration;

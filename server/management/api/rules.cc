@@ -11,6 +11,7 @@
 
 #include "config/model/router_binding.h"
 #include "exchange/content/rule_advice.h"
+#include "exchange/content/subscription.h"
 #include "server/core/subscriptions/routers.h"
 #include "server/management/api/lists.h"
 #include "server/management/api/rule_requests.h"
@@ -70,7 +71,7 @@ void write_rule(JsonWriter& out, Call& call, const ListedRule& rule) {
       .field("exclusive", rule.to_exclusive_queue);
   if (!rule.subscriber.empty() && call.sees_clients_of(rule.subscriber))
     out.field("subscriber", rule.subscriber);
-  if (binding.expires_at_ms != 0) {
+  if (has_ttl(binding)) {
     out.field("expires_in_ms",
               std::max<std::int64_t>(0, binding.expires_at_ms - call.node.clock().wall_ms()));
   }
