@@ -31,12 +31,19 @@ async function inspect({ page }, title, colours) {
     assert.ok(!overflows, `${title} is wider than ${width} px`);
   }
   if (!colours) return;
-  // The frame is the same in every view, so axe checks the whole document only once.
+  // The frame is the same in every view, so axe checks the whole document only once. It also skips the later rows of
+  // long lists, which have the same markup as the first ones.
   const first = !(await page.evaluate('Boolean(window.axe)'));
   if (first) await page.evaluate(axe.source);
   const { violations } = await page.evaluate(
     (scope) =>
-      window.axe.run(document.querySelector('dialog') ?? scope, { resultTypes: ['violations'], preload: false }),
+      window.axe.run(
+        {
+          include: document.querySelector('dialog') ?? scope,
+          exclude: [':is(tbody, .facts, .messages, article, .manual ul) > :nth-child(n + 13)'],
+        },
+        { resultTypes: ['violations'], preload: false },
+      ),
     first ? 'html' : 'main',
   );
   assert.deepEqual(

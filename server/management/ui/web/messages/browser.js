@@ -102,9 +102,15 @@ export function messageBrowser(queue, path) {
 
   /** @param {typeof cause} chosen */
   function chooseCause(chosen) {
+    const before = cause;
     cause = chosen;
     fromStart();
-    return look();
+    // A client can write any reason into x-death, and the broker refuses to filter by an unknown one.
+    return look().catch((error) => {
+      cause = before;
+      noteInAddress({ reason: cause?.reason, died_in: cause?.died_in });
+      throw error;
+    });
   }
 
   async function look() {
