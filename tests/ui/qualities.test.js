@@ -31,12 +31,19 @@ async function inspect({ page }, title, colours) {
     assert.ok(!overflows, `${title} is wider than ${width} px`);
   }
   if (!colours) return;
-  // The frame is the same in every view, so axe checks the whole document only once.
+  // The frame is the same in every view, so axe checks the whole document only once. It also skips the later rows of
+  // long lists, which have the same markup as the first ones.
   const first = !(await page.evaluate('Boolean(window.axe)'));
   if (first) await page.evaluate(axe.source);
   const { violations } = await page.evaluate(
     (scope) =>
-      window.axe.run(document.querySelector('dialog') ?? scope, { resultTypes: ['violations'], preload: false }),
+      window.axe.run(
+        {
+          include: document.querySelector('dialog') ?? scope,
+          exclude: [':is(tbody, .facts, .messages, article, .manual ul) > :nth-child(n + 13)'],
+        },
+        { resultTypes: ['violations'], preload: false },
+      ),
     first ? 'html' : 'main',
   );
   assert.deepEqual(
@@ -75,13 +82,13 @@ async function allPlaces({ api }, { queue, exchange, key, user, vhost }) {
   const channel = (await api('GET', 'channels')).find((one) => one.consumer_count);
   return [
     ...LISTS.map((view) => [view, view === 'route' ? { exchange, key } : {}]),
+    ['manual', { name: 'management-ui' }],
     ['queue', { vhost: '/', name: queue }],
     ['exchange', { vhost: '/', name: exchange }],
     ['client', { name: channel.connection_details.name }],
     ['channel', { name: channel.name }],
     ['user', { name: user }],
     ['vhost', { name: vhost }],
-    ['manual', { name: 'management-ui' }],
   ];
 }
 
@@ -146,7 +153,7 @@ pageTest('among 10,000 queues one is found by keyboard, and by opening groups of
     await it.page.getByRole('link', { name: box }).press('Enter');
   await it.type({ 'Find on the map': 'orders.7777' });
   await it.page.getByRole('link', { name: 'orders.7777: queue' }).click();
-  await it.sees('Empty, and nothing has come');
+  await it.sees('The queue is empty, and no message arrived');
   await it.page.keyboard.type('/tenant.9999\n');
   await it.page.locator('h1:focus', { hasText: 'tenant.9999' }).waitFor();
   await it.visit('queues');
