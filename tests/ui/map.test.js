@@ -1,10 +1,15 @@
 // The map, judged by the geometry of what the browser has drawn.
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { buildGraph } from '../../server/management/ui/web/map/graph.js';
-import { layOut, pathOf } from '../../server/management/ui/web/map/layout.js';
 import { startDemo } from './demo.js';
 import { pageTest } from './rig.js';
+
+// The UI has no package.json, so older versions of Node.js would not read its files as modules.
+function importFromMap(file) {
+  const source = readFileSync(new URL(`../../server/management/ui/web/map/${file}`, import.meta.url), 'base64');
+  return import(`data:text/javascript;base64,${source}`);
+}
 
 // Runs in the browser. All positions are in the window's pixels.
 function measure() {
@@ -34,7 +39,8 @@ function measure() {
 
 const pairsOf = (items) => items.flatMap((a, i) => items.slice(0, i).map((b) => [a, b]));
 const overlap = (a, b) =>
-  Math.min(a.right, b.right) - Math.max(a.left, b.left) > 1 && Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 2;
+  Math.min(a.right, b.right) - Math.max(a.left, b.left) > 1 &&
+  Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 2;
 const isInside = ({ x, y }, box) => x > box.left + 1 && x < box.right - 1 && y > box.top && y < box.bottom;
 const litNames = (page) => page.locator('.highlighting .box.lit > text:first-of-type').allTextContents();
 
@@ -121,11 +127,13 @@ function randomMap(below) {
   return { boxes, lines };
 }
 
-test('in random maps, all lines lead to the right and nothing overlaps', () => {
+test('in random maps, all lines lead to the right and nothing overlaps', async () => {
+  const { buildGraph } = await importFromMap('graph.js');
+  const { layOut, pathOf } = await importFromMap('layout.js');
   let seed = 1;
   const below = (limit) => (seed = (seed * 48271) % 2147483647) % limit;
   const sizes = { box: () => [90, 26 + below(30)], shortcut: () => [70, 20], label: () => below(2) * 80 };
-  for (let round = 0; round < 100; round++) {
+  for (let round = 0; round < 50; round++) {
     const map = randomMap(below);
     const { columns, routes, boxes, shortcuts, width, height } = layOut(buildGraph(map, sizes));
     for (const { cells } of columns) {

@@ -10,6 +10,7 @@ const INSET = 8;
 // Figures get a fixed width, so that the map does not move when they change.
 const FIGURE_WIDTH = 44;
 const MARK_WIDTH = 16;
+const SHORTCUT_FRAME_WIDTH = 32;
 const NAME_WIDTH_MAX = 200;
 const LABEL_WIDTHS = [320, 220, 180, 150, 120];
 const compact = new Intl.NumberFormat(t('number.locale'), { notation: 'compact' });
@@ -46,7 +47,10 @@ export function arrange(map, width) {
           const ports = box.kind === 'queue' && lines < 4 ? 0 : heightForPorts(lines);
           return [Math.min(text, NAME_WIDTH_MAX) + frameWidth(box), Math.max(hasTwoRows(box) ? 40 : 26, ports)];
         },
-        shortcut: ({ to }) => [Math.min(widthOf(nameOf(map.boxes[to]), 'small'), NAME_WIDTH_MAX) + 32, 20],
+        shortcut: (lines) => [
+          Math.min(widthOf(nameOf(map.boxes[lines[0].to]), 'small'), NAME_WIDTH_MAX) + SHORTCUT_FRAME_WIDTH,
+          Math.max(20, heightForPorts(lines.length)),
+        ],
         label(line) {
           if (line.way === 'publishes' || line.way === 'dead_letter' || line.way === 'control') return 0;
           return Math.min(widthOf(sayCondition(line), 'small'), most) + rateWidth(map, line);
@@ -138,9 +142,9 @@ function drawShortcut(map, { cell: { x, y, width, height }, lines: [line] }) {
     'g',
     { class: `shortcut ${line.way}`, transform: `translate(${x} ${y})`, 'data-box': line.to },
     svg('title', {}, `${sayWay(line)}: ${name}`),
-    svg('rect', { y: -height / 2, width, height, rx: height / 2 }),
+    svg('rect', { y: -height / 2, width, height, rx: 10 }),
     svg('path', { d: 'M11 -1h5a2.5 2.5 0 0 1 0 5h-2M13 -4l-3 3 3 3' }),
-    svg('text', { x: 24, y: 4, class: 'small' }, fitted(name, 'small', width - 32)),
+    svg('text', { x: 24, y: 4, class: 'small' }, fitted(name, 'small', width - SHORTCUT_FRAME_WIDTH)),
   );
 }
 

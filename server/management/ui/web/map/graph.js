@@ -10,7 +10,7 @@ const LABEL_HEIGHT = 24;
 /**
  * @typedef {object} Sizes
  * @property {(box: Box, lines: number) => [number, number]} box `lines` is the number on the box's busier side
- * @property {(line: MapLine) => [number, number]} shortcut
+ * @property {(lines: MapLine[]) => [number, number]} shortcut
  * @property {(line: MapLine) => number} label the width, or 0 if the line has no label
  */
 
@@ -77,7 +77,7 @@ export function buildGraph(map, sizes) {
     const lines = alike.length > OWN_SHORTCUTS_MAX ? alike : [line];
     const known = shortcuts.find((it) => it.lines.includes(line));
     if (known) return known.cell;
-    const cell = addCell(column, sizes.shortcut(line), 3);
+    const cell = addCell(column, sizes.shortcut(lines), 3);
     shortcuts.push({ cell, lines });
     return cell;
   };
