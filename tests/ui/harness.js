@@ -77,7 +77,6 @@ export async function startDaemon(context, config) {
     url,
     api,
     client,
-    dataDir: `${folder}/data`,
     depth: async (queue) => (await api('GET', `queues/%2F/${queue}`)).messages,
   };
 }

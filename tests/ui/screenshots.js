@@ -5,13 +5,11 @@
 //
 // --only REGEX selects pictures by name. --warm-up SECONDS is how long the demo runs before the first picture.
 // LEVERET_BINARY names the broker. leveretctl must be in the same directory.
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
-import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { BINARY, DOCS, eventually, launchBrowser, openPage, personAt, startDaemon } from './harness.js';
+import { startDemo } from './demo.js';
+import { DOCS, launchBrowser, openPage, personAt, startDaemon } from './harness.js';
 
 const { values: options } = parseArgs({
   options: {
@@ -41,7 +39,7 @@ async function listPictures({ api }) {
   const openMessage = (person, page) => page.locator('.messages summary').first().click();
   return [
     ['overview', 'now'],
-    ['map', 'map', { vhost }],
+    ['map', 'map'],
     ['queues', 'queues'],
     ['queue-form', 'queues', {}, openForm('Add a queue')],
     ['dead-letters', 'queue', queue('payments.dead'), (person) => person.sees('Dead letters:')],
@@ -54,6 +52,7 @@ async function listPictures({ api }) {
     ['exchange-form', 'exchanges', {}, openForm('Add an exchange')],
     ...withTabs('exchange', 'exchange', { vhost, name: 'inventory' }, ['bindings', 'settings']),
     ['rules', 'exchange', { vhost, name: 'risk' }],
+    ['rule-form', 'exchange', { vhost, name: 'risk' }, openForm('Add a rule')],
     ['route', 'route', { vhost, exchange: 'orders', key: 'order.paid.web' }, (person) => person.sees('would reach')],
     ...withTabs('clients', 'clients', {}, ['connections', 'channels', 'consumers']),
     ['client', 'client', { name: channel.connection_details.name }],
@@ -72,25 +71,11 @@ async function listPictures({ api }) {
   ].filter(([name]) => (options.all || IN_MANUAL.includes(name)) && new RegExp(options.only).test(name));
 }
 
-async function startDemo(broker, cleanUps) {
-  const demo = spawn(`${dirname(BINARY)}/leveretctl`, ['--data-dir', broker.dataDir, '-q', 'demo'], {
-    stdio: 'inherit',
-  });
-  const ended = once(demo, 'exit');
-  cleanUps.push(() => demo.kill('SIGINT') && ended);
-  await eventually(async () => {
-    if (demo.exitCode !== null) throw new Error('leveretctl demo has ended early.');
-    return (await broker.api('GET', 'consumers')).length > 0;
-  });
-  await broker.api('PUT', `permissions/${vhost}/guest`, { configure: '.*', write: '.*', read: '.*' });
-  await broker.api('PUT', 'cluster-name', { name: 'shop' });
-}
-
 async function takePictures(broker, page) {
   const folder = options.all ?? `${DOCS}/images`;
   mkdirSync(folder, { recursive: true });
   const person = personAt(page, broker.url);
-  await page.goto(broker.url);
+  await page.goto(`${broker.url}/#/vhosts`);
   for (const size of options.all ? Object.keys(SIZES) : ['desktop']) {
     await page.setViewportSize(SIZES[size]);
     for (const [name, view, params, prepare] of await listPictures(broker)) {
@@ -111,11 +96,16 @@ async function takePictures(broker, page) {
 const cleanUps = [];
 try {
   const broker = await startDaemon({ after: (stop) => cleanUps.push(stop) }, {});
-  await startDemo(broker, cleanUps);
+  cleanUps.push(await startDemo(broker));
+  await broker.api('PUT', 'cluster-name', { name: 'shop' });
   await sleep(Number(options['warm-up']) * 1000);
   const browser = await launchBrowser();
   cleanUps.push(() => browser.close());
   await takePictures(broker, await openPage(browser, broker.url));
 } finally {
-  for (const cleanUp of cleanUps.reverse()) await cleanUp();
+  for (const cleanUp of cleanUps.reverse())
+    await cleanUp().catch((error) => {
+      console.error(error);
+      process.exitCode = 1;
+    });
 }

@@ -104,6 +104,7 @@ export function checkField(label, checked = false, hint = '') {
  * @param {AnyField} field
  */
 export function withKey(key, field) {
+  field.node.querySelector('.caption code')?.remove();
   field.node.querySelector('.caption')?.append(h('code', {}, key));
   return field;
 }

@@ -16,8 +16,14 @@ function exportForm() {
   const vhost = scopeField('from');
   const name = textField('export.name', { value: 'definitions.json', required: true });
   const hashes = checkField('export.hashes', true);
-  const warning = h('p', { class: 'note warning', hidden: true }, t('export.no_hashes'));
-  hashes.input.oninput = () => (warning.hidden = hashes.value);
+  const warning = h('p', { class: 'note warning' });
+  const showFitting = () => {
+    hashes.node.hidden = Boolean(vhost.value);
+    warning.hidden = !vhost.value && hashes.value;
+    fill(warning, t(vhost.value ? 'export.one_vhost' : 'export.no_hashes'));
+  };
+  hashes.input.oninput = vhost.input.oninput = showFitting;
+  showFitting();
   return form([fieldGrid(vhost, name), hashes.node, warning], t('export'), async () =>
     saveFile(
       name.value,

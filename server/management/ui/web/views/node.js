@@ -167,7 +167,7 @@ export default () => [
     hasTag('administrator') && [
       'configuration',
       'node.configuration',
-      () => live('configuration', (/** @type {Table} */ it) => panel(pairs(flattened(it)))),
+      () => live('configuration', (/** @type {Table} */ it) => panel(pairs(flattened(it), 'facts long-names'))),
     ],
     hasTag('administrator') && ['log', 'node.log', () => pagedList({ path: () => 'log', columns: LOG_COLUMNS })],
     ['api', 'node.api', () => live('/', endpointTable)],

@@ -3,8 +3,8 @@ import { inChosenVhost } from '../core/address.js';
 import { at, request } from '../core/api.js';
 import { h } from '../core/dom.js';
 import { governedVhosts, hasTag, vhostNames } from '../core/session.js';
-import { saySetting, t } from '../core/words.js';
-import { addButton, bar, button, fileNote, heading, tabs, vhostNote } from '../parts/blocks.js';
+import { saySetting, sayValue, t } from '../core/words.js';
+import { addButton, badge, bar, button, fileNote, heading, tabs, vhostNote } from '../parts/blocks.js';
 import { checkField, selectField, textField, withKey } from '../parts/fields.js';
 import { agreed, blaming, deleteButton, fieldGrid, formDialog, previewWhileTyping } from '../parts/forms.js';
 import { settingFields } from '../parts/setting-fields.js';
@@ -20,20 +20,29 @@ const settingLines = (settings) =>
       )
     : t('unset');
 
+/**
+ * The keys of `settings` that `other` lacks, or has with another value.
+ * @param {Table} settings
+ * @param {Table} other
+ */
+const differing = (settings, other) =>
+  Object.fromEntries(Object.entries(settings).filter(([key, value]) => sayValue(value) !== sayValue(other[key])));
+
 /** @type {Column<PolicyEffect['objects'][0]>[]} */
 const EFFECT_COLUMNS = [
   { head: 'name', cell: (it) => it.name },
-  { head: 'policy.before', cell: (it) => settingLines(it.before) },
+  { head: 'policy.before', cell: (it) => settingLines(it.changes ? differing(it.before, it.after) : it.before) },
   {
     head: 'policy.after',
     cell: (it) =>
       it.changes
-        ? settingLines(it.after)
+        ? settingLines(differing(it.after, it.before))
         : t(it.outranked_by ? 'policy.wins' : 'policy.same', { name: it.outranked_by?.name ?? '' }),
   },
   {
     head: 'policy.lost',
-    cell: (it) => it.lost > 0 && t(it.dead_letters ? 'policy.as_dead' : 'policy.for_good', { n: it.lost }),
+    cell: (it) =>
+      it.lost > 0 && badge(t(it.dead_letters ? 'policy.as_dead' : 'policy.for_good', { n: it.lost }), 'alarm'),
   },
 ];
 

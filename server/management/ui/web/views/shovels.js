@@ -26,9 +26,11 @@ function endFields(side, given) {
     `${side}-exchange` in given ? 'exchange' : 'queue',
   );
   const name = textField('shovel.end', { value: value('queue') || value('exchange'), required: side === 'src' });
-  withKey(`${side}-queue, ${side}-exchange`, name);
   const key = withKey(`${side}-exchange-key`, textField('key', { value: value('exchange-key') }));
-  const showFitting = () => (key.node.hidden = kind.value === 'queue' && !value('exchange-key'));
+  const showFitting = () => {
+    withKey(`${side}-${kind.value}`, name);
+    key.node.hidden = kind.value === 'queue' && !value('exchange-key');
+  };
   kind.input.oninput = showFitting;
   showFitting();
   return {
