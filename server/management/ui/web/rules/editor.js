@@ -19,7 +19,7 @@ const EXAMPLES = [
   [`"x-tenant" = 'acme'`, 'example.quoted'],
   ["routing_key LIKE 'order.%'", 'example.like'],
   ["'vip' IN body.tags", 'example.array'],
-  ['body.coupon IS NULL AND NOT body.test = TRUE', 'example.logic'],
+  ['body.coupon IS NULL OR size > 1000', 'example.logic'],
 ];
 
 function syntaxHelp() {

@@ -6,10 +6,9 @@ import { live } from '../core/live.js';
 import { perSecond, sayCount, sayDuration, sayTime, t } from '../core/words.js';
 import { addButton, aside, badge, button, facts, linkTo, nowrap } from '../parts/blocks.js';
 import { deleteButton } from '../parts/forms.js';
-import { icon } from '../parts/icons.js';
 import { pagedList, table } from '../parts/table.js';
 import { openRuleEditor } from './editor.js';
-import { ruleCode } from './syntax.js';
+import { ruleCode, warningLine } from './syntax.js';
 
 /** @param {Named} router */
 export const routerPath = ({ vhost, name }) => at`routers/${vhost}/${name}`;
@@ -35,13 +34,13 @@ const conditionCell = (rule) => [
   rule.rule === null
     ? [aside(t('key')), ' ', h('code', {}, rule.routing_key || t('rule.empty_key'))]
     : ruleCode(rule.rule),
-  rule.warnings.map((it) => h('small', { class: 'rule-warning warning' }, icon('warning'), h('span', {}, it))),
+  rule.warnings.map(warningLine),
 ];
 
 /** @param {Rule} rule */
 function originCell({ origin, subscriber }) {
   if (origin === 'client') return aside(t('origin.client'));
-  return [badge(t(`origin.${origin}`), 'notice'), subscriber && [' ', aside(t('origin.sender', { subscriber }))]];
+  return [badge(t(`origin.${origin}`), 'notice'), subscriber && [' ', h('small', { class: 'rule-sender' }, t('origin.sender', { subscriber }))]];
 }
 
 /**
@@ -119,13 +118,13 @@ export function ruleList(router, report) {
 const REFUSED_COLUMNS = [
   { head: 'time', cell: (it) => nowrap(sayTime(it.timestamp_ms)) },
   { head: 'refused.sender', cell: (it) => it.user ?? aside(t('refused.unverified')) },
-  { head: 'reason', cell: (it) => [badge(it.reason, 'warning'), ' ', it.error] },
+  { head: 'reason', cell: (it) => [badge(it.reason, 'warning'), ' ', it.error.replace(/^[A-Z_]+ - /, '')] },
   { head: 'refused.message', cell: (it) => h('code', {}, it.body) },
 ];
 
 /** @param {Named} router */
 export const refusedList = (router) =>
   live(routerPath(router), (/** @type {RouterReport} */ { control_queue: name, refused }) => [
-    name && h('p', {}, t('refused.about'), ' ', linkTo('queue', { vhost: router.vhost, name })),
+    name && h('p', {}, t('refused.about'), ' ', linkTo('queue', { vhost: router.vhost, name }), '.'),
     refused ? table(REFUSED_COLUMNS, refused, 'refused.none') : h('p', { class: 'empty' }, t('refused.hidden')),
   ]);

@@ -2,10 +2,7 @@
 import { fill, h, newId, patch } from '../core/dom.js';
 import { t } from '../core/words.js';
 import { icon } from '../parts/icons.js';
-import { highlightRule } from './syntax.js';
-
-/** @param {string} text */
-const asSentence = (text) => text.replace(/^the /, 'The ');
+import { highlightRule, warningLine } from './syntax.js';
 
 /** @param {string} text the first content */
 export function ruleField(text) {
@@ -67,7 +64,7 @@ export function ruleField(text) {
       patch(
         status,
         check.warnings.length
-          ? check.warnings.map((it) => h('p', { class: 'warning' }, icon('warning'), h('span', {}, asSentence(it))))
+          ? check.warnings.map(warningLine)
           : h('p', { class: 'done' }, icon('check'), h('span', {}, t('rule.valid'))),
       );
     },

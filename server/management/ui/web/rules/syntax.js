@@ -1,5 +1,6 @@
-// Colours the text of a rule. Only the broker decides whether a rule is valid.
+// Shows the text of a rule in colour, and its warnings. Only the broker decides whether a rule is valid.
 import { h } from '../core/dom.js';
+import { icon } from '../parts/icons.js';
 
 const TOKEN = /'(?:''|[^'])*'?|\d[\d.]*(?:e[+-]?\d+)?|(?:[\p{L}_$][\p{L}\d_$]*|"(?:""|[^"])*"?)|\s+|[<>!=&|]+|./gisu;
 const KEYWORD = /^(and|or|not|in|like|escape|between|is|null|true|false|cast|as|number)$/i;
@@ -35,6 +36,13 @@ export function highlightRule(rule, errorAt = -1) {
  */
 export const ruleCode = (rule) =>
   h('code', { class: 'rule' }, highlightRule(rule.slice(0, 300)), rule.length > 300 && '…');
+
+/**
+ * One of the broker's warnings about a rule. Many begin with a name from the rule, which must keep its case.
+ * @param {string} text
+ */
+export const warningLine = (text) =>
+  h('p', { class: 'rule-warning warning' }, icon('warning'), h('span', {}, text.replace(/^the /, 'The ')));
 
 /**
  * Spells a header's name, or a member's name in a path, as a rule must write it.

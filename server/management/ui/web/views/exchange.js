@@ -83,7 +83,6 @@ export default async function () {
     ),
     router && router.figures,
     exchangeFindings(exchange),
-    exchangeChart(path),
-    h('div', {}, sections),
+    h('div', { class: 'exchange-parts' }, exchangeChart(path), h('div', {}, sections)),
   ];
 }
