@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <memory>
 #include <tuple>
 
 #include "exchange/content/content_matcher.h"
@@ -66,13 +67,13 @@ std::optional<RuleTrial> try_rules(const RouteSnapshot& routes, const RouteReque
   const ContentMatcher* router = ContentMatcher::find(routes, request.exchange);
   if (router == nullptr) return std::nullopt;
   // The fields cache values under names that point into the rules, so the draft must outlive them.
-  const std::optional<Recipient> drafted =
-      draft != nullptr ? std::optional(trials::as_recipient(*draft)) : std::nullopt;
+  std::unique_ptr<const Recipient> drafted;
+  if (draft != nullptr) drafted = std::make_unique<const Recipient>(trials::as_recipient(*draft));
   MessageFields message;
   std::vector<const Recipient*> matching =
       router->find_all(request, drafted ? drafted->ordinal : 0, message);
-  if (drafted && trials::accepts(*drafted, draft->routing_key, request, message))
-    matching.push_back(&*drafted);
+  if (draft != nullptr && trials::accepts(*drafted, draft->routing_key, request, message))
+    matching.push_back(drafted.get());
 
   RuleTrial trial;
   trial.is_too_costly = message.budget().exceeded();
@@ -82,7 +83,7 @@ std::optional<RuleTrial> try_rules(const RouteSnapshot& routes, const RouteReque
   trial.matches.reserve(matching.size());
   for (const Recipient* recipient : matching) {
     trial.matches.push_back({trials::as_binding(*recipient, request.exchange),
-                             drafted && recipient == &*drafted,
+                             recipient == drafted.get(),
                              router->chooses_one() && recipient != matching.front()});
   }
   std::stable_sort(trial.matches.begin(), trial.matches.end(), [](const auto& a, const auto& b) {

@@ -134,7 +134,7 @@ HttpResponse check_rule(Call& call) {
   for (const auto& entry : json.all()) {
     if (entry.name != "message" && !draft) draft = read_rule_request(call, {"message", "replaces"});
   }
-  if (json.has("replaces")) draft->ordinal = ordinal_in_rule_id(json.text("replaces"));
+  if (draft && json.has("replaces")) draft->ordinal = ordinal_in_rule_id(json.text("replaces"));
   std::string error;
   if (json.has("rule") && !config::rule::parse(json.text("rule"), &error)) draft.reset();
 
@@ -143,7 +143,8 @@ HttpResponse check_rule(Call& call) {
   if (json.has("message")) {
     const rule_checks::SampleMessage sample(json.object("message"), name);
     trial = rule_checks::run_trial(call, sample, draft ? &*draft : nullptr);
-    const std::vector<exchange::Binding> drafts(draft ? 1 : 0, draft.value_or(exchange::Binding()));
+    std::vector<exchange::Binding> drafts;
+    if (draft) drafts.push_back(*draft);
     for (const auto& advice : advise_on_rules(routers.front().spec, drafts, sample.request()))
       warnings.push_back(advice.text);
   } else if (draft) {
