@@ -81,7 +81,7 @@ std::span<const Feed> shop_feeds() {
   static constexpr std::string_view kStock = R"({"sku":"SKU-%100-140%","left":%0-60%})";
   static constexpr Feed kFeeds[] = {
       {"web-checkout", "orders", "order.created.%web|app%", kOrder, 400, 20},
-      {"web-checkout", "orders", "order.paid.%web|app%", kOrder, 800, 25},
+      {"web-checkout", "orders", "order.paid.%web|app%", kOrder, 800, 15},
       {"order-service", "payments", "payment.capture", kPayment, 700},
       {"order-service", "payments", "payment.capture",
        R"({"order":%n%,"amount":%8-800%,"card":"expired"})", 15'000, 12},
