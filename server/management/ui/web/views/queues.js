@@ -14,7 +14,7 @@ import { settingFields } from '../parts/setting-fields.js';
 import { READY_COLUMN, numberColumn, pagedList, rateColumn, rateTrendColumn, textColumn } from '../parts/table.js';
 import { requireNew } from '../parts/value-fields.js';
 
-/** @type {Column<Queue>[]} */
+/** @type {Column<DiagnosedQueue>[]} */
 const COLUMNS = [
   {
     head: 'name',
@@ -23,6 +23,7 @@ const COLUMNS = [
     cell: (it) => [
       linkTo('queue', it),
       ' ',
+      it.loss && [badge(t('trouble.loss'), 'alarm'), ' '],
       it.trouble && badge(t(`trouble.${it.trouble}`), it.severity),
       it.state === 'paused' && it.trouble !== 'paused' && badge(t('trouble.paused'), 'notice'),
       ' ',
@@ -34,7 +35,11 @@ const COLUMNS = [
     fields: FEATURE_FIELDS,
     cell: (it) => badges(it.type !== 'classic' && badge(it.type, 'notice'), featureBadges(it)),
   },
-  READY_COLUMN,
+  {
+    ...READY_COLUMN,
+    // A stream keeps messages after they are consumed, so they are no backlog.
+    cell: (it) => (it.type === 'stream' ? aside(t('stream.stored', { n: it.messages_ready })) : READY_COLUMN.cell(it)),
+  },
   numberColumn('unacked', 'messages_unacknowledged'),
   {
     ...numberColumn('queue.change', 'change_per_minute', (n = 0) =>
@@ -108,7 +113,7 @@ function quickFilters() {
   const show = () =>
     patch(
       element,
-      /** @type {const} */ (['grows', 'no_consumer', 'not_empty', 'dead_letters']).map((only) =>
+      /** @type {const} */ (['loss', 'grows', 'no_consumer', 'not_empty', 'dead_letters']).map((only) =>
         button(
           t(`trouble.${only}`),
           () => {
@@ -130,7 +135,7 @@ export default function () {
     pagedList({
       path: () => withQuery(inChosenVhost('queues'), { only: param('only') }),
       columns: COLUMNS,
-      fields: 'name,vhost,state,trouble,severity',
+      fields: 'name,vhost,type,state,trouble,severity,loss',
       order: '-attention',
       controls: quickFilters(),
       empty: 'queues.none',
