@@ -15,6 +15,7 @@ module(runtime/process json)
 module(runtime/loop)
 module(runtime/net loop)
 module(runtime/http net loop process json)
+module(runtime/websocket http net)
 module(runtime/options)
 
 module(core/counters)
@@ -38,6 +39,7 @@ module(ha/network backup replication net loop process)
 
 module(frontends/amqp clients events queues durability auth net loop process)
 module(frontends/mqtt clients retained gather control queues durability auth net loop process)
+module(frontends/stomp clients control events queues durability auth net loop process)
 
 module(links/amqp_client amqp clients auth net loop)
 module(links/shovels amqp_client clients control auth net loop process)
@@ -46,7 +48,7 @@ module(management/statistics replication clients control queues durability alarm
 module(management/prometheus retained replication statistics clients control http loop counters)
 module(management/ui http json)
 module(management/diagnosis replication ui statistics shovels)
-module(management/api retained backup replication diagnosis shovels statistics clients control queues auth rate_limits http loop process json)
+module(management/api retained backup replication diagnosis shovels statistics subscriptions clients control queues auth rate_limits http loop process json)
 
 module(tools/ping net)
 module(tools/store_check retained replication durability loop)
@@ -78,7 +80,8 @@ target_link_libraries(leveret_amqp PRIVATE OpenSSL::Crypto)
 leveret_library(server . ha/roles)
 target_link_libraries(leveret_server PUBLIC leveret_api leveret_prometheus leveret_subscriptions leveret_store_check
                                             leveret_cluster leveret_network leveret_credentials leveret_options
-                                            leveret_ping leveret_ctl leveret_commit leveret_mqtt)
+                                            leveret_ping leveret_ctl leveret_commit leveret_mqtt leveret_stomp
+                                            leveret_websocket)
 
 add_executable(leveret main.cc)
 target_link_libraries(leveret PRIVATE leveret_server)

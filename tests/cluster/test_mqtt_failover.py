@@ -1,51 +1,30 @@
-"""MQTT sessions, QoS 2 state and retained messages survive a change of leader."""
-import random
+"""MQTT sessions and unfinished QoS 2 exchanges go on under the next leader."""
 import re
 
-# `nodes` puts the modules of the crash loop on the path.
-from nodes import await_service, free_ports
+from nodes import await_service
 
-from mqtt_rounds import MqttLife  # isort: skip
-
-
-class CurrentLeader:
-    """Stands in for the crash loop's broker. The clients connect to the node that leads."""
-
-    def __init__(self, cluster):
-        self.cluster, self.node = cluster, None
-        for node in cluster.nodes:
-            node.ports["mqtt"] = next(port for port in free_ports(node.host, 5) if port not in node.ports.values())
-            listener = f"{{address: {node.host}, port: {node.ports['mqtt']}, protocol: mqtt}}"
-            node.config.write_text(re.sub(r"(?m)^(listeners: .*)\]$", rf"\1, {listener}]", node.config.read_text()))
-
-    def start(self):
-        if self.node:
-            # The killed node returns only when another one leads.
-            await_service([node for node in self.cluster.nodes if node is not self.node])
-            self.node.start()
-            self.cluster.settle()
-        else:
-            self.cluster.start()
-        self.node = self.cluster.leader()
-        self.mqtt_address = self.node.host, self.node.ports["mqtt"]
-
-    def check_alive(self):
-        assert self.node.runs(), self.node.output()[-3000:]
-
-    def kill_if_running(self):
-        self.node.kill()
-
-    def life(self):
-        return self.node.output()
+# nodes.py has made this module reachable.
+from mqtt_wire import Client, finish_qos2, interrupt_qos2, mqtt_address  # isort: skip
 
 
-def test_nothing_acknowledged_is_lost_and_qos_2_delivers_once(unstarted):
-    life = MqttLife(CurrentLeader(unstarted), CurrentLeader.kill_if_running, random.Random(1))
-    life.begin()
-    try:
-        life.load_and_crash()
-        life.restart_and_check()
-    finally:
-        life.end()
-    assert not life.ledger.violations, life.ledger.violations.details
-    assert life.ledger.facts["received"] > 0
+def test_qos2_is_delivered_once_through_a_follower_and_a_change_of_leader(unstarted):
+    for node in unstarted.nodes:
+        listener = f"{{address: {node.host}, port: 0, protocol: mqtt}}"
+        node.config.write_text(re.sub(r"(?m)^(listeners: .*)\]$", rf"\1, {listener}]", node.config.read_text()))
+    cluster = unstarted.start()
+    leader, survivors = cluster.leader(), cluster.followers()
+
+    def resume(node, client_id):
+        return Client(mqtt_address(node.wait_log(" mqtt on ").output()), client_id, keep=True)
+
+    resume(leader, "away").subscribe("meter/+", 1, subscription_id=7).disconnect()
+    clients = resume(survivors[0], "publisher"), resume(survivors[1], "subscriber")
+    state = interrupt_qos2(*clients, "meter/1")
+    leader.kill()
+    for node in survivors:
+        await_service([node])
+    finish_qos2(resume(survivors[1], "publisher"), resume(survivors[0], "subscriber"), "meter/1", *state)
+    away = resume(survivors[0], "away")
+    received = [away.receive() for _ in range(3)]
+    assert [message.payload for message in received] == [b"released", b"sent", b"new"]
+    assert all(message.properties == {"subscription_id": [7]} for message in received)

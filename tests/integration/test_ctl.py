@@ -73,7 +73,7 @@ def test_messages_are_explained_looked_at_and_moved(ctl, connect):
         channel.publish("", channel.queue("a"), body)
     channel.await_ready("a", 2)
     for command in ("why a", "attention", "top"):
-        assert "2 messages wait; nobody has consumed" in ctl(*command.split())
+        assert "2 messages are ready, and the queue has no consumer" in ctl(*command.split())
     assert "two" in ctl("peek", "a") and "\x1b" not in ctl("peek", "a")
     assert ctl("-s", "route", "amq.topic", "k.1").startswith("b\t")
     assert ctl("-s", "move", "a", "b", "--dry-run") == "b\t2\t2\n"
@@ -93,7 +93,7 @@ def test_bash_completes_commands_and_names_without_running_them(ctl, tmp_path):
                                        text=True) == offered + "\n"
 
 
-@pytest.mark.parametrize(("plugin", "code"), [("rabbitmq_management", 0), ("rabbitmq_stomp", 70)])
+@pytest.mark.parametrize(("plugin", "code"), [("rabbitmq_management", 0), ("rabbitmq_federation", 70)])
 def test_only_built_in_plugins_can_be_enabled_and_that_needs_no_broker(plugin, code):
     assert subprocess.call(["rabbitmq-plugins", "enable", "--offline", plugin],
                            executable=binary().with_name("leveretctl")) == code

@@ -53,6 +53,7 @@ const std::vector<ParsedEndpoint>& all_endpoints() {
                              queue_endpoints,
                              retained_endpoints,
                              route_endpoints,
+                             router_endpoints,
                              search_endpoints,
                              batch_endpoints,
                              unacked_endpoints,
