@@ -117,4 +117,9 @@ function addBinding({ vhost, source, destination }) {
  * @param {End | false} end false: none may be added
  */
 export const bindingList = (path, end) =>
-  pagedList({ path: () => path, columns: COLUMNS, controls: end && addButton('binding.add', () => addBinding(end)) });
+  pagedList({
+    path: () => path,
+    columns: COLUMNS,
+    empty: 'binding.none',
+    controls: end && addButton('binding.add', () => addBinding(end)),
+  });
