@@ -79,8 +79,9 @@ async function takePictures(broker, page) {
   for (const size of options.all ? Object.keys(SIZES) : ['desktop']) {
     await page.setViewportSize(SIZES[size]);
     for (const [name, view, params, prepare] of await listPictures(broker)) {
-      await person.visit(view, { in: vhost, ...params });
+      await person.visit(view, { in: vhost, range: 60, ...params });
       await prepare?.(person, page);
+      await page.mouse.move(0, 0);
       // Charts and message lists are drawn shortly after the view.
       await sleep(500);
       for (const colorScheme of options.all ? ['light', 'dark'] : ['light']) {

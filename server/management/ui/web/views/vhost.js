@@ -2,7 +2,7 @@ import { addressOf, goTo, param } from '../core/address.js';
 import { at, read } from '../core/api.js';
 import { hasTag, loadSession } from '../core/session.js';
 import { t } from '../core/words.js';
-import { badge, button, facts, fileNote, heading, tabs } from '../parts/blocks.js';
+import { badge, button, facts, fileNote, heading, panel, tabs } from '../parts/blocks.js';
 import { flowChart } from '../parts/chart.js';
 import { deleteButton } from '../parts/forms.js';
 import { limitList, permissionTabs } from '../parts/permissions.js';
@@ -33,11 +33,13 @@ export default async function () {
           : deleteButton('vhost.delete', path, question, leave),
       ],
     ),
-    facts([
-      ['description', vhost.description],
-      ['tags', vhost.tags.join(', ')],
-      ['vhost.type', vhost.default_queue_type.replace('undefined', 'classic')],
-    ]),
+    panel(
+      facts([
+        ['description', vhost.description],
+        ['tags', vhost.tags.join(', ')],
+        ['vhost.type', vhost.default_queue_type.replace('undefined', 'classic')],
+      ]),
+    ),
     flowChart(path),
     tabs([...permissionTabs(path, { vhost: name }), ['limits', 'limits', () => limits(!vhost.declared_in)]]),
   ];
