@@ -141,7 +141,8 @@ bool FrameParser::unescape(std::string_view* text, Version version) {
       unescaped_ += (*text)[i];
       continue;
     }
-    const std::size_t known = ++i < text->size() ? letters.find((*text)[i]) : letters.npos;
+    ++i;
+    const std::size_t known = i < text->size() ? letters.find((*text)[i]) : letters.npos;
     if (known == letters.npos) {
       refuse("Invalid frame", in_quotes(*text) +
                                   " has an unknown escape sequence. Write a backslash in a header "
