@@ -95,6 +95,7 @@ Transport::Result WebSocketTransport::read(char* into, std::size_t room) {
   }
   // While output waits for the socket, the next write() sends the pongs.
   if (framed_bytes_ == 0) {
+    if (!frames_.empty()) send_frames();
     add_pongs();
     if (!frames_.empty()) send_frames();
   }

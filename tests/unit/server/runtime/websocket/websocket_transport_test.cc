@@ -120,7 +120,6 @@ RC_GTEST_PROP(WebSocket, EachStompFrameIsOneMessageHoweverTheSocketStalls, ()) {
   }
   link.socket->space = SIZE_MAX;
   link.read_all(100);
-  link.read_all(100);
   std::vector<WireMessage> messages = messages_after_upgrade(link.socket->output);
   RC_ASSERT(std::erase(messages, WireMessage(10, "")) == pings);
   RC_ASSERT(messages == expected);
@@ -135,7 +134,6 @@ TEST(WebSocket, PongsForAClientThatNeverReadsAreBoundedAndTheLastOneIsKept) {
     link.read_all(1000);
   }
   link.socket->space = SIZE_MAX;
-  link.read_all(1000);
   link.read_all(1000);
   EXPECT_LT(link.socket->output.size(), 10'000U);
   EXPECT_TRUE(link.socket->output.ends_with("p1999"));
