@@ -22,7 +22,13 @@ async function freeAddress() {
 const nodes = { a: await freeAddress(), b: await freeAddress(), c: await freeAddress() };
 // The node of the page's address is slowest to stand for election, and so stays a follower.
 const section = (node) => ({
-  cluster: { name: 'shop', node, nodes, secret: 'a secret of this test', election_timeout: node === 'c' ? '60s' : '1s' },
+  cluster: {
+    name: 'shop',
+    node,
+    nodes,
+    secret: 'a secret of this test',
+    election_timeout: node === 'c' ? '60s' : '1s',
+  },
 });
 const folder = mkdtempSync(`${tmpdir()}/leveret-nodes.`);
 const others = Object.fromEntries(
@@ -46,13 +52,13 @@ pageTest(
     const row = page.getByRole('row').filter({ hasText: nodes[next] });
     await row.getByText('up to date').waitFor();
     await row.getByRole('button').click();
-    await press('Let it lead');
+    await press('Make leader');
     await eventually(async () => (await api('GET', 'cluster').catch(() => ({}))).leader === next);
     assert.ok(others[before].kill('SIGKILL'));
     // Sessions are the leader's.
     await page.goto(page.url().replace(/#.*/, ''));
     await logIn('guest', 'guest');
-    await sees(`Node ${before} is not heard. If one more goes, the cluster stops.`);
+    await sees(`Node ${before} is not reachable. If one more node fails, the cluster stops.`);
   },
   section('c'),
 );

@@ -1,4 +1,4 @@
-// What holds for every view. With SCREENSHOTS=FOLDER each is also saved as a picture.
+// What holds for every view.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -28,12 +28,24 @@ async function inspect({ page }, title, colours) {
     const overflows = await page
       .locator('html, dialog')
       .evaluateAll((all) => all.some((one) => one.scrollWidth > one.clientWidth));
-    if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/${title}-${width}.png` });
     assert.ok(!overflows, `${title} is wider than ${width} px`);
   }
   if (!colours) return;
-  if (!(await page.evaluate('Boolean(window.axe)'))) await page.evaluate(axe.source);
-  const { violations } = await page.evaluate('axe.run({resultTypes: ["violations"]})');
+  // The frame is the same in every view, so axe checks the whole document only once. It also skips the later rows of
+  // long lists, which have the same markup as the first ones.
+  const first = !(await page.evaluate('Boolean(window.axe)'));
+  if (first) await page.evaluate(axe.source);
+  const { violations } = await page.evaluate(
+    (scope) =>
+      window.axe.run(
+        {
+          include: document.querySelector('dialog') ?? scope,
+          exclude: [':is(tbody, .facts, .messages, article, .manual ul) > :nth-child(n + 13)'],
+        },
+        { resultTypes: ['violations'], preload: false },
+      ),
+    first ? 'html' : 'main',
+  );
   assert.deepEqual(
     violations
       .filter((one) => ['serious', 'critical'].includes(one.impact))
@@ -70,6 +82,7 @@ async function allPlaces({ api }, { queue, exchange, key, user, vhost }) {
   const channel = (await api('GET', 'channels')).find((one) => one.consumer_count);
   return [
     ...LISTS.map((view) => [view, view === 'route' ? { exchange, key } : {}]),
+    ['manual', { name: 'management-ui' }],
     ['queue', { vhost: '/', name: queue }],
     ['exchange', { vhost: '/', name: exchange }],
     ['client', { name: channel.connection_details.name }],
@@ -140,7 +153,7 @@ pageTest('among 10,000 queues one is found by keyboard, and by opening groups of
     await it.page.getByRole('link', { name: box }).press('Enter');
   await it.type({ 'Find on the map': 'orders.7777' });
   await it.page.getByRole('link', { name: 'orders.7777: queue' }).click();
-  await it.sees('Empty, and nothing has come');
+  await it.sees('The queue is empty, and no message arrived');
   await it.page.keyboard.type('/tenant.9999\n');
   await it.page.locator('h1:focus', { hasText: 'tenant.9999' }).waitFor();
   await it.visit('queues');
@@ -157,11 +170,11 @@ pageTest('the first view is light, a refresh is one request, and old figures say
   assert.ok(bytes > 50_000 && bytes < 200_000, `${bytes} bytes`);
   const asked = new Set();
   it.page.on('request', (request) => request.url().includes('/api/') && asked.add(request.url()));
-  await it.choose('Refresh', '2');
+  await it.choose('Refresh interval', '2');
   await it.api('PUT', 'queues/%2F/q');
   await it.page.getByRole('link', { name: '1', exact: true }).waitFor();
   it.daemon.kill();
-  await it.sees('The figures are not current.');
+  await it.sees('The figures are out of date.');
   assert.equal(asked.size, 1);
 });
 
