@@ -93,8 +93,8 @@ web_stomp.ws_frame = binary
         assert set(other_listeners(one.log)) == {"mqtt", "stomp", "https/web-stomp"}
         assert "[warning]" not in one.log
         shown = json.loads(one.request("configuration").text)
-    assert [shown["mqtt"][key] for key in ("vhost", "session_expiry_max", "quorum_queues", "anonymous", "prefetch")] == [
-        "things", "unlimited", True, {"user": "visitor"}, 10]
+    keys = ("vhost", "session_expiry_max", "quorum_queues", "anonymous", "prefetch")
+    assert [shown["mqtt"][key] for key in keys] == ["things", "unlimited", True, {"user": "visitor"}, 10]
     assert [shown["stomp"][key] for key in ("anonymous", "frame_max")] == [False, 1000]
     assert [shown["websocket"][key] for key in ("stomp_path", "stomp_binary_frames", "allowed_origins")] == [
         "/stomp", True, ["*"]]
