@@ -132,6 +132,9 @@ void TopOrder::press(char pressed) {
 std::vector<ScreenLine> top_screen(const TopSnapshot& snapshot, TopOrder order, TerminalSize size) {
   std::vector<ScreenLine> lines{{totals_line(snapshot.overview)},
                                 {rates_line(snapshot.overview, "ready", "unacked")}};
+  // A stream keeps its messages after they were read, so they are no backlog.
+  if (const std::uint64_t retained = snapshot.overview.object("flow").count_or("in_streams", 0))
+    lines.back().text += fmt::format("  (ready includes {} in streams)", retained);
   add_finding_lines(lines, snapshot.findings, size);
   lines.emplace_back();
 
