@@ -62,7 +62,7 @@ test('the labels of a time axis keep apart from each other and from the edges', 
     for (const pixels of [260, 540, 1200]) {
       const places = timeAxis(now - span, now, pixels).map(({ v }) => ((v - now + span) / span) * pixels);
       assert.ok(places.length > 0 && places[0] >= 27 && places.at(-1) <= pixels - 27);
-      assert.ok(places.slice(1).every((place, i) => place - places[i] >= 80));
+      assert.ok(places.slice(1).every((place, i) => place - places[i] >= 69));
     }
   }
 });

@@ -1,7 +1,7 @@
 // Chooses the ticks of a chart's axes, so that no two labels are equal or overlap.
 
 const TIME_STEPS_S = [10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200];
-const PIXELS_PER_TIME = 84;
+const PIXELS_PER_TIME = 70;
 // Half the width of a time label. A tick nearer to an edge would be cut off, or touch a label of a value axis.
 const EDGE_PIXELS = 28;
 const INTERVALS = [3, 4];

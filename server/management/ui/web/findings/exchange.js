@@ -15,7 +15,7 @@ export function exchangeFindings(exchange) {
   const path = at`exchanges/${exchange.vhost}/${exchange.name || 'amq.default'}`;
   /** @type {Column<UnroutableKey>[]} */
   const columns = [
-    { head: 'key', cell: (it) => keyLink(exchange, it) },
+    { head: 'key', cell: (it) => keyLink(exchange, it), phone: true },
     { head: 'finding.publisher', cell: publisherOf, phone: true },
     { head: 'finding.dropped', cell: (it) => sayCount(it.count), number: true, phone: true },
     { head: 'finding.last', cell: (it) => nowrap(sayTime(it.last_at)) },
