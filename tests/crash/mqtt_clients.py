@@ -117,7 +117,7 @@ class Subscriber(Client):
         if packet.kind != mqtt.PUBLISH:
             raise mqtt.MqttError(f"{self.name} got {packet}")
         topic, qos, packet_id, payload = packet.as_publish(self.level)
-        if qos < 2 or packet_id not in self.unreleased:
+        if topic != LAST_TOPIC and (qos < 2 or packet_id not in self.unreleased):
             self.ledger.received(self.name, self.qos, topic, qos, payload)
         if qos == 2:
             self.unreleased.add(packet_id)
@@ -146,7 +146,6 @@ def run_until(clients, is_done, silence_limit):
 
 
 def retain_last_topic(address):
-    """REQUIRES: nobody has subscribed yet."""
     with closing(mqtt.Link(address, mqtt.connect("retained-writer", clean=True))) as link:
         link.accept()
         link.socket.sendall(mqtt.publish(LAST_TOPIC, b"end", 1, 1, retain=True))
