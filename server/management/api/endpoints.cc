@@ -139,8 +139,9 @@ HttpResponse run_endpoint(Call& call, const Match& match) {
   try {
     call.parts = match.parts;
     check_access(call, *match.endpoint);
-    // No deletion has a dry run, and ignoring the wish for one would lose data.
-    if (match.endpoint->method == "DELETE" && call.strict_flag_or("dry_run", false))
+    // No other deletion has a dry run, and ignoring the wish for one would lose data.
+    const bool has_dry_run = match.endpoint->pattern.starts_with("retained/");
+    if (match.endpoint->method == "DELETE" && !has_dry_run && call.strict_flag_or("dry_run", false))
       throw std::invalid_argument("this request has no dry run, so nothing was deleted");
     return match.endpoint->answer(call);
   } catch (const ApiError& error) {
