@@ -68,7 +68,7 @@ def test_the_shop_shows_its_problems_and_ctrl_c_deletes_it(demos):
     assert {box["members"] for box in drawn["boxes"]} == {1}
     names = [box["name"] for box in drawn["boxes"]]
     assert {("risk", "binding", "risk.vip", "'vip' IN body.tags"), ("risk.control", "control", "risk", ""),
-            ("shipping.labels", "consumes", "courier", "body.express")} <= {
+            ("shipping.labels", "consumes", "courier", "body.express"), ("", "binding", "risk.control", "")} <= {
         (names[it["from"]], it["way"], names[it["to"]], it["rule"]) for it in drawn["lines"]}
 
     assert "Another demo is running" in demos.run(code=65)

@@ -46,6 +46,10 @@ class FlowMapBuilder {
       for (const ChannelState& channel : connection.channels) add_publisher(connection, channel);
     }
     for (const ConsumerRow& row : consumer_rows(connections_, queues_)) add_consumer(row);
+    // A channel does not report the control queues that it publishes to.
+    if (targets_.contains({kExchange, ""})) {
+      for (const ListedExchange& it : exchanges) by_name_.insert(it.spec.router.control_queue);
+    }
     for (const std::string& queue : by_name_)
       connect({kExchange, ""}, {kQueue, queue}, kBinding, {1, ""});
     std::erase_if(map.boxes, [this](const std::pair<const FlowMap::Key, FlowMap::Box>& box) {
