@@ -15,6 +15,7 @@ namespace {
 constexpr std::uint64_t kInFlightBytes = std::uint64_t{1024} * 1024;
 // A client that works with queues of several loops has to settle somewhere.
 constexpr int kMovesMax = 2;
+constexpr MonotonicMs kBuffersKeptMs = 250;
 
 }  // namespace
 
@@ -343,6 +344,11 @@ void SocketConnection::on_tick() {
   access_monitor().on_tick();
   if (has_ended()) return;
   if (client().throttle().tick()) go_on_later();
+  // A fleet has many idle connections, and each buffer takes at least 512 bytes.
+  if (loop_->now() - std::max(last_read_, last_write_) >= kBuffersKeptMs) {
+    if (output_.empty()) output_.queue().release();
+    if (input_.kept().empty()) input_.keep({});
+  }
   check_heartbeats();
 }
 
