@@ -154,7 +154,9 @@ Reason Inbound::route(const wire::Publish& publish, queue::MessageRef message,
   if (incoming_.routed().too_costly) return Reason::kImplementationError;
   if (!incoming_.fits_on_disk(*message, *queues)) return Reason::kQuotaExceeded;
   const std::size_t matches = queues->size();
-  incoming_.count(matches, matches > 0, &unreported_);
+  // A topic without subscribers is normal in MQTT, so the message must not be reported as lost.
+  incoming_.count(matches, /*is_routed=*/true, &unreported_);
+  if (matches == 0) ++unreported_[Count::kDropped];
   incoming_.routed().update_slip(&message);
   incoming_.routed().remember(message);
 
