@@ -137,8 +137,7 @@ ErrorResult ensure_session_queue(Control& control, Vhost& vhost, const SessionCh
     const bool is_own = record->exclusive ? record->owner == change.connection : change.is_stored;
     return is_own ? ErrorResult() : config::locked_error(wanted.name, vhost.name);
   }
-  if (change.is_stored || control.connections.find(change.connection) == nullptr)
-    return config::no_queue_error(wanted.name, vhost.name);
+  if (change.is_stored) return config::no_queue_error(wanted.name, vhost.name);
   return create_queue(control, vhost, wanted);
 }
 
@@ -181,6 +180,7 @@ void review_later(Control& control, const Vhost& vhost, const std::string& name)
 }  // namespace
 
 void open_session(Control& control, const SessionTerms& terms, const Reply<SessionQueues>& reply) {
+  if (control.connections.find(terms.connection) == nullptr) return;
   const std::string name = session_queue_name(terms.client_id);
   const std::string ledger = ledger_name(terms.client_id);
   Vhost* vhost = control.vhosts.find(terms.vhost);
@@ -231,6 +231,7 @@ void set_session_expiry(Control& control, const SessionTerms& terms, const Reply
 
 void change_session(Control& control, const SessionChange& change,
                     const Reply<SessionQueues>& reply) {
+  if (control.connections.find(change.connection) == nullptr) return;
   const std::string name = session_queue_name(change.client_id);
   Vhost* vhost = control.vhosts.find(change.vhost);
   if (vhost == nullptr) return reply(control.loop, {config::no_queue_error(name, change.vhost)});

@@ -14,6 +14,7 @@ namespace leveret::server::mqtt {
 struct SessionTerms {
   std::string vhost;
   std::string client_id;
+  ConnectionId connection = {};
   bool clean_start = false;
   bool quorum = false;  // the type of a new queue
   // 0: the session ends with its connection, so no new one is stored. UINT32_MAX: it never expires.
@@ -30,7 +31,9 @@ struct SessionQueues {
   std::vector<exchange::Binding> bindings = {};
 };
 
-// Deletes, resumes or creates the stored session, as a CONNECT packet asks.
+// Deletes, resumes or creates the stored session, as a CONNECT packet asks. This function and
+// change_session() do nothing once the connection has ended, because its successor may have the
+// session by then.
 void open_session(Control& control, const SessionTerms& terms, const Reply<SessionQueues>& reply);
 // Gives a stored session a new expiry interval. With 0, the session is deleted.
 void set_session_expiry(Control& control, const SessionTerms& terms, const Reply<Done>& reply);

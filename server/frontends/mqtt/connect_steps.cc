@@ -141,6 +141,7 @@ void ConnectSteps::check_access() {
     }
   }
   terms_.client_id = connection_.client_id();
+  terms_.connection = connection_.id();
   terms_.clean_start = packet_.clean_start;
   terms_.quorum = options.quorum_queues;
   terms_.expiry_s = connection_.agreed_.expiry_s;
