@@ -64,7 +64,7 @@ def test_the_api_lists_in_pages_and_deletes_by_filter(api):
 
 @pytest.mark.parametrize(("method", "path", "status"), [
     ("GET", "retained/%2F/a%2F%23%2Fb", 400), ("GET", "retained/%2F?count=0", 400),
-    ("GET", "retained/%2F?count=x", 400), ("DELETE", "retained/%2F/%23?dry_run=yes", 400),
+    ("GET", "retained/%2F?count=x", 400), ("DELETE", "retained/%2F/%23?dry_run=ture", 400),
     ("DELETE", "retained/%2F", 405), ("GET", "retained/nowhere", 404)])
 def test_the_api_refuses_bad_requests(api, method, path, status):
     assert api.send(method, path)[0] == status
