@@ -96,6 +96,16 @@ def test_the_lower_qos_of_message_and_subscription_applies(mqtt, version):
         assert [(one.qos, one.payload) for one in received] == [(min(qos, own), bytes([qos]) * 20000) for own in range(3)]
 
 
+def test_a_publish_without_subscribers_is_counted_but_not_reported_as_lost(mqtt):
+    def stats():
+        return mqtt.api("GET", "exchanges/%2F/amq.topic?explain=true")
+
+    before = stats().get("message_stats", {}).get("unroutable", 0)
+    mqtt.client("lonely").publish("nobody/listens", b"", 1)
+    eventually(lambda: stats().get("message_stats", {}).get("unroutable", 0) > before)
+    assert "nobody.listens" not in [it["routing_key"] for it in stats()["unroutable_keys"]]
+
+
 def test_overlapping_subscriptions_give_one_copy_with_their_options(mqtt):
     client = mqtt.client().subscribe("options/+", 0, subscription_id=1).subscribe("options/#", 0x09, subscription_id=2)
     client.subscribe("+/own", 0x05)
