@@ -82,6 +82,7 @@ pageTest('forms show only the keys that apply, and editing a policy keeps its ot
 
   await it.visit('exchanges');
   await it.press('Add an exchange');
+  await it.sees('Alternate exchange');
   await it.choose('Type', 'x-message-deduplication');
   await it.type({ Name: 'once', 'Cache size': '100', 'Cache TTL': '1m' });
   await it.press('Add');
