@@ -5,12 +5,14 @@
 
 # Sources that a message passes through: these folders and files, less the exceptions.
 set(message_path
-    server/runtime/websocket/frames.cc server/runtime/websocket/message_writer.cc
     protocol/ exchange/ queue/ config/rule/ config/model/access.cc config/model/pattern.cc
     server/frontends/amqp/ server/core/clients/ server/links/amqp_client/ server/ha/cluster/ server/core/counters/
     server/core/durability/ server/runtime/loop/ server/runtime/net/ server/ha/network/ server/core/queues/
     server/core/gather/ server/core/rate_limits/ server/ha/replication/ server/links/shovels/transfer.cc
-    server/frontends/stomp/session.cc server/frontends/stomp/sender.cc server/frontends/stomp/deliveries.cc)
+    server/frontends/stomp/session.cc server/frontends/stomp/sender.cc server/frontends/stomp/deliveries.cc
+    server/frontends/mqtt/delivery.cc server/frontends/mqtt/inbound.cc server/frontends/mqtt/message_mapping.cc
+    server/frontends/mqtt/mqtt_connection.cc server/frontends/mqtt/outbound.cc server/frontends/mqtt/publish_writer.cc
+    server/runtime/websocket/frames.cc server/runtime/websocket/message_writer.cc)
 set(message_path_exceptions
     protocol/base/
     protocol/connection_handshake.cc protocol/erlang_text.cc exchange/binding_index.cc
@@ -28,6 +30,8 @@ set(message_path_exceptions
     server/core/durability/data_directory.cc
     server/core/durability/running_store.cc server/runtime/loop/asio_events.cc server/runtime/net/listen
     server/runtime/net/local_socket.cc server/runtime/net/tls_context.cc server/ha/network/dialer.cc
+    server/core/clients/client_context.cc protocol/stomp/negotiation.cc exchange/content/rule_trial.cc
+    exchange/content/rule_statistics.cc server/core/counters/flow_counts.cc
     protocol/amqp_error.cc protocol/reply_code.cc protocol/sasl.cc config/rule/parser.cc
     queue/store/file_name.cc queue/store/reserve.cc queue/store/unfinished.cc
     server/runtime/net/connect.cc server/runtime/net/proxy_header.cc server/runtime/net/tls_files.cc

@@ -347,7 +347,7 @@ void SocketConnection::on_tick() {
   // A fleet has many idle connections, and each buffer takes at least 512 bytes.
   if (loop_->now() - std::max(last_read_, last_write_) >= kBuffersKeptMs) {
     if (output_.empty()) output_.queue().release();
-    if (input_.kept().empty()) input_.keep({});
+    input_.release_if_empty();
   }
   check_heartbeats();
 }

@@ -56,8 +56,7 @@ SocketInput::Read SocketInput::read(Transport& transport, char* shared, std::siz
 void SocketInput::keep(std::string_view left) {
   if (!kept_.empty()) return kept_.consume(kept_.size() - left.size());
   kept_.append(left);
-  // A null view comes from no read, but from an owner that expects none soon.
-  if (kept_.empty() && (kept_.capacity() > kIdleInput || left.data() == nullptr)) kept_.release();
+  if (kept_.empty() && kept_.capacity() > kIdleInput) kept_.release();
 }
 
 }  // namespace leveret::server

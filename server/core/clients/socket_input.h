@@ -46,6 +46,10 @@ class SocketInput {
   std::string_view kept() const { return kept_.view(); }
   // `left`: the end of Read::input, or of kept(), that was not handled.
   void keep(std::string_view left);
+  // Frees the buffer unless it holds input.
+  void release_if_empty() {
+    if (kept_.empty()) kept_.release();
+  }
 
  private:
   enum class Socket : std::uint8_t { kDrained, kReadable, kHungUp };
