@@ -13,13 +13,13 @@ void ClientIds::release(const Key& key, ConnectionId connection) {
   if (at != connections_.end() && at->second == connection) connections_.erase(at);
 }
 
-void ClientIds::delay_will(Testator testator, Will will, std::uint32_t delay_s) {
+void ClientIds::delay_will(WillOwner owner, Will will, std::uint32_t delay_s) {
   loop_.assert_home();
-  const Key key{testator.vhost, testator.client_id};
+  const Key key{owner.vhost, owner.client_id};
   const TimerId timer =
       loop_.start_timer(loop_.now() + MonotonicMs{delay_s} * 1000,
                         [this, key](Loop&) { decide_will(key, /*session_resumed=*/false); });
-  wills_.emplace(key, DelayedWill{std::move(testator), std::move(will), timer});
+  wills_.emplace(key, DelayedWill{std::move(owner), std::move(will), timer});
 }
 
 void ClientIds::decide_will(const Key& key, bool session_resumed) {
@@ -28,7 +28,7 @@ void ClientIds::decide_will(const Key& key, bool session_resumed) {
   if (node.empty()) return;
   const DelayedWill& delayed = node.mapped();
   loop_.cancel_timer(delayed.timer);
-  if (!session_resumed) publish_will(loop_, delayed.testator, delayed.will);
+  if (!session_resumed) publish_will(loop_, delayed.owner, delayed.will);
 }
 
 }  // namespace leveret::server::mqtt

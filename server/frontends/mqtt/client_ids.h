@@ -25,13 +25,13 @@ class ClientIds {
   // Does nothing if another connection has claimed the id since.
   void release(const Key& key, ConnectionId connection);
 
-  void delay_will(Testator testator, Will will, std::uint32_t delay_s);
+  void delay_will(WillOwner owner, Will will, std::uint32_t delay_s);
   // A waiting will is dropped if its session goes on, and published now if that has ended.
   void decide_will(const Key& key, bool session_resumed);
 
  private:
   struct DelayedWill {
-    Testator testator;
+    WillOwner owner;
     Will will;
     TimerId timer;
   };

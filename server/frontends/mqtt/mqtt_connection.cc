@@ -290,12 +290,12 @@ void MqttConnection::release_messages(LoopSet* /*loops*/) {
 }
 
 void MqttConnection::leave_will() {
-  Testator testator{client().identity(), client().vhost_name(), client_id(), options().exchange,
-                    agreed_.style};
+  WillOwner owner{client().identity(), client().vhost_name(), client_id(), options().exchange,
+                  agreed_.style};
   // The end of the session cuts the delay short.
   const std::uint32_t delay_s = std::min(will_->delay_s, agreed_.expiry_s);
-  if (delay_s == 0) return publish_will(loop(), testator, *will_);
-  loop().part<ClientIds>().delay_will(std::move(testator), std::move(*will_), delay_s);
+  if (delay_s == 0) return publish_will(loop(), owner, *will_);
+  loop().part<ClientIds>().delay_will(std::move(owner), std::move(*will_), delay_s);
 }
 
 }  // namespace leveret::server::mqtt

@@ -26,7 +26,7 @@ struct Will {
 };
 
 // Who publishes a will, and where. It outlives the connection.
-struct Testator {
+struct WillOwner {
   Identity identity;
   std::string vhost;
   std::string client_id;
@@ -36,6 +36,6 @@ struct Testator {
 
 // Publishes the will unless its user has lost the permission. Not for the middle of a queue's
 // command.
-void publish_will(Loop& loop, const Testator& testator, const Will& will);
+void publish_will(Loop& loop, const WillOwner& owner, const Will& will);
 
 }  // namespace leveret::server::mqtt
