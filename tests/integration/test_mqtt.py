@@ -1,4 +1,5 @@
 """The MQTT front end, packet by packet, and with stock clients."""
+import json
 import queue
 import subprocess
 from urllib.parse import quote
@@ -6,6 +7,7 @@ from urllib.parse import quote
 import amqp_wire
 import paho.mqtt.client as paho
 import pytest
+from auth_mocks import serve
 from daemon import Daemon
 from management import QUICK_HASHES, Api, eventually
 from mqtt_wire import (
@@ -22,7 +24,7 @@ from mqtt_wire import (
     sized,
 )
 
-LISTENERS = "listeners: [{address: 127.0.0.1, port: 0}, {address: 127.0.0.1, port: 0, protocol: mqtt}]\n" + QUICK_HASHES
+LISTENERS = "listeners: [{address: 127.0.0.1, port: 0}, {address: 127.0.0.1, port: 0, protocol: mqtt}]\n"
 SMALL_LIMITS = "mqtt: {receive_max: 3, subscriptions_per_client: 3, session_max_messages: 400, packet_max: 64KiB}\n"
 
 
@@ -62,7 +64,7 @@ class Broker:
 
 @pytest.fixture(scope="module")
 def shared(tmp_path_factory):
-    running = Broker(tmp_path_factory.mktemp("mqtt"), SMALL_LIMITS)
+    running = Broker(tmp_path_factory.mktemp("mqtt"), SMALL_LIMITS + QUICK_HASHES)
     yield running
     running.daemon.stop()
 
@@ -79,7 +81,7 @@ def own(tmp_path):
     """A broker of the test's own, with the options that the shared one lacks."""
     running = Broker(tmp_path, """mqtt: {exchange: devices, anonymous: true, disconnect_on_unauthorized: false}
 exchanges: [{name: devices, vhost: /, type: x-mqtt-topic, durable: true}]
-""")
+""" + QUICK_HASHES)
     yield running
     running.close_clients()
     running.daemon.stop()
@@ -270,6 +272,25 @@ def test_a_session_gives_another_user_only_what_that_user_may_read(mqtt):
     assert mqtt.client("other", login=("stranger", "s3cret")).publish("owned/nobody") == 0x10
     heir = mqtt.client("owned", keep=True, login=mqtt.user("heir", read="public"))
     assert heir.receive().topic == "owned/public"
+
+
+def test_the_auth_service_is_asked_at_each_step(tmp_path):
+    def answer(_, form):
+        return "deny" if form.get("routing_key") == "asked.private" and form["permission"] == "read" else "allow"
+
+    with serve(answer) as service:
+        auth = service.as_auth_service(topic_path=service.url + "/topic")
+        running = Broker(tmp_path, f"auth: {json.dumps(auth)}\n")
+        try:
+            client = running.client("outsider", keep=True, login=("outsider", "any"), will=("asked/will", {}))
+            for topic in ("asked/private", "asked/public"):
+                client.publish(topic, qos=2, retain=True)
+            assert client.subscribe("asked/#", 2).receive().topic == "asked/public"
+            client.subscribe("$share/g/jobs").publish("jobs")
+            assert client.receive().topic == "jobs"
+        finally:
+            running.close_clients()
+            running.daemon.stop()
 
 
 def test_a_refused_message_is_not_acknowledged_as_accepted(mqtt):
