@@ -77,7 +77,7 @@ CommandGroup diagnosis_commands() {
        .example = "listeners",
        .run = print_listeners},
       {.usage = "demo",
-       .summary = "Run a small shop with live traffic, to try things out",
+       .summary = "Run a demo shop with live traffic",
        .description =
            "Creates the vhost `demo`, or the one that `--vhost` names, with 21 queues, a router "
            "and a few problems. Its clients log in as the new user `VHOST-shop`, and publish about "
