@@ -136,4 +136,5 @@ def test_every_other_x_argument_and_header_is_in_the_manual():
     names = set(re.findall(r'"(x-[a-z-]*[a-z])"', code))
     assert len(names) >= 65
     names -= words_in_code_spans("docs/scatter-gather.md", "docs/consumer-patterns.md")
-    assert names - words_in_code_spans(EXCHANGES, QUEUES, ROUTING, "docs/dead-letters.md", "docs/streams.md") == set()
+    pages = (EXCHANGES, QUEUES, ROUTING, "docs/dead-letters.md", "docs/streams.md", "docs/mqtt.md")
+    assert names - words_in_code_spans(*pages) == set()
