@@ -110,10 +110,10 @@ export function personAt(page, url) {
 export const manualPages = () => readdirSync(DOCS).flatMap((file) => file.match(/.*(?=\.md$)/) ?? []);
 
 // Answers the browser with the files of this checkout instead of those in the binary, so that no build is needed.
-function serveSourceFiles(page) {
+function serveSourceFiles(page, url) {
   const title = (name) => readFileSync(`${DOCS}/${name}.md`, 'utf8').match(/# .*/)[0];
   return page.route(
-    ({ pathname }) => !pathname.startsWith('/api/'),
+    ({ origin, pathname }) => origin === url && !pathname.startsWith('/api/'),
     (route) => {
       const name = new URL(route.request().url()).pathname.slice(1) || 'index.html';
       if (name === 'manual/pages.txt')
@@ -132,7 +132,7 @@ function serveSourceFiles(page) {
 export async function openPage(browser, url) {
   const page = await browser.newPage({ viewport: { width: 1440, height: 900 }, ignoreHTTPSErrors: true });
   page.setDefaultTimeout(Number(process.env.PATIENCE_MS ?? 60_000));
-  if (process.env.UI_FROM_SOURCE) await serveSourceFiles(page);
+  if (process.env.UI_FROM_SOURCE) await serveSourceFiles(page, url);
   const login = await page.request.post(`${url}/api/login`, {
     form: { username: 'guest', password: 'guest' },
     headers: { 'x-requested-with': 'page' },

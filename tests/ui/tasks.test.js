@@ -77,10 +77,10 @@ pageTest('a binding is made with help for the name, and taken away', async (it) 
   const shop = await openShop(it);
   await it.visit(...queue('orders.eu', 'bindings'));
   await it.press('Add a binding');
-  await it.type({ 'From the exchange': 'ordres', 'Routing key': 'order.ch.#' });
+  await it.type({ 'Source exchange': 'ordres', 'Routing key': 'order.ch.#' });
   await it.press('Bind');
   await it.sees('There is no exchange ordres. Did you mean orders?');
-  await it.type({ 'From the exchange': 'orders' });
+  await it.type({ 'Source exchange': 'orders' });
   await it.press('Bind');
   await it.sees('order.ch.#');
   await send(shop, 'orders', 'order.ch.new', ['arrives']);
@@ -171,7 +171,7 @@ pageTest('one dead letter is deleted, and the others go back after a preview', a
   await letDie(shop, 'us', numbered(1));
   await eventually(async () => (await it.depth('dead.orders')) === 4);
   await it.visit(...queue('dead.orders'));
-  await it.sees('4 new dead letters');
+  await it.sees('The queue holds 4');
   await it.page.locator('.messages > li', { hasText: '{"order":1}' }).getByRole('checkbox').check();
   await it.press('Delete');
   await it.press('Delete 1 message');
@@ -330,7 +330,7 @@ pageTest('a stream is declared, read from an offset, and copied from but never e
   await it.sees('7D');
   await send(shop, '', 'events', numbered(5000));
   await it.visit(...queue('events'));
-  await it.sees('A stream that keeps 5,000 messages');
+  await it.sees('The stream retains 5,000 messages');
   await it.type({ 'From offset': '4321' });
   await search(it);
   await it.page.getByLabel('Select message 4321').check();

@@ -1,4 +1,4 @@
-// The manual. The build embeds each docs/NAME.md as manual/NAME.md, and lists them in manual/pages.txt.
+// The manual. The build embeds the pages of docs/ under manual/, and lists them in manual/pages.txt.
 import { addressOf, param } from '../core/address.js';
 import { h } from '../core/dom.js';
 import { t } from '../core/words.js';
