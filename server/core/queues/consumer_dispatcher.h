@@ -3,11 +3,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
-
-#include <boost/unordered/unordered_flat_map.hpp>
 
 #include "queue/effects.h"
 #include "server/core/queues/consumer.h"
@@ -82,8 +81,8 @@ class ConsumerDispatcher {
   virtual void review_memory_pauses() = 0;
 
  protected:
-  using Links =
-      boost::unordered_flat_map<ConsumerId, std::unique_ptr<ConsumerLink>, std::hash<ConsumerId>>;
+  // Most queues have one consumer, for which a hash table would take 512 bytes.
+  using Links = std::map<ConsumerId, std::unique_ptr<ConsumerLink>>;
 
   ConsumerDispatcher(Loop& loop, QueueHost& host) : loop_(loop), host_(host) {}
 
