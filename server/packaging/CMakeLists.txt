@@ -5,10 +5,7 @@ install(TARGETS leveret leveretctl RUNTIME DESTINATION bin)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/leveret RENAME copyright)
 install(FILES ${PROJECT_SOURCE_DIR}/config/leveret.example.yaml
         DESTINATION share/doc/leveret/examples)
-# The Docker build has no docs/.
-if(EXISTS ${PROJECT_SOURCE_DIR}/docs)
-  install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION share/doc/leveret)
-endif()
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION share/doc/leveret)
 install(FILES completion.bash DESTINATION share/bash-completion/completions RENAME leveretctl)
 install(PROGRAMS ../tools/test-certificates.sh DESTINATION share/doc/leveret/examples)
 foreach(page leveret.1 leveretctl.1)

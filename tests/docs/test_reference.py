@@ -136,5 +136,6 @@ def test_every_other_x_argument_and_header_is_in_the_manual():
     names = set(re.findall(r'"(x-[a-z-]*[a-z])"', code))
     assert len(names) >= 65
     names -= words_in_code_spans("docs/scatter-gather.md", "docs/consumer-patterns.md")
-    pages = (EXCHANGES, QUEUES, ROUTING, "docs/dead-letters.md", "docs/streams.md", "docs/mqtt.md")
+    pages = (EXCHANGES, QUEUES, ROUTING, "docs/dead-letters.md", "docs/streams.md", "docs/mqtt.md",
+             "docs/stomp.md")
     assert names - words_in_code_spans(*pages) == set()

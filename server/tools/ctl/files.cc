@@ -1,6 +1,7 @@
 #include "server/tools/ctl/files.h"
 
 #include <cstdlib>
+#include <filesystem>
 #include <fstream>
 #include <iostream>
 #include <iterator>
@@ -21,7 +22,10 @@ namespace {
 // Reads only data_dir. Loading the whole file may need secrets that only the broker can read.
 std::string configured_data_directory() {
   const char* named = std::getenv("LEVERET_CONFIG_FILE");
-  const std::string file = named == nullptr ? "/etc/leveret/leveret.yaml" : named;
+  std::string file = named == nullptr ? "/etc/leveret/leveret.yaml" : named;
+  // `cmake --install` puts it there.
+  if (std::error_code ignored; named == nullptr && !std::filesystem::exists(file, ignored))
+    file = "/usr/local/etc/leveret/leveret.yaml";
   try {
     std::vector<std::string> notices;
     for (const config::YamlEntry& entry :
