@@ -20,6 +20,11 @@ std::vector<bool> matching_bindings(const ExchangeSpec& spec, const std::vector<
                                     const RouteRequest& request) {
   RouteBuilder trial;
   trial.put_exchange(spec);
+  // A rule can read the name of the exchange that the message was published to.
+  if (request.exchange != spec.name) {
+    trial.put_exchange({.name = std::string(request.exchange), .type = ExchangeType::kFanout});
+    trial.bind({std::string(request.exchange), spec.name, /*to_exchange=*/true});
+  }
   for (std::uint32_t i = 0; i < bindings.size(); ++i) {
     Binding binding = bindings[i];
     binding.destination = std::to_string(i);
@@ -69,7 +74,7 @@ std::vector<ExplainedBinding> explain_bindings(const ExchangeSpec& exchange,
                     .type = routing_type(exchange),
                     .router = exchange.router,
                     .counters = std::make_shared<RouterCounters>()};
-  request.exchange = exchange.name;
+  if (!is_router(spec) || request.exchange.empty()) request.exchange = exchange.name;
   request.require_all = false;
   request.visited = nullptr;
   const bool compares = has_topics(spec.type) || spec.type == ExchangeType::kDirect ||

@@ -105,7 +105,7 @@ class ListenerKeys {
     if (address != nullptr && address->value.empty())
       conf_.fail(*address, "is empty. Set an address.");
     const std::string usual_port = std::to_string(secure ? kind_.tls_port : kind_.port);
-    add(listener_node(address != nullptr ? std::string_view(address->value) : "*",
+    add(listener_node(address != nullptr ? std::string_view(address->value) : "",
                       port != nullptr ? conf_scalar(*port) : conf_scalar(usual_port, {}), secure));
   }
 

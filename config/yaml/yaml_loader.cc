@@ -114,6 +114,8 @@ void finish_rabbitmq_conf(const RabbitmqConf& conf, const std::string& name,
   for (HttpSettings* http : {&result->settings.management, &result->settings.metrics}) {
     for (Listener& listener : http->listeners) listener.beside_amqp = listener.address.empty();
   }
+  for (Listener& listener : result->settings.other_listeners)
+    listener.beside_amqp = listener.address.empty();
 }
 
 // FNV-1a. The keys of a mapping may stand in any order.

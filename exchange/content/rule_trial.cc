@@ -62,9 +62,9 @@ bool accepts(const Recipient& draft, std::string_view draft_key, const RouteRequ
 }  // namespace
 }  // namespace trials
 
-std::optional<RuleTrial> try_rules(const RouteSnapshot& routes, const RouteRequest& request,
-                                   const Binding* draft) {
-  const ContentMatcher* router = ContentMatcher::find(routes, request.exchange);
+std::optional<RuleTrial> try_rules(const RouteSnapshot& routes, std::string_view router_name,
+                                   const RouteRequest& request, const Binding* draft) {
+  const ContentMatcher* router = ContentMatcher::find(routes, router_name);
   if (router == nullptr) return std::nullopt;
   // The fields cache values under names that point into the rules, so the draft must outlive them.
   std::unique_ptr<const Recipient> drafted;
@@ -82,7 +82,7 @@ std::optional<RuleTrial> try_rules(const RouteSnapshot& routes, const RouteReque
             [router](const auto* one, const auto* other) { return router->prefers(*one, *other); });
   trial.matches.reserve(matching.size());
   for (const Recipient* recipient : matching) {
-    trial.matches.push_back({trials::as_binding(*recipient, request.exchange),
+    trial.matches.push_back({trials::as_binding(*recipient, router_name),
                              recipient == drafted.get(),
                              router->chooses_one() && recipient != matching.front()});
   }

@@ -37,7 +37,7 @@ struct RuleTrial {
 //
 // `draft` may be null, and must be valid otherwise. It takes the place and the age of the binding
 // that has its ordinal. With an ordinal of 0, it is the newest binding.
-std::optional<RuleTrial> try_rules(const RouteSnapshot& routes, const RouteRequest& request,
-                                   const Binding* draft);
+std::optional<RuleTrial> try_rules(const RouteSnapshot& routes, std::string_view router_name,
+                                   const RouteRequest& request, const Binding* draft);
 
 }  // namespace leveret::exchange

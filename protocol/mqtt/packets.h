@@ -49,6 +49,7 @@ enum class Reason : std::uint8_t {
   kServerUnavailable = 0x88,
   kServerShuttingDown = 0x8B,
   kBadAuthenticationMethod = 0x8C,
+  kKeepAliveTimeout = 0x8D,
   kSessionTakenOver = 0x8E,
   kTopicFilterInvalid = 0x8F,
   kTopicNameInvalid = 0x90,

@@ -355,3 +355,12 @@ def test_paho(mqtt, protocol):
     finally:
         client.disconnect()
         client.loop_stop()
+
+
+def test_retained_messages_wait_for_room_in_the_session(mqtt):
+    publisher = mqtt.client()
+    for number in range(300):
+        publisher.publish(f"room/{number:03}", qos=int(number % 100 == 99), retain=True)
+    mqtt.api("PUT", "policies/%2F/small", {"pattern": "^mqtt-subscription-small", "definition": {"max-length": 20}})
+    subscriber = mqtt.client("small", keep=True, receive_max=1).subscribe("room/#")
+    assert [subscriber.receive().topic for _ in range(300)] == [f"room/{number:03}" for number in range(300)]

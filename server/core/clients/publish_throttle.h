@@ -31,13 +31,24 @@ class PublishThrottle {
   // Twice a second. True: held content may try again.
   bool tick();
 
-  // False: everything passes, and the three admit functions need not be called.
+  // False: everything passes, and the next three admit functions need not be called.
   bool watches() const { return watches_; }
   // Whether a new message may begin.
   Verdict admit_message();
   // Whether a message that has begun may announce a body of this size, or bring a part of it.
   Verdict admit_body_size(std::uint64_t bytes);
   Verdict admit_body_part(std::size_t bytes);
+  // For a protocol whose message is one packet, each time that more of it has arrived. `received`:
+  // the bytes of input from the start of the packet. A packet that has begun comes in slowly during
+  // an alarm. end_packet() must follow once the packet has been handled.
+  Verdict admit_packet(std::size_t received) {
+    const Verdict verdict = !watches_            ? Verdict::kPass
+                            : packet_bytes_ == 0 ? admit_message()
+                                                 : admit_body_part(received - packet_bytes_);
+    if (verdict == Verdict::kPass) packet_bytes_ = received;
+    return verdict;
+  }
+  void end_packet() { packet_bytes_ = 0; }
   // Something has been held since the last reopen().
   bool holds() const { return holds_; }
   void reopen() { holds_ = false; }
@@ -68,6 +79,7 @@ class PublishThrottle {
   const PublishAccount* slowed_by_ = nullptr;
   std::uint64_t times_slowed_ = 0;
   std::int64_t content_taken_ = 0;  // bytes, while an alarm is on
+  std::size_t packet_bytes_ = 0;    // that admit_packet() has let pass
   Role role_ = Role::kSilent;
   bool alarm_ = false;
   bool watches_ = false;

@@ -366,12 +366,14 @@ void SocketConnection::check_heartbeats() {
   // The client's heartbeats may be unread because reading is paused. If the cause is its own
   // pending output, then taking some of that output shows that it is alive.
   if (!input_.is_wanted()) last_read_ = input_waits() ? now : std::max(last_read_, last_write_);
-  if (now - last_read_ >= interval * 5 / 2) {
-    log_of(LogArea::kConnection)
-        .warn("connection {} ({}): missed heartbeats from client, timeout: {}s", name(),
-              client().user(), interval / 1000);
-    end("missed heartbeats");
-  }
+  if (now - last_read_ >= interval * 5 / 2) on_heartbeats_missed();
+}
+
+void SocketConnection::on_heartbeats_missed() {
+  log_of(LogArea::kConnection)
+      .warn("connection {} ({}): missed heartbeats from client, timeout: {}s", name(),
+            client().user(), heartbeat_interval_ms() / 1000);
+  end("missed heartbeats");
 }
 
 void SocketConnection::extend_deadlines(MonotonicMs time) {

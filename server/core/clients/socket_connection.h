@@ -113,6 +113,8 @@ class SocketConnection : public Connection {
   // 0: the protocol has agreed on no heartbeats.
   virtual MonotonicMs heartbeat_interval_ms() const = 0;
   virtual void send_heartbeat() = 0;
+  // The client has been silent for too long. This must end the connection.
+  virtual void on_heartbeats_missed();
   // No other loop knows of this connection: it has no consumers and nothing unsettled.
   virtual bool can_move() const = 0;
   virtual void on_leaving_loop() = 0;

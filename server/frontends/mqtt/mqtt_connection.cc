@@ -50,16 +50,17 @@ std::string_view MqttConnection::handle_input(std::string_view input) {
   if (stage_ == Stage::kConnecting && !is_paused()) connect_->go_on_at_home();
   while (stage_ != Stage::kConnecting && accepts_requests()) {
     const wire::Frame frame = wire::peek_frame(input);
-    if (frame.status == wire::Frame::Status::kNoHeader || !admits(frame) ||
+    if (frame.status == wire::Frame::Status::kNoHeader || !admits(frame, input.size()) ||
         frame.status == wire::Frame::Status::kNoBody || !handle_packet(frame)) {
       break;
     }
+    client().throttle().end_packet();
     input.remove_prefix(frame.size);
   }
   return input;
 }
 
-bool MqttConnection::admits(const wire::Frame& frame) {
+bool MqttConnection::admits(const wire::Frame& frame, std::size_t received) {
   if (frame.status == wire::Frame::Status::kMalformed)
     return accepts({Reason::kMalformedPacket, "a packet's length has more than four bytes"});
   if (stage_ == Stage::kNew) {
@@ -73,9 +74,8 @@ bool MqttConnection::admits(const wire::Frame& frame) {
                                               frame.size, packet_max()));
     return false;
   }
-  PublishThrottle& throttle = client().throttle();
-  return frame.type != wire::PacketType::kPublish || !throttle.watches() ||
-         passes_throttle(throttle.admit_message());
+  return frame.type != wire::PacketType::kPublish ||
+         passes_throttle(client().throttle().admit_packet(received));
 }
 
 bool MqttConnection::accepts(const wire::Fault& fault) {
@@ -146,6 +146,12 @@ MonotonicMs MqttConnection::heartbeat_interval_ms() const {
   return stage_ == Stage::kConnected ? MonotonicMs{agreed_.keep_alive_s} * 600 : 0;
 }
 
+void MqttConnection::on_heartbeats_missed() {
+  fail(Reason::kKeepAliveTimeout,
+       fmt::format("the client has not sent a packet within its keep-alive of {} s",
+                   agreed_.keep_alive_s));
+}
+
 void MqttConnection::change_definitions(SessionChange change, Callback<SessionQueues> then) {
   loop_->assert_home();
   change.vhost = client().vhost_name();
@@ -186,6 +192,10 @@ bool MqttConnection::on_delivery(const DeliverMail& mail) {
 void MqttConnection::on_consumer_cancelled(const CancelMail& mail) {
   loop_->assert_home();
   if (mail.consumer != 0 && subscriptions_.find_shared(mail.consumer) == nullptr) return;
+  // The end of the session cuts the will's delay short.
+  const QueueHost* session = subscriptions_.session_queue();
+  if (will_ && mail.consumer == 0 && (session == nullptr || session->is_leaving()))
+    will_->delay_s = 0;
   fail(Reason::kAdministrativeAction,
        "a queue of the session was deleted, or the user may no longer read it");
 }

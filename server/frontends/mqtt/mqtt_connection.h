@@ -101,13 +101,14 @@ class MqttConnection final : public SocketConnection {
   void send_blocked(bool /*blocked*/, const std::string& /*reason*/) override {}
   MonotonicMs heartbeat_interval_ms() const override;
   void send_heartbeat() override {}
+  void on_heartbeats_missed() override;
   bool can_move() const override { return stage_ == Stage::kConnecting; }
   void on_leaving_loop() override {}
   void on_joined_loop() override;
   void release_messages(LoopSet* loops) override;
 
   // Checks what the fixed header shows. False: the packet has to wait, or has been refused.
-  bool admits(const wire::Frame& frame);
+  bool admits(const wire::Frame& frame, std::size_t received);
   // False: the packet has to be handled again later.
   bool handle_packet(const wire::Frame& frame);
   // True: there is no fault. Otherwise the connection has ended.

@@ -21,18 +21,27 @@ void RetainedFeed::remove(const std::string& filter) {
   searches_.remove_if([&filter](const Search& one) { return one.filter == filter; });
 }
 
+// Half of the queue's limits is left to new messages. A busy subscriber's queue may never be empty,
+// so a short one is enough. A stored session takes more, so that it has the messages even if its
+// client loses the connection soon.
+bool RetainedFeed::has_room(const QueueHost& session) const {
+  const bool is_stored = connection_.agreed().is_stored;
+  const auto within = [](std::uint64_t used, std::optional<std::int64_t> limit, std::int64_t most) {
+    return static_cast<std::int64_t>(used) < std::min(limit.value_or(INT64_MAX) / 2, most);
+  };
+  const queue::QueueCounts depth = session.counts();
+  return depth.ready == 0 ||
+         (within(depth.ready, session.settings().max_length, is_stored ? 50'000 : 256) &&
+          within(depth.ready_bytes, session.settings().max_length_bytes,
+                 is_stored ? 64 << 20 : 256 << 10));
+}
+
 bool RetainedFeed::go_on() {
   if (is_reading_ || searches_.empty()) return is_reading_;
   Search& search = searches_.front();
   const QueueHost* host = connection_.subscriptions().session_queue();
   if (host == nullptr) return false;
-  // A busy subscriber's queue may never be empty, so a short one is enough.
-  constexpr std::uint64_t kReadyMax = 256;
-  constexpr std::uint64_t kReadyBytesMax = 256 * 1024;
-  if (const queue::QueueCounts depth = host->counts();
-      depth.ready >= kReadyMax || depth.ready_bytes >= kReadyBytesMax) {
-    return true;
-  }
+  if (!has_room(*host)) return true;
   is_reading_ = search.is_started = true;
   retained_of(connection_.loop())
       .find(connection_.client().vhost_name(), connection_.agreed().style.normalized(search.filter),
@@ -51,18 +60,23 @@ void RetainedFeed::on_found(const RetainedBatch& batch) {
   if (batch.failed)
     return connection_.fail(Reason::kUnspecifiedError, "the retained messages cannot be read");
   const wire::SubscriptionOptions options = searches_.front().options;
-  if (batch.next) {
-    searches_.front().cursor = *batch.next;
-  } else {
-    searches_.pop_front();
-  }
+  std::optional<std::string> next = batch.next;
   for (const RetainedMessage& retained : batch.messages) {
+    if (!has_room(*host)) {
+      next = retained.topic;
+      break;
+    }
     if (newer.contains(retained.message->routing_key())) continue;
     const Address address{std::min(retained.qos, options.qos), true, options.id};
     const queue::MessageRef copy =
         addressed_copy(*retained.message, address, retained.remaining_ms);
     const queue::store::OpenRecord record(store_of(connection_.loop()), copy);
     host->publish(copy);
+  }
+  if (next) {
+    searches_.front().cursor = std::move(*next);
+  } else {
+    searches_.pop_front();
   }
 }
 

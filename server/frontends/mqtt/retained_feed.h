@@ -9,6 +9,7 @@
 #include "protocol/mqtt/packets.h"
 
 namespace leveret::server {
+class QueueHost;
 struct RetainedBatch;
 }  // namespace leveret::server
 
@@ -17,7 +18,7 @@ namespace leveret::server::mqtt {
 class MqttConnection;
 
 // Puts the retained messages that match new subscriptions into the session's queue. It reads the
-// next batch only when that queue is short, so a slow client holds little memory.
+// next batch only while that queue has room, so none of the messages is dropped.
 //
 // Lifetime: owned by the connection's Subscriptions while it has work.
 class RetainedFeed {
@@ -42,6 +43,7 @@ class RetainedFeed {
     bool is_started = false;
   };
 
+  bool has_room(const QueueHost& session) const;
   void on_found(const RetainedBatch& batch);
 
   MqttConnection& connection_;

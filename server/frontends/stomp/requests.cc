@@ -111,6 +111,8 @@ wire::MaybeError read_consumer_arguments(const wire::Frame& frame, SubscribeRequ
       add_typed_argument(header, &arguments);
     }
   }
+  if (frame.find("selector") && frame.find(config::kRuleArgument))
+    return wire::Error{"Invalid header", "Send either 'selector' or 'x-rule', but not both."};
   // As in JMS, an empty selector selects everything.
   const std::string_view rule =
       frame.find("selector").value_or(frame.find(config::kRuleArgument).value_or(""));
@@ -167,6 +169,13 @@ wire::MaybeError read_subscribe_request(const wire::Frame& frame, std::string_vi
                        ? read_subscription_queue(frame, out)
                        : read_queue_request(frame, out->destination.key, &out->queue))
     return error;
+  // The stream would refuse this consumer only after it has been created.
+  if (frame.find("x-queue-type") == "stream" &&
+      (out->ack == AckMode::kAuto || out->prefetch == 0)) {
+    return wire::Error{"Invalid header",
+                       "A subscription to a stream needs prefetch-count, and ack:client or "
+                       "ack:client-individual."};
+  }
   return read_consumer_arguments(frame, out);
 }
 

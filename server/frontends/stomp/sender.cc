@@ -44,7 +44,8 @@ Handled Sender::on_send(const wire::Frame& frame) {
   }
   if (const auto error = wire::encode_send_properties(frame, reply_queue, &properties_))
     return session_.refuse(*error);
-  const Publication publication{destination_.exchange, destination_.key, properties_, frame.body};
+  const Publication publication{destination_.exchange, destination_.key, properties_, frame.body,
+                                destination_.kind == wire::Destination::Kind::kQueue};
   if (!check(publication)) return Handled::kDone;
   has_declared_for_frame_ = false;
   session_.note_publish(frame.body.size());

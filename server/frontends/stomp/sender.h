@@ -19,6 +19,7 @@ struct Publication {
   std::string_view routing_key;
   std::string_view properties;  // encoded as in AMQP 0-9-1
   std::string_view body;
+  bool needs_queue = false;  // it is for a /queue destination, whose queue the SEND has declared
 };
 
 // SEND frames: from their destination through the checks to the queues. It is a member of its

@@ -41,8 +41,8 @@ std::string_view StompSession::handle_input(std::string_view input) {
         waits_for_receipts(wire::Receipts::kPendingMax / 2))
       break;
     // Before the frame is complete, so that its body is not read during an alarm.
-    if (is_open() && client().throttle().watches() && input.starts_with("SEND") &&
-        !passes_throttle(client().throttle().admit_message()))
+    if (is_open() && input.starts_with("SEND") &&
+        !passes_throttle(client().throttle().admit_packet(input.size())))
       break;
     const config::StompSettings& limits = settings().stomp;
     const auto parsed = parser_.parse(input, version(),
@@ -52,6 +52,7 @@ std::string_view StompSession::handle_input(std::string_view input) {
       note_receipt(parser_.frame());
       refuse(parser_.error());
     } else if (handle_frame(parser_.frame()) == Handled::kDone) {
+      client().throttle().end_packet();
       input.remove_prefix(parsed.bytes);
     }
   }

@@ -60,12 +60,12 @@ bool Transactions::charge(Transaction& transaction, std::uint64_t bytes) {
 }
 
 Handled Transactions::add(Transaction& transaction, const Publication& publication) {
-  const auto& [exchange, key, properties, body] = publication;
+  const auto& [exchange, key, properties, body, needs_queue] = publication;
   if (!charge(transaction, 2 * sizeof(Transaction::Message) + exchange.size() + key.size() +
                                properties.size() + body.size()))
     return Handled::kDone;
-  transaction.messages.push_back(
-      {std::string(exchange), std::string(key), std::string(properties), std::string(body)});
+  transaction.messages.push_back({std::string(exchange), std::string(key), std::string(properties),
+                                  std::string(body), needs_queue});
   return session_.complete();
 }
 
@@ -93,7 +93,14 @@ Handled Transactions::on_commit(const wire::Frame& frame) {
 // Makes every check before the first effect. Permissions may have changed since a SEND frame.
 bool Transactions::prepare_commit(Transaction& transaction) {
   for (; transaction.checked < transaction.messages.size(); ++transaction.checked) {
-    if (!session_.sender().check(transaction.messages[transaction.checked].view())) return false;
+    const Transaction::Message& message = transaction.messages[transaction.checked];
+    const ClientContext& client = session_.client();
+    // The queue may have expired or been deleted since the SEND frame.
+    if (message.needs_queue && !client.vhost()->routes->find_queue(message.routing_key)) {
+      session_.refuse(config::no_queue_error(message.routing_key, client.vhost_name()));
+      return false;
+    }
+    if (!session_.sender().check(message.view())) return false;
   }
   if (std::exchange(transaction.has_taken, true)) return true;
   for (Transaction::PendingSettlement& pending : transaction.settlements) {

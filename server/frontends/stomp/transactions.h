@@ -18,7 +18,8 @@ struct Transaction {
   struct Message {
     std::string exchange, routing_key, properties, body;
 
-    Publication view() const { return {exchange, routing_key, properties, body}; }
+    bool needs_queue = false;
+    Publication view() const { return {exchange, routing_key, properties, body, needs_queue}; }
   };
   struct PendingSettlement : Settlement {
     Deliveries::Entries taken = {};  // filled by the commit

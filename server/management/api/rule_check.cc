@@ -33,7 +33,8 @@ constexpr std::size_t kMatchesShown = 50;
 class SampleMessage {
  public:
   SampleMessage(const JsonFields& json, std::string_view router)
-      : key_(json.name_or("routing_key")),
+      : exchange_(json.has("exchange") ? json.name_or("exchange") : std::string(router)),
+        key_(json.name_or("routing_key")),
         properties_(read_properties(json)),
         body_(read_payload(json)) {
     protocol::BasicProperties parsed;
@@ -44,7 +45,7 @@ class SampleMessage {
         throw std::invalid_argument(error->text);
     }
     extra_views_.assign(extra_keys_.begin(), extra_keys_.end());
-    request_ = {router, key_, extra_views_, headers, properties_, body_};
+    request_ = {exchange_, key_, extra_views_, headers, properties_, body_};
   }
   SampleMessage(const SampleMessage&) = delete;
   SampleMessage& operator=(const SampleMessage&) = delete;
@@ -52,6 +53,7 @@ class SampleMessage {
   const exchange::RouteRequest& request() const { return request_; }
 
  private:
+  const std::string exchange_;
   const std::string key_;
   const std::string properties_;
   const std::string body_;
@@ -115,7 +117,9 @@ exchange::RuleTrial run_trial(Call& call, const SampleMessage& sample,
   call_on(call.node.loops.at(0), [&](Loop& loop) {
     if (const auto view = routes_of(loop).find(call["vhost"])) routes = view->routes;
   });
-  auto trial = routes ? exchange::try_rules(*routes, sample.request(), draft) : std::nullopt;
+  auto trial = routes
+                   ? exchange::try_rules(*routes, call.exchange("router"), sample.request(), draft)
+                   : std::nullopt;
   if (!trial) throw no_router_error(call);
   return *std::move(trial);
 }

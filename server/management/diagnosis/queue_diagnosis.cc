@@ -250,7 +250,7 @@ std::string QueueDiagnosis::main_reason(const std::vector<ConsumerRow>& consumer
          {"time", duration_text(std::llround(static_cast<double>(depth_.ready) * 1000 / -rate))}});
   if (in_ == 0 && change_ == 0)
     return format_text(queue_.state.messages() == 0 ? "why.idle" : "why.rests", values);
-  return describe_flow("why.steady");
+  return describe_flow(change_ * 2 > in_ ? "why.filling" : "why.steady");
 }
 
 std::optional<std::int64_t> ack_time_ms(const ConsumerRow& consumer, const History& history) {

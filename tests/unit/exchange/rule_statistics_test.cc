@@ -101,7 +101,7 @@ struct CountingRig : RouterRig {
 
 std::vector<int> predicted_recipients(CountingRig& rig, const Binding& draft, int n) {
   const std::string headers = headers_with(n);
-  const auto trial = try_rules(*rig.routes.snapshot(),
+  const auto trial = try_rules(*rig.routes.snapshot(), "r",
                                {.exchange = "r", .headers = protocol::FieldTable(headers)}, &draft);
   std::vector<int> queues;
   for (const RuleTrial::Match& match : trial->matches) {
