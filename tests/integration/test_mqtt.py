@@ -364,3 +364,7 @@ def test_retained_messages_wait_for_room_in_the_session(mqtt):
     mqtt.api("PUT", "policies/%2F/small", {"pattern": "^mqtt-subscription-small", "definition": {"max-length": 20}})
     subscriber = mqtt.client("small", keep=True, receive_max=1).subscribe("room/#")
     assert [subscriber.receive().topic for _ in range(300)] == [f"room/{number:03}" for number in range(300)]
+
+
+def test_a_silent_client_is_told_that_its_keep_alive_has_passed(mqtt):
+    mqtt.client(keep_alive=1).expect_end(0x8D)

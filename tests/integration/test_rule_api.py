@@ -215,3 +215,15 @@ def test_the_routes_need_the_permissions_of_a_binding(api, make_router):
     api("DELETE", "permissions/%2F/member")
     for method, end in (("GET", ""), ("GET", "/rules"), ("POST", "/check")):
         assert router.api.send(method, router.path + end)[0] == 401
+
+
+def test_a_rule_sees_the_exchange_that_a_sample_was_published_to(api):
+    api("PUT", "exchanges/%2F/entry", {"type": "fanout"})
+    api("PUT", "exchanges/%2F/behind", {"type": "x-router"})
+    api("POST", "bindings/%2F/e/entry/e/behind", {})
+    rule = {"rule": "exchange = 'entry'", "destination": "c"}
+    api("POST", "routers/%2F/behind/rules", rule)
+    checks = [api("POST", "routers/%2F/behind/check", rule | {"message": it}) for it in ({}, {"exchange": "entry"})]
+    assert [it["sample"]["draft_matches"] for it in checks] == [False, True]
+    steps = api("POST", "route", {"exchange": "entry", "routing_key": ""})["steps"]
+    assert [[it["destination"] for it in step["taken"]] for step in steps] == [["behind"], ["c"]]

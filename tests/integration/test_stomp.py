@@ -179,6 +179,15 @@ def test_a_refused_message_gets_no_receipt_and_undoes_the_acks_of_its_transactio
     assert amqp.get_soon("source").body == b"job"
 
 
+def test_a_commit_is_refused_if_the_queue_of_a_message_has_gone(client, amqp):
+    received = client.publish("gone-in", "job").subscribe("gone-in", ack="client").message()
+    client.call("BEGIN", transaction="t").call("ACK", id=received["ack"], transaction="t")
+    client.publish("gone-out", transaction="t")
+    amqp.call("queue.delete", queue="gone-out")
+    assert client.refused("COMMIT", transaction="t") == "not_found"
+    assert amqp.get_soon("gone-in").body == b"job"
+
+
 def test_a_selector_leaves_messages_in_a_queue_and_discards_those_of_a_topic(client, amqp):
     amqp.exchange("router", "x-router")
     for destination in ("/queue/sizes", "/topic/sizes", "/exchange/router"):

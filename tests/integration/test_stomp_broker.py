@@ -128,6 +128,18 @@ def test_an_alarm_and_a_rate_limit_hold_publishers_back(start_daemon, dial):
     assert consumer.bodies(2) == ["during", "later"]
 
 
+def test_a_frame_that_has_begun_is_completed_during_an_alarm(start_daemon, dial):
+    own = start_daemon(configuration())
+    publisher = dial(own).connect().publish("q")
+    frame = encode("SEND", "x" * 100_000, destination="q", receipt=1)
+    publisher.socket.sendall(frame[:50_000])
+    eventually(lambda: any(it["recv_oct"] > 50_000 for it in Api(own)("GET", "connections")))
+    own.reload(configuration(limits={"disk_free_limit": "4000000TiB"}), RELOADED)
+    eventually(lambda: Api(own).send("GET", "health/checks/alarms")[0] == 503)
+    publisher.socket.sendall(frame[50_000:])
+    publisher.expect("RECEIPT")
+
+
 def test_the_transactions_of_a_connection_have_a_memory_limit(start_daemon, dial):
     client = dial(start_daemon(configuration(limits={"memory_watermark": "128MiB"}))).connect()
     client.call("BEGIN", transaction="t")
