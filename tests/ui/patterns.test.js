@@ -73,12 +73,18 @@ pageTest('forms show only the keys that apply, and editing a policy keeps its ot
   await it.visit('queues');
   await it.press('Add a queue');
   assert.ok((await shownKeys(it)).includes('x-group-by'));
-  await it.type({ Name: 'events', 'Max length': '5' });
+  await it.type({ Name: 'events', 'Max length': '5', 'Other arguments, as JSON': '"x-max-lenght": 9' });
+  await it.sees('x-max-lenght is not a known argument and has no effect. Did you mean x-max-length?');
+  await it.type({ 'Other arguments, as JSON': '"x-max-length": 9' });
+  await it.press('Add');
+  await it.sees('x-max-length is also set in a field above.');
+  await it.type({ 'Other arguments, as JSON': '' });
   await it.choose('Type', 'stream');
   assert.ok(!(await shownKeys(it)).includes('x-max-length'));
   await it.press('Add');
   await it.sees('Added events.');
   assert.deepEqual((await it.api('GET', 'queues/%2F/events')).arguments, { 'x-queue-type': 'stream' });
+  await it.page.locator('header a[href*="name=streams"]').waitFor();
 
   await it.visit('exchanges');
   await it.press('Add an exchange');
@@ -108,6 +114,12 @@ pageTest('forms show only the keys that apply, and editing a policy keeps its ot
   await it.press('Save');
   await it.sees('Saved old.');
   assert.deepEqual((await it.api('GET', 'policies/%2F/old')).definition, { ...definition, 'max-length': 7 });
+
+  await it.page.getByRole('row', { name: 'max-length 7' }).getByRole('button', { name: 'Edit' }).click();
+  await it.api('PUT', 'policies/%2F/old', { pattern: '^none$', definition: { 'max-length': 8 } });
+  await it.press('Save');
+  await it.sees('somebody changed the policy old after you opened this form');
+  assert.deepEqual((await it.api('GET', 'policies/%2F/old')).definition, { 'max-length': 8 });
 });
 
 pageTest('Help opens the manual at the right heading, and every page of the manual is rendered', async (it) => {

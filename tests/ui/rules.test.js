@@ -25,8 +25,12 @@ async function addAndEdit(it, shop) {
   await it.sees('1 rule matches the sample');
   await it.press('Copy the next');
   await it.sees('so write CAST(body.total AS NUMBER)');
-  await it.type({ Body: '{"total":900}' });
+  await it.type({ Body: '{"total":900}', Headers: '"big": 9007199254740993' });
   await it.sees('2 rules match the sample');
+  await it.page.locator('.rule-names').getByRole('button', { name: 'big', exact: true }).waitFor();
+  await it.page.keyboard.press('Escape');
+  await it.sees('Your changes to the rule will be lost.');
+  await it.press('Cancel');
   assert.equal(await it.depth('orders'), 2);
   await it.press('Add the rule');
   await it.sees('The rule for review is now in effect.');

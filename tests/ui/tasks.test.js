@@ -249,7 +249,7 @@ pageTest('a policy says while it is typed that it loses, or what it would drop',
   await it.type({ Name: 'short', Pattern: '^orders', Priority: '1', 'Max length': '10' });
   await it.sees('Nothing will change, because the policy orders-dead has priority 5 and this policy has 1.');
   await it.type({ Priority: '9' });
-  await it.sees('Matches 2 queues, of which 2 will change.');
+  await it.sees('Matches 2 queues. The settings of 2 objects will change.');
   await it.sees(/^15 messages will be dropped immediately.$/);
   await it.press('Save');
   await it.sees('Save the policy short?');

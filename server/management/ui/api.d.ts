@@ -175,6 +175,7 @@ type PolicyEffect = Numbers<'queues' | 'exchanges' | 'changed' | 'lost' | 'expir
   lost_is_bound: boolean;
   warning?: string;
   objects: {
+    kind: 'queue' | 'exchange';
     name: string;
     before: Table;
     after: Table;

@@ -43,7 +43,7 @@ type RuleCheck = {
 };
 
 /** What the fields of a sample message contain. It is kept while the user edits one rule after another. */
-type SampleTexts = Partial<Texts<'queue' | 'key' | 'headers' | 'body' | 'encoding' | 'properties'>>;
+type SampleTexts = Partial<Texts<'queue' | 'key' | 'headers' | 'body' | 'encoding' | 'properties' | 'exchange'>>;
 
 interface RuleEditorPlan {
   vhost: string;

@@ -46,6 +46,13 @@ export function parseJson(text) {
 }
 
 /**
+ * Says whether the value is an object in which parseJson() keeps the digits of an integer.
+ * @param {unknown} value
+ * @returns {boolean}
+ */
+export const isLargeInteger = (value) => Reflect.get(JSON, 'isRawJSON')?.(value) ?? false;
+
+/**
  * Throws ApiError. When a login is needed the window gets the event "loggedout".
  * @param {string} method
  * @param {string} path

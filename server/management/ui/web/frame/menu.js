@@ -68,7 +68,6 @@ const MANUAL_PAGES = {
   'queue/settings': 'queues-and-policies#queue-arguments',
   exchanges: 'exchanges',
   exchange: 'exchanges',
-  'exchange/rules': 'content-routing',
   map: 'management-ui#read-the-map',
   route: 'management-ui#test-a-route',
   policies: 'queues-and-policies#policies',
@@ -105,9 +104,10 @@ export const menuLinks = () =>
     ),
   );
 
-/** The address of the part of the manual that explains the current view. */
+/** The address of the part of the manual that explains the current view. A view can name it in `data-manual`. */
 export function manualAddress() {
-  const place = currentEntry() && (MANUAL_PAGES[`${viewName()}/${param('tab')}`] ?? MANUAL_PAGES[viewName()]);
+  const own = document.querySelector('main [data-manual]')?.getAttribute('data-manual');
+  const place = currentEntry() && (own ?? MANUAL_PAGES[`${viewName()}/${param('tab')}`] ?? MANUAL_PAGES[viewName()]);
   const [name, section] = (place ?? 'management-ui').split('#');
   return addressOf('manual', { name, section });
 }

@@ -14,8 +14,9 @@ const DESTINATION_COLUMNS = [
   { head: 'to', cell: (it) => it.queue },
   numberColumn('messages', 'matched'),
   numberColumn('consumers', 'consumers'),
-  { head: 'remark', cell: (it) => it.problem && t('move.stay', { problem: it.problem }) },
 ];
+/** @type {Column<Relocation['destinations'][0]>} */
+const PROBLEM_COLUMN = { head: 'remark', cell: (it) => it.problem && t('move.stay', { problem: it.problem }) };
 
 /**
  * Returns what has happened; nothing if the user says no.
@@ -33,9 +34,12 @@ export async function relocate({ queue, path, filter, changed }, verb, terms = {
     to: terms.destination ?? '',
     consumers: plan.destinations[0]?.consumers,
   };
-  const details = terms.destination
-    ? h('p', {}, t(values.consumers ? 'move.consumers' : 'move.no_consumer', values))
-    : verb === 'redrive' && table(DESTINATION_COLUMNS, plan.destinations);
+  const problems = plan.destinations.some((it) => it.problem) ? [PROBLEM_COLUMN] : [];
+  const details = [
+    terms.destination && h('p', {}, t(values.consumers ? 'move.consumers' : 'move.no_consumer', values)),
+    verb === 'redrive' && table([...DESTINATION_COLUMNS, ...problems], plan.destinations),
+    (verb === 'redrive' || verb === 'move') && h('p', {}, t('move.may_refuse', values)),
+  ];
   if (!(await agreed(t(`${verb}.question`, values), t(`${verb}.verb`, values), details))) return undefined;
   // More may have come meanwhile than the question has named.
   /** @type {Relocation} */

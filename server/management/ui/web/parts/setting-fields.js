@@ -1,9 +1,10 @@
 // The form fields for the arguments of a queue or exchange, and for the keys of a policy.
-import { h } from '../core/dom.js';
+import { h, patch } from '../core/dom.js';
 import { t } from '../core/words.js';
-import { withKey } from './fields.js';
+import { FieldError, withKey } from './fields.js';
 import { fieldGrid } from './forms.js';
 import { SETTING_GROUPS } from './setting-keys.js';
+import { unknownArgumentWarnings } from './unknown-arguments.js';
 import { jsonField } from './value-fields.js';
 
 // A form with more fields than this starts with only its first groups open.
@@ -48,11 +49,31 @@ export function settingFields(source, vhost, given = {}) {
   // A value that no field can hold, such as the empty name of the default exchange, is kept as JSON.
   const inFields = typed();
   const others = jsonField(
-    'setting.others',
+    source === 'argument' ? 'setting.other_arguments' : 'setting.others',
     Object.fromEntries(Object.entries(given).filter(([key]) => !(key in inFields))),
   );
+  const warnings = h('div', { 'aria-live': 'polite' });
+  others.input.addEventListener('input', () => {
+    const isReadable = others.input.ariaInvalid !== 'true';
+    patch(warnings, source === 'argument' && isReadable && unknownArgumentWarnings(Object.keys(others.value)));
+  });
+  // Clearing a field can correct the error about a key that is set twice.
+  for (const { node } of groups) node.addEventListener('input', () => others.input.dispatchEvent(new Event('input')));
+
+  /**
+   * Throws FieldError if a key is set both in a field and in the JSON.
+   * @param {Table} more the values of the form's own fields
+   * @returns {Table}
+   */
+  function valueWith(more) {
+    const filled = { ...typed(), ...more };
+    const key = Object.keys(others.value).find((it) => Object.hasOwn(filled, it));
+    if (key) throw new FieldError(others, t('setting.twice', { key }));
+    return { ...others.value, ...filled };
+  }
   return {
-    node: [groups.map((it) => it.node), fieldGrid(others)],
+    node: [groups.map((it) => it.node), fieldGrid(others), warnings],
+    valueWith,
     /**
      * Shows only the keys that apply to these types. A hidden field keeps its text, but is not part of the value.
      * A key that was given stays visible, so that saving cannot remove it unnoticed.
@@ -66,7 +87,7 @@ export function settingFields(source, vhost, given = {}) {
     },
     /** @returns {Table} */
     get value() {
-      return { ...others.value, ...typed() };
+      return valueWith({});
     },
     /** @returns {[RegExp, Field<unknown>][]} for blaming() */
     get suspects() {

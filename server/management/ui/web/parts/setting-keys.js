@@ -126,6 +126,20 @@ export const SETTING_GROUPS = [
   ],
 ];
 
+/** The arguments of the manual that have no field among the settings. */
+export const ARGUMENTS_WITHOUT_FIELD = [
+  'x-queue-type',
+  'x-queue-mode',
+  'x-queue-version',
+  'x-queue-master-locator',
+  'x-queue-leader-locator',
+  'x-max-in-memory-length',
+  'x-max-in-memory-bytes',
+  'x-quorum-initial-group-size',
+  'x-initial-cluster-size',
+  'x-stream-filter-size-bytes',
+];
+
 /** The types that each value of a policy's `apply-to` includes. */
 export const TYPES_OF_TARGET = {
   queues: [...QUEUES, ...STREAMS],

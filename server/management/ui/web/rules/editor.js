@@ -5,12 +5,12 @@ import { debounced, h, patch } from '../core/dom.js';
 import { sayError, t } from '../core/words.js';
 import { aside, button, folded } from '../parts/blocks.js';
 import { FieldError, selectField, textField, withKey } from '../parts/fields.js';
-import { blaming, fieldGrid, formDialog } from '../parts/forms.js';
+import { agreed, blaming, fieldGrid, formDialog } from '../parts/forms.js';
 import { nameField, numberField } from '../parts/value-fields.js';
 import { ruleField } from './rule-field.js';
 import { samplePanel } from './sample.js';
 import { ruleCode } from './syntax.js';
-import { trialView } from './trial.js';
+import { shortVerdict, trialView } from './trial.js';
 
 /** @type {[string, TextKey][]} */
 const EXAMPLES = [
@@ -101,6 +101,23 @@ async function askBroker(path, draft, message) {
   }
 }
 
+/**
+ * Makes Escape ask before it closes a dialog that has changes.
+ * @param {HTMLDialogElement} dialog
+ * @param {() => boolean} isChanged
+ */
+function askBeforeClosing(dialog, isChanged) {
+  /** @param {Event} event */
+  const ask = async (event) => {
+    if (!isChanged()) return;
+    event.preventDefault();
+    if (await agreed(t('rule.leave_question'), t('rule.leave'))) dialog.close();
+  };
+  // Browsers do not let a page refuse "cancel" twice in a row, so the key is caught before it causes that event.
+  dialog.addEventListener('keydown', (event) => event.key === 'Escape' && ask(event));
+  dialog.addEventListener('cancel', (event) => event.cancelable && ask(event));
+}
+
 /** @param {RuleEditorPlan} plan */
 export async function openRuleEditor(plan) {
   const { vhost, router, replaces } = plan;
@@ -109,6 +126,8 @@ export async function openRuleEditor(plan) {
   const { rule, destination, condition, terms } = fields;
   const sample = samplePanel(vhost, plan.sample ?? {});
   const names = h('div', { class: 'rule-names' });
+  // Screen readers already announce the whole result.
+  const verdict = h('div', { class: 'rule-verdict', 'aria-hidden': 'true' });
   const result = h('div', { class: 'trial', 'aria-live': 'polite' });
   const content = h(
     'div',
@@ -118,6 +137,7 @@ export async function openRuleEditor(plan) {
       { class: 'draft' },
       plan.note && h('p', { class: 'note notice' }, plan.note),
       fieldGrid(rule, fields.key),
+      verdict,
       names,
       fieldGrid(destination, fields.kind, fields.priority, fields.mode),
       syntaxHelp(),
@@ -132,6 +152,7 @@ export async function openRuleEditor(plan) {
     const { check, problem } = await askBroker(`${path}/check`, draft, sample.message);
     if (!isLatest()) return;
     rule.show(hasDraft && check ? check : null);
+    patch(verdict, hasDraft && check?.sample && !check.error && shortVerdict(check.sample));
     const offered = fields.byKey() ? [] : sample.names();
     patch(names, [
       offered.length > 0 && aside(t('rule.names')),
@@ -159,7 +180,11 @@ export async function openRuleEditor(plan) {
     return t(replaces ? 'rule.replaced' : 'rule.added', { name });
   }
   const title = t(replaces ? 'rule.edit_title' : 'rule.add_title', { router });
-  formDialog(title, content, t(replaces ? 'rule.save' : 'rule.create'), save).classList.add('broad');
+  const dialog = formDialog(title, content, t(replaces ? 'rule.save' : 'rule.create'), save);
+  dialog.classList.add('broad');
+  const typed = () => JSON.stringify([terms(), rule.value, fields.key.value]);
+  const atFirst = typed();
+  askBeforeClosing(dialog, () => typed() !== atFirst);
   condition().input.focus();
   rule.input.selectionStart = rule.value.length;
 }

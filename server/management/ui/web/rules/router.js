@@ -114,11 +114,15 @@ export function ruleList(router, report) {
   );
 }
 
+/** @param {string} error */
+const asSentence = (error) =>
+  error.replace(/^[A-Z_]+ - /, '').replace(/^[a-z]+ /, (it) => it[0].toUpperCase() + it.slice(1));
+
 /** @type {Column<RefusedMessage>[]} */
 const REFUSED_COLUMNS = [
   { head: 'time', cell: (it) => nowrap(sayTime(it.timestamp_ms)) },
   { head: 'refused.sender', cell: (it) => it.user ?? aside(t('refused.unverified')) },
-  { head: 'reason', cell: (it) => [badge(it.reason, 'warning'), ' ', it.error.replace(/^[A-Z_]+ - /, '')] },
+  { head: 'reason', cell: (it) => [h('div', {}, badge(it.reason, 'warning')), asSentence(it.error)] },
   { head: 'refused.message', cell: (it) => h('code', {}, it.body) },
 ];
 

@@ -1,7 +1,8 @@
 // The sample message of the rule editor. It is typed, or copied from a queue without consuming anything.
-import { at, request } from '../core/api.js';
+import { at, isLargeInteger, request } from '../core/api.js';
 import { h, patch } from '../core/dom.js';
 import { sayBytes, sayError, t } from '../core/words.js';
+import { deathsOf } from '../messages/message.js';
 import { button, folded } from '../parts/blocks.js';
 import { makeField, selectField, textField } from '../parts/fields.js';
 import { fieldGrid } from '../parts/forms.js';
@@ -19,7 +20,7 @@ const NAMES_MAX = 16;
  * @returns {string[]}
  */
 function pathsIn(path, value, depth = 0) {
-  if (value === null || typeof value !== 'object' || depth > 4) return [path];
+  if (value === null || typeof value !== 'object' || isLargeInteger(value) || depth > 4) return [path];
   if (Array.isArray(value)) return pathsIn(`${path}[*]`, value[0], depth + 1);
   return Object.entries(value)
     .slice(0, NAMES_MAX)
@@ -53,6 +54,7 @@ export function samplePanel(vhost, kept) {
     body: makeField('route.body', h('textarea', { rows: 6, spellcheck: 'false' }, kept.body), String),
     encoding: selectField('route.encoding', [['', t('route.text')], 'base64'], kept.encoding),
     properties: jsonField('route.properties', kept.properties),
+    exchange: textField('sample.exchange', { value: kept.exchange, maxlength: 255 }, t('sample.exchange_hint')),
   };
   fields.headers.input.setAttribute('placeholder', '"region": "eu"');
   fields.body.input.setAttribute('placeholder', '{"total": 250, "currency": "USD"}');
@@ -85,6 +87,8 @@ export function samplePanel(vhost, kept) {
       body: message.payload,
       encoding: message.payload_encoding === 'base64' ? 'base64' : '',
       properties: asText(properties),
+      // A dead letter names the dead-letter exchange, and not the one that its publisher used.
+      exchange: deathsOf(message).length ? '' : message.exchange,
     };
     for (const [field, { input }] of Object.entries(fields)) {
       input.value = Reflect.get(texts, field);
@@ -106,9 +110,11 @@ export function samplePanel(vhost, kept) {
     h('h3', {}, t('sample')),
     h('div', { class: 'sample-source' }, queue.node, load, origin),
     fieldGrid(fields.body, fields.headers, fields.key),
-    folded('more', fieldGrid(fields.encoding, fields.properties)),
+    folded('more', fieldGrid(fields.exchange, fields.encoding, fields.properties)),
   );
   node.addEventListener('input', () => {
+    // The error of a failed copy is outdated once there is another sample.
+    if (queue.input.ariaInvalid === 'true') queue.input.dispatchEvent(new Event('input'));
     for (const [name, { input }] of Object.entries({ queue, ...fields })) Reflect.set(kept, name, input.value);
   });
   // Enter in one of these fields must not save the rule.
@@ -124,6 +130,7 @@ export function samplePanel(vhost, kept) {
     message: () =>
       Object.values(fields).some(({ input }) => input.value)
         ? {
+            exchange: fields.exchange.value || undefined,
             routing_key: fields.key.value,
             headers: fields.headers.value,
             payload: fields.body.value,

@@ -33,15 +33,29 @@ const matchRow = (match) =>
     match.rule === null ? aside(t('trial.by_key')) : ruleCode(match.rule),
   );
 
+/**
+ * @param {RuleTrial} trial
+ * @returns {[text: TextKey, tone: string]}
+ */
+function outcome({ too_costly, draft_matches, draft_outranked }) {
+  if (too_costly) return ['trial.too_costly', 'alarm'];
+  if (draft_outranked) return ['trial.loses', 'warning'];
+  return draft_matches ? ['trial.matches', 'done'] : ['trial.misses', 'none'];
+}
+
+/**
+ * The result in one line, for screens on which the whole result is far below the rule.
+ * @param {RuleTrial} trial
+ */
+export function shortVerdict(trial) {
+  const [text, tone] = outcome(trial);
+  return h('b', { class: tone }, t(text));
+}
+
 /** @param {RuleTrial} trial */
-function verdict({ draft_matches, draft_outranked, fields }) {
-  /** @type {[TextKey, string]} */
-  const [text, tone] = draft_outranked
-    ? ['trial.loses', 'warning']
-    : draft_matches
-      ? ['trial.matches', 'done']
-      : ['trial.misses', 'none'];
-  return h('div', { class: `note ${tone}` }, h('b', {}, t(text)), h('ul', {}, fields.map(fieldValue)));
+function verdict(trial) {
+  const [text, tone] = outcome(trial);
+  return h('div', { class: `note ${tone}` }, h('b', {}, t(text)), h('ul', {}, trial.fields.map(fieldValue)));
 }
 
 /**

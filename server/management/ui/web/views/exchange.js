@@ -83,6 +83,11 @@ export default async function () {
     ),
     router && router.figures,
     exchangeFindings(exchange),
-    h('div', { class: 'exchange-parts' }, exchangeChart(path), h('div', {}, sections)),
+    h(
+      'div',
+      { class: 'exchange-parts', 'data-manual': router && 'content-routing' },
+      exchangeChart(path),
+      h('div', {}, sections),
+    ),
   ];
 }

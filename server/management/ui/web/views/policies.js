@@ -1,9 +1,10 @@
 // Policies, each with a preview of what it would change.
 import { inChosenVhost } from '../core/address.js';
-import { at, request } from '../core/api.js';
+import { ApiError, at, readSeveral, request } from '../core/api.js';
 import { h } from '../core/dom.js';
+import { refresh } from '../core/live.js';
 import { governedVhosts, hasTag, vhostNames } from '../core/session.js';
-import { saySetting, sayValue, t } from '../core/words.js';
+import { saySetting, sayValue, spellDuration, t } from '../core/words.js';
 import { addButton, badge, bar, button, fileNote, heading, tabs, vhostNote } from '../parts/blocks.js';
 import { checkField, selectField, textField, withKey } from '../parts/fields.js';
 import { agreed, blaming, deleteButton, fieldGrid, formDialog, previewWhileTyping } from '../parts/forms.js';
@@ -28,8 +29,20 @@ const settingLines = (settings) =>
 const differing = (settings, other) =>
   Object.fromEntries(Object.entries(settings).filter(([key, value]) => sayValue(value) !== sayValue(other[key])));
 
-/** @type {Column<PolicyEffect['objects'][0]>[]} */
-const EFFECT_COLUMNS = [
+/**
+ * The broker only counts the queues that would expire, so this names the condition under which a queue does.
+ * @param {PolicyEffect['objects'][0]} object
+ */
+const expiryBadge = ({ kind, before, after }) =>
+  kind === 'queue' &&
+  Number(after.expires) < Number(before.expires ?? Infinity) &&
+  badge(t('policy.on_expiry', { time: spellDuration(Number(after.expires)) }), 'alarm');
+
+/**
+ * @param {PolicyEffect} effect
+ * @returns {Column<PolicyEffect['objects'][0]>[]}
+ */
+const effectColumns = (effect) => [
   { head: 'name', cell: (it) => it.name },
   { head: 'policy.before', cell: (it) => settingLines(it.changes ? differing(it.before, it.after) : it.before) },
   {
@@ -41,8 +54,10 @@ const EFFECT_COLUMNS = [
   },
   {
     head: 'policy.lost',
-    cell: (it) =>
-      it.lost > 0 && badge(t(it.dead_letters ? 'policy.as_dead' : 'policy.for_good', { n: it.lost }), 'alarm'),
+    cell: (it) => [
+      it.lost > 0 && [badge(t(it.dead_letters ? 'policy.as_dead' : 'policy.for_good', { n: it.lost }), 'alarm'), ' '],
+      effect.expiring > 0 && expiryBadge(it),
+    ],
   },
 ];
 
@@ -62,7 +77,7 @@ const sayLoss = ({ lost, lost_is_bound, expiring }) =>
 function showEffect(effect, priority) {
   const { queues, exchanges, changed, objects } = effect;
   const winner = objects.find((it) => it.outranked_by)?.outranked_by;
-  const matches = t(exchanges ? 'policy.matches_both' : 'policy.matches', { queues, exchanges });
+  const matches = t(exchanges || !queues ? 'policy.matches_both' : 'policy.matches', { queues, exchanges });
   const sentence = t(changed ? 'policy.changes' : winner ? 'policy.outranked' : 'policy.no_change', {
     matches,
     changed,
@@ -77,8 +92,25 @@ function showEffect(effect, priority) {
       sayLoss(effect) && h('p', { class: 'note alarm' }, sayLoss(effect)),
       effect.warning && h('p', { class: 'note warning' }, effect.warning),
     ),
-    objects.length > 0 && table(EFFECT_COLUMNS, objects),
+    objects.length > 0 && table(effectColumns(effect), objects),
   ];
+}
+
+/**
+ * A PUT replaces the whole policy, so it would undo what somebody else has changed since the form was opened.
+ * @param {string} path
+ * @param {Policy} opened
+ */
+async function requireUnchanged(path, opened) {
+  const [present] = await readSeveral([path]);
+  const isGone = present instanceof ApiError;
+  if (isGone && present.status !== 404) throw present;
+  /** @param {Policy} it */
+  const terms = (it) => JSON.stringify([it.pattern, it['apply-to'], it.priority, it.merge, it.definition]);
+  if (!isGone && terms(present) === terms(opened)) return;
+  // The next form is filled from the list.
+  await refresh();
+  throw new Error(t(isGone ? 'policy.deleted_meanwhile' : 'policy.changed_meanwhile', { name: opened.name }));
 }
 
 /**
@@ -141,10 +173,11 @@ function editPolicy(list, policy) {
         !(await agreed(
           `${t('policy.save_question', { name: name.value })} ${sayLoss(effect)}`,
           t('policy.save_anyway'),
-          table(EFFECT_COLUMNS, effect.objects),
+          table(effectColumns(effect), effect.objects),
         ))
       )
         return undefined;
+      if (policy) await requireUnchanged(path(), policy);
       await request('PUT', path(), body());
       return t('policy.saved', { name: name.value, n: effect.changed });
     },

@@ -195,7 +195,7 @@ export default async function () {
     // The charts are beside or below the tabs, so that the messages are visible without scrolling.
     h(
       'div',
-      { class: 'with-side' },
+      { class: 'with-side', 'data-manual': isStream && 'streams' },
       h('div', {}, sections),
       h('div', {}, flowChart(path, isStream ? 'messages' : 'waiting')),
     ),

@@ -71,7 +71,7 @@ function addQueue(vhosts) {
   const autoDelete = withKey('auto_delete', checkField('queue.auto_delete', false, t('queue.auto_delete_hint')));
   const flags = fieldGrid(durable, autoDelete);
   const settings = settingFields('argument', () => vhost.value);
-  const all = () => ({ ...settings.value, ...(type.value && { 'x-queue-type': type.value }) });
+  const all = () => settings.valueWith(type.value ? { 'x-queue-type': type.value } : {});
   const showFitting = () => {
     // Quorum queues and streams are always durable, and never auto-delete.
     flags.hidden = type.value === 'quorum' || type.value === 'stream';
