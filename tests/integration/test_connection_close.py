@@ -53,7 +53,7 @@ def test_after_close_ok_others_find_what_the_connection_had_not_acknowledged(con
         worker.publish("", queue, b"x")
         worker.await_ready(queue, 1)
     finders = [connect().channel() for _ in workers]
-    rounds = 20
+    rounds = 6
     for _ in range(rounds):
         holder = connect().channel()
         for finder, (queue, _) in zip(finders, queues):

@@ -95,7 +95,8 @@ def test_the_lower_qos_of_message_and_subscription_applies(mqtt, version):
     for qos in range(3):
         publisher.publish(topic, bytes([qos]) * 20000, qos)
         received = [subscriber.receive() for subscriber in subscribers]
-        assert [(one.qos, one.payload) for one in received] == [(min(qos, own), bytes([qos]) * 20000) for own in range(3)]
+        expected = [(min(qos, own), bytes([qos]) * 20000) for own in range(3)]
+        assert [(one.qos, one.payload) for one in received] == expected
 
 
 def test_a_publish_without_subscribers_is_counted_but_not_reported_as_lost(mqtt):

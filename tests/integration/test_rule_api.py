@@ -171,7 +171,8 @@ def test_rules_of_the_file_and_of_subscribers_are_not_edited(api, make_router):
     filed = api("GET", "routers/%2F/filed/rules")[0]
     assert (filed["origin"], filed["actions"]) == ("configuration", [])
     for method in ("PUT", "DELETE"):
-        status, answer = api.send(method, f"routers/%2F/filed/rules/{filed['id']}", {"destination": "a", "rule": "TRUE"})
+        status, answer = api.send(method, f"routers/%2F/filed/rules/{filed['id']}",
+                                  {"destination": "a", "rule": "TRUE"})
         assert status == 400 and "reload the configuration" in answer["reason"]
 
     router = make_router({"x-control-queue": "control"})

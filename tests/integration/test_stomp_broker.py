@@ -97,7 +97,8 @@ def test_a_certificate_logs_in(start_daemon, dial, tmp_path):
 def test_the_api_lists_and_closes_a_connection(daemon, dial):
     api = Api(daemon)
     api.add_user("listed")
-    client = dial().connect(login="listed", passcode="s3cret").subscribe("/queue/listed", ack="client", prefetch_count=7)
+    client = dial().connect(login="listed", passcode="s3cret")
+    client.subscribe("/queue/listed", ack="client", prefetch_count=7)
     client.call("ACK", id=client.publish("listed").publish("listed").message()["ack"]).message()
 
     def find(kind):
