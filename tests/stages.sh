@@ -148,8 +148,11 @@ pytest_side_by_side() {
       awk "(NR - 1) % $2 == $part {print \$2}")
     [ ${#files[@]} -gt 0 ] || continue
     while (($(jobs -pr | wc -l) >= $1)); do wait -n; done
+    # Each start of pytest closes its default folder to other users, which some running tests have opened.
     # Exit code 5 says that the options select no test of this part.
-    { pytest "${@:5}" "${files[@]}" || [ $? = 5 ] || echo "part $part" >>"$work/parts-failed"; } >"$work/part.$part" 2>&1 &
+    {
+      pytest --basetemp "$work/p$part" "${@:5}" "${files[@]}" || [ $? = 5 ] || echo "part $part" >>"$work/parts-failed"
+    } >"$work/part.$part" 2>&1 &
   done
   wait
   cat "$work"/part.*

@@ -39,7 +39,7 @@ def test_a_pause_and_a_resume_survive_a_crash(api, connect):
 
     channel = connect(api.daemon.address).channel()
     channel.publish("", channel.queue("q", durable=True), b"m", delivery_mode=2)
-    assert "resume_queue" in api("GET", "queues/%2F/held?explain=true")["reason"]
+    assert "until you resume it" in api("GET", "queues/%2F/held?explain=true")["reason"]
     ctl("pause_queue", "q")
     ctl("resume_queue", "held")
     api.kill_and_start()
