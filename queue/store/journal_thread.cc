@@ -47,8 +47,8 @@ void JournalThread::note_written() {
   if (noted_at_.load(std::memory_order_relaxed) != 0) return;
   steady_clock::rep nothing = 0;
   const steady_clock::rep now = steady_clock::now().time_since_epoch().count();
-  if (!noted_at_.compare_exchange_strong(nothing, now, std::memory_order_acq_rel)) return;
-  wake_.ring();
+  if (!noted_at_.compare_exchange_strong(nothing, now)) return;
+  if (!looks_soon_) wake_.ring();
 }
 
 void JournalThread::sync() {
@@ -124,7 +124,7 @@ void JournalThread::run() {
   bool failed = false;
   auto note_at = steady_clock::now();
   const auto written_at = [this]() -> std::optional<Time> {
-    const steady_clock::rep at = noted_at_.load(std::memory_order_acquire);
+    const steady_clock::rep at = noted_at_.load();
     if (at == 0) return std::nullopt;
     return Time(steady_clock::duration(at));
   };
@@ -153,7 +153,10 @@ void JournalThread::run() {
       options_.on_failed();
     }
     if (stopping) return;
-    const auto left = written_at();
+    // More writes are likely after a sync. The flag is stored before noted_at_ is read, and
+    // note_written() does it the other way round.
+    looks_soon_ = sync_now && options_.mode == Mode::kWhenWanted;
+    const auto left = looks_soon_ ? written_at().value_or(steady_clock::now()) : written_at();
     Time until = std::min(note_at, steady_clock::now() + kForever);
     if (left) until = std::min(until, *left + options_.interval);
     wake_.wait_until(until);

@@ -66,6 +66,8 @@ class JournalThread {
   // noticed: on a busy machine that is later.
   std::atomic<std::chrono::steady_clock::rep> noted_at_{0};
   std::atomic<bool> wanted_{false};
+  // The thread looks at noted_at_ within one interval, so note_written() need not wake it.
+  std::atomic<bool> looks_soon_{false};
   std::atomic<bool> sync_refused_{false};  // the disk was full
   std::atomic<bool> stop_{false};
   Doorbell wake_;

@@ -127,7 +127,7 @@ def test_a_client_may_publish_a_lot_before_it_reads_returns_and_their_confirms(c
 
 
 def test_memory_of_a_backlog_that_is_gone_goes_back_to_the_system(start_daemon, connect):
-    daemon = start_daemon()
+    daemon = start_daemon(limited("paging_budget: 128MiB"))
     channel = connect(daemon.address).channel()
     queue = channel.queue(exclusive=False, auto_delete=False)
     before = resident_mib(daemon)

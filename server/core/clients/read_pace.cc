@@ -32,11 +32,18 @@ bool ReadPace::is_stream(MonotonicMs watched) const {
   const bool fast = watch_.messages >= kStreamRate * watched && watch_.several_in_a_row;
   const bool unhurried =
       watch_.unhurried >= std::max(kUnhurriedRate * watched, watch_.messages * 9 / 10);
-  return (fast || unhurried) && many_reads && small_reads;
+  const bool has_spare =
+      watch_.messages >= watch_.reads && watch_.with_spare == watch_.messages && !watch_.answered;
+  return (fast || unhurried || has_spare) && many_reads && small_reads;
 }
 
 bool ReadPace::goes_on(MonotonicMs now) {
   early_reads_ = 0;
+  if (messages_ > 0 || watch_.answered) {
+    long_interval_ = !watch_.answered && watch_.with_spare == messages_ &&
+                     lasts(watch_.least_spare, kLongIntervals * interval_);
+  }
+  watch_ = {};
   paid_until_ += static_cast<double>(std::exchange(messages_, 0)) / rate_;
   paid_until_ = std::min(paid_until_, static_cast<double>(now + kSlackMostMs));
   const MonotonicMs lasted = now - since_;
@@ -49,7 +56,7 @@ bool ReadPace::goes_on(MonotonicMs now) {
 }
 
 void ReadPace::stop(MonotonicMs now) {
-  gathers_ = false;
+  gathers_ = long_interval_ = false;
   watch_ = {};
   since_ = now;
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
@@ -20,7 +21,11 @@ namespace leveret::server {
 // but slows down when it is gathered: so gathering ends when the connection falls behind the rate
 // that it had before, and is tried ever more rarely.
 //
-// The price: bytes of a stream wait for up to the interval, and by the rounding of timers up to a
+// Three kinds of traffic count as a stream at a lower rate, because the client does not wait for
+// it or because it is costly: settlements with work at hand or with spare prefetch, publishes with
+// many confirms in flight, and publishes to many queues.
+//
+// The price: bytes of a stream wait for up to interval(), and by the rounding of timers up to a
 // millisecond more. A client may lose a tenth of its rate unnoticed; beyond that each try costs it
 // kFirstSlackMs, and tries come down to one in kWatchMostMs.
 class ReadPace {
@@ -34,6 +39,11 @@ class ReadPace {
   // waits for nothing: it streams from this lower rate on.
   static constexpr std::size_t kWorkAtHand = 64;
   static constexpr std::int64_t kUnhurriedRate = 3;
+  // A consumer that may get so many more deliveries does not wait for its settlements. It streams
+  // from one settlement per interval on.
+  static constexpr std::size_t kSparePrefetch = 32;
+  // If its spare prefetch lasts long enough, it is read only once in so many intervals.
+  static constexpr MonotonicMs kLongIntervals = 4;
   static constexpr int kEarlyReads = 12;
   // How far a gathered connection may fall behind: at first, and after it was ahead.
   static constexpr MonotonicMs kFirstSlackMs = 12;
@@ -46,14 +56,28 @@ class ReadPace {
   explicit ReadPace(MonotonicMs interval) : interval_(interval) {}
 
   bool gathers() const { return gathers_; }
-  MonotonicMs interval() const { return interval_; }
+  MonotonicMs interval() const { return long_interval_ ? kLongIntervals * interval_ : interval_; }
+  // While it gathers: whether the connection needs at least `time` to send so many messages.
+  bool lasts(std::size_t messages, MonotonicMs time) const {
+    return static_cast<double>(messages) >= rate_ * static_cast<double>(time);
+  }
   // The connection has published a message.
   void count() { ++messages_; }
-  // As count(), for a settlement after which its channel has so many more to settle.
-  void count_settlement(std::size_t unacked) {
+  // As count(), for a settlement after which its channel has so many more to settle, and may get
+  // `spare` more deliveries.
+  void count_settlement(std::size_t unacked, std::size_t spare = 0) {
     ++messages_;
-    if (unacked >= kWorkAtHand) ++watch_.unhurried;
+    if (unacked >= kWorkAtHand || spare >= kSparePrefetch) ++watch_.unhurried;
+    if (spare < kSparePrefetch) return;
+    ++watch_.with_spare;
+    watch_.least_spare = std::min(watch_.least_spare, spare);
   }
+  // Whether a message has come in this interval.
+  bool has_counted() const { return messages_ > 0; }
+  // In addition to count(): the publisher has many confirms in flight, or reaches many queues.
+  void note_unhurried() { ++watch_.unhurried; }
+  // The input was answered, so the client may have waited for it to be read.
+  void note_answer() { watch_.answered = true; }
   // After the messages of a read were counted. Reads count as one until the socket is `drained`,
   // since the broker may have cut them short itself. True: gathering begins.
   bool note_read(MonotonicMs now, std::size_t bytes, bool drained);
@@ -62,8 +86,8 @@ class ReadPace {
   // packet with each message: Java's client lost a third of its rate. False: that was the last such
   // read.
   bool note_early_read() { return ++early_reads_ < kEarlyReads; }
-  // False: all of its reads would be early ones.
-  bool takes_early_reads() const { return rate_ >= kStreamRate; }
+  // False: early reads would cost more than they save, at fewer than five messages for each.
+  bool takes_early_reads() const { return rate_ >= 5 * kEarlyReads; }
   // Once an interval while it gathers. False: gathering ends.
   bool goes_on(MonotonicMs now);
   void stop(MonotonicMs now);
@@ -73,19 +97,23 @@ class ReadPace {
     std::int64_t reads = 0;
     std::int64_t messages = 0;
     std::size_t bytes = 0;
-    std::int64_t unhurried = 0;  // settlements of a consumer with work at hand
+    std::int64_t unhurried = 0;          // messages that count from kUnhurriedRate on
+    std::int64_t with_spare = 0;         // settlements with kSparePrefetch
+    std::size_t least_spare = SIZE_MAX;  // of these
+    bool answered = false;
     bool several_in_a_row = false;
   };
   bool is_stream(MonotonicMs watched) const;
 
   const MonotonicMs interval_;
   bool gathers_ = false;
+  bool long_interval_ = false;
   std::int64_t messages_ = 0;  // since the last look at them
   MonotonicMs since_ = 0;      // the watch began, or the gathering did
-  Watch watch_;
-  int early_reads_ = 0;    // in this interval
-  double rate_ = 0;        // messages a millisecond that it has to keep up
-  double paid_until_ = 0;  // the time up to which it has
+  Watch watch_;                // while it gathers: of this interval
+  int early_reads_ = 0;        // in this interval
+  double rate_ = 0;            // messages a millisecond that it has to keep up
+  double paid_until_ = 0;      // the time up to which it has
   MonotonicMs watch_ms_ = kWatchMs;
 };
 

@@ -99,6 +99,7 @@ bool SocketConnection::input_waits() const {
   const PublishThrottle& throttle = client().throttle();
   return pause_ != Pause::kNone || (throttle.holds() && !lingers()) ||
          (throttle.has_published() && paging_of(*loop_).holds_publishers()) ||
+         (fills_backlog_ && paging_of(*loop_).writes_backlog()) ||
          in_flight_bytes_ > kInFlightBytes;
 }
 
@@ -180,6 +181,8 @@ void SocketConnection::read_batch() {
     if (!read_once(/*may_wait=*/false)) break;
   }
   if (has_ended()) return;
+  // A publisher that has fallen silent may be waiting for its confirms.
+  if (!pace_.has_counted() && window_.has_pending()) journal_of(*loop_).hurry();
   if (pace_.goes_on(loop_->now())) read_batch_later();
   if (!pace_.gathers() || pace_.takes_early_reads() || loop_is_busy) enable_read_events(true);
   // TLS may hold bytes that the kernel no longer reports.
@@ -194,10 +197,35 @@ void SocketConnection::process(std::string_view input) {
   // The client may have sent more after its request to close.
   if (phase() == Phase::kClosed) return input_.keep({});
   client().throttle().reopen();
+  TurnJournal& journal = journal_of(*loop_);
+  const std::size_t earlier_confirms = journal.confirms_of_turn();
+  const std::size_t earlier_output = output_.size();
+  const bool patient = is_patient();
+  fills_backlog_ = false;
   input = handle_input(input);
   if (has_ended()) return;
+  if (pause_ != Pause::kNone || output_.size() != earlier_output) pace_.note_answer();
+  // A commit pauses the input, and its client always waits.
+  if (patient && pause_ == Pause::kNone) journal.note_patient(earlier_confirms);
   input_.keep(input);
   touch_output();
+}
+
+bool SocketConnection::is_patient() const {
+  if (pace_.interval() == 0) return false;
+  if (!pace_.gathers())
+    return window_.has_paused(loop_->now()) || (input_.is_slowed() && window_.is_half_free());
+  // The window has to cover the sync itself as well.
+  return window_.is_pipelined() && pace_.lasts(window_.width(), 2 * GroupCommit::kSpacingMs);
+}
+
+void SocketConnection::note_lag(Lag lag) {
+  if (lag == Lag::kUnconsumed) {
+    fills_backlog_ = true;
+  } else if (!pace_.gathers()) {
+    // Batched reads already leave the loop time for consumers.
+    input_.note_lag(lag);
+  }
 }
 
 void SocketConnection::go_on() {
@@ -246,6 +274,8 @@ void SocketConnection::report_alarm() {
 void SocketConnection::note_fan_out(std::size_t queues) {
   loop_->assert_home();
   constexpr std::size_t kEntriesAtOnce = 65536;
+  constexpr std::size_t kManyQueues = 8;
+  if (queues >= kManyQueues) pace_.note_unhurried();
   fanned_out_ += queues;
   if (fanned_out_ < kEntriesAtOnce || pause_ != Pause::kNone) return;
   fanned_out_ = 0;
@@ -266,7 +296,10 @@ void SocketConnection::on_published(const PublishedMail& mail) {
   loop_->assert_home();
   const bool was_full = in_flight_bytes_ > kInFlightBytes;
   in_flight_bytes_ -= std::min(mail.bytes, in_flight_bytes_);
-  if (mail.publish_seq != 0) on_publish_outcome(mail);
+  if (mail.publish_seq != 0) {
+    window_.note_outcome(loop_->now());
+    on_publish_outcome(mail);
+  }
   if (was_full && in_flight_bytes_ <= kInFlightBytes) resume_reading();
   if (is_moving()) touch_output();
 }

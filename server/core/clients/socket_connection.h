@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "server/core/clients/client_output.h"
+#include "server/core/clients/confirm_window.h"
 #include "server/core/clients/connection.h"
 #include "server/core/clients/read_pace.h"
 #include "server/core/clients/socket_input.h"
@@ -84,13 +85,20 @@ class SocketConnection : public Connection {
     }
     if (client().throttle().count(body_bytes)) report_alarm();
   }
-  // An ack, nack or reject has come, and leaves so many deliveries unsettled.
-  void note_settlement(std::size_t unacked) { pace_.count_settlement(unacked); }
+  // An ack, nack or reject has come, and leaves so many deliveries unsettled. `spare`: how many
+  // more the prefetch limit allowed even without it.
+  void note_settlement(std::size_t unacked, std::size_t spare = 0) {
+    pace_.count_settlement(unacked, spare);
+  }
   // A message was given to its queues.
   void note_published(const Published& published) {
     in_flight_bytes_ += published.bytes_under_way;
-    // Batched reads already leave the loop time for consumers.
-    if (published.lag != Lag::kNone && !pace_.gathers()) input_.note_lag(published.lag);
+    if (published.outcomes > 0) {
+      window_.note_publish(published.outcomes);
+      // Batched reads would let the publisher run further ahead of lagging consumers.
+      if (window_.is_pipelined() && published.lag == Lag::kNone) pace_.note_unhurried();
+    }
+    if (published.lag != Lag::kNone) note_lag(published.lag);
   }
   // A publish goes to so many queues. One read may bring thousands of such messages, whose entries
   // would fill the memory before the loop checks it. So input pauses after many of them.
@@ -147,6 +155,9 @@ class SocketConnection : public Connection {
   void read_batch_later();
   void enable_read_events(bool enable);
   void process(std::string_view input);
+  // Whether the confirms of the next input may wait for a shared sync; see GroupCommit.
+  bool is_patient() const;
+  void note_lag(Lag lag);
   void report_alarm();
   static void resume_fan_out(Loop& loop, ConnectionId id);
 
@@ -165,10 +176,12 @@ class SocketConnection : public Connection {
 
   const std::unique_ptr<Transport> transport_;
   ReadPace pace_;
+  ConfirmWindow window_;
   SocketInput input_;
   Transferred received_, sent_;
   bool dirty_ = false;                   // flush() is to come
   bool published_since_report_ = false;  // then it is among ConnectionCounters::publishers
+  bool fills_backlog_ = false;           // its last input has met Lag::kUnconsumed
   std::size_t fanned_out_ = 0;           // queue entries since input last paused for them
   std::uint64_t in_flight_bytes_ = 0;    // published, and not yet taken by another loop
   int moves_ = 0;

@@ -37,6 +37,8 @@ class SocketInput {
   bool hung_up() const { return socket_ == Socket::kHungUp; }
   // The shorter a turn, the sooner consumers that are behind get more.
   void note_lag(Lag lag) { lag_ = lag; }
+  // The last read was cut short for the sake of consumers, and has left input in the socket.
+  bool is_slowed() const { return read_size_ <= kLagReadMax && socket_ == Socket::kReadable; }
 
   struct Read : Transport::Result {
     std::string_view input;  // if there are new bytes: they, behind those that were kept

@@ -14,7 +14,7 @@ class SoloSync {
   using Clock = std::chrono::steady_clock;
 
   // A turn has ended with something to sync. `quiet`: it has served publishers that wait for this,
-  // or one socket at a time, and read little.
+  // or two sockets at most, and read little.
   void note_turn(bool quiet) { turns_ = quiet ? turns_ + 1 : 0; }
   bool wanted(Clock::time_point now) const { return turns_ > kTurns && now >= not_before_; }
   // A sync of its own took from `begin` to `end`.

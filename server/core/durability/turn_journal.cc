@@ -29,7 +29,8 @@ TurnJournal::TurnJournal(Loop& loop, CommitPoint& commit_point,
 
 void TurnJournal::confirm() {
   const Traffic& traffic = loop_.traffic();
-  const bool alone = traffic.sockets <= 1 && !waits();
+  // The second socket is the consumer that acknowledges the previous message.
+  const bool alone = traffic.sockets <= 2 && !waits();
   quiet_turn_ = !traffic.mail && traffic.is_small() && (alone || traffic.only_confirms);
   run_durable();
 }
@@ -60,6 +61,8 @@ bool TurnJournal::write() {
   if (store_->has_open_record()) return false;
   if (!store_->needs_turn() && confirms_of_turn_.empty()) return !store_->failed();
   const bool waited_for = !confirms_of_turn_.empty() || store_->turn_waits();
+  const bool patient =
+      std::exchange(patient_confirms_, 0) == confirms_of_turn_.size() && !store_->turn_waits();
   const auto position = store_->write_turn();
   const bool was_full = std::exchange(stuck_, !position);
   if (was_full != stuck_) commit_point_.note_full(stuck_);
@@ -75,7 +78,7 @@ bool TurnJournal::write() {
   }
   confirms_of_turn_.clear();
   if (waited_for && commit_point_.syncs_for_confirms()) {
-    sync_wanted_ = true;
+    group_commit_.add(patient);
   } else {
     commit_point_.written(false);
   }
@@ -84,7 +87,13 @@ bool TurnJournal::write() {
 }
 
 bool TurnJournal::request_sync(bool quiet) {
-  if (!sync_wanted_) return true;
+  if (!group_commit_.has_pending()) return true;
+  if (!group_commit_.is_due(loop_.now())) {
+    const MonotonicMs due = group_commit_.due_at();
+    // The timer only has to cause a turn.
+    if (std::exchange(timer_at_, due) != due) loop_.call_at(due, [](Loop&) {});
+    return true;
+  }
   solo_sync_.note_turn(quiet);
   // Another thread's sync may have covered everything.
   if (waits()) {
@@ -95,7 +104,7 @@ bool TurnJournal::request_sync(bool quiet) {
       return false;
     }
   }
-  sync_wanted_ = false;
+  group_commit_.note_requested(loop_.now());
   return true;
 }
 
@@ -157,7 +166,7 @@ bool TurnJournal::is_busy() {
   const bool something_to_write = store_->needs_turn() || !confirms_of_turn_.empty();
   if (!stuck_ && something_to_write) return true;
   // Mail, and what becomes durable from now on, wakes the loop.
-  const bool waits = sync_wanted_ || !confirms_.empty() || store_->waits();
+  const bool waits = group_commit_.has_pending() || !confirms_.empty() || store_->waits();
   waits_for_journal_.store(waits, std::memory_order_seq_cst);
   const bool due = !confirms_.empty() && confirms_.front().first <= durable_seen_;
   return due || (waits && commit_point_.confirmed() != durable_seen_);

@@ -34,6 +34,7 @@ constexpr MonotonicMs kInVainMost = 200;
 Paging::Paging(Loop& loop) : loop_(loop) {
   loop.at(Step::kPageOut, [this] {
     page_out();
+    page_out_unconsumed();
     free_space();
   });
 }
@@ -100,6 +101,30 @@ void Paging::page_out_largest(std::uint64_t wanted) {
   look_again_at_ = end + (left < wanted || may_be_smaller
                               ? kLookFactor * took
                               : std::clamp(kInVainFactor * took, kInVainLeast, kInVainMost));
+}
+
+bool Paging::note_unconsumed(const QueueHost& host) {
+  loop_.assert_home();
+  if (host.bytes_in_memory() < plan_.unconsumed_backlog || host.stream() != nullptr) return false;
+  // The paging budget keeps this list short.
+  if (std::find(unconsumed_.begin(), unconsumed_.end(), host.id()) == unconsumed_.end())
+    unconsumed_.push_back(host.id());
+  return true;
+}
+
+void Paging::page_out_unconsumed() {
+  if (!writes_backlog_ && unconsumed_.empty()) return;
+  if (store_of(loop_).pages_being_written() > 0) return;
+  if (std::exchange(writes_backlog_, false) && on_release_) on_release_();
+  if (alarm_ || loop_.now() < unconsumed_again_at_) unconsumed_.clear();
+  if (unconsumed_.empty()) return;
+  std::uint64_t left = kPageOutMost;
+  for (const QueueId& id : std::exchange(unconsumed_, {})) {
+    QueueHost* host = queues_of(loop_).find(id);
+    if (host != nullptr && !host->lags()) left -= host->page_out(left, plan_.pages);
+  }
+  writes_backlog_ = left < kPageOutMost;
+  if (!writes_backlog_) unconsumed_again_at_ = loop_.now() + kInVainLeast;
 }
 
 void Paging::hold_publishers(bool hold) {

@@ -3,11 +3,14 @@
 #include <cstdint>
 #include <functional>
 #include <utility>
+#include <vector>
 
 #include "server/runtime/loop/loop.h"
 #include "server/runtime/process/memory_plan.h"
 
 namespace leveret::server {
+
+class QueueHost;
 
 // The part of a loop that keeps messages within the memory plan: it moves the largest queues to the
 // disk, and holds publishers and consumers back where that is not enough.
@@ -20,7 +23,7 @@ class Paging {
   void set_plan(const MemoryPlan& plan);
   // `any`: a memory or disk alarm is on.
   void set_alarm(bool any, bool memory_low);
-  // Called when holds_publishers() ends.
+  // Called when holds_publishers() or writes_backlog() ends.
   void on_release(std::function<void()> call) { on_release_ = std::move(call); }
 
   // Publishers send faster than the disk takes what memory cannot hold, or than the journal gets
@@ -29,6 +32,10 @@ class Paging {
   // Memory is short although queues have moved to the disk what they could: a consumer that has
   // much unacknowledged gets nothing until it acknowledges some of it, or memory is there again.
   bool holds_deliveries() const { return holds_deliveries_; }
+  // After a publish to a queue without consumers. True: the queue has more in memory than it needs,
+  // and its publisher is not to be read while writes_backlog(). Other publishers are not affected.
+  bool note_unconsumed(const QueueHost& host);
+  bool writes_backlog() const { return writes_backlog_; }
   // For QueueOptions.
   const bool* thrifty() const { return &thrifty_; }
   const queue::PageSizes& page_sizes() const { return plan_.pages; }
@@ -37,6 +44,7 @@ class Paging {
   void page_out();
   // Takes at least so many bytes out of memory, if queues have them.
   void page_out_largest(std::uint64_t wanted);
+  void page_out_unconsumed();
   void hold_publishers(bool hold);
   void hold_deliveries(bool hold);
   // Has the state saved, so that the disk space of what was consumed comes back.
@@ -49,6 +57,9 @@ class Paging {
   bool memory_low_ = false;
   bool holds_publishers_ = false;
   bool holds_deliveries_ = false;
+  bool writes_backlog_ = false;
+  std::vector<QueueId> unconsumed_;      // from note_unconsumed()
+  MonotonicMs unconsumed_again_at_ = 0;  // after an attempt that moved nothing
   bool thrifty_ = false;
   int smaller_pages_ = 0;          // times that their sizes were halved for want of large queues
   MonotonicMs freed_at_ = 0;       // when free_space() asked last

@@ -7,8 +7,23 @@
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/joint_publish.h"
+#include "server/core/queues/paging.h"
 
 namespace leveret::server {
+namespace {
+
+// REQUIRES: the queue has a backlog.
+Lag lag_of(Loop& loop, QueueHost& host, const queue::Message& message, bool is_shared) {
+  // The queues of a fan-out share a message in memory, but each would page out its own copy.
+  if (!host.lags())
+    return !is_shared && paging_of(loop).note_unconsumed(host) ? Lag::kUnconsumed : Lag::kNone;
+  // One read brings few messages of this size anyway. Smaller reads would only cut them up.
+  constexpr std::size_t kLargeBytes = std::size_t{32} * 1024;
+  if (message.footprint() >= kLargeBytes) return Lag::kNone;
+  return host.delivers(loop.now()) ? Lag::kQuick : Lag::kSlow;
+}
+
+}  // namespace
 
 Published publish_to_queues(Loop& loop, const ChannelAddress& from, std::uint64_t seq,
                             const queue::MessageRef& message, const std::vector<QueueId>& queues,
@@ -36,7 +51,8 @@ Published publish_to_queues(Loop& loop, const ChannelAddress& from, std::uint64_
     if (host == nullptr) continue;
     awaits_original |= host->has_unwritten_original();
     if (!host->publish(message)) published.refused = true;
-    if (host->lags()) published.lag = host->delivers(loop.now()) ? Lag::kQuick : Lag::kSlow;
+    if (host->has_backlog())
+      published.lag = std::max(published.lag, lag_of(loop, *host, *message, queues.size() > 1));
   }
   if (!record.close() || seq == 0) return published;
   if (store_of(loop).failed()) {

@@ -14,8 +14,9 @@ namespace leveret::server {
 // How the consumers of a queue keep up with what is published to it.
 enum class Lag : std::uint8_t {
   kNone,
-  kSlow,   // messages wait for them
-  kQuick,  // messages wait, but they could keep up if the loop gave them the time
+  kSlow,        // messages wait for them
+  kQuick,       // messages wait, but they could keep up if the loop gave them the time
+  kUnconsumed,  // there are no consumers, and the backlog is to move to the disk
 };
 
 // What is known at once of a publish.

@@ -82,6 +82,7 @@ class QueueHost final : public queue::store::StoredQueue {
   bool has_unwritten_original() const { return settings().deduplicates && core_.has_unwritten(); }
   // Whether the queue has consumers, and ready messages that they will take.
   bool lags() const { return core_.has_backlog() && dispatcher_->has_consumers(); }
+  bool has_backlog() const { return core_.has_backlog(); }
   // Whether the last delivery was at most a millisecond ago.
   bool delivers(MonotonicMs now) const { return now - statistics_.delivered_at() <= 1; }
 

@@ -232,7 +232,11 @@ bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {
   std::vector<UnackedDeliveries::Entry>& entries = settle_scratch_;
   entries.clear();
   const bool known = multiple ? unacked_.take_up_to(tag, &entries) : unacked_.take(tag, &entries);
-  session_.note_settlement(unacked_.size());
+  // A client of basic.get waits for each message, whatever its prefetch limit is.
+  const bool is_pushed = !entries.empty() && entries.back().consumer != 0 && global_prefetch_ == 0;
+  const std::size_t limit = prefetch_ == 0 ? SIZE_MAX : prefetch_;
+  session_.note_settlement(
+      unacked_.size(), is_pushed ? limit - std::min(limit, unacked_.size() + entries.size()) : 0);
   if (!known) {
     fail(config::precondition_error("unknown delivery tag " + std::to_string(tag)));
     return false;

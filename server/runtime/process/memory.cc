@@ -1,6 +1,7 @@
 #include "server/runtime/process/memory.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <fstream>
 #include <malloc.h>
 #include <unistd.h>
@@ -17,7 +18,13 @@ std::uint64_t available_memory() {
 
 void fit_allocator(std::uint64_t watermark) {
   constexpr std::uint64_t kRoomy = std::uint64_t{512} << 20;
-  if (watermark >= kRoomy) return;
+  if (watermark >= kRoomy) {
+    // After it has freed a mapped block, glibc takes blocks of up to that size from its heaps, and
+    // keeps twice as much free. Large bodies then reuse pages. Setting these limits with mallopt()
+    // would keep them from rising further.
+    void* volatile block = std::malloc(std::size_t{4} << 20);
+    return std::free(block);
+  }
   // Messages are made by loops when they are published and by the worker when they are read back.
   // With a heap each, both heaps would grow to the budget.
   mallopt(M_ARENA_MAX, 1);

@@ -11,7 +11,7 @@ std::uint64_t available_memory();
 std::uint64_t resident_memory();
 
 // With a low watermark, in bytes, has malloc keep little that is free. Heaps that threads have
-// got before the call stay in use.
+// got before the call stay in use. With a high watermark, each heap keeps up to 8 MiB for reuse.
 void fit_allocator(std::uint64_t watermark);
 
 }  // namespace leveret::server

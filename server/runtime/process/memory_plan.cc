@@ -25,6 +25,8 @@ constexpr std::uint64_t kJournalLeast = 8 * kMebibyte;
 
 // More does not make deep queues faster.
 constexpr std::uint64_t kPagingDefaultMost = 128 * kMebibyte;
+// Each such amount becomes a segment file and costs two syncs.
+constexpr std::uint64_t kUnconsumedBacklog = 8 * kMebibyte;
 // Pages in memory that the budget has room for, at least.
 constexpr std::uint64_t kPagesInBudget = 64;
 constexpr std::uint64_t kKeepPart = 4;  // of a page
@@ -39,6 +41,8 @@ MemoryPlan plan_memory(const config::Limits& limits, std::uint64_t available) {
   if (limits.paging_budget_bytes) {
     // With more the watermark would come first, and nothing would ever bring memory down again.
     plan.paging_budget = std::min(*limits.paging_budget_bytes, plan.watermark / kPagingPartMost);
+  } else {
+    plan.unconsumed_backlog = kUnconsumedBacklog;
   }
   plan.paging_budget = std::max(plan.paging_budget, kPagingLeast);
   plan.delivery_budget =

@@ -20,6 +20,8 @@ struct MemoryPlan {
   std::uint64_t watermark = ~std::uint64_t{0};
   // Messages, and what queues and channels note of them: with more, queues move theirs to the disk.
   std::uint64_t paging_budget = 128u << 20;
+  // A queue without consumers moves its messages to the disk from here on, even within the budget.
+  std::uint64_t unconsumed_backlog = ~std::uint64_t{0};
   // With more, although queues have moved what they could, who has much unacknowledged gets no
   // more until it acknowledges. No transaction may collect more.
   std::uint64_t delivery_budget = ~std::uint64_t{0};

@@ -16,6 +16,9 @@ struct PacedClient {
   std::size_t message_bytes = 100;
   std::size_t unacked = 0;  // 0: it publishes; else it acknowledges
   bool drained = true;
+  std::size_t spare = 0;
+  bool pipelined = false;
+  bool answered = false;
 };
 
 struct ReadPaceTest : testing::Test {
@@ -23,7 +26,9 @@ struct ReadPaceTest : testing::Test {
   MonotonicMs gathered_of(MonotonicMs time, const PacedClient& client, ReadPace& by) {
     const auto send = [&](int messages) {
       for (int i = 0; i < messages; ++i) {
-        client.unacked == 0 ? by.count() : by.count_settlement(client.unacked);
+        client.unacked == 0 ? by.count() : by.count_settlement(client.unacked, client.spare);
+        if (client.pipelined) by.note_unhurried();
+        if (client.answered) by.note_answer();
       }
     };
     MonotonicMs gathered = 0;
@@ -66,6 +71,24 @@ TEST_F(ReadPaceTest, AClientThatFillsItsWritesItselfNeverWaits) {
 TEST_F(ReadPaceTest, SlowAcknowledgementsWaitOnlyIfTheConsumerHasWorkAtHand) {
   EXPECT_EQ(gathered_of(1000, {.reads = 8, .messages_a_read = 1, .unacked = 9}, pace), 0);
   EXPECT_GT(gathered_of(1000, {.reads = 8, .messages_a_read = 1, .unacked = 499}, pace), 900);
+}
+
+TEST_F(ReadPaceTest, APublisherWithManyConfirmsInFlightIsGatheredAtALowerRate) {
+  EXPECT_GT(gathered_of(1000, {.reads = 5, .messages_a_read = 1, .pipelined = true}, pace), 900);
+  EXPECT_EQ(pace.interval(), 1);
+}
+
+TEST_F(ReadPaceTest, AcksWaitLongerOnlyWhileThePrefetchLastsAndNothingIsAnswered) {
+  PacedClient client{.reads = 20, .messages_a_read = 1, .unacked = 1, .spare = 400};
+  gathered_of(200, client, pace);
+  EXPECT_EQ(pace.interval(), ReadPace::kLongIntervals);
+  client.spare = 40;
+  gathered_of(1, client, pace);
+  EXPECT_EQ(pace.interval(), 1);
+  client.spare = 400;
+  client.answered = true;
+  gathered_of(1, client, pace);
+  EXPECT_EQ(pace.interval(), 1);
 }
 
 TEST_F(ReadPaceTest, APublisherThatTheBrokerReadsInSmallPiecesIsNoStream) {
