@@ -125,6 +125,13 @@ struct Compatibility {
       rabbitmq_version;  // to report; empty: that of server/frontends/amqp/server_properties.h
 };
 
+struct EventExchangeSettings {
+  bool enabled = false;
+  std::string vhost = "/";
+
+  bool operator==(const EventExchangeSettings&) const = default;
+};
+
 // Everything about this process, as opposed to what it serves (Definitions).
 struct Settings {
   std::vector<Listener> listeners;  // empty: the default listener
@@ -148,6 +155,7 @@ struct Settings {
   MqttSettings mqtt;
   StompSettings stomp;
   WebSocketSettings websocket;
+  EventExchangeSettings event_exchange;
 };
 
 }  // namespace leveret::config

@@ -291,6 +291,15 @@ void RouteBuilder::set_control_queues(std::vector<QueueId> queues) {
   state_->changed = true;
 }
 
+void RouteBuilder::set_tracing(bool on) {
+  state_->tables.tracing = on;
+  state_->changed = true;
+}
+
+void RouteBuilder::invalidate_caches() {
+  state_->changed = true;
+}
+
 std::uint64_t RouteBuilder::next_version() const {
   const std::uint64_t last = state_->last ? state_->last->version() : 0;
   return state_->changed ? last + 1 : last;

@@ -66,6 +66,9 @@ class RouteBuilder {
   std::vector<Binding> expired(std::int64_t wall_ms) const;
   std::int64_t next_expiry_ms() const;
   void set_control_queues(std::vector<QueueId> queues);
+  void set_tracing(bool on);
+  // Gives the next snapshot a new version, even if nothing else changes.
+  void invalidate_caches();
 
   // Number of the snapshot that has all changes up to now.
   std::uint64_t next_version() const;

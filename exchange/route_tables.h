@@ -86,6 +86,8 @@ struct RouteTables {
   std::size_t routers = 0;
   // The number of exchanges that route as x-routing-slip.
   std::size_t slip_exchanges = 0;
+  // The vhost flag `tracing`. It is here so that a change of it ends all cached routes.
+  bool tracing = false;
 
   // Null if there is none of that name.
   const Exchange* find_exchange(std::string_view name) const;

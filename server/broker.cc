@@ -13,9 +13,11 @@
 #include "server/core/clients/loop_connections.h"
 #include "server/core/clients/loop_gathers.h"
 #include "server/core/control/control.h"
+#include "server/core/control/event_exchange.h"
 #include "server/core/control/key_queues.h"
 #include "server/core/control/load.h"
 #include "server/core/control/queue_deletion.h"
+#include "server/core/control/tails.h"
 #include "server/core/credentials/certificate_renewal.h"
 #include "server/core/durability/running_store.h"
 #include "server/core/events/audit_log.h"
@@ -64,9 +66,10 @@ std::string password_mechanisms(const config::LoginMethods& methods) {
 }
 
 // The store has given the loop its TurnJournal.
-void add_parts(Loop& loop, RunningStore& store, const std::shared_ptr<GatherUsage>& gather_usage) {
+void add_parts(Loop& loop, RunningStore& store, const std::shared_ptr<GatherUsage>& gather_usage,
+               const std::string& node) {
   add_stream_part(loop, store.streams());
-  loop.add_part<LoopRoutes>(loop);
+  loop.add_part<LoopRoutes>(loop, node);
   loop.add_part<Paging>(loop);
   loop.add_part<HomeQueues>(loop, [&loop](const QueueIdentity& queue, bool expired) {
     send_to_control(loop, [queue, expired](Control& control) {
@@ -118,7 +121,7 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
   control_loop().add_part<RetainedStore>(settings.data_dir, *replication_.database, clock);
   const auto gather_usage = std::make_shared<GatherUsage>();
   for (std::uint16_t i = 0; i < loops_.count(); ++i) {
-    add_parts(loops_.at(i), *store_, gather_usage);
+    add_parts(loops_.at(i), *store_, gather_usage, node_name(settings));
     if (const auto* lease = replication_.controls.lease_until)
       queues_of(loops_.at(i)).set_lease(*lease);
   }
@@ -141,6 +144,9 @@ config::StoredDefinitions Broker::load_database() {
   config::StoredDefinitions stored = database_->take_stored();
   database_->avoid_store_ids(std::max(store_->store().last_id(), store_->streams().last_id()));
   control_loop().add_part<Routers>(control_loop().add_part<Control>(control_loop(), *database_));
+  control_loop().add_part<Tails>(control());
+  if (const auto& events = configuration_.settings.event_exchange; events.enabled)
+    control().event_vhost = events.vhost;
   load_definitions(control(), stored);
   restore_key_queues(control(), store_->store());
   registry_ = std::make_unique<Registry>(control(), stored, source_.file,
@@ -157,6 +163,8 @@ void Broker::start() {
   shovels_ = std::make_unique<Shovels>(loops_, *registry_, node_->users, std::move(positions));
   publish_settings();
   registry_->follow(configuration_);
+  if (!control().event_vhost.empty())
+    lifecycle_events(control_loop()).subscribe(std::make_unique<EventExchange>(control()));
   control().watcher->finish_turn();
   control().turn.commit_start();
   database_->start([this](const std::string& error) {
@@ -293,6 +301,7 @@ std::vector<LowDisk> Broker::low_disks(std::uint64_t free, std::uint64_t limit) 
 }
 
 void Broker::publish_alarm(const std::string& reason, bool memory_low) {
+  emit_alarm_events(control_loop(), std::exchange(alarm_reason_, reason), reason);
   loops_.send_to_all(control_loop(), [reason, memory_low](Loop& loop) {
     paging_of(loop).set_alarm(!reason.empty(), memory_low);
     connections_of(loop).set_alarm(reason);

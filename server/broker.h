@@ -110,6 +110,7 @@ class Broker {
   std::shared_ptr<const PublishRates> publish_rates_ = std::make_shared<PublishRates>();
   Credentials credentials_;
   std::atomic<int> exit_code_{0};
+  std::string alarm_reason_;
   bool hands_over_ = false;
   bool shut_down_in_order_ = false;     // and not cut short by a second signal
   std::string announced_cluster_name_;  // in connection.start

@@ -29,6 +29,18 @@ Definition as_made(Definition definition) {
   return definition;
 }
 
+template <typename Definition>
+bool differ_only_in_tracing([[maybe_unused]] const Definition* old,
+                            [[maybe_unused]] const Definition* fresh) {
+  if constexpr (requires { old->tracing; }) {
+    if (old == nullptr || fresh == nullptr) return false;
+    Definition switched = *old;
+    switched.tracing = fresh->tracing;
+    return switched == *fresh;
+  }
+  return false;
+}
+
 ParameterDefinition deletion_note(const std::string& kind, const CatalogKey& key) {
   return {key[0], kDeletedPrefix + kind, key[1], ""};
 }
@@ -45,6 +57,7 @@ Keyed<ParameterDefinition> vhost_extras(const VhostDefinition* vhost) {
   Keyed<ParameterDefinition> extras;
   if (vhost == nullptr) return extras;
   if (vhost->protected_from_deletion) extras.put({vhost->name, kVhostExtras, "protected", ""});
+  if (vhost->tracing) extras.put({vhost->name, kVhostExtras, "tracing", ""});
   if (!vhost->default_queue_type.empty())
     extras.put({vhost->name, kVhostExtras, "default_queue_type", vhost->default_queue_type});
   return extras;
@@ -136,6 +149,7 @@ Catalog made_at_run_time(const StoredDefinitions& stored) {
   for (const auto& [key, row] : rows) {
     VhostDefinition vhost = row;
     vhost.protected_from_deletion = made.parameters.remove({vhost.name, kVhostExtras, "protected"});
+    vhost.tracing = made.parameters.remove({vhost.name, kVhostExtras, "tracing"});
     const CatalogKey type{vhost.name, kVhostExtras, "default_queue_type"};
     if (const auto* given = made.parameters.get(type)) vhost.default_queue_type = given->value;
     made.parameters.remove(type);
@@ -193,7 +207,10 @@ std::optional<std::string> adopt_changes(const Catalog& file, Catalog wanted, Ca
                          const auto& after, auto& own) {
     each_difference(in_force, after, [&](const CatalogKey& key, const auto* old, const auto* it) {
       if (old != nullptr && it != nullptr && as_made(*old) == as_made(*it)) return;
-      store(kind, of_file, own, key, it);
+      // Tracing can be switched in a vhost of the file, too. That lasts until the file is read
+      // again.
+      if (!of_file.declares(key) || !differ_only_in_tracing(old, it))
+        store(kind, of_file, own, key, it);
       it != nullptr ? in_force.put(as_made(*it)) : in_force.remove(key);
     });
   };

@@ -40,6 +40,7 @@ struct VhostDefinition {
   // classic or quorum: of queues that are declared without x-queue-type. Empty: classic.
   std::string default_queue_type = {};
   bool protected_from_deletion = false;
+  bool tracing = false;  // copies publishes and deliveries to amq.rabbitmq.trace
   // The broker has it without being told, so it may be changed or deleted at run time.
   bool built_in = false;
 

@@ -29,6 +29,10 @@ inline constexpr auto kExchangeTypes =
     std::to_array<std::string_view>({LEVERET_EXCHANGE_TYPES(LEVERET_TYPE_NAME)});
 #undef LEVERET_TYPE_NAME
 
+inline constexpr std::string_view kTraceExchange = "amq.rabbitmq.trace";
+// Only one vhost has this exchange, and only if EventExchangeSettings say so.
+inline constexpr std::string_view kEventExchange = "amq.rabbitmq.event";
+
 // An exchange that every vhost has.
 struct PredeclaredExchange {
   std::string_view name;
@@ -41,7 +45,7 @@ inline constexpr std::array<PredeclaredExchange, 6> kPredeclaredExchanges{{
     {"amq.topic", "topic"},
     {"amq.headers", "headers"},
     {"amq.match", "headers"},
-    {"amq.rabbitmq.trace", "topic", true},
+    {kTraceExchange, "topic", true},
 }};
 
 inline bool is_predeclared_exchange(std::string_view name) {

@@ -53,7 +53,8 @@ EnabledPlugins read_enabled_plugins(const std::string& main_file) {
   return result;
 }
 
-bool is_protocol_plugin(std::string_view name) {
+bool is_optional_plugin(std::string_view name) {
+  if (name == kEventExchangePlugin) return true;
   return !name.empty() && std::any_of(kListenerKinds.begin(), kListenerKinds.end(),
                                       [name](const auto& kind) { return kind.plugin == name; });
 }

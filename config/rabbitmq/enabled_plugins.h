@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-// RabbitMQ's list of enabled plugins. In Leveret, it decides whether MQTT and STOMP are served.
+// RabbitMQ's list of enabled plugins. In Leveret, it switches MQTT, STOMP and the event exchange.
 
 namespace leveret::config {
 
@@ -30,8 +30,10 @@ std::string usual_rabbitmq_conf();
 // cannot be read.
 EnabledPlugins read_enabled_plugins(const std::string& main_file);
 
-// True for the plugins of MQTT and STOMP, which are off unless they are enabled.
-bool is_protocol_plugin(std::string_view name);
+inline constexpr std::string_view kEventExchangePlugin = "rabbitmq_event_exchange";
+
+// True for the plugins of MQTT, STOMP and the event exchange, which are off unless enabled.
+bool is_optional_plugin(std::string_view name);
 
 // The plugin that `name` depends on and so enables too. Empty: there is none.
 std::string_view plugin_required_by(std::string_view name);

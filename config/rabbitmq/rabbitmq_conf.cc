@@ -31,6 +31,16 @@ constexpr auto kSameLimits = std::to_array<SameLimit>({
     {"consumer_timeout", "limits.consumer_timeout", ""},
 });
 
+// These keys turn the exchange on, unless a list of enabled plugins decides that later.
+void convert_event_exchange(ConfSettings& conf, YamlNode* root) {
+  const ConfSetting* format = conf.take("event_exchange.protocol");
+  if (format != nullptr) conf.choice(*format, {"amqp_0_9_1"});
+  const ConfSetting* vhost = conf.take("event_exchange.vhost");
+  conf_set(root, "event_exchange.enabled",
+           conf_scalar(format != nullptr || vhost != nullptr ? "true" : "false", {}));
+  conf_copy(root, "event_exchange.vhost", vhost != nullptr ? vhost : conf.take("default_vhost"));
+}
+
 void convert_limits(ConfSettings& conf, YamlNode* root) {
   for (const SameLimit& same : kSameLimits) {
     const ConfSetting* setting = conf.take(same.key);
@@ -160,6 +170,7 @@ RabbitmqConf parse_rabbitmq_conf(const std::string& text, const std::string& nam
   convert_auth(conf, &result.root);
   convert_loopback_users(conf, &result.root);
   convert_default_user(conf, &result);
+  convert_event_exchange(conf, &result.root);
   result.loads_definitions = convert_definitions(conf, &result.root);
   report_leftovers(conf);
   result.variables = conf.variables();

@@ -26,9 +26,8 @@ constexpr auto kAboutTheFile = std::to_array<std::string_view>(
 constexpr auto kExportSections = std::to_array<std::string_view>(
     {"vhosts", "users", "permissions", "topic_permissions", "policies", "operator_policies",
      "exchanges", "queues", "bindings", "shovels"});
-// RabbitMQ predeclares these exchanges, and Leveret does not have them.
-constexpr auto kRabbitmqOnlyExchanges =
-    std::to_array<std::string_view>({"amq.rabbitmq.event", "amq.rabbitmq.log"});
+// RabbitMQ predeclares this exchange, and Leveret does not have it.
+constexpr std::string_view kLogExchange = "amq.rabbitmq.log";
 
 template <typename List>
 bool contains(const List& list, std::string_view name) {
@@ -291,14 +290,12 @@ void RabbitmqItems::adopt_vhost(YamlNode* vhost) {
       take(vhost, "default_queue_type");
     }
   }
-  if (text_of(vhost, "tracing") == "true")
-    note_(vhost->place, Loss::kHarmless, "tracing" + about + " is not supported and is left out");
   adopt_limits(find(vhost, "limits"));
   adopt_tags(find(vhost, "tags"));
-  keep_keys(
-      vhost, "vhosts",
-      {"name", "description", "tags", "default_queue_type", "limits", "protected_from_deletion"},
-      {"tracing", "cluster_state"});
+  keep_keys(vhost, "vhosts",
+            {"name", "description", "tags", "default_queue_type", "limits",
+             "protected_from_deletion", "tracing"},
+            {"cluster_state"});
 }
 
 void RabbitmqItems::adopt_user(YamlNode* user) {
@@ -388,8 +385,8 @@ std::string_view RabbitmqItems::adopt_exchange(YamlNode* exchange) {
   keep_keys(exchange, "exchanges",
             {"name", "vhost", "type", "durable", "auto_delete", "internal", "arguments"});
   const std::string name = text_of(exchange, "name");
-  if (has_key(*exchange, "name") &&
-      (name.empty() || is_predeclared_exchange(name) || contains(kRabbitmqOnlyExchanges, name)))
+  if (has_key(*exchange, "name") && (name.empty() || is_predeclared_exchange(name) ||
+                                     name == kEventExchange || name == kLogExchange))
     return kImplied;
   const std::string type = text_of(exchange, "type", "direct");
   const auto is_type = [&type](auto one) { return same_spelling(type, one); };
@@ -441,7 +438,7 @@ std::string_view RabbitmqItems::adopt_binding(YamlNode* binding) {
   const std::string destination = text_of(binding, "destination");
   // Every queue is bound to the default exchange, and some tools export that binding.
   if (has_key(*binding, "source") && source.empty()) return kImplied;
-  if (contains(kRabbitmqOnlyExchanges, source)) {
+  if (source == kLogExchange) {
     note_(binding->place, Loss::kHarmless,
           "a binding to " + source + " is left out: there is no such exchange here");
     return kLeftOut;

@@ -138,7 +138,7 @@ std::string DefinitionReader::user_of(const YamlFields& fields) const {
 
 VhostDefinition DefinitionReader::read_vhost(const YamlValue& item) {
   const YamlFields fields(item, {"name", "description", "tags", "limits", "default_queue_type",
-                                 "protected_from_deletion"});
+                                 "protected_from_deletion", "tracing"});
   VhostDefinition vhost;
   vhost.name = fields.require("name").name();
   if (const auto description = fields.find("description")) {
@@ -149,6 +149,7 @@ VhostDefinition DefinitionReader::read_vhost(const YamlValue& item) {
     vhost.default_queue_type = kQueueTypes[value->choice(kQueueTypes)];
   }
   vhost.protected_from_deletion = fields.boolean_or("protected_from_deletion", false);
+  vhost.tracing = fields.boolean_or("tracing", false);
   if (const auto value = fields.find("limits")) vhost.limits = read_vhost_limits(*value);
   return vhost;
 }
@@ -328,11 +329,14 @@ void DefinitionReader::check_binding(const YamlFields& fields,
   const auto exchange_exists = [&](const std::string& name) {
     return is_predeclared_exchange(name) || find_exchange(binding.vhost, name) != nullptr;
   };
-  if (!exchange_exists(binding.source)) {
+  // Whether the event exchange exists also depends on the enabled plugins, which are read later.
+  const bool is_built_in =
+      is_predeclared_exchange(binding.source) || binding.source == kEventExchange;
+  if (!is_built_in && !exchange_exists(binding.source)) {
     fields.require("source").fail("no exchange '" + binding.source + "' in vhost '" +
                                   binding.vhost + "'; expected one of exchanges, or amq.*");
   }
-  if (!is_predeclared_exchange(binding.source)) {
+  if (!is_built_in) {
     const ExchangeDefinition& source = *find_exchange(binding.vhost, binding.source);
     check_binding_key(fields, binding,
                       routing_type_name(source.type, protocol::FieldTable(source.arguments)));

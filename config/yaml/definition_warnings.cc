@@ -101,6 +101,7 @@ class DefinitionWarnings {
       for (const PredeclaredExchange& exchange : kPredeclaredExchanges)
         routing_types_[vhost.name][exchange.name] = exchange.type;
     }
+    routing_types_[configuration->settings.event_exchange.vhost][kEventExchange] = "topic";
     for (const ExchangeDefinition& exchange : all_.exchanges) {
       routing_types_[exchange.vhost][exchange.name] =
           routing_type_name(exchange.type, protocol::FieldTable(exchange.arguments));

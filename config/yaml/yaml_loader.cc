@@ -26,12 +26,12 @@ namespace leveret::config {
 namespace {
 
 const std::initializer_list<std::string_view> kTopKeys = {
-    "listeners", "data_dir",      "durability",        "loops",       "logging",
-    "limits",    "compatibility", "loopback_users",    "definitions", "vhosts",
-    "users",     "permissions",   "topic_permissions", "policies",    "operator_policies",
-    "exchanges", "queues",        "bindings",          "shovels",     "tls",
-    "auth",      "management",    "metrics",           "replication", "cluster",
-    "mqtt",      "stomp",         "websocket"};
+    "listeners", "data_dir",      "durability",        "loops",         "logging",
+    "limits",    "compatibility", "loopback_users",    "definitions",   "vhosts",
+    "users",     "permissions",   "topic_permissions", "policies",      "operator_policies",
+    "exchanges", "queues",        "bindings",          "shovels",       "tls",
+    "auth",      "management",    "metrics",           "replication",   "cluster",
+    "mqtt",      "stomp",         "websocket",         "event_exchange"};
 
 // Templates for anchors, as compose files have them.
 void drop_templates(YamlNode* root) {
@@ -137,7 +137,7 @@ void note_cluster(const YamlFields& top, Configuration* result) {
   for (const char* key :
        {"vhosts", "users", "permissions", "topic_permissions", "policies", "operator_policies",
         "exchanges", "queues", "bindings", "shovels", "auth", "limits", "compatibility",
-        "loopback_users", "mqtt", "stomp", "websocket"}) {
+        "loopback_users", "mqtt", "stomp", "websocket", "event_exchange"}) {
     if (const auto section = top.find(key)) result->digests[key] = digest_of(section->node());
   }
   if (const std::string& name = result->settings.cluster->preferred; !name.empty())

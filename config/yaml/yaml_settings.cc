@@ -242,6 +242,14 @@ Compatibility read_compatibility(const YamlValue& value) {
   return result;
 }
 
+EventExchangeSettings read_event_exchange(const YamlValue& value) {
+  if (value.node().kind != YamlNode::Kind::kMap) return {.enabled = value.boolean()};
+  const YamlFields fields(value, {"enabled", "vhost"});
+  EventExchangeSettings result{.enabled = fields.boolean_or("enabled", true)};
+  if (const auto vhost = fields.find("vhost")) result.vhost = vhost->name();
+  return result;
+}
+
 }  // namespace
 
 Settings read_settings(const YamlFields& top) {
@@ -256,6 +264,8 @@ Settings read_settings(const YamlFields& top) {
     }
   }
   read_protocol_sections(top, &result);
+  if (const auto section = top.find("event_exchange"))
+    result.event_exchange = read_event_exchange(*section);
   if (const auto http = top.find("management")) {
     result.management = read_http(*http, kManagementPort, has_tls);
   }

@@ -18,10 +18,12 @@ TUTORIALS = {
     "docs/configuration.md": 1,
     "docs/content-routing.md": 3,
     "docs/dead-letters.md": 5,
+    "docs/event-exchange.md": 2,
     "docs/exchanges.md": 2,
     "docs/queues-and-policies.md": 3,
     "docs/scatter-gather.md": 1,
     "docs/streams.md": 2,
+    "docs/tracing.md": 3,
 }
 
 

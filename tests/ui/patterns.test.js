@@ -157,3 +157,31 @@ pageTest('Help opens the manual at the right heading, and every page of the manu
     [],
   );
 });
+
+pageTest('an exchange shows its live messages with their queues, and a vhost can be traced', async (it) => {
+  const shop = await it.client('shop');
+  await shop.assertQueue('orders');
+  await shop.bindQueue('orders', 'amq.topic', 'order.created');
+  await it.visit('exchange', { vhost: '/', name: 'amq.topic', tab: 'live' });
+  await it.type({ Rule: 'body.total >' });
+  await it.press('Start');
+  await it.sees('invalid rule: column 13');
+  await it.type({ Rule: 'body.total > 100' });
+  await it.press('Start');
+  await it.sees('Watching.');
+  await send(shop, 'amq.topic', 'order.created', ['{"total":5}', '{"total":120}']);
+  await send(shop, 'amq.topic', '<img src=x>', ['{"total":310}']);
+  await it.sees('no queue');
+  assert.deepEqual(await it.page.locator('.tail summary > b').allInnerTexts(), ['<img src=x>', 'order.created']);
+  const closed = it.page.waitForResponse((response) => response.request().method() === 'DELETE');
+  await it.follow('orders');
+  assert.equal((await closed).status(), 204);
+  assert.equal(await it.depth('orders'), 2);
+
+  await it.visit('vhost', { name: '/' });
+  await it.press('Turn tracing on');
+  await it.sees('lowers the throughput');
+  await it.press('Turn tracing on');
+  await it.sees('Turn tracing off');
+  assert.equal((await it.api('GET', 'vhosts/%2F')).tracing, true);
+});

@@ -13,6 +13,17 @@ namespace {
 // ends these tries.
 constexpr MonotonicMs kLoginRetryMs = 250;
 
+void emit_login_event(const Connection& connection, const Claim& claim, const LoginResult& login) {
+  using enum LifecycleEvent::Kind;
+  emit_event(connection.loop(), login.identity ? kLoginSucceeded : kLoginFailed,
+             [&](protocol::FieldTableBuilder& fields) {
+               fields.string(
+                   "name", login.identity ? login.identity->name : claim.user.substr(0, UINT8_MAX));
+               fields.string("connection_name", connection.name());
+               connection.add_address_fields(fields);
+             });
+}
+
 // `generation`: that of the token backend when the check began.
 void conclude_login(Connection& connection, const Claim& claim, const LoginResult& login,
                     std::uint64_t generation, const Callback<LoginResult>& then) {
@@ -42,6 +53,7 @@ void authenticate(Connection& connection, LoginAttempts::Protocol protocol, Clai
             authenticate(connection, protocol, claim, then);
           });
         }
+        emit_login_event(connection, claim, login);
         MonotonicMs delay = services->attempts.note(protocol, claim.requester.host, claim.user,
                                                     login.identity.has_value());
         if (login.busy) {

@@ -16,6 +16,10 @@ namespace leveret::server {
 using protocol::make_error;
 using protocol::ReplyCode;
 
+TracedClient ClientContext::traced_as(std::uint16_t channel) const {
+  return {connection_.name(), user(), channel};
+}
+
 bool ClientContext::is_at_channel_limit() const {
   return channels_max_ >= 0 && user_channels_ &&
          user_channels_->load(std::memory_order_relaxed) >= channels_max_;
@@ -246,14 +250,16 @@ void ClientContext::consume(const ReadableQueue& queue, const Consumer& consumer
   // Empty: the queue was about to be deleted, and may still be there.
   using Result = std::optional<QueueHost::ConsumeResult>;
   Receiver* receiver = queue.id().loop == connection_.loop().index() ? local : nullptr;
+  Consumer named = consumer;
+  named.client = std::make_shared<const TracedClient>(traced_as(consumer.to.channel.value));
   ask_queue<Result>(
       connection_, queue.id(),
-      [consumer, receiver, global_prefetch,
+      [named, receiver, global_prefetch,
        no_queue = config::no_queue_error(queue.name(), vhost_name())](QueueHost* host,
                                                                       const auto& reply) {
         if (host == nullptr) return reply(QueueHost::ConsumeResult{no_queue, {}, 0});
         if (host->is_leaving()) return host->when_decided([reply] { reply(std::nullopt); });
-        reply(host->consume(consumer, receiver, global_prefetch));
+        reply(host->consume(named, receiver, global_prefetch));
       },
       // The consumer still exists here, because its queue can cancel it only after this answer.
       [this, queue, &consumer, local, global_prefetch,

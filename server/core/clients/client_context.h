@@ -61,6 +61,7 @@ class ClientContext {
   bool may_impersonate() const { return may_impersonate_; }
   // What the client calls its connection. It may be empty.
   const std::string& client_name() const { return client_name_; }
+  TracedClient traced_as(std::uint16_t channel) const;
   // Null before open_vhost().
   const VhostView* vhost() const { return vhost_.get(); }
   const config::Rights* rights() const { return rights_.get(); }
@@ -128,7 +129,7 @@ class ClientContext {
     std::int64_t ack_timeout_ms = 0;                   // see QueueHost::ack_timeout_ms()
   };
   // `frame_max`: the bytes that the client can take as a message's properties.
-  void get(const ReadableQueue& queue, bool no_ack, std::uint32_t frame_max,
+  void get(const ReadableQueue& queue, bool no_ack, std::uint32_t frame_max, std::uint16_t channel,
            Callback<GetResult> then);
 
   struct PublishRequest {

@@ -5,6 +5,7 @@
 #include "server/core/clients/loop_gathers.h"
 #include "server/core/clients/names.h"
 #include "server/core/clients/questions.h"
+#include "server/core/queues/tracing.h"
 
 namespace leveret::server {
 
@@ -23,7 +24,16 @@ std::optional<ReadableQueue> ClientContext::find_readable_queue(std::string_view
 }
 
 void ClientContext::get(const ReadableQueue& queue, bool no_ack, std::uint32_t frame_max,
-                        Callback<GetResult> then) {
+                        std::uint16_t channel, Callback<GetResult> then) {
+  if (vhost_->routes->tables().tracing) [[unlikely]] {
+    then = [this, name = queue.name(), channel, answer = std::move(then)](const GetResult& result) {
+      if (result.got) {
+        trace_delivery(connection_.loop(), vhost_name(), traced_as(channel), result.got->message,
+                       name, result.got->redelivered);
+      }
+      answer(result);
+    };
+  }
   ask_queue<GetResult>(
       connection_, queue.id(),
       [no_queue = config::no_queue_error(queue.name(), vhost_name()), no_ack, frame_max,

@@ -20,7 +20,16 @@ void Connection::count(NodeCount which, std::size_t times) const {
 void Connection::add_identifying_fields(protocol::FieldTableBuilder& fields) const {
   fields.string("vhost", client_.vhost_name())
       .string("connection", name())
+      .int64("connection_id", static_cast<std::int64_t>(id_.value))
       .string("user", client_.user());
+}
+
+void Connection::add_address_fields(protocol::FieldTableBuilder& fields) const {
+  loop_->assert_home();
+  const Peer& other = peer();
+  fields.string("host", other.own_host).int32("port", other.own_port);
+  fields.string("peer_host", other.host).int32("peer_port", other.port);
+  fields.boolean("ssl", other.tls != nullptr);
 }
 
 void Connection::mark_open() {
@@ -29,6 +38,7 @@ void Connection::mark_open() {
   count(NodeCount::kConnectionCreated);
   emit(LifecycleEvent::Kind::kConnectionCreated, [this](protocol::FieldTableBuilder& fields) {
     fields.string("client_name", client_.client_name());
+    add_address_fields(fields);
   });
   access_monitor_.refresh();
   on_alarm_changed();

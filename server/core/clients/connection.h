@@ -140,6 +140,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // only if there is a subscriber.
   template <typename AddFields>
   void emit(LifecycleEvent::Kind kind, AddFields add_fields) const;
+  void add_address_fields(protocol::FieldTableBuilder& fields) const;
   void count(NodeCount which, std::size_t times = 1) const;
 
  protected:

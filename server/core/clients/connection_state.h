@@ -39,6 +39,12 @@ enum class ConnectionKind : std::uint8_t {
 // The following structs are snapshots, for another thread. They describe a client of any protocol.
 
 struct ConsumerState : Consumer {
+  void add_event_fields(protocol::FieldTableBuilder& fields) const {
+    fields.string("queue", queue_name).string("consumer_tag", tag);
+    fields.boolean("exclusive", terms.exclusive).boolean("ack_required", !terms.no_ack);
+    fields.int32("prefetch_count", terms.prefetch).table("arguments", arguments);
+  }
+
   QueueId queue;
   ConsumerId id;
   std::string queue_name;

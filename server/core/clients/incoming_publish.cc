@@ -7,6 +7,7 @@
 #include "queue/message_headers.h"
 #include "server/core/clients/loop_gathers.h"
 #include "server/core/queues/home_queues.h"
+#include "server/core/queues/tracing.h"
 
 namespace leveret::server {
 
@@ -219,7 +220,7 @@ const std::vector<QueueId>& IncomingPublish::route(queue::MessageRef* message,
   Loop& loop = connection_.loop();
   std::vector<QueueId>& queues = routes_of(loop).scratch();
   // No queue has such a name, and an address that is used so briefly must not fill the cache.
-  if (plain && is_gather_reply()) {
+  if (plain && is_gather_reply() && !client.vhost()->observers) {
     routed_.reset();
     queues.clear();
     return queues;
@@ -235,11 +236,21 @@ const std::vector<QueueId>& IncomingPublish::route(queue::MessageRef* message,
   if (plain && routed_.cacheable) {
     cached_ = route_cache_.put(exchange_, routing_key_, route_versions(), queues,
                                routes_of(loop).router().events());
+  } else if (client.vhost()->observers) [[unlikely]] {
+    trace(*message, queues);
   }
   // A router knows only the broker's own users, and would mistake a namesake for one of them.
   if (routed_.to_control_queue && client.is_own_user())
     *message = with_verified_sender(**message, client.user());
   return queues;
+}
+
+void IncomingPublish::trace(const queue::MessageRef& message,
+                            const std::vector<QueueId>& queues) const {
+  const ClientContext& client = connection_.client();
+  if (!client.vhost()->routes->tables().tracing) return;
+  trace_publish(connection_.loop(), *client.vhost(), client.traced_as(channel_), message,
+                extra_keys_, queues);
 }
 
 void IncomingPublish::count_events(const exchange::RouteEvents& events) const {

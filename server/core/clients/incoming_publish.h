@@ -30,7 +30,9 @@ using Claims = std::shared_ptr<exchange::DeduplicationClaims>;
 // Used on the connection's loop.
 class IncomingPublish {
  public:
-  explicit IncomingPublish(Connection& connection) : connection_(connection) {}
+  // `channel` is for trace messages; 0: the protocol has no channels.
+  explicit IncomingPublish(Connection& connection, std::uint16_t channel = 0)
+      : connection_(connection), channel_(channel) {}
 
   void begin(std::string_view exchange, std::string_view routing_key, bool mandatory) {
     exchange_.assign(exchange);
@@ -111,6 +113,8 @@ class IncomingPublish {
   }
   bool has_fixed_queue() const { return !connection_.client().fixed_queue().empty(); }
   void redirect_to_fixed_queue();
+  [[gnu::noinline]] void trace(const queue::MessageRef& message,
+                               const std::vector<QueueId>& queues) const;
   void count_unroutable(Counts* counts) const;
   ErrorResult authorize();
   ErrorResult authorize_default_exchange();
@@ -136,6 +140,7 @@ class IncomingPublish {
   bool require_all_ = false;
   bool repeatable_ = true;
   bool starts_gather_ = false;
+  const std::uint16_t channel_;
   Routed routed_;
   std::unique_ptr<IncomingGather> gather_;  // null before the first gather
   // The version of the rights that last allowed a publish to the default exchange.

@@ -13,8 +13,11 @@ namespace leveret::server {
 // question(Control&, Reply<Result>) runs on the control loop.
 template <typename Result, typename Question, typename Then>
 void ask_control(Connection& connection, Question question, Then then) {
-  const auto there = [question](Loop& home, const Reply<Result>& reply) {
-    question(home.part<Control>(), reply);
+  const auto there = [question, user = connection.client().user()](Loop& home,
+                                                                   const Reply<Result>& reply) {
+    auto& control = home.part<Control>();
+    const Turn::Acting acting(control.turn, user);
+    question(control, reply);
   };
   connection.ask<Result>(connection.loop().loops().control_index(), there, then);
 }

@@ -27,8 +27,10 @@ void review_vhosts(Control& control, const config::Definitions& definitions) {
     if (named.contains(vhost.name) || vhost.origin != config::Origin::kConfiguration) {
       continue;
     }
-    const bool holds_something = vhost.exchanges.size() > config::kPredeclaredExchanges.size() ||
-                                 !vhost.queues.empty() || vhost.routes.binding_count() > 0;
+    const std::size_t predeclared =
+        config::kPredeclaredExchanges.size() + (name == control.event_vhost ? 1 : 0);
+    const bool holds_something = vhost.exchanges.size() > predeclared || !vhost.queues.empty() ||
+                                 vhost.routes.binding_count() > 0;
     if (holds_something) {
       log_of(LogArea::kDefinitions)
           .warn("vhost '{}' is no longer in the configuration; it stays, with what it holds",

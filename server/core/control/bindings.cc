@@ -41,7 +41,8 @@ void bind_to(Control& control, Vhost& vhost, const ExchangeRecord& source,
     return reply(control.loop, std::move(error));
   }
   QueueRecord* leaving = vhost.find_queue(source.leaving_with);
-  if (leaving != nullptr && leaving->deleting) return leaving->after_delete.push_back(again);
+  if (leaving != nullptr && leaving->deleting)
+    return leaving->after_delete.push_back(control.turn.with_actor(again));
   Turn& turn = control.turn;
   const std::size_t changes_before = turn.change_count();
   // The answer for a binding that is there does not depend on whether its origin can be stored.
@@ -84,7 +85,7 @@ void change_binding(Control& control, const BindingChange& change,
     if (queue == nullptr || queue->from_arguments.delays || is_key_queue(binding.destination)) {
       return missing(config::no_queue_error(binding.destination, change.vhost));
     }
-    if (queue->deleting) return queue->after_delete.push_back(again);
+    if (queue->deleting) return queue->after_delete.push_back(control.turn.with_actor(again));
     // Taking away a binding that is not there is no access.
     if (queue->exclusive && queue->owner != change.connection &&
         (change.add || vhost->routes.contains(binding))) {

@@ -50,6 +50,7 @@ struct Control {
   Turn turn;
   Policies policies;
   FileOrigins origins;
+  std::string event_vhost;  // has amq.rabbitmq.event; empty: none. Set before the first operation.
   RouterTotals router_totals;
   Counts churn;                        // NodeCounts of queues
   ExchangeWatcher* watcher = nullptr;  // set before the first operation

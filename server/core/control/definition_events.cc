@@ -1,5 +1,7 @@
 #include "server/core/control/definition_events.h"
 
+#include "config/model/policy.h"
+
 namespace leveret::server {
 namespace {
 
@@ -26,6 +28,10 @@ void emit_user_events(Turn& turn, const config::Catalog& before, const config::C
     std::string tags;
     for (const std::string& tag : fresh->tags) protocol::append_array_string(tags, tag);
     fields.string("name", fresh->name).array("tags", tags);
+    if (old == nullptr ? !tags.empty() : old->tags != fresh->tags)
+      fields.boolean("tags_changed", true);
+    if (old != nullptr && old->password_hash != fresh->password_hash)
+      fields.boolean(fresh->password_hash.empty() ? "password_cleared" : "password_changed", true);
     turn.emit_final({old == nullptr ? kUserCreated : kUserChanged, fields.take()});
   });
 }
@@ -58,8 +64,37 @@ void emit_policy_events(Turn& turn, const config::Keyed<config::PolicyDefinition
     FieldTableBuilder fields;
     fields.string("vhost", it.vhost).string("name", it.name).boolean("operator", of_operator);
     fields.string("pattern", it.pattern).table("definition", it.definition);
+    fields.int64("priority", it.priority)
+        .string("apply-to", config::kApplyToNames[static_cast<std::size_t>(it.apply_to)]);
     turn.emit_final({fresh == nullptr ? kPolicyCleared : kPolicySet, fields.take()});
   });
+}
+
+// The value is left out, because it may hold a URI with a password.
+void emit_parameter_events(Turn& turn, const config::Catalog& before,
+                           const config::Catalog& after) {
+  using enum LifecycleEvent::Kind;
+  each_difference(
+      before.parameters, after.parameters, [&](const auto&, const auto* old, const auto* fresh) {
+        const config::ParameterDefinition& it = fresh == nullptr ? *old : *fresh;
+        FieldTableBuilder fields;
+        if (!it.vhost.empty()) fields.string("vhost", it.vhost);
+        fields.string("component", it.component).string("name", it.name);
+        turn.emit_final({fresh == nullptr ? kParameterCleared : kParameterSet, fields.take()});
+      });
+}
+
+void emit_limits_event(Turn& turn, const config::VhostLimits& before,
+                       const config::VhostDefinition& vhost) {
+  using enum LifecycleEvent::Kind;
+  const config::VhostLimits& limits = vhost.limits;
+  if (limits == before) return;
+  FieldTableBuilder fields;
+  fields.string("vhost", vhost.name).string("name", "limits");
+  if (limits.max_connections >= 0) fields.int64("max-connections", limits.max_connections);
+  if (limits.max_queues >= 0) fields.int64("max-queues", limits.max_queues);
+  turn.emit_final(
+      {limits == config::VhostLimits() ? kVhostLimitsCleared : kVhostLimitsSet, fields.take()});
 }
 
 }  // namespace
@@ -67,14 +102,16 @@ void emit_policy_events(Turn& turn, const config::Keyed<config::PolicyDefinition
 void emit_queue_created(Turn& turn, const Vhost& vhost, const std::string& name,
                         const QueueRecord& queue) {
   if (!turn.wants_events()) return;
-  turn.emit({LifecycleEvent::Kind::kQueueCreated, FieldTableBuilder()
-                                                      .string("vhost", vhost.name)
-                                                      .string("name", name)
-                                                      .boolean("durable", queue.durable)
-                                                      .boolean("exclusive", queue.exclusive)
-                                                      .boolean("auto_delete", queue.auto_delete)
-                                                      .table("arguments", queue.arguments)
-                                                      .take()});
+  turn.emit({LifecycleEvent::Kind::kQueueCreated,
+             FieldTableBuilder()
+                 .string("vhost", vhost.name)
+                 .string("name", name)
+                 .boolean("durable", queue.durable)
+                 .boolean("exclusive", queue.exclusive)
+                 .boolean("auto_delete", queue.auto_delete)
+                 .string("type", type_module(queue.from_arguments.type))
+                 .table("arguments", queue.arguments)
+                 .take()});
 }
 
 void emit_queue_deleted(Turn& turn, const Vhost& vhost, const std::string& name,
@@ -94,6 +131,8 @@ void emit_exchange_event(Turn& turn, LifecycleEvent::Kind kind, const Vhost& vho
                        .string("name", exchange.spec.name)
                        .string("type", exchange::exchange_type_name(exchange.spec.type))
                        .boolean("durable", exchange.durable)
+                       .boolean("auto_delete", exchange.auto_delete)
+                       .boolean("internal", exchange.spec.internal)
                        .table("arguments", exchange.spec.arguments)
                        .take()});
 }
@@ -108,12 +147,14 @@ void emit_catalog_events(Turn& turn, const config::Catalog& before, const config
   using enum LifecycleEvent::Kind;
   each_difference(before.vhosts, after.vhosts,
                   [&](const auto& key, const auto* old, const auto* fresh) {
-                    if (old != nullptr && fresh != nullptr) return;
+                    if (old != nullptr && fresh != nullptr)
+                      return emit_limits_event(turn, old->limits, *fresh);
                     turn.emit_final({fresh == nullptr ? kVhostDeleted : kVhostCreated,
                                      FieldTableBuilder().string("name", key[0]).take()});
                   });
   emit_user_events(turn, before, after);
   emit_permission_events(turn, before, after);
+  emit_parameter_events(turn, before, after);
   emit_policy_events(turn, before.policies, after.policies, /*of_operator=*/false);
   emit_policy_events(turn, before.operator_policies, after.operator_policies, /*of_operator=*/true);
 }

@@ -73,6 +73,7 @@ class QueueDeletion : public std::enable_shared_from_this<QueueDeletion> {
   const DeleteQueue wanted_;
   const QueueId id_;
   const Reply<QueueDeleted> reply_;
+  const std::string actor_ = control_.turn.actor();
   bool forgotten_ = false;  // by the database, with these:
   std::vector<std::string> exchanges_;
   std::vector<exchange::Binding> bindings_;
@@ -174,6 +175,7 @@ void QueueDeletion::finish(const QueueDeleted& result) {
 }
 
 void QueueDeletion::erase(Vhost& vhost) {
+  const Turn::Acting acting(control_.turn, actor_);
   // The database has forgotten these bindings before, or never had them.
   Removal with_it{{}, erase_queue(control_, vhost, wanted_.name)};
   control_.watcher->note_queue_gone(id_);
@@ -337,6 +339,7 @@ void close_connection(Control& control, ConnectionId id, const Reply<Done>& repl
   const auto connection = control.connections.take(id);
   Vhost* vhost = connection ? control.vhosts.find(connection->info.vhost) : nullptr;
   if (vhost == nullptr) return reply(control.loop, {});
+  const Turn::Acting acting(control.turn, connection->info.user);
   const std::set<std::string>& names = connection->exclusive_queues;
   delete_queues(control, *vhost, {names.begin(), names.end()},
                 [&control, reply](const ErrorResult&) { reply(control.loop, {}); });

@@ -111,8 +111,8 @@ void declare_queue(Control& control, const QueueDeclaration& wanted,
   if (at != vhost->queues.end()) {
     QueueRecord& record = at->second;
     if (record.deleting) {
-      record.after_delete.push_back(
-          [&control, wanted, reply] { declare_queue(control, wanted, reply); });
+      record.after_delete.push_back(control.turn.with_actor(
+          [&control, wanted, reply] { declare_queue(control, wanted, reply); }));
       return;
     }
     if (auto error = compare_queue(*vhost, record, wanted)) {

@@ -148,7 +148,7 @@ void Registry::keep_declared_objects(const std::string& vhost) {
   if (holds_some) refuse("some of what vhost '" + vhost + "' holds");
 }
 
-void Registry::change(const Edit& edit) {
+void Registry::change(const Edit& edit, const std::string& user) {
   const Lock lock(changing_);
   const auto now = in_force();
   config::Catalog wanted = *now;
@@ -160,7 +160,7 @@ void Registry::change(const Edit& edit) {
     if (fresh == nullptr) gone.push_back(key[0]);
   });
   for (const std::string& vhost : gone) keep_declared_objects(vhost);
-  commit(now, state, gone);
+  commit(now, state, gone, user);
 }
 
 void Registry::reset() {
@@ -171,7 +171,7 @@ void Registry::reset() {
   for (const auto& [key, vhost] : now->vhosts) all.push_back(vhost.name);
   config::CatalogState empty;
   empty.made.parameters.put(new_cluster_id());
-  commit(nullptr, empty, all);
+  commit(nullptr, empty, all, "");
   take_turn([this] { follow(configuration_); });
 }
 
@@ -187,9 +187,14 @@ void Registry::take_turn(const std::function<void()>& work) {
 
 void Registry::commit(const std::shared_ptr<const config::Catalog>& before,
                       const config::CatalogState& after,
-                      const std::vector<std::string>& vhosts_gone) {
+                      const std::vector<std::string>& vhosts_gone, const std::string& user) {
   const std::vector<config::Change> rows = config::rows_between(*made_.get(), after.made);
-  if (rows.empty() && vhosts_gone.empty()) return;
+  // Tracing in a vhost of the file changes no row.
+  bool vhost_changes = !vhosts_gone.empty();
+  if (before)
+    each_difference(before->vhosts, after.in_force.vhosts,
+                    [&](const auto&, const auto*, const auto*) { vhost_changes = true; });
+  if (rows.empty() && !vhost_changes) return;
   take_turn([&] {
     for (const config::Change& row : rows) {
       control_.origins.names.note(row);
@@ -201,20 +206,25 @@ void Registry::commit(const std::shared_ptr<const config::Catalog>& before,
   ErrorResult error;
   for (const std::string& name : vhosts_gone) {
     if (error) break;
-    error = await_reply<ErrorResult>(control_.loop, [this, name](Loop&, const auto& reply) {
+    error = await_reply<ErrorResult>(control_.loop, [this, name, user](Loop&, const auto& reply) {
+      const Turn::Acting acting(control_.turn, user);
       remove_vhost(control_, name, reply);
     });
   }
   take_turn([&] {
+    const Turn::Acting acting(control_.turn, user);
     // After a reload in the meantime, or a deletion that failed, `after` is not what there is.
     if (error || in_force() != before) {
       put_made_vhosts();
       return publish_all();
     }
     each_difference(before->vhosts, after.in_force.vhosts,
-                    [this](const auto&, const auto*, const config::VhostDefinition* fresh) {
+                    [this](const auto& key, const auto*, const config::VhostDefinition* fresh) {
                       const Turn::Recording stored_already(control_.turn, false);
-                      if (fresh != nullptr) put_vhost(control_, *fresh, config::Origin::kClient);
+                      const auto origin = declared()->vhosts.declares(key)
+                                              ? config::Origin::kConfiguration
+                                              : config::Origin::kClient;
+                      if (fresh != nullptr) put_vhost(control_, *fresh, origin);
                     });
     follow_policies(*before, after.in_force);
     publish(after.in_force, after.orphans);

@@ -39,15 +39,16 @@ class Registry {
   // loop follows the result. What names a user or vhost that goes, goes with it. Throws what `edit`
   // throws; std::invalid_argument if the file declares something that would change; and
   // std::runtime_error if the change cannot be stored. Takes time in proportion to what changes.
-  void change(const Edit& edit);
+  // Lifecycle events name `user` as their cause.
+  void change(const Edit& edit, const std::string& user = "");
   // As change(): deletes every vhost with its messages and all that was made, and applies the file.
   void reset();
 
  private:
   // `before`: the catalog in force that `after` was derived from. Null: only `after.made` counts.
   void commit(const std::shared_ptr<const config::Catalog>& before,
-              const config::CatalogState& after, const std::vector<std::string>& vhosts_gone)
-      LV_REQUIRES(changing_);
+              const config::CatalogState& after, const std::vector<std::string>& vhosts_gone,
+              const std::string& user) LV_REQUIRES(changing_);
   // Waits for a turn of the control loop that does work().
   void take_turn(const std::function<void()>& work);
   void keep_declared_objects(const std::string& vhost);

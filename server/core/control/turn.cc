@@ -60,13 +60,23 @@ std::uint64_t Turn::take_store_id() {
   return database_.take_store_id();
 }
 
+std::function<void()> Turn::with_actor(std::function<void()> step) {
+  loop_.assert_home();
+  return [this, user = actor_, later = std::move(step)] {
+    const Acting acting(*this, user);
+    later();
+  };
+}
+
 void Turn::emit(LifecycleEvent event) {
   loop_.assert_home();
+  event.actor = actor_;
   open_.events.push_back({std::move(event), false});
 }
 
 void Turn::emit_final(LifecycleEvent event) {
   loop_.assert_home();
+  event.actor = actor_;
   open_.events.push_back({std::move(event), true});
 }
 

@@ -39,6 +39,20 @@ class Turn {
     const bool before_;
   };
 
+  // Names the user who causes the events of a scope.
+  class Acting {
+   public:
+    Acting(Turn& turn, const std::string& user)
+        : turn_(turn), before_(std::exchange(turn.actor_, user)) {}
+    Acting(const Acting&) = delete;
+    Acting& operator=(const Acting&) = delete;
+    ~Acting() { turn_.actor_ = std::move(before_); }
+
+   private:
+    Turn& turn_;
+    std::string before_;
+  };
+
   Turn(Loop& loop, Vhosts& vhosts, config::MetadataDatabase& database)
       : loop_(loop), vhosts_(vhosts), database_(database) {}
 
@@ -67,6 +81,9 @@ class Turn {
   bool wants_events() const {
     return started_ && recording_ && lifecycle_events(loop_).are_wanted();
   }
+  const std::string& actor() const { return actor_; }
+  // Returns a function that continues an operation later, for the same user.
+  std::function<void()> with_actor(std::function<void()> step);
   // Subscribers get the event once this turn's changes are stored, and never if they are refused.
   void emit(LifecycleEvent event);
   // As emit(), for a change that a rollback does not undo.
@@ -123,6 +140,7 @@ class Turn {
   std::deque<Batch> storing_;  // submitted to the database, oldest first
   std::uint64_t epoch_ = 0;    // counts roll-backs; answers for turns of before are stale
   std::vector<std::function<void()>> after_roll_back_;
+  std::string actor_;
   bool any_changed_ = false;
   bool recording_ = true;
   bool started_ = false;

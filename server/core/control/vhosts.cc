@@ -8,6 +8,7 @@
 #include "server/core/control/exchanges.h"
 #include "server/core/control/queue_deletion.h"
 #include "server/core/queues/stored_keys.h"
+#include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
 namespace {
@@ -41,13 +42,24 @@ void delete_delayed_exchanges(Control& control, const Vhost& vhost) {
   }
 }
 
+void set_vhost_definition(Control& control, Vhost& vhost,
+                          const config::VhostDefinition& definition) {
+  if (vhost.definition.tracing != definition.tracing) {
+    vhost.routes.set_tracing(definition.tracing);
+    control.turn.changed(vhost);
+    log_of(LogArea::kDefinitions)
+        .info("tracing is {} in vhost '{}'", definition.tracing ? "on" : "off", vhost.name);
+  }
+  vhost.definition = definition;
+}
+
 }  // namespace
 
 void put_vhost(Control& control, const config::VhostDefinition& definition, config::Origin origin) {
   Vhost* vhost = control.vhosts.find(definition.name);
   const config::Change change = config::put_vhost(definition, origin);
   if (vhost != nullptr && config::put_vhost(vhost->definition, vhost->origin).row == change.row) {
-    vhost->definition = definition;  // not all of it is in the row
+    set_vhost_definition(control, *vhost, definition);  // not all of it is in the row
     return;
   }
   control.turn.record(change);
@@ -57,12 +69,12 @@ void put_vhost(Control& control, const config::VhostDefinition& definition, conf
     fresh->name = definition.name;
     vhost = &control.vhosts.put(fresh);
   }
-  vhost->definition = definition;
+  set_vhost_definition(control, *vhost, definition);
   vhost->origin = origin;
   if (!is_new) return;
   // These exchanges come with the vhost, and stay even if it cannot be stored.
   const Turn::Recording recording(control.turn, false);
-  for (const config::PredeclaredExchange& exchange : config::kPredeclaredExchanges) {
+  const auto predeclare = [&](const config::PredeclaredExchange& exchange) {
     ExchangeDeclaration wanted;
     wanted.vhost = definition.name;
     wanted.name = exchange.name;
@@ -71,12 +83,15 @@ void put_vhost(Control& control, const config::VhostDefinition& definition, conf
     wanted.internal = exchange.internal;
     put_exchange(control, *vhost, wanted, *exchange::parse_exchange_type(exchange.type),
                  std::nullopt);
-  }
+  };
+  for (const auto& exchange : config::kPredeclaredExchanges) predeclare(exchange);
+  if (definition.name == control.event_vhost) predeclare({config::kEventExchange, "topic", true});
   control.turn.changed(*vhost);
 }
 
 void remove_vhost(Control& control, const std::string& name, const Reply<ErrorResult>& reply) {
-  const auto again = [&control, name, reply] { remove_vhost(control, name, reply); };
+  const auto again =
+      control.turn.with_actor([&control, name, reply] { remove_vhost(control, name, reply); });
   const std::size_t changes_before = control.turn.change_count();
   Vhost* vhost = control.vhosts.find(name);
   if (vhost == nullptr || vhost->queues.empty()) {
@@ -98,7 +113,7 @@ void remove_vhost(Control& control, const std::string& name, const Reply<ErrorRe
     for (const auto& [queue, record] : same->queues) queues.push_back(queue);
     delete_queues(control, *same, queues, go_on);
   };
-  control.turn.wait_here(delete_all_queues, go_on);
+  control.turn.wait_here(control.turn.with_actor(delete_all_queues), go_on);
 }
 
 }  // namespace leveret::server

@@ -10,6 +10,11 @@ bool AuditLog::wants_events() const {
 }
 
 void AuditLog::on_event(const LifecycleEvent& event) {
+  using enum LifecycleEvent::Kind;
+  // Logins and alarms have log lines of their own.
+  for (const auto kind : {kLoginSucceeded, kLoginFailed, kAlarmSet, kAlarmCleared}) {
+    if (event.kind == kind) return;
+  }
   JsonWriter fields;
   fields.value(protocol::FieldTable(event.fields));
   log_of(LogArea::kAudit).debug("audit: {} {}", event.name(), fields.take());

@@ -40,13 +40,22 @@ struct LifecycleEvent {
     kPolicyCleared,
     kQueuePaused,
     kQueueResumed,
+    kParameterSet,
+    kParameterCleared,
+    kVhostLimitsSet,
+    kVhostLimitsCleared,
+    kLoginSucceeded,
+    kLoginFailed,
+    kAlarmSet,
+    kAlarmCleared,
   };
 
   // For example "queue.created".
   std::string_view name() const;
 
   Kind kind;
-  std::string fields;  // the entries of a field table. They hold no secret.
+  std::string fields;      // the entries of a field table. They hold no secret.
+  std::string actor = {};  // the user who has changed a definition; empty: the broker itself
 };
 
 class LifecycleSubscriber {
@@ -80,6 +89,9 @@ class LifecycleEvents {
 inline LifecycleEvents& lifecycle_events(const Loop& any_loop) {
   return any_loop.loops().control().part<LifecycleEvents>();
 }
+
+// `before` and `after` are the reasons for which publishers are blocked, such as "low on disk".
+void emit_alarm_events(Loop& from, std::string_view before, std::string_view after);
 
 // For a change that is never stored, and so cannot be rolled back. Changes of definitions use
 // Turn::emit(). add_fields(FieldTableBuilder&) runs only if the event is wanted.

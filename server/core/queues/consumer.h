@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -19,6 +20,13 @@ enum PauseReason : std::uint8_t {
   kPausedByMemory = 8,    // Memory is low, and the consumer has many unacked bytes.
 };
 
+// A client as trace messages name it.
+struct TracedClient {
+  std::string connection;
+  std::string user;
+  std::uint16_t channel = 0;
+};
+
 // A consumer as its channel describes it to the queue.
 struct Consumer {
   ChannelAddress to;
@@ -26,6 +34,8 @@ struct Consumer {
   std::string tag;
   queue::ConsumerSpec terms;
   std::string arguments = {};  // The encoded field table of basic.consume.
+  // ClientContext sets this. The broker's own consumers have none, and are not traced.
+  std::shared_ptr<const TracedClient> client = {};
 };
 
 // A queue's answer to a new consumer. The other fields are valid only if there is no error.

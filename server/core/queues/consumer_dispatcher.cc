@@ -11,6 +11,7 @@
 #include "server/core/queues/effects_lease.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/queue_host.h"
+#include "server/core/queues/tracing.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -32,6 +33,64 @@ void log_withheld(const QueueIdentity& queue, const Consumer& consumer,
 }
 
 }  // namespace
+
+[[gnu::always_inline]] inline void ConsumerDispatcher::send_by_mail(ConsumerLink& link,
+                                                                    const queue::Effect& delivery,
+                                                                    queue::MessageRef&& message) {
+  DeliverMail mail{link.to,
+                   link.key,
+                   link.id,
+                   host_.id(),
+                   delivery.seq,
+                   std::move(message),
+                   delivery.delivery_count,
+                   delivery.redelivered,
+                   delivery.no_ack,
+                   delivery.appended ? host_.store_key() : 0};
+  link.bytes_in_flight += mail.message->footprint();
+  loop_.send(link.to.loop, std::move(mail));
+  if (link.bytes_in_flight >= kWindowBytes) pause(link.id, kPausedByWindow);
+}
+
+// Takes the place of a consumer's receiver, so that send() needs no test for tracing.
+class ConsumerDispatcher::Tracer final : public Receiver {
+ public:
+  Tracer(ConsumerDispatcher& dispatcher, Receiver* replaced)
+      : dispatcher_(dispatcher), replaced_(replaced) {}
+
+  Receiver* replaced() const { return replaced_; }
+
+  Taken deliver(const queue::Effect& delivery) override {
+    ConsumerLink& link = link_of(delivery);
+    const QueueIdentity& source = dispatcher_.host_.identity();
+    trace_delivery(dispatcher_.loop_, source.vhost, *link.client, delivery.message, source.name,
+                   delivery.redelivered);
+    if (replaced_ != nullptr) return replaced_->deliver(delivery);
+    dispatcher_.send_by_mail(link, delivery, queue::MessageRef(delivery.message));
+    return Taken::kYes;
+  }
+
+ private:
+  ConsumerDispatcher& dispatcher_;
+  Receiver* const replaced_;  // Null for a consumer on another loop.
+};
+
+void ConsumerDispatcher::set_tracing(bool on) {
+  loop_.assert_home();
+  for (const auto& [id, link] : links_) set_tracing(*link, on);
+}
+
+void ConsumerDispatcher::set_tracing(ConsumerLink& link, bool on) {
+  loop_.assert_home();
+  if (!link.client || on == (link.tracer != nullptr)) return;
+  if (on) {
+    link.tracer = std::make_unique<Tracer>(*this, link.local);
+    link.local = link.tracer.get();
+  } else {
+    link.local = static_cast<Tracer&>(*link.tracer).replaced();
+    link.tracer.reset();
+  }
+}
 
 std::uint16_t ConsumerDispatcher::stricter_prefetch(std::uint16_t a, std::uint16_t b) {
   return a == 0 || b == 0 ? std::max(a, b) : std::min(a, b);
@@ -69,6 +128,8 @@ ConsumerId ConsumerDispatcher::add_link(const Consumer& consumer, Receiver* loca
   const ConsumerId id = add_consumer(consumer, terms);
   link->id = id;
   link->local = local;
+  if (const auto vhost = routes_of(loop_).find(host_.identity().vhost))
+    set_tracing(*link, vhost->routes->tables().tracing);
   links_.emplace(id, std::move(link));
   queues_of(loop_).mark_dirty(host_);
   return id;
@@ -176,19 +237,7 @@ void ConsumerDispatcher::send(queue::Effect& delivery) {
     if (link.local->deliver(delivery) == Receiver::Taken::kLast) pause(link.id, kPausedByOutput);
     return;
   }
-  DeliverMail mail{link.to,
-                   link.key,
-                   link.id,
-                   host_.id(),
-                   delivery.seq,
-                   std::move(delivery.message),
-                   delivery.delivery_count,
-                   delivery.redelivered,
-                   delivery.no_ack,
-                   delivery.appended ? host_.store_key() : 0};
-  link.bytes_in_flight += mail.message->footprint();
-  loop_.send(link.to.loop, std::move(mail));
-  if (link.bytes_in_flight >= kWindowBytes) pause(link.id, kPausedByWindow);
+  send_by_mail(link, delivery, std::move(delivery.message));
 }
 
 ConsumerLink* ConsumerDispatcher::find_link(ConsumerId id) const {

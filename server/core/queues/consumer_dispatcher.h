@@ -26,6 +26,8 @@ struct ConsumerLink : Consumer {
   std::uint8_t paused = 0;            // PauseReason bits.
   std::uint64_t bytes_in_flight = 0;  // Sent to another loop, and not yet in the socket's buffer.
   bool memory_pause_logged = false;
+  // While the vhost has tracing, `local` points to this, on whichever loop the consumer is.
+  std::unique_ptr<Receiver> tracer = {};
 };
 
 // Serves the consumers of one queue or stream.
@@ -65,6 +67,8 @@ class ConsumerDispatcher {
   void return_window(ConsumerId id, std::uint64_t bytes);
   // Sends QueueHost::ack_timeout_ms() to the consumers' channels, which enforce it.
   void announce_ack_timeout();
+  // Must be called when the flag `tracing` of the vhost has changed.
+  void set_tracing(bool on);
   // Fills in the consumers, and the fields that depend on the queue type.
   void report(QueueState* state);
 
@@ -103,6 +107,8 @@ class ConsumerDispatcher {
   QueueHost& host_;
 
  private:
+  class Tracer;
+
   // Returns the error if the consumer's arguments are invalid or conflict with other consumers.
   virtual std::optional<protocol::AmqpError> check_consumer(
       const Consumer& consumer, std::uint16_t global_prefetch) const = 0;
@@ -121,6 +127,8 @@ class ConsumerDispatcher {
 
   ConsumerId add_link(const Consumer& consumer, Receiver* local, std::uint16_t global_prefetch);
 
+  void set_tracing(ConsumerLink& link, bool on);
+  void send_by_mail(ConsumerLink& link, const queue::Effect& delivery, queue::MessageRef&& message);
   void log_rule_warnings(const Consumer& consumer);
 
   // The hash of its text. Workers that share a rule, or that reconnect, cause one warning.

@@ -6,6 +6,7 @@
 #include "exchange/routing_slip.h"
 #include "protocol/properties.h"
 #include "queue/message_headers.h"
+#include "server/core/queues/tail.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -99,6 +100,11 @@ Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
   }
   routed.routes_version = vhost.routes->version();
   routed.cacheable = outcome.cacheable && outcome.status == exchange::RouteStatus::kOk;
+  if (vhost.observers && !is_counted) [[unlikely]] {
+    const bool is_tailed = show_to_tails(loop, vhost, request, *queues);
+    // The messages of a cached route would not come here.
+    if (is_tailed || vhost.routes->tables().tracing) routed.cacheable = false;
+  }
   routed.delayed = outcome.delayed;
   routed.claims = routes_of(loop).router().take_claims();
   // Nobody learns whether the queues accept a replayed message.

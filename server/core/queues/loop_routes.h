@@ -15,11 +15,15 @@
 
 namespace leveret::server {
 
+class Tail;
+struct VhostObservers;
+
 // One vhost as a loop sees it. A holder may keep it beyond the vhost's removal.
 struct VhostView {
   std::string name;
   exchange::RouteSnapshotRef routes;
   std::shared_ptr<ExchangeTallies> tallies = std::make_shared<ExchangeTallies>();
+  std::shared_ptr<VhostObservers> observers = {};  // null without tracing and tails
 };
 
 // The part of a loop that has the routes of all vhosts as the control loop last published them.
@@ -27,12 +31,16 @@ struct VhostView {
 // Home loop: the one given.
 class LoopRoutes {
  public:
-  explicit LoopRoutes(Loop& loop) : loop_(loop) {}
+  // `node`: the broker's name, for trace messages.
+  explicit LoopRoutes(Loop& loop, std::string node = "") : loop_(loop), node_(std::move(node)) {}
 
+  const std::string& node() const { return node_; }
   // Null: there is no such vhost.
   std::shared_ptr<const VhostView> find(std::string_view name) const;
   // Null routes remove the vhost.
   void install(const std::string& vhost, exchange::RouteSnapshotRef routes);
+  // A new tail misses the messages of cached routes until the next install().
+  void set_tails(const std::string& vhost, const std::vector<std::shared_ptr<Tail>>& tails);
   void on_removed(std::function<void(const VhostView&)> call) { on_removed_ = std::move(call); }
   // Returns, by vhost, what was counted at exchanges since the last call.
   std::map<std::string, ExchangeTallies::Flows> take_flows();
@@ -48,6 +56,7 @@ class LoopRoutes {
   std::function<void(const VhostView&)> on_removed_;
   exchange::Router router_;
   std::vector<QueueId> scratch_;
+  const std::string node_;
 };
 
 inline LoopRoutes& routes_of(const Loop& loop) {

@@ -6,7 +6,6 @@
 namespace leveret::server {
 
 config::rule::FieldSource& MessageFieldReader::open(const queue::Message& message) {
-  static const std::uint64_t body_bytes_max = config::RouterSettings().body_bytes_max;
   protocol::BasicProperties properties;
   protocol::parse_properties(message.properties(), &properties);
   request_.exchange = message.exchange();
@@ -14,8 +13,13 @@ config::rule::FieldSource& MessageFieldReader::open(const queue::Message& messag
   request_.headers = properties.headers.value_or(protocol::FieldTable());
   request_.properties = message.properties();
   request_.body = message.body();
+  return open_request(request_);
+}
+
+config::rule::FieldSource& MessageFieldReader::open_request(const exchange::RouteRequest& request) {
+  static const std::uint64_t body_bytes_max = config::RouterSettings().body_bytes_max;
   fields_.forget();
-  fields_.show(request_, body_bytes_max);
+  fields_.show(request, body_bytes_max);
   return fields_;
 }
 

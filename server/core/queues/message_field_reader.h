@@ -7,10 +7,12 @@
 namespace leveret::server {
 
 // Gives consumers' rules and x-group-by the same view of a message that a router's rules have.
-// Only the loop whose HomeQueues owns the reader uses it.
+// Only the loop that owns the reader uses it.
 class MessageFieldReader final : public queue::FieldReader {
  public:
   config::rule::FieldSource& open(const queue::Message& message) override;
+  // As open(). The result is valid only while `request` lives.
+  config::rule::FieldSource& open_request(const exchange::RouteRequest& request);
 
  private:
   exchange::RouteRequest request_;

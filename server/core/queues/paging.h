@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <utility>
@@ -29,6 +30,12 @@ class Paging {
   // Memory is short although queues have moved to the disk what they could: a consumer that has
   // much unacknowledged gets nothing until it acknowledges some of it, or memory is there again.
   bool holds_deliveries() const { return holds_deliveries_; }
+  // Whether there is room for a message that the broker can do without, such as a trace message.
+  bool has_spare_room(std::uint64_t bytes) const {
+    const auto alive =
+        static_cast<std::uint64_t>(std::max<std::int64_t>(queue::Message::bytes_alive(), 0));
+    return !alarm_ && alive + bytes < plan_.watermark / 4 * 3;
+  }
   // For QueueOptions.
   const bool* thrifty() const { return &thrifty_; }
   const queue::PageSizes& page_sizes() const { return plan_.pages; }

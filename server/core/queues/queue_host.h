@@ -102,6 +102,7 @@ class QueueHost final : public queue::store::StoredQueue {
     dispatcher_->set_global_prefetch(id, count);
   }
   void return_window(ConsumerId id, std::uint64_t bytes) { dispatcher_->return_window(id, bytes); }
+  void set_tracing(bool on) { dispatcher_->set_tracing(on); }
   void on_lease_changed() { dispatcher_->on_lease_changed(); }
   void feed_starved() { dispatcher_->review_memory_pauses(); }
   bool pump(std::size_t budget) {

@@ -132,9 +132,8 @@ void Channel::consumer_started(ConsumerKey key, ConsumerId id, const std::string
 void Channel::emit(LifecycleEvent::Kind kind, const ChannelConsumer& consumer) const {
   if (consumer.id == ConsumerId()) return;
   session_.emit(kind, [&](protocol::FieldTableBuilder& fields) {
-    fields.int32("channel", id_.value)
-        .string("queue", consumer.queue_name)
-        .string("consumer_tag", consumer.tag);
+    fields.int32("channel", id_.value);
+    consumer.add_event_fields(fields);
   });
 }
 

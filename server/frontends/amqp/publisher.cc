@@ -18,7 +18,7 @@ namespace leveret::server {
 using protocol::AmqpError;
 
 Publisher::Publisher(Session& session, Channel& channel)
-    : session_(session), channel_(channel), incoming_(session) {}
+    : session_(session), channel_(channel), incoming_(session, channel.id().value) {}
 
 void Publisher::begin_publish(std::string_view exchange, std::string_view routing_key,
                               bool mandatory) {

@@ -3,7 +3,9 @@
 #include <vector>
 
 #include "queue/expiration.h"
-#include "server/core/clients/incoming_publish.h"
+#include "server/core/clients/connection.h"
+#include "server/core/queues/tracing.h"
+#include "server/core/queues/unconfirmed_publish.h"
 #include "server/core/retained/retained_messages.h"
 #include "server/runtime/process/log_area.h"
 
@@ -41,7 +43,7 @@ void publish_will(Loop& loop, const WillOwner& owner, const Will& will) {
   protocol::BasicProperties properties;
   protocol::parse_properties(parts.properties, &properties);
   if (properties.expiration) queue::parse_expiration(*properties.expiration, &parts.expiration_ms);
-  queue::MessageRef message = queue::Message::create(parts, will.payload);
+  const queue::MessageRef message = queue::Message::create(parts, will.payload);
   if (will.retain)
     retained_of(loop).put(vhost->name, owner.style.normalized(will.topic), message, will.qos);
 
@@ -50,15 +52,9 @@ void publish_will(Loop& loop, const WillOwner& owner, const Will& will) {
       parts.properties, will.payload};
   std::vector<QueueId> queues;
   const Routed routed = route_message(loop, *vhost, MessageSource::kClient, request, &queues);
-  routed.update_slip(&message);
-  routed.remember(message);
-  const ChannelAddress nobody{ConnectionId(), loop.index(), {}, 0};
-  const exchange::RouteTables* tables = &vhost->routes->tables();
-  if (routed.claims) {
-    publish_deduplicated(loop, nobody, 0, message, queues, tables, routed.claims);
-  } else {
-    publish_to_queues(loop, nobody, 0, message, queues, tables);
-  }
+  if (vhost->routes->tables().tracing)
+    trace_publish(loop, *vhost, {"", owner.identity.name}, message, {}, queues);
+  enqueue_unconfirmed(loop, *vhost, message, routed, queues);
 }
 
 }  // namespace leveret::server::mqtt

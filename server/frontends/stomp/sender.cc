@@ -22,7 +22,8 @@ std::optional<std::uint16_t> common_loop(const std::vector<QueueId>& queues) {
 
 }  // namespace
 
-Sender::Sender(StompSession& session) : session_(session), incoming_(session) {}
+Sender::Sender(StompSession& session)
+    : session_(session), incoming_(session, StompSession::kChannelNumber) {}
 
 Handled Sender::on_send(const wire::Frame& frame) {
   // A publisher is cheapest on the loop of its queues. It can move only between two messages,

@@ -279,9 +279,8 @@ void Subscriptions::remove(ConsumerKey key) {
 
 void Subscriptions::emit(LifecycleEvent::Kind kind, const Subscription& subscription) const {
   session_.emit(kind, [&](protocol::FieldTableBuilder& fields) {
-    fields.int32("channel", StompSession::kChannelNumber)
-        .string("queue", subscription.queue_name)
-        .string("consumer_tag", subscription.tag);
+    fields.int32("channel", StompSession::kChannelNumber);
+    subscription.add_event_fields(fields);
   });
 }
 

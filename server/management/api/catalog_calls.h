@@ -16,14 +16,16 @@ namespace leveret::server {
 inline HttpResponse put_in_catalog(const Call& call,
                                    const std::function<bool(config::Catalog&)>& edit) {
   bool is_new = false;
-  call.node.registry.change([&](config::Catalog& catalog) { is_new = edit(catalog); });
+  call.node.registry.change([&](config::Catalog& catalog) { is_new = edit(catalog); },
+                            call.user.name);
   return created_if(is_new);
 }
 
 // Changes the catalog. Throws 404 if edit() returns false (the object does not exist).
 inline HttpResponse change_in_catalog(const Call& call,
                                       const std::function<bool(config::Catalog&)>& edit) {
-  call.node.registry.change([&](config::Catalog& catalog) { require_found(edit(catalog)); });
+  call.node.registry.change([&](config::Catalog& catalog) { require_found(edit(catalog)); },
+                            call.user.name);
   return HttpResponse();
 }
 

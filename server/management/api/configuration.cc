@@ -130,6 +130,8 @@ HttpResponse get_configuration(Call& call) {
           .field("timeout", with_ms(first.management.timeout_ms))
           .field("allowed_origins", first.management.allowed_origins);
     });
+    if (first.event_exchange.enabled)
+      out.object("event_exchange", [&] { out.field("vhost", first.event_exchange.vhost); });
     write_access(out, *now);
     write_protocols(out, first, *now);
   });

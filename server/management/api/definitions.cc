@@ -144,14 +144,15 @@ void declare_item(Control& control, const Import::Item& item, const Reply<ErrorR
 }
 
 // Declares the items in batches. Each batch is one database transaction.
-void declare_items(BrokerContext& node, std::span<Import::Item> items) {
+void declare_items(BrokerContext& node, const std::string& user, std::span<Import::Item> items) {
   constexpr std::size_t kBatch = 500;
   while (!items.empty()) {
     const std::span batch = items.first(std::min(items.size(), kBatch));
     items = items.subspan(batch.size());
     std::size_t left = batch.size();
     wait_for_loop(
-        node.loops.control(), [batch, &left](Loop& loop, const std::function<void()>& done) {
+        node.loops.control(), [batch, &left, &user](Loop& loop, const std::function<void()>& done) {
+          const Turn::Acting acting(loop.part<Control>().turn, user);
           for (Import::Item& item : batch) {
             const auto note = [&item, &left, done](Loop&, const ErrorResult& error) {
               if (error) item = {item.object, Import::Outcome::kRefused, error->text};
@@ -212,27 +213,32 @@ HttpResponse import_definitions(Call& call) {
   const bool dry_run = call.strict_flag_or("dry_run", false);
   config::Catalog before;
   config::Catalog wanted;
-  registry.change([&](config::Catalog& catalog) {
-    before = catalog;
-    wanted = plan.add_to(catalog);
-    if (dry_run) return;
-    catalog = wanted;
-    // Shovels are imported after the queues. Otherwise they would declare their queues first, with
-    // other arguments.
-    catalog.parameters = before.parameters;
-  });
+  registry.change(
+      [&](config::Catalog& catalog) {
+        before = catalog;
+        wanted = plan.add_to(catalog);
+        if (dry_run) return;
+        catalog = wanted;
+        // Shovels are imported after the queues. Otherwise they would declare their queues first,
+        // with other arguments.
+        catalog.parameters = before.parameters;
+      },
+      call.user.name);
   plan.plan(existing_objects(call));
   if (dry_run) return call.object([&](JsonWriter& out) { write_report(out, plan.items); });
-  declare_items(call.node, plan.items);
-  registry.change([&](config::Catalog& catalog) {
-    each_difference(
-        before.parameters, wanted.parameters, [&](const auto&, const auto*, const auto* parameter) {
-          if (parameter == nullptr) return;
-          catalog.parameters.put(has_maker(*parameter)
-                                     ? *parameter
-                                     : with_maker(*parameter, call.user, call.request.peer));
-        });
-  });
+  declare_items(call.node, call.user.name, plan.items);
+  registry.change(
+      [&](config::Catalog& catalog) {
+        each_difference(
+            before.parameters, wanted.parameters,
+            [&](const auto&, const auto*, const auto* parameter) {
+              if (parameter == nullptr) return;
+              catalog.parameters.put(has_maker(*parameter)
+                                         ? *parameter
+                                         : with_maker(*parameter, call.user, call.request.peer));
+            });
+      },
+      call.user.name);
   std::string refused;
   std::string remarks;
   for (const Import::Item& item : plan.items) {

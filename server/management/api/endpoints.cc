@@ -56,6 +56,7 @@ const std::vector<ParsedEndpoint>& all_endpoints() {
                              router_endpoints,
                              search_endpoints,
                              batch_endpoints,
+                             tail_endpoints,
                              unacked_endpoints,
                              user_endpoints,
                              vhost_endpoints}) {

@@ -56,6 +56,7 @@ Endpoints route_endpoints();
 Endpoints router_endpoints();
 Endpoints search_endpoints();
 Endpoints batch_endpoints();
+Endpoints tail_endpoints();
 Endpoints unacked_endpoints();
 Endpoints user_endpoints();
 Endpoints vhost_endpoints();

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "config/model/exchange_types.h"
 #include "config/yaml/yaml_arguments.h"
 #include "config/yaml/yaml_loader.h"
 #include "config/yaml/yaml_users.h"
@@ -216,6 +217,7 @@ void Import::add_vhost(const Entry& entry) {
     wanted.default_queue_type = given.default_queue_type;
   if (config::has_key(node, "protected_from_deletion"))
     wanted.protected_from_deletion = given.protected_from_deletion;
+  if (config::has_key(node, "tracing")) wanted.tracing = given.tracing;
   const YamlNode* limits = config::value_of(node, "limits");
   if (limits != nullptr && !limits->entries.empty())
     replace_limits(limits, given.limits, &wanted.limits);
@@ -398,6 +400,12 @@ void Import::plan_bindings() {
   for (const ListedBinding& listed : there_.bindings) known.insert(key_of(listed.vhost, listed));
   each("bindings", "binding", [&](const Entry& entry) {
     const config::BindingDefinition given = read_binding(entry.value);
+    if (given.source == config::kEventExchange &&
+        find_exchange(given.vhost, given.source) == nullptr) {
+      entry.item.outcome = Outcome::kConflict;
+      return add_remark(entry.item,
+                        "it is left out, because the event exchange is not enabled in this vhost");
+    }
     BindingChange change;
     change.vhost = given.vhost;
     change.binding = {given.source, given.destination,

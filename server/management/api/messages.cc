@@ -81,12 +81,12 @@ PayloadFormat::PayloadFormat(const JsonFields& request)
     throw std::invalid_argument("encoding should be auto or base64");
 }
 
-void PayloadFormat::write(JsonWriter& out, std::string_view properties,
-                          std::string_view body) const {
+void PayloadFormat::write(JsonWriter& out, std::string_view properties, std::string_view body,
+                          std::uint64_t bytes_left_out) const {
   protocol::BasicProperties parsed;
   protocol::parse_properties(properties, &parsed);
   out.field("properties", protocol::FieldTable(protocol::named_properties(parsed)))
-      .field("payload_bytes", body.size());
+      .field("payload_bytes", body.size() + bytes_left_out);
   if (always_base64_ || !protocol::valid_utf8(body) ||
       is_smaller_in_base64(body.substr(0, truncate_))) {
     out.field("payload", encode_base64(body.substr(0, truncate_)))

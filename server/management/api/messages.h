@@ -15,7 +15,9 @@ class PayloadFormat {
  public:
   explicit PayloadFormat(const JsonFields& request);
   // Writes "properties", "payload", "payload_encoding" and "payload_bytes".
-  void write(JsonWriter& out, std::string_view properties, std::string_view body) const;
+  // `bytes_left_out` counts the end of the body that `body` lacks.
+  void write(JsonWriter& out, std::string_view properties, std::string_view body,
+             std::uint64_t bytes_left_out = 0) const;
 
  private:
   bool always_base64_;

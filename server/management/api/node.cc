@@ -13,6 +13,7 @@
 #include "config/model/exchange_types.h"
 #include "config/plugins.h"
 #include "config/rabbitmq/compatible_version.h"
+#include "config/rabbitmq/enabled_plugins.h"
 #include "server/core/clients/loop_connections.h"
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/connections.h"
@@ -46,6 +47,7 @@ const char* context_description(const std::string& protocol) {
 // The built-in plugins, and those whose protocols have a listener.
 std::vector<std::string_view> active_plugins(const config::Settings& settings) {
   std::vector all(config::kBuiltInPlugins.begin(), config::kBuiltInPlugins.end());
+  if (settings.event_exchange.enabled) all.push_back(config::kEventExchangePlugin);
   for (const config::Listener& listener : settings.other_listeners) {
     const std::string_view plugin = config::kind_of(listener).plugin;
     if (!plugin.empty() && std::find(all.begin(), all.end(), plugin) == all.end())

@@ -101,9 +101,11 @@ HttpResponse get_cluster_name(Call& call) {
 HttpResponse put_cluster_name(Call& call) {
   const std::string value =
       protocol::FieldTableBuilder().string("value", call.body().name("name")).take();
-  call.node.registry.change([&](Catalog& catalog) {
-    catalog.parameters.put({"", ParameterDefinition::kGlobal, "cluster_name", value});
-  });
+  call.node.registry.change(
+      [&](Catalog& catalog) {
+        catalog.parameters.put({"", ParameterDefinition::kGlobal, "cluster_name", value});
+      },
+      call.user.name);
   return HttpResponse();
 }
 

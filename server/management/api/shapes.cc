@@ -123,6 +123,7 @@ void write_fields(JsonWriter& out, const config::VhostDefinition& vhost) {
     out.field("protected_from_deletion", vhost.protected_from_deletion);
   };
   out.field("name", vhost.name).object("metadata", about);
+  if (vhost.tracing) out.field("tracing", true);
   about();
 }
 
@@ -207,7 +208,7 @@ config::VhostDefinition read_vhost(const config::Catalog& catalog, const std::st
     type = split_words(type, "_")[1];
   if (!type.empty() && !has_word(config::kQueueTypes, type))
     throw std::invalid_argument("default_queue_type should be classic, quorum or stream");
-  if (json.flag("tracing")) throw std::invalid_argument("tracing is not supported");
+  if (json.has("tracing")) vhost.tracing = json.flag("tracing");
   return json.table("limits").empty() ? vhost : with_limits(vhost, json.object("limits"));
 }
 

@@ -39,9 +39,8 @@ HttpResponse list_vhosts(Call& call) {
       write_fields(out, vhost);
       write_origin(out, call, &Catalog::vhosts, vhost);
       if (vhost.default_queue_type.empty()) out.field("default_queue_type", "undefined");
-      out.field("tracing", false).object("cluster_state", [&] {
-        out.field(call.node.name, "running");
-      });
+      if (!vhost.tracing) out.field("tracing", false);
+      out.object("cluster_state", [&] { out.field(call.node.name, "running"); });
       if (call.asks("explain"))
         out.field("may_enter", call.may_enter(vhost.name))
             .field("may_declare", may_declare(call, vhost.name));

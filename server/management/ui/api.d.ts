@@ -128,9 +128,10 @@ type Held = Holder & Numbers<'id' | 'channel' | 'held_ms'> & { consumer_tag: str
 type Message = Texts<'exchange' | 'routing_key' | 'payload' | 'payload_encoding'> &
   Partial<Numbers<'id' | 'position' | 'age_ms'>> & {
     payload_bytes: number;
-    redelivered: boolean;
+    redelivered?: boolean;
     properties: Table & { headers?: Table };
   };
+type TailSample = Message & Numbers<'time_ms' | 'queue_count'> & { queues: string[]; delayed: boolean };
 type Look = { messages: Message[]; more: boolean };
 type Relocation = Numbers<'matched' | 'done' | 'also_consumed' | 'messages_ready'> & {
   destinations: { queue: string; matched: number; consumers: number; problem?: string }[];
@@ -197,6 +198,6 @@ type Vhost = Declared &
   Counted &
   Depths &
   Texts<'name' | 'description' | 'default_queue_type'> &
-  Flags<'may_enter' | 'may_declare' | 'protected_from_deletion'> & { tags: string[] };
+  Flags<'may_enter' | 'may_declare' | 'protected_from_deletion' | 'tracing'> & { tags: string[] };
 type Outcome = 'new' | 'changed' | 'same' | 'conflict' | 'refused';
 type ImportReport = Numbers<Outcome> & { objects: { object: string; outcome: Outcome; remark: string }[] };

@@ -197,6 +197,7 @@ void apply_surroundings(const Options& options, config::Configuration* configura
       main_file.empty() && options.container ? config::usual_rabbitmq_conf() : main_file);
   check_enabled_plugins(plugins, main_file, configuration);
   apply_protocol_plugins(plugins, /*replaces_rabbitmq=*/!main_file.empty(), configuration);
+  apply_event_exchange_plugin(plugins, configuration);
   if (main_file.empty()) return;
   check_rabbitmq_files(main_file, configuration);
   refuse_ignored_variables(*configuration, followed);

@@ -55,4 +55,17 @@ void apply_protocol_plugins(const config::EnabledPlugins& plugins, bool replaces
   }
 }
 
+void apply_event_exchange_plugin(const config::EnabledPlugins& plugins,
+                                 config::Configuration* configuration) {
+  bool& enabled = configuration->settings.event_exchange.enabled;
+  if (plugins.enables(config::kEventExchangePlugin)) {
+    enabled = true;
+  } else if (enabled && plugins.names && configuration->from_rabbitmq_conf) {
+    enabled = false;
+    configuration->notices.push_back(
+        plugins.source +
+        " does not list rabbitmq_event_exchange, so the keys event_exchange.* have no effect");
+  }
+}
+
 }  // namespace leveret::server

@@ -11,4 +11,9 @@ namespace leveret::server {
 void apply_protocol_plugins(const config::EnabledPlugins& plugins, bool replaces_rabbitmq,
                             config::Configuration* configuration);
 
+// Turns the event exchange on if the list names its plugin. With a rabbitmq.conf, a list without
+// the plugin turns it off.
+void apply_event_exchange_plugin(const config::EnabledPlugins& plugins,
+                                 config::Configuration* configuration);
+
 }  // namespace leveret::server

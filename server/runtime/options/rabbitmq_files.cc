@@ -123,7 +123,7 @@ void check_enabled_plugins(const config::EnabledPlugins& plugins, const std::str
           "issuers' certificates in ssl_options.cacertfile, and remove the plugin.");
     }
     if (name != "ALL" && !has_word(config::kBuiltInPlugins, name) &&
-        !config::is_protocol_plugin(name))
+        !config::is_optional_plugin(name))
       note(": Leveret has no " + name + ", so this entry has no effect");
   }
   if (main_file.empty() || has_word(names, "ALL")) return;

@@ -138,8 +138,6 @@ const std::vector<MissingCommands>& missing_commands() {
       {"set_permissions_globally", "Run `set_permissions` once for each vhost."},
       {"suspend_listeners resume_listeners",
        "`stop_app` and `start_app` are similar, but `stop_app` also closes the open connections."},
-      {"trace_on trace_off",
-       "Leveret has no firehose tracer. Use `peek` and `route` to inspect messages and routing."},
       {"federation_status restart_federation_link", "Leveret has no federation. Use shovels."},
       {"eval_file exec force_gc encode decode erlang_version erlang_cookie_hash "
        "runtime_thread_stats",

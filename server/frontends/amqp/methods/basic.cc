@@ -70,7 +70,7 @@ void on_get(Channel& channel, std::string_view args) {
   if (!get.no_ack && !channel.may_get()) return channel.reply(protocol::BasicGetEmpty{});
   if (session.move_towards(queue->id().loop, true)) return;
   session.client().get(
-      *queue, get.no_ack, session.frame_max(),
+      *queue, get.no_ack, session.frame_max(), channel.id().value,
       [&channel, queue = *queue, no_ack = get.no_ack](const ClientContext::GetResult& result) {
         if (result.error) return channel.fail(*result.error);
         if (!result.got) {

@@ -28,6 +28,7 @@ void print_cluster_status(const Invocation& call);
 void print_listeners(const Invocation& call);
 void print_node_status(const Invocation& call);
 void run_demo(const Invocation& call);
+void run_tail(const Invocation& call);
 void run_top(const Invocation& call);
 void take_backup(const Invocation& call);
 

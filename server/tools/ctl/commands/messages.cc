@@ -204,6 +204,16 @@ CommandGroup message_commands() {
        .options = {{"headers", "JSON", "The headers of the message, as a JSON object."},
                    {"body", "TEXT", "The body of the message, for content routing."}},
        .run = show_route},
+      {.usage = "tail EXCHANGE",
+       .summary = "Show the live messages of an exchange",
+       .description = "Prints one line for each message, with the queues that it is routed to, "
+                      "until you press Ctrl-C. The messages are not changed. At high rates it "
+                      "shows samples. With `--formatter json`, each line is a JSON object that "
+                      "also has the properties. The default exchange is called `amq.default`.",
+       .example = "tail events --rule 'body.total > 100'",
+       .options = {{"rule", "RULE", "Show only the messages that match this content rule."},
+                   {"count", "NUMBER", "Stop after this many messages."}},
+       .run = run_tail},
       {.usage = "move QUEUE TO_QUEUE",
        .summary = "Move ready messages to another queue",
        .description =

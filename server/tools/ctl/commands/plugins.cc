@@ -15,7 +15,7 @@
 #include "server/tools/ctl/commands/groups.h"
 #include "server/tools/ctl/table.h"
 
-// The commands of rabbitmq-plugins. The plugins of MQTT and STOMP are switched in the file
+// The commands of rabbitmq-plugins. MQTT, STOMP and the event exchange are switched in the file
 // enabled_plugins, and the other built-in plugins are always enabled. So no command needs a broker.
 
 namespace leveret::ctl {
@@ -28,7 +28,7 @@ config::EnabledPlugins read_plugin_list() {
   return config::read_enabled_plugins(config::usual_rabbitmq_conf());
 }
 
-// Returns the built-in plugins, and those of the protocols if `with_disabled` or if enabled.
+// Returns the built-in plugins, and the optional ones if `with_disabled` or if enabled.
 std::vector<std::string_view> known_plugins(const config::EnabledPlugins& list,
                                             bool with_disabled) {
   std::vector<std::string_view> all(config::kBuiltInPlugins.begin(), config::kBuiltInPlugins.end());
@@ -36,13 +36,15 @@ std::vector<std::string_view> known_plugins(const config::EnabledPlugins& list,
     if (!kind.plugin.empty() && (with_disabled || list.enables(kind.plugin)))
       all.push_back(kind.plugin);
   }
+  if (with_disabled || list.enables(config::kEventExchangePlugin))
+    all.push_back(config::kEventExchangePlugin);
   std::sort(all.begin(), all.end());
   return all;
 }
 
 void require_known_plugins(const Invocation& call, int exit_code) {
   for (const std::string& name : std::span(call.words).subspan(1)) {
-    if (has_word(config::kBuiltInPlugins, name) || config::is_protocol_plugin(name)) continue;
+    if (has_word(config::kBuiltInPlugins, name) || config::is_optional_plugin(name)) continue;
     throw Failure(exit_code,
                   "{:plugins_not_found, [:" + name + "]}\nThis plugin is not built into Leveret.");
   }
@@ -54,7 +56,7 @@ void print_enabled_plugins(const Invocation& call) {
               fmt::join(known_plugins(read_plugin_list(), /*with_disabled=*/false), "\n  "));
 }
 
-// Writes `names` to the file if that turns a protocol on or off.
+// Writes `names` to the file if that turns a plugin on or off.
 void change_plugin_list(const Invocation& call, const config::EnabledPlugins& before,
                         const std::vector<std::string>& names) {
   const config::EnabledPlugins after{before.source, names};
@@ -62,8 +64,9 @@ void change_plugin_list(const Invocation& call, const config::EnabledPlugins& be
   if (before.source == config::EnabledPlugins::kVariable)
     throw Failure(EX_SOFTWARE, before.source + " is set and replaces the file. Change it instead.");
   if (call.has("online")) {
-    throw Failure(EX_SOFTWARE,
-                  "Leveret opens its ports only when it starts. Use --offline, then restart it.");
+    throw Failure(
+        EX_SOFTWARE,
+        "Leveret reads the list of plugins only when it starts. Use --offline, then restart it.");
   }
   std::error_code ignored;
   std::filesystem::create_directories(std::filesystem::path(before.source).parent_path(), ignored);
@@ -79,7 +82,8 @@ void change_plugin_list(const Invocation& call, const config::EnabledPlugins& be
   if (!call.has("offline")) {
     print_err(
         "{} is changed. Restart the broker to apply it. The broker reads this file in a container, "
-        "or with a rabbitmq.conf; otherwise, use `listeners` in leveret.yaml.\n",
+        "or with a rabbitmq.conf; otherwise, use `listeners` or `event_exchange` in "
+        "leveret.yaml.\n",
         before.source);
   }
 }
@@ -94,7 +98,7 @@ void enable_plugins(const Invocation& call) {
   require_known_plugins(call, EX_SOFTWARE);
   const config::EnabledPlugins before = read_plugin_list();
   std::vector<std::string> names = listed_plugins(before);
-  if (call.words[0] == "set") std::erase_if(names, config::is_protocol_plugin);
+  if (call.words[0] == "set") std::erase_if(names, config::is_optional_plugin);
   for (const std::string& name : std::span(call.words).subspan(1)) {
     if (!has_word(names, name)) names.push_back(name);
   }
@@ -106,7 +110,7 @@ void check_plugins_enabled(const Invocation& call) {
   require_known_plugins(call, EX_UNAVAILABLE);
   const config::EnabledPlugins list = read_plugin_list();
   for (const std::string& name : call.words) {
-    if (config::is_protocol_plugin(name) && !list.enables(name))
+    if (config::is_optional_plugin(name) && !list.enables(name))
       throw Failure(EX_UNAVAILABLE, "Plugin " + name + " is not enabled in " + list.source + ".");
   }
   print_enabled_plugins(call);
@@ -121,7 +125,7 @@ void list_plugins(const Invocation& call) {
   const config::EnabledPlugins list = read_plugin_list();
   for (const std::string_view name : known_plugins(list, !enabled_only)) {
     if (part != call.words.end() && name.find(*part) == name.npos) continue;
-    const char* mark = config::is_protocol_plugin(name) && !list.enables(name) ? "[  ] " : "[E*] ";
+    const char* mark = config::is_optional_plugin(name) && !list.enables(name) ? "[  ] " : "[E*] ";
     print_out("{}{}{}\n", names_only ? "" : mark, name, names_only ? "" : " " LEVERET_VERSION);
   }
 }
@@ -139,12 +143,12 @@ void disable_plugins(const Invocation& call) {
   // As in RabbitMQ, a plugin that depends on a disabled one is disabled too.
   std::erase_if(names, [&call](const std::string& name) {
     const std::string_view required = config::plugin_required_by(name);
-    return (config::is_protocol_plugin(name) && has_word(call.words, name)) ||
+    return (config::is_optional_plugin(name) && has_word(call.words, name)) ||
            (!required.empty() && has_word(call.words, required));
   });
   change_plugin_list(call, before, names);
   for (const std::string& name : call.words) {
-    if (config::is_protocol_plugin(name) && has_word(names, "ALL"))
+    if (config::is_optional_plugin(name) && has_word(names, "ALL"))
       throw Failure(EX_SOFTWARE, name + " stays enabled, because " + before.source + " lists ALL.");
   }
 }
@@ -161,16 +165,18 @@ CommandGroup plugin_commands() {
                    {"enabled", "", "List only the enabled plugins."}},
        .run = list_plugins},
       {.usage = "enable PLUGIN [PLUGIN...]",
-       .summary = "Enable MQTT or STOMP for the next start",
-       .description = "The plugins of MQTT and STOMP are added to the file enabled_plugins. The "
+       .summary = "Enable a plugin for the next start",
+       .description = "The plugins of MQTT, STOMP and the event exchange are added to the file "
+                      "enabled_plugins. The "
                       "other built-in plugins are always enabled. Any other plugin makes the "
                       "command fail with exit code 70.",
        .example = "enable --offline rabbitmq_mqtt",
        .options = {kOfflineOption, kOnlineOption},
        .run = enable_plugins},
       {.usage = "set [PLUGIN...]",
-       .summary = "Enable only these protocol plugins",
-       .description = "The plugins of MQTT and STOMP that are not named are disabled.",
+       .summary = "Enable only these optional plugins",
+       .description =
+           "The plugins of MQTT, STOMP and the event exchange that are not named are disabled.",
        .example = "set --offline rabbitmq_stomp",
        .options = {kOfflineOption, kOnlineOption},
        .run = enable_plugins},
@@ -180,8 +186,9 @@ CommandGroup plugin_commands() {
        .example = "is_enabled rabbitmq_shovel",
        .run = check_plugins_enabled},
       {.usage = "disable PLUGIN [PLUGIN...]",
-       .summary = "Disable MQTT or STOMP for the next start",
-       .description = "Any other built-in plugin stays enabled, and the command prints a warning.",
+       .summary = "Disable a plugin for the next start",
+       .description = "This applies to MQTT, STOMP and the event exchange. Any other built-in "
+                      "plugin stays enabled, and the command prints a warning.",
        .example = "disable --offline rabbitmq_mqtt",
        .options = {kOfflineOption, kOnlineOption},
        .run = disable_plugins},

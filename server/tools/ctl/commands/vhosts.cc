@@ -28,6 +28,14 @@ void put_vhost(const Invocation& call) {
   });
 }
 
+void switch_tracing(const Invocation& call) {
+  const bool on = call.words[0] == "trace_on";
+  // The PUT alone would create a vhost whose name has a typo.
+  call.get("vhosts/{v}?disable_stats=true");
+  put_json(call, "vhosts/{v}", [on](JsonWriter& out) { out.field("tracing", on); });
+  call.announce(on ? "Trace enabled for vhost {v}" : "Trace disabled for vhost {v}");
+}
+
 void delete_vhost(const Invocation& call) {
   if (needs_confirmation(call)) {
     const JsonFields vhost = call.get("vhosts/{1}?columns=messages", EX_DATAERR);
@@ -81,6 +89,20 @@ CommandGroup vhost_commands() {
        .options = {kYesOption},
        .announcement = R"(Deleting vhost "{1}")",
        .run = delete_vhost},
+      {.usage = "trace_on",
+       .summary = "Turn tracing on in a vhost",
+       .description =
+           "The broker copies every publish and delivery to the exchange `amq.rabbitmq.trace`. "
+           "This lowers the throughput. For a quick look, use `tail`.",
+       .example = "trace_on -p shop",
+       .announcement = R"(Starting tracing for vhost "{v}")",
+       .run = switch_tracing},
+      {.usage = "trace_off",
+       .summary = "Turn tracing off in a vhost",
+       .description = "Trace messages that are already in queues stay there.",
+       .example = "trace_off -p shop",
+       .announcement = R"(Stopping tracing for vhost "{v}")",
+       .run = switch_tracing},
       {.usage = "list_vhost_limits",
        .summary = "List the limits of a vhost",
        .description =

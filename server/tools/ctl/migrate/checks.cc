@@ -252,7 +252,7 @@ class Inspection {
     std::set<std::string> others;
     for (const std::string& plugin : plugins_of(old_)) {
       if (has_word(kCoveredPlugins, plugin) || old_.is_leveret()) continue;
-      if (!config::is_protocol_plugin(plugin)) {
+      if (!config::is_optional_plugin(plugin)) {
         others.insert(plugin);
       } else if (!plugins_of(new_).contains(plugin)) {
         findings_.notes.push_back(fmt::format(

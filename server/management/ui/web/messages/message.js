@@ -121,7 +121,7 @@ export function messageDetails(message, actions = '') {
       'message.properties',
       pairs([
         [t('exchange'), exchangeName(message.exchange)],
-        [t('redelivered'), yesOrNo(message.redelivered)],
+        [t('redelivered'), message.redelivered !== undefined && yesOrNo(message.redelivered)],
         [
           t('message.position'),
           message.position !== undefined && !('x-stream-offset' in headers) && sayCount(message.position + 1),

@@ -2,9 +2,11 @@ import { addressOf, goTo, param } from '../core/address.js';
 import { at, read } from '../core/api.js';
 import { h } from '../core/dom.js';
 import { live } from '../core/live.js';
+import { hasTag } from '../core/session.js';
 import { t } from '../core/words.js';
 import { exchangeFindings } from '../findings/exchange.js';
 import { routeTester } from '../messages/route-tester.js';
+import { liveMessages } from '../messages/tail.js';
 import { bindingList } from '../parts/bindings.js';
 import { badge, badges, exchangeName, facts, heading, linkButton, tabs, vhostNote, withIcon } from '../parts/blocks.js';
 import { exchangeChart } from '../parts/chart.js';
@@ -66,9 +68,11 @@ export default async function () {
     bindingList(`${path}/bindings/source`, exchange.may_read && name !== '' && { vhost, source: name });
   /** @type {Parameters<typeof tabs>[0]} */
   const firstTabs = router ? router.ownTabs : [['bindings', 'bindings', bindings]];
+  const mayTail = exchange.may_read && (name !== '' || hasTag('administrator'));
   const sections = tabs([
     ...firstTabs,
     ['sources', 'exchange.sources', () => bindingList(`${path}/bindings/destination`, false)],
+    mayTail && ['live', 'tail.title', () => liveMessages(vhost, path)],
     ['route', 'exchange.route', () => routeTester({ vhost, exchange: name })],
     ['settings', 'settings', () => settings(exchange, path)],
   ]);

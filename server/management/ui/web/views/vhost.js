@@ -1,12 +1,22 @@
 import { addressOf, goTo, param } from '../core/address.js';
-import { at, read } from '../core/api.js';
+import { at, read, request } from '../core/api.js';
 import { hasTag, loadSession } from '../core/session.js';
-import { t } from '../core/words.js';
+import { t, yesOrNo } from '../core/words.js';
 import { badge, button, facts, fileNote, heading, panel, tabs } from '../parts/blocks.js';
 import { flowChart } from '../parts/chart.js';
-import { deleteButton } from '../parts/forms.js';
+import { agreed, deleteButton } from '../parts/forms.js';
 import { limitList, permissionTabs } from '../parts/permissions.js';
 import { editVhost } from '../parts/vhost-form.js';
+
+/** @param {Vhost} vhost */
+function tracingButton({ name, tracing }) {
+  const label = t(tracing ? 'vhost.trace_off' : 'vhost.trace_on');
+  return button(label, async () => {
+    if (!tracing && !(await agreed(t('vhost.trace_question', { name }), label))) return;
+    await request('PUT', at`vhosts/${name}`, { tracing: !tracing });
+    goTo(addressOf('vhost', { name }));
+  });
+}
 
 export default async function () {
   const name = param('name');
@@ -26,6 +36,7 @@ export default async function () {
   return [
     heading(
       name,
+      tracingButton(vhost),
       fileNote(vhost) || [
         button(t('vhost.edit'), () => editVhost(vhost)),
         vhost.protected_from_deletion
@@ -38,6 +49,7 @@ export default async function () {
         ['description', vhost.description],
         ['tags', vhost.tags.join(', ')],
         ['vhost.type', vhost.default_queue_type.replace('undefined', 'classic')],
+        ['vhost.tracing', yesOrNo(vhost.tracing)],
       ]),
     ),
     flowChart(path),
