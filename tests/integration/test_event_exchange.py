@@ -89,7 +89,7 @@ def test_the_exchange_is_protected_and_keeps_its_bindings_across_a_crash(start_d
     channel = connect(api.daemon.address).channel()
     assert [channel.get_soon(queue).routing_key for queue in ("filed", "imported")] == ["vhost.created"] * 2
     channel.publish(EVENTS, "vhost.created")
-    channel.closed_with(403)
+    channel.closed_with(403, method="basic.publish")
     assert api.send("GET", f"exchanges/shop/{EVENTS}")[0] == 404
     blind = api.add_user("ann", "management", EVERYTHING | {"read": "^filed$"})
     assert blind.send("POST", f"bindings/%2F/e/{EVENTS}/q/filed", {"routing_key": "#"})[0] == 401

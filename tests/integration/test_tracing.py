@@ -84,13 +84,13 @@ def test_mqtt_stomp_and_http_are_traced(traced):
         stomp.subscribe("/amq/queue/q")
         message = {"routing_key": "k", "properties": {}, "payload": "gone", "payload_encoding": "string"}
         for channel, publish in (
-                (0, lambda: mqtt.publish("k", b"gone")),
+                (1, lambda: mqtt.publish("k", b"gone")),
                 (0, lambda: mqtt_wire.Client(address, "dying", will=("k", {})).close()),
                 (1, lambda: stomp.publish("/topic/k", "gone")),
                 (0, lambda: traced.api("POST", "exchanges/%2F/amq.topic/publish", message))):
             publish()
             assert {key: it["channel"] for key, it in traced.take(3, b"gone").items()} == {
-                "publish.amq.topic": channel, "deliver.q": 1, "deliver.mqtt-subscription-lampqos1": 0}
+                "publish.amq.topic": channel, "deliver.q": 1, "deliver.mqtt-subscription-lampqos1": 1}
 
 
 def test_a_dead_lettered_trace_message_starts_no_loop(traced):

@@ -23,7 +23,8 @@ Reason reason_for(const protocol::AmqpError& error) {
   }
 }
 
-Inbound::Inbound(MqttConnection& connection) : connection_(connection), incoming_(connection) {}
+Inbound::Inbound(MqttConnection& connection)
+    : connection_(connection), incoming_(connection, connection.address().channel.value) {}
 
 bool Inbound::on_publish(wire::Publish publish) {
   if (!resolve_alias(&publish) || must_wait(publish)) return false;

@@ -33,7 +33,7 @@ void switch_tracing(const Invocation& call) {
   // The PUT alone would create a vhost whose name has a typo.
   call.get("vhosts/{v}?disable_stats=true");
   put_json(call, "vhosts/{v}", [on](JsonWriter& out) { out.field("tracing", on); });
-  call.announce(on ? "Trace enabled for vhost {v}" : "Trace disabled for vhost {v}");
+  report_success(call, on ? "Trace enabled for vhost {v}" : "Trace disabled for vhost {v}");
 }
 
 void delete_vhost(const Invocation& call) {

@@ -21,7 +21,7 @@ function sampleRow(vhost, sample) {
   return h(
     'li',
     {},
-    aside(new Date(sample.time_ms).toLocaleTimeString(t('number.locale'))),
+    aside(new Date(sample.time_ms).toLocaleTimeString(t('number.locale'), { hourCycle: 'h23' })),
     messageDetails(sample),
     badges(
       queues.length > 0 && aside(t('tail.to')),
