@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <utility>
@@ -36,6 +37,12 @@ class Paging {
   // and its publisher is not to be read while writes_backlog(). Other publishers are not affected.
   bool note_unconsumed(const QueueHost& host);
   bool writes_backlog() const { return writes_backlog_; }
+  // Whether there is room for a message that the broker can do without, such as a trace message.
+  bool has_spare_room(std::uint64_t bytes) const {
+    const auto alive =
+        static_cast<std::uint64_t>(std::max<std::int64_t>(queue::Message::bytes_alive(), 0));
+    return !alarm_ && alive + bytes < plan_.watermark / 4 * 3;
+  }
   // For QueueOptions.
   const bool* thrifty() const { return &thrifty_; }
   const queue::PageSizes& page_sizes() const { return plan_.pages; }
