@@ -77,8 +77,13 @@ std::shared_ptr<const Rights> VhostAccess::for_client(std::string_view client_id
   const auto compile = [id = quote(client_id)](const std::string& pattern) {
     return compile_or_nothing(replace_variable(pattern, kClientIdVariable, id));
   };
-  for (const TopicPermissionDefinition& topic : per_client_)
-    copy->topics_[topic.exchange] = {compile(topic.write), compile(topic.read)};
+  // A read pattern is applied to binding keys, in which such an id would stand for all clients.
+  const bool has_wildcard = client_id.find_first_of("*+#") != std::string_view::npos;
+  for (const TopicPermissionDefinition& topic : per_client_) {
+    const bool is_unsafe = has_wildcard && topic.read.find(kClientIdVariable) != std::string::npos;
+    copy->topics_[topic.exchange] = {compile(topic.write),
+                                     is_unsafe ? Pattern() : compile(topic.read)};
+  }
   return copy;
 }
 

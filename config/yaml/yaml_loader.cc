@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "config/model/exchange_types.h"
 #include "config/rabbitmq/rabbitmq_conf.h"
 #include "config/rabbitmq/rabbitmq_definitions.h"
 #include "config/yaml/definition_warnings.h"
@@ -148,6 +149,20 @@ void note_cluster(const YamlFields& top, Configuration* result) {
   }
 }
 
+// An exchange that the file does not know is checked when a client connects.
+void check_mqtt_exchange(const YamlValue& section, const Configuration& loaded) {
+  const MqttSettings& mqtt = loaded.settings.mqtt;
+  const auto check = [&](std::string_view name, std::string_view type) {
+    if (name != mqtt.exchange || type == "topic" || type == "x-mqtt-topic") return;
+    section.fail("names the exchange '" + mqtt.exchange + "' of type " + std::string(type) +
+                 "; expected mqtt.exchange to be of type topic or x-mqtt-topic");
+  };
+  for (const PredeclaredExchange& known : kPredeclaredExchanges) check(known.name, known.type);
+  for (const ExchangeDefinition& defined : loaded.definitions.exchanges) {
+    if (defined.vhost == mqtt.vhost) check(defined.name, defined.type);
+  }
+}
+
 // A slip in a template may stand in thousands of places.
 void shorten(std::vector<std::string>* notices) {
   constexpr std::size_t kNoticesMax = 1000;
@@ -172,6 +187,7 @@ Configuration load_yaml(const std::string& text, const std::string& name) {
   result.from_rabbitmq_conf = conf.has_value();
   DefinitionSources sources;
   result.definitions = read_definitions(top, &result.notices, &sources);
+  if (const auto section = top.find("mqtt")) check_mqtt_exchange(*section, result);
   warn_about_definitions(top, sources, &result);
   result.users_configured = top.find("users").has_value();
   // A list with only other protocols keeps the default AMQP listener.

@@ -349,6 +349,8 @@ Fault decode_subscribe(const Frame& frame, Version version, std::size_t entries_
     if (const Fault fault = subscribes ? read_options(reader, version, &entry) : Fault())
       return fault;
     if (reader.failed()) return kUnreadable;
+    if (const auto shared = split_shared(entry.filter); shared && shared->group.empty())
+      return {Reason::kMalformedPacket, "the group name in $share/GROUP/FILTER is empty"};
     if (!is_valid_filter(entry.filter))
       return {Reason::kMalformedPacket, "a topic filter is empty or has a misplaced wildcard"};
     out->entries.push_back(entry);

@@ -57,6 +57,12 @@ class Broker:
         self.allow_topics(name, write, read)
         return name, "s3cret"
 
+    def collect_dead_letters(self, name):
+        """Sends the dead letters of the MQTT queues that have `name` in theirs to the queue `name`."""
+        self.api("PUT", f"queues/%2F/{name}", {})
+        definition = {"dead-letter-exchange": "", "dead-letter-routing-key": name}
+        self.api("PUT", f"policies/%2F/{name}", {"pattern": f"^mqtt-.*{name}", "definition": definition})
+
     def close_clients(self):
         while self.clients:
             self.clients.pop().close()
@@ -369,3 +375,66 @@ def test_retained_messages_wait_for_room_in_the_session(mqtt):
 
 def test_a_silent_client_is_told_that_its_keep_alive_has_passed(mqtt):
     mqtt.client(keep_alive=1).expect_end(0x8D)
+
+
+def test_a_client_id_is_no_wildcard_in_a_topic_permission(mqtt, own):
+    for running, exchange in ((mqtt, "amq.topic"), (own, "devices")):
+        login = running.user("wild")
+        running.api("PUT", "topic-permissions/%2F/wild",
+                    {"exchange": exchange, "write": "", "read": "^commands[./]{client_id}([./]|$)"})
+        running.client("d1", login=login).subscribe("commands/d1/#")
+        for client_id, levels in (("*", "+/#"), ("+", "+/#"), ("#", "#"), ("a.*", "a/+"), ("a/+", "a/+")):
+            running.client(client_id, login=login).subscribe("commands/" + levels, code=0x87)
+
+
+@pytest.mark.parametrize("qos", [1, 2])
+@pytest.mark.parametrize("is_shared", [False, True])
+def test_a_cc_key_becomes_the_topic_and_a_bcc_message_is_dead_lettered(mqtt, connect, is_shared, qos):
+    name = f"copies{is_shared}{qos}"
+    mqtt.collect_dead_letters(name)
+    subscriber = mqtt.client(name, keep=True).subscribe(f"$share/g/{name}/#" if is_shared else f"{name}/#", qos)
+    channel = connect(mqtt.daemon.address).channel()
+    for header in ("BCC", "CC"):
+        headers = {header: ["other", f"{name}.a", f"{name}.b"], "x-mqtt-publish-qos": 2}
+        channel.publish("amq.topic", "elsewhere", header, delivery_mode=2, headers=headers)
+    assert subscriber.receive()[:3] == (f"{name}/a", b"CC", qos)
+    assert channel.get_soon(name).body == b"BCC"
+
+
+@pytest.mark.parametrize("qos", [0, 1, 2])
+def test_a_message_that_is_too_large_goes_to_another_member_or_is_dead_lettered(mqtt, connect, qos):
+    name, payloads = f"large{qos}", {b"%d" % number * 90 for number in range(4)}
+    mqtt.collect_dead_letters(name)
+    mqtt.client(name, keep=True, packet_max=80).subscribe(f"$share/g/{name}", qos).subscribe(f"{name}/own", qos)
+    publisher, roomy = mqtt.client(), mqtt.client().subscribe(f"$share/g/{name}", qos)
+    for payload in payloads:
+        publisher.publish(name, payload, qos)
+    assert {roomy.receive().payload for _ in payloads} == payloads
+    roomy.disconnect()
+    mqtt.client(packet_max=80).subscribe(f"$share/g/{name}", qos)
+    channel = connect(mqtt.daemon.address).channel()
+    for topic in (name, f"{name}/own"):
+        publisher.publish(topic, topic.encode() * 20, qos)
+        assert channel.get_soon(name).body == topic.encode() * 20
+
+
+def test_connect_is_refused_if_the_exchange_has_no_topics(own):
+    own.api("PUT", "vhosts/other")
+    own.api("PUT", "permissions/other/guest", {"configure": ".*", "write": ".*", "read": ".*"})
+    own.api("PUT", "exchanges/other/devices", {"type": "direct"})
+    own.client(login=("other:guest", "guest"), code=0x88)
+    own.daemon.wait_log("'devices' in vhost 'other' is of type direct")
+
+
+def test_no_local_applies_to_retained_messages(mqtt):
+    client = mqtt.client().subscribe("local/a", 0x05)
+    client.publish("local/a", retain=True)
+    mqtt.client().publish("local/b", retain=True)
+    assert client.subscribe("local/+", 0x05).receive().topic == "local/b"
+    assert client.subscribe("local/a").receive().topic == "local/a"
+
+
+def test_an_empty_group_name_is_given_as_the_reason(mqtt):
+    client = mqtt.client()
+    client.send(SUBSCRIBE, b"\0\1\0" + sized("$share//a") + b"\0", 2)
+    assert b"group name" in client.expect(DISCONNECT).rest

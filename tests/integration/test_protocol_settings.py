@@ -27,6 +27,8 @@ def own_loopback_address():
     ("listeners: [{protocol: stomp, port: 5672}]", 1, "the default AMQP listener"),
     ("listeners: [{protocol: mqtt, tls: true}]", 1, "expected a section `tls`"),
     ("management: {listeners: [{websocket: true}]}", 1, "unknown key 'websocket'"),
+    ("mqtt: {exchange: amq.direct}", 1, "'amq.direct' of type direct"),
+    ("mqtt: {exchange: all}\nexchanges: [{name: all, type: fanout}]", 1, "of type topic or x-mqtt-topic"),
     ("mqtt: {prefetch: 0}", 1, "from 1 to 65535"),
     ("mqtt: {session_expiry_max: 1500ms}", 1, "whole seconds"),
     ("mqtt: {anonymous: {user: sensor}}", 1, "password"),

@@ -127,6 +127,13 @@ void ConnectSteps::check_access() {
                                         "mqtt.exchange",
                                         options.exchange, terms_.vhost));
   }
+  if (!exchange::has_topics(info->type)) {
+    return connection_.fail(
+        Reason::kServerUnavailable,
+        fmt::format("exchange '{}' in vhost '{}' is of type {}; mqtt.exchange must be of type "
+                    "topic or x-mqtt-topic",
+                    options.exchange, terms_.vhost, exchange::exchange_type_name(info->type)));
+  }
   const TopicStyle style(info->type != exchange::ExchangeType::kMqttTopic);
   connection_.agreed_.style = style;
   if (const auto& will = packet_.will) {

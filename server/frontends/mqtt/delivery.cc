@@ -2,7 +2,10 @@
 
 #include <algorithm>
 
+#include "exchange/extra_keys.h"
+#include "protocol/limits.h"
 #include "protocol/mqtt/topics.h"
+#include "protocol/properties.h"
 #include "server/frontends/mqtt/mqtt_connection.h"
 
 namespace leveret::server::mqtt {
@@ -31,20 +34,20 @@ void add_terms(const Subscription& subscription, const Envelope& envelope, Deliv
 }
 
 Match match_shared(MqttConnection& connection, const Envelope& envelope, Delivery* delivery) {
-  const std::string_view key = delivery->message->routing_key();
+  const std::string_view key = delivery->key;
   Subscription& subscription = *connection.subscriptions().find_shared(delivery->group);
-  if (wire::hides_topic(subscription.levels, key) ||
-      (delivery->message->exchange() == connection.options().exchange &&
-       !wire::levels_match(subscription.levels, key, connection.agreed().style.separator()))) {
-    return Match::kUnwanted;
+  if (delivery->message->exchange() == connection.options().exchange &&
+      !wire::levels_match(subscription.levels, key, connection.agreed().style.separator())) {
+    return Match::kUnmatched;
   }
+  if (wire::hides_topic(subscription.levels, key)) return Match::kUnwanted;
   if (!is_still_allowed(connection, subscription)) return Match::kForbidden;
   add_terms(subscription, envelope, delivery);
   return if_topic_is_readable(connection, key);
 }
 
 Match match_own(MqttConnection& connection, const Envelope& envelope, Delivery* delivery) {
-  const std::string_view key = delivery->message->routing_key();
+  const std::string_view key = delivery->key;
   const char separator = connection.agreed().style.separator();
   bool is_wanted = false;
   bool is_excluded = false;
@@ -64,27 +67,51 @@ Match match_own(MqttConnection& connection, const Envelope& envelope, Delivery* 
   }
   if (is_wanted) return Match::kWanted;
   if (is_forbidden) return Match::kForbidden;
-  // Without a subscription, two kinds of message are sent: one whose delivery may have begun before
-  // UNSUBSCRIBE, and one that an application has published to another exchange.
-  const bool may_have_begun = delivery->redelivered && envelope.qos > 0;
-  if (is_excluded ||
-      (!may_have_begun && delivery->message->exchange() == connection.options().exchange)) {
-    return Match::kUnwanted;
+  return is_excluded ? Match::kUnwanted : Match::kUnmatched;
+}
+
+Match match_key(MqttConnection& connection, const Envelope& envelope, Delivery* delivery) {
+  if (!is_topic_key(delivery->key)) return Match::kUnmatched;
+  return delivery->group != 0 ? match_shared(connection, envelope, delivery)
+                              : match_own(connection, envelope, delivery);
+}
+
+// Tries the keys of the header CC. Those of BCC are not stored with the message.
+Match match_cc_keys(MqttConnection& connection, const Envelope& envelope, Match so_far,
+                    Delivery* delivery) {
+  // Each key is compared with every subscription.
+  constexpr int kCcKeysMax = 100;
+  protocol::BasicProperties properties;
+  protocol::parse_properties(delivery->message->properties(), &properties);
+  const auto header = properties.headers.value_or(protocol::FieldTable()).find(exchange::kCc);
+  const auto keys = header.value_or(protocol::FieldValue()).array();
+  if (!keys) return so_far;
+  int tried = 0;
+  for (const protocol::FieldValue& key : *keys) {
+    if (++tried > kCcKeysMax) break;
+    delivery->key = key.string().value_or("");
+    delivery->subscription_ids.clear();
+    const Match match = match_key(connection, envelope, delivery);
+    if (match == Match::kWanted) return match;
+    if (match == Match::kForbidden || so_far == Match::kUnmatched) so_far = match;
   }
-  delivery->qos = std::min<std::uint8_t>(envelope.qos, 1);
-  return if_topic_is_readable(connection, key);
+  delivery->key = delivery->message->routing_key();
+  return so_far;
 }
 
 }  // namespace
+
+bool is_topic_key(std::string_view key) {
+  return key.size() <= protocol::kShortStringMax && wire::is_valid_topic(key) &&
+         wire::is_valid_string(key);
+}
 
 Match match_delivery(MqttConnection& connection, Delivery* delivery) {
   const queue::Message& message = *delivery->message;
   delivery->qos = 0;
   delivery->retain = false;
   delivery->subscription_ids.clear();
-  // An AMQP client may have used a routing key that is no topic.
-  if (!wire::is_valid_topic(message.routing_key()) || !wire::is_valid_string(message.routing_key()))
-    return Match::kUnwanted;
+  delivery->key = message.routing_key();
   if (const std::optional<Address> address = address_of(message)) {
     delivery->qos = address->qos;
     delivery->retain = address->retain;
@@ -93,11 +120,22 @@ Match match_delivery(MqttConnection& connection, Delivery* delivery) {
     return if_topic_is_readable(connection, message.routing_key());
   }
   const Envelope envelope = envelope_of(message);
-  if (delivery->group != 0) return match_shared(connection, envelope, delivery);
-  const Match match = match_own(connection, envelope, delivery);
+  const bool is_from_mqtt_exchange = message.exchange() == connection.options().exchange;
+  Match match = match_key(connection, envelope, delivery);
+  if (match != Match::kWanted && is_from_mqtt_exchange)
+    match = match_cc_keys(connection, envelope, match, delivery);
+  if (delivery->group != 0) return match;
+  // Without a subscription, two kinds of message are sent: one whose delivery may have begun before
+  // UNSUBSCRIBE, and one that an application has published to another exchange.
+  const bool may_have_begun = delivery->redelivered && envelope.qos > 0;
+  if (match == Match::kUnmatched && (may_have_begun || !is_from_mqtt_exchange) &&
+      is_topic_key(delivery->key)) {
+    delivery->qos = std::min<std::uint8_t>(envelope.qos, 1);
+    match = if_topic_is_readable(connection, delivery->key);
+  }
   RetainedFeed* feed = connection.subscriptions().retained_feed();
   if (feed != nullptr && envelope.retain && match == Match::kWanted)
-    feed->note_newer(message.routing_key());
+    feed->note_newer(delivery->key);
   return match;
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 #include <vector>
 
 #include "queue/message.h"
@@ -24,6 +25,7 @@ struct Delivery {
   bool is_stored = false;
 
   // Set by match_delivery().
+  std::string_view key = {};  // gives the topic: the routing key or a CC key; a view into `message`
   std::uint8_t qos = 0;
   bool retain = false;
   std::vector<std::uint32_t> subscription_ids = {};
@@ -36,9 +38,13 @@ struct Delivery {
 
 enum class Match : std::uint8_t {
   kWanted,
-  kUnwanted,   // for example because of No Local, or after UNSUBSCRIBE
+  kUnwanted,   // because of No Local, or because a wildcard hides a topic with $
+  kUnmatched,  // by any subscription, for example after UNSUBSCRIBE or with BCC
   kForbidden,  // by the user's permissions
 };
+
+// False: an AMQP client has used a key that MQTT cannot send as a topic.
+bool is_topic_key(std::string_view key);
 
 // Compares the message with the client's subscriptions. The exchange has routed it by one of them,
 // but knows nothing of their options. May throw PermissionUnknown.

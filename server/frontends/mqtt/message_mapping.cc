@@ -244,11 +244,12 @@ void append_mqtt_properties(const queue::Message& message, TopicStyle style, std
   append_user_properties(headers, list);
 }
 
-queue::MessageRef addressed_copy(const queue::Message& message, const Address& address,
-                                 std::int64_t expiration_ms) {
+queue::MessageRef addressed_copy(const queue::Message& message, std::string_view routing_key,
+                                 const Address& address, std::int64_t expiration_ms) {
   const std::string name = std::string(kAddressPrefix) + std::to_string(address.qos) +
                            (address.retain ? "r" : "-") + std::to_string(address.subscription_id);
-  return queue::rebuilt(message, {.exchange = name, .expiration_ms = expiration_ms});
+  return queue::rebuilt(
+      message, {.exchange = name, .routing_key = routing_key, .expiration_ms = expiration_ms});
 }
 
 std::optional<Address> address_of(const queue::Message& message) {

@@ -65,8 +65,8 @@ struct Address {
   std::uint32_t subscription_id = 0;
 };
 // `expiration_ms`: -1 if the copy does not expire.
-queue::MessageRef addressed_copy(const queue::Message& message, const Address& address,
-                                 std::int64_t expiration_ms);
+queue::MessageRef addressed_copy(const queue::Message& message, std::string_view routing_key,
+                                 const Address& address, std::int64_t expiration_ms);
 // Empty: the message is no such copy.
 std::optional<Address> address_of(const queue::Message& message);
 

@@ -89,21 +89,23 @@ bool Outbound::admit(Delivery& delivery, bool may_publish) {
   }
   // An exchange that has begun is completed, whatever has become of its subscription.
   if (!is_shared && !reserved_.empty() && reserved_.contains(delivery.seq) &&
-      match != Match::kForbidden) {
+      match != Match::kForbidden && is_topic_key(delivery.key)) {
     match = Match::kWanted;
     delivery.qos = 2;
   }
-  if (match == Match::kWanted) {
+  const bool is_for_other_members =
+      is_shared && (match == Match::kForbidden ||
+                    (match == Match::kWanted && !writer_.fits(connection_, delivery)));
+  if (match == Match::kWanted && !is_for_other_members) {
     if (delivery.no_ack) delivery.qos = 0;
     return delivery.qos == 0 || take_packet_id(delivery, may_publish);
   }
-  if (match == Match::kForbidden && is_shared) {
+  if (is_for_other_members) {
     pass_on(delivery, /*may_drop=*/true);
   } else if (!delivery.no_ack) {
     // A rejected message goes to the dead-letter exchange, if a policy sets one.
-    match == Match::kForbidden
-        ? settle_soon(SettleMail::Kind::kReject, delivery.queue, delivery.seq)
-        : acknowledge(delivery.queue, delivery.seq);
+    match != Match::kUnwanted ? settle_soon(SettleMail::Kind::kReject, delivery.queue, delivery.seq)
+                              : acknowledge(delivery.queue, delivery.seq);
   }
   return delivery.is_settled = true;
 }
@@ -167,7 +169,6 @@ void Outbound::await_permission(const PermissionUnknown& unknown) {
 
 void Outbound::send(const Delivery& delivery) {
   if (delivery.is_settled) return;
-  // MQTT has the server drop a message that is too large, as if it had been delivered.
   const bool is_written = writer_.write(connection_, delivery);
   if (is_written) {
     ++(delivery.qos == 0 ? sent_without_ack_ : sent_with_ack_);
@@ -178,7 +179,9 @@ void Outbound::send(const Delivery& delivery) {
                               delivery.qos == 1 ? Step::kAwaitsPuback : Step::kAwaitsPubrec);
   }
   if (delivery.qos > 0) finish(delivery.packet_id);
-  if (!delivery.no_ack) acknowledge(delivery.queue, delivery.seq);
+  if (delivery.no_ack) return;
+  is_written ? acknowledge(delivery.queue, delivery.seq)
+             : settle_soon(SettleMail::Kind::kReject, delivery.queue, delivery.seq);
 }
 
 // From the client.

@@ -30,8 +30,8 @@ void Outbound::move_to_session(const Delivery& delivery) {
     return settle_soon(SettleMail::Kind::kUndeliver, delivery.queue, delivery.seq);
   const std::uint32_t id =
       delivery.subscription_ids.empty() ? 0 : delivery.subscription_ids.front();
-  const queue::MessageRef copy = addressed_copy(*delivery.message, {2, delivery.retain, id},
-                                                delivery.message->expiration_ms());
+  const queue::MessageRef copy = addressed_copy(
+      *delivery.message, delivery.key, {2, delivery.retain, id}, delivery.message->expiration_ms());
   Loop& loop = connection_.loop();
   queue::store::QueueStore& store = store_of(loop);
   queue::store::OpenRecord record(store, copy);

@@ -5,11 +5,11 @@
 
 namespace leveret::server::mqtt {
 
-bool PublishWriter::write(MqttConnection& connection, const Delivery& delivery) {
+wire::Publish PublishWriter::compose(MqttConnection& connection, const Delivery& delivery) {
   const Agreement& agreed = connection.agreed();
   const queue::Message& message = *delivery.message;
   wire::Publish publish;
-  publish.topic = agreed.style.to_topic(message.routing_key(), &topic_);
+  publish.topic = agreed.style.to_topic(delivery.key, &topic_);
   publish.payload = message.body();
   publish.id = delivery.packet_id;
   publish.qos = delivery.qos;
@@ -25,6 +25,17 @@ bool PublishWriter::write(MqttConnection& connection, const Delivery& delivery) 
       wire::append_property(&properties_, {wire::PropertyId::kSubscriptionId, id});
   }
   publish.properties = properties_;
+  return publish;
+}
+
+bool PublishWriter::fits(MqttConnection& connection, const Delivery& delivery) {
+  const Agreement& agreed = connection.agreed();
+  return wire::publish_size(agreed.version, compose(connection, delivery)) <= agreed.packet_max;
+}
+
+bool PublishWriter::write(MqttConnection& connection, const Delivery& delivery) {
+  const Agreement& agreed = connection.agreed();
+  wire::Publish publish = compose(connection, delivery);
   const std::size_t size = wire::publish_size(agreed.version, publish);
   if (size > agreed.packet_max) return false;
 

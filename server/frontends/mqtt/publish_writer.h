@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 
+#include "protocol/mqtt/packets.h"
 #include "server/frontends/mqtt/delivery.h"
 
 namespace leveret::server::mqtt {
@@ -15,8 +16,13 @@ class PublishWriter {
  public:
   // False: the packet exceeds the client's Maximum Packet Size, and nothing was written.
   bool write(MqttConnection& connection, const Delivery& delivery);
+  // Whether write() would succeed.
+  bool fits(MqttConnection& connection, const Delivery& delivery);
 
  private:
+  // The packet without a topic alias. Its views are valid until the next call.
+  protocol::mqtt::Publish compose(MqttConnection& connection, const Delivery& delivery);
+
   std::map<std::string, std::uint16_t, std::less<>> aliases_;
   std::string topic_;
   std::string properties_;

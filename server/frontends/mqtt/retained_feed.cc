@@ -67,9 +67,11 @@ void RetainedFeed::on_found(const RetainedBatch& batch) {
       break;
     }
     if (newer.contains(retained.message->routing_key())) continue;
+    if (options.no_local && envelope_of(*retained.message).origin == connection_.client_id())
+      continue;
     const Address address{std::min(retained.qos, options.qos), true, options.id};
-    const queue::MessageRef copy =
-        addressed_copy(*retained.message, address, retained.remaining_ms);
+    const queue::MessageRef copy = addressed_copy(
+        *retained.message, retained.message->routing_key(), address, retained.remaining_ms);
     const queue::store::OpenRecord record(store_of(connection_.loop()), copy);
     host->publish(copy);
   }
