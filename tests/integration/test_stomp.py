@@ -3,7 +3,7 @@ import queue
 
 import pytest
 import stomp
-from management import eventually
+from management import Api, eventually
 from stomp_wire import TIMEOUT, daemon, dial, encode, stomp_address  # noqa: F401
 
 # ruff: noqa: F811
@@ -199,6 +199,15 @@ def test_a_selector_leaves_messages_in_a_queue_and_discards_those_of_a_topic(cli
         client.call("ACK", id=frame["ack"])
         client.call("UNSUBSCRIBE", id="s")
     assert amqp.ready("sizes") == 2
+
+
+def test_a_resumed_subscription_to_a_router_keeps_only_its_new_selector(daemon, client, amqp):
+    amqp.exchange("resumed", "x-router", auto_delete=True)
+    for selector in ("body.a = 1", "body.a = 2", "body.a = 2", "body.a=2", None, "body.a = 3"):
+        client.subscribe("/exchange/resumed", durable="true", auto_delete="false", selector=selector)
+        client.call("UNSUBSCRIBE", id="s")
+        bindings = Api(daemon)("GET", "exchanges/%2F/resumed/bindings/source")
+        assert [it["arguments"].get("x-rule") for it in bindings] == [selector]
 
 
 def test_a_stream_is_read_from_an_offset(client):

@@ -6,6 +6,7 @@
 #include "config/model/refusals.h"
 #include "config/model/router_binding.h"
 #include "config/rule/parser.h"
+#include "server/core/clients/questions.h"
 #include "server/core/queues/home_queues.h"
 #include "server/frontends/stomp/session.h"
 #include "server/runtime/process/log_area.h"
@@ -18,6 +19,9 @@ struct Subscriptions::Setup {
   config::ConsumerArguments arguments;
   std::shared_ptr<const config::rule::Expression> rule;
   bool is_temporary = false;
+  // A durable subscription to a router may be bound with the selector of an earlier SUBSCRIBE.
+  bool may_have_old_selectors = false;
+  std::vector<exchange::Binding> old_selectors;
 
   std::string& queue_name() { return request.queue.declaration.name; }
 };
@@ -97,7 +101,10 @@ ErrorResult Subscriptions::prepare(Setup& setup) const {
   if (auto refusal = client.access().bind(binding)) return refusal;
   const auto source = client.vhost()->routes->find_exchange(binding.source);
   if (!source) return config::no_exchange_error(binding.source, client.vhost_name());
-  if (source->type == exchange::ExchangeType::kRouter && request.selector) {
+  const bool is_to_router = source->type == exchange::ExchangeType::kRouter;
+  setup.may_have_old_selectors =
+      is_to_router && request.owns_queue && request.queue.declaration.durable;
+  if (is_to_router && request.selector) {
     binding.arguments =
         protocol::FieldTableBuilder().string(config::kRuleArgument, *request.selector).take();
   }
@@ -126,16 +133,46 @@ void Subscriptions::declare_queue(const SetupPtr& setup) {
   const auto declared = [this, setup](const ClientContext::DeclaredQueue& result) {
     setup->queue_name() = result.name;
     go_on(result.error, setup,
-          setup->request.needs_binding() ? &Subscriptions::bind_queue : &Subscriptions::consume);
+          setup->request.needs_binding() ? &Subscriptions::find_old_selectors
+                                         : &Subscriptions::consume);
   };
   session_.client().declare_queue(setup->request.queue.declaration, /*with_counts=*/false,
                                   declared);
 }
 
+void Subscriptions::find_old_selectors(const SetupPtr& setup) {
+  if (!setup->may_have_old_selectors) return bind_queue(setup);
+  using Found = std::vector<exchange::Binding>;
+  const auto search = [name = std::string(session_.client().vhost_name()), wanted = setup->binding](
+                          Control& control, const Reply<Found>& reply) {
+    Found found;
+    if (const Vhost* vhost = control.vhosts.find(name))
+      found = vhost->routes.bindings_to(wanted.destination, /*to_exchange=*/false);
+    std::erase_if(found, [&wanted](const exchange::Binding& one) {
+      return one.source != wanted.source || one.routing_key != wanted.routing_key || one == wanted;
+    });
+    reply(control.loop, std::move(found));
+  };
+  ask_control<Found>(session_, search, [this, setup](const Found& found) {
+    setup->old_selectors = found;
+    go_on({}, setup, &Subscriptions::bind_queue);
+  });
+}
+
 void Subscriptions::bind_queue(const SetupPtr& setup) {
   session_.client().change_binding(setup->binding, /*add=*/true, [this, setup](const auto& error) {
-    go_on(error, setup, &Subscriptions::consume);
+    go_on(error, setup, &Subscriptions::unbind_old_selectors);
   });
+}
+
+// The new binding exists already, so no message is missed and an auto-delete router stays.
+void Subscriptions::unbind_old_selectors(const SetupPtr& setup) {
+  if (setup->old_selectors.empty()) return consume(setup);
+  const auto unbound = [this, setup](const ErrorResult& error) {
+    setup->old_selectors.pop_back();
+    go_on(error, setup, &Subscriptions::unbind_old_selectors);
+  };
+  session_.client().change_binding(setup->old_selectors.back(), /*add=*/false, unbound);
 }
 
 void Subscriptions::consume(const SetupPtr& setup) {

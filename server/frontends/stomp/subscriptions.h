@@ -66,7 +66,9 @@ class Subscriptions {
   ErrorResult prepare(Setup& setup) const;
   void look_for_queue(const SetupPtr& setup);
   void declare_queue(const SetupPtr& setup);
+  void find_old_selectors(const SetupPtr& setup);
   void bind_queue(const SetupPtr& setup);
+  void unbind_old_selectors(const SetupPtr& setup);
   void consume(const SetupPtr& setup);
   // Runs `step` next, unless there is an error.
   void go_on(const ErrorResult& error, const SetupPtr& setup,
