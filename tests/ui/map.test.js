@@ -80,6 +80,13 @@ pageTest('the map of the demo shop is readable, and highlights paths', async (it
   await page.getByRole('link', { name: /^payments\.retry/ }).hover();
   assert.ok((await litNames(page)).includes('payments.capture'), 'a path continues through a dead-letter exchange');
 
+  for (const width of [1280, 1360]) {
+    await page.setViewportSize({ width, height: 900 });
+    await it.visit('map', { in: 'demo' });
+    const laptop = await page.evaluate(measure);
+    assert.ok(!laptop.scrolls && laptop.texts.every(({ size }) => size >= 9.5), `${width} px`);
+  }
+
   await page.setViewportSize({ width: 390, height: 800 });
   await it.visit('map', { in: 'demo' });
   const phone = await page.evaluate(measure);
@@ -93,6 +100,15 @@ pageTest('the map of the demo shop is readable, and highlights paths', async (it
   await it.press('Fit');
   assert.ok(!(await page.evaluate(measure)).scrolls);
   await stopDemo();
+});
+
+pageTest('the table of the map lists the keys of a line', async (it) => {
+  await it.api('PUT', 'queues/%2F/orders');
+  for (let n = 0; n < 22; n++) await it.api('POST', 'bindings/%2F/e/amq.topic/q/orders', { routing_key: `key.${n}` });
+  await it.visit('map');
+  await it.page.getByText('Show the map as a table').click();
+  await it.sees('and 2 more');
+  assert.equal(new Set((await it.page.locator('main table').innerText()).match(/key\.\d+/g)).size, 20);
 });
 
 pageTest('the map is grouped only when it has more than 60 boxes', async (it) => {

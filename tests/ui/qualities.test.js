@@ -191,3 +191,24 @@ test('every sentence that the broker names is in the file of texts', () => {
     [],
   );
 });
+
+pageTest('charts of clients have titles, and a phone shows the names of plugins unbroken', async (it) => {
+  await it.client('titled');
+  await it.visit('clients');
+  await it.follow('titled');
+  await it.sees('Network traffic');
+  await it.visit('channel', { name: (await it.api('GET', 'channels'))[0].name });
+  await it.sees('Message rates');
+
+  await it.page.setViewportSize({ width: 390, height: 800 });
+  await it.visit('node', { tab: 'about' });
+  const broken = await it.page.getByText('rabbitmq_management').evaluate(({ firstChild: text }) =>
+    [...text.data.matchAll(/\w+/g)].filter(({ 0: word, index }) => {
+      const range = document.createRange();
+      range.setStart(text, index);
+      range.setEnd(text, index + word.length);
+      return range.getClientRects().length > 1;
+    }),
+  );
+  assert.deepEqual(broken, []);
+});

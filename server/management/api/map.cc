@@ -198,7 +198,8 @@ HttpResponse get_map(Call& call) {
           .field("key", line.key)
           .field("rule", line.rule)
           .field("rate", std::round(line.rate * 10) / 10)
-          .field("exact", line.exact);
+          .field("exact", line.exact)
+          .field("others", line.others);
     });
   });
 }

@@ -52,6 +52,23 @@ void FlowMap::derive_rates() {
     it.line.exact = it.line.rate == 0 || (it.to.first == Kind::kQueue && it.target.feeders == 1);
 }
 
+void FlowMap::Line::operator+=(const Line& other) {
+  constexpr std::size_t kOthersMax = 19;
+  const auto list = [this](const std::string& condition) {
+    if (others.size() < kOthersMax) others.push_back(condition);
+  };
+  if (count == 0) {
+    key = other.key;
+    rule = other.rule;
+  } else {
+    list(other.rule.empty() ? other.key : other.rule);
+  }
+  for (const std::string& condition : other.others) list(condition);
+  count += other.count;
+  rate += other.rate;
+  exact = exact && other.exact;
+}
+
 void FlowMap::focus(const std::function<bool(const Key&)>& chosen) {
   std::set<Key> kept;
   for (const bool forwards : {true, false}) {

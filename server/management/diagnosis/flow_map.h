@@ -46,11 +46,10 @@ struct FlowMap {
     double rate = 0;
     bool exact = true;      // else the rate is an upper bound
     std::string rule = {};  // of the first binding or consumer
+    // The rule, or else the key, of some further bindings or consumers.
+    std::vector<std::string> others = {};
 
-    void operator+=(const Line& other) {
-      *this = {count + other.count, count == 0 ? other.key : key, rate + other.rate,
-               exact && other.exact, count == 0 ? other.rule : rule};
-    }
+    void operator+=(const Line& other);
   };
 
   // Estimates the rates of bindings from the rates into exchanges and queues. Messages are not

@@ -1,7 +1,7 @@
 // The types of web/map. Sizes and positions are in CSS pixels at a zoom of 100 %.
 
 /** A line of GET /api/map. `rule` is that of the line's first binding or consumer. */
-type MapLine = Omit<Line, 'way'> & { way: Line['way'] | 'control'; rule: string };
+type MapLine = Omit<Line, 'way'> & { way: Line['way'] | 'control'; rule: string; others: string[] };
 type MapData = { boxes: Box[]; lines: MapLine[] };
 type MapFinding = Finding & { loss?: boolean };
 

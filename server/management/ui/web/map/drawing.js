@@ -3,7 +3,7 @@ import { addressOf } from '../core/address.js';
 import { svg } from '../core/dom.js';
 import { sayCount, t } from '../core/words.js';
 import { buildGraph } from './graph.js';
-import { fitted, nameOf, sayCondition, sayKind, sayRate, sayWay, widthOf } from './labels.js';
+import { SQUEEZE_MAX, fitted, nameOf, sayCondition, sayKind, sayRate, sayWay, widthOf } from './labels.js';
 import { heightForPorts, layOut, pathOf } from './layout.js';
 
 const INSET = 8;
@@ -62,7 +62,7 @@ export function arrange(map, width) {
   if (roomy.width <= width || roomy.width > width * 1.5) return roomy;
   for (const most of LABEL_WIDTHS.slice(1)) {
     const layout = withLabelsOf(most);
-    if (layout.width <= width) return layout;
+    if (layout.width <= width * (most === LABEL_WIDTHS.at(-1) ? SQUEEZE_MAX : 1)) return layout;
   }
   return roomy;
 }

@@ -4,6 +4,8 @@ import { exchangeName } from '../parts/blocks.js';
 
 /** The smallest text on the map, in pixels. map/style.css has the same sizes and weights. */
 export const SMALL_TEXT = 12;
+/** A map that is too wide by at most this factor gets smaller text, so that none of its columns is cut off. */
+export const SQUEEZE_MAX = 1.15;
 const FONTS = { name: '500 12.5px', small: `${SMALL_TEXT}px` };
 const ruler = /** @type {CanvasRenderingContext2D} */ (document.createElement('canvas').getContext('2d'));
 const family = getComputedStyle(document.documentElement).fontFamily;

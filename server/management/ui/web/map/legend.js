@@ -32,6 +32,14 @@ export function legendOf({ lines }) {
   ];
 }
 
+/** @param {MapLine} line */
+function conditionList(line) {
+  const all = [line.rule || line.key, ...line.others];
+  if (!['binding', 'consumes'].includes(line.way) || !all.some(Boolean)) return sayCondition(line);
+  if (line.count > all.length) all.push(t('map.unlisted', { n: line.count - all.length }));
+  return all.map((text) => h('div', {}, text || t('map.unconditional')));
+}
+
 /** @param {MapData} map */
 export const lineTable = ({ boxes, lines }) =>
   table(
@@ -39,7 +47,7 @@ export const lineTable = ({ boxes, lines }) =>
       { head: 'from', cell: (it) => nameOf(boxes[it.from]) },
       { head: 'to', cell: (it) => nameOf(boxes[it.to]) },
       { head: 'map.way', cell: sayWay },
-      { head: 'map.condition', cell: sayCondition },
+      { head: 'map.condition', cell: conditionList },
       { head: 'map.rate', number: true, cell: sayRate },
     ],
     lines,

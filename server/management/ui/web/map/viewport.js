@@ -1,6 +1,6 @@
 // A scrolling frame around the picture. The browser scrolls it by touch, wheel and keyboard; a mouse can also drag it.
 import { h, svg } from '../core/dom.js';
-import { SMALL_TEXT } from './labels.js';
+import { SMALL_TEXT, SQUEEZE_MAX } from './labels.js';
 
 /** At a smaller scale, some text would be below 11 pixels. */
 const READABLE = 11.05 / SMALL_TEXT;
@@ -75,7 +75,9 @@ export function makeViewport(label) {
     resize(layout, resetsZoom) {
       size = layout;
       isZoomed &&= !resetsZoom;
-      setScale(isZoomed ? scale : Math.max(READABLE, fittingScale()));
+      const byWidth = (element.clientWidth - 1) / size.width;
+      const least = byWidth * SQUEEZE_MAX >= READABLE ? Math.min(byWidth, READABLE) : READABLE;
+      setScale(isZoomed ? scale : Math.max(least, fittingScale()));
     },
     /** @param {Element | null} target null for the top left corner */
     centreOn(target) {

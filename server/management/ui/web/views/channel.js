@@ -2,7 +2,7 @@ import { param } from '../core/address.js';
 import { at } from '../core/api.js';
 import { live } from '../core/live.js';
 import { facts, heading, linkTo, panel, section } from '../parts/blocks.js';
-import { FLOW_FIELDS, chart, chartPath, rateCurve } from '../parts/chart.js';
+import { FLOW_FIELDS, chart, chartPath, chartTitle, rateCurve } from '../parts/chart.js';
 import { CHANNEL_COLUMNS, CONSUMER_COLUMNS, linkList } from '../parts/client-columns.js';
 import { table } from '../parts/table.js';
 
@@ -29,6 +29,8 @@ export default function () {
         rateCurve('out', stats?.deliver_get_details),
         rateCurve('acked', stats?.ack_details),
       ],
+      '',
+      chartTitle('chart.message_rates'),
     ),
     live(`${path}?explain=true`, details),
   ];

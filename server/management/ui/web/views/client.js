@@ -16,7 +16,7 @@ import {
   valueList,
   vhostNote,
 } from '../parts/blocks.js';
-import { chart, chartPath, rateCurve } from '../parts/chart.js';
+import { chart, chartPath, chartTitle, rateCurve } from '../parts/chart.js';
 import { CHANNEL_COLUMNS, CLIENT_COLUMNS, clientName, clientProperty } from '../parts/client-columns.js';
 import { textField } from '../parts/fields.js';
 import { formDialog } from '../parts/forms.js';
@@ -73,10 +73,15 @@ export default async function () {
       'div',
       { class: 'halves' },
       panel(live(`${path}?explain=true`, details)),
-      chart(chartPath(path, 'recv_oct_details,send_oct_details'), (/** @type {Client} */ it) => [
-        rateCurve('in', it.recv_oct_details, bytesPerSecond),
-        rateCurve('out', it.send_oct_details, bytesPerSecond),
-      ]),
+      chart(
+        chartPath(path, 'recv_oct_details,send_oct_details'),
+        (/** @type {Client} */ it) => [
+          rateCurve('in', it.recv_oct_details, bytesPerSecond),
+          rateCurve('out', it.send_oct_details, bytesPerSecond),
+        ],
+        '',
+        chartTitle('chart.network'),
+      ),
     ),
     section(
       'channels',

@@ -161,7 +161,7 @@ export default () => [
   heading(t('node')),
   tabs([
     ['resources', 'node.resources', resources],
-    ['about', 'node.about', () => panel(about())],
+    ['about', 'node.about', () => panel(h('div', { class: 'long-values' }, about()))],
     ['cluster', 'cluster', clusterNodes],
     ['gathers', 'gathers', gatherCounts],
     hasTag('administrator') && [
