@@ -1,0 +1,227 @@
+#!/usr/bin/env python3
+"""Measures brokers in turn under RabbitMQ's PerfTest, and during the fill of a long queue. See README.md."""
+import argparse
+import json
+import os
+import re
+import secrets
+import subprocess
+import sys
+import tempfile
+import threading
+from collections import Counter
+from contextlib import contextmanager, nullcontext
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests/integration"))
+
+import amqp_wire  # noqa: E402
+
+HOST = "127.0.0.1"
+JARS = Path.home() / ".cache/perftest/lib"
+PERFTEST_VERSION = "2.22.1"
+SERVICES = 100
+FILL_MESSAGES = 2_000_000
+
+
+def persistent(size, more, queues="--queue {name}"):
+    return f"--flag persistent --auto-delete false --size {size} {more} {queues}"
+
+
+PERFTEST_CASES = {
+    "transient 16 B": "--autoack --size 16 --queue {name}",
+    "persistent 1 KiB, 1000 in flight": persistent(1 << 10, "--confirm 1000 --qos 500"),
+    "persistent 1 KiB, 1 in flight": persistent(1 << 10, "--confirm 1 --qos 100"),
+    "100 services at 50/s": persistent(
+        1 << 10, f"--confirm 10 --qos 20 --producers {SERVICES} --consumers {SERVICES} --rate 50",
+        f"--queue-pattern {{name}}-%d --queue-pattern-from 1 --queue-pattern-to {SERVICES}"),
+    "persistent 64 KiB": persistent(64 << 10, "--confirm 100 --qos 100"),
+    "persistent 1 MiB": persistent(1 << 20, "--confirm 10 --qos 10"),
+    "stream 1 KiB": "--stream-queue --size 1024 --confirm 1000 --qos 1000 --queue {name}",
+    "fan-out to 20": "--type fanout --exchange {name} --autoack --size 256 --consumers 20",
+    "8 workers, prefetch 1": persistent(1 << 10, "--confirm 100 --qos 1 --consumers 8 --rate 30000"),
+    "transactions of 10": persistent(1 << 10, "--ptxsize 10 --qos 100"),
+    "TLS, persistent 4 KiB": persistent(4 << 10, "--confirm 500 --qos 500"),
+}
+
+
+@dataclass
+class Broker:
+    port: int
+    pid: int
+    tls_port: int = 0
+
+
+def parse_broker(text):
+    if not re.fullmatch(r"\d+:\d+(:\d+)?", text):
+        raise argparse.ArgumentTypeError("expected PORT:PID or PORT:PID:TLS_PORT")
+    return Broker(*map(int, text.split(":")))
+
+
+class CpuTime:
+    """The CPU seconds that a process has used so far, in total and by thread name."""
+
+    def __init__(self, pid):
+        self.total = self.read(Path(f"/proc/{pid}"))[1]
+        self.threads = Counter()
+        for task in Path(f"/proc/{pid}/task").iterdir():
+            try:
+                name, seconds = self.read(task)
+            except OSError:  # The thread has just ended.
+                continue
+            self.threads[name] += seconds
+
+    @staticmethod
+    def read(folder):
+        name, user, system = re.match(r"\d+ \((.*)\)(?: \S+){11} (\d+) (\d+)", (folder / "stat").read_text()).groups()
+        return name, (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
+
+
+def describe(messages, seconds, before, after):
+    threads = after.threads - before.threads
+    shares = [(name, used / threads.total()) for name, used in threads.most_common()]
+    return (f"{messages / seconds:9,.0f}/s {(after.total - before.total) * 1e6 / messages:8.2f} CPU s/million  "
+            + ", ".join(f"{name} {share:.0%}" for name, share in shares if share >= 0.01))
+
+
+def install_perftest():
+    if (JARS / f"perf-test-{PERFTEST_VERSION}.jar").exists():
+        return
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder, "pom.xml").write_text(f"""<project>
+            <modelVersion>4.0.0</modelVersion>
+            <groupId>leveret</groupId> <artifactId>bench</artifactId> <version>0</version>
+            <dependencies><dependency>
+              <groupId>com.rabbitmq</groupId> <artifactId>perf-test</artifactId> <version>{PERFTEST_VERSION}</version>
+            </dependency></dependencies>
+            </project>""")
+        subprocess.run(["mvn", "--quiet", "dependency:copy-dependencies", f"-DoutputDirectory={JARS}"],
+                       cwd=folder, check=True)
+
+
+@contextmanager
+def child(command, timeout):
+    """A process that is killed at the end of the block, or after `timeout` seconds."""
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
+        watchdog = threading.Timer(timeout, process.kill)
+        watchdog.start()
+        try:
+            yield process
+        finally:
+            watchdog.cancel()
+            process.kill()
+
+
+@contextmanager
+def fresh_leveret(binary, certificates):
+    """Starts the binary with default settings and an empty data directory."""
+    with tempfile.TemporaryDirectory(prefix="leveret-perftest.") as folder:
+        config, log = Path(folder, "leveret.yaml"), ""
+        config.write_text(f"listeners: [{{address: {HOST}, port: 0}}, {{address: {HOST}, port: 0, tls: true}}]\n"
+                          f"tls: {{certificate: {certificates}/server.pem, key: {certificates}/server.key}}\n")
+        with child([binary.resolve(), "--config", config, "--data-dir", f"{folder}/data"], 86400) as process:
+            while "Server startup complete" not in log:
+                log += process.stdout.readline() or sys.exit(f"{binary} did not start:\n{log}")
+            # The broker must not block on its log.
+            threading.Thread(target=process.stdout.read, daemon=True).start()
+            port, tls_port = (int(re.search(rf"{text} on {HOST}:(\d+)", log)[1]) for text in ("listening", "with TLS"))
+            yield Broker(port, process.pid, tls_port)
+
+
+@contextmanager
+def unique_name(broker):
+    """A name for the queues and the exchange of one measurement. They are deleted afterwards."""
+    name = f"perftest-{secrets.token_hex(4)}"
+    try:
+        yield name
+    finally:
+        connection = amqp_wire.connect((HOST, broker.port))
+        channel = connection.channel()
+        for queue in [name, *(f"{name}-{number + 1}" for number in range(SERVICES))]:
+            channel.call("queue.delete", queue=queue)
+        channel.call("exchange.delete", exchange=name)
+        connection.close()
+
+
+def measure_perftest(case, broker, name, options):
+    scheme, port = ("amqps", broker.tls_port) if case.startswith("TLS") else ("amqp", broker.port)
+    if not port:
+        return "skipped: --against names no TLS port"
+    install_perftest()
+    command = ["java", "-cp", f"{JARS}/*", "com.rabbitmq.perf.PerfTest", "--uri", f"{scheme}://{HOST}:{port}",
+               *PERFTEST_CASES[case].format(name=name).split()]
+    output, before, messages, begin, previous = "", None, 0, 0, 0
+    with child(command, options.warm_up + options.seconds + 120) as java:
+        # PerfTest reports about once a second, so times are rounded to whole seconds.
+        for line in java.stdout:
+            output += line
+            if not (report := re.search(r"time\D+([\d.]+).*received: ([\d.]+) msg/s", line)):
+                continue
+            now, rate = map(float, report.groups())
+            if before:
+                messages += rate * (now - previous)
+                if messages and round(now - begin) >= options.seconds:
+                    return describe(messages, now - begin, before, CpuTime(broker.pid))
+            elif round(now) >= options.warm_up:
+                before, begin = CpuTime(broker.pid), now
+            previous = now
+    sys.exit(f"PerfTest gave no result for '{case}':\n{output[-3000:]}")
+
+
+def measure_fill(broker, name, options):
+    def bench(words):
+        return child([options.binaries[0].resolve().with_name("leveret-bench"), *words.split(), "--json",
+                      "--host", HOST, "--port", str(broker.port), "--pid", str(broker.pid)], options.seconds + 900)
+
+    def result_of(process):
+        output = process.communicate()[0]
+        if process.returncode != 0:
+            sys.exit(f"leveret-bench failed:\n{output}")
+        return json.loads(output)
+
+    before = CpuTime(broker.pid)
+    with (bench(f"latency --persistent --rate 2000 --warmup 0 --seconds {options.seconds} --queue {name}.n") as client,
+          bench(f"fill --size 1024 --messages {FILL_MESSAGES} --queue {name}") as filler):
+        fill = result_of(filler)
+        after = CpuTime(broker.pid)
+        p99_ms = result_of(client)["latency_p99_us"] / 1000
+    seconds = FILL_MESSAGES / fill["messages_per_s"]
+    return (f"{describe(FILL_MESSAGES, seconds, before, after)}; filled in {seconds:.1f} s, "
+            f"neighbour's p99 {p99_ms:.1f} ms, peak memory {fill['broker_rss_max_mib']:.0f} MiB")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("binaries", nargs="*", type=Path, default=[ROOT / "build/release/server/leveret"],
+                        metavar="LEVERET", help="binaries to start; leveret-bench must be next to the first")
+    parser.add_argument("--against", type=parse_broker, metavar="PORT:PID[:TLS_PORT]",
+                        help=f"also measure a broker that runs on {HOST} and accepts guest/guest")
+    parser.add_argument("--only", default="", metavar="REGEX", help="run only the cases that match")
+    parser.add_argument("--seconds", type=int, default=6, help="length of a measurement (default: 6)")
+    parser.add_argument("--warm-up", type=int, default=5, help="seconds of PerfTest that do not count (default: 5)")
+    parser.add_argument("--rounds", type=int, default=1, help="measurements per case and broker (default: 1)")
+    options = parser.parse_args()
+    cases = {case: partial(measure_perftest, case) for case in PERFTEST_CASES} | {"fill with a neighbour": measure_fill}
+    chosen = [case for case in cases if re.search(options.only, case)]
+    if not chosen:
+        parser.error(f"--only matches none of these cases: {'; '.join(cases)}")
+
+    os.environ.update(LEVERET_MANAGEMENT_PORT="0", LEVERET_METRICS_PORT="0")
+    with tempfile.TemporaryDirectory() as certificates:
+        subprocess.run([ROOT / "server/tools/test-certificates.sh", certificates, "localhost"], check=True,
+                       stdout=subprocess.DEVNULL)
+        brokers = {str(binary): partial(fresh_leveret, binary, certificates) for binary in options.binaries}
+        if options.against:
+            brokers[f"port {options.against.port}"] = partial(nullcontext, options.against)
+        for case in chosen:
+            print(case, flush=True)
+            for label, start in list(brokers.items()) * options.rounds:
+                with start() as broker, unique_name(broker) as name:
+                    print(f"  {label:{max(map(len, brokers))}} {cases[case](broker, name, options)}", flush=True)
+
+
+if __name__ == "__main__":
+    main()
