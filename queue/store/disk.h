@@ -67,6 +67,8 @@ class File {
   // The file system knows that nothing was ever written from this offset on, so those bytes are
   // zeros. UINT64_MAX: it does not tell. Ask before reading, since cached zeros count as written.
   virtual std::uint64_t unwritten_from() { return UINT64_MAX; }
+  // A hint that the synced bytes before `end` will not be read soon, and need not stay cached.
+  virtual void drop_cache(std::uint64_t /*end*/) {}
 };
 
 // One flat directory. Names have no slashes. Blocking; any thread.

@@ -157,6 +157,12 @@ class PosixFile final : public File {
     }
   }
 
+  void drop_cache(std::uint64_t end) override {
+    // An incomplete last page stays, or the next append would have to read it.
+    end -= end % static_cast<std::uint64_t>(::getpagesize());
+    if (end > 0) ::posix_fadvise(fd(), 0, static_cast<off_t>(end), POSIX_FADV_DONTNEED);
+  }
+
  private:
   int fd() const { return descriptor_.get(); }
 

@@ -39,11 +39,32 @@ void Log::append(const Message& message, std::uint64_t seq, std::int64_t time_ms
   }
   tail_.back()->append(message, seq, time_ms);
   if (tail_.back()->items.size() >= chunk_bytes_) close_chunk();
+  if (due_chunks_ < full_chunks_ && has_full_batch()) end_batch();
 }
 
 void Log::close_chunk() {
-  shared_.unwritten_bytes += bytes_on_disk(*tail_[full_chunks_]);
+  const std::uint64_t size = bytes_on_disk(*tail_[full_chunks_]);
+  shared_.unwritten_bytes += size;
+  batch_bytes_ += size;
   ++full_chunks_;
+}
+
+// Each write costs a sync and two thread switches, and neither confirms nor consumers wait for it.
+bool Log::has_full_batch() const {
+  // The queue's core tracks each message until it is written, which is slower for many.
+  constexpr Offset kBatchMessages = 4096;
+  // Waiting batches take less than half of the budget, so they alone never throttle publishers.
+  // Small segments get small batches, because retention only counts what is written.
+  return shared_.unwritten_bytes >= shared_.budget / 2 ||
+         batch_bytes_ >= std::min(shared_.budget, segment_bytes()) / 8 ||
+         frontier().end - tail_[due_chunks_]->begin >= kBatchMessages;
+}
+
+void Log::end_batch() {
+  if (due_chunks_ == (write_ ? write_->chunks.size() : 0) && due_chunks_ < full_chunks_)
+    write_from_commit_ = tail_[full_chunks_ - 1]->frontier.end;
+  due_chunks_ = full_chunks_;
+  batch_bytes_ = 0;
 }
 
 void Log::commit(Offset end) {
@@ -58,21 +79,26 @@ std::uint64_t Log::bytes() const {
 }
 
 void Log::plan_write() {
-  if (write_ || full_chunks_ == 0 || tail_.front()->frontier.end > committed_) return;
+  if (write_ || due_chunks_ == 0 ||
+      committed_ < std::max(write_from_commit_, tail_.front()->frontier.end))
+    return;
   const bool begins = segments_.empty() || (segments_.back().begin < stored_.end &&
                                             (rolls_ || segments_.back().bytes >= segment_bytes()));
   write_ = {
       begins ? Segment{id_, stored_.end, 0, shared_.store.options.random()} : segments_.back(), {}};
   if (write_->to.messages == 0) segment_began_ms_ = tail_.front()->frontier.time_ms;
   rolls_ = false;
-  for (std::uint64_t i = 0, size = 0; i < full_chunks_ && tail_[i]->frontier.end <= committed_;
-       ++i) {
+  std::uint64_t size = 0;
+  for (std::size_t i = 0; i < due_chunks_ && tail_[i]->frontier.end <= committed_; ++i) {
     write_->chunks.push_back(tail_[i]);
     size += bytes_on_disk(*tail_[i]);
     if (size >= std::min(kWriteBytes, shared_.budget / 2) ||
         write_->to.bytes + size >= segment_bytes())
       break;
   }
+  // A busy stream then reuses the same few pages, and displaces nothing else from the cache.
+  if (has_consumers_ && size >= shared_.budget / 16 && shared_.clock.now_ms() >= keep_cached_until_)
+    write_->cache = PageCache::kDrop;
   start_write();
 }
 
@@ -81,7 +107,7 @@ void Log::start_write() {
   run_on(
       shared_.store.writer,
       [&disk = shared_.store.disk, write = *write_] {
-        return append_chunks(disk, write.to, write.chunks);
+        return append_chunks(disk, write.to, write.chunks, write.cache);
       },
       [this](const DiskResult<Segment>& extended) {
         if (extended) return finish_write(*extended);
@@ -103,6 +129,7 @@ void Log::finish_write(const Segment& extended) {
   stored_bytes_ += extended.bytes - done.to.bytes;
   shared_.unwritten_bytes -= extended.bytes - done.to.bytes;
   full_chunks_ -= done.chunks.size();
+  due_chunks_ -= done.chunks.size();
   for (const ChunkRef& chunk : done.chunks) {
     shared_.cache.add(id_, chunk, shared_.budget);
     tail_.pop_front();
@@ -128,6 +155,8 @@ const Segment* Log::segment_for(const Wanted& wanted) const {
 }
 
 void Log::read(const Wanted& wanted, const std::function<void(const ChunksRead*)>& then) {
+  constexpr MonotonicMs kKeepCachedMs = 10'000;
+  keep_cached_until_ = shared_.clock.now_ms() + kKeepCachedMs;
   const Segment segment = *segment_for(wanted);
   run_on(
       shared_.store.reader,

@@ -48,7 +48,10 @@ class Log : public std::enable_shared_from_this<Log> {
   // Records that the messages before `end` are durable in the journal. Only committed messages are
   // delivered or written to segments, because a crash could give the other offsets to new messages.
   void commit(Offset end);
-  // Whether the caller should stop appending until the disk has caught up.
+  // Consumers that keep up are served from memory, so the kernel need not cache what they have had.
+  void set_has_consumers(bool any) { has_consumers_ = any; }
+  // Whether the caller should stop appending until the disk has caught up. If this is true after
+  // append(), a write and its on_stored() follow the commit without waiting for a tick.
   bool is_full() const { return shared_.is_behind() && full_chunks_ > 0; }
 
   Offset begin() const { return segments_.empty() ? 0 : segments_.front().begin; }
@@ -87,6 +90,7 @@ class Log : public std::enable_shared_from_this<Log> {
   struct Write {
     Segment to;
     std::vector<ChunkRef> chunks;
+    PageCache cache = PageCache::kKeep;
   };
 
   // Runs work() on the worker, and passes its result to then() on the loop if this log still
@@ -101,6 +105,10 @@ class Log : public std::enable_shared_from_this<Log> {
   }
 
   void close_chunk();
+  // Whether the closed chunks should be written without waiting for more.
+  bool has_full_batch() const;
+  // Has all closed chunks written as soon as they are committed.
+  void end_batch();
   void plan_write();
   void start_write();
   void finish_write(const Segment& extended);
@@ -133,12 +141,19 @@ class Log : public std::enable_shared_from_this<Log> {
   std::deque<std::shared_ptr<Chunk>> tail_;
   // The number of closed chunks in the tail. At most one open chunk follows them.
   std::size_t full_chunks_ = 0;
+  // The first so many closed chunks are to be written. The others are the current batch.
+  std::size_t due_chunks_ = 0;
+  std::uint64_t batch_bytes_ = 0;
+  // The next write waits until this offset is committed, so that it takes a complete batch.
+  Offset write_from_commit_ = 0;
   Offset committed_ = 0;
   MonotonicMs chunk_opened_at_ = 0;
 
   std::optional<Write> write_;  // The write that is running, or that has failed.
   bool write_failed_ = false;
-  bool rolls_ = false;  // The next write begins a new segment.
+  bool has_consumers_ = false;
+  MonotonicMs keep_cached_until_ = 0;  // Each read from a segment extends this.
+  bool rolls_ = false;                 // The next write begins a new segment.
   // When the last segment got its first message, in milliseconds since 1970.
   std::int64_t segment_began_ms_ = 0;
   std::shared_ptr<Compaction> compaction_;

@@ -88,6 +88,7 @@ void Log::tick() {
   if (tail_.size() > full_chunks_ &&
       (rolls_ || shared_.clock.now_ms() - chunk_opened_at_ >= kChunkOpenMs))
     close_chunk();
+  end_batch();
   plan_write();
   drop_old();
   if (settings_.key_ttl_ms && !shared_.compacting && shared_.clock.now_ms() >= compact_from_)

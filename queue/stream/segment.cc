@@ -35,6 +35,46 @@ IndexEntry choose_read_range(Index index, const Segment& segment, const Wanted& 
   return {range.from, segment.bytes, 0, segment.frontier};
 }
 
+using ChunkRecordHead = std::array<char, store::kRecordHeaderBytes + Chunk::kHeadBytes>;
+
+// Returns the bytes that precede the chunk's items if it is appended to the segment.
+ChunkRecordHead record_head_of(const Chunk& chunk, const Segment& segment) {
+  ChunkRecordHead head{};
+  char* payload = &head[store::kRecordHeaderBytes];
+  chunk.write_head(payload);
+  store::encode_record_header(
+      {store::payload_crc(chunk.items, store::payload_crc({payload, Chunk::kHeadBytes})),
+       static_cast<std::uint32_t>(Chunk::kHeadBytes + chunk.items.size()),
+       store::RecordType::kChunk},
+      segment.record_salt(), segment.bytes, head.data());
+  return head;
+}
+
+// Extends *segment by the chunks, and appends their index entries to *entries.
+DiskFailure write_chunks(store::File& file, const std::vector<ChunkRef>& chunks, Segment* segment,
+                         std::string* entries) {
+  // This much is still in the CPU's cache after the checksum, and fits one entry of a cluster's
+  // log.
+  constexpr std::uint64_t kBytesPerCall = 512U << 10;
+  std::array<char, store::kRecordAlignment> padding{};
+  std::vector<ChunkRecordHead> heads(chunks.size());
+  std::vector<iovec> parts;
+  std::uint64_t written = segment->bytes;
+  for (std::size_t i = 0; i < chunks.size(); ++i) {
+    const Chunk& chunk = *chunks[i];
+    heads[i] = record_head_of(chunk, *segment);
+    parts.push_back({heads[i].data(), heads[i].size()});
+    parts.push_back({const_cast<char*>(chunk.items.data()), chunk.items.size()});
+    parts.push_back({padding.data(), bytes_on_disk(chunk) - heads[i].size() - chunk.items.size()});
+    segment->extend(chunk, segment->bytes).append_to(*entries, segment->salt);
+    if (segment->bytes - written < kBytesPerCall && i + 1 < chunks.size()) continue;
+    if (auto error = file.write_at(written, parts)) return error;
+    written = segment->bytes;
+    parts.clear();
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::optional<Segment> Segment::named(std::string_view name) {
@@ -71,31 +111,16 @@ std::uint64_t bytes_on_disk(const Chunk& chunk) {
   return store::record_bytes(Chunk::kHeadBytes + chunk.items.size());
 }
 
-DiskResult<Segment> append_chunks(Disk& disk, Segment segment,
-                                  const std::vector<ChunkRef>& chunks) {
+DiskResult<Segment> append_chunks(Disk& disk, Segment segment, const std::vector<ChunkRef>& chunks,
+                                  PageCache cache) {
   const bool is_new = segment.bytes == 0;
   const auto file = open_or_create(disk, segment.log_file());
   if (!file) return file.error();
   std::string entries;
-  for (const ChunkRef& chunk : chunks) {
-    std::array<char, store::kRecordHeaderBytes + Chunk::kHeadBytes> head{};
-    std::array<char, store::kRecordAlignment> padding{};
-    char* payload = &head[store::kRecordHeaderBytes];
-    const std::string& items = chunk->items;
-    chunk->write_head(payload);
-    store::encode_record_header(
-        {store::payload_crc(items, store::payload_crc({payload, Chunk::kHeadBytes})),
-         static_cast<std::uint32_t>(Chunk::kHeadBytes + items.size()), store::RecordType::kChunk},
-        segment.record_salt(), segment.bytes, head.data());
-    const std::array<iovec, 3> parts{
-        {{head.data(), head.size()},
-         {const_cast<char*>(items.data()), items.size()},
-         {padding.data(), bytes_on_disk(*chunk) - head.size() - items.size()}}};
-    if (auto error = (*file)->write_at(segment.bytes, parts)) return *error;
-    segment.extend(*chunk, segment.bytes).append_to(entries, segment.salt);
-  }
+  if (auto error = write_chunks(**file, chunks, &segment, &entries)) return *error;
   if (!segment.draft) {
     if (auto error = (*file)->sync()) return *error;
+    if (cache == PageCache::kDrop) (*file)->drop_cache(segment.bytes);
     if (is_new) {
       if (auto error = disk.sync_directory()) return *error;
     }

@@ -45,9 +45,13 @@ struct Segment {
 
 std::uint64_t bytes_on_disk(const Chunk& chunk);
 
+// What happens to a segment's pages in the kernel's cache after a write.
+enum class PageCache : std::uint8_t { kKeep, kDrop };
+
 // Returns the extended segment once the chunks are durable. After a failure, the next call for this
 // segment must have the same arguments.
-DiskResult<Segment> append_chunks(Disk& disk, Segment segment, const std::vector<ChunkRef>& chunks);
+DiskResult<Segment> append_chunks(Disk& disk, Segment segment, const std::vector<ChunkRef>& chunks,
+                                  PageCache cache = PageCache::kKeep);
 // Writes the last entries of the segment's index. A failure is not reported, because missing
 // entries only make reads slower.
 void write_index(Disk& disk, const Segment& segment, std::string entries);

@@ -80,6 +80,7 @@ bool StreamDispatcher::pump(std::size_t budget) {
   loop_.assert_home();
   const bool more_to_deliver = deliver_from_log(budget);
   const bool more_to_append = host_.pump_core(budget);
+  stream_.commit_when_durable();
   return more_to_deliver || more_to_append;
 }
 

@@ -55,28 +55,28 @@ void StreamHost::append(const queue::Effect& delivery) {
   if (log_->is_full()) host_.core().pause_consumer(log_consumer_);
 }
 
-// The task runs after this loop iteration has appended all its messages, so that one wait for the
-// journal covers them all.
+// A dirty queue is pumped after this loop iteration's publishes and before its journal write. So
+// one wait covers all these messages, and ends with the sync that confirms them.
 void StreamHost::schedule_commit() {
   commit_scheduled_ = true;
   // Both clocks are rounded down to milliseconds. Adding 1 keeps a message from seeming too old.
   wall_minus_monotonic_ = loop_.clock().wall_ms() - loop_.clock().now_ms() + 1;
   schedule_tick();
-  loop_.send(loop_.index(), Task([id = host_.id()](Loop& loop) {
-               if (QueueHost* host = queues_of(loop).find(id))
-                 host->stream()->commit_when_durable();
-             }));
+  queues_of(loop_).mark_dirty(host_);
 }
 
 void StreamHost::commit_when_durable() {
-  commit_scheduled_ = false;
-  store_of(loop_).when_durable(
-      [&loop = loop_, id = host_.id(), end = log_->frontier().end](bool durable) {
-        QueueHost* host = queues_of(loop).find(id);
-        if (host == nullptr || !durable) return;
-        host->stream()->log_->commit(end);
-        host->stream()->readers_.wake();
-      });
+  loop_.assert_home();
+  if (!std::exchange(commit_scheduled_, false)) return;
+  log_->set_has_consumers(readers_.size() > 0);
+  const auto commit = [&loop = loop_, id = host_.id(), end = log_->frontier().end](bool durable) {
+    QueueHost* host = queues_of(loop).find(id);
+    if (host == nullptr || !durable) return;
+    host->stream()->log_->commit(end);
+    host->stream()->readers_.wake();
+  };
+  if (journal_of(loop_).confirms_of_turn() > 0) return store_of(loop_).when_confirmed(commit);
+  store_of(loop_).when_durable(commit);
 }
 
 void StreamHost::ack_stored(std::uint64_t seq) {

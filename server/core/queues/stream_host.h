@@ -44,6 +44,9 @@ class StreamHost {
   void start();
   // Executes a kDeliver effect of the core.
   void append(const queue::Effect& delivery);
+  // Commits the messages that the log has now, once the journal has made them durable. Each pump
+  // of the queue must end with this call.
+  void commit_when_durable();
   void apply_settings(const config::QueueSettings& settings);
   // Has the writer thread store the consumers' positions, if they have changed.
   void save_positions();
@@ -63,8 +66,6 @@ class StreamHost {
   // The number of messages that wait in the core.
   std::uint64_t not_yet_appended() const;
   void schedule_commit();
-  // Commits the messages that the log has now, once the journal has made them durable.
-  void commit_when_durable();
   // Acknowledges the messages up to and including `seq`, which are now in segment files.
   void ack_stored(std::uint64_t seq);
   void tick();

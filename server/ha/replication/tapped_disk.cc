@@ -37,6 +37,7 @@ class TappedFile final : public File {
     return local_->read_at(offset, into);
   }
   DiskFailure sync() override { return local_->sync(); }
+  void drop_cache(std::uint64_t end) override { local_->drop_cache(end); }
   DiskResult<std::uint64_t> size() override { return local_->size(); }
   std::uint64_t unwritten_from() override { return local_->unwritten_from(); }
 
