@@ -98,14 +98,14 @@ DiskFailure ClusterDisk::remove(const std::string& name) {
 
 DiskFailure ClusterDisk::sync_directory() {
   Lock lock(mutex_);
-  await(committed_, recorded_, lock);
+  await(committed_, recorded_, committed_moved_, lock);
   return std::nullopt;
 }
 
 DiskResult<std::vector<std::string>> ClusterDisk::list() {
   {
     Lock lock(mutex_);
-    await(applied_, recorded_, lock);
+    await_applied(recorded_, lock);
   }
   return local_.list();
 }
@@ -154,7 +154,7 @@ void ClusterDisk::record(std::initializer_list<std::string_view> names, std::uin
   }
   Lock lock(mutex_);
   // Backpressure: a writer waits while more than one window of changes has not been applied.
-  if (recorded_ > sizes_.window) await(applied_, recorded_ - sizes_.window, lock);
+  if (recorded_ > sizes_.window) await_applied(recorded_ - sizes_.window, lock);
   if (!large.entries.empty()) {
     recorded_ += large_bytes;
     large.end = recorded_;
@@ -183,14 +183,23 @@ void ClusterDisk::record(std::initializer_list<std::string_view> names, std::uin
 void ClusterDisk::await_file(std::string_view name) {
   Lock lock(mutex_);
   if (const auto change = last_change_.find(name); change != last_change_.end())
-    await(applied_, change->second, lock);
+    await_applied(change->second, lock);
 }
 
-void ClusterDisk::await(const Position& reached, Position wanted, Lock& lock) {
+void ClusterDisk::await_applied(Position wanted, Lock& lock) {
+  if (wanted > std::max(applied_, apply_awaited_)) {
+    apply_awaited_ = wanted;
+    callbacks_.wake();
+  }
+  await(applied_, wanted, applied_moved_, lock);
+}
+
+void ClusterDisk::await(const Position& reached, Position wanted, std::condition_variable& moved,
+                        Lock& lock) {
   if (wanted > taken_) want();
   while (reached < wanted) {
     if (!callbacks_.pass_time) {
-      moved_.wait(lock.native());
+      moved.wait(lock.native());
       continue;
     }
     lock.native().unlock();
@@ -221,7 +230,7 @@ void ClusterDisk::committed(Position up_to) {
     const Lock lock(mutex_);
     committed_ = up_to;
   }
-  moved_.notify_all();
+  committed_moved_.notify_all();
 }
 
 void ClusterDisk::applied(Position up_to) {
@@ -230,7 +239,12 @@ void ClusterDisk::applied(Position up_to) {
     applied_ = up_to;
     std::erase_if(last_change_, [up_to](const auto& change) { return change.second <= up_to; });
   }
-  moved_.notify_all();
+  applied_moved_.notify_all();
+}
+
+bool ClusterDisk::waits_for_apply() const {
+  const Lock lock(mutex_);
+  return applied_ < apply_awaited_;
 }
 
 void ClusterDisk::close() {

@@ -40,7 +40,8 @@ class ClusterDisk final : public Disk {
     Position end = 0;
   };
   struct Callbacks {
-    // Tells the node that take() or damaged() has a result. Called on any thread.
+    // Tells the node that take(), waits_for_apply() or damaged() has a result. Called on any
+    // thread.
     std::function<void()> wake;
     // Only for simulations: lets the other simulated threads run while a caller waits.
     std::function<void()> pass_time = nullptr;
@@ -75,6 +76,8 @@ class ClusterDisk final : public Disk {
   std::optional<Batch> take(bool all);
   void committed(Position up_to);
   void applied(Position up_to);
+  // True while a caller is blocked until more changes are applied.
+  bool waits_for_apply() const;
   void close();
   std::optional<std::string> damaged() const;
   void set_free_bytes(std::uint64_t bytes) { free_bytes_ = bytes; }
@@ -89,7 +92,9 @@ class ClusterDisk final : public Disk {
   DiskResult<Space> space_without(std::uint64_t kept, std::uint64_t most);
   DiskFailure check_space(const std::string& name, std::uint64_t bytes);
   void await_file(std::string_view name);
-  void await(const Position& reached, Position wanted, Lock& lock) LV_REQUIRES(mutex_);
+  void await_applied(Position wanted, Lock& lock) LV_REQUIRES(mutex_);
+  void await(const Position& reached, Position wanted, std::condition_variable& moved, Lock& lock)
+      LV_REQUIRES(mutex_);
   void want() LV_REQUIRES(mutex_);
 
   Disk& local_;
@@ -99,7 +104,8 @@ class ClusterDisk final : public Disk {
   std::atomic<std::uint64_t> free_bytes_{UINT64_MAX};
 
   mutable Mutex mutex_;
-  std::condition_variable moved_;
+  std::condition_variable committed_moved_;
+  std::condition_variable applied_moved_;
   std::deque<Batch> batches_ LV_GUARDED_BY(mutex_);
   // By file name: the position of the last change that has not been applied yet.
   std::map<std::string, Position, std::less<>> last_change_ LV_GUARDED_BY(mutex_);
@@ -107,6 +113,7 @@ class ClusterDisk final : public Disk {
   Position taken_ LV_GUARDED_BY(mutex_) = 0;
   Position committed_ LV_GUARDED_BY(mutex_) = 0;
   Position applied_ LV_GUARDED_BY(mutex_) = 0;
+  Position apply_awaited_ LV_GUARDED_BY(mutex_) = 0;
   // The size of the previous batch, which is reserved for the next one.
   std::uint64_t expected_bytes_ LV_GUARDED_BY(mutex_) = 0;
   bool wanted_ LV_GUARDED_BY(mutex_) = false;

@@ -186,12 +186,19 @@ void Consensus::send(Outbound message) {
 }
 
 void Consensus::send_loaded(const RaftHeader& header, std::vector<Entry> entries) const {
+  RaftMessage message{replica_.applied().cluster_id, header, std::move(entries)};
+  if (message.entries.empty()) {
+    return callbacks_.send(header.to, replication::encode(message), "",
+                           /*is_urgent=*/header.type != RaftHeader::Type::kAppend);
+  }
+  // The last payload, which is usually the only one, is passed on without a copy.
+  const replication::Payload tail =
+      std::exchange(message.entries.back().payload, replication::make_payload(""));
   constexpr std::size_t kHeadBytes = 64;
   std::size_t bytes = kHeadBytes;
-  for (const Entry& entry : entries) bytes += kHeadBytes + entry.payload->size();
-  const RaftMessage message{replica_.applied().cluster_id, header, std::move(entries)};
-  callbacks_.send(header.to, replication::encode(message, bytes),
-                  /*is_urgent=*/header.type != RaftHeader::Type::kAppend);
+  for (const Entry& entry : message.entries) bytes += kHeadBytes + entry.payload->size();
+  callbacks_.send(header.to, replication::encode_head(message, tail->size(), bytes), *tail,
+                  /*is_urgent=*/false);
 }
 
 void Consensus::apply(std::uint64_t up_to) {
@@ -208,7 +215,7 @@ void Consensus::apply(std::uint64_t up_to) {
     }
   }
   engine_->applied(up_to);
-  replica_.apply_up_to(up_to);
+  replica_.apply_soon(up_to);
 }
 
 }  // namespace leveret::cluster

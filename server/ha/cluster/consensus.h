@@ -20,8 +20,11 @@ namespace leveret::cluster {
 class Consensus {
  public:
   struct Callbacks {
-    // An urgent message has no entries, and may overtake the others.
-    std::function<void(std::uint64_t to, const std::string& message, bool is_urgent)> send;
+    // Sends `head` and `tail` as one message. An urgent message has no entries and no tail, and may
+    // overtake the others.
+    std::function<void(std::uint64_t to, const std::string& head, std::string_view tail,
+                       bool is_urgent)>
+        send;
     std::function<bool()> may_campaign;
     // Reports that a completed sync has changed the state, outside of any call by the owner.
     std::function<void()> changed;

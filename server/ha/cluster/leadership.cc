@@ -37,6 +37,7 @@ void Leadership::advance(bool proposes_all) {
     disk_->committed(*position);
   if (const auto position = pop_up_to(unapplied_, node_.replica.applied().log_id.index))
     disk_->applied(*position);
+  if (disk_->waits_for_apply()) node_.replica.apply_deferred();
 }
 
 // The damage is stored before the handover, because the next process must not lead with it.

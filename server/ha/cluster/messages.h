@@ -41,6 +41,7 @@ struct RaftHeader {
 
 struct RaftMessage {
   static constexpr replication::Kind kKind = replication::Kind::kRaft;
+  // Consensus uses encode_head(), which requires that the entries come last.
   static void fields(auto& self, auto& visit) { visit(self.cluster_id, self.header, self.entries); }
 
   std::uint64_t cluster_id = 0;

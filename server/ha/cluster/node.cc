@@ -132,14 +132,19 @@ void Node::receive(const std::string& route, std::string_view message) {
   on_change();
 }
 
-void Node::send_to(std::uint64_t id, const std::string& message, bool is_urgent) const {
-  const auto& send = is_urgent ? context_.env.send_urgent : context_.env.send;
+void Node::send_to(std::uint64_t id, const std::string& head, std::string_view tail,
+                   bool is_urgent) const {
+  const auto send = [&](const std::string& to) {
+    if (is_urgent) return context_.env.send_urgent(to, head);
+    if (context_.env.send_joined) return context_.env.send_joined(to, head, tail);
+    context_.env.send(to, std::string(head).append(tail));
+  };
   // The list of members is not available while Consensus is being constructed, and it lacks a node
   // that was added while this one was away. The peer table covers both cases.
   if (const Member* member = consensus() ? consensus()->members().find(id) : nullptr) {
-    send(member->address, message);
+    send(member->address);
   } else if (const Peer* peer = context_.peers.find(id)) {
-    send(peer->route, message);
+    send(peer->route);
   }
 }
 

@@ -79,7 +79,8 @@ class Node {
   void open_hard_state();
   void found_if_possible();
   void start_consensus();
-  void send_to(std::uint64_t id, const std::string& message, bool is_urgent) const;
+  void send_to(std::uint64_t id, const std::string& head, std::string_view tail,
+               bool is_urgent) const;
   void describe_role(StatusHeartbeat* own) const;
   bool accept_status(const StatusHeartbeat& heard);
   void on_damage(const std::string& file);

@@ -28,11 +28,14 @@ constexpr char kLinkHello = static_cast<char>(replication::Kind::kHello);
 
 // After an overflow, messages are dropped until the outbox is empty. A follower rejects all entries
 // behind a gap, so sending some of them would only keep a slow network busy.
-void Links::Outbox::add(std::string_view message, std::size_t most) {
+void Links::Outbox::add(std::string_view message, std::string_view tail, std::size_t most) {
   // A leader repeats its probe with every heartbeat. One copy that has yet to leave is enough.
-  if (message.size() >= kRepeatedMessageMin && bytes.buffer().view().ends_with(message)) return;
+  const std::string_view unsent = bytes.buffer().view();
+  if (message.size() + tail.size() >= kRepeatedMessageMin && unsent.ends_with(tail) &&
+      unsent.substr(0, unsent.size() - tail.size()).ends_with(message))
+    return;
   overflows = bytes.size() > most || (overflows && !bytes.empty());
-  if (!overflows) append_framed(message, bytes.buffer());
+  if (!overflows) append_framed(message, bytes.buffer(), tail);
 }
 
 Links::Links(Loop& loop, Handshakes& handshakes, std::size_t output_max, Receive receive)
@@ -78,38 +81,39 @@ bool Links::works(ConnectionId id) {
   return !link.is_stalled;
 }
 
-void Links::send(const std::string& to, Lane lane, std::string_view message) {
+void Links::send(const std::string& to, Lane lane, std::string_view message,
+                 std::string_view tail) {
   loop_.assert_home();
   if (to.starts_with('(')) {
     if (const auto at = incoming_.find(to); at != incoming_.end())
-      enqueue(at->second, lane, message);
+      enqueue(at->second, lane, message, tail);
     return;
   }
   Destination& destination = destinations_[to];
   Outlet& outlet = destination.outlet(lane);
-  if (works(outlet.link)) return enqueue(outlet.link, lane, message);
+  if (works(outlet.link)) return enqueue(outlet.link, lane, message, tail);
   // After a network cut, TCP retransmits less and less often. A new connection works sooner.
   dial(to, lane);
   // Entries wait for a connection that is about to open, or they would arrive out of order.
   const bool may_divert = lane == Lane::kUrgent || outlet.has_failed;
   if (may_divert && loop_.now() - destination.heard_at < kReverseLinkMs &&
       works(destination.reverse_link)) {
-    enqueue(destination.reverse_link, lane, message);
+    enqueue(destination.reverse_link, lane, message, tail);
   } else if (links_.contains(outlet.link)) {
-    enqueue(outlet.link, lane, message);
+    enqueue(outlet.link, lane, message, tail);
   } else if (outlet.is_dialing) {
-    outlet.waiting.add(message, output_max_);
+    outlet.waiting.add(message, tail, output_max_);
   }
 }
 
-void Links::enqueue(ConnectionId id, Lane lane, std::string_view message) {
+void Links::enqueue(ConnectionId id, Lane lane, std::string_view message, std::string_view tail) {
   Outbox& output = links_.at(id).output;
   if (lane == Lane::kBulk) {
-    output.add(message, output_max_);
+    output.add(message, tail, output_max_);
     write_next_.insert(id);
   } else if (output.bytes.size() <= output_max_ + output_max_ / 2) {
     // Where the lanes share a connection, entries that fill it must not displace heartbeats.
-    append_framed(message, output.bytes.buffer());
+    append_framed(message, output.bytes.buffer(), tail);
     write_first_.insert(id);
   }
 }

@@ -33,7 +33,8 @@ class Links {
   // Any thread.
   void accept(std::shared_ptr<OpenedLink> opened);
   // `to`: HOST:PORT, or a route. The route of an incoming connection has no lanes.
-  void send(const std::string& to, Lane lane, std::string_view message);
+  // `tail` is appended to the message.
+  void send(const std::string& to, Lane lane, std::string_view message, std::string_view tail = {});
   // Records that the node at `address` has just sent a message on `route`. That route is used
   // instead of this node's own connections to the address while those are down.
   void heard(const std::string& address, const std::string& route);
@@ -43,7 +44,7 @@ class Links {
 
  private:
   struct Outbox {
-    void add(std::string_view message, std::size_t most);
+    void add(std::string_view message, std::string_view tail, std::size_t most);
 
     OutputQueue bytes;
     bool overflows = false;
@@ -78,7 +79,7 @@ class Links {
   ConnectionId add(std::string route, OpenedLink& opened);
   // True if the link exists and its data gets through.
   bool works(ConnectionId id);
-  void enqueue(ConnectionId id, Lane lane, std::string_view message);
+  void enqueue(ConnectionId id, Lane lane, std::string_view message, std::string_view tail = {});
   void dial(const std::string& address, Lane lane);
   void on_dialed(const std::string& address, Lane lane, OpenedLink& opened);
   void serve(ConnectionId id);

@@ -64,6 +64,9 @@ PeerLoops::PeerLoops(const Clock& clock, const std::string& data_dir, const std:
            },
            [this](const std::string& address, const std::string& route) {
              links_.heard(address, route);
+           },
+           [this](const std::string& to, std::string_view head, std::string_view tail) {
+             links_.send(to, Links::Lane::kBulk, head, tail);
            }} {
   ports_loop().add_part<AsioEvents>(ports_loop());
 }

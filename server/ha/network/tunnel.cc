@@ -15,10 +15,12 @@ std::optional<Service> TunnelService::known() const {
   return service;
 }
 
-void append_framed(std::string_view message, Buffer& to) {
-  queue::store::put_u32(to.prepare(4 + message.size()), static_cast<std::uint32_t>(message.size()));
+void append_framed(std::string_view message, Buffer& to, std::string_view tail) {
+  const std::size_t size = message.size() + tail.size();
+  queue::store::put_u32(to.prepare(4 + size), static_cast<std::uint32_t>(size));
   to.commit(4);
   to.append(message);
+  if (!tail.empty()) to.append(tail);
 }
 
 }  // namespace leveret::server

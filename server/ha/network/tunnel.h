@@ -54,6 +54,7 @@ struct TunnelRequest {
 };
 
 // Appends the message's size in four bytes, and then the message.
-void append_framed(std::string_view message, Buffer& to);
+// `tail` is a second part of the same message.
+void append_framed(std::string_view message, Buffer& to, std::string_view tail = {});
 
 }  // namespace leveret::server

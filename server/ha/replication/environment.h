@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "protocol/base/clock.h"
@@ -75,6 +76,9 @@ struct Environment {
   // Tells the network that the member with this address has just sent a message on this route.
   std::function<void(const std::string& address, const std::string& route)> heard =
       [](const std::string&, const std::string&) {};
+  // Like send, for a message in two parts, which saves a copy. This function is optional.
+  std::function<void(const std::string& to, std::string_view head, std::string_view tail)>
+      send_joined = nullptr;
 };
 
 }  // namespace leveret::replication

@@ -54,6 +54,7 @@ Replica::Replica(const Environment& env, Events events, const StoredCheckpoint& 
 }
 
 void Replica::tick() {
+  apply_deferred();
   // A start replays the log from the checkpoint, and the node cannot lead meanwhile. Frequent
   // checkpoints keep that short.
   constexpr MonotonicMs kCheckpointEveryMs = 10'000;
@@ -149,6 +150,18 @@ bool Replica::is_congested() const {
 void Replica::apply_up_to(std::uint64_t index) {
   apply_target_ = std::max(apply_target_, index);
   proceed();
+}
+
+void Replica::apply_soon(std::uint64_t index) {
+  apply_target_ = std::max(apply_target_, index);
+  // A failover waits for the replay, and for the first entry of the new term.
+  const bool may_wait = is_consistent() && log_.term_of(index) == applied_.log_id.term &&
+                        log_.bytes_after(dispatched_index_) < env_.sizes.entry;
+  if (!may_wait) proceed();
+}
+
+void Replica::apply_deferred() {
+  if (dispatched_index_ < apply_target_) proceed();
 }
 
 void Replica::apply_and_checkpoint(std::function<void()> done) {

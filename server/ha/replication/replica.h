@@ -68,7 +68,8 @@ class Replica {
     return applying_since_ ? env_.clock.now_ms() - *applying_since_ : 0;
   }
 
-  // Starts a checkpoint when one is due. Must be called at least every second.
+  // Applies deferred entries, and starts a checkpoint when one is due. Must be called at least
+  // every second.
   void tick();
 
   // Says how the files differ from what the log has written, or is empty if no difference is known.
@@ -86,6 +87,10 @@ class Replica {
 
   // REQUIRES: the entries up to `index` are committed, and durable in this log.
   void apply_up_to(std::uint64_t index);
+  // Like apply_up_to(), but a few entries may wait for tick() or apply_deferred(). They then share
+  // one job of the apply worker.
+  void apply_soon(std::uint64_t index);
+  void apply_deferred();
   // Asks compaction to keep the entries after this index for other machines, within Sizes::kept.
   void retain_log_after(std::uint64_t index) { retain_after_ = index; }
   // done() runs when everything up to the apply target has been applied, and a checkpoint records

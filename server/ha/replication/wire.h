@@ -145,6 +145,17 @@ std::string encode(const Message& message, std::size_t expected_bytes = 0) {
   return bytes;
 }
 
+// Returns what encode() would put before the bytes of the payload with which the message ends.
+// REQUIRES: that payload, of `payload_bytes`, has been replaced by an empty one.
+template <typename Message>
+std::string encode_head(const Message& message, std::size_t payload_bytes,
+                        std::size_t expected_bytes = 0) {
+  std::string bytes = encode(message, expected_bytes);
+  bytes.pop_back();
+  Encoder{bytes}(payload_bytes);
+  return bytes;
+}
+
 // Returns nothing if the message is of another kind, or malformed.
 template <typename Message>
 std::optional<Message> decode(std::string_view bytes) {
