@@ -14,7 +14,8 @@ test_batch(runtime/options/options ha/network/tunnel runtime/process/cgroup runt
            core/queues/delivery_count core/queues/message_history core/queues/queue_deletion)
 test_batch(runtime/process/log_sink core/queues/under_way core/rate_limits/token_bucket
            ha/replication/database_on_disk ha/replication/entry_log ha/replication/manifest ha/replication/operation
-           ha/replication/warm_standby ha/roles/node_lifecycle core/control/control core/control/vhosts)
+           ha/replication/replica ha/replication/warm_standby ha/roles/node_lifecycle core/control/control
+           core/control/vhosts)
 test_batch(tools/ctl/command_table tools/ctl/errors tools/ctl/rabbitmqadmin tools/ctl/terminal tools/ctl/views)
 test_batch(links/shovels/maker links/shovels/outbox links/shovels/position links/shovels/properties
            management/api/endpoints management/api/lists management/api/message_filter
