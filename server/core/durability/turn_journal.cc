@@ -61,8 +61,8 @@ bool TurnJournal::write() {
   if (store_->has_open_record()) return false;
   if (!store_->needs_turn() && confirms_of_turn_.empty()) return !store_->failed();
   const bool waited_for = !confirms_of_turn_.empty() || store_->turn_waits();
-  const bool patient =
-      std::exchange(patient_confirms_, 0) == confirms_of_turn_.size() && !store_->turn_waits();
+  const bool patient = std::exchange(patient_confirms_, 0) == confirms_of_turn_.size() &&
+                       !store_->turn_waits_urgently();
   const auto position = store_->write_turn();
   const bool was_full = std::exchange(stuck_, !position);
   if (was_full != stuck_) commit_point_.note_full(stuck_);
