@@ -56,10 +56,12 @@ enum class LogArea : std::uint8_t {
   kHttp,
   kShovel,
   kAudit,
-  kCluster
+  kCluster,
+  kFederation
 };
-inline constexpr auto kLogAreas = std::to_array<std::string_view>(
-    {"connection", "queue", "store", "definitions", "auth", "http", "shovel", "audit", "cluster"});
+inline constexpr auto kLogAreas =
+    std::to_array<std::string_view>({"connection", "queue", "store", "definitions", "auth", "http",
+                                     "shovel", "audit", "cluster", "federation"});
 
 struct LogSettings {
   LogLevel level = LogLevel::kInfo;

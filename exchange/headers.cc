@@ -57,6 +57,8 @@ HeadersMatcher::Rule HeadersMatcher::parse(std::string_view arguments) {
   Rule rule{match.starts_with("any"), {}};
   for (const protocol::FieldTable::Entry& entry : table) {
     if (entry.name == kMatch || (!with_x && entry.name.starts_with("x-"))) continue;
+    // A federation link adds this argument to the bindings that it copies. No message has it.
+    if (entry.name == "x-bound-from") continue;
     rule.conditions.push_back(
         {entry.name, 0, entry.value.is_void() ? PlainValue::any() : PlainValue(entry.value)});
   }

@@ -7,11 +7,12 @@
 namespace leveret::exchange {
 namespace {
 
-// Rules and deduplication drop messages on purpose. A history keeps them for later bindings, and
-// MQTT clients publish whether or not anybody has subscribed.
+// Rules, hop limits and deduplication drop messages on purpose. A history keeps them for later
+// bindings, and MQTT clients publish whether or not anybody has subscribed.
 bool is_filter_type(ExchangeType type) {
   return type == ExchangeType::kRouter || type == ExchangeType::kMessageDeduplication ||
-         type == ExchangeType::kRecentHistory || type == ExchangeType::kMqttTopic;
+         type == ExchangeType::kRecentHistory || type == ExchangeType::kMqttTopic ||
+         type == ExchangeType::kFederationUpstream;
 }
 
 }  // namespace

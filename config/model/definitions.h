@@ -129,9 +129,16 @@ struct PolicyDefinition {
 struct ParameterDefinition {
   static constexpr const char* kShovel = "shovel";
   static constexpr const char* kGlobal = "global";  // of no vhost
+  static constexpr const char* kUpstream = "federation-upstream";
+  static constexpr const char* kUpstreamSet = "federation-upstream-set";
+
+  // Whether it configures shovels or federation links. Such a parameter records who stored it.
+  bool configures_links() const {
+    return component == kShovel || component == kUpstream || component == kUpstreamSet;
+  }
 
   std::string vhost, component, name;
-  // Of a shovel or a global parameter: a field table with the one entry "value".
+  // Of the components above: a field table with the one entry "value".
   std::string value;
 
   bool operator==(const ParameterDefinition&) const = default;

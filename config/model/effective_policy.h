@@ -32,7 +32,7 @@ struct EffectivePolicy {
   AppliedPolicies policies;
   AppliedPolicies operator_policies;
   // Every key that an argument or a policy sets and that the queue type can follow, sorted by name.
-  // One that steers what Leveret does not have (mirrors, federation) is here, too.
+  // One that steers what Leveret does not have (mirrors) is here, too.
   std::vector<EffectiveKey> keys;
 
   // Null: nobody sets it.

@@ -69,6 +69,20 @@ std::optional<AmqpError> check_deduplication(FieldTable arguments) {
       "Invalid argument, 'x-cache-persistence' must be either 'disk' or 'memory'");
 }
 
+std::optional<AmqpError> check_hop_limit(FieldTable arguments) {
+  const std::optional<FieldValue> hops = arguments.find("x-max-hops");
+  if (!hops || hops->integer().value_or(0) < 1) {
+    return precondition_error(
+        "Missing or invalid argument, 'x-max-hops' must be an integer greater than 0");
+  }
+  for (const std::string name : {"x-downstream-name", "x-downstream-vhost"}) {
+    const std::optional<FieldValue> value = arguments.find(name);
+    if (value && !value->string())
+      return precondition_error("Invalid argument, '" + name + "' must be a string");
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::optional<AmqpError> check_type_arguments(const ObjectName& exchange, std::string_view type,
@@ -78,6 +92,7 @@ std::optional<AmqpError> check_type_arguments(const ObjectName& exchange, std::s
     RouterSettings ignored;
     return read_router_arguments(arguments, &ignored);
   }
+  if (type == "x-federation-upstream") return check_hop_limit(arguments);
   if (type == "x-recent-history") return check_history_length(arguments);
   if (type == "x-message-deduplication") return check_deduplication(arguments);
   if (type != "x-consistent-hash") return std::nullopt;

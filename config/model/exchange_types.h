@@ -20,7 +20,8 @@
   TYPE(kMessageDeduplication, "x-message-deduplication") \
   TYPE(kRouter, "x-router")                              \
   TYPE(kMqttTopic, "x-mqtt-topic")                       \
-  TYPE(kRoutingSlip, "x-routing-slip")
+  TYPE(kRoutingSlip, "x-routing-slip")                   \
+  TYPE(kFederationUpstream, "x-federation-upstream")
 
 namespace leveret::config {
 

@@ -3,6 +3,7 @@
 #include <array>
 #include <initializer_list>
 
+#include "config/model/pattern.h"
 #include "config/model/redelivery_keys.h"
 #include "config/model/router_settings.h"
 #include "protocol/erlang_text.h"
@@ -38,6 +39,10 @@ bool a_string(const FieldValue& value) {
 bool a_routing_key(const FieldValue& value) {
   const auto text = value.string();
   return text && text->size() <= protocol::kShortStringMax;
+}
+bool a_pattern(const FieldValue& value) {
+  std::string error;
+  return value.string() && Pattern::compile(std::string(value.payload), &error).has_value();
 }
 bool a_boolean(const FieldValue& value) {
   return value.boolean().has_value();
@@ -100,7 +105,7 @@ bool a_retry_wait(const FieldValue& value) {
 
 using Key = PolicyKey;
 
-// Many steer what a single broker does not have (mirrors, federation): they are taken so
+// Many steer what a single broker does not have (mirrors): they are taken so
 // that existing policies load, and do nothing; those with `any` whatever they say.
 constexpr auto kPolicyKeys = std::to_array<PolicyKey>({
     {"alternate-exchange", Key::kNoStreams, false, a_string, "alternate exchange name"},
@@ -116,9 +121,10 @@ constexpr auto kPolicyKeys = std::to_array<PolicyKey>({
      "retry type (disabled, all, failed, returned)", true},
     {"delivery-limit", Key::kClassicIfNamed, true, an_integer, "delivery limit"},
     {"expires", Key::kNoStreams, true, positive, "queue expiry"},
-    {"federation-upstream", Key::kNoStreams, false, any, ""},
-    {"federation-upstream-pattern", Key::kNoStreams, false, any, ""},
-    {"federation-upstream-set", Key::kNoStreams, false, any, ""},
+    {"federation-upstream", Key::kNoStreams, false, a_string, "federation upstream name", true},
+    {"federation-upstream-pattern", Key::kNoStreams, false, a_pattern, "regular expression", true},
+    {"federation-upstream-set", Key::kNoStreams, false, a_string, "federation upstream set name",
+     true},
     {kGroupByKey, Key::kNoStreams, false, a_group_field,
      "field to group by (such as routing_key or body.customer.id)"},
     {"ha-mode", Key::kClassicOnly, false, any, ""},
