@@ -43,12 +43,13 @@ module(frontends/stomp clients control events queues durability auth net loop pr
 
 module(links/amqp_client amqp clients auth net loop)
 module(links/shovels amqp_client clients control auth net loop process)
+module(links/federation shovels amqp_client clients control queues auth net loop process)
 
 module(management/statistics replication clients control queues durability alarms auth loop process counters)
-module(management/prometheus retained replication statistics clients control http loop counters)
+module(management/prometheus retained replication statistics federation clients control http loop counters)
 module(management/ui http json)
-module(management/diagnosis replication ui statistics shovels)
-module(management/api retained backup replication diagnosis shovels statistics subscriptions clients control queues auth rate_limits http loop process json)
+module(management/diagnosis replication ui statistics shovels federation)
+module(management/api retained backup replication diagnosis shovels federation statistics subscriptions clients control queues auth rate_limits http loop process json)
 
 module(tools/ping net)
 module(tools/store_check retained replication durability loop)

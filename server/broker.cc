@@ -28,6 +28,7 @@
 #include "server/core/subscriptions/routers.h"
 #include "server/frontends/amqp/server_properties.h"
 #include "server/frontends/mqtt/factory.h"
+#include "server/links/federation/federation_links.h"
 #include "server/management/statistics/low_disks.h"
 #include "server/runtime/loop/asio_events.h"
 #include "server/runtime/process/logging.h"
@@ -155,6 +156,7 @@ void Broker::start() {
       control_loop().now(), configuration_.settings, replication_.controls});
   history_ = std::make_unique<History>(*node_);
   shovels_ = std::make_unique<Shovels>(loops_, *registry_, node_->users, std::move(positions));
+  federation_ = std::make_unique<FederationLinks>();
   publish_settings();
   registry_->follow(configuration_);
   control().watcher->finish_turn();
@@ -211,7 +213,8 @@ void Broker::open_ports() {
     sockets_->open({Service::kMetrics, Service::kLocal});
   }
   node_->ports = sockets_ ? sockets_->ports() : *replication_.ports;
-  const Management management{*node_, *history_, *shovels_, [this] { take_signal(SIGTERM); }};
+  const Management management{*node_, *history_, *shovels_, *federation_,
+                              [this] { take_signal(SIGTERM); }};
   services_ = std::make_unique<Services>(management, configuration_.settings,
                                          sockets_ ? sockets_->local_key() : "");
 }

@@ -23,6 +23,7 @@ namespace leveret::server {
 
 class Alarms;
 class CertificateRenewal;
+class FederationLinks;
 class History;
 class Registry;
 class Services;
@@ -123,6 +124,7 @@ class Broker {
   std::unique_ptr<BrokerContext> node_;
   std::unique_ptr<History> history_;
   std::unique_ptr<Shovels> shovels_;
+  std::unique_ptr<FederationLinks> federation_;
   std::unique_ptr<Sockets> sockets_;             // null: the process has them
   std::unique_ptr<CertificateRenewal> renewal_;  // null: sockets_ renews the certificates
   std::unique_ptr<Services> services_;

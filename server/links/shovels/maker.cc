@@ -21,8 +21,13 @@ FieldValue maker_entry(FieldTable maker, std::string_view name) {
   return maker.find(name).value_or(FieldValue());
 }
 
+bool may_have_maker(const ParameterDefinition& parameter) {
+  return parameter.component == ParameterDefinition::kShovel ||
+         parameter.component == "federation-upstream";
+}
+
 std::optional<FieldTable> maker_table(const ParameterDefinition& parameter) {
-  if (parameter.component != ParameterDefinition::kShovel) return std::nullopt;
+  if (!may_have_maker(parameter)) return std::nullopt;
   return maker_entry(FieldTable(parameter.value), "maker").table();
 }
 
@@ -53,7 +58,7 @@ Identity decode_maker(FieldTable table) {
 
 ParameterDefinition replace_maker(const ParameterDefinition& parameter, std::string_view maker) {
   ParameterDefinition result = without_maker(parameter);
-  if (parameter.component == ParameterDefinition::kShovel)
+  if (may_have_maker(parameter))
     result.value += protocol::FieldTableBuilder().table("maker", maker).take();
   return result;
 }

@@ -11,6 +11,7 @@
 
 #include "server/core/clients/blocking_client.h"
 #include "server/ha/backup/downloads.h"
+#include "server/links/federation/federation.h"
 #include "server/links/shovels/shovels.h"
 #include "server/management/api/limits.h"
 #include "server/management/statistics/history.h"
@@ -25,6 +26,7 @@ struct Management {
   BrokerContext& node;
   History& history;
   Shovels& shovels;
+  Federation& federation;
   std::function<void()> shut_down;
   std::shared_ptr<backup::Downloads> backups = std::make_shared<backup::Downloads>();
 };

@@ -1,0 +1,1 @@
+#include "server/links/federation/federation_links.h"
