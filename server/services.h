@@ -31,6 +31,7 @@ class Services {
   HttpPlan plan_local(const HttpRequest& request);
 
   BrokerContext& node_;
+  Federation& federation_;
   Api api_;
   const std::string local_key_;
   HttpLane files_{"ui-files", 2, 2};

@@ -44,7 +44,7 @@ UpstreamSettings read_upstream_options(LinkKeys& keys) {
   upstream.keeps_resources = keys.choice("resource-cleanup-mode", {"default", "never"}) == "never";
   // These keys tune RabbitMQ's implementation of a link. Like a shovel, a link acknowledges after
   // the confirm in every mode.
-  keys.ack_mode();
+  keys.ack_mode("ack-mode");
   keys.flag("bind-nowait");
   keys.choice("channel-use-mode", {"multiple", "single"});
   keys.name("ha-policy");

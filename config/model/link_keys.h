@@ -31,7 +31,9 @@ class LinkKeys {
   std::optional<std::string> name(const std::string& key);
   // The first choice is the default.
   std::string choice(const std::string& key, std::initializer_list<std::string_view> choices);
-  std::string ack_mode() { return choice("ack-mode", {"on-confirm", "on-publish", "no-ack"}); }
+  std::string ack_mode(const std::string& key) {
+    return choice(key, {"on-confirm", "on-publish", "no-ack"});
+  }
   bool flag(const std::string& key);
   std::optional<std::int64_t> integer(const std::string& key, std::int64_t min, std::int64_t max);
   std::int64_t count(const std::string& key, std::int64_t otherwise) {

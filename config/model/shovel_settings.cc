@@ -58,7 +58,7 @@ ShovelSettings read_shovel(const ParameterDefinition& parameter) {
     LinkKeys::refuse("src-queue or src-exchange", "given");
   // Every mode acknowledges after the confirm, because an earlier acknowledgement loses the
   // messages that the destination refuses.
-  const std::string ack_mode = keys.ack_mode();
+  const std::string ack_mode = keys.ack_mode("ack-mode");
   shovel.prefetch = static_cast<std::uint16_t>(keys.count("src-prefetch-count", shovel.prefetch));
   shovel.reconnect_delay = keys.seconds("reconnect-delay", shovel.reconnect_delay);
   shovel.delete_after = read_delete_after(keys.take("src-delete-after"));

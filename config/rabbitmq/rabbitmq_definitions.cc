@@ -8,6 +8,7 @@
 
 #include "config/model/arguments.h"
 #include "config/model/exchange_rules.h"
+#include "config/model/link_sections.h"
 #include "config/model/password.h"
 #include "config/model/policy_keys.h"
 #include "config/yaml/yaml_loader.h"
@@ -25,7 +26,8 @@ constexpr auto kAboutTheFile = std::to_array<std::string_view>(
      "rabbitmq_definition_format", "original_vhost_name"});
 constexpr auto kExportSections = std::to_array<std::string_view>(
     {"vhosts", "users", "permissions", "topic_permissions", "policies", "operator_policies",
-     "exchanges", "queues", "bindings", "shovels"});
+     "exchanges", "queues", "bindings", "shovels", "federation_upstreams",
+     "federation_upstream_sets"});
 // RabbitMQ predeclares these exchanges, and Leveret does not have them.
 constexpr auto kRabbitmqOnlyExchanges =
     std::to_array<std::string_view>({"amq.rabbitmq.event", "amq.rabbitmq.log"});
@@ -163,7 +165,7 @@ class Adoption {
     });
     for (const std::string_view section : kExportSections) {
       YamlNode* list = find(root_, section);
-      if (list == nullptr || section == "shovels") continue;
+      if (list == nullptr || find_link_section(section) != nullptr) continue;
       std::erase_if(list->items, [&](YamlNode& item) {
         item.foreign = true;
         if (item.kind != YamlNode::Kind::kMap) return false;
@@ -337,9 +339,10 @@ std::string_view RabbitmqItems::adopt_parameter(YamlNode* parameter) {
   const std::string component = text_of(parameter, "component");
   const std::string name = text_of(parameter, "name");
   const std::string vhost = text_of(parameter, "vhost", "/");
-  if (component == "shovel") {
+  for (const LinkSection& section : kLinkSections) {
+    if (component != section.component) continue;
     keep_keys(parameter, "parameters", {"name", "vhost", "value", "maker"}, {"component"});
-    return "shovels";
+    return section.key;
   }
   YamlNode value = take(parameter, "value");
   pairs_to_mapping(&value);
@@ -432,6 +435,10 @@ void RabbitmqItems::leave_out(YamlNode* item, const char* kind, Loss loss, const
 }
 
 std::string_view RabbitmqItems::adopt_binding(YamlNode* binding) {
+  // RabbitMQ exports the bindings of a link's exchange, but not the exchange itself.
+  if (belongs_to_downstream(text_of(binding, "source")) ||
+      belongs_to_downstream(text_of(binding, "destination")))
+    return kImplied;
   keep_keys(binding, "bindings",
             {"source", "vhost", "destination", "destination_type", "routing_key", "arguments"},
             {"properties_key"});

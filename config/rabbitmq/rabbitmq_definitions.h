@@ -49,7 +49,7 @@ class RabbitmqItems {
   explicit RabbitmqItems(Note note) : note_(std::move(note)) {}
 
   // `section`: where the file has the item, which must be a mapping. Returns where it belongs:
-  // a section, or one of the constants above. A parameter becomes one of "shovels", one of
+  // a section, or one of the constants above. A parameter becomes one of kLinkSections, one of
   // "operator_policies", or kVhostLimits.
   std::string_view adopt(std::string_view section, YamlNode* item);
 

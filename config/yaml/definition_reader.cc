@@ -9,11 +9,11 @@
 #include "config/model/argument_rules.h"
 #include "config/model/arguments.h"
 #include "config/model/exchange_rules.h"
+#include "config/model/federation_settings.h"
 #include "config/model/policy.h"
 #include "config/model/policy_keys.h"
 #include "config/model/redelivery_keys.h"
 #include "config/model/router_binding.h"
-#include "config/model/shovel_settings.h"
 #include "config/yaml/yaml_users.h"
 
 namespace leveret::config {
@@ -289,20 +289,21 @@ bool DefinitionReader::drop_invalid_argument(const YamlFields& fields,
   return dropped;
 }
 
-ParameterDefinition DefinitionReader::read_shovel(const YamlValue& item) const {
+ParameterDefinition DefinitionReader::read_link_parameter(const YamlValue& item,
+                                                          const LinkSection& section) const {
   const YamlFields fields(item, {"name", "vhost", "value", "maker"});
   const YamlValue value = fields.require("value");
-  ParameterDefinition shovel{vhost_of(fields), ParameterDefinition::kShovel,
-                             fields.require("name").name(), value.table_entry("value")};
-  // An export names the user whose permissions limit the shovel. Without it there is no limit.
+  ParameterDefinition parameter{vhost_of(fields), section.component, fields.require("name").name(),
+                                value.table_entry("value")};
+  // An export names the user whose permissions limit the link. Without it there is no limit.
   if (const auto maker = fields.find("maker"))
-    shovel.value += protocol::FieldTableBuilder().table("maker", maker->table()).bytes();
+    parameter.value += protocol::FieldTableBuilder().table("maker", maker->table()).bytes();
   try {
-    config::read_shovel(shovel);
+    validate_link_parameter(parameter);
   } catch (const std::invalid_argument& error) {
-    value.fail("shovel '" + shovel.name + "': " + error.what());
+    value.fail(std::string(section.noun) + " '" + parameter.name + "': " + error.what());
   }
-  return shovel;
+  return parameter;
 }
 
 BindingDefinition DefinitionReader::read_binding(const YamlValue& item) const {

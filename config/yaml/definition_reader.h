@@ -4,6 +4,7 @@
 #include <string>
 
 #include "config/model/definitions.h"
+#include "config/model/link_sections.h"
 #include "config/yaml/yaml_reader.h"
 #include "protocol/amqp_error.h"
 
@@ -26,7 +27,7 @@ class DefinitionReader {
   ExchangeDefinition read_exchange(const YamlValue& item) const;
   QueueDefinition read_queue(const YamlValue& item) const;
   BindingDefinition read_binding(const YamlValue& item) const;
-  ParameterDefinition read_shovel(const YamlValue& item) const;
+  ParameterDefinition read_link_parameter(const YamlValue& item, const LinkSection& section) const;
 
  protected:
   // Null: there is no such vhost.

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "config/model/exchange_rules.h"
+#include "config/model/federation_settings.h"
 #include "config/model/pattern.h"
 #include "config/model/policy_keys.h"
 #include "config/model/router_binding.h"
@@ -186,6 +187,20 @@ class DefinitionWarnings {
     }
   }
 
+  void check_upstream_references() {
+    Keyed<ParameterDefinition> parameters;
+    for (const ParameterDefinition& parameter : all_.parameters) parameters.put(parameter);
+    for (std::size_t i = 0; i < sources_.policies.size(); ++i) {
+      const PolicyDefinition& policy = all_.policies[i];
+      const UpstreamSelection selection = select_upstreams(policy, parameters);
+      for (const std::string& missing : selection.missing) {
+        warn(sources_.policies[i],
+             "federation " + missing + " is not declared in vhost '" + policy.vhost +
+                 "', so it gets no link; add it to the file, unless you set it at run time");
+      }
+    }
+  }
+
   void check_exchange_references() {
     for (std::size_t i = 0; i < sources_.policies.size(); ++i) {
       const PolicyDefinition& policy = all_.policies[i];
@@ -334,6 +349,7 @@ void warn_about_definitions(const YamlFields& top, const DefinitionSources& sour
   warnings.check_policy_reach(configuration->definitions.operator_policies,
                               sources.operator_policies);
   warnings.check_exchange_references();
+  warnings.check_upstream_references();
   warnings.check_bindings();
 }
 

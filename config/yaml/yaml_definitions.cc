@@ -38,7 +38,7 @@ class DefinitionsReader final : private DefinitionReader {
     read_exchanges();
     read_queues();
     read_bindings();
-    read_shovels();
+    for (const LinkSection& section : kLinkSections) read_link_parameters(section);
     return std::move(out_);
   }
 
@@ -89,7 +89,7 @@ class DefinitionsReader final : private DefinitionReader {
   void read_exchanges();
   void read_queues();
   void read_bindings();
-  void read_shovels();
+  void read_link_parameters(const LinkSection& section);
 
   const YamlFields& top_;
   std::vector<std::string>* const notices_;
@@ -196,13 +196,13 @@ void DefinitionsReader::read_queues() {
   });
 }
 
-void DefinitionsReader::read_shovels() {
+void DefinitionsReader::read_link_parameters(const LinkSection& section) {
   std::set<ObjectKey> seen;
-  each_item("shovels", [&](const YamlValue& item) {
-    ParameterDefinition shovel = read_shovel(item);
-    if (!seen.emplace(shovel.vhost, shovel.name).second)
-      fail_duplicate(item, "shovel '" + shovel.name + "'");
-    out_.parameters.push_back(std::move(shovel));
+  each_item(section.key, [&](const YamlValue& item) {
+    ParameterDefinition parameter = read_link_parameter(item, section);
+    if (!seen.emplace(parameter.vhost, parameter.name).second)
+      fail_duplicate(item, std::string(section.noun) + " '" + parameter.name + "'");
+    out_.parameters.push_back(std::move(parameter));
   });
 }
 

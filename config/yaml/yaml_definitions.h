@@ -14,7 +14,7 @@ struct DefinitionSources {
   std::vector<YamlValue> users, policies, operator_policies, exchanges, queues, bindings;
 };
 
-// Reads the sections from vhosts to shovels, checks their references to each other, and fills in
+// Reads the sections of definitions, checks their references to each other, and fills in
 // the defaults. Throws ConfigError. An invalid item of a RabbitMQ export is skipped with a notice.
 Definitions read_definitions(const YamlFields& top, std::vector<std::string>* notices,
                              DefinitionSources* sources = nullptr);

@@ -25,13 +25,36 @@ namespace leveret::config {
 
 namespace {
 
-const std::initializer_list<std::string_view> kTopKeys = {
-    "listeners", "data_dir",      "durability",        "loops",       "logging",
-    "limits",    "compatibility", "loopback_users",    "definitions", "vhosts",
-    "users",     "permissions",   "topic_permissions", "policies",    "operator_policies",
-    "exchanges", "queues",        "bindings",          "shovels",     "tls",
-    "auth",      "management",    "metrics",           "replication", "cluster",
-    "mqtt",      "stomp",         "websocket"};
+const std::initializer_list<std::string_view> kTopKeys = {"listeners",
+                                                          "data_dir",
+                                                          "durability",
+                                                          "loops",
+                                                          "logging",
+                                                          "limits",
+                                                          "compatibility",
+                                                          "loopback_users",
+                                                          "definitions",
+                                                          "vhosts",
+                                                          "users",
+                                                          "permissions",
+                                                          "topic_permissions",
+                                                          "policies",
+                                                          "operator_policies",
+                                                          "exchanges",
+                                                          "queues",
+                                                          "bindings",
+                                                          "shovels",
+                                                          "tls",
+                                                          "auth",
+                                                          "management",
+                                                          "metrics",
+                                                          "replication",
+                                                          "cluster",
+                                                          "mqtt",
+                                                          "stomp",
+                                                          "websocket",
+                                                          "federation_upstreams",
+                                                          "federation_upstream_sets"};
 
 // Templates for anchors, as compose files have them.
 void drop_templates(YamlNode* root) {
@@ -134,10 +157,10 @@ std::uint64_t digest_of(const YamlNode& node, std::string_view key = "") {
 }
 
 void note_cluster(const YamlFields& top, Configuration* result) {
-  for (const char* key :
-       {"vhosts", "users", "permissions", "topic_permissions", "policies", "operator_policies",
-        "exchanges", "queues", "bindings", "shovels", "auth", "limits", "compatibility",
-        "loopback_users", "mqtt", "stomp", "websocket"}) {
+  for (const char* key : {"vhosts", "users", "permissions", "topic_permissions", "policies",
+                          "operator_policies", "exchanges", "queues", "bindings", "shovels",
+                          "federation_upstreams", "federation_upstream_sets", "auth", "limits",
+                          "compatibility", "loopback_users", "mqtt", "stomp", "websocket"}) {
     if (const auto section = top.find(key)) result->digests[key] = digest_of(section->node());
   }
   if (const std::string& name = result->settings.cluster->preferred; !name.empty())

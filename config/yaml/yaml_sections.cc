@@ -29,6 +29,8 @@ constexpr auto kSections = std::to_array<Section>({{"vhosts", true},
                                                    {"exchanges", true},
                                                    {"queues", true},
                                                    {"shovels", true},
+                                                   {"federation_upstreams", true},
+                                                   {"federation_upstream_sets", true},
                                                    {"bindings", false}});
 
 const YamlEntry* find_name(const YamlNode& node) {

@@ -14,6 +14,7 @@ const LISTS = [
   'clients',
   'policies',
   'shovels',
+  'federation',
   'users',
   'vhosts',
   'definitions',

@@ -61,6 +61,8 @@ async function listPictures({ api }) {
     ['policy-preview', 'policies', {}, previewPolicy],
     ['shovels', 'shovels'],
     ['shovel-form', 'shovels', {}, openForm('Add a shovel')],
+    ['federation', 'federation'],
+    ['upstream-form', 'federation', {}, openForm('Add an upstream')],
     ['users', 'users'],
     ['user', 'user', { name: 'guest' }],
     ['vhosts', 'vhosts'],

@@ -5,9 +5,8 @@
 #include <tuple>
 #include <utility>
 
-#include "config/model/password.h"
-#include "protocol/base/base64.h"
 #include "server/core/control/apply.h"
+#include "server/core/control/cluster_id.h"
 #include "server/core/control/definition_events.h"
 #include "server/core/control/file_origins.h"
 #include "server/core/control/vhosts.h"
@@ -16,13 +15,6 @@
 
 namespace leveret::server {
 namespace {
-
-config::ParameterDefinition new_cluster_id() {
-  // The prefix is RabbitMQ's, since dashboards show the value.
-  const std::string id = "rabbitmq-cluster-id-" + encode_base64url(config::random_bytes(16));
-  return {"", config::ParameterDefinition::kGlobal, config::kClusterIdParameter,
-          protocol::FieldTableBuilder().string("value", id).take()};
-}
 
 // Forgetting --config brings guest back, and removes policies that may keep messages from being
 // lost.
@@ -44,7 +36,9 @@ Registry::Registry(Control& control, const config::StoredDefinitions& stored, st
                    OnChange on_change)
     : control_(control), file_(std::move(file)), on_change_(std::move(on_change)) {
   config::Catalog made = config::made_at_run_time(stored);
-  if (const auto id = new_cluster_id(); !made.parameters.contains(config::catalog_key(id))) {
+  // The data of an older release keeps the node name as its cluster name, which dashboards know.
+  const auto id = new_cluster_id(/*with_name=*/stored.vhosts.empty());
+  if (!made.parameters.contains(config::catalog_key(id))) {
     made.parameters.put(id);
     control_.turn.record(config::put_parameter(id, config::Origin::kClient));
   }
@@ -170,7 +164,7 @@ void Registry::reset() {
   all.reserve(now->vhosts.size());
   for (const auto& [key, vhost] : now->vhosts) all.push_back(vhost.name);
   config::CatalogState empty;
-  empty.made.parameters.put(new_cluster_id());
+  empty.made.parameters.put(new_cluster_id(/*with_name=*/true));
   commit(nullptr, empty, all);
   take_turn([this] { follow(configuration_); });
 }

@@ -4,6 +4,7 @@
 
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/endpoints.h"
+#include "server/management/api/federation.h"
 #include "server/management/api/findings.h"
 
 namespace leveret::server {
@@ -14,8 +15,7 @@ bool shows_finding(Call& call, const Finding& it) {
   if (it.kind == "node") return it.severity == Severity::kAlarm || call.has(Role::kMonitoring);
   if (!selects(call, "vhost", it.vhost)) return false;
   if (it.kind == "client") return call.sees(it.vhost);
-  if (it.kind == "shovel" && !call.has(Role::kMonitoring) && !call.has(Role::kPolicymaker))
-    return false;
+  if ((it.kind == "shovel" || it.kind == "upstream") && !sees_links(call)) return false;
   return call.sees_objects_in(it.vhost);
 }
 
@@ -32,6 +32,7 @@ HttpResponse get_attention(Call& call) {
   const StatsSnapshot stats(call.node);
   return list_findings(
       call, all_findings(call.node, stats, call.history, call.management.shovels,
+                         call.management.federation,
                          [&call](const std::string& user) { return call.sees_clients_of(user); }));
 }
 

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "config/model/link_sections.h"
 #include "config/rabbitmq/compatible_version.h"
 #include "exchange/content/subscription.h"
 #include "server/core/control/bindings.h"
@@ -69,6 +70,10 @@ config::QueueDefinition with_explicit_type(config::QueueDefinition queue, const 
 }
 
 // Leaves out exclusive queues, expiring bindings and the objects that the broker creates itself.
+bool is_exported_name(const std::string& name) {
+  return !name.empty() && !name.starts_with("amq.") && !config::belongs_to_downstream(name);
+}
+
 void export_objects(JsonWriter& out, const Call& call) {
   const Selection which{call.part("vhost")};
   const auto write = [&](const auto& it) {
@@ -80,15 +85,14 @@ void export_objects(JsonWriter& out, const Call& call) {
   std::set<config::CatalogKey> queues;
   out.array("queues", [&] {
     for (const QueueRow& row : QueueRows(call.node, which)) {
-      if (row.listed.exclusive_owner != ConnectionId() || row.name().starts_with("amq.")) continue;
+      if (row.listed.exclusive_owner != ConnectionId() || !is_exported_name(row.name())) continue;
       queues.insert({row.vhost(), row.name()});
       write(with_explicit_type(row.listed.definition, call));
     }
   });
   out.array("exchanges", [&] {
     for (const ListedExchange& row : exchange_rows(call.node, which)) {
-      if (!row.definition.name.empty() && !row.definition.name.starts_with("amq."))
-        write(row.definition);
+      if (is_exported_name(row.definition.name)) write(row.definition);
     }
   });
   std::vector<ListedBinding> bindings = binding_rows(call.node, which);
@@ -98,7 +102,7 @@ void export_objects(JsonWriter& out, const Call& call) {
   });
   out.array("bindings", [&] {
     for (const ListedBinding& it : bindings) {
-      if (!it.source.empty() && !has_ttl(it) &&
+      if (!it.source.empty() && !has_ttl(it) && !config::belongs_to_downstream(it.destination) &&
           (it.to_exchange || queues.contains({it.vhost, it.destination})))
         write(it);
     }

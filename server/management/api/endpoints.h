@@ -42,6 +42,7 @@ Endpoints configuration_endpoints();
 Endpoints connection_endpoints();
 Endpoints definition_endpoints();
 Endpoints exchange_endpoints();
+Endpoints federation_endpoints();
 Endpoints health_endpoints();
 Endpoints log_endpoints();
 Endpoints map_endpoints();

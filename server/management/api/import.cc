@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "config/model/link_sections.h"
 #include "config/yaml/yaml_arguments.h"
 #include "config/yaml/yaml_loader.h"
 #include "config/yaml/yaml_users.h"
@@ -21,8 +22,15 @@ using config::RabbitmqItems;
 using config::YamlNode;
 
 // The sections whose objects an import into one vhost takes, and the others.
-constexpr std::array kVhostSections{"policies", "operator_policies", "parameters", "shovels",
-                                    "queues",   "exchanges",         "bindings"};
+constexpr std::array kVhostSections{"policies",
+                                    "operator_policies",
+                                    "parameters",
+                                    "shovels",
+                                    "federation_upstreams",
+                                    "federation_upstream_sets",
+                                    "queues",
+                                    "exchanges",
+                                    "bindings"};
 constexpr std::array kBrokerSections{"vhosts", "users", "permissions", "topic_permissions",
                                      "global_parameters"};
 
@@ -298,9 +306,10 @@ void Import::add_parameter(const Entry& entry) {
     replace_limits(limits, read_vhost_limits({no_file(), *limits, "value"}), &wanted.limits);
     return put(entry.item, &config::Catalog::vhosts, wanted);
   }
-  const config::CatalogKey key{
-      in, is_global ? ParameterDefinition::kGlobal : ParameterDefinition::kShovel,
-      entry.json.name("name")};
+  const config::CatalogKey key{in,
+                               is_global ? ParameterDefinition::kGlobal
+                                         : config::find_link_section(entry.section)->component,
+                               entry.json.name("name")};
   if (key[2].empty()) throw std::invalid_argument("its name is empty");
   put(entry.item, &config::Catalog::parameters, context_.read_parameter(catalog_, key, entry.json));
 }
@@ -330,7 +339,8 @@ config::Catalog Import::add_to(const config::Catalog& catalog) {
   each("operator_policies", "operator policy", std::bind_front(&Import::add_policy, this));
   each("global_parameters", "global parameter", std::bind_front(&Import::add_parameter, this));
   each("parameters", "parameter", std::bind_front(&Import::add_parameter, this));
-  each("shovels", "shovel", std::bind_front(&Import::add_parameter, this));
+  for (const config::LinkSection& section : config::kLinkSections)
+    each(section.key, section.noun, std::bind_front(&Import::add_parameter, this));
   return catalog_;
 }
 

@@ -53,7 +53,7 @@ class Import final : private config::DefinitionReader {
     std::string hashing;       // the algorithm for passwords in clear text
     // Gets all permissions in a new vhost, unless the import names others. Empty: nobody.
     std::string user;
-    // Reads a shovel or a global parameter as a PUT request does. Throws std::invalid_argument.
+    // Reads a parameter as a PUT request does. Throws std::invalid_argument.
     std::function<config::ParameterDefinition(const config::Catalog&, const config::CatalogKey&,
                                               const JsonFields&)>
         read_parameter;

@@ -11,6 +11,7 @@
 #include "config/model/router_binding.h"
 #include "protocol/utf8.h"
 #include "server/management/api/endpoints.h"
+#include "server/management/api/federation.h"
 #include "server/management/diagnosis/flow_map.h"
 #include "server/management/diagnosis/queue_diagnosis.h"
 
@@ -42,7 +43,9 @@ class FlowMapBuilder {
                 {1, it.routing_key, 0, true,
                  routers_.contains(it.source) ? rule_in(it.arguments) : ""});
     }
+    for (const FederationLinkStatus& link : visible_links(call)) add_link(link);
     for (const ConnectionState& connection : connections_) {
+      if (link_connections_.contains(connection.name)) continue;
       for (const ChannelState& channel : connection.channels) add_publisher(connection, channel);
     }
     for (const ConsumerRow& row : consumer_rows(connections_, queues_)) add_consumer(row);
@@ -119,6 +122,16 @@ class FlowMapBuilder {
     if (settings.dead_letter_exchange->empty()) by_name_.insert(key);
   }
 
+  void add_link(const FederationLinkStatus& link) {
+    const FlowMap::Key upstream{kUpstream, link.upstream};
+    FlowMap::Box& box = map.boxes[upstream];
+    box.detail = link.uri;
+    if (!link.error.empty()) box.severity = Severity::kWarning;
+    connect(upstream, {link.is_queue ? kQueue : kExchange, link.name}, kFederation,
+            {1, "", link.rate});
+    link_connections_.insert(link.local_connection);
+  }
+
   void add_publisher(const ConnectionState& connection, const ChannelState& channel) {
     const FlowMap::Key client{kPublisher, connection.label()};
     const double rate = history_.of(connection, channel).rate(Count::kPublish);
@@ -155,7 +168,8 @@ class FlowMapBuilder {
   const QueueRows queues_;
   const std::unordered_map<QueueId, const QueueRow*> by_id_ = queues_.by_id();
   std::set<FlowMap::Key> sources_, targets_;
-  std::set<std::string> routers_;  // other exchanges ignore x-rule
+  std::set<std::string> link_connections_;  // drawn as upstreams instead of publishers
+  std::set<std::string> routers_;           // other exchanges ignore x-rule
   // The default exchange routes to every queue. The map shows that only for the queues in this set,
   // which are known to get messages from it.
   std::set<std::string> by_name_;

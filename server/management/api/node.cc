@@ -347,11 +347,10 @@ Endpoints node_endpoints() {
       {"PUT", "feature-flags/:name/enable", kAdministrator, enable_feature_flag},
       {"GET", "deprecated-features/:used?", kManagement, none},
       {"GET", "extensions", kManagement, list_extensions},
-      // Leveret has neither the stream protocol nor federation, so these lists are always empty.
+      // Leveret does not have the stream protocol, so these lists are always empty.
       {"GET", "stream/connections/:vhost?", kManagement, none},
       {"GET", "stream/publishers/:vhost?", kManagement, none},
       {"GET", "stream/consumers/:vhost?", kManagement, none},
-      {"GET", "federation-links/:vhost?", kManagement, none},
       {"GET", "process", kManagement, get_process},
       {"POST", "process/:action", kAdministrator, control_process},
   };

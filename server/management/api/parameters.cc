@@ -3,6 +3,7 @@
 #include <stdexcept>
 #include <string>
 
+#include "config/model/federation_settings.h"
 #include "server/links/shovels/maker.h"
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/endpoints.h"
@@ -31,7 +32,7 @@ HttpResponse list_parameters(Call& call) {
     if (it.vhost.empty() != global || !selects(call, "component", it.component) ||
         !selects(call, "vhost", it.vhost) || !selects(call, "name", it.name))
       continue;
-    // A shovel has passwords, which are not for those who only watch.
+    // URIs have passwords, which are not for those who only watch.
     if (!global && !call.has(Role::kAdministrator) && !call.may_enter(it.vhost)) continue;
     list.add([global, shown = without_maker(it)](JsonWriter& out) {
       write_fields(global ? out : out.field("vhost", shown.vhost), shown);
@@ -40,18 +41,21 @@ HttpResponse list_parameters(Call& call) {
   return list.answer(call.parts.contains("name"));
 }
 
+void check_local_vhosts(const Call& call, const std::vector<Url>& uris) {
+  for (const Url& uri : uris) {
+    const std::string vhost = config::vhost_of(uri);
+    if (uri.host.empty() && call.catalog->vhosts.get({vhost}) == nullptr)
+      throw std::invalid_argument("vhost '" + vhost + "' not found");
+  }
+}
+
 // Tells the user at once about what would keep the shovel from starting. The running shovel
 // repeats the check of the permissions.
 void check_shovel(const Call& call, const ParameterDefinition& parameter) {
   const config::ShovelSettings shovel = config::read_shovel(parameter);
   config::check_new_shovel(shovel);
-  for (const auto* end : {&shovel.source, &shovel.destination}) {
-    for (const Url& uri : end->uris) {
-      const std::string vhost = config::vhost_of(uri);
-      if (uri.host.empty() && call.catalog->vhosts.get({vhost}) == nullptr)
-        throw std::invalid_argument("vhost '" + vhost + "' not found");
-    }
-  }
+  check_local_vhosts(call, shovel.source.uris);
+  check_local_vhosts(call, shovel.destination.uris);
   try {
     ShovelRights(parameter, *call.node.users.get()).check(shovel);
   } catch (const ShovelNotAllowed& refusal) {
@@ -62,7 +66,7 @@ void check_shovel(const Call& call, const ParameterDefinition& parameter) {
 ParameterDefinition parameter_from_body(Call& call, const Catalog& catalog,
                                         const config::CatalogKey& key) {
   ParameterDefinition parameter = read_parameter(catalog, key, call.body());
-  // Repeating a shovel of the configuration file is not a change, so it gets no maker.
+  // Repeating a parameter of the configuration file is not a change, so it gets no maker.
   if (call.node.registry.declared()->parameters.declares(key)) return without_maker(parameter);
   return with_maker(parameter, call.user, call.request.peer);
 }
@@ -73,6 +77,9 @@ HttpResponse put_parameter(Call& call) {
   // The check may ask the auth service, so it runs before the registry is locked.
   if (key[1] == ParameterDefinition::kShovel)
     check_shovel(call, parameter_from_body(call, *call.catalog, key));
+  if (key[1] == ParameterDefinition::kUpstream)
+    check_local_vhosts(call,
+                       config::read_upstream(parameter_from_body(call, *call.catalog, key)).uris);
   return put_in_catalog(call, [&](Catalog& catalog) {
     if (key[1] == "operator_policy")
       return catalog.operator_policies.put(

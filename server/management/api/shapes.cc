@@ -6,10 +6,10 @@
 #include <fmt/format.h>
 #include <map>
 
+#include "config/model/federation_settings.h"
 #include "config/model/password.h"
 #include "config/model/pattern.h"
 #include "config/model/policy.h"
-#include "config/model/shovel_settings.h"
 #include "config/rabbitmq/rabbitmq_definitions.h"
 #include "protocol/base/base64.h"
 #include "protocol/base/words.h"
@@ -302,24 +302,26 @@ config::ParameterDefinition read_parameter(const config::Catalog& catalog,
                                         known_or_new(catalog.parameters, key).value};
   const std::string given =
       protocol::FieldTableBuilder().value("value", json.require("value")).take();
-  // A shovel that does not change keeps its maker.
+  // A parameter that does not change keeps its maker.
   if (table_as_json(without_maker(parameter).value) != table_as_json(given)) {
     parameter.value = given;
     if (json.has("maker")) parameter = with_imported_maker(parameter, json.require("maker"));
   }
   if (parameter.vhost.empty()) return parameter;
-  if (parameter.component != config::ParameterDefinition::kShovel)
+  if (!parameter.configures_links())
     validation_failed("component " + parameter.component + " not found");
-  const auto is_other_shovel = [&](const auto& entry) {
+  constexpr std::size_t kUpstreamsMax = 1000;
+  const std::size_t most =
+      key[1] == config::ParameterDefinition::kShovel ? Shovels::kMost : kUpstreamsMax;
+  const auto is_other = [&](const auto& entry) {
     return entry.first[1] == key[1] && entry.first != key;
   };
   if (std::cmp_greater_equal(
-          std::count_if(catalog.parameters.begin(), catalog.parameters.end(), is_other_shovel),
-          Shovels::kMost)) {
-    validation_failed(fmt::format("there may be {} shovels at most", Shovels::kMost));
+          std::count_if(catalog.parameters.begin(), catalog.parameters.end(), is_other), most)) {
+    validation_failed(fmt::format("there may be {} {}s at most", most, key[1]));
   }
   try {
-    config::read_shovel(parameter);
+    config::validate_link_parameter(parameter);
   } catch (const std::invalid_argument& error) {
     validation_failed(error.what());
   }

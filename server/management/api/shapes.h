@@ -64,7 +64,7 @@ config::TopicPermissionDefinition read_topic_permission(const config::Catalog& c
 config::PolicyDefinition read_policy(const config::Catalog& catalog, const std::string& vhost,
                                      const std::string& name, const JsonFields& json,
                                      bool of_operator);
-// A shovel or a global parameter. `key`: vhost, component and name.
+// A parameter for links, or a global one. `key`: vhost, component and name.
 config::ParameterDefinition read_parameter(const config::Catalog& catalog,
                                            const config::CatalogKey& key, const JsonFields& json);
 config::VhostDefinition with_limits(config::VhostDefinition vhost, const JsonFields& limits);

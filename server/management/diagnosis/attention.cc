@@ -11,6 +11,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "config/model/federation_settings.h"
 #include "server/management/diagnosis/queue_diagnosis.h"
 #include "server/management/statistics/low_disks.h"
 #include "server/management/ui/texts.h"
@@ -230,6 +231,36 @@ void add_clients(Findings& all, const BrokerContext& node, const StatsSnapshot& 
                                  {{"n", some.size()}, {"name", some.front()->label()}})});
 }
 
+// An unreachable upstream breaks all its links, so they share one finding.
+void add_failed_links(Findings& all, const std::vector<FederationLinkStatus>& links) {
+  std::map<std::pair<std::string, std::string>, std::int64_t> counts;
+  const auto problem_of = [](const FederationLinkStatus& link) -> const std::string& {
+    return link.error.empty() ? link.blocked : link.error;
+  };
+  for (const FederationLinkStatus& link : links) {
+    if (!problem_of(link).empty()) ++counts[{link.vhost, link.upstream}];
+  }
+  for (const FederationLinkStatus& link : links) {
+    if (problem_of(link).empty()) continue;
+    const std::int64_t count = std::exchange(counts[{link.vhost, link.upstream}], 0);
+    if (count == 0) continue;
+    all.push_back({Severity::kWarning, "down", "upstream", link.vhost, link.upstream,
+                   deferred_text(count == 1 ? "attention.link" : "attention.links",
+                                 {{"n", count}, {"name", link.name}, {"reason", problem_of(link)}}),
+                   count});
+  }
+}
+
+void add_missing_upstreams(Findings& all, const config::Catalog& catalog) {
+  for (const auto& [key, policy] : catalog.policies) {
+    const config::UpstreamSelection selection =
+        config::select_upstreams(policy, catalog.parameters);
+    if (selection.missing.empty()) continue;
+    all.push_back({Severity::kWarning, "no_upstream", "policy", policy.vhost, policy.name,
+                   deferred_text("attention.no_upstream", {{"name", selection.missing.front()}})});
+  }
+}
+
 }  // namespace
 
 std::vector<Finding> alarm_findings(const BrokerContext& node, const NodeState& state) {
@@ -256,7 +287,7 @@ std::vector<Finding> exchange_findings(const BrokerContext& node, const ListedEx
 }
 
 std::vector<Finding> all_findings(const BrokerContext& node, const StatsSnapshot& stats,
-                                  const History& history, Shovels& shovels,
+                                  const History& history, Shovels& shovels, Federation& federation,
                                   const std::function<bool(const std::string&)>& sees) {
   Findings all = alarm_findings(node, stats.node);
   const replication::Status status = node.replication_status();
@@ -266,6 +297,8 @@ std::vector<Finding> all_findings(const BrokerContext& node, const StatsSnapshot
   for (const ListedExchange& row : stats.exchanges) add_exchange(all, node, row, history);
   add_streams(all, node, stats);
   add_clients(all, node, stats, sees);
+  add_failed_links(all, federation.list());
+  add_missing_upstreams(all, *node.registry.in_force());
   for (const auto& shovel : shovels.list()) {
     const std::string reason = shovel->status()->reason;
     if (!reason.empty())

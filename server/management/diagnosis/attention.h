@@ -3,6 +3,7 @@
 #include <functional>
 #include <vector>
 
+#include "server/links/federation/federation.h"
 #include "server/links/shovels/shovels.h"
 #include "server/management/diagnosis/finding.h"
 #include "server/management/statistics/history.h"
@@ -20,7 +21,7 @@ std::vector<Finding> exchange_findings(const BrokerContext& node, const ListedEx
 // Returns all findings: alarms, then lost messages, then the others by severity. It considers only
 // the clients for whose user sees() is true.
 std::vector<Finding> all_findings(const BrokerContext& node, const StatsSnapshot& stats,
-                                  const History& history, Shovels& shovels,
+                                  const History& history, Shovels& shovels, Federation& federation,
                                   const std::function<bool(const std::string&)>& sees);
 
 }  // namespace leveret::server

@@ -23,7 +23,7 @@ inline const char* name_of(Severity severity) {
 struct Finding {
   Severity severity = Severity::kNone;
   std::string_view trouble;  // a stable identifier of the problem
-  std::string_view kind;     // of the object: "node", "queue", "exchange", "client" or "shovel"
+  std::string_view kind;     // of the object, such as "node", "queue" or "upstream"
   std::string vhost, name;
   std::function<std::string()> text;  // a function, because most findings are never shown
   std::int64_t weight = 0;            // orders the findings of one severity, highest first

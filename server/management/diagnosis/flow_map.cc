@@ -29,6 +29,7 @@ void FlowMap::derive_rates() {
   for (auto& [ends, line] : lines) {
     const auto& [from, to, way] = ends;
     if (way == Way::kDeadLetter) flows[to].supply += line.rate;
+    if (way == Way::kFederation) flows[to].demand = std::max(flows[to].demand - line.rate, 0.0);
     if (from.first == Kind::kExchange) routes.push_back({to, line, flows[from], flows[to]});
   }
   // Each round moves supply one exchange downstream and demand one exchange upstream. The fixed

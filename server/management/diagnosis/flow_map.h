@@ -17,25 +17,26 @@ namespace leveret::server {
 
 // A graph of the paths that messages can take through a vhost. Rates are in messages per second.
 struct FlowMap {
-  enum class Kind : std::uint8_t { kPublisher, kExchange, kQueue, kConsumer };
-  static constexpr std::array kKinds{"publisher", "exchange", "queue", "consumer"};
+  enum class Kind : std::uint8_t { kPublisher, kExchange, kQueue, kConsumer, kUpstream };
+  static constexpr std::array kKinds{"publisher", "exchange", "queue", "consumer", "upstream"};
   enum class Way : std::uint8_t {
     kPublishes,
     kBinding,
     kAlternate,
     kDeadLetter,
     kConsumes,
-    kControl
+    kControl,
+    kFederation
   };
-  static constexpr std::array kWays{"publishes",   "binding",  "alternate",
-                                    "dead_letter", "consumes", "control"};
+  static constexpr std::array kWays{"publishes", "binding", "alternate", "dead_letter",
+                                    "consumes",  "control", "federation"};
 
   using Key = std::pair<Kind, std::string>;
   // One object, or a group of objects with names from the name in its key up to `last`.
   struct Box {
     std::string last;
     std::uint64_t members = 1;
-    std::string detail;  // the type of an exchange or queue, or a client's connection name
+    std::string detail;  // an object's type, a client's connection name, or an upstream's URI
     std::uint64_t waiting = 0;
     Severity severity = Severity::kNone;
     double in = 0;  // the incoming rate; for an exchange, only from clients

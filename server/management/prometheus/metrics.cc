@@ -11,6 +11,7 @@
 
 #include "config/rabbitmq/compatible_version.h"
 #include "server/management/prometheus/cluster.h"
+#include "server/management/prometheus/federation.h"
 #include "server/management/prometheus/objects.h"
 #include "server/management/prometheus/protocols.h"
 #include "server/management/prometheus/retained.h"
@@ -179,7 +180,8 @@ void write_store_and_alarms(Exposition& out, const BrokerContext& node, const No
 
 }  // namespace
 
-HttpResponse answer_metrics(BrokerContext& node, const HttpRequest& request) {
+HttpResponse answer_metrics(BrokerContext& node, Federation& federation,
+                            const HttpRequest& request) {
   using enum Exposition::View;
   const std::map<std::string, Exposition::View> views{
       {"aggregated", kAggregated}, {"per-object", kPerObject}, {"detailed", kDetailed}};
@@ -200,6 +202,7 @@ HttpResponse answer_metrics(BrokerContext& node, const HttpRequest& request) {
     write_deaths(out, stats.node.queues);
     write_gather_metrics(out, stats.node.gathers);
     write_retained_metrics(out, node.loops);
+    write_federation_metrics(out, federation.list());
     write_store_and_alarms(out, node, stats.node);
     write_cluster_metrics(out, node.replication_status());
   }

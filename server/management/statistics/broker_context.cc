@@ -1,9 +1,9 @@
 #include "server/management/statistics/broker_context.h"
 
-#include <array>
-#include <climits>
 #include <cstdlib>
-#include <unistd.h>
+
+#include "server/core/control/cluster_id.h"
+#include "server/runtime/process/host_name.h"
 
 namespace leveret::server {
 
@@ -13,7 +13,9 @@ std::string BrokerContext::cluster_name() const {
       catalog->parameters.get({"", config::ParameterDefinition::kGlobal, "cluster_name"});
   const auto value = set == nullptr ? std::nullopt : protocol::FieldTable(set->value).find("value");
   if (value && value->string()) return std::string(value->payload);
-  return started_with.cluster ? started_with.cluster->name : name;
+  if (started_with.cluster) return started_with.cluster->name;
+  const std::string generated = generated_cluster_name(*catalog);
+  return generated.empty() ? name : generated;
 }
 
 replication::Status BrokerContext::replication_status() const {
@@ -24,9 +26,7 @@ std::string node_name(const config::Settings& settings) {
   if (settings.cluster) return "rabbit@" + settings.cluster->node;
   const char* given = std::getenv("RABBITMQ_NODENAME");
   std::string name = given == nullptr || *given == '\0' ? "rabbit" : given;
-  std::array<char, HOST_NAME_MAX + 1> host{};
-  ::gethostname(host.data(), HOST_NAME_MAX);
-  if (name.find('@') == name.npos) name.append("@").append(split_at(host.data(), '.').first);
+  if (name.find('@') == name.npos) name.append("@").append(short_host_name());
   return name;
 }
 

@@ -155,9 +155,12 @@ type Route = {
 };
 
 type Box = Texts<'name' | 'last' | 'detail' | 'severity'> &
-  Numbers<'members' | 'waiting'> & { kind: 'publisher' | 'exchange' | 'queue' | 'consumer'; chosen: boolean };
+  Numbers<'members' | 'waiting'> & {
+    kind: 'publisher' | 'exchange' | 'queue' | 'consumer' | 'upstream';
+    chosen: boolean;
+  };
 type Line = Numbers<'from' | 'to' | 'count' | 'rate'> & {
-  way: 'publishes' | 'binding' | 'alternate' | 'dead_letter' | 'consumes';
+  way: 'publishes' | 'binding' | 'alternate' | 'dead_letter' | 'consumes' | 'federation';
   key: string;
   exact: boolean;
 };
@@ -191,6 +194,11 @@ type Shovel = Named &
     state: 'starting' | 'running' | 'terminated';
     forwarded: number;
   };
+type Upstream = Named & Declared & Partial<Texts<'exchange' | 'queue'>> & { uri: string; max_hops: number };
+type FederationLink = Named &
+  Texts<'id' | 'node' | 'type' | 'upstream' | 'uri'> &
+  Numbers<'rate' | 'forwarded' | 'pending'> &
+  Partial<Texts<'error' | 'blocked'>> & { status: 'starting' | 'running' | 'error' };
 type User = Declared & { name: string; tags: string[]; vhosts: string[]; has_password: boolean };
 type Permission = Declared & Texts<'user' | 'vhost' | 'configure' | 'write' | 'read'> & { exchange?: string };
 type Vhost = Declared &

@@ -19,12 +19,14 @@ std::vector<std::string> Command::all_columns() const {
 }
 
 const CommandTable& command_table() {
-  static const CommandTable table{
-      diagnosis_commands(),        message_commands(),   queue_commands(),
-      connection_commands(),       user_commands(),      vhost_commands(),
-      policy_commands(),           parameter_commands(), definition_commands(),
-      health_commands(),           cluster_commands(),   node_commands(),
-      retained_message_commands(), shell_commands()};
+  static const CommandTable table{diagnosis_commands(),  message_commands(),
+                                  queue_commands(),      connection_commands(),
+                                  user_commands(),       vhost_commands(),
+                                  policy_commands(),     parameter_commands(),
+                                  federation_commands(), definition_commands(),
+                                  health_commands(),     cluster_commands(),
+                                  node_commands(),       retained_message_commands(),
+                                  shell_commands()};
   return table;
 }
 
@@ -140,7 +142,6 @@ const std::vector<MissingCommands>& missing_commands() {
        "`stop_app` and `start_app` are similar, but `stop_app` also closes the open connections."},
       {"trace_on trace_off",
        "Leveret has no firehose tracer. Use `peek` and `route` to inspect messages and routing."},
-      {"federation_status restart_federation_link", "Leveret has no federation. Use shovels."},
       {"eval_file exec force_gc encode decode erlang_version erlang_cookie_hash "
        "runtime_thread_stats",
        "Leveret does not run on Erlang."}};

@@ -37,6 +37,7 @@ Binding make_binding(ExchangeType type, std::uint32_t number) {
     case ExchangeType::kRouter:
     case ExchangeType::kMqttTopic:
     case ExchangeType::kRoutingSlip:
+    case ExchangeType::kFederationUpstream:
       break;
     case ExchangeType::kConsistentHash:
       binding.routing_key = "10";

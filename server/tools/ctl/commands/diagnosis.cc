@@ -38,9 +38,9 @@ CommandGroup diagnosis_commands() {
   std::vector<Command> commands{
       {.usage = "attention",
        .summary = "List current problems, worst first",
-       .description =
-           "Reports alarms, stuck or growing queues, lost messages, failed shovels and unhealthy "
-           "cluster nodes in all vhosts. The exit code is 0 even if there are problems.",
+       .description = "Reports alarms, stuck or growing queues, lost messages, failed shovels and "
+                      "federation links, and unhealthy cluster nodes in all vhosts. The exit code "
+                      "is 0 even if there are problems.",
        .example = "attention",
        .announcement = "Listing what needs attention, worst first",
        .run = list_attention},

@@ -14,6 +14,7 @@ CommandGroup user_commands();
 CommandGroup vhost_commands();
 CommandGroup policy_commands();
 CommandGroup parameter_commands();
+CommandGroup federation_commands();
 CommandGroup definition_commands();
 CommandGroup health_commands();
 CommandGroup cluster_commands();

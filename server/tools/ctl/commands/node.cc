@@ -100,8 +100,8 @@ CommandGroup node_commands() {
        .run = shut_down},
       {.usage = "stop_app",
        .summary = "Stop serving clients, but keep the process",
-       .description = "Closes all client connections and stops the shovels. Works only on a single "
-                      "broker, on its host.",
+       .description = "Closes all client connections and stops shovels and federation links. Works "
+                      "only on a single broker, on its host.",
        .example = "stop_app",
        .announcement = "Stopping rabbit application on node {n}",
        .run = control_process},

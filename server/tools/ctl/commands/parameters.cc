@@ -1,9 +1,23 @@
 #include <utility>
 
+#include "config/model/link_sections.h"
 #include "server/tools/ctl/commands/groups.h"
 #include "server/tools/ctl/commands/handlers.h"
+#include "server/tools/ctl/table.h"
 
 namespace leveret::ctl {
+namespace {
+
+void list_link_parameters(const Invocation& call) {
+  Rows rows;
+  for (const config::LinkSection& section : config::kLinkSections) {
+    for (JsonFields& row : call.list(std::string("parameters/") + section.component + "/{v}"))
+      rows.push_back(std::move(row));
+  }
+  print_table(call, {"component", "name", "value"}, rows);
+}
+
+}  // namespace
 
 CommandGroup parameter_commands() {
   std::vector<Command> commands{
@@ -26,20 +40,21 @@ CommandGroup parameter_commands() {
        .announcement = "Deleting shovel {1}",
        .run = delete_handler("shovels/vhost/{v}/{1}")},
       {.usage = "list_parameters",
-       .summary = "List the shovel definitions of a vhost",
-       .description = "Shovels are stored as runtime parameters of the component `shovel`.",
+       .summary = "List the runtime parameters of a vhost",
+       .description = "Prints shovels, federation upstreams and upstream sets as they were set, "
+                      "including passwords.",
        .example = "list_parameters -p shop",
        .announcement = R"(Listing runtime parameters for vhost "{v}")",
-       .run = list_handler("parameters/shovel/{v}", "component name value")},
+       .run = list_link_parameters},
       {.usage = "set_parameter COMPONENT NAME JSON",
        .summary = "Set a runtime parameter, such as a shovel",
-       .description = "Use the component `shovel` to create or replace a shovel.",
+       .description = "COMPONENT is `shovel`, `federation-upstream` or `federation-upstream-set`.",
        .example = R"x(set_parameter shovel jobs "$(cat shovel.json)")x",
        .announcement = R"(Setting runtime parameter "{2}")",
        .run = parameter_handler("parameters/{1}/{v}/{2}", R"('{"src-queue":"jobs", ...}')")},
       {.usage = "clear_parameter COMPONENT NAME",
        .summary = "Delete a runtime parameter",
-       .description = "For the component `shovel`, this deletes the shovel.",
+       .description = "This deletes the shovel, or the federation links that use the parameter.",
        .example = "clear_parameter shovel jobs",
        .announcement = R"(Clearing runtime parameter "{2}")",
        .run = delete_handler("parameters/{1}/{v}/{2}")},

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "config/model/link_sections.h"
 #include "config/model/pattern.h"
 #include "config/rabbitmq/enabled_plugins.h"
 #include "protocol/base/words.h"
@@ -25,6 +26,12 @@ constexpr std::array kCoveredPlugins{"rabbitmq_management",
                                      "rabbitmq_management_agent",
                                      "rabbitmq_web_dispatch",
                                      "rabbitmq_prometheus",
+                                     "rabbitmq_federation",
+                                     "rabbitmq_federation_common",
+                                     "rabbitmq_federation_management",
+                                     "rabbitmq_federation_prometheus",
+                                     "rabbitmq_exchange_federation",
+                                     "rabbitmq_queue_federation",
                                      "rabbitmq_shovel",
                                      "rabbitmq_shovel_management",
                                      "rabbitmq_auth_mechanism_ssl",
@@ -168,6 +175,10 @@ class Inspection {
           "dead-letters the messages that are under way. Let its consumers empty it first.",
           queue.shown()));
     }
+    if (config::belongs_to_downstream(queue.id().name))
+      note(queue,
+           "Another broker federates from RabbitMQ. Point its upstream at Leveret before you move "
+           "the publishers.");
     if (queue.sets("message-ttl")) note(queue, "The TTL of a message starts again in Leveret.");
     if (queue.sets("expires"))
       note(queue,

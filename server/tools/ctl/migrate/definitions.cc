@@ -63,11 +63,12 @@ bool Definitions::is_wanted(const std::string& section, const JsonFields& row,
         name));
     return false;
   }
-  if (section == "parameters" && row.text_or("component") == "shovel") {
+  const std::string component = row.text_or("component");
+  if (section == "parameters" && (component == "shovel" || component == "federation-upstream")) {
     findings->problems.push_back(fmt::format(
         "The {} is not imported, because it would run on both brokers. Delete it in RabbitMQ, and "
         "create it in Leveret.",
-        QueueName{row.text("vhost"), name}.shown("shovel")));
+        QueueName{row.text("vhost"), name}.shown(component)));
     return false;
   }
   return true;

@@ -116,6 +116,35 @@ void declare_v2_shovel(AdminV2Call call) {
   send_v2_request(call, admin_body({{"value", server::json_object(write_shovel)}}));
 }
 
+void declare_v2_upstream(AdminV2Call call) {
+  const Query texts{{"uri", "uri"},
+                    {"ack_mode", "ack-mode"},
+                    {"exchange_name", "exchange"},
+                    {"queue_name", "queue"},
+                    {"queue_type", "queue-type"},
+                    {"consumer_tag", "consumer-tag"},
+                    {"channel_use_mode", "channel-use-mode"},
+                    {"resource_cleanup_mode", "resource-cleanup-mode"}};
+  const Query numbers{{"prefetch_count", "prefetch-count"},
+                      {"reconnect_delay", "reconnect-delay"},
+                      {"max_hops", "max-hops"},
+                      {"ttl", "expires"},
+                      {"message_ttl", "message-ttl"}};
+  const Query flags{{"trust_user_id", "trust-user-id"}, {"bind_using_nowait", "bind-nowait"}};
+  const auto write = [&](JsonWriter& out) {
+    for (const auto& [name, text] : call.arguments) {
+      if (texts.contains(name)) out.field(value_or(texts, name), text);
+      if (numbers.contains(name))
+        out.field(value_or(numbers, name), number_argument(call.arguments, name.c_str()));
+      if (!flags.contains(name)) continue;
+      if (text != "true" && text != "false")
+        throw Failure(1, fmt::format("'{}' is neither true nor false", text));
+      out.field(value_or(flags, name), text == "true");
+    }
+  };
+  send_v2_request(call, admin_body({{"value", server::json_object(write)}}));
+}
+
 void publish_v2_message(AdminV2Call call) {
   call.arguments["payload_encoding"] = "string";
   const bool routed =
@@ -252,6 +281,19 @@ constexpr auto kAdminV2Commands = std::to_array<AdminV2Command>({
      "predeclared-source predeclared-destination reconnect-delay",
      "", declare_v2_shovel},
     {"shovels delete|delete shovel", "DELETE", "parameters/shovel/:vhost/:name", kV2Deletion},
+    {"federation list_all_links", "GET", "federation-links", "",
+     "node vhost id uri status type name upstream error"},
+    {"federation list_all_upstreams", "GET", "federation-upstreams", "",
+     "name vhost uri exchange queue max_hops prefetch_count"},
+    {"federation declare_upstream|federation declare_upstream_for_exchanges|"
+     "federation declare_upstream_for_queues",
+     "PUT", "parameters/federation-upstream/:vhost/:name",
+     "name! uri! ack-mode prefetch-count reconnect-delay trust-user-id queue-name consumer-tag "
+     "exchange-name queue-type max-hops ttl message-ttl resource-cleanup-mode bind-using-nowait "
+     "channel-use-mode",
+     "", declare_v2_upstream},
+    {"federation delete_upstream", "DELETE", "parameters/federation-upstream/:vhost/:name",
+     kV2Deletion},
     {"connections list|list connections", "GET", "connections", "", kV2ConnectionColumns},
     {"connections list_of_user|list user_connections|users connections", "GET",
      "connections/username/:username", "username!", "name node username=user vhost"},

@@ -13,6 +13,8 @@ const QUEUE_TROUBLES = /^(full|undeliverable|paused|stuck|redelivers|dead_letter
 
 /** @param {FullFinding} it */
 function subjectOf(it) {
+  if (it.kind === 'upstream') return linkTo('federation', {}, it.name);
+  if (it.kind === 'policy') return linkTo('policies', {}, it.name);
   if (it.kind === 'shovel') return linkTo('shovels', {}, it.name);
   if (it.kind === 'client' || (it.kind === 'node' && !hasTag('monitoring'))) return shortened(it.name, 64);
   return linkTo(it.kind, it);

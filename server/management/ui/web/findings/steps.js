@@ -85,6 +85,7 @@ export function nextSteps(it) {
   if (it.kind === 'queue') return queueSteps(it);
   if (it.kind === 'node') return nodeStep(it);
   if (it.kind === 'client') return clientStep(it);
+  if (it.kind === 'upstream' || it.trouble === 'no_upstream') return open('step.federation', 'federation');
   if (it.kind === 'shovel') return open('step.shovels', 'shovels');
   if (it.trouble === 'costly_rule') return open('step.rules', 'exchange', { vhost, name });
   return linkButton(t('step.route'), routeAddress(vhost, name, it.unroutable_keys?.[0]?.routing_key));

@@ -32,6 +32,7 @@ const MENU = [
       { title: 'route', icon: 'route', views: ['route'] },
       { title: 'policies', icon: 'policy', views: ['policies'] },
       { title: 'shovels', icon: 'shovel', views: ['shovels'], tag: 'monitoring' },
+      { title: 'federation', icon: 'federation', views: ['federation'], tag: 'monitoring' },
     ],
   ],
   [
@@ -72,6 +73,7 @@ const MANUAL_PAGES = {
   route: 'management-ui#test-a-route',
   policies: 'queues-and-policies#policies',
   shovels: 'shovels',
+  federation: 'federation',
   users: 'security#users',
   user: 'security#permissions',
   vhosts: 'configuration#vhosts',

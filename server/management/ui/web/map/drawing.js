@@ -16,13 +16,14 @@ const LABEL_WIDTHS = [320, 220, 180, 150, 120];
 const compact = new Intl.NumberFormat(t('number.locale'), { notation: 'compact' });
 
 /** @param {Box} box */
-const hasTwoRows = ({ kind, members }) => kind === 'publisher' || kind === 'exchange' || members > 1;
+const hasTwoRows = ({ kind, members }) => (kind !== 'queue' && kind !== 'consumer') || members > 1;
 /**
  * The width of a box without its name.
  * @param {Box} box
  */
 const frameWidth = ({ kind }) =>
-  2 * INSET + { publisher: 0, exchange: MARK_WIDTH, queue: MARK_WIDTH + FIGURE_WIDTH, consumer: 0 }[kind];
+  2 * INSET +
+  { publisher: 0, upstream: MARK_WIDTH, exchange: MARK_WIDTH, queue: MARK_WIDTH + FIGURE_WIDTH, consumer: 0 }[kind];
 /** @param {Box} box */
 const subtitleOf = (box) => (box.kind === 'exchange' && box.members === 1 ? box.detail : sayKind(box));
 
@@ -73,6 +74,7 @@ export function arrange(map, width) {
  */
 function addressOfBox({ kind, name, last, members, detail }, vhost) {
   if (members > 1) return addressOf('map', { vhost, kind, first: name, last });
+  if (kind === 'upstream') return addressOf('federation', {});
   const isClient = kind === 'publisher' || kind === 'consumer';
   return isClient ? addressOf('client', { name: detail }) : addressOf(kind, { vhost, name });
 }

@@ -1,6 +1,6 @@
 // Assigns the boxes of a map to columns, so that every line leads from left to right.
 //
-// The even columns hold publishers, exchanges, queues and consumers, in that order. The odd columns hold the labels
+// The even columns hold sources, exchanges, queues and consumers, in that order. The odd columns hold the labels
 // of lines. A line has a cell in every column that it crosses, so it never runs under a box or through a label.
 
 const LABELS_MAX = 80;
@@ -63,7 +63,7 @@ export function buildGraph(map, sizes) {
   const boxes = map.boxes.map((box, i) => {
     const columns = { publisher: 0, exchange: exchangeColumns[i], queue: queueColumn, consumer: queueColumn + 2 };
     const lines = Math.max(forward.filter((it) => it.to === i).length, map.lines.filter((it) => it.from === i).length);
-    return addCell(columns[box.kind], sizes.box(box, lines), 3);
+    return addCell(box.kind === 'upstream' ? 0 : columns[box.kind], sizes.box(box, lines), 3);
   });
 
   /** @type {MapShortcut[]} */

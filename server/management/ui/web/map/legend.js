@@ -27,6 +27,7 @@ export function legendOf({ lines }) {
     entry('map.legend.idle', 'line', lineShape()),
     has('dead_letter') && entry('map.way.dead_letter', 'line dead_letter', lineShape()),
     has('alternate') && entry('map.way.alternate', 'line alternate', lineShape()),
+    has('federation') && entry('map.way.federation', 'line federation', lineShape()),
     has('control') && entry('map.way.control', 'line control', lineShape()),
     lines.some((it) => it.rule) && h('li', { class: 'rule' }, t('map.legend.rule')),
   ];

@@ -22,6 +22,7 @@ const FEATURES = [
   ['feature.deduplication', /^message-deduplication$/],
   ['feature.expires', /^expires$/],
   ['feature.alternate', /^alternate-exchange$/],
+  ['feature.federated', /^federation-upstream/],
 ];
 
 /** @param {[string, unknown]} setting */

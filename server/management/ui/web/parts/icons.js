@@ -14,6 +14,7 @@ const OUTLINES = {
   client: 'M9 3v4.5M15 3v4.5M6 7.5h12V11a6 6 0 0 1-12 0zM12 17v4',
   policy: `M3.5 7h9M17.5 7h3M3.5 17h3M11.5 17h9${circle(15, 7, 2.5)}${circle(9, 17, 2.5)}`,
   shovel: 'M3 8h17M16.5 4.5L20 8l-3.5 3.5M21 16H4M7.5 12.5L4 16l3.5 3.5',
+  federation: `${circle(12, 12, 9)}M3 12h18M12 3c-5 5-5 13 0 18M12 3c5 5 5 13 0 18`,
   user: `${circle(12, 8, 4)}M4.5 20.5a7.5 6 0 0 1 15 0`,
   vhost: 'M12 3l8.5 4.5v9L12 21l-8.5-4.5v-9zM3.5 7.5L12 12l8.5-4.5M12 12v9',
   definitions: 'M5.5 3H14l4.5 4.5V21h-13zM13.5 3v5h5M9 12.5h6M9 16.5h6',

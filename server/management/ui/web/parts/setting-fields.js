@@ -18,7 +18,7 @@ const MAX_OPEN_FIELDS = 10;
  * @param {SettingSource} source
  */
 function usage([argument, , , types, inPolicy], source) {
-  if (source === 'argument') return { key: argument, types };
+  if (source === 'argument') return types.length ? { key: argument, types } : undefined;
   if (!inPolicy || (source === 'operator_policy' && !inPolicy.operator)) return undefined;
   return { key: inPolicy.key ?? argument.replace(/^x-/, ''), types: inPolicy.types ?? types };
 }

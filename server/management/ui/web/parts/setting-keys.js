@@ -44,11 +44,13 @@ const DEDUPLICATING = ['x-message-deduplication'];
 /**
  * @typedef {[argument: string, label: TextKey, make: MakeField, types: string[], inPolicy?: PolicyUse]} SettingKey
  *   `types` has the queue or exchange types that the argument applies to; "exchange" stands for all exchanges.
+ *   It is empty for a key that only a policy can set.
  * @typedef {{key?: string, operator?: boolean, types?: string[]}} PolicyUse
  *   The policy key is the argument without "x-", and applies to the same types, unless this says otherwise.
  */
 
 const POLICY = {};
+const FEDERATED = { types: [...QUEUES, 'exchange'] };
 const OPERATOR = { operator: true };
 
 /** @type {[TextKey, SettingKey[]][]} */
@@ -122,6 +124,14 @@ export const SETTING_GROUPS = [
       ['x-max-examined-body', 'setting.examined_body', size, ROUTERS, { key: 'x-max-examined-body' }],
       ['x-declare-queues', 'setting.declare_queues', flag, ROUTERS, { key: 'x-declare-queues' }],
       ['x-decompress', 'setting.decompress', flag, ROUTERS, { key: 'x-decompress' }],
+    ],
+  ],
+  [
+    'group.federation',
+    [
+      ['federation-upstream', 'federation.upstream', text(), [], FEDERATED],
+      ['federation-upstream-set', 'federation.set', text('federation.set_hint'), [], FEDERATED],
+      ['federation-upstream-pattern', 'federation.pattern', text(), [], FEDERATED],
     ],
   ],
 ];

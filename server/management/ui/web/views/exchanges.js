@@ -38,7 +38,8 @@ async function addExchange(vhosts) {
   const vhost = selectField('vhost', vhosts);
   const type = selectField(
     'type',
-    exchange_types.map((it) => it.name),
+    // Only a federation link has a use for this type.
+    exchange_types.map((it) => it.name).filter((it) => it !== 'x-federation-upstream'),
     'topic',
   );
   const durable = withKey('durable', checkField('field.durable', true, t('field.durable_hint')));

@@ -1,0 +1,32 @@
+#include "server/core/control/cluster_id.h"
+
+#include <fmt/format.h>
+
+#include "config/model/password.h"
+#include "protocol/base/base64.h"
+#include "protocol/field_table.h"
+#include "server/runtime/process/host_name.h"
+
+namespace leveret::server {
+
+config::ParameterDefinition new_cluster_id(bool with_name) {
+  protocol::FieldTableBuilder table;
+  // The prefix is RabbitMQ's, since dashboards show the value.
+  table.string("value", "rabbitmq-cluster-id-" + encode_base64url(config::random_bytes(16)));
+  if (with_name) {
+    std::string name = "rabbit@" + short_host_name() + "-";
+    for (const char byte : config::random_bytes(4))
+      name += fmt::format("{:02x}", static_cast<unsigned char>(byte));
+    table.string("name", name);
+  }
+  return {"", config::ParameterDefinition::kGlobal, config::kClusterIdParameter, table.take()};
+}
+
+std::string generated_cluster_name(const config::Catalog& catalog) {
+  const auto* id = catalog.parameters.get(
+      {"", config::ParameterDefinition::kGlobal, config::kClusterIdParameter});
+  const auto name = id == nullptr ? std::nullopt : protocol::FieldTable(id->value).find("name");
+  return name ? std::string(name->payload) : "";
+}
+
+}  // namespace leveret::server

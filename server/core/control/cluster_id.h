@@ -1,0 +1,18 @@
+#pragma once
+
+#include <string>
+
+#include "config/model/catalog.h"
+
+// The global parameter that identifies a broker's data. It also holds the default cluster name,
+// beside its value, so that no export copies the name to another broker.
+
+namespace leveret::server {
+
+// Federation tells brokers apart by their cluster names. Host names are neither unique nor, in a
+// container, stable, so `with_name` stores a name that has a random part.
+config::ParameterDefinition new_cluster_id(bool with_name);
+// Empty if the id has no name.
+std::string generated_cluster_name(const config::Catalog& catalog);
+
+}  // namespace leveret::server
