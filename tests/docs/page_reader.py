@@ -21,10 +21,8 @@ from markdown_pages import blocks
 
 FILE_NAME = re.compile(r"# ([\w-]+\.(?:py|yaml))\n")
 START = re.compile(r"(?:leveret|server/run\.sh)(?: --data-dir data)?(?P<configured> --config leveret\.yaml)?")
-# Everything else could reach a broker that is not the test's own, or change the machine.
-ALLOWED = re.compile(r"python3 |curl .*localhost:15672/|leveretctl --data-dir data |leveret .*--check-config$")
 # These commands change nothing, and their figures may follow a change a moment later.
-REPEATABLE = re.compile(r"leveretctl .*\blist_")
+REPEATABLE = re.compile(r"leveretctl .*\b(list_|federation_status)")
 
 
 def matches(shown, printed):
@@ -38,6 +36,9 @@ def matches(shown, printed):
 
 class PageReader:
     """Works in one directory. A broker without a configuration runs there until the page starts another."""
+
+    # Everything else could reach a broker that is not the test's own, or change the machine.
+    allowed = re.compile(r"python3 |curl .*localhost:15672/|leveretctl --data-dir data |leveret .*--check-config$")
 
     def __init__(self, directory):
         self.directory = directory
@@ -68,7 +69,7 @@ class PageReader:
             printed = self.start_broker(configured=bool(start["configured"]))
             shown = self.with_real_ports(shown) + "...\n"
         else:
-            assert ALLOWED.match(command), f"line {line}: the test does not run `{command}`; use a block of kind sh"
+            assert self.allowed.match(command), f"line {line}: `{command}` is not run; use a block of kind sh"
             printed = self.run(command)
             limit = time.monotonic() + 30
             while REPEATABLE.match(command) and not matches(shown, printed) and time.monotonic() < limit:
@@ -100,7 +101,7 @@ class PageReader:
             words = [self.with_real_ports(word) for word in words]
         if words[0] == "python3":
             program = (self.directory / words[1]).read_text(encoding="utf-8")
-            assert "localhost:5672" in program, "without this text, the program would connect to the usual port"
+            assert "localhost:5672" in program or "localhost:" in command, "the program would use the usual port"
             words = [sys.executable, "-c", self.with_real_ports(program), *words[2:]]
         elif words[0] != "curl":
             words[0] = binary().resolve().with_name(words[0])

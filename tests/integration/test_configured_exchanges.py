@@ -7,7 +7,7 @@ TYPES = {
     "x-consistent-hash": ("", "1"), "x-random": ("", ""), "x-local-random": ("", ""), "x-modulus-hash": ("", ""),
     "x-delayed-message": ("x-delayed-type: direct", "a/b"), "x-recent-history": ("x-recent-history-length: 3", ""),
     "x-message-deduplication": ("x-cache-size: 10", ""), "x-router": ("x-conflict: First", "a/b"),
-    "x-mqtt-topic": ("", "a/+"), "x-routing-slip": ("", "a/b"),
+    "x-mqtt-topic": ("", "a/+"), "x-routing-slip": ("", "a/b"), "x-federation-upstream": ("x-max-hops: 1", ""),
 }
 
 

@@ -93,7 +93,8 @@ def test_bash_completes_commands_and_names_without_running_them(ctl, tmp_path):
                                        text=True) == offered + "\n"
 
 
-@pytest.mark.parametrize(("plugin", "code"), [("rabbitmq_management", 0), ("rabbitmq_federation", 70)])
+@pytest.mark.parametrize(("plugin", "code"), [("rabbitmq_management", 0), ("rabbitmq_federation", 0),
+                                              ("rabbitmq_auth_backend_ldap", 70)])
 def test_only_built_in_plugins_can_be_enabled_and_that_needs_no_broker(plugin, code):
     assert subprocess.call(["rabbitmq-plugins", "enable", "--offline", plugin],
                            executable=binary().with_name("leveretctl")) == code

@@ -5,4 +5,4 @@ test_batch(model/access model/arguments metadata/metadata_damage metadata/metada
            model/password model/pattern model/policy_keys model/policy rabbitmq/rabbitmq_conf)
 test_batch(model/exchange_rules metadata/metadata_migration rabbitmq/rabbitmq_files yaml/yaml_cluster
            yaml/yaml_definition_errors yaml/yaml_environment yaml/yaml_errors yaml/yaml_forms
-           yaml/definition_warnings)
+           yaml/definition_warnings model/federation_settings)

@@ -65,9 +65,6 @@ const std::initializer_list<Rule> kRules = {
 
 // Those that Leveret takes whatever they say, because it has nothing that they steer.
 const std::set<std::string> kUnchecked = {"consumer-disconnected-timeout",
-                                          "federation-upstream",
-                                          "federation-upstream-pattern",
-                                          "federation-upstream-set",
                                           "ha-mode",
                                           "ha-params",
                                           "ha-promote-on-failure",

@@ -161,7 +161,8 @@ TEST(YamlDefinitionErrors, MistakesInExchangesAreRefusedWithTheirPlace) {
       {"exchanges: [{name: x, type: x-lvc}]",
        "f:1:29: exchanges[0].type: got 'x-lvc'; expected direct, fanout, topic, headers, "
        "x-consistent-hash, x-random, x-local-random, x-modulus-hash, x-delayed-message, "
-       "x-recent-history, x-message-deduplication, x-router, x-mqtt-topic or x-routing-slip"},
+       "x-recent-history, x-message-deduplication, x-router, x-mqtt-topic, x-routing-slip or "
+       "x-federation-upstream"},
       {"exchanges: [{name: x, type: x-recent-history, arguments: {x-recent-history-length: 0}}]",
        "f:1:58: exchanges[0].arguments: Invalid argument 0, 'x-recent-history-length' must be a "
        "positive integer; expected how many it remembers"},
