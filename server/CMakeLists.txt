@@ -42,8 +42,9 @@ module(frontends/mqtt clients retained gather control queues durability auth net
 module(frontends/stomp clients control events queues durability auth net loop process)
 
 module(links/amqp_client amqp clients auth net loop)
-module(links/shovels amqp_client clients control auth net loop process)
-module(links/federation shovels amqp_client clients control queues auth net loop process)
+module(links/link_loops net loop)
+module(links/shovels link_loops amqp_client clients control auth net loop process)
+module(links/federation shovels link_loops amqp_client clients control queues auth net loop process)
 
 module(management/statistics replication clients control queues durability alarms auth loop process counters)
 module(management/prometheus retained replication statistics federation clients control http loop counters)

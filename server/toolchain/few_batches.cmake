@@ -9,6 +9,7 @@ set(message_path
     server/frontends/amqp/ server/core/clients/ server/links/amqp_client/ server/ha/cluster/ server/core/counters/
     server/core/durability/ server/runtime/loop/ server/runtime/net/ server/ha/network/ server/core/queues/
     server/core/gather/ server/core/rate_limits/ server/ha/replication/ server/links/shovels/transfer.cc
+    server/links/shovels/outbox.cc server/links/shovels/link_source.cc server/links/federation/received_from.cc
     server/frontends/stomp/session.cc server/frontends/stomp/sender.cc server/frontends/stomp/deliveries.cc
     server/frontends/mqtt/delivery.cc server/frontends/mqtt/inbound.cc server/frontends/mqtt/message_mapping.cc
     server/frontends/mqtt/mqtt_connection.cc server/frontends/mqtt/outbound.cc server/frontends/mqtt/publish_writer.cc
@@ -34,7 +35,7 @@ set(message_path_exceptions
     exchange/content/rule_statistics.cc server/core/counters/flow_counts.cc
     protocol/amqp_error.cc protocol/reply_code.cc protocol/sasl.cc config/rule/parser.cc
     queue/store/file_name.cc queue/store/reserve.cc queue/store/unfinished.cc
-    server/runtime/net/connect.cc server/runtime/net/proxy_header.cc server/runtime/net/tls_files.cc
+    server/runtime/net/connect server/runtime/net/proxy_header.cc server/runtime/net/tls_files.cc
     server/runtime/net/tls_names.cc server/core/counters/series.cc server/core/rate_limits/publish_rates.cc
     server/core/queues/browser.cc server/core/queues/pending_deletion.cc server/core/clients/names.cc
     server/ha/cluster/peer_table.cc server/ha/network/handshakes.cc server/ha/network/tcp_state.cc

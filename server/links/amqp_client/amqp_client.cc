@@ -8,14 +8,44 @@
 
 namespace leveret::server {
 
-AmqpClient::AmqpClient(ClientStream stream, const Greeting& greeting)
-    : stream_(std::move(stream)), heartbeat_(std::chrono::seconds(greeting.heartbeat_s)) {
+AmqpClient::AmqpClient(ClientStream stream, Greeting greeting, Login login)
+    : stream_(std::move(stream)), greeting_(std::move(greeting)), answer_due_at_(stream_.deadline()) {
   stream_.output().append("AMQP\0\0\x09\x01", 8);
-  const Event first = wait();
-  const auto start = first.as<protocol::ConnectionStart>();
-  if (!start) throw std::runtime_error("expected connection.start");
-  const auto broker = start->server_properties.find("broker");
+  if (login == Login::kRequest) return;
+  for (const ClientStream::Deadline until = stream_.deadline(); has_requests();) {
+    stream_.receive(until);
+    if (next()) throw std::runtime_error("expected channel.open-ok");
+  }
+  stream_.flush();
+}
+
+void AmqpClient::continue_login(const Event& method) {
+  if (!greeting_) return;
+  if (next_login_method_ == protocol::ConnectionStart::method_id) {
+    answer_start(method.expect<protocol::ConnectionStart>(), *greeting_);
+    next_login_method_ = protocol::ConnectionTune::method_id;
+  } else if (next_login_method_ == protocol::ConnectionTune::method_id) {
+    const auto tune = method.expect<protocol::ConnectionTune>();
+    const std::uint16_t channels = tune.channel_max == 1 ? kChannel.value : kSideChannel.value;
+    if (tune.frame_max != 0)
+      parser_.set_frame_max(std::clamp<std::uint32_t>(tune.frame_max, protocol::kFrameMin, 16 * protocol::kFrameMaxDefault));
+    send(protocol::ConnectionTuneOk{channels, parser_.frame_max(), greeting_->heartbeat_s});
+    send(protocol::ConnectionOpen{greeting_->vhost, "", false});
+    next_login_method_ = protocol::ConnectionOpenOk::method_id;
+  } else {
+    method.expect<protocol::ConnectionOpenOk>();
+    heartbeat_ = std::chrono::seconds(greeting_->heartbeat_s);
+    last_received_at_ = last_heartbeat_at_ = std::chrono::steady_clock::now();
+    greeting_.reset();
+    request(protocol::ChannelOpen{});
+  }
+}
+
+void AmqpClient::answer_start(const protocol::ConnectionStart& start, const Greeting& greeting) {
+  const auto broker = start.server_properties.find("broker");
   peer_is_leveret_ = broker && broker->string() == "Leveret";
+  if (const auto name = start.server_properties.find("cluster_name"))
+    peer_cluster_name_ = name->string().value_or("");
   protocol::FieldTableBuilder capabilities;
   for (const char* name : {"publisher_confirms", "basic.nack", "consumer_cancel_notify",
                            "connection.blocked", "authentication_failure_close"}) {
@@ -26,17 +56,20 @@ AmqpClient::AmqpClient(ClientStream stream, const Greeting& greeting)
       .string("version", LEVERET_VERSION)
       .string("connection_name", greeting.name)
       .table("capabilities", capabilities.bytes());
-  const auto tune =
-      call(protocol::ConnectionStartOk{protocol::FieldTable(about.bytes()), greeting.mechanism,
-                                       greeting.response, "en_US"})
-          .as<protocol::ConnectionTune>();
-  if (!tune) throw std::runtime_error("expected connection.tune");
-  if (tune->frame_max != 0)
-    parser_.set_frame_max(std::clamp<std::uint32_t>(tune->frame_max, protocol::kFrameMin,
-                                                    16 * protocol::kFrameMaxDefault));
-  send(protocol::ConnectionTuneOk{1, parser_.frame_max(), greeting.heartbeat_s});
-  call(protocol::ConnectionOpen{greeting.vhost, "", false});
-  open_channel();
+  send(protocol::ConnectionStartOk{protocol::FieldTable(about.bytes()), greeting.mechanism, greeting.response, "en_US"});
+}
+
+void AmqpClient::add_request(ChannelId channel, Request added) {
+  if (!has_requests()) answer_due_at_ = stream_.deadline();
+  requests_of(channel).push_back(std::move(added));
+}
+
+void AmqpClient::take_refusal(ChannelId channel, const protocol::ChannelClose& closing) {
+  send(protocol::ChannelCloseOk{}, channel);
+  std::list<Request> dropped = std::exchange(requests_of(channel), {});
+  if (dropped.empty() || !dropped.front().on_refusal) throw AmqpRefusal(closing.reply_code, closing.reply_text);
+  const auto report = [refusal = AmqpRefusal(closing.reply_code, closing.reply_text), on_refusal = std::move(dropped.front().on_refusal)](const Event&) { on_refusal(refusal); };
+  request(protocol::ChannelOpen{}, report, {}, channel);
 }
 
 void AmqpClient::publish(const protocol::BasicPublish& method, std::string_view properties,
@@ -56,8 +89,13 @@ AmqpClient::Event AmqpClient::wait() {
   }
 }
 
-void AmqpClient::close() {
+void AmqpClient::begin_close() {
+  for (std::list<Request>& requests : requests_) requests.clear();
   send(protocol::ConnectionClose{200, "", 0, 0});
+}
+
+void AmqpClient::close() {
+  begin_close();
   while (!wait().as<protocol::ConnectionCloseOk>()) {
   }
 }
@@ -75,15 +113,23 @@ void AmqpClient::try_close(std::chrono::milliseconds time) {
 bool AmqpClient::exchange(bool reads) {
   const auto now = std::chrono::steady_clock::now();
   const bool has_heartbeats = heartbeat_.count() > 0;
-  if (has_heartbeats && now - last_heartbeat_at_ >= heartbeat_ / 2 && stream_.output().empty()) {
-    protocol::write_heartbeat(stream_.output());
+  if (has_heartbeats && now - last_heartbeat_at_ >= heartbeat_ / 2) {
+    if (stream_.output().empty()) protocol::write_heartbeat(stream_.output());
     last_heartbeat_at_ = now;
   }
   const bool received = stream_.exchange(reads);
   if (received || !reads) last_received_at_ = now;
   if (has_heartbeats && now - last_received_at_ > 3 * heartbeat_)
     throw std::runtime_error("missed heartbeats");
+  // An answer may be behind deliveries that take long to arrive, or that are not being read.
+  if (std::exchange(progressed_, false) || !reads) answer_due_at_ = stream_.deadline();
+  if (has_requests() && !received && now >= answer_due_at_) throw TimedOut("no answer in time");
   return received;
+}
+
+ClientStream::Deadline AmqpClient::due_at() const {
+  const auto answer = has_requests() ? answer_due_at_ : ClientStream::Deadline::max();
+  return heartbeat_.count() > 0 ? std::min(answer, last_heartbeat_at_ + heartbeat_ / 2) : answer;
 }
 
 std::optional<AmqpClient::Event> AmqpClient::next() {
@@ -107,7 +153,8 @@ bool AmqpClient::take(const protocol::Frame& frame) {
   using protocol::FrameType;
   const auto type = static_cast<FrameType>(frame.type);
   if (type == FrameType::kHeartbeat) return false;
-  if (type == FrameType::kMethod) return handle_method(frame.payload);
+  progressed_ = true;
+  if (type == FrameType::kMethod) return handle_method(ChannelId{frame.channel}, frame.payload);
   if (expected_ != (type == FrameType::kHeader ? Expected::kHeader : Expected::kBody))
     throw std::runtime_error("content is out of order");
   if (type == FrameType::kHeader) {
@@ -123,25 +170,38 @@ bool AmqpClient::take(const protocol::Frame& frame) {
   return expected_ == Expected::kMethod;
 }
 
-bool AmqpClient::handle_method(std::string_view payload) {
+bool AmqpClient::handle_method(ChannelId channel, std::string_view payload) {
   Event method{protocol::load_u32(payload.data()), std::string(payload.substr(4)), "", ""};
   if (protocol::check_arguments(method.id >> 16, method.id & UINT16_MAX, method.arguments) !=
       protocol::WireError::kNone)
     throw std::runtime_error("a method is malformed");
-  if (const auto closing = method.as<protocol::ConnectionClose>())
+  if (const auto closing = method.as<protocol::ConnectionClose>()) {
+    send(protocol::ConnectionCloseOk{});
     throw AmqpRefusal(closing->reply_code, closing->reply_text);
+  }
   if (const auto closing = method.as<protocol::ChannelClose>()) {
-    send(protocol::ChannelCloseOk{});
-    throw AmqpRefusal(closing->reply_code, closing->reply_text);
+    take_refusal(channel, *closing);
+    return false;
   }
   if (method.as<protocol::ConnectionBlocked>() || method.as<protocol::ConnectionUnblocked>()) {
     blocked_ = method.as<protocol::ConnectionBlocked>().has_value();
     return false;
   }
+  if (greeting_) {
+    continue_login(method);
+    return false;
+  }
+  const bool has_content = method.as<protocol::BasicDeliver>() || method.as<protocol::BasicGetOk>() || method.as<protocol::BasicReturn>();
+  std::list<Request>& requests = requests_of(channel);
+  if (!requests.empty() && !has_content && !method.as<protocol::BasicCancel>()) {
+    const OnAnswer on_answer = std::move(requests.front().on_answer);
+    requests.pop_front();
+    if (on_answer) on_answer(method);
+    return false;
+  }
+  if (channel == kSideChannel) return false;
   if (expected_ != Expected::kMethod) throw std::runtime_error("content is cut off");
-  if (method.as<protocol::BasicDeliver>() || method.as<protocol::BasicGetOk>() ||
-      method.as<protocol::BasicReturn>())
-    expected_ = Expected::kHeader;
+  if (has_content) expected_ = Expected::kHeader;
   event_ = std::move(method);
   return expected_ == Expected::kMethod;
 }

@@ -1,11 +1,15 @@
 #pragma once
 
+#include <array>
 #include <chrono>
 #include <cstdint>
+#include <functional>
+#include <list>
 #include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "protocol/frame_parser.h"
 #include "protocol/methods.h"
@@ -21,8 +25,8 @@ struct AmqpRefusal : std::runtime_error {
   protocol::ReplyCode code;
 };
 
-// An AMQP connection with one channel, for a thread that may block. Failures are thrown as
-// std::runtime_error.
+// An AMQP connection, used by one thread. A tool blocks in call() and wait(). A link shares its
+// thread, so it uses request(), exchange() and next(). Failures are thrown as std::runtime_error.
 class AmqpClient {
  public:
   struct Greeting {
@@ -42,20 +46,42 @@ class AmqpClient {
       protocol::decode(arguments, &method);
       return method;
     }
+    template <typename Method>
+    Method expect() const {
+      if (const auto method = as<Method>()) return *method;
+      throw std::runtime_error("the broker has answered with an unexpected method");
+    }
 
     std::uint32_t id = 0;
     std::string arguments, properties, body;
   };
 
-  // Logs in and opens the channel.
-  AmqpClient(ClientStream stream, const Greeting& greeting);
+  using OnAnswer = std::function<void(const Event&)>;
+  using OnRefusal = std::function<void(const AmqpRefusal&)>;
+  enum class Login : std::uint8_t { kWait, kRequest };
 
-  // send() and publish() only append to the output buffer.
+  // Messages use this channel.
+  static constexpr ChannelId kChannel{1};
+  // For requests whose refusal must not end the consumer. The caller opens it.
+  static constexpr ChannelId kSideChannel{2};
+
+  // Logs in and opens kChannel. With kRequest, that is complete when has_requests() is false.
+  AmqpClient(ClientStream stream, Greeting greeting, Login login = Login::kWait);
+
+  // send(), request() and publish() only append to the output buffer.
   template <typename Method>
-  void send(const Method& method) {
+  void send(const Method& method, ChannelId channel = kChannel) {
     const bool of_connection = Method::class_id == protocol::ConnectionOpen::class_id;
-    protocol::write_method(stream_.output(), of_connection ? ChannelId{0} : kChannel, method);
+    protocol::write_method(stream_.output(), of_connection ? ChannelId{0} : channel, method);
   }
+  // next() calls one of the two functions, which may throw. A refusal drops the channel's later
+  // requests, and opens it again for on_refusal. Without on_refusal, next() throws the refusal.
+  template <typename Method>
+  void request(const Method& method, OnAnswer on_answer = {}, OnRefusal on_refusal = {}, ChannelId channel = kChannel) {
+    send(method, channel);
+    add_request(channel, {std::move(on_answer), std::move(on_refusal)});
+  }
+  bool has_requests() const { return greeting_ || !requests_[0].empty() || !requests_[1].empty(); }
   // Throws std::invalid_argument if the properties do not fit a frame.
   void publish(const protocol::BasicPublish& method, std::string_view properties,
                std::string_view body);
@@ -67,6 +93,8 @@ class AmqpClient {
   Event wait();
   // Opens the channel again after an AmqpRefusal has closed it.
   void open_channel() { call(protocol::ChannelOpen{}); }
+  // Drops all requests and sends connection.close. The last event is then connection.close-ok.
+  void begin_close();
   // Returns when the broker has handled all that was sent.
   void close();
   // As close(), but waits at most `time` for each answer and ignores failures.
@@ -76,20 +104,38 @@ class AmqpClient {
   // (see ClientStream::exchange()) and handles heartbeats. next() returns the next complete event.
   bool exchange(bool reads);
   std::optional<Event> next();
+  // When exchange() has to run for a heartbeat or a timeout, even if the socket stays quiet.
+  ClientStream::Deadline due_at() const;
   ClientStream& stream() { return stream_; }
   bool blocked() const { return blocked_; }
   bool peer_is_leveret() const { return peer_is_leveret_; }
+  const std::string& peer_cluster_name() const { return peer_cluster_name_; }
+  std::uint32_t frame_max() const { return parser_.frame_max(); }
 
  private:
-  static constexpr ChannelId kChannel{1};
+  struct Request {
+    OnAnswer on_answer;
+    OnRefusal on_refusal;
+  };
   enum class Expected : std::uint8_t { kMethod, kHeader, kBody };
 
   // Returns true if event_ is now complete and has to be returned to the caller.
   bool take(const protocol::Frame& frame);
-  bool handle_method(std::string_view payload);
+  bool handle_method(ChannelId channel, std::string_view payload);
+  void continue_login(const Event& method);
+  void answer_start(const protocol::ConnectionStart& start, const Greeting& greeting);
+  std::list<Request>& requests_of(ChannelId channel) { return requests_[channel == kSideChannel ? 1 : 0]; }
+  void add_request(ChannelId channel, Request added);
+  void take_refusal(ChannelId channel, const protocol::ChannelClose& closing);
 
   ClientStream stream_;
   protocol::FrameParser parser_;
+  std::optional<Greeting> greeting_;  // until the connection is open
+  std::uint16_t next_login_method_ = protocol::ConnectionStart::method_id;
+  std::array<std::list<Request>, 2> requests_;
+  ClientStream::Deadline answer_due_at_;
+  bool progressed_ = false;  // a frame other than a heartbeat has come since the last exchange()
+  std::string peer_cluster_name_;
   Event event_;
   Expected expected_ = Expected::kMethod;
   std::uint64_t body_size_ = 0;

@@ -13,7 +13,7 @@
 namespace leveret::server {
 
 ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::string& host,
-                               WaitTimeout timeout, const std::string& fixed_queue) {
+                               const std::string& fixed_queue, std::string* name) {
   const ConnectionId id = next_internal_connection_id();
   std::array<int, 2> ends{};
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0) {
@@ -22,6 +22,7 @@ ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::st
   const auto transport =
       std::make_shared<std::unique_ptr<TcpTransport>>(std::make_unique<TcpTransport>(ends[0]));
   (*transport)->set_peer(internal_peer(id, host));
+  *name = (*transport)->peer().name();
   loops.at(static_cast<std::uint16_t>(id.value % loops.count())).post([=](Loop& loop) {
     if (loop.loops().stopping()) return;
     const auto session =
@@ -30,7 +31,7 @@ ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::st
     session->client().set_fixed_queue(fixed_queue);
     connections_of(loop).accept(session);
   });
-  return {ends[1], timeout};
+  return {ends[1], WaitTimeout()};
 }
 
 }  // namespace leveret::server

@@ -12,8 +12,8 @@ namespace leveret::server {
 // An AMQP connection of a shovel to this broker, which needs no port and no password. The same
 // shovel code then serves local and remote ends, and a local end goes through a ClientContext like
 // any client. `host`: where the user is said to be. `fixed_queue`: see ClientContext. Any thread.
-// Throws std::system_error.
+// *name gets the name under which the connection is listed. Throws std::system_error.
 ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::string& host,
-                               WaitTimeout timeout, const std::string& fixed_queue);
+                               const std::string& fixed_queue, std::string* name);
 
 }  // namespace leveret::server

@@ -1,37 +1,30 @@
 #pragma once
 
-#include <atomic>
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "config/model/shovel_settings.h"
 #include "server/links/amqp_client/amqp_client.h"
-#include "server/links/shovels/maker.h"
-#include "server/runtime/loop/loop.h"
-
-// How the ends of a shovel are opened. These functions block, and throw std::runtime_error.
 
 namespace leveret::server {
 
-// Logs in to the broker that the URI names. `name`: of the shovel. `fixed_queue`: if not empty, the
-// queue of this broker that gets every message, with the exchange and routing key it was sent with.
-AmqpClient connect_shovel_end(Loops& loops, const std::string& name, const Url& uri,
-                              const ShovelRights& rights, const std::atomic<bool>& give_up,
-                              const std::string& fixed_queue);
+// The declarations that the ends of a link need. These functions only make requests, so `end` must
+// outlive the client.
 
 struct ProvidedQueue {
   std::uint32_t ready = 0;
   bool is_new = false;
 };
-// Declares the queue if it is missing, unless it is predeclared. An existing queue is used whatever
-// its type and arguments.
-ProvidedQueue provide_queue(AmqpClient& client, const config::ShovelSettings::End& end,
-                            const std::string& queue);
+using OnQueueProvided = std::function<void(ProvidedQueue)>;
+// Declares end.queue if it is missing, unless it is predeclared. An existing queue is used whatever
+// its type and arguments. `on_failure` sees a refusal before it is thrown.
+void provide_queue(AmqpClient& client, const config::ShovelSettings::End& end, const OnQueueProvided& then, const AmqpClient::OnRefusal& on_failure = {});
 
-// Checks that the queue or exchange exists, and turns confirms on. Closes the client on a refusal.
+// Returns a passive exchange.declare, with a view of `name`.
+protocol::ExchangeDeclare exchange_probe(const std::string& name);
+
+// Checks that the queue or exchange exists, and turns confirms on.
 void prepare_destination(AmqpClient& client, const config::ShovelSettings::End& end);
-
-// Whether this broker has a queue of that name that is not a stream.
-bool is_local_plain_queue(Loops& loops, const std::string& vhost, const std::string& name);
 
 }  // namespace leveret::server

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <exception>
-#include <system_error>
 #include <utility>
 
-#include "protocol/base/thread.h"
+#include "server/links/amqp_client/inner_stream.h"
+#include "server/links/shovels/ends.h"
 
 namespace leveret::server {
 namespace {
@@ -14,86 +14,170 @@ constexpr std::chrono::milliseconds kReconnectDelayMax = std::chrono::seconds(10
 
 }  // namespace
 
-ShovelLink::ShovelLink(const char* name, const std::vector<Url>& uris,
-                       std::chrono::milliseconds first_delay, Open open)
-    : name_(name),
-      uris_(uris),
-      first_delay_(first_delay),
-      open_(std::move(open)),
-      delay_(first_delay) {}
+LinkEnd::LinkEnd(const LinkContext& context, bool is_destination)
+    : context_(context), is_destination_(is_destination),
+      end_(is_destination ? context.settings.destination : context.settings.source),
+      delay_(context.settings.reconnect_delay) {}
 
-bool ShovelLink::connect() {
-  if (client_ || std::chrono::steady_clock::now() < retry_at_) return false;
-  if (!attempt_.valid()) {
-    std::packaged_task<Attempt()> task([this, first = current_] { return try_uris(first); });
-    std::future<Attempt> result = task.get_future();
-    give_up_ = false;
-    try {
-      thread_ = start_thread("shovel-connect", std::move(task));
-      attempt_ = std::move(result);
-    } catch (const std::system_error& error) {
-      fail(std::string("cannot start a thread: ") + error.what());
+bool LinkEnd::connect() {
+  if (phase_ == Phase::kOpen) return false;
+  try {
+    if (phase_ == Phase::kDown && LinkClock::now() >= retry_at_) begin_attempt();
+    if (phase_ == Phase::kLookup) continue_lookup();
+    if (phase_ == Phase::kConnect) continue_connect();
+    if (phase_ == Phase::kLogin || phase_ == Phase::kPrepare) continue_login();
+  } catch (const std::exception& error) {
+    fail_attempt(error.what());
+  }
+  return phase_ == Phase::kOpen;
+}
+
+std::chrono::milliseconds LinkEnd::connection_timeout() const {
+  const auto given = whole_number<std::uint32_t>(value_or(uri().query, "connection_timeout"));
+  return given && *given > 0 ? std::chrono::milliseconds(*given) : WaitTimeout().time;
+}
+
+void LinkEnd::begin_attempt() {
+  if (uri().host.empty()) {
+    const ShovelRights rights = context_.rights();
+    return log_in(open_inner_stream(context_.services.loops, rights.identity_for(uri()), rights.host(), is_destination_ ? context_.fixed_queue : "", &local_name_));
+  }
+  // A resolver may need several of its own timeouts to reach a name server that works.
+  deadline_ = LinkClock::now() + std::chrono::minutes(1);
+  lookup_ = context_.services.link_loops.lookups().find(uri(), context_.waker);
+  phase_ = Phase::kLookup;
+}
+
+void LinkEnd::continue_lookup() {
+  if (!lookup_->done) {
+    if (LinkClock::now() >= deadline_) throw TimedOut("the DNS lookup has no answer in time");
+    return;
+  }
+  if (!lookup_->error.empty()) throw std::runtime_error(lookup_->error);
+  connector_ = std::make_unique<Connector>(lookup_->target, LinkClock::now() + connection_timeout());
+  lookup_.reset();
+  phase_ = Phase::kConnect;
+}
+
+void LinkEnd::continue_connect() {
+  std::unique_ptr<Transport> transport = connector_->advance();
+  if (!transport) return context_.waker.watch(connector_->descriptor());
+  connector_.reset();
+  ClientStream stream(std::move(transport), {connection_timeout()});
+  if (stream.peer_is_loopback()) context_.rights().check_loopback_login(uri());
+  log_in(std::move(stream));
+}
+
+void LinkEnd::log_in(ClientStream stream) {
+  const Url& to = uri();
+  AmqpClient::Greeting greeting{config::vhost_of(to), context_.connection_name};
+  if (!to.host.empty()) {
+    greeting.heartbeat_s = whole_number<std::uint16_t>(value_or(to.query, "heartbeat")).value_or(10);
+    if (uses_external_login(to)) {
+      greeting.mechanism = "EXTERNAL";
+    } else {
+      greeting.response = '\0' + to.user.value_or("guest") + '\0' + (to.user ? to.password : "guest");
     }
-    return false;
   }
-  if (attempt_.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return false;
-  thread_.join();
-  Attempt attempt = attempt_.get();
-  if (!attempt.client) {
-    problem_ = std::move(attempt.problem);
-    back_off();
-    return false;
-  }
-  client_.emplace(std::move(*attempt.client));
-  current_ = attempt.uri;
-  connected_at_ = std::chrono::steady_clock::now();
-  return true;
+  context_.waker.watch(stream.descriptor());
+  client_ = std::make_unique<AmqpClient>(std::move(stream), std::move(greeting), AmqpClient::Login::kRequest);
+  phase_ = Phase::kLogin;
 }
 
-ShovelLink::Attempt ShovelLink::try_uris(std::size_t first) const {
-  Attempt attempt;
-  for (std::size_t i = 0; i < uris_.size() && !attempt.client && !give_up_; ++i) {
-    attempt.uri = (first + i) % uris_.size();
-    try {
-      attempt.client.emplace(open_(uris_[attempt.uri], give_up_));
-    } catch (const std::exception& error) {
-      attempt.problem += (i == 0 ? "" : "; ") + describe(uris_[attempt.uri], error.what());
-    }
+void LinkEnd::continue_login() {
+  has_more_ = client_->exchange(/*reads=*/true);
+  if (client_->next()) throw std::runtime_error("the broker has sent an unexpected method");
+  if (phase_ == Phase::kLogin && !client_->has_requests()) {
+    phase_ = Phase::kPrepare;
+    client_->stream().set_timeout({});
+    if (is_destination_) prepare_destination(*client_, end_);
   }
-  return attempt;
+  if (client_->has_requests()) return;
+  phase_ = Phase::kOpen;
+  connected_at_ = LinkClock::now();
+  tried_ = 0;
+  attempt_problems_.clear();
 }
 
-std::string ShovelLink::describe(const Url& uri, const std::string& why) const {
-  return std::string(name_) + " " + uri.shown() + ": " + why;
+std::string LinkEnd::describe(const std::string& why) const {
+  return std::string(is_destination_ ? context_.destination_word : context_.source_word) + " " + uri().shown() + ": " + why;
 }
 
-void ShovelLink::fail(const std::string& why) {
-  if (client_ && std::chrono::steady_clock::now() - connected_at_ > kReconnectDelayMax)
-    delay_ = first_delay_;
-  problem_ = describe(uri(), why);
+void LinkEnd::fail_attempt(const std::string& why) {
+  attempt_problems_ += (tried_ == 0 ? "" : "; ") + describe(why);
   close();
-  current_ = (current_ + 1) % uris_.size();
+  current_ = (current_ + 1) % end_.uris.size();
+  if (++tried_ < end_.uris.size()) return;
+  tried_ = 0;
+  problem_ = std::exchange(attempt_problems_, {});
   back_off();
 }
 
-void ShovelLink::back_off() {
-  retry_at_ = std::chrono::steady_clock::now() + delay_;
-  delay_ = std::max(first_delay_, std::min(2 * delay_, kReconnectDelayMax));
+void LinkEnd::fail(const std::string& why) {
+  if (LinkClock::now() - connected_at_ > kReconnectDelayMax) delay_ = context_.settings.reconnect_delay;
+  problem_ = describe(why);
+  close();
+  current_ = (current_ + 1) % end_.uris.size();
+  back_off();
 }
 
-void ShovelLink::close(std::chrono::milliseconds time) {
-  if (attempt_.valid()) {
-    give_up_ = true;
-    thread_.join();
-    attempt_ = {};
+void LinkEnd::back_off() {
+  retry_at_ = LinkClock::now() + delay_;
+  delay_ = std::max(context_.settings.reconnect_delay, std::min(2 * delay_, kReconnectDelayMax));
+}
+
+void LinkEnd::close(std::chrono::milliseconds time) {
+  if (phase_ == Phase::kDown || phase_ == Phase::kClosing) return;
+  has_more_ = true;
+  if (phase_ == Phase::kPrepare || phase_ == Phase::kOpen) {
+    client_->begin_close();
+    deadline_ = LinkClock::now() + time;
+    phase_ = Phase::kClosing;
+    return;
   }
-  if (client_) client_->try_close(time);
+  lookup_.reset();
+  connector_.reset();
   client_.reset();
+  phase_ = Phase::kDown;
 }
 
-void ShovelLink::note_working() {
+void LinkEnd::reconnect() {
+  close();
+  note_working();
+  retry_at_ = {};
+}
+
+void LinkEnd::continue_close() {
+  bool is_over = LinkClock::now() >= deadline_;
+  try {
+    has_more_ = client_->exchange(/*reads=*/true);
+    while (const auto event = client_->next()) is_over |= event->as<protocol::ConnectionCloseOk>().has_value();
+  } catch (const std::exception&) {
+    // Closing the socket ends the connection too.
+    is_over = true;
+  }
+  if (!is_over) return;
+  client_.reset();
+  phase_ = Phase::kDown;
+  has_more_ = true;
+}
+
+LinkTime LinkEnd::finish_step(bool is_idle) {
+  if (phase_ == Phase::kClosing) continue_close();
+  if (client_) client_->stream().flush();
+  if (client_ && is_idle) client_->stream().release_empty_buffers();
+  if (std::exchange(has_more_, false)) return LinkTask::kAtOnce;
+  if (phase_ == Phase::kLookup || phase_ == Phase::kClosing) return deadline_;
+  if (connector_) return connector_->due_at();
+  if (client_) return client_->due_at();
+  // A time that has passed is reported once, because the link may not want to connect now.
+  if (retry_at_ == LinkTime()) return LinkTime::max();
+  return LinkClock::now() < retry_at_ ? retry_at_ : std::exchange(retry_at_, {});
+}
+
+void LinkEnd::note_working() {
   problem_.clear();
-  delay_ = first_delay_;
+  delay_ = context_.settings.reconnect_delay;
 }
 
 }  // namespace leveret::server

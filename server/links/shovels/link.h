@@ -1,78 +1,82 @@
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <cstddef>
-#include <functional>
-#include <future>
-#include <optional>
+#include <cstdint>
+#include <memory>
 #include <string>
-#include <thread>
-#include <vector>
 
-#include "protocol/base/url.h"
 #include "server/links/amqp_client/amqp_client.h"
+#include "server/links/shovels/link_context.h"
 
 namespace leveret::server {
 
-// The connection of one end of a shovel. It connects again after a failure, with a growing delay.
-// Connecting runs on a thread of its own, so the other end keeps its heartbeats meanwhile. Used by
-// one thread.
-class ShovelLink {
+// The connection of one end of a link. It connects again after a failure, with a growing delay.
+// Nothing here waits or throws. Used on the link's loop.
+class LinkEnd {
  public:
-  // Runs on the connecting thread, and returns soon after `give_up` is set. Throws on failure.
-  using Open = std::function<AmqpClient(const Url&, const std::atomic<bool>& give_up)>;
+  // `context` must outlive this object.
+  LinkEnd(const LinkContext& context, bool is_destination);
 
-  // `name`: "source" or "destination", for problem(). `uris` must outlive this object.
-  ShovelLink(const char* name, const std::vector<Url>& uris, std::chrono::milliseconds first_delay,
-             Open open);
-  ShovelLink(const ShovelLink&) = delete;
-  ShovelLink& operator=(const ShovelLink&) = delete;
-  ~ShovelLink() { close(); }
-
-  // Starts an attempt that is due, or takes its result. Never waits. True: it has just connected.
+  // Starts or continues an attempt that is due. True: it has just connected.
   bool connect();
   // Closes the connection. The next attempt starts after the delay, with the next URI.
   void fail(const std::string& why);
-  // Ends the connection or the attempt. Waits at most `time` for each answer of the broker.
+  // Ends the attempt, or begins to close the connection. The broker has `time` to answer.
   void close(std::chrono::milliseconds time = std::chrono::seconds(1));
+  // As close(), and the next attempt starts without a delay.
+  void reconnect();
+  bool is_closed() const { return phase_ == Phase::kDown; }
+  // Ends a step of the link: writes the output and continues to close. Returns when the next step
+  // is due. `is_idle` gives the memory of the buffers back.
+  LinkTime finish_step(bool is_idle);
   // The end does its job: clears problem() and resets the delay.
   void note_working();
   // Clears problem() and keeps the delay, so an end that fails right after connecting slows down.
   void clear_problem() { problem_.clear(); }
 
   // Null while there is no connection.
-  AmqpClient* client() { return client_ ? &*client_ : nullptr; }
-  const ClientStream* stream() { return client_ ? &client_->stream() : nullptr; }
-  bool is_connecting() const { return attempt_.valid(); }
+  AmqpClient* client() const { return phase_ == Phase::kOpen ? client_.get() : nullptr; }
   // The URI in use, or the next one to try.
-  const Url& uri() const { return uris_[current_]; }
+  const Url& uri() const { return end_.uris[current_]; }
   // The last failure, or empty.
   const std::string& problem() const { return problem_; }
+  // The name of the last connection to this broker.
+  const std::string& local_name() const { return local_name_; }
 
  private:
-  struct Attempt {
-    std::optional<AmqpClient> client;
-    std::size_t uri = 0;
-    std::string problem;
-  };
+  enum class Phase : std::uint8_t { kDown, kLookup, kConnect, kLogin, kPrepare, kOpen, kClosing };
 
-  Attempt try_uris(std::size_t first) const;
-  std::string describe(const Url& uri, const std::string& why) const;
+  // These five throw when the attempt fails.
+  void begin_attempt();
+  void continue_lookup();
+  void continue_connect();
+  void log_in(ClientStream stream);
+  void continue_login();
+
+  void fail_attempt(const std::string& why);
+  void continue_close();
+  std::chrono::milliseconds connection_timeout() const;
+  std::string describe(const std::string& why) const;
   void back_off();
 
-  const char* const name_;
-  const std::vector<Url>& uris_;
-  const std::chrono::milliseconds first_delay_;
-  const Open open_;
-  std::optional<AmqpClient> client_;
+  const LinkContext& context_;
+  const bool is_destination_;
+  const config::ShovelSettings::End& end_;
+  Phase phase_ = Phase::kDown;
+  std::shared_ptr<const TargetLookups::Result> lookup_;
+  std::unique_ptr<Connector> connector_;
+  std::unique_ptr<AmqpClient> client_;
+  bool has_more_ = false;  // the next step is due at once
   std::size_t current_ = 0;
+  // The URIs that have failed since the last delay, and their failures.
+  std::size_t tried_ = 0;
+  std::string attempt_problems_;
   std::string problem_;
+  std::string local_name_;
   std::chrono::milliseconds delay_;
-  std::chrono::steady_clock::time_point retry_at_, connected_at_;
-  std::atomic<bool> give_up_{false};
-  std::future<Attempt> attempt_;
-  std::thread thread_;
+  LinkTime retry_at_, connected_at_;
+  LinkTime deadline_;  // of kLookup and kClosing
 };
 
 }  // namespace leveret::server

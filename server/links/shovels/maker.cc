@@ -130,7 +130,7 @@ bool uses_external_login(const Url& uri) {
 }
 
 ShovelRights::ShovelRights(const ParameterDefinition& parameter, Users users)
-    : users_(std::move(users)) {
+    : users_(std::move(users)), noun_(parameter.component == ParameterDefinition::kShovel ? "shovel" : "upstream"), host_(parameter.component == ParameterDefinition::kShovel ? "shovel" : "federation") {
   const auto table = maker_table(parameter);
   if (!table) return;
   Identity maker = decode_maker(*table);
@@ -157,20 +157,20 @@ bool ShovelRights::asks_auth_service() const {
 Identity ShovelRights::identity_for(const Url& uri) const {
   if (!maker_ || is_unrestricted()) {
     // Under the administrator's name, that user's rate limits apply.
-    return uri.user ? Identity{*uri.user} : Identity::local(maker_ ? maker_->name : "shovel");
+    return uri.user ? Identity{*uri.user} : Identity::local(maker_ ? maker_->name : host_);
   }
   const Identity& maker = *maker_;
-  const auto refuse = [&maker](const std::string& problem) {
-    throw ShovelNotAllowed(fmt::format("user '{}', who made this shovel, {}", maker.name, problem));
+  const auto refuse = [this, &maker](const std::string& problem) {
+    throw ShovelNotAllowed(fmt::format("user '{}', who made this {}, {}", maker.name, noun_, problem));
   };
   const bool is_own = maker.source == Identity::Source::kOwn;
   if (is_own && users_.table->find_user(maker.name) == nullptr)
-    refuse("does not exist; save the shovel again as another user");
+    refuse("does not exist; save the " + noun_ + " again as another user");
   if ((maker.source == Identity::Source::kToken && !users_.issuer) ||
       (maker.source == Identity::Source::kService && !users_.service))
-    refuse("logged in by a method that is now turned off; save the shovel again as another user");
+    refuse("logged in by a method that is now turned off; save the " + noun_ + " again as another user");
   if (maker.expires_at_s != 0 && std::time(nullptr) >= maker.expires_at_s)
-    refuse("used a token that has expired; save the shovel again with a new token");
+    refuse("used a token that has expired; save the " + noun_ + " again with a new token");
   if (uri.user && (!is_own || *uri.user != maker.name))
     refuse("may not act as user '" + *uri.user + "'; remove the user from the URI");
   return maker;
@@ -181,9 +181,9 @@ void ShovelRights::check_loopback_login(const Url& uri) const {
       !has_word(users_.loopback_only, *uri.user))
     return;
   throw ShovelNotAllowed(
-      fmt::format("user '{}' can only connect via localhost, and this shovel was made from another "
+      fmt::format("user '{}' can only connect via localhost, and this {} was made from another "
                   "host; name another user in the URI",
-                  *uri.user));
+                  *uri.user, noun_));
 }
 
 bool keeps_routing(const config::ShovelSettings& shovel) {
@@ -206,9 +206,9 @@ std::string ShovelRights::check(const config::ShovelSettings& shovel) const {
         granted += check_local_end(*end, uri, end == &shovel.source);
       } else if (!uri.user && !uses_external_login(uri) && !is_unrestricted()) {
         throw ShovelNotAllowed(
-            fmt::format("{} has no user, and only an administrator's shovel logs in as guest; add "
+            fmt::format("{} has no user, and only an administrator's {} logs in as guest; add "
                         "a user and a password to the URI",
-                        uri.shown()));
+                        uri.shown(), noun_));
       }
     }
   }
@@ -223,8 +223,8 @@ std::string ShovelRights::check_local_end(const config::ShovelSettings::End& end
   const auto rights = rights_of(users_, user, vhost);
   const auto refuse = [&](const std::string& what) {
     throw ShovelNotAllowed(
-        fmt::format("user '{}' may not {} vhost '{}'; grant the permission or change the shovel",
-                    user.name, what, vhost));
+        fmt::format("user '{}' may not {} vhost '{}'; grant the permission or change the {}",
+                    user.name, what, vhost, noun_));
   };
   Peer peer;
   peer.host = host_;

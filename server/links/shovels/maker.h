@@ -11,12 +11,13 @@
 
 // The maker of a shovel is the user who last stored it. It is the entry "maker" in the table of the
 // parameter, beside "value", so nothing that a client puts in the value can reach it. A shovel from
-// a configuration file, from the local socket or from an older release has no maker.
+// a configuration file, from the local socket or from an older release has no maker. The same
+// applies to a federation upstream, whose links act as its maker.
 
 namespace leveret::server {
 
 bool has_maker(const config::ParameterDefinition& parameter);
-// These three return a parameter that is not a shovel unchanged.
+// These three return a parameter of any other component unchanged.
 config::ParameterDefinition without_maker(config::ParameterDefinition parameter);
 // Replaces the maker by `user`, whose request came from `peer`.
 config::ParameterDefinition with_maker(const config::ParameterDefinition& parameter,
@@ -64,7 +65,8 @@ class ShovelRights {
 
   Users users_;
   std::optional<Identity> maker_;
-  std::string host_ = "shovel";
+  std::string noun_;  // what errors call the parameter
+  std::string host_;
   bool made_on_loopback_ = false;
 };
 

@@ -85,7 +85,9 @@ void ShovelOutbox::publish(AmqpClient& destination, const std::string& stamp) {
     protocol::BasicPublish method = method_for(message);
     if (!unroutable_.empty() && unroutable_.contains(Route(method.exchange, method.routing_key)))
       continue;
-    const std::string properties = forwarded_properties(settings_, stamp, message.properties);
+    std::string changed;
+    if (changes_properties(settings_)) changed = forwarded_properties(settings_, stamp, message.properties);
+    const std::string& properties = changed.empty() ? message.properties : changed;
     // RabbitMQ's delayed-message exchange returns every mandatory message that it delays.
     if (!method.exchange.empty() && !destination.peer_is_leveret() &&
         find_header(properties, "x-delay"))

@@ -44,7 +44,7 @@ class SavedPosition {
  public:
   SavedPosition(Loop& control, config::CatalogKey shovel, StreamPosition position);
 
-  // One thread at a time runs the shovel, so a successor starts where its predecessor has ended.
+  // One Shovel at a time has the position, so a successor starts where its predecessor has ended.
   bool try_acquire() { return !acquired_.exchange(true); }
   void release() { acquired_ = false; }
 

@@ -9,8 +9,7 @@ namespace leveret::server {
 std::string forwarded_properties(const config::ShovelSettings& settings, std::string_view stamp,
                                  std::string_view encoded) {
   using protocol::FieldTable;
-  const bool stamps = settings.add_forward_headers || settings.add_timestamp_header;
-  if (!stamps && settings.publish_properties.empty()) return std::string(encoded);
+  if (!changes_properties(settings)) return std::string(encoded);
   protocol::BasicProperties properties;
   if (protocol::parse_properties(encoded, &properties) != protocol::WireError::kNone)
     return std::string(encoded);
@@ -45,7 +44,7 @@ std::string without_delivery_count(std::string_view encoded) {
     return std::string(encoded);
   protocol::FieldTableBuilder headers;
   for (const auto& [name, value] : properties.headers.value_or(protocol::FieldTable())) {
-    if (name != "x-delivery-count" && name != "x-acquired-count") headers.value(name, value);
+    if (name != "x-delivery-count" && name != "x-acquired-count" && name != "x-received-from") headers.value(name, value);
   }
   properties.headers = protocol::FieldTable(headers.bytes());
   return protocol::encode_properties(properties);

@@ -1,36 +1,38 @@
 #include "server/links/shovels/shovel.h"
 
-#include <spdlog/spdlog.h>
+#include <fmt/format.h>
 #include <string_view>
 #include <utility>
 
-#include "protocol/base/thread.h"
-#include "server/runtime/process/log_area.h"
-
 namespace leveret::server {
+namespace {
 
-Shovel::Shovel(Loops& loops, const Latest<Users>& users,
-               const config::ParameterDefinition& definition,
-               std::shared_ptr<SavedPosition> position, std::function<void()> on_done)
-    : loops_(loops),
-      users_(users),
-      definition_(definition),
-      settings_(config::read_shovel(definition)),
-      position_(std::move(position)),
-      on_done_(std::move(on_done)) {
-  progress_.remaining = settings_.delete_after;
-  own_status_.source_uri = settings_.source.uris.front().shown();
-  own_status_.destination_uri = settings_.destination.uris.front().shown();
-  become({});
-  thread_ = start_thread("shovel", [this] {
-    run();
-    ended_ = true;
-  });
+LinkContext shovel_context(const LinkServices& services, const LinkWaker& waker, const config::ParameterDefinition& definition) {
+  LinkContext context{services, waker, definition, config::read_shovel(definition), "Shovel " + definition.name};
+  if (keeps_routing(context.settings)) context.fixed_queue = context.settings.destination.queue.value_or("");
+  return context;
 }
 
-Shovel::~Shovel() {
-  stop();
-  thread_.join();
+}  // namespace
+
+Shovel::Shovel(const LinkServices& services, const config::ParameterDefinition& definition,
+               std::shared_ptr<SavedPosition> position, std::function<void()> on_done)
+    : LinkTask(services.link_loops.place()), context_(shovel_context(services, waker(), definition)),
+      position_(std::move(position)), on_done_(std::move(on_done)) {
+  progress_.remaining = settings().delete_after;
+  own_status_.source_uri = settings().source.uris.front().shown();
+  own_status_.destination_uri = settings().destination.uris.front().shown();
+  become({});
+}
+
+void Shovel::stop() {
+  stop_ = true;
+  waker().wake();
+}
+
+void Shovel::drain() {
+  drain_ = true;
+  waker().wake();
 }
 
 std::optional<std::int64_t> Shovel::next_offset() const {
@@ -39,73 +41,47 @@ std::optional<std::int64_t> Shovel::next_offset() const {
   return position.offset;
 }
 
-void Shovel::run() {
-  while (!position_->try_acquire()) {
-    if (stop_) return;
-    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+LinkTime Shovel::step() {
+  if (!transfer_) {
+    if (stop_) end();
+    if (has_ended() || !position_->try_acquire()) return LinkClock::now() + std::chrono::milliseconds(20);
+    source_ = std::make_unique<ShovelSource>(context_, *position_, progress_);
+    transfer_ = std::make_unique<Transfer>(context_, *source_, rights_, progress_);
   }
-  try {
-    transfer();
-  } catch (const std::exception& error) {
-    become({"terminated", error.what()});
-  }
-  position_->release();
-  if (stop_ || progress_.remaining != 0) return;
-  become({"terminated", "all messages are moved"});
-  on_done_();
+  if (drain_) transfer_->stop(kDrainTimeMax);
+  if (stop_ || progress_.remaining == 0) transfer_->stop();
+  const LinkTime next = transfer_->step();
+  if (transfer_->has_stopped()) finish();
+  if (has_ended() || transfer_->is_stopping()) return next;
+  if (progress_.remaining == 0) return kAtOnce;
+
+  const Transfer::Condition condition = transfer_->condition();
+  const std::string_view state = condition.state;
+  if (state == own_status_.state && condition.reason == own_status_.reason) return next;
+  own_status_.source_uri = transfer_->source_end().uri().shown();
+  own_status_.destination_uri = transfer_->destination_end().uri().shown();
+  become(condition);
+  if (state == "terminated" && settings().reconnect_delay.count() == 0) transfer_->stop();
+  return kAtOnce;
 }
 
-void Shovel::transfer() {
-  Transfer transfer(loops_, users_, definition_, settings_, *position_, progress_);
-  std::optional<std::chrono::steady_clock::time_point> drain_until;
-  while (!stop_ && progress_.remaining != 0) {
-    if (drain_ && !drain_until) {
-      drain_until = std::chrono::steady_clock::now() + kDrainTimeMax;
-      transfer.drain();
-    }
-    const bool busy = transfer.step(rights_changed_);
-    if (drain_until && (transfer.is_drained() || std::chrono::steady_clock::now() >= *drain_until))
-      break;
-    const Transfer::Condition condition = transfer.condition();
-    const std::string_view state = condition.state;
-    if (state != own_status_.state || condition.reason != own_status_.reason) {
-      own_status_.source_uri = transfer.source_uri().shown();
-      own_status_.destination_uri = transfer.destination_uri().shown();
-      become(condition);
-    }
-    if (state == "terminated" && settings_.reconnect_delay.count() == 0) break;
-    if (!busy && progress_.remaining != 0) transfer.wait();
+void Shovel::finish() {
+  transfer_.reset();
+  source_.reset();
+  position_->release();
+  if (!stop_ && progress_.remaining == 0) {
+    become({"terminated", "all messages are moved"});
+    context_.services.link_loops.workers().post(on_done_);
   }
-  transfer.close();
+  end();
 }
 
 void Shovel::become(const Transfer::Condition& condition) {
   own_status_.state = condition.state;
   own_status_.reason = condition.reason;
-  own_status_.since_ms = loops_.control().wall_ms();
+  own_status_.since_ms = context_.services.loops.control().wall_ms();
   status_.set(own_status_);
-  log_status();
-}
-
-// A slow destination makes a shovel alternate between running and blocked. That is logged once a
-// minute. A failure that lasts is logged once.
-void Shovel::log_status() {
-  const std::string& reason = own_status_.reason;
-  const auto now = std::chrono::steady_clock::now();
-  if (reason.empty()) {
-    const bool runs = std::string_view(own_status_.state) == "running";
-    if (runs ? std::exchange(logged_running_, true) : logged_running_ || !logged_reason_.empty())
-      return;
-  } else {
-    if (reason == logged_reason_ && now - logged_at_ < std::chrono::minutes(1)) return;
-    logged_reason_ = reason;
-    logged_at_ = now;
-    logged_running_ = false;
-  }
-  const bool failed = !reason.empty() && progress_.remaining != 0;
-  log_of(LogArea::kShovel)
-      .log(failed ? spdlog::level::warn : spdlog::level::info, "shovel '{}' in vhost '{}': {}",
-           definition_.name, definition_.vhost, reason.empty() ? own_status_.state : reason);
+  log_.note(fmt::format("shovel '{}' in vhost '{}'", definition().name, definition().vhost), condition, progress_.remaining == 0);
 }
 
 }  // namespace leveret::server

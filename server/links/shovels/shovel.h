@@ -9,16 +9,17 @@
 #include <stdexcept>
 #include <string>
 #include <system_error>
-#include <thread>
 
+#include "server/links/shovels/condition_log.h"
+#include "server/links/shovels/source.h"
 #include "server/links/shovels/transfer.h"
 #include "server/runtime/loop/latest.h"
 #include "server/runtime/loop/loop.h"
 
 namespace leveret::server {
 
-// One shovel on a thread of its own, which connects again after each failure. Any thread.
-class Shovel {
+// One shovel, which connects again after each failure. Any thread.
+class Shovel final : public LinkTask {
  public:
   struct Status {
     const char* state = "starting";                     // see Transfer::Condition
@@ -27,53 +28,45 @@ class Shovel {
     std::string source_uri = {}, destination_uri = {};  // without credentials
   };
 
-  // on_done() runs on the shovel's thread when src-delete-after is reached. Throws
+  // on_done() runs on a worker when src-delete-after is reached. Throws
   // std::invalid_argument or std::system_error.
-  Shovel(Loops& loops, const Latest<Users>& users, const config::ParameterDefinition& definition,
+  Shovel(const LinkServices& services, const config::ParameterDefinition& definition,
          std::shared_ptr<SavedPosition> position, std::function<void()> on_done);
-  // Waits for the thread, which may wait for a loop: a loop destroys it only once it has_ended().
-  ~Shovel();
 
-  void stop() { stop_ = true; }
+  void stop();
   // Stops when the messages that the source has sent are forwarded, or after kDrainTimeMax.
-  void drain() { drain_ = true; }
-  bool is_stopped() const { return drain_ && ended_; }
+  void drain();
+  bool is_stopped() const { return drain_ && has_ended(); }
   // The first offset of a source stream that the destination has not confirmed. It is up to a
   // second old, and final once the shovel is_stopped(). Empty: unknown, or not a stream.
   std::optional<std::int64_t> next_offset() const;
   // Has the shovel check its permissions before it publishes again.
-  void note_rights_changed() { rights_changed_ = true; }
-  bool has_ended() const { return ended_; }
-  const config::ParameterDefinition& definition() const { return definition_; }
-  const config::ShovelSettings& settings() const { return settings_; }
+  void note_rights_changed() { rights_.note_change(); }
+  const config::ParameterDefinition& definition() const { return context_.parameter; }
+  const config::ShovelSettings& settings() const { return context_.settings; }
   const ShovelProgress& progress() const { return progress_; }
   std::shared_ptr<const Status> status() const { return status_.get(); }
 
  private:
   static constexpr std::chrono::seconds kDrainTimeMax{10};
 
-  void run();
-  void transfer();
+  LinkTime step() override;
+  void finish();
   void become(const Transfer::Condition& condition);
-  void log_status();
 
-  Loops& loops_;
-  const Latest<Users>& users_;
-  const config::ParameterDefinition definition_;
-  const config::ShovelSettings settings_;
+  const LinkContext context_;
   const std::shared_ptr<SavedPosition> position_;
   const std::function<void()> on_done_;
   ShovelProgress progress_;
-  Status own_status_;  // of the thread
+  Status own_status_;  // of the link's loop
   Latest<Status> status_;
-  std::string logged_reason_;
-  std::chrono::steady_clock::time_point logged_at_;
-  bool logged_running_ = false;
-  std::atomic<bool> rights_changed_{false};
+  ConditionLog log_;
+  RightsWatch rights_{context_};
   std::atomic<bool> stop_{false};
   std::atomic<bool> drain_{false};
-  std::atomic<bool> ended_{false};
-  std::thread thread_;
+  // Null while the shovel does not own the position.
+  std::unique_ptr<ShovelSource> source_;
+  std::unique_ptr<Transfer> transfer_;
 };
 
 }  // namespace leveret::server

@@ -7,11 +7,10 @@
 
 namespace leveret::server {
 
-Shovels::Shovels(Loops& loops, Registry& registry, const Latest<Users>& users,
-                 ShovelPositions positions)
-    : loops_(loops), registry_(registry), users_(users) {
+Shovels::Shovels(const LinkServices& services, Registry& registry, ShovelPositions positions)
+    : services_(services), registry_(registry) {
   for (auto& [key, position] : positions)
-    positions_[key] = std::make_shared<SavedPosition>(loops.control(), key, std::move(position));
+    positions_[key] = std::make_shared<SavedPosition>(services.loops.control(), key, std::move(position));
 }
 
 void Shovels::set_running(bool running) {
@@ -47,11 +46,11 @@ void Shovels::start_missing(const config::Catalog& catalog) {
       continue;
     std::shared_ptr<SavedPosition>& position = positions_[key];
     if (!position)
-      position = std::make_shared<SavedPosition>(loops_.control(), key, StreamPosition());
+      position = std::make_shared<SavedPosition>(services_.loops.control(), key, StreamPosition());
     try {
-      shovels_.emplace(
-          key, std::make_shared<Shovel>(loops_, users_, parameter, position,
-                                        std::bind_front(&Shovels::forget, this, parameter)));
+      const auto shovel = std::make_shared<Shovel>(services_, parameter, position, std::bind_front(&Shovels::forget, this, parameter));
+      shovels_.emplace(key, shovel);
+      shovel->waker().loop->start(shovel);
     } catch (const std::exception& error) {
       log_of(LogArea::kShovel).error("shovel '{}' cannot start: {}", parameter.name, error.what());
     }

@@ -12,16 +12,14 @@
 
 namespace leveret::server {
 
-// Keeps one Shovel running for each parameter of that component. Any thread; nothing here blocks
-// but the destructor.
+// Keeps one Shovel running for each parameter of that component. Any thread; nothing here blocks.
 class Shovels {
  public:
   static constexpr std::size_t kMost = 1000;
 
-  // `users` is replaced before each call of follow(), and must outlive this object.
-  Shovels(Loops& loops, Registry& registry, const Latest<Users>& users, ShovelPositions positions);
-  // REQUIRES: the loops have ended.
-  ~Shovels() { set_running(false); }
+  // The users are replaced before each call of follow(). The link loops must be stopped before this
+  // object is destroyed.
+  Shovels(const LinkServices& services, Registry& registry, ShovelPositions positions);
 
   // None runs before this is set.
   void set_running(bool running);
@@ -41,9 +39,8 @@ class Shovels {
   void start_missing(const config::Catalog& catalog) LV_REQUIRES(mutex_);
   void forget(const config::ParameterDefinition& done);
 
-  Loops& loops_;
+  const LinkServices services_;
   Registry& registry_;
-  const Latest<Users>& users_;
   Mutex mutex_;
   bool running_ LV_GUARDED_BY(mutex_) = false;
   std::map<config::CatalogKey, std::shared_ptr<Shovel>> shovels_ LV_GUARDED_BY(mutex_);

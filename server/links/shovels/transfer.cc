@@ -1,50 +1,46 @@
 #include "server/links/shovels/transfer.h"
 
+#include <algorithm>
 #include <exception>
 #include <utility>
 
 namespace leveret::server {
 
-Transfer::Transfer(Loops& loops, const Latest<Users>& users,
-                   const config::ParameterDefinition& definition,
-                   const config::ShovelSettings& settings, SavedPosition& position,
-                   ShovelProgress& progress)
-    : loops_(loops),
-      users_(users),
-      definition_(definition),
-      settings_(settings),
-      progress_(progress),
-      source_(settings, definition.name, position, progress),
-      outbox_(settings,
+Transfer::Transfer(const LinkContext& context, LinkSource& source, RightsWatch& rights, ShovelProgress& progress)
+    : context_(context), settings_(context.settings), progress_(progress), source_(source), rights_(rights),
+      outbox_(settings_,
               [this](const ShovelMessage& message, bool was_oldest) {
                 source_.confirm(source_link_.client(), message, was_oldest, outbox_.oldest());
                 source_link_.note_working();
               }),
-      source_link_("source", settings.source.uris, settings.reconnect_delay,
-                   [this](const Url& uri, const std::atomic<bool>& give_up) {
-                     return open_end(uri, give_up, /*is_destination=*/false);
-                   }),
-      destination_link_("destination", settings.destination.uris, settings.reconnect_delay,
-                        [this](const Url& uri, const std::atomic<bool>& give_up) {
-                          return open_end(uri, give_up, /*is_destination=*/true);
-                        }) {}
+      source_link_(context, /*is_destination=*/false),
+      destination_link_(context, /*is_destination=*/true) {}
 
-AmqpClient Transfer::open_end(const Url& uri, const std::atomic<bool>& give_up,
-                              bool is_destination) const {
-  const ShovelRights rights(definition_, *users_.get());
-  const std::string fixed_queue =
-      is_destination && keeps_routing(settings_) ? settings_.destination.queue.value_or("") : "";
-  AmqpClient client =
-      connect_shovel_end(loops_, definition_.name, uri, rights, give_up, fixed_queue);
-  client.stream().set_timeout({.give_up = &give_up});
-  if (is_destination) prepare_destination(client, settings_.destination);
-  client.stream().set_timeout({.give_up = &loops_.ended()});
-  return client;
+LinkTime Transfer::step() {
+  source_due_at_ = LinkTime::max();
+  const bool busy = phase_ == Phase::kMoving ? move_messages() : continue_close();
+  const AmqpClient* destination = destination_link_.client();
+  progress_.pending = outbox_.size();
+  progress_.blocked = destination != nullptr && destination->blocked();
+  const LinkTime now = LinkClock::now();
+  if (now >= save_at_) {
+    source_.save();
+    save_at_ = now + std::chrono::seconds(1);
+  }
+  const bool is_idle = outbox_.size() == 0;
+  // No event announces a retry of the outbox, the end of a phase or the expiry of a token.
+  const bool polls = !is_idle || is_stopping() || phase_ != Phase::kMoving;
+  return std::min({busy ? LinkTask::kAtOnce : now + std::chrono::milliseconds(polls ? 100 : 5000), source_due_at_,
+                   source_link_.finish_step(is_idle), destination_link_.finish_step(is_idle)});
 }
 
-bool Transfer::step(std::atomic<bool>& rights_changed) {
-  check_rights(rights_changed);
-  if (!not_allowed_.empty()) return false;
+bool Transfer::move_messages() {
+  const bool is_drained = outbox_.size() == 0 && !source_.has_consumer();
+  if ((is_stopping() && (is_drained || LinkClock::now() >= stop_at_)) || rights_.review()) {
+    enter(Phase::kLastConfirms);
+    return true;
+  }
+  if (!rights_.allows()) return false;
   destination_link_.connect();
   if (!destination_link_.problem().empty()) source_.note_late_start();
   // With nothing to publish, a connection is all the evidence there is that the destination works.
@@ -53,42 +49,54 @@ bool Transfer::step(std::atomic<bool>& rights_changed) {
   bool busy = read_destination();
   busy |= read_source();
   // What has just been delivered may have been published after a permission was withdrawn.
-  check_rights(rights_changed);
-  write_destination();
-  const AmqpClient* destination = destination_link_.client();
-  progress_.pending = outbox_.size();
-  progress_.blocked = destination != nullptr && destination->blocked();
-  if (const Time now = std::chrono::steady_clock::now(); now >= save_at_) {
-    source_.save();
-    save_at_ = now + std::chrono::seconds(1);
+  if (rights_.review()) {
+    enter(Phase::kLastConfirms);
+    return true;
   }
+  write_destination();
   return busy;
 }
 
-void Transfer::wait() {
-  const bool connecting = source_link_.is_connecting() || destination_link_.is_connecting();
-  ClientStream::wait({source_link_.stream(), destination_link_.stream()},
-                     std::chrono::milliseconds(connecting ? 20 : 250));
+void Transfer::stop(std::chrono::seconds drain_time) {
+  stop_at_ = std::min(stop_at_, LinkClock::now() + drain_time);
 }
 
-void Transfer::check_rights(std::atomic<bool>& rights_changed) {
-  const Time now = std::chrono::steady_clock::now();
-  const bool changed = rights_changed && rights_changed.exchange(false);
-  // The auth service announces no changes, and is not asked again for each change of this broker.
-  if (now < check_rights_at_ && (!changed || asks_auth_service_)) return;
-  const ShovelRights rights(definition_, *users_.get());
-  asks_auth_service_ = rights.asks_auth_service();
-  try {
-    std::string granted = rights.check(settings_);
-    if (granted != granted_) close();
-    granted_ = std::move(granted);
-    not_allowed_.clear();
-  } catch (const ShovelNotAllowed& refusal) {
-    close();
-    not_allowed_ = refusal.what();
+void Transfer::enter(Phase phase) {
+  phase_ = phase;
+  phase_ends_at_ = LinkClock::now() + std::chrono::seconds(phase == Phase::kLastConfirms ? 2 : 10);
+  // An attempt to connect is not continued while the transfer closes.
+  for (LinkEnd* end : {&source_link_, &destination_link_}) {
+    if (end->client() == nullptr) end->close();
   }
-  check_rights_at_ =
-      std::chrono::steady_clock::now() + std::chrono::seconds(asks_auth_service_ ? 10 : 1);
+}
+
+bool Transfer::continue_close() {
+  bool busy = read_destination();
+  busy |= read_source();
+  const bool has_time = LinkClock::now() < phase_ends_at_;
+  AmqpClient* source = source_link_.client();
+  if (phase_ == Phase::kLastConfirms) {
+    // An orderly end makes no duplicates, unless the destination hangs.
+    if (outbox_.awaits_outcomes() && has_time) return busy;
+    source_.save();
+    destination_link_.close();
+    outbox_.clear();
+    outbox_.forget_destination();
+    if (source != nullptr) {
+      source_.flush(*source);
+      source_.finish(*source);
+    }
+    enter(Phase::kLastRequests);
+  } else if (phase_ == Phase::kLastRequests) {
+    if (source != nullptr && source->has_requests() && has_time) return busy;
+    source_link_.close(std::chrono::seconds(5));
+    source_.forget_connection();
+    enter(Phase::kClosing);
+  } else {
+    if (!source_link_.is_closed() || !destination_link_.is_closed()) return false;
+    enter(is_stopping() ? Phase::kStopped : Phase::kMoving);
+  }
+  return true;
 }
 
 bool Transfer::read_destination() {
@@ -124,73 +132,67 @@ void Transfer::fail_destination(const std::string& why) {
 }
 
 bool Transfer::read_source() {
-  const bool is_new = source_link_.connect();
+  const bool is_new = phase_ == Phase::kMoving && source_link_.connect();
   AmqpClient* client = source_link_.client();
   if (client == nullptr) return false;
-  const Url& uri = source_link_.uri();
   try {
-    if (is_new) {
-      source_.prepare(*client, [&] {
-        return uri.host.empty() && is_local_plain_queue(loops_, config::vhost_of(uri),
-                                                        settings_.source.queue.value_or(""));
-      });
-    }
-    if (draining_) {
-      source_.cancel(*client);
-    } else if (!source_.is_subscribed() && outbox_.size() == 0 &&
-               destination_link_.client() != nullptr) {
-      source_.subscribe(*client);
-      source_link_.clear_problem();
-    }
-    source_.flush(*client);
+    if (is_new) source_.prepare(*client, source_link_.uri());
     // What was read before comes first, so that the input buffer does not grow.
     take_deliveries(*client);
+    if (phase_ == Phase::kMoving) steer_source(*client);
     const bool came = client->exchange(wants_more());
     take_deliveries(*client);
     return came;
   } catch (const std::exception& error) {
-    // The source may count this as a failed delivery and drop the messages, so the copies stay.
-    if (source_.redelivers_for_free(uri.host.empty())) outbox_.clear();
-    outbox_.forget_delivery_tags();
-    source_.forget_connection();
-    source_link_.fail(error.what());
+    forget_source();
+    source_.learn_from(error.what()) ? source_link_.reconnect() : source_link_.fail(error.what());
     return false;
   }
+}
+
+void Transfer::steer_source(AmqpClient& client) {
+  if (is_stopping()) {
+    source_.cancel(client);
+  } else {
+    source_due_at_ = source_.advance(client, outbox_.size() == 0 && destination_link_.client() != nullptr);
+  }
+  if (source_.is_running()) source_link_.clear_problem();
+  if (!source_.withholds_acks()) source_.flush(client);
+}
+
+void Transfer::forget_source() {
+  // The source may count this as a failed delivery and drop the messages, so the copies stay.
+  if (source_.redelivers_for_free()) outbox_.clear();
+  outbox_.forget_delivery_tags();
+  source_.forget_connection();
+}
+
+void Transfer::reconnect() {
+  if (AmqpClient* client = source_link_.client()) source_.flush(*client);
+  forget_source();
+  source_link_.reconnect();
+  if (destination_link_.client() == nullptr) destination_link_.reconnect();
 }
 
 void Transfer::take_deliveries(AmqpClient& client) {
   while (wants_more()) {
     auto event = client.next();
     if (!event) return;
+    // The source gets these back with the connection.
+    if (phase_ != Phase::kMoving) continue;
     if (auto message = source_.take(client, std::move(*event))) outbox_.add(std::move(*message));
   }
 }
 
 bool Transfer::wants_more() const {
-  if (!source_.is_subscribed()) return true;
+  if (!source_.has_consumer() || phase_ != Phase::kMoving) return true;
   const std::int64_t remaining = progress_.remaining;
   return outbox_.has_room() && (remaining < 0 || std::cmp_greater(remaining, outbox_.size()));
 }
 
-void Transfer::close() {
-  // An orderly end makes no duplicates, unless the destination hangs.
-  const Time until = std::chrono::steady_clock::now() + std::chrono::seconds(2);
-  while (outbox_.awaits_outcomes() && std::chrono::steady_clock::now() < until) {
-    if (!read_destination()) ClientStream::wait({destination_link_.stream()});
-  }
-  source_.save();
-  if (AmqpClient* client = source_link_.client()) source_.flush(*client);
-  source_link_.close(std::chrono::seconds(5));
-  destination_link_.close();
-  source_.forget_connection();
-  outbox_.clear();
-  outbox_.forget_destination();
-  progress_.pending = 0;
-  progress_.blocked = false;
-}
-
-Transfer::Condition Transfer::condition() {
-  if (!not_allowed_.empty()) return {"terminated", not_allowed_};
+Transfer::Condition Transfer::condition() const {
+  // A refusal is shown once the connections are closed.
+  if (std::string refusal = rights_.refusal(); !refusal.empty() && phase_ == Phase::kMoving) return {"terminated", std::move(refusal)};
   const std::string& at_source = source_link_.problem();
   const std::string& at_destination = destination_link_.problem();
   const bool source_is_down = source_link_.client() == nullptr && !at_source.empty();
@@ -200,7 +202,9 @@ Transfer::Condition Transfer::condition() {
   if (progress_.blocked) obstacle = "the destination blocks publishers; check its alarms";
   if (!obstacle.empty() && !source_is_down) return {"blocked", std::move(obstacle)};
   if (!at_source.empty()) return {"terminated", at_source};
-  const bool runs = source_.is_subscribed() && destination_link_.client() != nullptr;
+  if (source_link_.client() == nullptr) return {};
+  if (std::string problem = source_.problem(); !problem.empty()) return {"terminated", std::move(problem)};
+  const bool runs = source_.is_running() && destination_link_.client() != nullptr;
   return {runs ? "running" : "starting"};
 }
 
@@ -208,10 +212,10 @@ std::string Transfer::stamp() const {
   protocol::FieldTableBuilder table;
   table.string("shovelled-by", "leveret")
       .string("shovel-type", "dynamic")
-      .string("shovel-name", definition_.name)
-      .string("shovel-vhost", definition_.vhost)
-      .string("src-uri", source_uri().shown())
-      .string("dest-uri", destination_uri().shown());
+      .string("shovel-name", context_.parameter.name)
+      .string("shovel-vhost", context_.parameter.vhost)
+      .string("src-uri", source_link_.uri().shown())
+      .string("dest-uri", destination_link_.uri().shown());
   if (settings_.source.queue) table.string("src-queue", *settings_.source.queue);
   if (settings_.destination.queue) table.string("dest-queue", *settings_.destination.queue);
   return table.take();

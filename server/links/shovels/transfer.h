@@ -1,19 +1,18 @@
 #pragma once
 
-#include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <string>
+#include <string_view>
 
-#include "config/model/shovel_settings.h"
 #include "server/links/shovels/link.h"
+#include "server/links/shovels/link_source.h"
 #include "server/links/shovels/outbox.h"
-#include "server/links/shovels/source.h"
-#include "server/runtime/loop/latest.h"
-#include "server/runtime/loop/loop.h"
+#include "server/links/shovels/rights_watch.h"
 
 namespace leveret::server {
 
-// Moves the messages of one shovel. Used by one thread, which it blocks.
+// Moves the messages of one shovel or federation link. Used on the link's loop; nothing here waits.
 //
 // Every return of a message to a quorum queue counts toward its delivery limit. So the two ends
 // fail and reconnect independently, and these rules hold:
@@ -28,56 +27,52 @@ class Transfer {
   };
 
   // All arguments must outlive this object.
-  Transfer(Loops& loops, const Latest<Users>& users, const config::ParameterDefinition& definition,
-           const config::ShovelSettings& settings, SavedPosition& position,
-           ShovelProgress& progress);
+  Transfer(const LinkContext& context, LinkSource& source, RightsWatch& rights, ShovelProgress& progress);
 
-  // Does the work that is due, and returns whether there may be more right now. `rights_changed`
-  // is cleared when the permissions have been checked again.
-  bool step(std::atomic<bool>& rights_changed);
-  // Waits for the sockets, a quarter of a second at most.
-  void wait();
-  // From now on step() takes no new messages, and forwards those that the source has sent.
-  void drain() { draining_ = true; }
-  // After drain(): close() would return no message to the source.
-  bool is_drained() const {
-    return outbox_.size() == 0 && (!source_.is_subscribed() || source_.is_cancelled());
-  }
-  // Waits briefly for the last confirms, closes both ends, and stores the position.
-  void close();
+  // See LinkTask::step().
+  LinkTime step();
+  // Takes no new messages, and forwards those that the source has sent for up to `drain_time`. Then
+  // it waits briefly for the last confirms and closes both ends. The earliest limit applies.
+  void stop(std::chrono::seconds drain_time = {});
+  bool is_stopping() const { return stop_at_ != LinkTime::max(); }
+  bool has_stopped() const { return phase_ == Phase::kStopped; }
+  // Connects to the source again, and keeps the held messages.
+  void reconnect();
 
-  Condition condition();
-  const Url& source_uri() const { return source_link_.uri(); }
-  const Url& destination_uri() const { return destination_link_.uri(); }
+  Condition condition() const;
+  const LinkEnd& source_end() const { return source_link_; }
+  const LinkEnd& destination_end() const { return destination_link_; }
 
  private:
-  using Time = std::chrono::steady_clock::time_point;
+  // A change of the rights takes the same way as stop(), and then returns to kMoving.
+  enum class Phase : std::uint8_t { kMoving, kLastConfirms, kLastRequests, kClosing, kStopped };
 
-  AmqpClient open_end(const Url& uri, const std::atomic<bool>& give_up, bool is_destination) const;
-  void check_rights(std::atomic<bool>& rights_changed);
+  // These return whether there may be more to do right now.
+  bool move_messages();
+  bool continue_close();
   bool read_destination();
+  bool read_source();
+
+  void enter(Phase phase);
   void write_destination();
   void fail_destination(const std::string& why);
-  bool read_source();
+  void forget_source();
+  void steer_source(AmqpClient& client);
   void take_deliveries(AmqpClient& client);
   bool wants_more() const;
   std::string stamp() const;
 
-  Loops& loops_;
-  const Latest<Users>& users_;
-  const config::ParameterDefinition& definition_;
+  const LinkContext& context_;
   const config::ShovelSettings& settings_;
   ShovelProgress& progress_;
-  ShovelSource source_;
+  LinkSource& source_;
+  RightsWatch& rights_;
   ShovelOutbox outbox_;
-  std::string granted_;      // the last result of ShovelRights::check()
-  std::string not_allowed_;  // why that check has failed, or empty
-  bool asks_auth_service_ = false;
-  bool draining_ = false;
-  Time check_rights_at_, save_at_;
-  // Last, because their threads use the members above.
-  ShovelLink source_link_;
-  ShovelLink destination_link_;
+  LinkEnd source_link_;
+  LinkEnd destination_link_;
+  Phase phase_ = Phase::kMoving;
+  LinkTime stop_at_ = LinkTime::max();
+  LinkTime phase_ends_at_, save_at_, source_due_at_;
 };
 
 }  // namespace leveret::server

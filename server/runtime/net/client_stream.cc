@@ -1,17 +1,11 @@
 #include "server/runtime/net/client_stream.h"
 
-#include <cerrno>
 #include <cstddef>
-#include <netdb.h>
 #include <poll.h>
-#include <sys/socket.h>
-#include <system_error>
-#include <unistd.h>
 #include <utility>
 #include <vector>
 
-#include "server/runtime/net/connect.h"
-#include "server/runtime/net/tls_transport.h"
+#include "server/runtime/net/connector.h"
 
 namespace leveret::server {
 
@@ -22,66 +16,28 @@ ClientStream::ClientStream(const std::string& host, std::uint16_t port,
                            const std::shared_ptr<const TlsContext>& tls, WaitTimeout timeout,
                            const std::string& server_name)
     : timeout_(timeout) {
-  if (!tls) {
-    transport_ = connect(host, port);
-    return;
-  }
+  ConnectTarget target{host, port, tls, server_name};
+  target.resolve();
   const Deadline until = deadline();
-  auto secure = std::make_unique<TlsTransport>(connect(host, port), tls,
-                                               server_name.empty() ? host : server_name);
-  TlsTransport& handshake = *secure;
-  transport_ = std::move(secure);
-  while (handshake.continue_handshake() == Transport::Status::kWait) {
+  Connector connector(std::move(target), until);
+  for (transport_ = connector.advance(); !transport_; transport_ = connector.advance()) {
     check_deadline(until);
-    wait({this});
+    pollfd ready{connector.descriptor(), static_cast<short>(connector.waits_for_input() ? POLLIN : POLLOUT), 0};
+    ::poll(&ready, 1, static_cast<int>(kWaitSlice.count()));
   }
-  if (!handshake.peer().tls) fail();
 }
 
-std::unique_ptr<TcpTransport> ClientStream::connect(const std::string& host,
-                                                    std::uint16_t port) const {
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  if (const int code = ::getaddrinfo(host.c_str(), std::to_string(port).c_str(), &hints, &found)) {
-    throw std::runtime_error("cannot find " + host + ": " + ::gai_strerror(code));
-  }
-  const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> addresses(found, freeaddrinfo);
-  const Deadline until = deadline();
-  int untried = 0;
-  for (const addrinfo* at = found; at != nullptr; at = at->ai_next) ++untried;
-  int error = 0;
-  for (const addrinfo* at = found; at != nullptr; at = at->ai_next, --untried) {
-    const auto [descriptor, first_error] = begin_connect(at->ai_addr, at->ai_addrlen);
-    error = first_error;
-    if (error == EINPROGRESS) {
-      // An address that does not answer must leave time for the remaining ones.
-      const Deadline now = std::chrono::steady_clock::now();
-      error = await_connection(descriptor, now + (until - now) / untried);
-    }
-    if (error == 0) return std::make_unique<TcpTransport>(descriptor);
-    if (descriptor >= 0) ::close(descriptor);
-    check_deadline(until);
-  }
-  throw std::system_error(error, std::generic_category(),
-                          "cannot connect to " + host + ":" + std::to_string(port));
-}
+ClientStream::ClientStream(std::unique_ptr<Transport> transport, WaitTimeout timeout)
+    : timeout_(timeout), transport_(std::move(transport)) {}
 
-int ClientStream::await_connection(int descriptor, Deadline until) const {
-  pollfd connected{descriptor, POLLOUT, 0};
-  while (::poll(&connected, 1, static_cast<int>(kWaitSlice.count())) <= 0) {
-    if (timeout_.give_up != nullptr && *timeout_.give_up) return ECANCELED;
-    if (std::chrono::steady_clock::now() >= until) return ETIMEDOUT;
-  }
-  int error = 0;
-  socklen_t size = sizeof error;
-  ::getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &error, &size);
-  return error;
-}
-
-void ClientStream::fail() const {
-  const std::string problem = transport_->problem();
+void throw_connection_lost(const Transport& transport) {
+  const std::string problem = transport.problem();
   throw std::runtime_error(problem.empty() ? "the connection is lost" : problem);
+}
+
+void ClientStream::release_empty_buffers() {
+  if (input_.empty()) input_.release();
+  if (output_.empty()) output_.release();
 }
 
 void ClientStream::check_deadline(Deadline until) const {
@@ -97,7 +53,7 @@ bool ClientStream::exchange(bool reads) {
   if (!reads && written) return false;
   const Transport::Result read = transport_->read(input_.prepare(kReadBytes), kReadBytes);
   input_.commit(read.bytes);
-  if (read.status == Transport::Status::kLost || (read.bytes == 0 && !written)) fail();
+  if (read.status == Transport::Status::kLost || (read.bytes == 0 && !written)) throw_connection_lost(*transport_);
   ended_ = read.status == Transport::Status::kClosed;
   return read.bytes > 0;
 }

@@ -22,8 +22,10 @@ class TimedOut : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-// A connection that this process has opened, for a thread that may block. Failures are thrown as
-// std::runtime_error.
+[[noreturn]] void throw_connection_lost(const Transport& transport);
+
+// A connection that this process has opened. The first constructor, receive() and wait() block.
+// Failures are thrown as std::runtime_error.
 class ClientStream {
  public:
   using Deadline = std::chrono::steady_clock::time_point;
@@ -35,7 +37,9 @@ class ClientStream {
                const std::string& server_name = "");
   // Takes a connected socket that does not block.
   ClientStream(int descriptor, WaitTimeout timeout);
+  ClientStream(std::unique_ptr<Transport> transport, WaitTimeout timeout);
 
+  int descriptor() const { return transport_->descriptor(); }
   Buffer& input() { return input_; }
   Buffer& output() { return output_.buffer(); }
   void set_timeout(WaitTimeout timeout) { timeout_ = timeout; }
@@ -43,6 +47,9 @@ class ClientStream {
   // Writes as much of output() as the socket takes. If `reads` is true, it also appends received
   // bytes to input(). Never waits. Returns true if bytes were received.
   bool exchange(bool reads = true);
+  // Only writes. The next exchange() reports a failure.
+  void flush() { transport_->write(output_); }
+  void release_empty_buffers();
   // The peer has closed the connection.
   bool ended() const { return ended_; }
   bool peer_is_loopback() const { return transport_->peer().is_loopback; }
@@ -56,11 +63,7 @@ class ClientStream {
  private:
   static constexpr std::chrono::milliseconds kWaitSlice{250};
 
-  // The result of a connect() in progress: 0 or an errno value.
-  int await_connection(int descriptor, Deadline until) const;
   void check_deadline(Deadline until) const;
-  std::unique_ptr<class TcpTransport> connect(const std::string& host, std::uint16_t port) const;
-  [[noreturn]] void fail() const;
 
   WaitTimeout timeout_;
   std::unique_ptr<Transport> transport_;
