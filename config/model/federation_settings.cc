@@ -27,7 +27,7 @@ std::optional<std::string> read_upstream_name(LinkKeys& keys, const std::string&
   return name == "" ? std::nullopt : name;
 }
 
-// Reads the keys that a set may override, which are all except the URI.
+// Reads the keys that a set may override.
 UpstreamSettings read_upstream_options(LinkKeys& keys) {
   UpstreamSettings upstream;
   upstream.exchange = read_upstream_name(keys, "exchange");
@@ -35,7 +35,6 @@ UpstreamSettings read_upstream_options(LinkKeys& keys) {
   upstream.consumer_tag = read_upstream_name(keys, "consumer-tag");
   upstream.prefetch = static_cast<std::uint16_t>(keys.count("prefetch-count", upstream.prefetch));
   upstream.reconnect_delay = keys.seconds("reconnect-delay", upstream.reconnect_delay);
-  upstream.trust_user_id = keys.flag("trust-user-id");
   upstream.max_hops = static_cast<int>(keys.integer("max-hops", 1, INT16_MAX).value_or(1));
   upstream.expires_ms = keys.integer("expires", 0, kExpiryMaxMs);
   if (upstream.expires_ms == 0) upstream.expires_ms.reset();
@@ -58,6 +57,8 @@ UpstreamSettings read_overridden_upstream(const ParameterDefinition& parameter,
   LinkKeys keys(overrides);
   keys.add_defaults(*table);
   UpstreamSettings upstream = read_upstream_options(keys);
+  // A set must not change these two, because they use the rights of the upstream's maker.
+  upstream.trust_user_id = keys.flag("trust-user-id");
   upstream.uris = keys.uris("uri");
   check_uri_hosts("uri", upstream.uris);
   keys.finish("a federation upstream");

@@ -42,6 +42,7 @@ def test_an_invalid_parameter_is_refused_by_its_key_and_without_its_password(api
         *((UPSTREAM, {"uri": "amqp://", key: wrong}, key) for key, wrong in [
             ("max-hops", 0), ("max_hops", 1), ("ack-mode", "x"), ("expires", -1), ("queue-type", "stream")]),
         (SET, {}, "list"), (SET, ["east"], "upstream"), (SET, [{"upstream": "a", "uri": "amqp://"}], "uri"),
+        (SET, [{"upstream": "a", "trust-user-id": True}], "trust-user-id"),
         ("parameters/federation-upstream-set/%2F/all", [], "built in"),
     ]:
         status, answer = api.send("PUT", path, {"value": value})
