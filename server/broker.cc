@@ -46,6 +46,7 @@ constexpr MonotonicMs kStopPollMs = 20;
 // Clients have this long to answer connection.close at shutdown.
 constexpr int kStopPolls = 150;
 constexpr int kHandoverPolls = 3;
+constexpr std::size_t kLinkLoopsMax = 4;
 
 // One loop carries more than a core's worth of clients; a second one on a machine that also runs
 // the kernel's network stack and the clients costs hand-overs without gaining throughput.
@@ -155,8 +156,10 @@ void Broker::start() {
       loops_, *registry_, *alarms_, *store_, node_name(configuration_.settings), source_.file,
       control_loop().now(), configuration_.settings, replication_.controls});
   history_ = std::make_unique<History>(*node_);
-  shovels_ = std::make_unique<Shovels>(loops_, *registry_, node_->users, std::move(positions));
-  federation_ = std::make_unique<FederationLinks>();
+  link_loops_ = std::make_unique<LinkLoops>(std::min<std::size_t>(loops_.count(), kLinkLoopsMax));
+  const LinkServices link_services{loops_, *link_loops_, node_->users};
+  shovels_ = std::make_unique<Shovels>(link_services, *registry_, std::move(positions));
+  federation_ = std::make_unique<FederationLinks>(link_services, control());
   publish_settings();
   registry_->follow(configuration_);
   control().watcher->finish_turn();
@@ -178,7 +181,10 @@ void Broker::start() {
       spdlog::warn("{} messages of streams that no longer exist were dropped", dropped);
     // Files that nothing needs any more go, so that the next start need not read them.
     store_->store().save_state(true);
-    control_loop().post([this](Loop&) { shovels_->set_running(!loops_.stopping()); });
+    control_loop().post([this](Loop&) {
+      shovels_->set_running(!loops_.stopping());
+      federation_->set_running(!loops_.stopping());
+    });
   });
   control_loop().take(Step::kWrite);
   control_loop().flush_outboxes();
@@ -263,6 +269,7 @@ int Broker::run() {
   retained_store_of(loops_).stop();
   database_->stop();
   store_->stop();
+  link_loops_->stop();
   // Only now, because the threads that have just ended log as well.
   if (shut_down_in_order_) spdlog::info("shutdown complete");
   return exit_code_.load(std::memory_order_acquire);
@@ -356,6 +363,7 @@ void Broker::publish_users(const config::Catalog& before, const config::Catalog&
     connections_of(loop).install(users, *rates);
   });
   shovels_->follow();
+  federation_->follow(in_force, announced_cluster_name_);
 }
 
 void Broker::take_signal(int signal) {
@@ -404,13 +412,14 @@ void Broker::request_stop() {
   if (!hands_over_) notify_systemd("STOPPING=1");
   if (sockets_) sockets_->stop();
   shovels_->set_running(false);
-  wait_for_shovels(hands_over_ ? kHandoverPolls : kStopPolls);
+  federation_->set_running(false);
+  wait_for_links(hands_over_ ? kHandoverPolls : kStopPolls);
 }
 
-void Broker::wait_for_shovels(int polls_left) {
-  if (shovels_->any_ending() && polls_left > 0) {
+void Broker::wait_for_links(int polls_left) {
+  if ((shovels_->any_ending() || federation_->any_ending()) && polls_left > 0) {
     return control_loop().call_at(control_loop().now() + kStopPollMs,
-                                  [this, polls_left](Loop&) { wait_for_shovels(polls_left - 1); });
+                                  [this, polls_left](Loop&) { wait_for_links(polls_left - 1); });
   }
   loops_.send_to_all(control_loop(),
                      [](Loop& loop) { connections_of(loop).interrupt_all(shutdown_error()); });

@@ -25,6 +25,7 @@ class Alarms;
 class CertificateRenewal;
 class FederationLinks;
 class History;
+class LinkLoops;
 class Registry;
 class Services;
 class Shovels;
@@ -100,7 +101,7 @@ class Broker {
   void open_ports();
   void reload();
   void request_stop();
-  void wait_for_shovels(int polls_left);
+  void wait_for_links(int polls_left);
   void wait_for_connections(int polls_left);
   // Any thread.
   void on_store_failed();
@@ -123,6 +124,7 @@ class Broker {
   std::unique_ptr<Registry> registry_;
   std::unique_ptr<BrokerContext> node_;
   std::unique_ptr<History> history_;
+  std::unique_ptr<LinkLoops> link_loops_;
   std::unique_ptr<Shovels> shovels_;
   std::unique_ptr<FederationLinks> federation_;
   std::unique_ptr<Sockets> sockets_;             // null: the process has them

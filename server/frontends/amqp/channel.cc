@@ -329,7 +329,10 @@ void Channel::return_messages(std::set<std::uint16_t>* loops) {
   // Stopping a shovel is not a failed delivery, so it does not count toward a delivery limit.
   if (session_.kind() == ConnectionKind::kShovel)
     return apply_settle(SettleMail::Kind::kUndeliver, entries);
-  apply_settle(session_.is_interrupted() ? SettleMail::Kind::kRelease : SettleMail::Kind::kRequeue,
+  // Neither is the end of a federation link. RabbitMQ's links have the same connection name.
+  const bool is_link = session_.client().client_name().starts_with("Federation link (");
+  apply_settle(session_.is_interrupted() || is_link ? SettleMail::Kind::kRelease
+                                                    : SettleMail::Kind::kRequeue,
                entries);
 }
 

@@ -32,6 +32,8 @@ class Federation {
  public:
   virtual ~Federation() = default;
 
+  // No link runs while this is false, which it is at first.
+  virtual void set_running(bool running) = 0;
   // Ordered by vhost, kind, name and upstream.
   virtual std::vector<FederationLinkStatus> list() = 0;
   // Connects the link again. Its backlog on the upstream stays. False: there is no such link.

@@ -3,11 +3,10 @@
 #include <string_view>
 #include <utility>
 
-#include "server/runtime/process/log_area.h"
-
 namespace leveret::server {
 
-void ConditionLog::note(const std::string& subject, const Transfer::Condition& condition, bool is_expected) {
+void ConditionLog::note(const std::string& subject, const Transfer::Condition& condition,
+                        bool is_expected) {
   const std::string& reason = condition.reason;
   const auto now = std::chrono::steady_clock::now();
   if (reason.empty()) {
@@ -20,7 +19,8 @@ void ConditionLog::note(const std::string& subject, const Transfer::Condition& c
     logged_at_ = now;
     logged_running_ = false;
   }
-  log_of(LogArea::kShovel).log(reason.empty() || is_expected ? spdlog::level::info : spdlog::level::warn, "{}: {}", subject, reason.empty() ? condition.state : reason);
+  log_of(area_).log(reason.empty() || is_expected ? spdlog::level::info : spdlog::level::warn,
+                    "{}: {}", subject, reason.empty() ? condition.state : reason);
 }
 
 }  // namespace leveret::server

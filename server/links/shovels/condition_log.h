@@ -3,6 +3,7 @@
 #include <string>
 
 #include "server/links/shovels/transfer.h"
+#include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
 
@@ -10,10 +11,14 @@ namespace leveret::server {
 // and blocked, which is logged once a minute. A failure that lasts is logged once.
 class ConditionLog {
  public:
+  explicit ConditionLog(LogArea area) : area_(area) {}
+
   // `subject` names the link. `is_expected`: a reason is not a failure.
-  void note(const std::string& subject, const Transfer::Condition& condition, bool is_expected = false);
+  void note(const std::string& subject, const Transfer::Condition& condition,
+            bool is_expected = false);
 
  private:
+  const LogArea area_;
   std::string logged_reason_;
   LinkTime logged_at_;
   bool logged_running_ = false;

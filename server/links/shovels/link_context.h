@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "server/links/link_loops/link_loops.h"
@@ -28,6 +29,8 @@ struct LinkContext {
   config::ShovelSettings settings;
   std::string connection_name;
   std::string fixed_queue = {};  // of the destination; see ClientContext::fixed_queue()
+  // If there is one, its maker must be allowed to use the two ends as well.
+  std::optional<config::ParameterDefinition> second_parameter = {};
   // What errors call the two ends.
   const char* source_word = "source";
   const char* destination_word = "destination";

@@ -21,13 +21,8 @@ FieldValue maker_entry(FieldTable maker, std::string_view name) {
   return maker.find(name).value_or(FieldValue());
 }
 
-bool may_have_maker(const ParameterDefinition& parameter) {
-  return parameter.component == ParameterDefinition::kShovel ||
-         parameter.component == "federation-upstream";
-}
-
 std::optional<FieldTable> maker_table(const ParameterDefinition& parameter) {
-  if (!may_have_maker(parameter)) return std::nullopt;
+  if (!parameter.configures_links()) return std::nullopt;
   return maker_entry(FieldTable(parameter.value), "maker").table();
 }
 
@@ -58,7 +53,7 @@ Identity decode_maker(FieldTable table) {
 
 ParameterDefinition replace_maker(const ParameterDefinition& parameter, std::string_view maker) {
   ParameterDefinition result = without_maker(parameter);
-  if (may_have_maker(parameter))
+  if (parameter.configures_links())
     result.value += protocol::FieldTableBuilder().table("maker", maker).take();
   return result;
 }
@@ -130,7 +125,9 @@ bool uses_external_login(const Url& uri) {
 }
 
 ShovelRights::ShovelRights(const ParameterDefinition& parameter, Users users)
-    : users_(std::move(users)), noun_(parameter.component == ParameterDefinition::kShovel ? "shovel" : "upstream"), host_(parameter.component == ParameterDefinition::kShovel ? "shovel" : "federation") {
+    : users_(std::move(users)),
+      noun_(parameter.component == ParameterDefinition::kShovel ? "shovel" : "upstream"),
+      host_(parameter.component == ParameterDefinition::kShovel ? "shovel" : "federation") {
   const auto table = maker_table(parameter);
   if (!table) return;
   Identity maker = decode_maker(*table);
@@ -161,14 +158,16 @@ Identity ShovelRights::identity_for(const Url& uri) const {
   }
   const Identity& maker = *maker_;
   const auto refuse = [this, &maker](const std::string& problem) {
-    throw ShovelNotAllowed(fmt::format("user '{}', who made this {}, {}", maker.name, noun_, problem));
+    throw ShovelNotAllowed(
+        fmt::format("user '{}', who made this {}, {}", maker.name, noun_, problem));
   };
   const bool is_own = maker.source == Identity::Source::kOwn;
   if (is_own && users_.table->find_user(maker.name) == nullptr)
     refuse("does not exist; save the " + noun_ + " again as another user");
   if ((maker.source == Identity::Source::kToken && !users_.issuer) ||
       (maker.source == Identity::Source::kService && !users_.service))
-    refuse("logged in by a method that is now turned off; save the " + noun_ + " again as another user");
+    refuse("logged in by a method that is now turned off; save the " + noun_ +
+           " again as another user");
   if (maker.expires_at_s != 0 && std::time(nullptr) >= maker.expires_at_s)
     refuse("used a token that has expired; save the " + noun_ + " again with a new token");
   if (uri.user && (!is_own || *uri.user != maker.name))

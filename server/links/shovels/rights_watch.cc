@@ -10,9 +10,10 @@ void RightsWatch::note_change() {
   if (!changed_.exchange(true)) context_.waker.wake(std::chrono::milliseconds(200));
 }
 
-void RightsWatch::Check::run(const ShovelRights& rights, const config::ShovelSettings& settings) {
+void RightsWatch::Check::run(const std::vector<ShovelRights>& makers,
+                             const config::ShovelSettings& settings) {
   try {
-    granted = rights.check(settings);
+    for (const ShovelRights& rights : makers) granted += rights.check(settings);
   } catch (const std::exception& error) {
     refusal = error.what();
   }
@@ -20,22 +21,27 @@ void RightsWatch::Check::run(const ShovelRights& rights, const config::ShovelSet
 }
 
 void RightsWatch::begin_check() {
-  const ShovelRights rights = context_.rights();
-  asks_auth_service_ = rights.asks_auth_service();
+  std::vector<ShovelRights> rights{context_.rights()};
+  if (context_.second_parameter)
+    rights.emplace_back(*context_.second_parameter, *context_.services.users.get());
+  asks_auth_service_ = rights.front().asks_auth_service() || rights.back().asks_auth_service();
   running_ = std::make_shared<Check>();
   if (!asks_auth_service_) return running_->run(rights, context_.settings);
-  context_.services.link_loops.workers().post([check = running_, rights, settings = context_.settings, waker = context_.waker] {
-    check->run(rights, settings);
-    waker.wake();
-  });
+  context_.services.link_loops.workers().post(
+      [check = running_, rights, settings = context_.settings, waker = context_.waker] {
+        check->run(rights, settings);
+        waker.wake();
+      });
 }
 
 bool RightsWatch::review() {
   const bool changed = changed_ && changed_.exchange(false);
   // The auth service announces no changes, and is not asked again for each change of this broker.
-  if (!running_ && (LinkClock::now() >= check_at_ || (changed && !asks_auth_service_))) begin_check();
+  if (!running_ && (LinkClock::now() >= check_at_ || (changed && !asks_auth_service_)))
+    begin_check();
   if (!running_ || !running_->done) return false;
-  const bool must_close = allows() && (!running_->refusal.empty() || running_->granted != last_->granted);
+  const bool must_close =
+      allows() && (!running_->refusal.empty() || running_->granted != last_->granted);
   last_ = std::exchange(running_, nullptr);
   check_at_ = LinkClock::now() + std::chrono::seconds(asks_auth_service_ ? 10 : 1);
   return must_close;

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "server/links/shovels/link_context.h"
 
@@ -26,7 +27,7 @@ class RightsWatch {
 
  private:
   struct Check {
-    void run(const ShovelRights& rights, const config::ShovelSettings& settings);
+    void run(const std::vector<ShovelRights>& makers, const config::ShovelSettings& settings);
 
     std::atomic<bool> done{false};
     std::string granted;  // see ShovelRights::check()

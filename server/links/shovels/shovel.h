@@ -60,7 +60,7 @@ class Shovel final : public LinkTask {
   ShovelProgress progress_;
   Status own_status_;  // of the link's loop
   Latest<Status> status_;
-  ConditionLog log_;
+  ConditionLog log_{LogArea::kShovel};
   RightsWatch rights_{context_};
   std::atomic<bool> stop_{false};
   std::atomic<bool> drain_{false};

@@ -328,6 +328,7 @@ HttpResponse control_process(Call& call) {
     require_found(action == "start_app" || action == "stop_app");
     call.node.serving = action == "start_app";
     call.management.shovels.set_running(call.node.serving);
+    call.management.federation.set_running(call.node.serving);
     if (!call.node.serving) disconnect_all_clients(call.node);
   }
   return HttpResponse();

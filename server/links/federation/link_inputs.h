@@ -1,0 +1,22 @@
+#pragma once
+
+#include <atomic>
+#include <memory>
+
+#include "server/links/federation/bound_from.h"
+#include "server/runtime/loop/latest.h"
+
+namespace leveret::server {
+
+// What the broker tells a running federation link. Any thread; whoever writes also wakes the link.
+struct LinkInputs {
+  // Of a federated exchange. Its links share the set. The flag is raised after each change.
+  Latest<std::shared_ptr<const LinkBindings>> bindings;
+  std::atomic<bool> bindings_changed{false};
+  // A federated queue is empty, and one of its consumers could take a message.
+  std::atomic<bool> has_demand{false};
+  // The link is being removed, and has yet to delete what it has declared on the upstream.
+  std::atomic<bool> must_clean_up{false};
+};
+
+}  // namespace leveret::server

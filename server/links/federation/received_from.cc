@@ -1,0 +1,105 @@
+#include "server/links/federation/received_from.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "protocol/properties.h"
+
+namespace leveret::server {
+namespace {
+
+constexpr std::string_view kReceivedFrom = "x-received-from";
+
+protocol::FieldValue trail_field(const std::optional<protocol::FieldTable>& table,
+                                 std::string_view name) {
+  return table.value_or(protocol::FieldTable()).find(name).value_or(protocol::FieldValue());
+}
+
+protocol::FieldArray trail_of(const protocol::BasicProperties& properties) {
+  return trail_field(properties.headers, kReceivedFrom).array().value_or(protocol::FieldArray());
+}
+
+// `added` replaces the headers of the same names.
+std::string encode_with_hop(protocol::BasicProperties properties, std::string_view added,
+                            bool keeps_user_id) {
+  protocol::FieldTableBuilder kept;
+  for (const auto& [name, value] : properties.headers.value_or(protocol::FieldTable())) {
+    if (!protocol::FieldTable(added).find(name)) kept.value(name, value);
+  }
+  std::string headers = kept.take();
+  headers += added;
+  properties.headers = protocol::FieldTable(headers);
+  if (!keeps_user_id) properties.user_id.reset();
+  return protocol::encode_properties(properties);
+}
+
+}  // namespace
+
+ExchangeHop::ExchangeHop(const Url& uri, const std::string& cluster_name,
+                         const std::string& upstream_exchange, exchange::HopLimit limit,
+                         bool keeps_user_id)
+    : limit_(std::move(limit)), keeps_user_id_(keeps_user_id) {
+  for (const bool redelivered : {false, true}) {
+    protocol::FieldTableBuilder entry;
+    entry.string("uri", uri.shown())
+        .string("exchange", upstream_exchange)
+        .boolean("redelivered", redelivered);
+    entry.string("cluster-name", cluster_name).string("vhost", config::vhost_of(uri));
+    protocol::append_array_table(entries_[redelivered ? 1 : 0], entry.bytes());
+  }
+}
+
+bool ExchangeHop::record(ShovelMessage& message, bool redelivered) {
+  if (!redelivered && message.properties == last_received_) {
+    message.properties = last_recorded_;
+    return true;
+  }
+  protocol::BasicProperties properties;
+  if (protocol::parse_properties(message.properties, &properties) != protocol::WireError::kNone)
+    return true;
+  if (properties.headers && !limit_.allows(*properties.headers)) return false;
+  std::string trail = entries_[redelivered ? 1 : 0];
+  trail += trail_of(properties).bytes();
+  std::string recorded =
+      encode_with_hop(properties, protocol::FieldTableBuilder().array(kReceivedFrom, trail).bytes(),
+                      keeps_user_id_);
+  if (!redelivered) {
+    last_received_ = message.properties;
+    last_recorded_ = recorded;
+  }
+  message.properties = std::move(recorded);
+  return true;
+}
+
+void QueueHop::record(ShovelMessage& message, bool redelivered) const {
+  protocol::BasicProperties properties;
+  if (protocol::parse_properties(message.properties, &properties) != protocol::WireError::kNone)
+    return;
+  const protocol::FieldArray before = trail_of(properties);
+  std::int64_t visits = 0;
+  std::string others;
+  for (const protocol::FieldValue& hop : before) {
+    if (trail_field(hop.table(), "uri").string() == uri &&
+        trail_field(hop.table(), "queue").string() == queue) {
+      visits = trail_field(hop.table(), "visit-count").integer().value_or(0);
+    } else {
+      protocol::append_array_value(others, hop);
+    }
+  }
+  protocol::FieldTableBuilder entry;
+  entry.string("uri", uri).string("queue", queue).boolean("redelivered", redelivered);
+  entry.int64("visit-count", std::clamp<std::int64_t>(visits, 0, INT64_MAX - 1) + 1);
+  std::string trail;
+  protocol::append_array_table(trail, entry.bytes());
+  trail += others;
+  protocol::FieldTableBuilder added;
+  added.array(kReceivedFrom, trail);
+  if (before.bytes().empty()) {
+    added.string("x-original-exchange", message.exchange);
+    added.string("x-original-routing-key", message.routing_key);
+  }
+  message.properties = encode_with_hop(properties, added.bytes(), keeps_user_id);
+}
+
+}  // namespace leveret::server
