@@ -53,6 +53,7 @@ const std::initializer_list<std::string_view> kTopKeys = {"listeners",
                                                           "mqtt",
                                                           "stomp",
                                                           "websocket",
+                                                          "event_exchange",
                                                           "federation_upstreams",
                                                           "federation_upstream_sets"};
 
@@ -157,10 +158,26 @@ std::uint64_t digest_of(const YamlNode& node, std::string_view key = "") {
 }
 
 void note_cluster(const YamlFields& top, Configuration* result) {
-  for (const char* key : {"vhosts", "users", "permissions", "topic_permissions", "policies",
-                          "operator_policies", "exchanges", "queues", "bindings", "shovels",
-                          "federation_upstreams", "federation_upstream_sets", "auth", "limits",
-                          "compatibility", "loopback_users", "mqtt", "stomp", "websocket"}) {
+  for (const char* key : {"vhosts",
+                          "users",
+                          "permissions",
+                          "topic_permissions",
+                          "policies",
+                          "operator_policies",
+                          "exchanges",
+                          "queues",
+                          "bindings",
+                          "shovels",
+                          "auth",
+                          "limits",
+                          "compatibility",
+                          "loopback_users",
+                          "mqtt",
+                          "stomp",
+                          "websocket",
+                          "event_exchange",
+                          "federation_upstreams",
+                          "federation_upstream_sets"}) {
     if (const auto section = top.find(key)) result->digests[key] = digest_of(section->node());
   }
   if (const std::string& name = result->settings.cluster->preferred; !name.empty())

@@ -40,7 +40,7 @@ const std::vector<ParsedEndpoint>& all_endpoints() {
           map_endpoints,       message_endpoints,        node_endpoints,       parameter_endpoints,
           policy_endpoints,    policy_preview_endpoints, queue_endpoints,      retained_endpoints,
           route_endpoints,     router_endpoints,         search_endpoints,     batch_endpoints,
-          unacked_endpoints,   user_endpoints,           vhost_endpoints}) {
+          tail_endpoints,      unacked_endpoints,        user_endpoints,       vhost_endpoints}) {
       for (const Endpoint& endpoint : table())
         all.push_back({endpoint, split_words(endpoint.pattern, "/")});
     }
