@@ -90,6 +90,6 @@ def test_the_manual_has_every_shovel_key():
 
 
 def test_the_manual_has_every_option_of_a_shovel_uri():
-    known = set(re.findall(r'(?:option\((?:uri, )?|uri\.query, )"(\w+)"', sources("server/links/shovels/*.cc")))
+    known = set(re.findall(r'(?:option\((?:uri, )?|\.query, )"(\w+)"', sources("server/links/*/*.cc")))
     assert len(known) > 7
     assert sorted(known - names_in_tables(page("shovels"))) == []

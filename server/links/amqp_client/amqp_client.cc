@@ -9,7 +9,9 @@
 namespace leveret::server {
 
 AmqpClient::AmqpClient(ClientStream stream, Greeting greeting, Login login)
-    : stream_(std::move(stream)), greeting_(std::move(greeting)), answer_due_at_(stream_.deadline()) {
+    : stream_(std::move(stream)),
+      greeting_(std::move(greeting)),
+      answer_due_at_(stream_.deadline()) {
   stream_.output().append("AMQP\0\0\x09\x01", 8);
   if (login == Login::kRequest) return;
   for (const ClientStream::Deadline until = stream_.deadline(); has_requests();) {
@@ -28,7 +30,8 @@ void AmqpClient::continue_login(const Event& method) {
     const auto tune = method.expect<protocol::ConnectionTune>();
     const std::uint16_t channels = tune.channel_max == 1 ? kChannel.value : kSideChannel.value;
     if (tune.frame_max != 0)
-      parser_.set_frame_max(std::clamp<std::uint32_t>(tune.frame_max, protocol::kFrameMin, 16 * protocol::kFrameMaxDefault));
+      parser_.set_frame_max(std::clamp<std::uint32_t>(tune.frame_max, protocol::kFrameMin,
+                                                      16 * protocol::kFrameMaxDefault));
     send(protocol::ConnectionTuneOk{channels, parser_.frame_max(), greeting_->heartbeat_s});
     send(protocol::ConnectionOpen{greeting_->vhost, "", false});
     next_login_method_ = protocol::ConnectionOpenOk::method_id;
@@ -56,7 +59,8 @@ void AmqpClient::answer_start(const protocol::ConnectionStart& start, const Gree
       .string("version", LEVERET_VERSION)
       .string("connection_name", greeting.name)
       .table("capabilities", capabilities.bytes());
-  send(protocol::ConnectionStartOk{protocol::FieldTable(about.bytes()), greeting.mechanism, greeting.response, "en_US"});
+  send(protocol::ConnectionStartOk{protocol::FieldTable(about.bytes()), greeting.mechanism,
+                                   greeting.response, "en_US"});
 }
 
 void AmqpClient::add_request(ChannelId channel, Request added) {
@@ -67,8 +71,12 @@ void AmqpClient::add_request(ChannelId channel, Request added) {
 void AmqpClient::take_refusal(ChannelId channel, const protocol::ChannelClose& closing) {
   send(protocol::ChannelCloseOk{}, channel);
   std::list<Request> dropped = std::exchange(requests_of(channel), {});
-  if (dropped.empty() || !dropped.front().on_refusal) throw AmqpRefusal(closing.reply_code, closing.reply_text);
-  const auto report = [refusal = AmqpRefusal(closing.reply_code, closing.reply_text), on_refusal = std::move(dropped.front().on_refusal)](const Event&) { on_refusal(refusal); };
+  if (dropped.empty() || !dropped.front().on_refusal)
+    throw AmqpRefusal(closing.reply_code, closing.reply_text);
+  const auto report = [refusal = AmqpRefusal(closing.reply_code, closing.reply_text),
+                       on_refusal = std::move(dropped.front().on_refusal)](const Event&) {
+    on_refusal(refusal);
+  };
   request(protocol::ChannelOpen{}, report, {}, channel);
 }
 
@@ -191,7 +199,8 @@ bool AmqpClient::handle_method(ChannelId channel, std::string_view payload) {
     continue_login(method);
     return false;
   }
-  const bool has_content = method.as<protocol::BasicDeliver>() || method.as<protocol::BasicGetOk>() || method.as<protocol::BasicReturn>();
+  const bool has_content = method.as<protocol::BasicDeliver>() ||
+                           method.as<protocol::BasicGetOk>() || method.as<protocol::BasicReturn>();
   std::list<Request>& requests = requests_of(channel);
   if (!requests.empty() && !has_content && !method.as<protocol::BasicCancel>()) {
     const OnAnswer on_answer = std::move(requests.front().on_answer);

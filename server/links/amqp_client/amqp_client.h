@@ -77,7 +77,8 @@ class AmqpClient {
   // next() calls one of the two functions, which may throw. A refusal drops the channel's later
   // requests, and opens it again for on_refusal. Without on_refusal, next() throws the refusal.
   template <typename Method>
-  void request(const Method& method, OnAnswer on_answer = {}, OnRefusal on_refusal = {}, ChannelId channel = kChannel) {
+  void request(const Method& method, OnAnswer on_answer = {}, OnRefusal on_refusal = {},
+               ChannelId channel = kChannel) {
     send(method, channel);
     add_request(channel, {std::move(on_answer), std::move(on_refusal)});
   }
@@ -124,7 +125,9 @@ class AmqpClient {
   bool handle_method(ChannelId channel, std::string_view payload);
   void continue_login(const Event& method);
   void answer_start(const protocol::ConnectionStart& start, const Greeting& greeting);
-  std::list<Request>& requests_of(ChannelId channel) { return requests_[channel == kSideChannel ? 1 : 0]; }
+  std::list<Request>& requests_of(ChannelId channel) {
+    return requests_[channel == kSideChannel ? 1 : 0];
+  }
   void add_request(ChannelId channel, Request added);
   void take_refusal(ChannelId channel, const protocol::ChannelClose& closing);
 

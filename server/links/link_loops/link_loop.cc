@@ -41,7 +41,8 @@ void LinkLoop::run() {
   while (!stop_) {
     events_.wait(sleep_ms());
     if (has_inbox_.exchange(false)) take_inbox();
-    while (const SocketEvents::Event* event = events_.next()) schedule(event->id.value, LinkTask::kAtOnce);
+    while (const SocketEvents::Event* event = events_.next())
+      schedule(event->id.value, LinkTask::kAtOnce);
     run_due();
   }
 }
@@ -79,7 +80,8 @@ int LinkLoop::sleep_ms() const {
   constexpr std::int64_t kShortestMs = 20;
   constexpr std::int64_t kLongestMs = 60'000;
   if (due_.empty()) return -1;
-  const std::int64_t left = std::chrono::ceil<std::chrono::milliseconds>(due_.begin()->first - LinkClock::now()).count();
+  const std::int64_t left =
+      std::chrono::ceil<std::chrono::milliseconds>(due_.begin()->first - LinkClock::now()).count();
   return left <= 0 ? 0 : static_cast<int>(std::clamp(left, kShortestMs, kLongestMs));
 }
 

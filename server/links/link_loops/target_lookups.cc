@@ -32,7 +32,8 @@ ConnectTarget resolved_target(const Url& uri) {
   // RabbitMQ reserves the word "disable". It is not a host name to check the certificate against.
   const std::string name = option("server_name_indication");
   const std::uint16_t usual = tls ? 5671 : 5672;
-  ConnectTarget target{uri.host, uri.port == 0 ? usual : uri.port, tls, name == "disable" ? "" : name};
+  ConnectTarget target{uri.host, uri.port == 0 ? usual : uri.port, tls,
+                       name == "disable" ? "" : name};
   target.resolve();
   return target;
 }
@@ -48,12 +49,14 @@ void look_up_target(const Url& uri, TargetLookups::Result* result) {
 
 bool lookup_may_block(const Url& uri) {
   in6_addr address{};
-  return uri.scheme == "amqps" || (::inet_pton(AF_INET, uri.host.c_str(), &address) != 1 && ::inet_pton(AF_INET6, uri.host.c_str(), &address) != 1);
+  return uri.scheme == "amqps" || (::inet_pton(AF_INET, uri.host.c_str(), &address) != 1 &&
+                                   ::inet_pton(AF_INET6, uri.host.c_str(), &address) != 1);
 }
 
 }  // namespace
 
-std::shared_ptr<const TargetLookups::Result> TargetLookups::find(const Url& uri, const LinkWaker& waker) {
+std::shared_ptr<const TargetLookups::Result> TargetLookups::find(const Url& uri,
+                                                                 const LinkWaker& waker) {
   auto result = std::make_shared<Result>();
   if (!lookup_may_block(uri)) {
     look_up_target(uri, result.get());

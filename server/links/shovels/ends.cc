@@ -2,7 +2,8 @@
 
 namespace leveret::server {
 
-void provide_queue(AmqpClient& client, const config::ShovelSettings::End& end, const OnQueueProvided& then, const AmqpClient::OnRefusal& on_failure) {
+void provide_queue(AmqpClient& client, const config::ShovelSettings::End& end,
+                   const OnQueueProvided& then, const AmqpClient::OnRefusal& on_failure) {
   protocol::QueueDeclare declare;
   if (end.queue) declare.queue = *end.queue;
   declare.passive = true;
@@ -33,7 +34,8 @@ protocol::ExchangeDeclare exchange_probe(const std::string& name) {
 
 void prepare_destination(AmqpClient& client, const config::ShovelSettings::End& end) {
   if (end.queue) {
-    return provide_queue(client, end, [&client](ProvidedQueue) { client.request(protocol::ConfirmSelect{}); });
+    return provide_queue(client, end,
+                         [&client](ProvidedQueue) { client.request(protocol::ConfirmSelect{}); });
   }
   if (end.exchange && !end.exchange->empty()) client.request(exchange_probe(*end.exchange));
   client.request(protocol::ConfirmSelect{});

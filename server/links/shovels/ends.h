@@ -19,7 +19,8 @@ struct ProvidedQueue {
 using OnQueueProvided = std::function<void(ProvidedQueue)>;
 // Declares end.queue if it is missing, unless it is predeclared. An existing queue is used whatever
 // its type and arguments. `on_failure` sees a refusal before it is thrown.
-void provide_queue(AmqpClient& client, const config::ShovelSettings::End& end, const OnQueueProvided& then, const AmqpClient::OnRefusal& on_failure = {});
+void provide_queue(AmqpClient& client, const config::ShovelSettings::End& end,
+                   const OnQueueProvided& then, const AmqpClient::OnRefusal& on_failure = {});
 
 // Returns a passive exchange.declare, with a view of `name`.
 protocol::ExchangeDeclare exchange_probe(const std::string& name);

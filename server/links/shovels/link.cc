@@ -15,7 +15,8 @@ constexpr std::chrono::milliseconds kReconnectDelayMax = std::chrono::seconds(10
 }  // namespace
 
 LinkEnd::LinkEnd(const LinkContext& context, bool is_destination)
-    : context_(context), is_destination_(is_destination),
+    : context_(context),
+      is_destination_(is_destination),
       end_(is_destination ? context.settings.destination : context.settings.source),
       delay_(context.settings.reconnect_delay) {}
 
@@ -40,7 +41,9 @@ std::chrono::milliseconds LinkEnd::connection_timeout() const {
 void LinkEnd::begin_attempt() {
   if (uri().host.empty()) {
     const ShovelRights rights = context_.rights();
-    return log_in(open_inner_stream(context_.services.loops, rights.identity_for(uri()), rights.host(), is_destination_ ? context_.fixed_queue : "", &local_name_));
+    return log_in(open_inner_stream(context_.services.loops, rights.identity_for(uri()),
+                                    rights.host(), is_destination_ ? context_.fixed_queue : "",
+                                    &local_name_));
   }
   // A resolver may need several of its own timeouts to reach a name server that works.
   deadline_ = LinkClock::now() + std::chrono::minutes(1);
@@ -54,7 +57,8 @@ void LinkEnd::continue_lookup() {
     return;
   }
   if (!lookup_->error.empty()) throw std::runtime_error(lookup_->error);
-  connector_ = std::make_unique<Connector>(lookup_->target, LinkClock::now() + connection_timeout());
+  connector_ =
+      std::make_unique<Connector>(lookup_->target, LinkClock::now() + connection_timeout());
   lookup_.reset();
   phase_ = Phase::kConnect;
 }
@@ -72,15 +76,18 @@ void LinkEnd::log_in(ClientStream stream) {
   const Url& to = uri();
   AmqpClient::Greeting greeting{config::vhost_of(to), context_.connection_name};
   if (!to.host.empty()) {
-    greeting.heartbeat_s = whole_number<std::uint16_t>(value_or(to.query, "heartbeat")).value_or(10);
+    greeting.heartbeat_s =
+        whole_number<std::uint16_t>(value_or(to.query, "heartbeat")).value_or(10);
     if (uses_external_login(to)) {
       greeting.mechanism = "EXTERNAL";
     } else {
-      greeting.response = '\0' + to.user.value_or("guest") + '\0' + (to.user ? to.password : "guest");
+      greeting.response =
+          '\0' + to.user.value_or("guest") + '\0' + (to.user ? to.password : "guest");
     }
   }
   context_.waker.watch(stream.descriptor());
-  client_ = std::make_unique<AmqpClient>(std::move(stream), std::move(greeting), AmqpClient::Login::kRequest);
+  client_ = std::make_unique<AmqpClient>(std::move(stream), std::move(greeting),
+                                         AmqpClient::Login::kRequest);
   phase_ = Phase::kLogin;
 }
 
@@ -100,7 +107,8 @@ void LinkEnd::continue_login() {
 }
 
 std::string LinkEnd::describe(const std::string& why) const {
-  return std::string(is_destination_ ? context_.destination_word : context_.source_word) + " " + uri().shown() + ": " + why;
+  return std::string(is_destination_ ? context_.destination_word : context_.source_word) + " " +
+         uri().shown() + ": " + why;
 }
 
 void LinkEnd::fail_attempt(const std::string& why) {
@@ -114,7 +122,8 @@ void LinkEnd::fail_attempt(const std::string& why) {
 }
 
 void LinkEnd::fail(const std::string& why) {
-  if (LinkClock::now() - connected_at_ > kReconnectDelayMax) delay_ = context_.settings.reconnect_delay;
+  if (LinkClock::now() - connected_at_ > kReconnectDelayMax)
+    delay_ = context_.settings.reconnect_delay;
   problem_ = describe(why);
   close();
   current_ = (current_ + 1) % end_.uris.size();
@@ -151,7 +160,8 @@ void LinkEnd::continue_close() {
   bool is_over = LinkClock::now() >= deadline_;
   try {
     has_more_ = client_->exchange(/*reads=*/true);
-    while (const auto event = client_->next()) is_over |= event->as<protocol::ConnectionCloseOk>().has_value();
+    while (const auto event = client_->next())
+      is_over |= event->as<protocol::ConnectionCloseOk>().has_value();
   } catch (const std::exception&) {
     // Closing the socket ends the connection too.
     is_over = true;

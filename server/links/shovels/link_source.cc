@@ -26,7 +26,8 @@ std::string sha256_of(std::string_view bytes) {
   return {digest.begin(), digest.end()};
 }
 
-void LinkSource::consume(AmqpClient& client, const std::string& queue, const std::string& tag, std::string arguments, const AmqpClient::OnRefusal& on_refusal) {
+void LinkSource::consume(AmqpClient& client, const std::string& queue, const std::string& tag,
+                         std::string arguments, const AmqpClient::OnRefusal& on_refusal) {
   const std::int64_t remaining = progress_.remaining;
   std::uint16_t prefetch = context_.settings.prefetch;
   if (remaining > 0 && remaining < prefetch) prefetch = static_cast<std::uint16_t>(remaining);
@@ -50,7 +51,8 @@ void LinkSource::consume(AmqpClient& client, const std::string& queue, const std
 void LinkSource::cancel(AmqpClient& client) {
   if (!is_consuming()) return;
   consumer_ = ConsumerState::kCancelling;
-  client.request(protocol::BasicCancel{consumer_tag_, false}, [this](const AmqpClient::Event&) { consumer_ = ConsumerState::kNone; });
+  client.request(protocol::BasicCancel{consumer_tag_, false},
+                 [this](const AmqpClient::Event&) { consumer_ = ConsumerState::kNone; });
 }
 
 std::optional<ShovelMessage> LinkSource::take(AmqpClient& client, AmqpClient::Event event) {
@@ -71,7 +73,7 @@ std::optional<ShovelMessage> LinkSource::take(AmqpClient& client, AmqpClient::Ev
 }
 
 void LinkSource::confirm(AmqpClient* client, const ShovelMessage& message, bool was_oldest,
-                           const ShovelMessage* oldest) {
+                         const ShovelMessage* oldest) {
   ++progress_.forwarded;
   if (was_oldest) note_oldest_confirmed(message, oldest);
   if (message.delivery_tag == 0 || client == nullptr) {

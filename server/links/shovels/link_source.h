@@ -25,7 +25,8 @@ struct ShovelProgress {
 class LinkSource {
  public:
   // Both arguments must outlive this object.
-  LinkSource(const LinkContext& context, ShovelProgress& progress) : context_(context), progress_(progress) {}
+  LinkSource(const LinkContext& context, ShovelProgress& progress)
+      : context_(context), progress_(progress) {}
   virtual ~LinkSource() = default;
 
   // The first call on each connection. It resets what belongs to the previous one.
@@ -67,7 +68,8 @@ class LinkSource {
  protected:
   bool is_consuming() const { return consumer_ == ConsumerState::kActive; }
   // `tag`: empty lets the broker choose one. `arguments`: the entries of a table.
-  void consume(AmqpClient& client, const std::string& queue, const std::string& tag, std::string arguments, const AmqpClient::OnRefusal& on_refusal = {});
+  void consume(AmqpClient& client, const std::string& queue, const std::string& tag,
+               std::string arguments, const AmqpClient::OnRefusal& on_refusal = {});
 
   const LinkContext& context_;
   ShovelProgress& progress_;
@@ -80,7 +82,8 @@ class LinkSource {
   // Whether the next connection gets this message again although the destination has it.
   virtual bool comes_again(const ShovelMessage& /*message*/) const { return true; }
   // The destination has confirmed the oldest message. `next`: the oldest one now, or null.
-  virtual void note_oldest_confirmed(const ShovelMessage& /*message*/, const ShovelMessage* /*next*/) {}
+  virtual void note_oldest_confirmed(const ShovelMessage& /*message*/,
+                                     const ShovelMessage* /*next*/) {}
   void count_done();
 
   // Digests of messages that were confirmed after their source connection was lost. Each entry

@@ -86,7 +86,8 @@ void ShovelOutbox::publish(AmqpClient& destination, const std::string& stamp) {
     if (!unroutable_.empty() && unroutable_.contains(Route(method.exchange, method.routing_key)))
       continue;
     std::string changed;
-    if (changes_properties(settings_)) changed = forwarded_properties(settings_, stamp, message.properties);
+    if (changes_properties(settings_))
+      changed = forwarded_properties(settings_, stamp, message.properties);
     const std::string& properties = changed.empty() ? message.properties : changed;
     // RabbitMQ's delayed-message exchange returns every mandatory message that it delays.
     if (!method.exchange.empty() && !destination.peer_is_leveret() &&

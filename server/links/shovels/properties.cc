@@ -44,7 +44,8 @@ std::string without_delivery_count(std::string_view encoded) {
     return std::string(encoded);
   protocol::FieldTableBuilder headers;
   for (const auto& [name, value] : properties.headers.value_or(protocol::FieldTable())) {
-    if (name != "x-delivery-count" && name != "x-acquired-count" && name != "x-received-from") headers.value(name, value);
+    if (name != "x-delivery-count" && name != "x-acquired-count" && name != "x-received-from")
+      headers.value(name, value);
   }
   properties.headers = protocol::FieldTable(headers.bytes());
   return protocol::encode_properties(properties);

@@ -13,7 +13,8 @@
 namespace leveret::server {
 
 inline bool changes_properties(const config::ShovelSettings& settings) {
-  return settings.add_forward_headers || settings.add_timestamp_header || !settings.publish_properties.empty();
+  return settings.add_forward_headers || settings.add_timestamp_header ||
+         !settings.publish_properties.empty();
 }
 
 // The properties to publish. `stamp`: the entry for the header x-shovelled.

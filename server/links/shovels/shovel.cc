@@ -7,9 +7,12 @@
 namespace leveret::server {
 namespace {
 
-LinkContext shovel_context(const LinkServices& services, const LinkWaker& waker, const config::ParameterDefinition& definition) {
-  LinkContext context{services, waker, definition, config::read_shovel(definition), "Shovel " + definition.name};
-  if (keeps_routing(context.settings)) context.fixed_queue = context.settings.destination.queue.value_or("");
+LinkContext shovel_context(const LinkServices& services, const LinkWaker& waker,
+                           const config::ParameterDefinition& definition) {
+  LinkContext context{services, waker, definition, config::read_shovel(definition),
+                      "Shovel " + definition.name};
+  if (keeps_routing(context.settings))
+    context.fixed_queue = context.settings.destination.queue.value_or("");
   return context;
 }
 
@@ -17,8 +20,10 @@ LinkContext shovel_context(const LinkServices& services, const LinkWaker& waker,
 
 Shovel::Shovel(const LinkServices& services, const config::ParameterDefinition& definition,
                std::shared_ptr<SavedPosition> position, std::function<void()> on_done)
-    : LinkTask(services.link_loops.place()), context_(shovel_context(services, waker(), definition)),
-      position_(std::move(position)), on_done_(std::move(on_done)) {
+    : LinkTask(services.link_loops.place()),
+      context_(shovel_context(services, waker(), definition)),
+      position_(std::move(position)),
+      on_done_(std::move(on_done)) {
   progress_.remaining = settings().delete_after;
   own_status_.source_uri = settings().source.uris.front().shown();
   own_status_.destination_uri = settings().destination.uris.front().shown();
@@ -44,7 +49,8 @@ std::optional<std::int64_t> Shovel::next_offset() const {
 LinkTime Shovel::step() {
   if (!transfer_) {
     if (stop_) end();
-    if (has_ended() || !position_->try_acquire()) return LinkClock::now() + std::chrono::milliseconds(20);
+    if (has_ended() || !position_->try_acquire())
+      return LinkClock::now() + std::chrono::milliseconds(20);
     source_ = std::make_unique<ShovelSource>(context_, *position_, progress_);
     transfer_ = std::make_unique<Transfer>(context_, *source_, rights_, progress_);
   }
@@ -81,7 +87,8 @@ void Shovel::become(const Transfer::Condition& condition) {
   own_status_.reason = condition.reason;
   own_status_.since_ms = context_.services.loops.control().wall_ms();
   status_.set(own_status_);
-  log_.note(fmt::format("shovel '{}' in vhost '{}'", definition().name, definition().vhost), condition, progress_.remaining == 0);
+  log_.note(fmt::format("shovel '{}' in vhost '{}'", definition().name, definition().vhost),
+            condition, progress_.remaining == 0);
 }
 
 }  // namespace leveret::server

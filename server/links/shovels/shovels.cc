@@ -10,7 +10,8 @@ namespace leveret::server {
 Shovels::Shovels(const LinkServices& services, Registry& registry, ShovelPositions positions)
     : services_(services), registry_(registry) {
   for (auto& [key, position] : positions)
-    positions_[key] = std::make_shared<SavedPosition>(services.loops.control(), key, std::move(position));
+    positions_[key] =
+        std::make_shared<SavedPosition>(services.loops.control(), key, std::move(position));
 }
 
 void Shovels::set_running(bool running) {
@@ -48,7 +49,8 @@ void Shovels::start_missing(const config::Catalog& catalog) {
     if (!position)
       position = std::make_shared<SavedPosition>(services_.loops.control(), key, StreamPosition());
     try {
-      const auto shovel = std::make_shared<Shovel>(services_, parameter, position, std::bind_front(&Shovels::forget, this, parameter));
+      const auto shovel = std::make_shared<Shovel>(
+          services_, parameter, position, std::bind_front(&Shovels::forget, this, parameter));
       shovels_.emplace(key, shovel);
       shovel->waker().loop->start(shovel);
     } catch (const std::exception& error) {

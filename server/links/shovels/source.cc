@@ -37,9 +37,13 @@ bool mentions(const AmqpRefusal& refusal, std::string_view words) {
 
 }  // namespace
 
-ShovelSource::ShovelSource(const LinkContext& context, SavedPosition& saved, ShovelProgress& progress)
-    : LinkSource(context, progress), settings_(context.settings), saved_(saved),
-      configured_start_(configured_stream_start(settings_)), position_(saved.get()) {
+ShovelSource::ShovelSource(const LinkContext& context, SavedPosition& saved,
+                           ShovelProgress& progress)
+    : LinkSource(context, progress),
+      settings_(context.settings),
+      saved_(saved),
+      configured_start_(configured_stream_start(settings_)),
+      position_(saved.get()) {
   if (position_.source != source_identity(settings_)) position_ = {};
   if (position_.kind == Kind::kOffset && position_.delete_after == settings_.delete_after)
     progress_.remaining = position_.remaining;
@@ -63,14 +67,17 @@ void ShovelSource::bind_temporary_queue(AmqpClient& client) {
   client.request(declare, [this, &client](const AmqpClient::Event& answer) {
     const ShovelSettings::End& end = settings_.source;
     queue_ = answer.expect<protocol::QueueDeclareOk>().queue;
-    client.request(protocol::QueueBind{0, queue_, end.exchange.value_or(""), end.key.value_or(""), false, {}});
+    client.request(
+        protocol::QueueBind{0, queue_, end.exchange.value_or(""), end.key.value_or(""), false, {}});
   });
 }
 
 void ShovelSource::ask_queue_type(const std::string& vhost) {
-  queue_type_ = std::make_shared<std::atomic<QueueType>>(is_local_ ? QueueType::kNotYetKnown : QueueType::kMaybeStream);
+  queue_type_ = std::make_shared<std::atomic<QueueType>>(is_local_ ? QueueType::kNotYetKnown
+                                                                   : QueueType::kMaybeStream);
   if (!is_local_) return;
-  context_.services.loops.control().post([vhost, name = queue_, type = queue_type_, waker = context_.waker](Loop& loop) {
+  context_.services.loops.control().post([vhost, name = queue_, type = queue_type_,
+                                          waker = context_.waker](Loop& loop) {
     Vhost* found = loop.part<Control>().vhosts.find(vhost);
     const QueueRecord* queue = found == nullptr ? nullptr : found->find_queue(name);
     const bool is_plain = queue != nullptr && queue->in_force.type != config::QueueType::kStream;
@@ -88,7 +95,9 @@ LinkTime ShovelSource::advance(AmqpClient& client, bool may_consume) {
     if (tracks_offsets_ && position_.kind == Kind::kUnknown) note_start(provided_);
     save();
   }
-  if (may_consume && !has_consumer() && !queue_type_ && !client.has_requests() && progress_.remaining != 0) subscribe(client);
+  if (may_consume && !has_consumer() && !queue_type_ && !client.has_requests() &&
+      progress_.remaining != 0)
+    subscribe(client);
   // The position is saved once a second.
   return LinkClock::now() + std::chrono::seconds(1);
 }
@@ -129,7 +138,8 @@ void ShovelSource::subscribe(AmqpClient& client) {
 
 void ShovelSource::count_and_consume(AmqpClient& client, bool at_position) {
   // A lost acknowledgement or another consumer changes the length of a queue, but not of a stream.
-  if (settings_.delete_after != ShovelSettings::kQueueLength || (at_position && progress_.remaining >= 0))
+  if (settings_.delete_after != ShovelSettings::kQueueLength ||
+      (at_position && progress_.remaining >= 0))
     return consume_from(client, at_position);
   if (!settings_.source.queue) {
     progress_.remaining = 0;
@@ -153,7 +163,8 @@ void ShovelSource::consume_from(AmqpClient& client, bool at_position) {
     arguments.timestamp(kOffsetArgument, static_cast<std::uint64_t>(position_.since_s));
   }
   const auto refused = [this, &client, at_position](const AmqpRefusal& refusal) {
-    if (!at_position || refusal.code != protocol::ReplyCode::kPreconditionFailed || !mentions(refusal, kOffsetArgument))
+    if (!at_position || refusal.code != protocol::ReplyCode::kPreconditionFailed ||
+        !mentions(refusal, kOffsetArgument))
       throw AmqpRefusal(refusal);
     position_.kind = Kind::kNoStream;
     tracks_offsets_ = false;

@@ -30,7 +30,9 @@ class ShovelSource final : public LinkSource {
   enum class QueueType : std::uint8_t { kNotYetKnown, kPlain, kMaybeStream };
 
   bool accept(ShovelMessage& message, bool redelivered) override;
-  bool comes_again(const ShovelMessage& message) const override { return settings_.source.queue && message.offset < 0; }
+  bool comes_again(const ShovelMessage& message) const override {
+    return settings_.source.queue && message.offset < 0;
+  }
   void note_oldest_confirmed(const ShovelMessage& message, const ShovelMessage* next) override;
 
   void bind_temporary_queue(AmqpClient& client);

@@ -6,8 +6,13 @@
 
 namespace leveret::server {
 
-Transfer::Transfer(const LinkContext& context, LinkSource& source, RightsWatch& rights, ShovelProgress& progress)
-    : context_(context), settings_(context.settings), progress_(progress), source_(source), rights_(rights),
+Transfer::Transfer(const LinkContext& context, LinkSource& source, RightsWatch& rights,
+                   ShovelProgress& progress)
+    : context_(context),
+      settings_(context.settings),
+      progress_(progress),
+      source_(source),
+      rights_(rights),
       outbox_(settings_,
               [this](const ShovelMessage& message, bool was_oldest) {
                 source_.confirm(source_link_.client(), message, was_oldest, outbox_.oldest());
@@ -30,8 +35,9 @@ LinkTime Transfer::step() {
   const bool is_idle = outbox_.size() == 0;
   // No event announces a retry of the outbox, the end of a phase or the expiry of a token.
   const bool polls = !is_idle || is_stopping() || phase_ != Phase::kMoving;
-  return std::min({busy ? LinkTask::kAtOnce : now + std::chrono::milliseconds(polls ? 100 : 5000), source_due_at_,
-                   source_link_.finish_step(is_idle), destination_link_.finish_step(is_idle)});
+  return std::min({busy ? LinkTask::kAtOnce : now + std::chrono::milliseconds(polls ? 100 : 5000),
+                   source_due_at_, source_link_.finish_step(is_idle),
+                   destination_link_.finish_step(is_idle)});
 }
 
 bool Transfer::move_messages() {
@@ -154,7 +160,8 @@ void Transfer::steer_source(AmqpClient& client) {
   if (is_stopping()) {
     source_.cancel(client);
   } else {
-    source_due_at_ = source_.advance(client, outbox_.size() == 0 && destination_link_.client() != nullptr);
+    source_due_at_ =
+        source_.advance(client, outbox_.size() == 0 && destination_link_.client() != nullptr);
   }
   if (source_.is_running()) source_link_.clear_problem();
   if (!source_.withholds_acks()) source_.flush(client);
@@ -192,7 +199,8 @@ bool Transfer::wants_more() const {
 
 Transfer::Condition Transfer::condition() const {
   // A refusal is shown once the connections are closed.
-  if (std::string refusal = rights_.refusal(); !refusal.empty() && phase_ == Phase::kMoving) return {"terminated", std::move(refusal)};
+  if (std::string refusal = rights_.refusal(); !refusal.empty() && phase_ == Phase::kMoving)
+    return {"terminated", std::move(refusal)};
   const std::string& at_source = source_link_.problem();
   const std::string& at_destination = destination_link_.problem();
   const bool source_is_down = source_link_.client() == nullptr && !at_source.empty();
@@ -203,7 +211,8 @@ Transfer::Condition Transfer::condition() const {
   if (!obstacle.empty() && !source_is_down) return {"blocked", std::move(obstacle)};
   if (!at_source.empty()) return {"terminated", at_source};
   if (source_link_.client() == nullptr) return {};
-  if (std::string problem = source_.problem(); !problem.empty()) return {"terminated", std::move(problem)};
+  if (std::string problem = source_.problem(); !problem.empty())
+    return {"terminated", std::move(problem)};
   const bool runs = source_.is_running() && destination_link_.client() != nullptr;
   return {runs ? "running" : "starting"};
 }

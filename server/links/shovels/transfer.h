@@ -27,7 +27,8 @@ class Transfer {
   };
 
   // All arguments must outlive this object.
-  Transfer(const LinkContext& context, LinkSource& source, RightsWatch& rights, ShovelProgress& progress);
+  Transfer(const LinkContext& context, LinkSource& source, RightsWatch& rights,
+           ShovelProgress& progress);
 
   // See LinkTask::step().
   LinkTime step();

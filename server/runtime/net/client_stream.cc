@@ -22,7 +22,8 @@ ClientStream::ClientStream(const std::string& host, std::uint16_t port,
   Connector connector(std::move(target), until);
   for (transport_ = connector.advance(); !transport_; transport_ = connector.advance()) {
     check_deadline(until);
-    pollfd ready{connector.descriptor(), static_cast<short>(connector.waits_for_input() ? POLLIN : POLLOUT), 0};
+    pollfd ready{connector.descriptor(),
+                 static_cast<short>(connector.waits_for_input() ? POLLIN : POLLOUT), 0};
     ::poll(&ready, 1, static_cast<int>(kWaitSlice.count()));
   }
 }
@@ -53,7 +54,8 @@ bool ClientStream::exchange(bool reads) {
   if (!reads && written) return false;
   const Transport::Result read = transport_->read(input_.prepare(kReadBytes), kReadBytes);
   input_.commit(read.bytes);
-  if (read.status == Transport::Status::kLost || (read.bytes == 0 && !written)) throw_connection_lost(*transport_);
+  if (read.status == Transport::Status::kLost || (read.bytes == 0 && !written))
+    throw_connection_lost(*transport_);
   ended_ = read.status == Transport::Status::kClosed;
   return read.bytes > 0;
 }

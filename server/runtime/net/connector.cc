@@ -33,7 +33,9 @@ std::unique_ptr<Transport> Connector::advance() {
     if (!connect_socket()) return nullptr;
     auto plain = std::make_unique<TcpTransport>(std::exchange(descriptor_, -1));
     if (!target_.tls) return plain;
-    handshake_ = std::make_unique<TlsTransport>(std::move(plain), target_.tls, target_.server_name.empty() ? target_.host : target_.server_name);
+    handshake_ = std::make_unique<TlsTransport>(
+        std::move(plain), target_.tls,
+        target_.server_name.empty() ? target_.host : target_.server_name);
   }
   if (handshake_->continue_handshake() == Transport::Status::kWait) return nullptr;
   if (!handshake_->peer().tls) throw_connection_lost(*handshake_);
@@ -47,7 +49,8 @@ bool Connector::connect_socket() {
     if (error == 0 || error == EINPROGRESS) return error == 0;
     if (descriptor_ >= 0) ::close(std::exchange(descriptor_, -1));
   }
-  throw std::system_error(error, std::generic_category(), "cannot connect to " + target_.host + ":" + std::to_string(target_.port));
+  throw std::system_error(error, std::generic_category(),
+                          "cannot connect to " + target_.host + ":" + std::to_string(target_.port));
 }
 
 int Connector::begin_attempt() {

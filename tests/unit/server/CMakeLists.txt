@@ -18,6 +18,6 @@ test_batch(runtime/process/log_sink core/queues/under_way core/rate_limits/token
 test_batch(tools/ctl/command_table tools/ctl/errors tools/ctl/rabbitmqadmin tools/ctl/terminal tools/ctl/views)
 test_batch(links/shovels/maker links/shovels/outbox links/shovels/position links/shovels/properties
            management/api/endpoints management/api/lists management/api/message_filter
-           management/statistics/low_disks management/statistics/trend)
+           management/statistics/low_disks management/statistics/trend links/federation/hops)
 test_batch(core/gather/gather_options core/gather/gather_table core/gather/reply_json)
 test_batch(core/retained/retained_model core/retained/retained_store)
