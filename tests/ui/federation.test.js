@@ -9,6 +9,7 @@ pageTest('an upstream and a policy make a link, whose failure and traffic are sh
   };
   await openShop(it);
   await it.api('PUT', 'vhosts/far', {});
+  await it.api('PUT', 'exchanges/far/orders', { type: 'topic', durable: true });
   const { port } = (await it.api('GET', 'overview')).listeners.find((one) => one.protocol === 'amqp');
   const uri = `amqp://link:s3cret@127.0.0.1:${port}/far`;
   await it.visit('federation', { tab: 'upstreams' });
@@ -37,12 +38,11 @@ pageTest('an upstream and a policy make a link, whose failure and traffic are sh
   await it.api('PUT', 'users/link', { password: 's3cret', tags: '' });
   await it.api('PUT', 'permissions/far/link', { configure: '.*', write: '.*', read: '.*' });
   await it.press('Restart');
-  await it.sees('running');
   const message = { routing_key: 'order.eu.new', payload: '', payload_encoding: 'string', properties: {} };
   await eventually(async () => (await it.api('POST', 'exchanges/far/orders/publish', message)).routed);
-  await it.page.getByRole('cell', { name: '1', exact: true }).first().waitFor();
   await it.visit('map');
   await it.sees('Federation link');
   await it.page.locator('.box.upstream').click();
-  await it.sees('Forwarded');
+  await it.sees('running');
+  await it.page.getByRole('cell', { name: '1', exact: true }).first().waitFor();
 });
