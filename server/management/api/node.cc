@@ -330,6 +330,7 @@ HttpResponse control_process(Call& call) {
     require_found(action == "start_app" || action == "stop_app");
     call.node.serving = action == "start_app";
     call.management.shovels.set_running(call.node.serving);
+    call.management.federation.set_running(call.node.serving);
     if (!call.node.serving) disconnect_all_clients(call.node);
   }
   return HttpResponse();
@@ -349,11 +350,10 @@ Endpoints node_endpoints() {
       {"PUT", "feature-flags/:name/enable", kAdministrator, enable_feature_flag},
       {"GET", "deprecated-features/:used?", kManagement, none},
       {"GET", "extensions", kManagement, list_extensions},
-      // Leveret has neither the stream protocol nor federation, so these lists are always empty.
+      // Leveret does not have the stream protocol, so these lists are always empty.
       {"GET", "stream/connections/:vhost?", kManagement, none},
       {"GET", "stream/publishers/:vhost?", kManagement, none},
       {"GET", "stream/consumers/:vhost?", kManagement, none},
-      {"GET", "federation-links/:vhost?", kManagement, none},
       {"GET", "process", kManagement, get_process},
       {"POST", "process/:action", kAdministrator, control_process},
   };
