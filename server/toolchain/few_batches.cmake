@@ -38,6 +38,8 @@ set(message_path_exceptions
     server/runtime/net/connect server/runtime/net/proxy_header.cc server/runtime/net/tls_files.cc
     server/runtime/net/tls_names.cc server/core/counters/series.cc server/core/rate_limits/publish_rates.cc
     server/core/queues/browser.cc server/core/queues/pending_deletion.cc server/core/clients/names.cc
+    server/core/queues/tail.cc server/core/queues/queue_names.cc server/core/queues/unconfirmed_publish.cc
+    server/core/queues/tracing.cc
     server/ha/cluster/peer_table.cc server/ha/network/handshakes.cc server/ha/network/tcp_state.cc
     server/ha/replication/audit.cc server/ha/replication/checkpoint_file.cc
     server/ha/replication/staging.cc server/ha/replication/standby_tracker.cc server/ha/replication/stopped_replica.cc
