@@ -51,9 +51,11 @@ def test_a_message_records_its_origin_without_the_password(site, trusts):
 
 def test_a_binding_is_withdrawn_with_its_last_equal(site):
     up, down = site(), site("k")
+    up.channel.call("exchange.delete", exchange="x")
+    up.channel.exchange("x", "topic")  # Its bindings need no syncs.
     down.follow(up).await_links()
     down.channel.queue("other")
-    many = [f"key{number}" for number in range(5)]
+    many = [f"key{number}" for number in range(300)]
     for key in ["k", *many]:
         down.channel.bind("other", "x", key)
     up.await_keys("k", *many)

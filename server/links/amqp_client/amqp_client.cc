@@ -157,6 +157,36 @@ std::optional<AmqpClient::Event> AmqpClient::next() {
   }
 }
 
+bool AmqpClient::next_delivery(Delivery* delivery) {
+  using protocol::FrameType;
+  constexpr std::uint32_t kDeliverId =
+      std::uint32_t{protocol::BasicDeliver::class_id} << 16 | protocol::BasicDeliver::method_id;
+  std::string_view rest = stream_.input().view();
+  protocol::Frame frame;
+  protocol::AmqpError error;
+  const auto cut_frame = [&](FrameType type) {
+    const auto cut = parser_.next(rest, &frame, &error);
+    rest.remove_prefix(cut.consumed);
+    return cut.status == protocol::FrameParser::Status::kFrame &&
+           static_cast<FrameType>(frame.type) == type && ChannelId{frame.channel} == kChannel &&
+           protocol::well_formed(frame);
+  };
+  if (expected_ != Expected::kMethod || !cut_frame(FrameType::kMethod) ||
+      protocol::load_u32(frame.payload.data()) != kDeliverId ||
+      protocol::decode(frame.payload.substr(4), &delivery->method) != protocol::WireError::kNone ||
+      !cut_frame(FrameType::kHeader))
+    return false;
+  const protocol::ContentHeader header = protocol::parse_content_header(frame.payload).value();
+  if (header.body_size == 0 || !cut_frame(FrameType::kBody) ||
+      frame.payload.size() != header.body_size)
+    return false;
+  delivery->properties = header.properties;
+  delivery->body = frame.payload;
+  stream_.input().consume(stream_.input().size() - rest.size());
+  progressed_ = true;
+  return true;
+}
+
 bool AmqpClient::take(const protocol::Frame& frame) {
   using protocol::FrameType;
   const auto type = static_cast<FrameType>(frame.type);

@@ -56,6 +56,12 @@ class AmqpClient {
     std::string arguments, properties, body;
   };
 
+  // Views of a basic.deliver and its content.
+  struct Delivery {
+    protocol::BasicDeliver method;
+    std::string_view properties, body;
+  };
+
   using OnAnswer = std::function<void(const Event&)>;
   using OnRefusal = std::function<void(const AmqpRefusal&)>;
   enum class Login : std::uint8_t { kWait, kRequest };
@@ -105,6 +111,9 @@ class AmqpClient {
   // (see ClientStream::exchange()) and handles heartbeats. next() returns the next complete event.
   bool exchange(bool reads);
   std::optional<Event> next();
+  // A shortcut that copies nothing, for a small delivery that is next and complete. The views are
+  // valid until exchange(). False: nothing was taken, and next() has to be called.
+  bool next_delivery(Delivery* delivery);
   // When exchange() has to run for a heartbeat or a timeout, even if the socket stays quiet.
   ClientStream::Deadline due_at() const;
   ClientStream& stream() { return stream_; }

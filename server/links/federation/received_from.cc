@@ -72,7 +72,13 @@ bool ExchangeHop::record(ShovelMessage& message, bool redelivered) {
   return true;
 }
 
-void QueueHop::record(ShovelMessage& message, bool redelivered) const {
+void QueueHop::record(ShovelMessage& message, bool redelivered) {
+  if (!redelivered && message.properties == last_received.properties &&
+      message.exchange == last_received.exchange &&
+      message.routing_key == last_received.routing_key) {
+    message.properties = last_recorded;
+    return;
+  }
   protocol::BasicProperties properties;
   if (protocol::parse_properties(message.properties, &properties) != protocol::WireError::kNone)
     return;
@@ -99,7 +105,12 @@ void QueueHop::record(ShovelMessage& message, bool redelivered) const {
     added.string("x-original-exchange", message.exchange);
     added.string("x-original-routing-key", message.routing_key);
   }
-  message.properties = encode_with_hop(properties, added.bytes(), keeps_user_id);
+  std::string recorded = encode_with_hop(properties, added.bytes(), keeps_user_id);
+  if (!redelivered) {
+    last_received = {message.exchange, message.routing_key, std::move(message.properties), ""};
+    last_recorded = recorded;
+  }
+  message.properties = std::move(recorded);
 }
 
 }  // namespace leveret::server

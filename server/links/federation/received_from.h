@@ -31,11 +31,14 @@ class ExchangeHop {
 
 struct QueueHop {
   // A message may visit a queue repeatedly. That queue keeps one entry, which counts the visits.
-  void record(ShovelMessage& message, bool redelivered) const;
+  void record(ShovelMessage& message, bool redelivered);
 
   std::string uri;  // without credentials
   std::string queue;
   bool keeps_user_id = false;
+  // Consecutive messages often differ only in their bodies.
+  ShovelMessage last_received = {};
+  std::string last_recorded = {};
 };
 
 }  // namespace leveret::server

@@ -55,21 +55,21 @@ void LinkSource::cancel(AmqpClient& client) {
                  [this](const AmqpClient::Event&) { consumer_ = ConsumerState::kNone; });
 }
 
-std::optional<ShovelMessage> LinkSource::take(AmqpClient& client, AmqpClient::Event event) {
-  const auto delivery = event.as<protocol::BasicDeliver>();
-  if (!delivery) throw std::runtime_error("the broker has cancelled the consumer");
-  ShovelMessage message{std::string(delivery->exchange), std::string(delivery->routing_key),
-                        std::move(event.properties), std::move(event.body), delivery->delivery_tag};
-  bool forwards = accept(message, delivery->redelivered);
+bool LinkSource::take(AmqpClient& client, const protocol::BasicDeliver& delivery,
+                      ShovelMessage& message) {
+  message.exchange = delivery.exchange;
+  message.routing_key = delivery.routing_key;
+  message.delivery_tag = delivery.delivery_tag;
+  message.offset = -1;
+  bool forwards = accept(message, delivery.redelivered);
   // Returned messages come first, so no redelivery is to be expected after a new message.
-  if (!delivery->redelivered) forwarded_early_.clear();
+  if (!delivery.redelivered) forwarded_early_.clear();
   if (!forwarded_early_.empty() && forwarded_early_.extract(message_digest(message))) {
     forwards = false;
     count_done();
   }
-  if (forwards) return message;
-  client.send(protocol::BasicAck{message.delivery_tag, false});
-  return std::nullopt;
+  if (!forwards) client.send(protocol::BasicAck{message.delivery_tag, false});
+  return forwards;
 }
 
 void LinkSource::confirm(AmqpClient* client, const ShovelMessage& message, bool was_oldest,

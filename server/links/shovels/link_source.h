@@ -55,8 +55,9 @@ class LinkSource {
   bool has_consumer() const { return consumer_ != ConsumerState::kNone; }
   // Cancels the consumer if it is_consuming().
   void cancel(AmqpClient& client);
-  // Returns the message to forward. Empty: it needs no forwarding, and is acknowledged.
-  std::optional<ShovelMessage> take(AmqpClient& client, AmqpClient::Event event);
+  // Completes `message`, which has the content of the delivery. False: it needs no forwarding, and
+  // is acknowledged.
+  bool take(AmqpClient& client, const protocol::BasicDeliver& delivery, ShovelMessage& message);
   // The destination has confirmed `message`. `oldest`: the oldest message that is still held, or
   // null. `client` is null only if the message has no delivery tag.
   void confirm(AmqpClient* client, const ShovelMessage& message, bool was_oldest,

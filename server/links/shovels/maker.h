@@ -57,6 +57,7 @@ class ShovelRights {
   // Where the maker's request came from, as the auth service is told.
   const std::string& host() const { return host_; }
   bool asks_auth_service() const;
+  bool may_expire() const { return maker_ && maker_->expires_at_s != 0; }
 
  private:
   bool is_unrestricted() const;

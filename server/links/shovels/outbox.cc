@@ -21,9 +21,24 @@ ShovelOutbox::ShovelOutbox(const config::ShovelSettings& settings, OnConfirm on_
       keeps_routing_(keeps_routing(settings)),
       on_confirm_(std::move(on_confirm)) {}
 
-void ShovelOutbox::add(ShovelMessage message) {
-  bytes_ += held_bytes(message);
-  held_.emplace_hint(held_.end(), ++last_number_, std::move(message));
+ShovelMessage& ShovelOutbox::draft() {
+  if (spares_.empty()) {
+    Held single;
+    spares_.push_back(single.extract(single.try_emplace(0).first));
+  }
+  return spares_.back().mapped();
+}
+
+void ShovelOutbox::add_draft() {
+  bytes_ += held_bytes(draft());
+  spares_.back().key() = ++last_number_;
+  held_.insert(held_.end(), std::move(spares_.back()));
+  spares_.pop_back();
+}
+
+void ShovelOutbox::release_spares() {
+  spares_ = std::vector<Held::node_type>();
+  in_flight_.shrink_to_fit();
 }
 
 void ShovelOutbox::forget_delivery_tags() {
@@ -94,7 +109,7 @@ void ShovelOutbox::publish(AmqpClient& destination, const std::string& stamp) {
         find_header(properties, "x-delay"))
       method.mandatory = false;
     destination.publish(method, properties, message.body);
-    in_flight_.emplace_hint(in_flight_.end(), ++published_, InFlight{at->first});
+    in_flight_.push_back({++published_, at});
   }
   next_number_ = last_number_ + 1;
 }
@@ -114,8 +129,8 @@ void ShovelOutbox::take_outcome(const AmqpClient::Event& event) {
 void ShovelOutbox::take_return(const protocol::BasicReturn& method, const std::string& body) {
   const auto mark_returned = [this](const auto& matches) {
     bool found = false;
-    for (auto& [tag, publish] : in_flight_) {
-      if (!matches(held_.at(publish.number))) continue;
+    for (InFlight& publish : in_flight_) {
+      if (!matches(publish.held->second)) continue;
       publish.returned = found = true;
     }
     return found;
@@ -132,16 +147,19 @@ void ShovelOutbox::take_return(const protocol::BasicReturn& method, const std::s
 
 void ShovelOutbox::settle(std::uint64_t tag, bool multiple, bool accepted) {
   waiting_since_ = std::chrono::steady_clock::now();
-  auto at = multiple ? in_flight_.begin() : in_flight_.lower_bound(tag);
-  for (; at != in_flight_.end() && at->first <= tag; at = in_flight_.erase(at)) {
-    const auto held = held_.find(at->second.number);
+  const auto first =
+      std::partition_point(in_flight_.begin(), in_flight_.end(),
+                           [=](const InFlight& it) { return !multiple && it.tag < tag; });
+  auto at = first;
+  for (; at != in_flight_.end() && at->tag <= tag; ++at) {
+    const auto held = at->held;
     window_ = std::min(window_ + 1, kMessagesMax);
     if (!accepted) {
       paused_ = true;
       schedule_retry(
           "the destination refuses messages (basic.nack); check whether it is full, or "
           "its content rules exceed the work limit");
-    } else if (at->second.returned) {
+    } else if (at->returned) {
       if (queue_is_gone_) continue;
       const protocol::BasicPublish method = method_for(held->second);
       unroutable_.emplace(method.exchange, method.routing_key);
@@ -155,11 +173,15 @@ void ShovelOutbox::settle(std::uint64_t tag, bool multiple, bool accepted) {
         retry_delay_ = kRetryDelayMin;
       }
       const bool was_oldest = held == held_.begin();
-      const auto confirmed = held_.extract(held);
+      auto confirmed = held_.extract(held);
       bytes_ -= held_bytes(confirmed.mapped());
       on_confirm_(confirmed.mapped(), was_oldest);
+      if (confirmed.mapped().properties.capacity() + confirmed.mapped().body.capacity() <=
+          kSpareBytesMax)
+        spares_.push_back(std::move(confirmed));
     }
   }
+  in_flight_.erase(first, at);
 }
 
 void ShovelOutbox::schedule_retry(std::string reason) {

@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "config/model/shovel_settings.h"
 #include "server/links/amqp_client/amqp_client.h"
@@ -37,7 +38,11 @@ class ShovelOutbox {
   std::size_t size() const { return held_.size(); }
   // Null if it is empty.
   const ShovelMessage* oldest() const { return held_.empty() ? nullptr : &held_.begin()->second; }
-  void add(ShovelMessage message);
+  // The caller overwrites every field of draft(), and then adds it. A draft reuses the memory of a
+  // confirmed message until release_spares().
+  ShovelMessage& draft();
+  void add_draft();
+  void release_spares();
   // Sets all delivery tags to 0.
   void forget_delivery_tags();
   void clear();
@@ -59,12 +64,15 @@ class ShovelOutbox {
  private:
   using Time = std::chrono::steady_clock::time_point;
   using Route = std::pair<std::string, std::string>;  // exchange and routing key
+  using Held = std::map<std::uint64_t, ShovelMessage>;
   struct InFlight {
-    std::uint64_t number = 0;  // key of held_
+    std::uint64_t tag = 0;  // the channel's publish sequence number
+    Held::iterator held;
     bool returned = false;
   };
 
   static constexpr std::size_t kMessagesMax = 4096;
+  static constexpr std::size_t kSpareBytesMax = 1024;
   static constexpr std::size_t kBytesMax = std::size_t{8} << 20;
   static constexpr std::chrono::milliseconds kRetryDelayMin{100};
   static constexpr std::chrono::milliseconds kRetryDelayMax{2000};
@@ -80,11 +88,12 @@ class ShovelOutbox {
   const config::ShovelSettings& settings_;
   const bool keeps_routing_;
   const OnConfirm on_confirm_;
-  std::map<std::uint64_t, ShovelMessage> held_;  // numbered in the order of their delivery
+  std::vector<Held::node_type> spares_;  // the last one is the draft
+  Held held_;                            // numbered in the order of their delivery
   std::uint64_t last_number_ = 0;
   std::size_t bytes_ = 0;
 
-  std::map<std::uint64_t, InFlight> in_flight_;  // by the channel's publish sequence number
+  std::vector<InFlight> in_flight_;  // ordered by tag
   std::uint64_t published_ = 0;
   std::uint64_t next_number_ = 0;  // older messages were published or passed over in this round
   // The most messages in flight. Each round starts with one, so that a destination that still

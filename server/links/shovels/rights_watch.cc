@@ -25,6 +25,7 @@ void RightsWatch::begin_check() {
   if (context_.second_parameter)
     rights.emplace_back(*context_.second_parameter, *context_.services.users.get());
   asks_auth_service_ = rights.front().asks_auth_service() || rights.back().asks_auth_service();
+  may_expire_ = rights.front().may_expire() || rights.back().may_expire();
   running_ = std::make_shared<Check>();
   if (!asks_auth_service_) return running_->run(rights, context_.settings);
   context_.services.link_loops.workers().post(
@@ -44,6 +45,7 @@ bool RightsWatch::review() {
       allows() && (!running_->refusal.empty() || running_->granted != last_->granted);
   last_ = std::exchange(running_, nullptr);
   check_at_ = LinkClock::now() + std::chrono::seconds(asks_auth_service_ ? 10 : 1);
+  if (!asks_auth_service_ && !may_expire_) check_at_ = LinkTime::max();
   return must_close;
 }
 

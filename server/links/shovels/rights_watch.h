@@ -39,6 +39,7 @@ class RightsWatch {
   const LinkContext& context_;
   std::atomic<bool> changed_{false};
   bool asks_auth_service_ = false;
+  bool may_expire_ = false;
   LinkTime check_at_;
   std::shared_ptr<Check> running_, last_;
 };

@@ -30,6 +30,7 @@ LinkTime Transfer::step() {
   const LinkTime now = LinkClock::now();
   if (now >= save_at_) {
     source_.save();
+    outbox_.release_spares();
     save_at_ = now + std::chrono::seconds(1);
   }
   const bool is_idle = outbox_.size() == 0;
@@ -182,13 +183,30 @@ void Transfer::reconnect() {
 }
 
 void Transfer::take_deliveries(AmqpClient& client) {
-  while (wants_more()) {
+  for (AmqpClient::Delivery delivery; wants_more();) {
+    if (client.next_delivery(&delivery)) {
+      ShovelMessage& message = outbox_.draft();
+      message.properties = delivery.properties;
+      message.body = delivery.body;
+      take_draft(client, delivery.method);
+      continue;
+    }
     auto event = client.next();
     if (!event) return;
-    // The source gets these back with the connection.
-    if (phase_ != Phase::kMoving) continue;
-    if (auto message = source_.take(client, std::move(*event))) outbox_.add(std::move(*message));
+    const auto method = event->as<protocol::BasicDeliver>();
+    if (!method) throw std::runtime_error("the broker has cancelled the consumer");
+    outbox_.draft().properties = std::move(event->properties);
+    outbox_.draft().body = std::move(event->body);
+    take_draft(client, *method);
   }
+}
+
+void Transfer::take_draft(AmqpClient& client, const protocol::BasicDeliver& method) {
+  // What arrives while the transfer closes goes back to the source with the connection.
+  if (phase_ == Phase::kMoving && source_.take(client, method, outbox_.draft()))
+    return outbox_.add_draft();
+  // The next message must not inherit a large buffer, which the outbox would not count.
+  outbox_.release_spares();
 }
 
 bool Transfer::wants_more() const {

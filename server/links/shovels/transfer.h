@@ -60,6 +60,7 @@ class Transfer {
   void forget_source();
   void steer_source(AmqpClient& client);
   void take_deliveries(AmqpClient& client);
+  void take_draft(AmqpClient& client, const protocol::BasicDeliver& method);
   bool wants_more() const;
   std::string stamp() const;
 

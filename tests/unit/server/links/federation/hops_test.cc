@@ -37,7 +37,7 @@ RC_GTEST_PROP(FederationHops, AQueueHasOneEntryThatCountsItsVisits, ()) {
   ShovelMessage message{"first", "k", protocol::encode_properties({}), ""};
   std::map<std::string, std::int64_t> expected, recorded;
   for (int hops = *rc::gen::inRange(1, 20); hops > 0; --hops) {
-    const QueueHop hop{any_federated_site(), "q"};
+    QueueHop hop{any_federated_site(), "q"};
     hop.record(message, false);
     message.exchange.clear();
     ++expected[hop.uri];

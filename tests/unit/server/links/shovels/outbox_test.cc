@@ -17,6 +17,11 @@
 namespace leveret::server {
 namespace {
 
+void hold_in(ShovelOutbox& outbox, const ShovelMessage& message) {
+  outbox.draft() = message;
+  outbox.add_draft();
+}
+
 // Plays the destination broker. Only the handshake uses the socket pair. Published messages are
 // taken from the client's output buffer.
 class FakeDestination {
@@ -94,7 +99,7 @@ RC_GTEST_PROP(ShovelOutboxProperty, AMessageLeavesOnlyByAnAckWithoutAReturn, ())
     if (step == kAdd) {
       const std::string body = std::to_string(next_body++);
       held.insert(body);
-      outbox.add({"in", "key", std::string(2, '\0'), body});
+      hold_in(outbox, {"in", "key", std::string(2, '\0'), body});
     } else if (step == kReconnect) {
       outbox.forget_destination();
       in_flight.clear();
@@ -138,7 +143,7 @@ TEST(ShovelOutbox, TakesOneMessageOfAnySizeAndThenHasNoRoom) {
   const config::ShovelSettings settings = shovel_to_exchange();
   ShovelOutbox outbox(settings, nullptr);
   EXPECT_TRUE(outbox.has_room());
-  outbox.add({"", "", "", std::string(std::size_t{8} << 20, 'x')});
+  hold_in(outbox, {"", "", "", std::string(std::size_t{8} << 20, 'x')});
   EXPECT_FALSE(outbox.has_room());
   outbox.clear();
   EXPECT_TRUE(outbox.has_room());
