@@ -162,13 +162,15 @@ def test_the_check_refuses_before_anything_is_changed(brokers):
     old.queue("other", durable=True)
     brokers.new("PUT", "queues/%2F/other", {"durable": False})
     brokers.old("PUT", "parameters/shovel/%2F/s", definition(src_queue="other", dest_queue="jobs"))
+    brokers.old("PUT", "parameters/federation-upstream/%2F/u", {"value": {"uri": "amqp://"}})
     output = brokers.run(code=65)
-    for text in ["4 problems", "is auto-delete", "delivery limit of 0", "durable is false", "shovel 's'"]:
+    for text in ["5 problems", "is auto-delete", "delivery limit of 0", "durable is false", "shovel 's'", "upstream 'u'"]:
         assert text in output
     assert [it["name"] for it in brokers.new("GET", "queues")] == ["other"] and old.ready("jobs") == 3
     assert [it["name"] for it in brokers.new("GET", "users")] == ["guest"]
 
     brokers.old("DELETE", "parameters/shovel/%2F/s")
+    brokers.old("DELETE", "parameters/federation-upstream/%2F/u")
     old.connection.close()
     output = brokers.run("--force", code=70)
     assert "Left behind: The queue 'gone" in output and "not safe" in output
