@@ -72,6 +72,37 @@ def test_a_removed_link_cleans_up(site, mode, left):
     assert (len(up.link_queues()), len(up.link_bindings()), down.links()) == (left, left, [])
 
 
+def test_a_typo_in_the_policy_keeps_the_backlog(site):
+    up, down = site(), site("k", arguments=FULL_AT_THREE)
+    down.follow(up).await_links()
+    up.publish(range(6))
+    down.api("PUT", "policies/@/p", {"pattern": "^x$", "definition": {"federation-upstream": "typo"}})
+    eventually(lambda: f"{down.vhost}:x' stays on the upstream and has messages" in down.daemon.output())
+    assert up.link_bindings() == []
+    down.follow(up)
+    assert sorted(down.take(6)) == list(range(6))
+
+
+def test_renaming_the_upstream_leaves_no_gap(site):
+    up, down = site(), site("k")
+    down.follow(up).await_links()
+    down.api("PUT", "policies/@/p", {"pattern": "^x$", "definition": {"federation-upstream": up.vhost}})
+    down.api("PUT", "parameters/federation-upstream/@/renamed", {"value": {"uri": up.uri()}})
+    down.api("PUT", "policies/@/p", {"pattern": "^x$", "definition": {"federation-upstream": "renamed"}})
+    up.publish(range(200))
+    received = set()
+    while len(received) < 200:
+        received.update(down.take(1))
+    assert [link["upstream"] for link in down.links()] == ["renamed"]
+
+
+def test_a_server_named_queue_gets_no_link(site):
+    up, down = site(), site()
+    down.channel.call("queue.declare", queue="")
+    down.follow(up, "(q|amq.gen.*)").await_links()
+    assert [link["name"] for link in down.links()] == ["q"]
+
+
 @pytest.mark.parametrize(("count", "edges", "hops"), [
     (2, [(0, 1), (1, 0)], 5), (3, [(0, 1), (1, 2), (2, 0)], 5), (3, list(itertools.permutations(range(3), 2)), 1),
 ], ids=["pair", "ring", "mesh"])
@@ -178,6 +209,15 @@ def test_a_set_cannot_borrow_the_rights_of_an_upstream(site, host):
     down.api("PUT", "parameters/federation-upstream-set/@/s", {"value": members}, maker)
     down.api("PUT", "policies/@/p", {"pattern": "^x$", "definition": {"federation-upstream-set": "s"}})
     down.await_links("error", "may not access")
+
+
+def test_trusting_user_ids_needs_the_tag(site, host):
+    down = site()
+    maker = Api(host).add_user("truster", "policymaker")
+    down.api("PUT", "permissions/@/truster", EVERYTHING)
+    value = {"uri": down.uri(), "trust-user-id": True}
+    status, answer = maker.send("PUT", f"parameters/federation-upstream/{down.vhost}/u", {"value": value})
+    assert status == 400 and "impersonator" in answer["reason"]
 
 
 def test_a_link_to_itself_is_an_error(site):

@@ -92,6 +92,14 @@ void apply_bindings(Control& control, const config::Definitions& definitions) {
     BindingChange change;
     change.vhost = binding.vhost;
     change.binding = to_binding(binding);
+    if (binding.source == config::kEventExchange && binding.vhost != control.event_vhost) {
+      log_of(LogArea::kDefinitions)
+          .warn(
+              "the binding from '{}' to '{}' in vhost '{}' is left out; set event_exchange to turn "
+              "that exchange on",
+              binding.source, binding.destination, binding.vhost);
+      continue;
+    }
     if (Vhost* vhost = control.vhosts.find(binding.vhost)) {
       const auto earlier = vhost->earlier_file_bindings.extract(change.binding);
       if (earlier) change.binding.ordinal = earlier.value().ordinal;

@@ -124,10 +124,13 @@ void load_bindings(Control& control, const config::StoredDefinitions& stored, bo
       control.turn.record_always(config::removal(config::put_binding(definition, origin)));
       continue;
     }
+    const char* missing =
+        binding.source == config::kEventExchange && vhost.name != control.event_vhost
+            ? "event_exchange is off"
+            : "one of the two is missing";
     log_of(LogArea::kDefinitions)
         .error("stored binding from '{}' to '{}' in vhost '{}' not restored: {}", binding.source,
-               binding.destination, vhost.name,
-               complete ? "its arguments are not valid" : "one of the two is missing");
+               binding.destination, vhost.name, complete ? "its arguments are not valid" : missing);
     // A row that stayed would come to life when something of that name is declared.
     if (drop_dangling && !complete) {
       control.turn.record_always(config::removal(config::put_binding(definition, origin)));

@@ -27,6 +27,13 @@ void if_exchange_is_missing(AmqpClient& client, const std::string& name,
   });
 }
 
+protocol::QueueDeclare link_queue_probe(const std::string& name) {
+  protocol::QueueDeclare declare;
+  declare.queue = name;
+  declare.passive = true;
+  return declare;
+}
+
 }  // namespace
 
 void ExchangeLinkSource::prepare(AmqpClient& client, const Url& uri) {
@@ -41,6 +48,7 @@ void ExchangeLinkSource::prepare(AmqpClient& client, const Url& uri) {
   stage_ = Stage::kQueue;
   queue_ = plan_.link_queue(vhost);
   a_exists_ = b_exists_ = true;
+  is_leaving_ = false;
   sync_ = {};
   message_hop_ = {uri,
                   client.peer_cluster_name(),
@@ -59,6 +67,8 @@ LinkTime ExchangeLinkSource::advance(AmqpClient& client, bool may_consume) {
   if (stage_ > Stage::kBind && may_consume && !has_consumer())
     consume(client, queue_, plan_.consumer_tag(), "");
   if (stage_ != Stage::kFollow || sync_.is_busy()) return LinkTime::max();
+  if (inputs_.must_clean_up && !is_leaving_) unbind_link_queue(client);
+  if (is_leaving_) return LinkTime::max();
   const bool was_refused = !sync_.refusal().empty();
   if (inputs_.bindings_changed || (was_refused && LinkClock::now() >= retry_bindings_at_))
     sync_bindings(client);
@@ -159,13 +169,31 @@ bool ExchangeLinkSource::learn_from(const std::string& failure) {
   return failure.find(kLinkExchangeType) != std::string::npos && !std::exchange(uses_fanout_, true);
 }
 
+void ExchangeLinkSource::unbind_link_queue(AmqpClient& client) {
+  is_leaving_ = true;
+  const auto unbind = [this, &client,
+                       own = has_consumer() ? 1U : 0U](const AmqpClient::Event& answer) {
+    // Another link reaches the same queue, through a different URI.
+    if (answer.expect<protocol::QueueDeclareOk>().consumer_count > own) {
+      inputs_.must_clean_up = false;
+      return;
+    }
+    client.request(protocol::ExchangeDelete{0, link_exchange(a_exists_), false, false},
+                   [this](const AmqpClient::Event&) { inputs_.is_unbound = true; });
+  };
+  client.request(link_queue_probe(queue_), unbind);
+}
+
+// A typo in a policy is enough to remove a link, so a backlog is never deleted. RabbitMQ's quorum
+// queues support neither if-empty nor if-unused.
 void ExchangeLinkSource::finish(AmqpClient& client) {
-  if (!inputs_.must_clean_up) return;
-  // Another link may use the queue by now. RabbitMQ's quorum queues do not support that check. The
-  // link exchanges are auto-delete.
-  const bool if_unused = client.peer_is_leveret() || plan_.settings().queue_type == "classic";
-  client.request(protocol::QueueDelete{0, queue_, if_unused, false, false},
-                 [this](const AmqpClient::Event&) { inputs_.must_clean_up = false; });
+  if (!inputs_.must_clean_up || !inputs_.is_unbound || !is_leaving_) return;
+  client.request(link_queue_probe(queue_), [this, &client](const AmqpClient::Event& answer) {
+    const auto found = answer.expect<protocol::QueueDeclareOk>();
+    if (found.message_count > 0 || found.consumer_count > 0) return;
+    client.request(protocol::QueueDelete{0, queue_, false, false, false},
+                   [this](const AmqpClient::Event&) { inputs_.must_clean_up = false; });
+  });
 }
 
 }  // namespace leveret::server

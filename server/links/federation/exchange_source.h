@@ -51,6 +51,7 @@ class ExchangeLinkSource final : public LinkSource {
   void declare_upstream_exchange(AmqpClient& client) const;
   void declare_link_queue(AmqpClient& client) const;
   void declare_link_exchange(AmqpClient& client);
+  void unbind_link_queue(AmqpClient& client);
   void sync_bindings(AmqpClient& client);
   std::string link_exchange(bool is_b) const { return queue_ + (is_b ? " B" : " A"); }
 
@@ -63,6 +64,7 @@ class ExchangeLinkSource final : public LinkSource {
   std::string queue_;
   bool a_exists_ = false;  // if so, the link binds B
   bool b_exists_ = false;
+  bool is_leaving_ = false;
   ExchangeHop message_hop_;
   BindingHop binding_hop_;
   BindingSync sync_;

@@ -85,16 +85,16 @@ LinkTime FederationLink::step() {
   std::erase_if(predecessors_, std::mem_fn(&FederationLink::has_ended));
   if (!predecessors_.empty()) return LinkClock::now() + std::chrono::milliseconds(20);
   if (restart_.exchange(false)) transfer_.reconnect();
-  if (stop_) transfer_.stop(std::chrono::seconds(2));
+  if (stop_ && !awaits_unbinding()) transfer_.stop(std::chrono::seconds(2));
   const LinkTime next = transfer_.step();
   if (transfer_.has_stopped()) {
     if (inputs_->must_clean_up) {
       log_of(LogArea::kFederation)
           .warn(
-              "{}: the link is removed, but could not delete its queue '{}' on the upstream; "
-              "delete it there if it exists",
-              plan_.description(),
-              plan_.link_queue(config::vhost_of(transfer_.source_end().uri())));
+              "{}: the link is removed, but its queue '{}' stays on the upstream and {}; restore "
+              "the link to get them, or delete the queue there",
+              plan_.description(), plan_.link_queue(config::vhost_of(transfer_.source_end().uri())),
+              inputs_->is_unbound ? "has messages" : "may go on collecting messages");
     }
     end();
   }
@@ -103,7 +103,13 @@ LinkTime FederationLink::step() {
   if (std::string_view(condition.state) != condition_.state ||
       condition.reason != condition_.reason)
     show(std::move(condition));
-  return std::min(next, measure_rate());
+  return std::min({next, measure_rate(), unbind_until_});
+}
+
+bool FederationLink::awaits_unbinding() {
+  unbind_until_ = std::min(unbind_until_, LinkClock::now() + std::chrono::seconds(10));
+  return inputs_->must_clean_up && !inputs_->is_unbound &&
+         transfer_.source_end().client() != nullptr && LinkClock::now() < unbind_until_;
 }
 
 void FederationLink::show(Transfer::Condition condition) {

@@ -24,7 +24,8 @@ class FederationLink final : public LinkTask {
   void set_bindings(const std::shared_ptr<const LinkBindings>& bindings);
   void note_rights_changed() { rights_.note_change(); }
   void restart();
-  // `is_removed`: no link takes its place, so its queue on the upstream is deleted.
+  // `is_removed`: no link takes its place, so its queue on the upstream is unbound, and
+  // deleted if it is empty.
   void stop(bool is_removed);
 
   const LinkPlan& plan() const { return plan_; }
@@ -40,6 +41,8 @@ class FederationLink final : public LinkTask {
   };
 
   LinkTime step() override;
+  // Whether a link that is to stop must first unbind its queue on the upstream.
+  bool awaits_unbinding();
   void show(Transfer::Condition condition);
   // Returns when the next call is due.
   LinkTime measure_rate();
@@ -61,6 +64,7 @@ class FederationLink final : public LinkTask {
   Transfer transfer_{context_, *source_, rights_, progress_};
   Transfer::Condition condition_;
   ConditionLog log_{LogArea::kFederation};
+  LinkTime unbind_until_ = LinkTime::max();
   LinkTime measured_at_ = LinkClock::now();
   std::uint64_t measured_count_ = 0;
 };

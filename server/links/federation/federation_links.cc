@@ -20,15 +20,26 @@ std::size_t federation_links_max() {
                                                  : kLinksMax;
 }
 
+std::string link_queue_place(const LinkPlan& plan) {
+  const Url& uri = plan.settings().uris.front();
+  return "'" + plan.link_queue(config::vhost_of(uri)) + "' on " + uri.shown();
+}
+
+// An upstream with another name may have the same URI.
+bool is_link_queue_reused(const LinkPlan& removed, const VhostPlan& plan) {
+  const std::string first = removed.key().substr(0, removed.key().find('\0') + 1);
+  for (auto at = plan.links.lower_bound(first);
+       at != plan.links.end() && at->first.starts_with(first); ++at) {
+    if (link_queue_place(at->second) == link_queue_place(removed)) return true;
+  }
+  return false;
+}
+
 void warn_if_link_queue_moves(const LinkPlan& before, const LinkPlan& after) {
-  const auto place = [](const LinkPlan& plan) {
-    const Url& uri = plan.settings().uris.front();
-    return "'" + plan.link_queue(config::vhost_of(uri)) + "' on " + uri.shown();
-  };
-  if (before.is_queue() || place(before) == place(after)) return;
+  if (before.is_queue() || link_queue_place(before) == link_queue_place(after)) return;
   log_of(LogArea::kFederation)
       .warn("{}: the link now uses the queue {}; if {} is another queue, delete it there",
-            after.description(), place(after), place(before));
+            after.description(), link_queue_place(after), link_queue_place(before));
 }
 
 }  // namespace
@@ -121,7 +132,7 @@ void FederationLinks::apply(const std::string& vhost, const VhostPlan& plan) {
       continue;
     }
     if (!is_removed) warn_if_link_queue_moves(present, wanted->second);
-    retire(at->second, is_removed);
+    retire(at->second, is_removed && !is_link_queue_reused(present, plan));
     at = links.erase(at);
   }
   try {

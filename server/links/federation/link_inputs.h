@@ -17,6 +17,8 @@ struct LinkInputs {
   std::atomic<bool> has_demand{false};
   // The link is being removed, and has yet to delete what it has declared on the upstream.
   std::atomic<bool> must_clean_up{false};
+  // The first step of that is done: no further message enters its queue on the upstream.
+  std::atomic<bool> is_unbound{false};
 };
 
 }  // namespace leveret::server

@@ -55,7 +55,8 @@ VhostPlan plan_vhost(Vhost& vhost, const config::Catalog& catalog, const std::st
   }
   for (const auto& [name, record] : vhost.queues) {
     const config::PolicyDefinition* policy = config::federating_policy(record.policy.policies);
-    if (policy != nullptr && may_be_federated(record))
+    // No upstream can have the name that this broker has generated for a queue.
+    if (policy != nullptr && !name.starts_with("amq.") && may_be_federated(record))
       add_links(*policy, {.name = name, .arguments = record.arguments, .queue_id = record.id});
   }
   return plan;

@@ -48,7 +48,7 @@ class LinkSource {
   virtual void save() {}
   // While this is true, flush() is not called, so the prefetch limit stops the deliveries.
   virtual bool withholds_acks() const { return false; }
-  // The last requests before an orderly close.
+  // The last requests before a close at which every delivery has been acknowledged.
   virtual void finish(AmqpClient& /*client*/) {}
 
   // False: no delivery can arrive.

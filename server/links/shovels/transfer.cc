@@ -42,8 +42,8 @@ LinkTime Transfer::step() {
 }
 
 bool Transfer::move_messages() {
-  const bool is_drained = outbox_.size() == 0 && !source_.has_consumer();
-  if ((is_stopping() && (is_drained || LinkClock::now() >= stop_at_)) || rights_.review()) {
+  is_drained_ = is_stopping() && outbox_.size() == 0 && !source_.has_consumer();
+  if ((is_stopping() && (is_drained_ || LinkClock::now() >= stop_at_)) || rights_.review()) {
     enter(Phase::kLastConfirms);
     return true;
   }
@@ -91,7 +91,7 @@ bool Transfer::continue_close() {
     outbox_.forget_destination();
     if (source != nullptr) {
       source_.flush(*source);
-      source_.finish(*source);
+      if (is_drained_) source_.finish(*source);
     }
     enter(Phase::kLastRequests);
   } else if (phase_ == Phase::kLastRequests) {

@@ -73,6 +73,7 @@ class Transfer {
   LinkEnd source_link_;
   LinkEnd destination_link_;
   Phase phase_ = Phase::kMoving;
+  bool is_drained_ = false;  // when kMoving ended, nothing was held and nothing could arrive
   LinkTime stop_at_ = LinkTime::max();
   LinkTime phase_ends_at_, save_at_, source_due_at_;
 };

@@ -49,6 +49,13 @@ void check_local_vhosts(const Call& call, const std::vector<Url>& uris) {
   }
 }
 
+void check_upstream(const Call& call, const config::UpstreamSettings& upstream) {
+  check_local_vhosts(call, upstream.uris);
+  if (upstream.trust_user_id && !call.has(Role::kAdministrator) &&
+      !call.user.has_tag("impersonator"))
+    throw std::invalid_argument("trust-user-id needs the tag impersonator or administrator");
+}
+
 // Tells the user at once about what would keep the shovel from starting. The running shovel
 // repeats the check of the permissions.
 void check_shovel(const Call& call, const ParameterDefinition& parameter) {
@@ -78,8 +85,7 @@ HttpResponse put_parameter(Call& call) {
   if (key[1] == ParameterDefinition::kShovel)
     check_shovel(call, parameter_from_body(call, *call.catalog, key));
   if (key[1] == ParameterDefinition::kUpstream)
-    check_local_vhosts(call,
-                       config::read_upstream(parameter_from_body(call, *call.catalog, key)).uris);
+    check_upstream(call, config::read_upstream(parameter_from_body(call, *call.catalog, key)));
   return put_in_catalog(call, [&](Catalog& catalog) {
     if (key[1] == "operator_policy")
       return catalog.operator_policies.put(
