@@ -164,7 +164,8 @@ def test_the_check_refuses_before_anything_is_changed(brokers):
     brokers.old("PUT", "parameters/shovel/%2F/s", definition(src_queue="other", dest_queue="jobs"))
     brokers.old("PUT", "parameters/federation-upstream/%2F/u", {"value": {"uri": "amqp://"}})
     output = brokers.run(code=65)
-    for text in ["5 problems", "is auto-delete", "delivery limit of 0", "durable is false", "shovel 's'", "upstream 'u'"]:
+    for text in ["5 problems", "is auto-delete", "delivery limit of 0", "durable is false", "shovel 's'",
+                 "upstream 'u'"]:
         assert text in output
     assert [it["name"] for it in brokers.new("GET", "queues")] == ["other"] and old.ready("jobs") == 3
     assert [it["name"] for it in brokers.new("GET", "users")] == ["guest"]
