@@ -1,4 +1,5 @@
 """What the tests of federation links share."""
+import contextlib
 import itertools
 
 import amqp_wire
@@ -52,6 +53,9 @@ class Site:
 
     def await_keys(self, *keys):
         eventually(lambda: sorted(it["routing_key"] for it in self.link_bindings()) == sorted(keys))
+        # The API lists a binding before it is stored and routes. This answer waits for all earlier changes.
+        with contextlib.closing(self.connect().connection) as connection:
+            connection.channel().exchange(f"barrier{next(_numbers)}", "fanout", durable=True)
 
     def link_queues(self):
         return [it for it in self.api("GET", "queues/@") if it["name"].startswith("federation: ")]
