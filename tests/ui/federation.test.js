@@ -7,26 +7,31 @@ pageTest('an upstream and a policy make a link, whose failure and traffic are sh
     await it.press('Save');
     await it.page.locator('dialog').waitFor({ state: 'detached' });
   };
+  // The list behind a form has controls with the same labels.
+  const openForm = async (button) => {
+    await it.press(button);
+    await it.page.locator('dialog[open]').waitFor();
+  };
   await openShop(it);
   await it.api('PUT', 'vhosts/far', {});
   await it.api('PUT', 'exchanges/far/orders', { type: 'topic', durable: true });
   const { port } = (await it.api('GET', 'overview')).listeners.find((one) => one.protocol === 'amqp');
   const uri = `amqp://link:s3cret@127.0.0.1:${port}/far`;
   await it.visit('federation', { tab: 'upstreams' });
-  await it.press('Add an upstream');
+  await openForm('Add an upstream');
   await it.type({ Name: 'east', URI: 'nonsense' });
   await it.press('Save');
   await it.sees('uri should be an AMQP URI');
   await it.type({ URI: uri });
   await save();
-  await it.press('Edit');
+  await openForm('Edit');
   await it.type({ 'Max hops': '2' });
   assert.doesNotMatch(await it.page.content(), /s3cret/);
   await save();
   assert.deepEqual((await it.api('GET', 'parameters/federation-upstream/%2F/east')).value, { uri, 'max-hops': 2 });
 
   await it.visit('policies');
-  await it.press('Add a policy');
+  await openForm('Add a policy');
   await it.choose('Apply to', 'exchanges');
   await it.page.locator('dialog summary', { hasText: 'Federation' }).evaluate((one) => (one.parentNode.open = true));
   await it.type({ Name: 'sites', Pattern: '^orders$', 'Upstream set': 'all' });
