@@ -1,6 +1,7 @@
 """What STOMP shares with AMQP: logins, permissions, limits, alarms, statistics and the store."""
 import select
 
+import pytest
 from auth_mocks import Key, serve
 from conf_broker import Certificate, trusting
 from management import EVERYTHING, Api, eventually
@@ -141,6 +142,7 @@ def test_a_frame_that_has_begun_is_completed_during_an_alarm(start_daemon, dial)
     publisher.expect("RECEIPT")
 
 
+@pytest.mark.memory
 def test_the_transactions_of_a_connection_have_a_memory_limit(start_daemon, dial):
     client = dial(start_daemon(configuration(limits={"memory_watermark": "128MiB"}))).connect()
     client.call("BEGIN", transaction="t")

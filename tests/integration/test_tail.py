@@ -67,11 +67,12 @@ def test_a_tail_shows_each_way_into_an_exchange_and_changes_no_route(api, publis
 
 def test_a_full_tail_skips_messages_and_then_goes_on(api, publisher):
     tail = Tail(api)
-    for _ in range(300):
-        publisher.publish("x", "k", bytes(4096))
-    publisher.await_ready("a", 300)
+    # Large bodies would make the answer slow under a sanitizer, and the tail expire.
+    for _ in range(800):
+        publisher.publish("x", "k", b"m")
+    publisher.await_ready("a", 800)
     eventually(lambda: tail.poll().skipped)
-    assert 50 < len(tail.take(1)) < 150
+    assert 300 < len(tail.take(1)) < 600
     eventually(lambda: publisher.publish("x", "k") or tail.poll().messages)
 
 
