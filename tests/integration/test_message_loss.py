@@ -160,3 +160,16 @@ def test_totals_tell_streams_from_backlog_and_copies_from_publishes(api, shop):
     for totals in (api("GET", "overview"), api("GET", "vhosts/%2F"), user("GET", "overview")):
         assert [totals["flow"][name] for name in ("backlog", "in_streams", "enqueued")] == [8, 4, 12]
         assert totals["message_stats"]["publish"] == 4
+
+
+def test_a_loss_in_the_first_moment_after_the_start_is_reported(api, shop):
+    shop.queue("q", durable=True)
+    shop.call("confirm.select")
+    for _ in range(9):
+        shop.publish("", "q", delivery_mode=2)
+    shop.wait("basic.ack", condition=lambda ack: ack.delivery_tag == 9)
+    shop.connection.close()
+    api.daemon.stop()
+    api.daemon.write_config(QUICK_HASHES + "policies: [{name: short, pattern: q, definition: {max-length: 2}}]\n")
+    api.daemon.start()
+    eventually(lambda: losses(api) == {("q", "full"): 7})

@@ -48,6 +48,22 @@ std::span<const Series::Tier> History::tiers_of(Kind kind, std::size_t busy_queu
   return std::span(kFine).first(1);
 }
 
+// The first sample stands for the broker's start, but clients are already served while it is taken.
+// What they have done must not become the base of rates and findings.
+Counts History::counts_at_start(Kind kind, const Counts& first_sample) {
+  Counts start;
+  const auto keep = [&](auto... gauges) { ((start[gauges] = first_sample[gauges]), ...); };
+  if (kind == Kind::kNode) {
+    keep(NodeCount::kMemory, NodeCount::kDiskFree, NodeCount::kDescriptors);
+  } else if (kind == Kind::kTotalFlow || kind == Kind::kVhostFlow) {
+    keep(FlowCount::kBacklog, FlowCount::kInStreams);
+  } else if (kind == Kind::kTotal || kind == Kind::kVhost || kind == Kind::kQueue) {
+    const auto depth = static_cast<std::uint64_t>(kDepth.of(first_sample));
+    start[Count::kReady] = depth - std::min(depth, first_sample[Count::kPublish]);
+  }
+  return start;
+}
+
 Trend History::trend(const Key& key, const Counts& now, MonotonicMs created_at) const {
   Trend result{now,
                {},
@@ -96,7 +112,9 @@ void History::sample(std::int64_t tick) {
   busy_queues_ = static_cast<std::size_t>(std::distance(
       before->lower_bound({Kind::kQueue, 0, 0}), before->lower_bound({Kind::kQueueFlow, 0, 0})));
   AllSeries all;
-  const auto add = [&](const Key& key, const Counts& counts) {
+  const bool is_first = tick == wall_of(started_at_) / kTickMs;
+  const auto add = [&](const Key& key, const Counts& sampled) {
+    const Counts counts = is_first ? counts_at_start(std::get<Kind>(key), sampled) : sampled;
     const auto known = before->find(key);
     if (known == before->end() && counts == Counts()) return;
     std::shared_ptr<const Series>& series = all[key];

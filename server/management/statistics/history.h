@@ -89,6 +89,7 @@ class History {
   static Key key_of(const std::string& vhost);
   static Key flow_key(Key key);
   static std::span<const Series::Tier> tiers_of(Kind kind, std::size_t busy_queues);
+  static Counts counts_at_start(Kind kind, const Counts& first_sample);
   Trend trend(const Key& key, const Counts& now, MonotonicMs created_at) const;
   Trend sum_of_vhosts(Kind kind, const std::map<std::string, Counts>& vhosts) const;
   void sample_at(MonotonicMs time);
