@@ -5,7 +5,7 @@ from itertools import pairwise
 
 import amqp_wire
 import pytest
-from amqp_codec import FRAME_HEARTBEAT
+from amqp_codec import FRAME_BODY, FRAME_HEARTBEAT, frame
 
 pytestmark = pytest.mark.slow
 
@@ -93,3 +93,17 @@ def test_a_broker_that_was_held_up_does_not_blame_its_clients(start_daemon):
     assert not [connection for connection in connections if connection.ended]
     for connection in connections:
         connection.close()
+
+
+def test_a_large_frame_that_arrives_slowly_keeps_its_connection_alive(connect):
+    connection = connect(heartbeat=2)
+    channel = connection.channel()
+    queue = channel.queue(exclusive=True)
+    body = bytes(range(250)) * 400
+    channel.send("basic.publish", exchange="", routing_key=queue)
+    channel.header(len(body))
+    data = frame(FRAME_BODY, channel.number, body)
+    for at in range(0, len(data), 1500):
+        connection.send(data[at:at + 1500])
+        time.sleep(0.1)
+    assert channel.get_soon(queue).body == body

@@ -207,6 +207,7 @@ void SocketConnection::process(std::string_view input) {
   if (pause_ != Pause::kNone || output_.size() != earlier_output) pace_.note_answer();
   // A commit pauses the input, and its client always waits.
   if (patient && pause_ == Pause::kNone) journal.note_patient(earlier_confirms);
+  input_.expect(*transport_, input.empty() || !is_open() ? 0 : missing_bytes(input));
   input_.keep(input);
   touch_output();
 }
@@ -359,6 +360,8 @@ void SocketConnection::write_output() {
 
 void SocketConnection::on_tick() {
   loop_->assert_home();
+  // A slow sender of a large request must not look silent.
+  input_.expect(*transport_, 0);
   const bool is_overdue = loop_->now() >= deadline_;
   if (lingers()) {
     if (is_overdue) end("closed, the client did not answer");

@@ -112,6 +112,8 @@ class SocketConnection : public Connection {
   // Handles the complete requests at the start of `input` for as long as accepts_requests(), and
   // returns the rest.
   virtual std::string_view handle_input(std::string_view input) = 0;
+  // How many bytes the request at the start of `rest` still lacks. 0: none, or it is not known.
+  virtual std::size_t missing_bytes(std::string_view /*rest*/) const { return 0; }
   // One of the outcomes of a numbered publish has come.
   virtual void on_publish_outcome(const PublishedMail& mail) = 0;
   // Adds what was collected during the loop iteration to output(), such as confirms.

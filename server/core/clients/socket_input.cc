@@ -10,6 +10,7 @@ namespace {
 // A partial frame up to this size is moved in front of the next read; a larger one grows where it
 // is.
 constexpr std::size_t kMoveMax = std::size_t{64} * 1024;
+constexpr std::size_t kNextFrameStart = 1024;
 // Input buffer that an idle connection may keep allocated.
 constexpr std::size_t kIdleInput = std::size_t{16} * 1024;
 
@@ -39,9 +40,14 @@ SocketInput::Read SocketInput::read(Transport& transport, char* shared, std::siz
   }
   const std::size_t kept = kept_.size();
   const bool in_place = kept > kMoveMax;
+  std::size_t size = read_size_;
+  // The read ends just behind a very large frame, so that little of the next one has to be moved.
+  const auto missing = static_cast<std::size_t>(wake_at_);
+  if (missing > 1 && kept + missing > kReadMost / 3)
+    size = std::min(size, missing + kNextFrameStart);
   const Transport::Result result =
-      in_place ? transport.read(kept_.prepare(read_size_), read_size_)
-               : transport.read(shared + kept, std::min(read_size_, kReadMost - kept));
+      in_place ? transport.read(kept_.prepare(size), size)
+               : transport.read(shared + kept, std::min(size, kReadMost - kept));
   if (result.status != Transport::Status::kMore && !hung_up()) socket_ = Socket::kDrained;
   if (result.bytes == 0) return {result, {}};
   if (in_place) {

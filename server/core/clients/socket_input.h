@@ -1,8 +1,10 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
+#include <utility>
 
 #include "protocol/base/buffer.h"
 #include "server/core/queues/publishing.h"
@@ -48,6 +50,13 @@ class SocketInput {
   std::string_view kept() const { return kept_.view(); }
   // `left`: the end of Read::input, or of kept(), that was not handled.
   void keep(std::string_view left);
+  // The kept input is of no use before `missing` more bytes have come. If that is much, the socket
+  // stays quiet until then, which saves the wake-ups and the copies for its parts.
+  void expect(Transport& transport, std::size_t missing) {
+    constexpr std::size_t kWorthWaiting = std::size_t{16} * 1024;
+    const int bytes = missing < kWorthWaiting ? 1 : static_cast<int>(std::min(missing, kReadMost));
+    if (std::exchange(wake_at_, bytes) != bytes) transport.wake_at(bytes);
+  }
   // Frees the buffer unless it holds input.
   void release_if_empty() {
     if (kept_.empty()) kept_.release();
@@ -58,6 +67,7 @@ class SocketInput {
 
   Buffer kept_;
   std::size_t read_size_ = kReadMost;
+  int wake_at_ = 1;
   Socket socket_ = Socket::kDrained;
   Lag lag_ = Lag::kNone;  // since the last read
   bool wanted_ = false;

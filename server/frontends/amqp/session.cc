@@ -56,6 +56,14 @@ std::string_view Session::handle_input(std::string_view input) {
   return input;
 }
 
+std::size_t Session::missing_bytes(std::string_view rest) const {
+  if (rest.size() < protocol::kFrameHeaderBytes ||
+      rest[0] != static_cast<char>(protocol::FrameType::kBody))
+    return 0;
+  const std::size_t frame = protocol::load_u32(rest.data() + 3) + protocol::kFrameOverhead;
+  return frame - std::min(frame, rest.size());
+}
+
 bool Session::passes_gate(std::string_view input) {
   if (input.size() < kMethodStartBytes) return true;
   const ChannelId channel{protocol::load_u16(input.data() + 1)};

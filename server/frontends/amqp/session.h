@@ -52,6 +52,7 @@ class Session final : public SocketConnection {
 
  private:
   std::string_view handle_input(std::string_view input) override;
+  std::size_t missing_bytes(std::string_view rest) const override;
   void on_publish_outcome(const PublishedMail& mail) override;
   void write_collected() override { write_confirms(!handshake_.client_drops_early_confirms()); }
   void send_blocked(bool blocked, const std::string& reason) override;

@@ -113,6 +113,10 @@ void TcpTransport::acknowledge() {
   ::setsockopt(descriptor_, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof on);
 }
 
+void TcpTransport::wake_at(int bytes) {
+  ::setsockopt(descriptor_, SOL_SOCKET, SO_RCVLOWAT, &bytes, sizeof bytes);
+}
+
 void TcpTransport::close() {
   if (descriptor_ >= 0) ::close(std::exchange(descriptor_, -1));
 }

@@ -19,6 +19,7 @@ class TcpTransport final : public Transport {
   Result read(char* into, std::size_t room) override;
   Result write(OutputQueue& output) override;
   void acknowledge() override;
+  void wake_at(int bytes) override;
   void close() override;
   int descriptor() const override { return descriptor_; }
   const Peer& peer() const override { return peer_; }

@@ -34,6 +34,9 @@ class Transport {
   virtual Result write(OutputQueue& output) = 0;
   // Tells the peer at once that its bytes are here, instead of with the next answer.
   virtual void acknowledge() = 0;
+  // A hint that input is of no use before so many bytes have come. The socket may then report no
+  // input until it has them, or until the stream ends. The value 1 restores the default.
+  virtual void wake_at(int /*bytes*/) {}
   virtual void close() = 0;
 
   // -1 once it is closed.

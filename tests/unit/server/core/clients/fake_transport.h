@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "server/runtime/net/transport.h"
 
@@ -22,6 +23,7 @@ struct FakeTransport final : Transport {
     return {bytes, output.empty() ? Status::kMore : Status::kWait};
   }
   void acknowledge() override {}
+  void wake_at(int bytes) override { wake_ups_at.push_back(bytes); }
   void close() override {}
   int descriptor() const override { return -1; }
   const Peer& peer() const override { return nobody; }
@@ -29,6 +31,7 @@ struct FakeTransport final : Transport {
   std::string input;
   std::size_t record = SIZE_MAX;
   std::size_t takes = 0;  // bytes, with the next write
+  std::vector<int> wake_ups_at;
   Peer nobody;
 };
 

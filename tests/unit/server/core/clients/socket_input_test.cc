@@ -58,6 +58,23 @@ TEST_F(SocketInputTest, ReadsShrinkWhileConsumersLagAndGrowBackByHalves) {
   EXPECT_EQ(read().bytes, 4096U);
 }
 
+TEST_F(SocketInputTest, TheSocketStaysQuietOnlyWhileMuchOfARequestIsMissing) {
+  for (const std::size_t missing : {0, 900, 50'000, 50'000, 900, 0, 9'000'000, 0})
+    input.expect(transport, missing);
+  EXPECT_EQ(transport.wake_ups_at, (std::vector<int>{50'000, 1, SocketInput::kReadMost, 1}));
+}
+
+TEST_F(SocketInputTest, AReadEndsSoonAfterAVeryLargeFrameAndTheRestIsReadWithoutAnEvent) {
+  transport.input.resize(SocketInput::kReadMost);
+  input.expect(transport, 130'000);
+  input.want();
+  ASSERT_TRUE(input.take_event(kNews));
+  const std::size_t bytes = read().bytes;
+  EXPECT_GT(bytes, 130'000U);
+  EXPECT_LT(bytes, 135'000U);
+  EXPECT_TRUE(input.want());
+}
+
 RC_GTEST_FIXTURE_PROP(SocketInputTest, OneEventBringsAllFramesHoweverShortTheReads, ()) {
   const auto frame = *rc::gen::inRange<std::size_t>(1, 100'000);
   transport.record = *rc::gen::inRange<std::size_t>(100, 20'000);
