@@ -241,3 +241,21 @@ def test_a_consumer_that_does_not_read_stops_no_one(connect, channel):
     assert channel.ready(queue) > 0, "more than sockets and buffers hold"
     received = [slow.delivery() for _ in range(count)]
     assert [delivery.body[:8] for delivery in received] == [b"%08d" % i for i in range(count)]
+
+
+@pytest.mark.parametrize("last_acks", [False, True])
+def test_a_fan_out_gives_each_consumer_each_message_once(connect, channel, name, last_acks):
+    exchange = channel.exchange(name(), "fanout")
+    # The second consumer cannot take a body of 5,000 bytes in the publisher's frames.
+    readers = [connect(frame_max=frame_max).channel() for frame_max in (131072, 4096, 131072)]
+    for reader in readers:
+        queue = channel.queue(auto_delete=True)
+        channel.bind(queue, exchange)
+        reader.consume(queue, no_ack=not (last_acks and reader is readers[-1]))
+    channel.call("confirm.select")
+    sent = [number.ljust(size) for number in NUMBERS for size in (0, 5000, 20000, 9)]
+    many(channel, exchange, "", sent)
+    channel.wait("basic.ack", condition=lambda ack: ack.delivery_tag == len(sent))
+    for reader in readers:
+        assert bodies_of(reader.deliveries(len(sent))) == sent
+        assert not reader.drain("basic.deliver")

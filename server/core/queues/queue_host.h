@@ -77,6 +77,8 @@ class QueueHost final : public queue::store::StoredQueue {
   // Passes a publish directly to an idle no-ack consumer on this loop, which saves building a
   // Message. Returns false if that is not possible. The caller then uses publish().
   bool relay(const protocol::WholePublish& publish);
+  // Whether the next message would go to a no-ack consumer at once, and so not be stored.
+  bool may_relay() const { return core_.relay_target() != nullptr; }
   bool would_refuse(const queue::Message& message) const { return core_.would_refuse(message); }
   // Whether a new message could be a duplicate of one whose record another loop has yet to write.
   bool has_unwritten_original() const { return settings().deduplicates && core_.has_unwritten(); }

@@ -28,7 +28,7 @@ class PublishMemo {
     return versions == versions_with_events_ && args == args_ && properties == properties_;
   }
   // More queues than this cost more than what is saved.
-  static constexpr std::size_t kQueuesMax = 16;
+  static constexpr std::size_t kQueuesMax = 128;
 
   // `message`: one that was published with the properties it has.
   void put(const queue::Message& message, bool mandatory, const RouteVersions& versions,

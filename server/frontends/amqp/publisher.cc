@@ -50,12 +50,34 @@ bool Publisher::on_whole_publish(const protocol::WholePublish& publish) {
     if (mode_ == Mode::kConfirm) settle_publish(confirms_.add(1), true);
     return true;
   }
+  const std::vector<QueueId>& queues =
+      memo_.queues().size() > 1 ? relay_fan_out(publish) : memo_.queues();
+  if (queues.empty()) {
+    if (mode_ == Mode::kConfirm) settle_publish(confirms_.add(1), true);
+    return true;
+  }
   queue::Message::Parts parts = memo_.parts();
   parts.body_size = publish.body.size();
   hand_out(
       queue::Message::from_frames({publish.names(), publish.content, publish.header_size}, parts),
-      memo_.queues());
+      queues);
   return true;
+}
+
+const std::vector<QueueId>& Publisher::relay_fan_out(const protocol::WholePublish& publish) {
+  const Loop& loop = session_.loop();
+  const HomeQueues& home = queues_of(loop);
+  // If one of the queues stores the message, no client may get it before the record is written.
+  for (const QueueId& id : memo_.queues()) {
+    const QueueHost* host = id.loop == loop.index() ? home.find(id) : nullptr;
+    if (host == nullptr || !host->may_relay()) return memo_.queues();
+  }
+  not_relayed_.clear();
+  for (const QueueId& id : memo_.queues()) {
+    if (!home.find(id)->relay(publish)) not_relayed_.push_back(id);
+  }
+  session_.note_fan_out(memo_.queues().size() - not_relayed_.size());
+  return not_relayed_;
 }
 
 void Publisher::on_content_header(const protocol::ContentHeader& header, bool complete) {

@@ -87,6 +87,9 @@ class Publisher {
   void route_publish(queue::MessageRef message, bool replied);
   void accept_publish(queue::MessageRef message, const std::vector<QueueId>& queues, bool replied,
                       GatherPtr& gather, const Claims& claims);
+  // Passes a repeated publish directly to the consumers of its queues, if all of these have an idle
+  // no-ack consumer. Returns the queues that still need the message; valid until the next publish.
+  const std::vector<QueueId>& relay_fan_out(const protocol::WholePublish& publish);
   void hand_out(const queue::MessageRef& message, const std::vector<QueueId>& queues,
                 const Claims& claims = {});
   void remember_publish(const queue::Message& message, const std::vector<QueueId>& queues);
@@ -109,8 +112,9 @@ class Publisher {
   Session& session_;
   Channel& channel_;
   IncomingPublish incoming_;
-  queue::MessageRef message_;  // whose content is coming in
-  ErrorResult refusal_;        // to be sent when all of the content has come
+  queue::MessageRef message_;         // whose content is coming in
+  ErrorResult refusal_;               // to be sent when all of the content has come
+  std::vector<QueueId> not_relayed_;  // only reused, so that a publish does not allocate
   PublishMemo memo_;
   // Since the exchange last changed or somebody asked, so that a message costs no look-up.
   Counts counts_;
