@@ -107,8 +107,18 @@ void Links::send(const std::string& to, Lane lane, std::string_view message,
 }
 
 void Links::enqueue(ConnectionId id, Lane lane, std::string_view message, std::string_view tail) {
-  Outbox& output = links_.at(id).output;
-  if (lane == Lane::kBulk) {
+  Link& link = links_.at(id);
+  Outbox& output = link.output;
+  if (lane == Lane::kBulk && tail.size() >= OutputQueue::kBorrowFrom && output.bytes.empty()) {
+    // An entry is encrypted where it is, and only what the socket does not take is copied. After an
+    // error, write() closes the link: our caller may still be reading its input.
+    append_frame_start(message, tail.size(), output.bytes.buffer());
+    output.bytes.borrow(nullptr, tail);
+    link.transport->write(output.bytes);
+    output.bytes.copy_borrowed();
+    output.overflows = false;
+    write_next_.insert(id);
+  } else if (lane == Lane::kBulk) {
     output.add(message, tail, output_max_);
     write_next_.insert(id);
   } else if (output.bytes.size() <= output_max_ + output_max_ / 2) {

@@ -15,11 +15,14 @@ std::optional<Service> TunnelService::known() const {
   return service;
 }
 
-void append_framed(std::string_view message, Buffer& to, std::string_view tail) {
-  const std::size_t size = message.size() + tail.size();
-  queue::store::put_u32(to.prepare(4 + size), static_cast<std::uint32_t>(size));
+void append_frame_start(std::string_view head, std::size_t tail_bytes, Buffer& to) {
+  queue::store::put_u32(to.prepare(4), static_cast<std::uint32_t>(head.size() + tail_bytes));
   to.commit(4);
-  to.append(message);
+  to.append(head);
+}
+
+void append_framed(std::string_view message, Buffer& to, std::string_view tail) {
+  append_frame_start(message, tail.size(), to);
   if (!tail.empty()) to.append(tail);
 }
 

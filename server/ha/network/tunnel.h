@@ -56,5 +56,7 @@ struct TunnelRequest {
 // Appends the message's size in four bytes, and then the message.
 // `tail` is a second part of the same message.
 void append_framed(std::string_view message, Buffer& to, std::string_view tail = {});
+// The same without the tail, which the caller sends next.
+void append_frame_start(std::string_view head, std::size_t tail_bytes, Buffer& to);
 
 }  // namespace leveret::server

@@ -11,6 +11,20 @@ void OutputQueue::borrow(queue::MessageRef message, std::string_view bytes) {
   borrowed_bytes_ += bytes.size();
 }
 
+void OutputQueue::copy_borrowed() {
+  if (borrowed_.empty()) return;
+  Buffer all;
+  all.prepare(size());
+  for (const Borrowed& entry : borrowed_) {
+    all.append(copied_.data(), entry.behind);
+    copied_.consume(entry.behind);
+    all.append(entry.bytes);
+  }
+  all.append(copied_.view());
+  release();
+  copied_ = std::move(all);
+}
+
 std::size_t OutputQueue::gather(std::array<iovec, kGatherMax>* vectors) {
   std::size_t count = 0;
   char* copied = copied_.data();

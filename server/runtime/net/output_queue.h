@@ -27,6 +27,10 @@ class OutputQueue {
   // Puts `bytes`, which belong to `message`, behind what the buffer holds now.
   void borrow(queue::MessageRef message, std::string_view bytes);
 
+  // Copies the borrowed bytes that are left. A caller that borrows with a null message calls this
+  // before its bytes go away.
+  void copy_borrowed();
+
   std::size_t size() const { return copied_.size() + borrowed_bytes_; }
   bool empty() const { return size() == 0; }
 

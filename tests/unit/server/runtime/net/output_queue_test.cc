@@ -120,6 +120,12 @@ RC_GTEST_PROP(OutputQueueProperty, RandomPiecesGiveTheSameBytes, ()) {
       const std::string bytes = text(n);
       output.buffer().append(bytes);
       expected += bytes;
+    } else if (what == 7) {
+      std::string bytes = text(n);
+      output.borrow(nullptr, bytes);
+      output.copy_borrowed();
+      expected += bytes;
+      bytes.assign(n, '?');
     } else if (what < 8) {
       const std::string bytes = text(n);
       borrow(output, bytes);
