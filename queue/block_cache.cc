@@ -63,6 +63,7 @@ void* BlockCache::allocate(std::size_t bytes) {
     Free*& first = kept_blocks->by_size[bytes / kStep];
     if (first != nullptr) {
       kept_blocks->bytes -= bytes;
+      __builtin_prefetch(first->next, 1);
       return std::exchange(first, first->next);
     }
   }

@@ -8,7 +8,7 @@ namespace leveret::queue::store {
 namespace {
 
 // From here on the kernel copies an image out of its message instead of out of the batch.
-constexpr std::size_t kLargeImage = 16 * 1024;
+constexpr std::size_t kLargeImage = 4 * 1024;
 // A batch that was this large once gives its memory back.
 constexpr std::size_t kKeepBytes = 1024 * 1024;
 
