@@ -2,6 +2,7 @@
 import re
 
 from daemon import Daemon
+from federation_sites import await_routes
 from management import address_of
 from markdown_pages import read, row_names
 from page_reader import PageReader
@@ -25,6 +26,9 @@ class SitesReader(PageReader):
             self.start_site(*start.groups())
         else:
             super().type_command(command, shown, line)
+        if "list_bindings" in command:
+            for site in self.sites:
+                await_routes(site)
 
     def start_site(self, name, port, management_port):
         files = self.directory / f"{name}-files"

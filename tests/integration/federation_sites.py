@@ -9,6 +9,12 @@ from shovel_tools import uri_of
 _numbers = itertools.count()
 
 
+def await_routes(daemon, vhost="/"):
+    """The API lists a binding before it is stored and routes. A declaration waits for all earlier changes."""
+    with contextlib.closing(amqp_wire.connect(daemon.address, vhost=vhost)) as connection:
+        connection.channel().exchange(f"barrier{next(_numbers)}", "fanout", durable=True)
+
+
 class Site:
     """A new vhost with an exchange 'x', and a queue 'q' that is bound with the given keys."""
 
@@ -53,9 +59,7 @@ class Site:
 
     def await_keys(self, *keys):
         eventually(lambda: sorted(it["routing_key"] for it in self.link_bindings()) == sorted(keys))
-        # The API lists a binding before it is stored and routes. This answer waits for all earlier changes.
-        with contextlib.closing(self.connect().connection) as connection:
-            connection.channel().exchange(f"barrier{next(_numbers)}", "fanout", durable=True)
+        await_routes(self.daemon, self.vhost)
 
     def link_queues(self):
         return [it for it in self.api("GET", "queues/@") if it["name"].startswith("federation: ")]

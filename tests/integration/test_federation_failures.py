@@ -47,4 +47,4 @@ def test_every_confirmed_message_survives_kills_of_both_ends(start_daemon, targe
                 down.channel.consume("q")
         while confirmed:
             confirmed.discard(int(down.channel.delivery(timeout=60).body))
-        eventually(lambda: down.links()[0]["pending"] == 0)
+        eventually(lambda: [link["pending"] for link in down.links()] == [0])

@@ -93,7 +93,7 @@ def test_renaming_the_upstream_leaves_no_gap(site):
     received = set()
     while len(received) < 200:
         received.update(down.take(1))
-    assert [link["upstream"] for link in down.links()] == ["renamed"]
+    eventually(lambda: [link["upstream"] for link in down.links()] == ["renamed"])
 
 
 def test_a_server_named_queue_gets_no_link(site):
@@ -180,6 +180,8 @@ def test_a_full_queue_a_restart_and_a_change_cost_neither_backlog_nor_deliveries
     down.follow(up, queue_type="quorum", prefetch_count=2).await_links()
     up.publish(range(8))
     down.await_links(text="refuses messages")
+    # A nack can overtake the confirm of the third message, which would then come twice.
+    eventually(lambda: down.links()[0]["forwarded"] == 3)
     restart(down)
     eventually(lambda: [it["destination"][-1] for it in up.link_bindings()] == ["B"])
     down.follow(up, queue_type="quorum", expires=600_000)
