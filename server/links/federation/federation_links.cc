@@ -1,6 +1,7 @@
 #include "server/links/federation/federation_links.h"
 
 #include <algorithm>
+#include <ctime>
 #include <fmt/format.h>
 #include <functional>
 #include <stdexcept>
@@ -87,7 +88,13 @@ void FederationLinks::schedule_review() {
 }
 
 void FederationLinks::review() {
-  const LinkTime began_at = LinkClock::now();
+  // Not the elapsed time, or a short stall of the machine would hold back changes for seconds.
+  const auto cpu_time = [] {
+    timespec used{};
+    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    return std::chrono::seconds(used.tv_sec) + std::chrono::nanoseconds(used.tv_nsec);
+  };
+  const auto began_at = cpu_time();
   std::vector<std::string> changed;
   for (auto& [name, plan] : plans_) {
     if (!is_outdated(name, plan)) continue;
@@ -97,8 +104,7 @@ void FederationLinks::review() {
   }
   all_outdated_ = false;
   // In a large vhost that keeps changing, planning takes about a twentieth of the loop's time.
-  const auto pause =
-      std::chrono::ceil<std::chrono::milliseconds>(20 * (LinkClock::now() - began_at));
+  const auto pause = std::chrono::ceil<std::chrono::milliseconds>(20 * (cpu_time() - began_at));
   review_at_ = control_.loop.now() + std::min<MonotonicMs>(pause.count(), 5000);
   const auto stored = [this, changed] {
     in_review_ = false;
