@@ -78,7 +78,7 @@ bool TurnJournal::write() {
   }
   confirms_of_turn_.clear();
   if (waited_for && commit_point_.syncs_for_confirms()) {
-    group_commit_.add(patient);
+    group_commit_.add(patient, confirms_.size(), loop_.now());
   } else {
     commit_point_.written(false);
   }

@@ -1,5 +1,6 @@
 #include "server/core/durability/group_commit.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <gtest/gtest.h>
 #include <optional>
@@ -19,7 +20,7 @@ RC_GTEST_PROP(GroupCommit, OnlyPatientConfirmsWaitAndOnlyAfterARecentSync, ()) {
        *rc::gen::container<std::vector<int>>(rc::gen::inRange<int>(0, kArrivals))) {
     ++now;
     if (arrival == kPatient || arrival == kUrgent) {
-      group.add(arrival == kPatient);
+      group.add(arrival == kPatient, 2, now);
       oldest = oldest.value_or(now);
     }
     if (arrival == kHurry) group.hurry();
@@ -31,6 +32,42 @@ RC_GTEST_PROP(GroupCommit, OnlyPatientConfirmsWaitAndOnlyAfterARecentSync, ()) {
     last_sync = now;
     oldest.reset();
   }
+}
+
+constexpr MonotonicMs kCommitRunMs = 10'000;
+
+// Counts the syncs in kCommitRunMs for publishers that seem patient. Each publishes once per
+// millisecond. If they `wait`, they do so only when they have their confirms.
+MonotonicMs count_group_syncs(std::size_t publishers, bool wait) {
+  GroupCommit group;
+  MonotonicMs syncs = 0;
+  std::size_t unconfirmed = 0;
+  for (MonotonicMs now = 0; now < kCommitRunMs; ++now) {
+    if (!wait || unconfirmed == 0) {
+      unconfirmed += publishers;
+      group.add(true, unconfirmed, now);
+    }
+    if (!group.is_due(now)) continue;
+    group.note_requested(now);
+    unconfirmed = 0;
+    ++syncs;
+  }
+  return syncs;
+}
+
+TEST(GroupCommit, ALonePublisherWithAConnectionPoolNeverWaits) {
+  EXPECT_EQ(count_group_syncs(1, /*wait=*/true), kCommitRunMs);
+}
+
+RC_GTEST_PROP(GroupCommit, PublishersThatWaitForEachConfirmKeepTheirRate, ()) {
+  const auto publishers = *rc::gen::inRange<std::size_t>(2, 100);
+  RC_ASSERT(count_group_syncs(publishers, /*wait=*/true) >= kCommitRunMs * 97 / 100);
+}
+
+RC_GTEST_PROP(GroupCommit, PublishersThatContinueShareSyncs, ()) {
+  const auto publishers = *rc::gen::inRange<std::size_t>(2, 100);
+  RC_ASSERT(count_group_syncs(publishers, /*wait=*/false) ==
+            kCommitRunMs / GroupCommit::kSpacingMs);
 }
 
 }  // namespace
