@@ -213,6 +213,7 @@ def test_sigterm_closes_every_connection_and_ends_with_code_0(daemon, connect):
         connection.closed_with(320, SHUTDOWN)
         connection.wait_end()
     daemon.wait_exit()
+    assert "[error]" not in daemon.output()
 
 
 def test_sigterm_comes_after_what_was_confirmed(daemon, connect):

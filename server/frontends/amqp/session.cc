@@ -194,7 +194,8 @@ void Session::answer_close() {
 void Session::connection_failed(const protocol::AmqpError& error) {
   const std::string& user = client().user();
   log_of(LogArea::kConnection)
-      .error("connection {} ({}): {}", name(), user.empty() ? "not logged in" : user, error.text);
+      .log(is_interrupted() ? spdlog::level::info : spdlog::level::err, "connection {} ({}): {}",
+           name(), user.empty() ? "not logged in" : user, error.text);
   linger(phase() == Phase::kHandshake ? Phase::kRefused : Phase::kFailed);
 }
 

@@ -239,9 +239,10 @@ void StompSession::send_error(const wire::Error& error, const std::optional<std:
                               const wire::Header& extra) {
   if (phase() > Phase::kOpen) return;
   log_of(LogArea::kConnection)
-      .error("connection {} ({}): STOMP error '{}': {}", name(),
-             client().user().empty() ? "not logged in" : client().user(), error.message,
-             error.detail);
+      .log(is_interrupted() ? spdlog::level::info : spdlog::level::err,
+           "connection {} ({}): STOMP error '{}': {}", name(),
+           client().user().empty() ? "not logged in" : client().user(), error.message,
+           error.detail);
   wire::FrameWriter frame = begin_frame("ERROR");
   frame.header("message", error.message).header("content-type", "text/plain");
   if (!is_open()) frame.header("version", wire::kSupportedVersions);
