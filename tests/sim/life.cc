@@ -18,7 +18,7 @@ using namespace queue::store;
 using namespace server;
 
 Life::Life(Disk& disk, SimClock& clock, Random& random, Ledger& ledger, Plan& plan,
-           const std::function<void(const Damage&)>& in_cluster)
+           const std::function<void(const Damage&)>& in_cluster, const AsyncSync::Start& start_sync)
     : random_(random),
       ledger_(ledger),
       plan_(plan),
@@ -56,6 +56,7 @@ Life::Life(Disk& disk, SimClock& clock, Random& random, Ledger& ledger, Plan& pl
       .space_changed = [] {},
       .failed = [](const std::string& what) { trace("  failed: %s", what.c_str()); }};
   if (in_cluster) calls.sync_here = nullptr;
+  calls.start_sync = start_sync;
   commit_point_ = std::make_unique<CommitPoint>(loops_, *store_, disk, true, calls);
   for (std::size_t i = 0; i < loops(); ++i) add_parts(loop(i));
 }

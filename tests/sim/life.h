@@ -31,9 +31,10 @@ class Life {
   };
 
   // Recovers. Throws PowerCut if the disk's power is cut.
-  // `in_cluster`: see RunningStore::Replicated::on_damage.
+  // `in_cluster` and `start_sync`: see on_damage and start_sync in RunningStore::Replicated.
   Life(queue::store::Disk& disk, SimClock& clock, Random& random, Ledger& ledger, Plan& plan,
-       const std::function<void(const queue::store::Damage&)>& in_cluster = nullptr);
+       const std::function<void(const queue::store::Damage&)>& in_cluster = nullptr,
+       const server::AsyncSync::Start& start_sync = nullptr);
 
   Ledger& ledger() { return ledger_; }
   queue::store::Store& store() { return *store_; }

@@ -26,12 +26,42 @@ CommitPoint::CommitPoint(Loops& loops, queue::store::Store& store, queue::store:
     stores.push_back(&journal.store());
   }
   store.set_loops(std::move(stores), std::move(posts));
+  if (calls_.start_sync) {
+    async_sync_ = std::make_shared<AsyncSync>(
+        [this](std::function<void()> done) { return start_async_sync(std::move(done)); },
+        [this] { finish_async_sync(); });
+  }
+}
+
+void CommitPoint::stop() {
+  if (async_sync_) async_sync_->stop();
+}
+
+void CommitPoint::written(bool waited_for) const {
+  if (waited_for && async_sync_) async_sync_->request();
+  calls_.written(waited_for && !async_sync_);
+}
+
+bool CommitPoint::start_async_sync(std::function<void()> done) {
+  async_target_ = store_.journal().written();
+  async_began_us_ = loops_.control().clock().now_us();
+  return calls_.start_sync(std::move(done));
+}
+
+// This must not take the journal's lock: a writer may hold it while it waits for this thread.
+void CommitPoint::finish_async_sync() {
+  async_durable_.store(async_target_, std::memory_order_seq_cst);
+  wake_waiting();
+  if (calls_.synced)
+    calls_.synced(std::chrono::microseconds(loops_.control().clock().now_us() - async_began_us_));
 }
 
 queue::store::JournalPosition CommitPoint::confirmed() const {
   const queue::store::Journal& journal = store_.journal();
-  return std::min(syncs_for_confirms_ ? journal.durable() : journal.written(),
-                  held_from_.load(std::memory_order_seq_cst));
+  const Position reached = syncs_for_confirms_
+                               ? std::max(journal.durable(), synced_asynchronously())
+                               : journal.written();
+  return std::min(reached, held_from_.load(std::memory_order_seq_cst));
 }
 
 queue::store::JournalPosition CommitPoint::hold_confirms() {

@@ -1,14 +1,17 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <limits>
+#include <memory>
 #include <set>
 #include <string>
 
 #include "protocol/base/mutex.h"
 #include "queue/store/store.h"
+#include "server/core/durability/async_sync.h"
 #include "server/runtime/loop/loop.h"
 
 namespace leveret::server {
@@ -30,20 +33,30 @@ class CommitPoint {
     std::function<void()> space_changed;
     // Once, after the loops were told.
     std::function<void(const std::string& what)> failed;
+    // Not null: confirms wait for these syncs, so written() is never asked for one. The disk must
+    // make the writes to all files durable in their order.
+    AsyncSync::Start start_sync = nullptr;
+    // Such a sync has finished.
+    std::function<void(std::chrono::microseconds took)> synced = nullptr;
   };
 
   // Gives each loop its TurnJournal. `syncs_for_confirms`: false confirms what is merely written.
   CommitPoint(Loops& loops, queue::store::Store& store, queue::store::Disk& disk,
               bool syncs_for_confirms, Calls calls);
+  ~CommitPoint() { stop(); }
+  // Ignores syncs that finish from now on. The loops must have ended.
+  void stop();
 
   queue::store::Store& store() const { return store_; }
   bool syncs_for_confirms() const { return syncs_for_confirms_; }
-  void written(bool waited_for) const { calls_.written(waited_for); }
+  void written(bool waited_for) const;
   bool may_sync_here() const { return calls_.sync_here != nullptr; }
   bool sync_here() const { return calls_.sync_here(); }
 
   // What is below this position may be confirmed.
   Position confirmed() const;
+  // How far the finished syncs of Calls::start_sync reach.
+  Position synced_asynchronously() const { return async_durable_.load(std::memory_order_seq_cst); }
   // confirmed() has moved.
   void wake_waiting();
   // What is written from now on is not confirmed before the result is released. For moments only,
@@ -65,11 +78,19 @@ class CommitPoint {
  private:
   static constexpr auto kNotHeld = std::numeric_limits<Position>::max();
 
+  bool start_async_sync(std::function<void()> done);
+  void finish_async_sync();
+
   Loops& loops_;
   queue::store::Store& store_;
   queue::store::Disk& disk_;
   const bool syncs_for_confirms_;
   const Calls calls_;
+  std::shared_ptr<AsyncSync> async_sync_;
+  // These two describe the running sync. AsyncSync orders all access to them.
+  Position async_target_ = 0;
+  std::int64_t async_began_us_ = 0;
+  std::atomic<Position> async_durable_{0};
   std::atomic<bool> failed_{false};
   std::atomic<int> full_{0};  // how many find no space
   Mutex held_mutex_;

@@ -96,7 +96,7 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
   }
   commit_point_ = std::make_unique<CommitPoint>(loops, *store_, *disk_,
                                                 durability.mode == config::Durability::Mode::kFsync,
-                                                calls(events, in_cluster));
+                                                calls(events, replicated));
   const queue::store::Recovered& found = store_->recovered();
   if (!found.damages.empty()) replicated.on_loss();
   for (const Damage& damage : found.damages) report(damage);
@@ -121,14 +121,14 @@ RunningStore::~RunningStore() {
   stop();
 }
 
-CommitPoint::Calls RunningStore::calls(const Events& events, bool in_cluster) {
+CommitPoint::Calls RunningStore::calls(const Events& events, const Replicated& replicated) {
   const std::function<bool()> sync_here = [this] { return journal_thread_->sync_here(); };
   return {
       .written =
           [this](bool waited_for) {
             waited_for ? journal_thread_->want_sync() : journal_thread_->note_written();
           },
-      .sync_here = in_cluster ? nullptr : sync_here,
+      .sync_here = replicated.start_sync ? nullptr : sync_here,
       .space_changed = events.space_changed,
       .failed =
           [failed = events.failed](const std::string& what) {
@@ -136,6 +136,8 @@ CommitPoint::Calls RunningStore::calls(const Events& events, bool in_cluster) {
                 .critical("{}: nothing can be made durable any more, the broker ends", what);
             failed();
           },
+      .start_sync = replicated.start_sync,
+      .synced = [this](std::chrono::microseconds took) { on_synced(took); },
   };
 }
 
@@ -162,12 +164,9 @@ void RunningStore::start() {
   options.on_space = [this](bool there_is_some) { commit_point_->note_full(!there_is_some); };
   options.on_rotated = [this] { store_->save_state(false); };
   options.on_synced = [this](std::chrono::microseconds took) {
-    {
-      const Lock lock(slow_mutex_);
-      sync_times_.add(static_cast<std::uint64_t>(took.count()));
-    }
-    const auto whole = std::chrono::duration_cast<std::chrono::milliseconds>(took);
-    if (whole > JournalThread::kSlowSync) on_slow_sync(whole);
+    // A sync that only repeats an asynchronous one would lower the average time.
+    const CommitPoint::Position counted = commit_point_->synced_asynchronously();
+    if (counted == 0 || store_->journal().durable() > counted) on_synced(took);
   };
   journal_thread_ = std::make_unique<JournalThread>(store_->journal(), std::move(options));
   journal_thread_->note_written();
@@ -176,11 +175,21 @@ void RunningStore::start() {
 
 void RunningStore::stop() {
   if (journal_thread_ == nullptr) return;
+  commit_point_->stop();
   journal_thread_.reset();
   worker_.reset();
   stream_reader_.reset();
   stream_writer_.reset();
   if (!commit_point_->failed()) store_->journal().close();
+}
+
+void RunningStore::on_synced(std::chrono::microseconds took) {
+  {
+    const Lock lock(slow_mutex_);
+    sync_times_.add(static_cast<std::uint64_t>(took.count()));
+  }
+  const auto whole = std::chrono::duration_cast<std::chrono::milliseconds>(took);
+  if (whole > JournalThread::kSlowSync) on_slow_sync(whole);
 }
 
 void RunningStore::on_slow_sync(std::chrono::milliseconds took) {

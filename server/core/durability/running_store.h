@@ -35,6 +35,8 @@ class RunningStore {
     std::function<void(const queue::store::Damage&)> on_damage;
     // Hears of damage that the store has had to accept. Any thread.
     std::function<void()> on_loss = [] {};
+    // See CommitPoint::Calls.
+    AsyncSync::Start start_sync = nullptr;
   };
 
   // Reads the store, before the loops run. `journal_most`: bytes that the journal may grow to,
@@ -61,8 +63,9 @@ class RunningStore {
   void stop();
 
  private:
-  CommitPoint::Calls calls(const Events& events, bool in_cluster);
+  CommitPoint::Calls calls(const Events& events, const Replicated& replicated);
   // Any thread.
+  void on_synced(std::chrono::microseconds took);
   void on_slow_sync(std::chrono::milliseconds took);
 
   const config::Durability durability_;

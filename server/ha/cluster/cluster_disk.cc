@@ -102,6 +102,15 @@ DiskFailure ClusterDisk::sync_directory() {
   return std::nullopt;
 }
 
+bool ClusterDisk::start_sync(std::function<void()> done) {
+  const Lock lock(mutex_);
+  if (committed_ >= recorded_) return false;
+  sync_target_ = recorded_;
+  sync_done_ = std::move(done);
+  if (recorded_ > taken_) want();
+  return true;
+}
+
 DiskResult<std::vector<std::string>> ClusterDisk::list() {
   {
     Lock lock(mutex_);
@@ -226,11 +235,14 @@ std::optional<ClusterDisk::Batch> ClusterDisk::take(bool all) {
 }
 
 void ClusterDisk::committed(Position up_to) {
+  std::function<void()> done;
   {
     const Lock lock(mutex_);
     committed_ = up_to;
+    if (up_to >= sync_target_) done.swap(sync_done_);
   }
   committed_moved_.notify_all();
+  if (done) done();
 }
 
 void ClusterDisk::applied(Position up_to) {

@@ -65,6 +65,10 @@ class ClusterDisk final : public Disk {
   // This keeps the store from filling files with zeros in advance, which would all be replicated.
   bool copies_on_write() override { return true; }
 
+  // A sync that does not block. Returns false if all changes are committed already. Otherwise the
+  // consensus thread calls `done` once they are, which must not block. One at a time.
+  bool start_sync(std::function<void()> done);
+
   // Closes the disk, so that the broker's reaction to the damage reaches no other node. Does
   // nothing for a file that is known to be beyond repair.
   void report_damage(const std::string& name);
@@ -114,6 +118,9 @@ class ClusterDisk final : public Disk {
   Position committed_ LV_GUARDED_BY(mutex_) = 0;
   Position applied_ LV_GUARDED_BY(mutex_) = 0;
   Position apply_awaited_ LV_GUARDED_BY(mutex_) = 0;
+  // From start_sync().
+  Position sync_target_ LV_GUARDED_BY(mutex_) = 0;
+  std::function<void()> sync_done_ LV_GUARDED_BY(mutex_);
   // The size of the previous batch, which is reserved for the next one.
   std::uint64_t expected_bytes_ LV_GUARDED_BY(mutex_) = 0;
   bool wanted_ LV_GUARDED_BY(mutex_) = false;

@@ -115,8 +115,11 @@ int ClusterProcess::run_broker(const std::shared_ptr<cluster::ClusterDisk>& disk
   });
   if (!problem.empty()) throw std::runtime_error(problem);
   const Replication replication{
-      {disk.get(),
-       [disk](const queue::store::Damage& damage) { disk->report_damage(damage.file); }},
+      {.disk = disk.get(),
+       .on_damage =
+           [disk](const queue::store::Damage& damage) { disk->report_damage(damage.file); },
+       .start_sync =
+           [disk](std::function<void()> done) { return disk->start_sync(std::move(done)); }},
       &database_.emplace(*disk),
       {[this] { return status(); }, std::bind_front(&ClusterProcess::command, this),
        &node_.lease_until(), std::bind_front(&ClusterProcess::take_snapshot, this)},

@@ -97,8 +97,9 @@ void Brokers::boot(Broker& broker) {
       throw std::logic_error("damage in " + damage.file);
     broker.is_void = true;
   };
-  auto life = std::make_unique<Life>(*broker.disk, clock_, random_, broker.books.ledger,
-                                     broker.books.plan, on_damage);
+  auto life = std::make_unique<Life>(
+      *broker.disk, clock_, random_, broker.books.ledger, broker.books.plan, on_damage,
+      std::bind_front(&cluster::ClusterDisk::start_sync, broker.disk));
   // A start reads no pages, but the ledger needs the contents of all of them now.
   if (found.damage_reported) return on_damage({found.damaged_file, 0, 0, ""});
   if (broker.term < newest_term_) return;
