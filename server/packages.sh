@@ -134,9 +134,21 @@ build_memory_mib() {
   echo "$mib"
 }
 
+# Prints the compiler for a new build directory. Clang needs less time than GCC, and half the memory.
+choose_compiler() {
+  local clang=clang++-19
+  if [ -n "${CXX:-}" ]; then echo "$CXX"; return; fi
+  if ! command -v $clang >/dev/null && [ -n "$(offered_version clang-19)" ]; then install_missing clang-19; fi
+  # Clang uses the library of the newest GCC on the system, whose headers may not be installed.
+  if $clang -x c++ -fsyntax-only - <<<'#include <version>' 2>/dev/null; then echo $clang; else echo c++; fi
+}
+
 # build_broker DIRECTORY OPTIONS TARGET...: a release build in the least CPU time. OPTIONS are for CMake.
 build_broker() {
-  local memory batches=few job_mib=4000 jobs log options
+  local memory batches=few job_mib=6000 jobs log options compiler
+  compiler=$(sed -n 's/^CMAKE_CXX_COMPILER:[A-Z]*=//p' "$1/CMakeCache.txt" 2>/dev/null || true)
+  [ -n "$compiler" ] || compiler=$(choose_compiler)
+  [[ $compiler != *clang* ]] || job_mib=3000
   memory=$(build_memory_mib)
   ((memory >= job_mib)) || batches=library
   # Available memory changes, and another kind of batch would compile everything again.
@@ -146,7 +158,7 @@ build_broker() {
   ((jobs <= $(nproc))) || jobs=$(nproc)
   ((jobs >= 1)) || jobs=1
   read -ra options <<<"$2"
-  log=$(cmake --preset release -B "$1" -DLEVERET_BATCHES=$batches -DLEVERET_STRICT="${LEVERET_STRICT:-OFF}" \
+  log=$(CXX=$compiler cmake --preset release -B "$1" -DLEVERET_BATCHES=$batches -DLEVERET_STRICT="${LEVERET_STRICT:-OFF}" \
     "${options[@]}" 2>&1) || {
     echo "$log"
     # CMake would remember the compiler and the libraries that it has just refused.

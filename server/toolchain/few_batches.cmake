@@ -79,6 +79,9 @@ function(compile_few_batches)
     # The three passes that are turned off take time and save no instructions there.
     set(message_options ${late_collection} --param=inline-unit-growth=100
                         -fno-schedule-insns2 -fno-ipa-icf -fno-gcse)
+  else()
+    # Clang's -Og inlines freely. The batch compiles faster if only tiny functions are inlined.
+    list(APPEND other_options -mllvm -inline-threshold=10 -mllvm -inlinehint-threshold=10)
   endif()
   set_source_files_properties(${CMAKE_BINARY_DIR}/batch_others.cc PROPERTIES COMPILE_OPTIONS "${other_options}")
   set_source_files_properties(${CMAKE_BINARY_DIR}/batch_messages.cc PROPERTIES COMPILE_OPTIONS "${message_options}")

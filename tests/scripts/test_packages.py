@@ -87,6 +87,17 @@ def test_without_apt_the_needs_are_listed_and_the_tools_are_checked(system):
     assert system.run("install_build_packages")[0] == 0
 
 
+def test_clang_is_chosen_if_it_works_and_the_user_names_no_compiler(system):
+    assert system.run("choose_compiler >&2") == (0, "c++\n")
+    system.add_apt({"clang-19": "1:19.1.7"})
+    assert system.run("CXX=g++-14 choose_compiler >&2") == (0, "g++-14\n")
+    assert "--no-install-recommends clang-19\n" in system.run("choose_compiler")[1]
+    system.add("clang++-19", "exit 1")
+    assert system.run("choose_compiler >&2") == (0, "c++\n")
+    system.add("clang++-19", "true")
+    assert system.run("choose_compiler >&2") == (0, "clang++-19\n")
+
+
 def test_a_failed_installation_is_listed_and_the_script_continues(system):
     system.add_apt({"ccache": "4.7"})
     system.add("apt-get", "exit 100")
