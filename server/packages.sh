@@ -147,7 +147,11 @@ choose_compiler() {
 build_broker() {
   local memory batches=few job_mib=6000 jobs log options compiler
   compiler=$(sed -n 's/^CMAKE_CXX_COMPILER:[A-Z]*=//p' "$1/CMakeCache.txt" 2>/dev/null || true)
-  [ -n "$compiler" ] || compiler=$(choose_compiler)
+  if [ -z "$compiler" ]; then
+    compiler=$(choose_compiler)
+  elif [ -n "${CXX:-}" ] && [ ! "$(command -v "${CXX%% *}")" -ef "$compiler" ]; then
+    echo "$1 keeps its compiler $compiler. Delete that folder to build with $CXX." >&2
+  fi
   [[ $compiler != *clang* ]] || job_mib=3000
   memory=$(build_memory_mib)
   ((memory >= job_mib)) || batches=library
