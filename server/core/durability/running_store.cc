@@ -200,9 +200,8 @@ void RunningStore::on_slow_sync(std::chrono::milliseconds took) {
   if (now < tell_slow_at_) return;
   log_of(LogArea::kStore)
       .warn(
-          "the disk is slow: {} syncs of the journal took more than {} ms, the slowest {} ms; "
-          "confirms "
-          "wait for them, and a power cut may undo acknowledgements of as long",
+          "the disk is slow: {} of the journal's syncs took more than {} ms, the slowest {} ms; "
+          "confirms are delayed, and a power cut may undo the acks that wait for a sync",
           slow_syncs_, JournalThread::kSlowSync.count(), slowest_sync_.count());
   tell_slow_at_ = now + kSlowSyncsEvery;
   slow_syncs_ = 0;
