@@ -42,6 +42,19 @@ TEST(MaxLength, CountsReadyMessagesOnly) {
   q.expect_counts(1, 1);
 }
 
+TEST(MaxLength, AnUndeliveredMessageDropsNothingUntilTheNextPublish) {
+  Script q(max_length(1));
+  q.publish("m1");
+  q.get();
+  q.publish("m2");
+  q.undeliver("m1");
+  q.pump();
+  q.expect_nothing();
+  q.expect_counts(2, 0);
+  q.publish("m3");
+  q.expect({"m1 dead: maxlen", "m2 dead: maxlen"});
+}
+
 TEST(MaxLength, ZeroWorksWithAWaitingConsumer) {
   Script q(max_length(0));
   q.publish("m1");

@@ -163,6 +163,8 @@ class SelectionRun {
     queue_.publish(message, now_, &effects_);
     messages_[queue_.last_seq()] = naive;
     follow();
+    const auto added = messages_.find(queue_.last_seq());
+    if (added != messages_.end() && !added->second.holder) undelivered_ = 0;
   }
 
   void consume(unsigned a, unsigned b) {
@@ -195,6 +197,7 @@ class SelectionRun {
     if (options_.settings.retry_type == RetryType::kAll || options_.settings.retry_type == own)
       message.due = now_ + std::min(kRetryMin * message.returns, kRetryMax);
     queue_.requeue(std::array{MessageSeq(seq)}, kind, now_, &effects_);
+    undelivered_ = 0;
     follow();
   }
 
@@ -210,6 +213,7 @@ class SelectionRun {
     } else if (b % 8 == 4) {
       messages_.at(seq).holder.reset();
       queue_.undeliver(MessageSeq(seq));
+      ++undelivered_;
     } else {
       requeue(seq, b % 2 == 0 ? ReturnKind::kFailed : ReturnKind::kReturned);
     }
@@ -315,7 +319,7 @@ class SelectionRun {
     RC_ASSERT(queue_.counts().ready == ready.size());
     RC_ASSERT(queue_.counts().ready_bytes == 4 * ready.size());
     RC_ASSERT(queue_.counts().unacked == unacked().size());
-    RC_ASSERT(std::ssize(ready) <= options_.settings.max_length.value_or(INT64_MAX));
+    RC_ASSERT(std::ssize(ready) - undelivered_ <= options_.settings.max_length.value_or(INT64_MAX));
     for (const auto& [id, worker] : consumers_)
       RC_ASSERT(!has_credit(id) || !first_for(worker.rule));
     std::uint64_t delayed = 0;
@@ -353,6 +357,8 @@ class SelectionRun {
 
   MonotonicMs now_ = 1000;
   std::uint32_t journal_file_ = 1;
+  // Deliveries taken back since the length limit was applied. The queue may exceed it by as many.
+  std::int64_t undelivered_ = 0;
   NameReader reader_;
   QueueOptions options_;
   MessageQueue queue_;
