@@ -125,17 +125,19 @@ build() {
   esac
 }
 
-# unit_tests BUILD OPTION...
+# unit_tests BUILD OPTION...: the properties have a fixed seed, so that a commit always gets the same result.
+# The long run tries a new seed. A seed in RC_PARAMS overrides both.
 unit_tests() {
   use_daemon "$1"
-  ctest --test-dir "build/$1" --output-on-failure --no-tests=error -j 2 -L unit "${@:2}"
+  RC_PARAMS="seed=$(by_length 1 "$SRANDOM") ${RC_PARAMS:-}" \
+    ctest --test-dir "build/$1" --output-on-failure --no-tests=error -j 2 -L unit "${@:2}"
 }
 
 # The release build runs more seeds than the sanitizers, and each property a hundred times. The two sweeps
 # over a database's bytes spend their time in SQLite, which the sanitizers do not see.
 sanitized_unit_tests() {
   LEVERET_SIM_SEEDS=$(by_length 200 2000) LEVERET_SIM_CLUSTER_SEEDS=$(by_length 50 500) \
-    LEVERET_SIM_KEY_SEEDS=$(by_length 30 200) RC_PARAMS=max_success=$(by_length 15 100) \
+    LEVERET_SIM_KEY_SEEDS=$(by_length 30 200) RC_PARAMS="max_success=$(by_length 15 100) ${RC_PARAMS:-}" \
     unit_tests "$1" -E "$(by_length 'MetadataDamage.(WhateverIsInTheHeader|AFlippedBitAnywhere)' '^$')"
 }
 
