@@ -1,8 +1,9 @@
 // The overview: lost messages come first, each finding has a next step, and the axes of charts can be read.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { timeAxis, valueAxis } from '../../server/management/ui/web/findings/axes.js';
-import { eventually, letDie, numbered, openShop, pageTest, send } from './rig.js';
+import { eventually, importFromUi, letDie, numbered, openShop, pageTest, send } from './rig.js';
+
+const { timeAxis, valueAxis } = await importFromUi('findings/axes.js');
 
 pageTest('lost messages come first, and each finding leads to its next step', async (it) => {
   const shop = await openShop(it);

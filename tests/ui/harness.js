@@ -13,6 +13,11 @@ export const DOCS = fileURLToPath(new URL('../../docs', import.meta.url));
 const WEB = fileURLToPath(new URL('../../server/management/ui/web', import.meta.url));
 export const BINARY =
   process.env.LEVERET_BINARY ?? fileURLToPath(new URL('../../build/release/server/leveret', import.meta.url));
+
+// The UI has no package.json, so Node.js 18 would not read its files as modules.
+export function importFromUi(file) {
+  return import(`data:text/javascript;base64,${readFileSync(`${WEB}/${file}`, 'base64')}`);
+}
 const executablePath =
   process.env.CHROMIUM ??
   process.env.PATH.split(':')

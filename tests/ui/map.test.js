@@ -1,15 +1,8 @@
 // The map, judged by the geometry of what the browser has drawn.
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { startDemo } from './demo.js';
-import { pageTest } from './rig.js';
-
-// The UI has no package.json, so older versions of Node.js would not read its files as modules.
-function importFromMap(file) {
-  const source = readFileSync(new URL(`../../server/management/ui/web/map/${file}`, import.meta.url), 'base64');
-  return import(`data:text/javascript;base64,${source}`);
-}
+import { importFromUi, pageTest } from './rig.js';
 
 // Runs in the browser. All positions are in the window's pixels.
 function measure() {
@@ -142,8 +135,8 @@ function randomMap(below) {
 }
 
 test('in random maps, all lines lead to the right and nothing overlaps', async () => {
-  const { buildGraph } = await importFromMap('graph.js');
-  const { layOut, pathOf } = await importFromMap('layout.js');
+  const { buildGraph } = await importFromUi('map/graph.js');
+  const { layOut, pathOf } = await importFromUi('map/layout.js');
   let seed = 1;
   const below = (limit) => (seed = (seed * 48271) % 2147483647) % limit;
   const sizes = { box: () => [90, 26 + below(30)], shortcut: () => [70, 20], label: () => below(2) * 80 };

@@ -38,7 +38,7 @@ function reduceCrossings(columns) {
   let best = { crossings: Infinity, columns };
   for (let sweep = 0; sweep < SWEEPS && best.crossings > 0; sweep++) {
     const side = sweep % 2 ? 'after' : 'before';
-    for (const column of sweep % 2 ? columns.toReversed() : columns) {
+    for (const column of sweep % 2 ? [...columns].reverse() : columns) {
       // Cells without a neighbour on this side keep their places.
       const movable = column.filter((it) => it[side].length).sort((a, b) => meanY(a[side]) - meanY(b[side]));
       column.forEach((cell, i) => cell[side].length && (column[i] = movable.shift() ?? cell));
@@ -59,9 +59,9 @@ function reduceCrossings(columns) {
 function walkFrom(cells, start, count) {
   /** @type {Set<MapCell>} */
   const seen = new Set();
-  const open = [...cells.toReversed(), start];
+  const open = [start, ...cells].reverse();
   for (let cell; (cell = open.pop()); ) {
-    if (!seen.has(cell)) open.push(...cell.after.toReversed(), ...cell.before.toReversed());
+    if (!seen.has(cell)) open.push(...[...cell.before, ...cell.after].reverse());
     seen.add(cell);
   }
   return Array.from({ length: count }, (_, i) => [...seen].filter((it) => it.column === i));
