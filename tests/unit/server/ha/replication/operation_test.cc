@@ -12,13 +12,16 @@ namespace {
 
 using enum Operation::Type;
 
-RC_GTEST_PROP(PeerMessage, IsDecodedUnchangedAndNoPrefixIsAccepted,
+RC_GTEST_PROP(PeerMessage, IsDecodedUnchangedAndNeedsAllRequiredFields,
               (std::uint64_t number, const std::vector<std::string>& names)) {
   const std::string bytes = encode(Listing{number, ~number, {1, {2, 3}, 4}, names});
   // A later release may add fields.
   const Listing back = decode<Listing>(bytes + "more").value();
   RC_ASSERT(back.serial == number && back.incarnation == ~number && back.names == names);
-  RC_ASSERT(!decode<Listing>(bytes.substr(0, *rc::gen::inRange<std::size_t>(0, bytes.size()))));
+  // An earlier release does not send the manifest, which is the last byte here.
+  const std::size_t required = bytes.size() - 1;
+  RC_ASSERT(decode<Listing>(bytes.substr(0, required)).has_value());
+  RC_ASSERT(!decode<Listing>(bytes.substr(0, *rc::gen::inRange<std::size_t>(0, required))));
   RC_ASSERT(!decode<Block>(bytes));
 }
 
