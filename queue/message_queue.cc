@@ -317,17 +317,23 @@ bool MessageQueue::pump(MonotonicMs now, std::size_t budget, Effects* effects) {
 bool MessageQueue::ready_to_get(MonotonicMs now, Effects* effects) {
   last_used_ = now;
   expire(now, effects);
-  if (ready_.empty() || settings_.paused) return true;
   const Entry* front = nullptr;
-  if (selection_) {
-    const Selection::Found found = selection_->find_for_get(now, effects);
-    if (found.entry == nullptr) return !found.pending;
-    front = found.entry;
-  } else {
-    paged_.read_ahead(effects);
-    front = ready_.front();
+  while (front == nullptr) {
+    if (ready_.empty() || settings_.paused) return true;
+    if (selection_) {
+      const Selection::Found found = selection_->find_for_get(now, effects);
+      if (found.entry == nullptr) return !found.pending;
+      front = found.entry;
+    } else {
+      paged_.read_ahead(effects);
+      front = ready_.front();
+    }
+    if (front == nullptr) return false;
+    // Loading a page can let more messages expire. get() must find the message checked here.
+    const std::uint64_t ready_before = ready_.size();
+    expire(now, effects);
+    if (ready_.size() < ready_before) front = nullptr;
   }
-  if (front == nullptr) return false;
   if (may_deliver(*front)) return true;
   if (front->seq.value > mark_.requested()) {
     mark_.request(consumers_.empty() ? last_seq_ + kMarkAhead : kEverything, last_seq_, effects);

@@ -73,6 +73,8 @@ void MessageQueue::requeue(std::span<const MessageSeq> seqs, ReturnKind kind, Mo
 }
 
 void MessageQueue::put_back(Entry entry, std::optional<MonotonicMs> due) {
+  // Also without a selection: a later one must not replace the entry with the copy in its page.
+  paged_.note_changed(entry);
   if (selection_) selection_->note_returned(entry, due);
   paged_.add_deadline(entry);
   ready_.put_back(std::move(entry));

@@ -307,7 +307,6 @@ void Selection::make_available(MessagePlace place) {
 }
 
 void Selection::note_returned(const Entry& entry, std::optional<MonotonicMs> due) {
-  parts_.paged.note_changed(entry);
   if (due) return waits_.add(place_of(entry), *due);
   make_available(place_of(entry));
 }

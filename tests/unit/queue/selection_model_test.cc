@@ -369,6 +369,41 @@ class SelectionRun {
   std::map<ConsumerId, Worker> consumers_;
 };
 
+// Runs a case that random steps rarely reach. Each step has the arguments of SelectionRun::step().
+bool agrees_with_model(unsigned features, const std::vector<std::array<unsigned, 3>>& steps) {
+  return rc::check([&] {
+    SelectionRun run(features);
+    for (const auto& [what, a, b] : steps) run.step(what, a, b);
+    run.drain();
+  });
+}
+
+TEST(SelectionModel, AMessageRequeuedBetweenTwoSelectionsKeepsItsCountWhenPagedOut) {
+  EXPECT_TRUE(agrees_with_model(0, {{28, 0, 0},
+                                    {0, 1, 0},
+                                    {35, 0, 0},
+                                    {0, 0, 1},
+                                    {28, 199, 2},
+                                    {66, 1, 273},
+                                    {94, 0, 0},
+                                    {0, 0, 0},
+                                    {35, 0, 0},
+                                    {28, 0, 0},
+                                    {66, 1, 0}}));
+}
+
+TEST(SelectionModel, AGetTakesTheMessageThatWasCheckedWhenItsPageHasExpiredMessages) {
+  EXPECT_TRUE(agrees_with_model(19, {{0, 0, 858},
+                                     {0, 373, 775},
+                                     {66, 27, 0},
+                                     {28, 2, 128},
+                                     {94, 0, 0},
+                                     {60, 133, 0},
+                                     {38, 3, 4},
+                                     {66, 30, 0},
+                                     {90, 1, 0}}));
+}
+
 RC_GTEST_PROP(SelectionModel, EachConsumerGetsTheFirstAvailableMessageThatItsRuleMatches, ()) {
   const auto below = [](unsigned end) { return rc::gen::resize(100, rc::gen::inRange(0U, end)); };
   SelectionRun run(*below(128));
