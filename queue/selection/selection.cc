@@ -41,7 +41,9 @@ void Selection::regroup(const Unacked& unacked) {
 }
 
 void Selection::cancel_retries() {
-  if (std::exchange(waits_, {}).size() > 0) restart_scans();
+  if (std::exchange(waits_, {}).size() == 0) return;
+  waits_cancelled_ = true;
+  restart_scans();
 }
 
 void Selection::restart_scans() {
@@ -229,7 +231,7 @@ void Selection::note_restored(const Entry& entry, MonotonicMs now) {
     return;
   // The limit allows for a changed policy, a clock that was set back, and a publisher's own header.
   const MonotonicMs latest = started_at_ + longest_retry_delay(parts_.settings);
-  if (now >= latest) return;
+  if (now >= latest || waits_cancelled_) return;
   const MonotonicMs due = std::min(read_retry_time(entry).value_or(now), latest);
   if (due > now) waits_.add(place_of(entry), due);
 }

@@ -140,6 +140,8 @@ class Selection {
   const Parts parts_;
   const MessageGroups::Exists exists_;
   const MonotonicMs started_at_;
+  // Messages still carry the times of cancelled waits, which must not begin again.
+  bool waits_cancelled_ = false;
   std::shared_ptr<const config::rule::Field> group_field_;  // Null: there are no groups.
   MessageGroups groups_;
   std::uint64_t grouped_up_to_ = 0;  // All ready messages up to this seq are in their groups.
