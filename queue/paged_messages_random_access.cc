@@ -87,7 +87,9 @@ std::uint64_t PagedMessages::unload(PageNumber number) {
   SeqSet alive = page.alive.trimmed();
   const Page* next = page_reaching(page.level, alive.first());
   if (next != nullptr && next->alive.first() <= alive.last()) return 0;
-  // Each message of the page must be ready, and no other may lie between them.
+  // Each message of the page must be ready, and no other may lie between them. The messages of
+  // a page that was read for expiry may lie there without being loose yet.
+  ready_.loosen(page.level);
   const auto& loose = ready_.loose(page.level);
   std::uint64_t count = 0;
   std::uint64_t bytes = 0;
@@ -97,7 +99,6 @@ std::uint64_t PagedMessages::unload(PageNumber number) {
     bytes += at->second.message->footprint();
   }
   if (count != page.count) return 0;
-  ready_.loosen(page.level);
   ready_.take_loose(page.level, alive.first(), alive.last());
   ready_.insert_page_at(page.level, index_reaching(page.level, alive.first()), number);
   page.appended = alive.common(page.appended);

@@ -65,6 +65,7 @@ class SelectionRun {
   // A consumer without a rule must get all that is left.
   void drain() {
     if (options_.settings.paused) change(0, 0);
+    follow();
     while (!consumers_.empty()) cancel(0);
     while (!unacked().empty()) settle(0, 0);
     add_consumer(kAnyColour, {.no_ack = true});
@@ -402,6 +403,28 @@ TEST(SelectionModel, AGetTakesTheMessageThatWasCheckedWhenItsPageHasExpiredMessa
                                      {38, 3, 4},
                                      {66, 30, 0},
                                      {90, 1, 0}}));
+}
+
+TEST(SelectionModel, UnloadingAPageKeepsTheMessagesOfAPageThatItEncloses) {
+  EXPECT_TRUE(agrees_with_model(3, {{3, 0, 8},
+                                    {10, 0, 882},
+                                    {32, 1, 2},
+                                    {95, 0, 0},
+                                    {69, 5, 0},
+                                    {3, 0, 11},
+                                    {33, 0, 4},
+                                    {95, 0, 0},
+                                    {41, 1, 0},
+                                    {12, 0, 3},
+                                    {70, 1, 1},
+                                    {96, 0, 0},
+                                    {73, 3, 1},
+                                    {75, 1, 0}}));
+}
+
+TEST(SelectionModel, ACancelledWaitDoesNotReturnWhenRetriesAreTurnedOnAgain) {
+  EXPECT_TRUE(agrees_with_model(
+      64, {{33, 0, 1}, {3, 2, 1}, {35, 0, 0}, {93, 1, 0}, {32, 0, 0}, {93, 1, 1}, {98, 0, 0}}));
 }
 
 RC_GTEST_PROP(SelectionModel, EachConsumerGetsTheFirstAvailableMessageThatItsRuleMatches, ()) {
