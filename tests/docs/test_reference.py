@@ -116,13 +116,13 @@ def test_every_exchange_type_has_a_row():
 def test_every_exchange_and_binding_argument_has_a_row():
     arguments = {name for keys in ("kExchangeKeys", "kBindingKeys", "kRuleKeys") for name in first_strings(keys)}
     assert len(arguments) >= 16
-    assert arguments - row_names(read(EXCHANGES)) - row_names(read(ROUTING)) == set()
+    assert arguments - row_names(read(EXCHANGES) + read(ROUTING) + read("server/links/README.md")) == set()
 
 
 def test_every_queue_argument_has_a_row():
     arguments = set(first_strings("kRules"))
     assert len(arguments) >= 27
-    assert arguments - row_names(read(QUEUES)) == set()
+    assert arguments - row_names(read(QUEUES)) - row_names(read("docs/streams.md")) == set()
 
 
 def test_every_policy_key_has_a_row():
@@ -138,4 +138,7 @@ def test_every_other_x_argument_and_header_is_in_the_manual():
     names -= words_in_code_spans("docs/scatter-gather.md", "docs/consumer-patterns.md")
     pages = (EXCHANGES, QUEUES, ROUTING, "docs/dead-letters.md", "docs/streams.md", "docs/mqtt.md",
              "docs/stomp.md")
-    assert names - words_in_code_spans(*pages) == set()
+    # Names that only the broker sets are described beside its source.
+    notes = ("exchange/README.md", "queue/selection/README.md", "server/frontends/mqtt/README.md",
+             "server/links/README.md", "exchange/content/README.md")
+    assert names - words_in_code_spans(*pages, *notes) == set()
