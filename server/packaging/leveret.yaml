@@ -5,13 +5,16 @@
 
 data_dir: /var/lib/leveret
 
-# For clients on other machines, with a password of your own:
+# For clients on other machines, with passwords of your own. These users replace guest, and the
+# management UI needs the administrator:
 #
 # listeners:
 #   - {address: 0.0.0.0, port: 5672}
 #   - {address: 0.0.0.0, port: 1883, protocol: mqtt}
 #   - {address: 0.0.0.0, port: 61613, protocol: stomp}
 # users:
-#   - {name: app, password: change-me}
+#   - {name: admin, password: change-me, tags: [administrator]}
+#   - {name: app, password: change-me-too}
 # permissions:
+#   - {user: admin, vhost: /, configure: ".*", write: ".*", read: ".*"}
 #   - {user: app, vhost: /, configure: ".*", write: ".*", read: ".*"}
