@@ -4,7 +4,10 @@ A block of kind "yaml" is a configuration that passes --check-config by itself. 
 that cannot, for example because it names files or is meant for another program.
 """
 import ast
+import os
+import re
 import subprocess
+import sys
 
 import pytest
 from daemon import binary
@@ -13,9 +16,9 @@ from page_reader import PageReader, matches
 
 # The pages that a reader can follow on one broker, and the least number of outputs that each shows.
 TUTORIALS = {
-    "README.md": 3,
+    "README.md": 4,
     "docs/getting-started.md": 15,
-    "docs/configuration.md": 1,
+    "docs/changing-configuration.md": 1,
     "docs/content-routing.md": 3,
     "docs/dead-letters.md": 5,
     "docs/event-exchange.md": 2,
@@ -53,7 +56,7 @@ def test_the_first_message_also_works_with_the_configuration_of_the_readme(tmp_p
     (tmp_path / "hello.py").write_text(next(block.text for block in found if block.kind == "python"))
     try:
         assert "[warning]" not in reader.start_broker(configured=True)
-        assert reader.run("python3 hello.py") == "Hello, Leveret\n"
+        assert reader.run("python3 hello.py") == "Hello, Leveret\nReturned: NO_ROUTE\n"
         assert "administrator" in reader.run("curl -s -u guest:guest localhost:15672/api/whoami")
     finally:
         reader.stop()
@@ -77,6 +80,23 @@ def test_the_manual_has_yaml_blocks():
 def test_the_example_configuration_gets_no_warning():
     result = run_leveret("--config", ROOT / "config/leveret.example.yaml", "--check-config")
     assert (result.returncode, result.stdout, result.stderr) == (0, "configuration is valid\n", "")
+
+
+def test_the_suggestion_in_the_packaged_configuration_gets_no_warning(tmp_path):
+    text = re.sub(r"(?m)^# (\w+:|  - .*)$", r"\1", read("server/packaging/leveret.yaml"))
+    assert "\nusers:\n" in text
+    (tmp_path / "leveret.yaml").write_text(text, encoding="utf-8")
+    result = run_leveret("--config", tmp_path / "leveret.yaml", "--check-config")
+    assert (result.returncode, result.stderr) == (0, "")
+
+
+def test_the_fixture_of_the_page_on_testing_works(tmp_path):
+    example = next(block.text for block in blocks(read("docs/testing.md")) if block.kind == "python")
+    (tmp_path / "test_orders.py").write_text(example, encoding="utf-8")
+    environment = {"PATH": f"{binary().resolve().parent}:{os.environ['PATH']}", "PYTEST_ADDOPTS": ""}
+    result = subprocess.run([sys.executable, "-m", "pytest", "--basetemp", "brokers", "test_orders.py"], cwd=tmp_path,
+                            env=os.environ | environment, text=True, capture_output=True, timeout=120, check=False)
+    assert result.returncode == 0 and "1 passed" in result.stdout, result.stdout
 
 
 @pytest.mark.parametrize("text", blocks_of_kind("python excerpt"))

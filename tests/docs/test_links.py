@@ -31,9 +31,9 @@ def test_the_check_finds_broken_links(tmp_path):
     assert broken_links(page) == ["gone.md", "gone.png", "other.md#comment", "#bottom"]
 
 
-def test_the_table_of_the_readme_lists_every_page():
-    table = "\n".join(line for line in read("README.md").splitlines() if line.startswith("|"))
-    listed = {ROOT / link for link in links(table)}
+def test_the_readme_leads_to_a_list_of_every_page():
+    assert "docs/README.md" in links(read("README.md"))
+    listed = {ROOT / "docs" / link for link in ("README.md", *links(read("docs/README.md")))}
     assert len(manual_pages()) > 10
     assert [name_of(page) for page in manual_pages() if page not in listed] == []
 

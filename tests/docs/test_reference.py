@@ -69,16 +69,17 @@ def test_the_keys_of_each_yaml_mapping_have_rows_in_one_section():
 
 
 def test_the_reference_has_no_key_that_the_broker_lacks():
-    known = shovel_keys().union(*yaml_key_groups())
+    known = set().union(*yaml_key_groups())
     tables = re.findall(r"(?m)^\| key \|.*\n(?:\|.*\n)+", read(CONFIGURATION))
     documented = {part for name in row_names("".join(tables)) for part in name.split(".")}
     assert len(documented) >= 140
     assert documented - known == set()
 
 
-def test_every_shovel_key_has_a_row():
+def test_exactly_the_shovel_keys_have_rows():
     assert len(shovel_keys()) >= 23
-    assert shovel_keys() - row_names(read(CONFIGURATION)) == set()
+    tables = re.findall(r"(?mi)^\| key \|.*\n(?:\|.*\n)+", read("docs/shovels.md"))
+    assert row_names("".join(tables)) == shovel_keys()
 
 
 def test_every_command_line_option_has_a_row():

@@ -99,7 +99,7 @@ def crc32c(data, crc):
 
 
 def archive_with(*records, version=1):
-    """Follows the description in docs/backup-and-upgrade.md."""
+    """Follows the description in server/ha/backup/README.md."""
     archive = b"LEVERETB" + struct.pack("<I", version)
     crc = crc32c(archive, 0)
     for kind, payload in [(1, struct.pack("<QI", 0, 1)), *records, (4, b"")]:

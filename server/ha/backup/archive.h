@@ -8,7 +8,7 @@
 
 #include "server/ha/backup/snapshot.h"
 
-// The format of a backup archive. docs/backup-and-upgrade.md describes it.
+// The format of a backup archive. README.md in this folder describes it.
 
 namespace leveret::backup {
 
