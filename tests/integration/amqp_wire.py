@@ -202,6 +202,7 @@ class Connection:
         for place, (number, method) in enumerate(self.inbox):
             if number == channel and method.name in names and (condition is None or condition(method)):
                 del self.inbox[place]
+                self.closing = self.closing or method.name == "connection.close-ok"
                 return method
             if number in (0, channel) and method.name in ("connection.close", "channel.close") \
                     and method.name not in names:

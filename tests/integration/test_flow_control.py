@@ -115,6 +115,7 @@ def test_a_client_may_publish_a_lot_before_it_reads_its_confirms(channel):
         (FRAME_HEADER, header_payload(1, {})), (FRAME_BODY, b"x")))
     for _ in range(500):
         channel.connection.send(1000 * publish)
+    channel.connection.drop()  # An orderly close would have to parse all the answers.
 
 
 def test_a_client_may_publish_a_lot_before_it_reads_returns_and_their_confirms(channel):
@@ -124,6 +125,7 @@ def test_a_client_may_publish_a_lot_before_it_reads_returns_and_their_confirms(c
         (FRAME_HEADER, header_payload(1, {})), (FRAME_BODY, b"x")))
     for _ in range(300):
         channel.connection.send(1000 * publish)
+    channel.connection.drop()  # An orderly close would have to parse all the answers.
 
 
 def test_memory_of_a_backlog_that_is_gone_goes_back_to_the_system(start_daemon, connect):
