@@ -8,12 +8,12 @@ stage build-ahead full build 5 "" "starts the sanitizer builds, which use idle C
 stage unit quick tests 200 build-tests "unit and property tests, simulated crashes"
 stage style default check 10 "" "includes, line lengths and thread rules"
 stage scripts default tests 20 "" "the run scripts themselves"
-stage wire default tests 150 build "AMQP frames and HTTP requests against the daemon"
+stage wire default tests 150 build "AMQP frames and HTTP requests against the daemon, four event loops"
 stage docs default tests 20 build "the manual: links, reference and examples"
 stage crash default tests 30 build "kill -9 under load, with a ledger of confirmed messages"
 stage python-clients default tests 80 build "pika, py-amqp, kombu, aio-pika and Celery"
 
-stage wire-two-loops full tests 150 build "the memory tests with two event loops; with --long, all wire tests"
+stage wire-one-loop full tests 60 build "the main wire tests with one event loop; with --long, all of them"
 stage cluster full tests 130 build "clusters and warm standbys"
 stage wire-follower full tests 100 build "wire tests through a follower; with --long, all that can use one"
 stage other-clients full tests 60 build "clients in C, Go, Java, JavaScript, PHP and Ruby"
@@ -40,12 +40,12 @@ stage kill-long long tests 220 build "sixty rounds of kill -9"
 stage build-debug long build 400 "" "each source by itself, without precompiled headers"
 stage build-asan full build 500 "" "Clang with the address and undefined-behaviour sanitizers"
 stage unit-asan full tests 200 build-asan "unit tests under ASan and UBSan"
-stage wire-asan full tests 200 build-asan "wire tests under ASan, two event loops"
+stage wire-asan full tests 200 build-asan "wire tests under ASan, four event loops"
 stage cluster-asan full tests 120 build-asan "clusters under ASan"
 stage wire-asan-one-loop long tests 200 build-asan "wire tests under ASan, one event loop"
 stage build-tsan full build 400 "" "GCC with the thread sanitizer"
 stage unit-tsan long tests 600 build-tsan "unit tests under TSan"
-stage wire-tsan full tests 300 build-tsan "wire tests under TSan"
+stage wire-tsan full tests 300 build-tsan "wire tests under TSan, four event loops"
 stage cluster-tsan full tests 120 build-tsan "clusters under TSan"
 stage build-fuzz full build 200 "" "the fuzzers"
 stage fuzz full tests 150 build-fuzz "every parser under libFuzzer"
@@ -217,7 +217,7 @@ stage_unit() {
 
 stage_style() { /usr/bin/python3 tests/tidy.py; }
 stage_scripts() { pytest tests/scripts; }
-stage_wire() { wire_tests "$(main_build)" 1 .; }
+stage_wire() { wire_tests "$(main_build)" 4 .; }
 stage_docs() { use_daemon "$(main_build)" && pytest tests/docs; }
 stage_crash() {
   use_daemon "$(main_build)" && pytest tests/crash && crash_tests crash_loop.py --rounds 5 &&
@@ -225,9 +225,12 @@ stage_crash() {
 }
 stage_python_clients() { client_tests pika py-amqp kombu aio-pika celery queue-features; }
 
-# The stage wire-asan runs all other wire tests with two loops.
-stage_wire_two_loops() {
-  if [ "$mode" = long ]; then wire_tests full 2 .; else use_daemon full 2 && pytest -m memory tests/integration; fi
+# With one loop, every queue is on the loop of its clients, and no message passes between threads.
+stage_wire_one_loop() {
+  local names='acks|confirms|consumer_patterns|deduplication|delayed_exchange|direct_reply_to|exclusive|flow_control|gather'
+  names+='|get|group_commit|mandatory|memory_budget|mqtt|qos|queue_features_.*|queue_lifecycle|recover|requeue_order'
+  names+='|restart|routing_slip|shovels|stomp|stream_clients|tx|websocket'
+  wire_tests full 1 "$(by_length "test_($names)[.]py" .)"
 }
 
 stage_cluster() { npm_install tests/interop/node && cluster_tests full 1; }
@@ -303,7 +306,7 @@ stage_kill_long() { crash_tests crash_loop.py --rounds 60; }
 stage_build_debug() { build debug leveret leveret-bench; }
 stage_build_asan() { build asan all; }
 stage_unit_asan() { sanitized_unit_tests asan; }
-stage_wire_asan() { wire_tests asan 2 . -m "not memory"; }
+stage_wire_asan() { wire_tests asan 4 . -m "not memory"; }
 stage_cluster_asan() { cluster_tests asan 2 -k "not stock_client$(by_length ' and not outvote and not pile_up' '')"; }
 stage_wire_asan_one_loop() { wire_tests asan 1 . -m "not memory"; }
 
@@ -324,9 +327,10 @@ stage_unit_tsan() { sanitized_unit_tests tsan; }
 
 stage_wire_tsan() {
   # The tests in which threads meet.
-  local pattern='_(acks|at_least|blocked|config_reload|confirms|consumers|dedup|delayed|direct_reply|exclusive|get|log'
-  pattern+='|diagnosis|publish_rate|qos|queue_features_dead|queue_life|recent|restart|router_control|signals|streams|tx)'
-  wire_tests tsan 2 "$(by_length "$pattern" .)" -m "not memory"
+  local pattern='_(acks|at_least|blocked|config_reload|confirms|consumers|dedup|delayed|diagnosis|direct_reply|exclusive'
+  pattern+='|federation_(failures|links)|gather|log[.]|logins|mqtt|queue_features_dead|queue_life|recent|restart|retained'
+  pattern+='|router_control|shovel_failures|shovels|signals|stomp|streams|websocket)'
+  wire_tests tsan 4 "$(by_length "$pattern" .)" -m "not memory"
 }
 
 stage_cluster_tsan() {

@@ -8,6 +8,7 @@ from pathlib import Path
 
 DEFAULT_BINARY = Path(__file__).resolve().parents[2] / "build/release/server/leveret"
 SANITIZER_REPORT = re.compile(r"ERROR: AddressSanitizer|ThreadSanitizer|runtime error")
+LOOPS_KEY = re.compile(r'^loops:|"loops":', re.MULTILINE)
 
 CONFIG = r"""listeners:
   - address: 127.0.0.1
@@ -44,6 +45,21 @@ def binary():
     return Path(os.environ.get("LEVERET_BINARY") or DEFAULT_BINARY)
 
 
+def loops():
+    """The event loops of a broker whose test asks for no number. The wire tests set four in conftest.py."""
+    return os.environ.get("LEVERET_LOOPS", "1")
+
+
+def environment():
+    """Makes the broker recount its queues at a clean stop; check_balance() reads the result."""
+    return os.environ | {"LEVERET_CHECK_BALANCE": "1"}
+
+
+def check_balance(log):
+    problems = [line for line in log.splitlines() if "is out of balance" in line]
+    assert not problems, "\n".join(problems)
+
+
 class Daemon:
     """One broker process with its configuration file, data directory and log."""
 
@@ -62,11 +78,13 @@ class Daemon:
     def start(self, timeout=60):
         """Start the broker, for the first time or again on what it left behind."""
         before = len(self.output()) if self.log.exists() else 0
+        # The flag would override the file.
+        has_loops = self.config.is_file() and LOOPS_KEY.search(self.config.read_text(errors="replace"))
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(
                 [str(binary()), "--config", str(self.config), "--port", "0", "--data-dir", str(self.data),
-                 "--loops", os.environ.get("LEVERET_LOOPS", "1")],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT)
+                 *([] if has_loops else ["--loops", loops()])],
+                stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT, env=environment())
         try:
             started = self.wait_log("Server startup complete", timeout, before)
             port = re.search(r"listening on 127\.0\.0\.1:(\d+)", started)
@@ -101,7 +119,7 @@ class Daemon:
         assert self.process.poll() is None, f"the daemon died:\n{self.output()[-5000:]}"
 
     def wait_exit(self, timeout=60):
-        """The daemon ends by itself with code 0, and no sanitizer complained."""
+        """The daemon ends by itself with code 0, no sanitizer complained, and the queues balanced at every stop."""
         try:
             code = self.process.wait(timeout)
         except subprocess.TimeoutExpired:
@@ -110,6 +128,7 @@ class Daemon:
             raise AssertionError(f"the daemon did not end within {timeout} s") from None
         assert code == 0, f"exit code {code}:\n{self.output()[-5000:]}"
         assert not SANITIZER_REPORT.search(self.output()), self.output()[-20000:]
+        check_balance(self.output())
 
     def terminate(self):
         self.process.send_signal(signal.SIGTERM)

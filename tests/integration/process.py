@@ -3,7 +3,7 @@ import re
 import subprocess
 from contextlib import contextmanager
 
-from daemon import binary
+from daemon import binary, check_balance, environment, loops
 
 TIMEOUT = 60
 
@@ -17,9 +17,9 @@ class Process:
     """A broker with a data directory of its own; `before` is a command that becomes it."""
 
     def __init__(self, directory, *options, before=()):
-        command = [*before, str(binary()), "--loops", "1", "--data-dir", str(directory / "data"), *options]
+        command = [*before, str(binary()), "--loops", loops(), "--data-dir", str(directory / "data"), *options]
         self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                                        stderr=subprocess.STDOUT)
+                                        stderr=subprocess.STDOUT, env=environment())
         self.lines = []
 
     def wait_line(self, text):
@@ -39,6 +39,8 @@ class Process:
         """SIGTERM ends it in order."""
         self.process.terminate()
         assert self.process.wait(TIMEOUT) == 0
+        if not self.process.stdout.closed:
+            check_balance(self.process.stdout.read().decode(errors="replace"))
 
 
 @contextmanager

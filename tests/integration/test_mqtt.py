@@ -30,10 +30,7 @@ SMALL_LIMITS = "mqtt: {receive_max: 3, subscriptions_per_client: 3, session_max_
 
 class Broker:
     def __init__(self, directory, config):
-        # Two loops, so that clients move and queues are on other loops.
-        with pytest.MonkeyPatch.context() as patch:
-            patch.setenv("LEVERET_LOOPS", "2")
-            self.daemon = Daemon(directory, LISTENERS + config).start()
+        self.daemon = Daemon(directory, LISTENERS + config).start()
         self.api, self.clients = Api(self.daemon), []
 
     @property
