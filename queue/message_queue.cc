@@ -71,11 +71,14 @@ MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, Mon
   if (settings_.overflow != config::Overflow::kDropHead && !(past_limits && refuses_for_good()) &&
       would_overflow(*message)) {
     if (settings_.overflow == config::Overflow::kRejectPublishDlx) {
-      discard(entry, DeadLetterReason::kMaxLength, effects);
+      // The message has never entered, and its publisher gets a nack.
+      forget(entry, DeadLetterReason::kMaxLength, effects);
     }
     return PublishResult::kRejected;
   }
   if (deduplication_ && !deduplication_->enter(*message, MessageSeq(last_seq_ + 1))) {
+    ++balance_.entered;
+    count_discard({DiscardReason::kDuplicate});
     return PublishResult::kDuplicate;
   }
   entry.seq = MessageSeq(++last_seq_);
@@ -170,7 +173,7 @@ void MessageQueue::deliver(QueueConsumer& consumer, Entry entry, Effects* effect
   effects->push_back(std::move(effect));
   if (entry.appended) mark_.note_delivered(entry.seq.value);
   if (consumer.no_ack) {
-    discard(entry, std::nullopt, effects);
+    acknowledge(entry, effects);
     return;
   }
   ++consumer.unacked;
@@ -200,13 +203,13 @@ void MessageQueue::hold(Entry entry, ConsumerId consumer) {
   unacked_.emplace(seq, Unacked{std::move(entry), consumer});
 }
 
-void MessageQueue::discard(const Entry& entry, std::optional<DeadLetterReason> reason,
-                           Effects* effects) {
+void MessageQueue::forget(const Entry& entry, std::optional<DeadLetterReason> reason,
+                          Effects* effects) {
   if (selection_) [[unlikely]] {
     if (reason && entry.redelivered) {
       Entry as_published = entry;
       as_published.message = without_retry_time(entry.message);
-      if (as_published.message != entry.message) return discard(as_published, reason, effects);
+      if (as_published.message != entry.message) return forget(as_published, reason, effects);
     }
     selection_->note_removed(entry.seq);
   }
@@ -359,7 +362,7 @@ std::optional<MessageQueue::Got> MessageQueue::get(bool no_ack, MonotonicMs now,
           ready_.size(), entry.appended};
   if (entry.appended) mark_.note_delivered(entry.seq.value);
   if (no_ack) {
-    discard(entry, std::nullopt, effects);
+    acknowledge(entry, effects);
   } else {
     hold(std::move(entry), ConsumerId{});
   }
@@ -368,11 +371,16 @@ std::optional<MessageQueue::Got> MessageQueue::get(bool no_ack, MonotonicMs now,
 }
 
 std::uint64_t MessageQueue::purge(Effects* effects) {
+  return drop_ready(DiscardReason::kPurged, effects);
+}
+
+std::uint64_t MessageQueue::drop_ready(DiscardReason reason, Effects* effects) {
   const std::uint64_t count = ready_.size();
+  count_discard({reason, count});
   // The selection need not follow each message.
   auto selection = std::move(selection_);
   paged_.purge(deduplication_.get(), effects);
-  while (!ready_.empty()) discard(ready_.pop_front(), std::nullopt, effects);
+  while (!ready_.empty()) forget(ready_.pop_front(), std::nullopt, effects);
   selection_ = std::move(selection);
   if (selection_) {
     selection_->cancel_retries();
@@ -393,11 +401,11 @@ std::uint64_t MessageQueue::clear_for_deletion(Effects* effects) {
   consumers_.clear();
   selection_.reset();
   const auto unacked = std::exchange(unacked_, {});
-  for (const auto& [seq, held] : unacked) discard(held.entry, std::nullopt, effects);
+  for (const auto& [seq, held] : unacked) drop(held.entry, {DiscardReason::kQueueDeleted}, effects);
   unacked_bytes_ = 0;
   std::exchange(dead_, {}).for_each(
-      [&](const Entry& entry) { discard(entry, std::nullopt, effects); });
-  return purge(effects);
+      [&](const Entry& entry) { drop(entry, {DiscardReason::kQueueDeleted}, effects); });
+  return drop_ready(DiscardReason::kQueueDeleted, effects);
 }
 
 QueueCounts MessageQueue::counts() const {

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -20,6 +21,7 @@
 #include "queue/deadlines.h"
 #include "queue/deduplication.h"
 #include "queue/delivery_mark.h"
+#include "queue/discard.h"
 #include "queue/effects.h"
 #include "queue/entry.h"
 #include "queue/kept_dead_letters.h"
@@ -45,6 +47,15 @@ struct QueueCounts {
 // Messages that have died, by what became of them (dropped, passed on, kept until they are passed
 // on) and by DeadLetterReason.
 using Deaths = std::array<std::array<std::uint64_t, 4>, 3>;
+
+// What has entered and left a queue since its creation or the broker's start. The difference is
+// what the queue holds: ready and unacked messages, and kept dead letters.
+struct QueueBalance {
+  std::uint64_t entered = 0;       // with recovered messages and duplicates, without refused ones
+  std::uint64_t acknowledged = 0;  // also delivered without an ack, or moved to another queue
+  std::uint64_t dead_lettered = 0;
+  std::uint64_t discarded = 0;
+};
 
 // How a client gave a message back, as RabbitMQ 4.3 tells the cases apart.
 enum class ReturnKind : std::uint8_t {
@@ -90,6 +101,7 @@ class MessageQueue {
   }
   void relayed() {
     ++last_seq_;
+    ++balance_.acknowledged;
     consumers_.next();
   }
   // Whether the queue keeps the message across a restart.
@@ -162,6 +174,9 @@ class MessageQueue {
   void undeliver(MessageSeq seq);
   // basic.reject or nack without requeue: dead-lettered or dropped.
   void reject(MessageSeq seq, Effects* effects);
+  // The broker will not pass this delivery on to its client. If that is `intended`, the message is
+  // dropped. Otherwise a dead-letter exchange gets it as a rejected one.
+  void give_up(MessageSeq seq, bool intended, Effects* effects);
 
   // Of a kDeadLetter with `kept`: it is where it should be with the record that the caller writes
   // next. Returns the kSettle that belongs into that record; empty: the queue has it no more.
@@ -196,7 +211,8 @@ class MessageQueue {
   std::vector<Entry> still_ready(PageNumber number, MessageSeq after,
                                  std::vector<LoadedMessage> messages) const;
   // Drops a message that a look has shown, wherever it is now. False: it is not ready any more.
-  bool remove(const Entry& shown, Effects* effects);
+  // `moved`: another queue has a copy, so the message does not count as purged.
+  bool remove(const Entry& shown, Effects* effects, bool moved = false);
   // The next to be delivered, if it is in memory.
   const Entry* front() {
     return selection_ ? paged_.locate(ready_.highest(), 0).entry : ready_.front();
@@ -270,6 +286,14 @@ class MessageQueue {
   QueueCounts counts() const;
   // Since the last call.
   Deaths take_deaths() { return std::exchange(deaths_, {}); }
+  std::vector<Discard> take_discards() { return std::exchange(discards_, {}); }
+  // These three are in message_queue_balance.cc.
+  QueueBalance balance() const;
+  // Recounts the messages in memory and the lists of the pages, and compares the result with
+  // counts() and balance(). Returns the first difference as a clause; empty: there is none.
+  std::string check_balance();
+  // The same for the contents of a page that is only on the disk.
+  std::string check_page(PageNumber number, const std::vector<LoadedMessage>& messages) const;
   // Whether messages wait that consumers would take if they had credit.
   bool has_backlog() const { return !ready_.empty() && (!selection_ || selection_->lags()); }
   // Empty unless the queue has selectors, groups or retries.
@@ -300,8 +324,19 @@ class MessageQueue {
   void deliver(QueueConsumer& consumer, Entry entry, Effects* effects);
   // Unacked from now on.
   void hold(Entry entry, ConsumerId consumer);
+  // A message leaves the queue through one of these three, which keep the balance.
+  void acknowledge(const Entry& entry, Effects* effects) {
+    ++balance_.acknowledged;
+    forget(entry, std::nullopt, effects);
+  }
+  // Dead-letters the message, or drops it if the queue has no dead-letter exchange.
+  void discard(const Entry& entry, DeadLetterReason reason, Effects* effects);
+  void drop(const Entry& entry, const Discard& why, Effects* effects);
+  // For messages that have no entry in memory.
+  void count_discard(const Discard& discard);
+  std::uint64_t drop_ready(DiscardReason reason, Effects* effects);
   // Gone for good; dead-lettered if `reason` says why and the queue has a dead-letter exchange.
-  void discard(const Entry& entry, std::optional<DeadLetterReason> reason, Effects* effects);
+  void forget(const Entry& entry, std::optional<DeadLetterReason> reason, Effects* effects);
   void expire(MonotonicMs now, Effects* effects);
   // Of what is in memory; a page that is not counts from when it has been read.
   void apply_deduplication();
@@ -369,7 +404,10 @@ class MessageQueue {
   MonotonicMs expires_next_at_ = 0;  // nothing is looked at before that for its sake
   std::uint64_t last_seq_ = 0;
   MonotonicMs last_used_ = 0;
+  // `entered` is relative to last_seq_, modulo 2^64, so that a publish has nothing to count.
+  QueueBalance balance_;
   Deaths deaths_{};
+  std::vector<Discard> discards_;
 };
 
 }  // namespace leveret::queue

@@ -84,10 +84,11 @@ void MessageQueue::add_loose_entries(const Page& page, MessageSeq after,
   std::ranges::sort(*entries, {}, &Entry::seq);
 }
 
-bool MessageQueue::remove(const Entry& shown, Effects* effects) {
+bool MessageQueue::remove(const Entry& shown, Effects* effects, bool moved) {
   std::optional<Entry> entry = ready_.take(shown.seq, shown.message->priority());
   if (!entry) entry = paged_.take(shown);
-  if (entry) discard(*entry, std::nullopt, effects);
+  if (entry && moved) acknowledge(*entry, effects);
+  if (entry && !moved) drop(*entry, {DiscardReason::kPurged}, effects);
   return entry.has_value();
 }
 

@@ -36,12 +36,22 @@ void MessageQueue::give_credit(const Unacked& unacked) {
 }
 
 void MessageQueue::ack(MessageSeq seq, Effects* effects) {
-  if (const auto unacked = take_unacked(seq)) discard(unacked->entry, std::nullopt, effects);
+  if (const auto unacked = take_unacked(seq)) acknowledge(unacked->entry, effects);
 }
 
 void MessageQueue::reject(MessageSeq seq, Effects* effects) {
   if (const auto unacked = take_unacked(seq)) {
     discard(unacked->entry, DeadLetterReason::kRejected, effects);
+  }
+}
+
+void MessageQueue::give_up(MessageSeq seq, bool intended, Effects* effects) {
+  if (!intended && settings_.dead_letter_exchange) return reject(seq, effects);
+  if (const auto unacked = take_unacked(seq)) {
+    drop(unacked->entry,
+         {.intended = intended,
+          .because = "the subscriber lacks the permission, or cannot receive such a message"},
+         effects);
   }
 }
 
@@ -150,6 +160,7 @@ std::optional<Effect> MessageQueue::dead_letter_moved(MessageSeq seq, MonotonicM
                                                       Effects* effects) {
   const std::optional<Entry> entry = dead_.take(seq, now);
   if (!entry) return std::nullopt;
+  ++balance_.dead_lettered;
   if (!unwritten_.empty()) unwritten_.erase(seq.value);
   Effect settle;
   settle.kind = Effect::Kind::kSettle;
@@ -165,6 +176,8 @@ void MessageQueue::dead_letter_failed(MessageSeq seq, MonotonicMs now, Effects* 
   if (letter == nullptr) return;
   if (!settings_.keeps_dead_letters()) {
     const auto settle = dead_letter_moved(seq, now, effects);
+    --balance_.dead_lettered;
+    count_discard({.because = "the queue no longer keeps dead letters that it cannot forward"});
     if (settle->appended) effects->push_back(*settle);
     return;
   }
@@ -178,6 +191,7 @@ void MessageQueue::dead_letter_failed(MessageSeq seq, MonotonicMs now, Effects* 
 void MessageQueue::postpone_dead_letter(const Effect& dead, std::uint64_t routes, MonotonicMs now,
                                         Effects* effects) {
   if (!dead.kept) {
+    --balance_.dead_lettered;
     dead_.adopt({.seq = dead.seq,
                  .message = dead.message,
                  .published_at = dead.published_at,

@@ -19,6 +19,8 @@ void MessageQueue::for_each_in_memory(const Visit& visit) {
 void MessageQueue::restore(RestoredQueue restored, Effects* effects) {
   restore_priorities(restored.pages);
   last_seq_ = restored.last_seq;
+  balance_.entered = restored.entries.size() - last_seq_;
+  for (const Page& page : restored.pages) balance_.entered += page.resident ? 0 : page.count;
   mark_.restore(restored.delivered_up_to, last_seq_, effects);
   const auto is_ready = [this](const Entry& entry) {
     if (dead_.restore(entry, last_used_)) return false;
@@ -65,6 +67,8 @@ void MessageQueue::page_loaded(PageNumber number, std::vector<LoadedMessage> mes
   const std::uint64_t ready_before = ready_.size();
   const auto loaded =
       paged_.page_loaded(number, std::move(messages), now, deduplication_.get(), effects);
+  count_discard(
+      {.count = ready_before - ready_.size(), .because = "a file on the disk is corrupt"});
   // A message that the disk has lost must not block its group.
   if (selection_ && ready_.size() < ready_before) selection_->sweep();
   if (loaded != PagedMessages::Loaded::kInVain) expire(now, effects);

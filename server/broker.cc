@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <csignal>
+#include <cstdlib>
 #include <filesystem>
 #include <spdlog/spdlog.h>
 #include <utility>
@@ -21,8 +22,10 @@
 #include "server/core/credentials/certificate_renewal.h"
 #include "server/core/durability/running_store.h"
 #include "server/core/events/audit_log.h"
+#include "server/core/queues/balance_check.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/loop_routes.h"
+#include "server/core/queues/loss_register.h"
 #include "server/core/queues/paging.h"
 #include "server/core/queues/stream_host.h"
 #include "server/core/retained/retained_messages.h"
@@ -121,9 +124,11 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
   store_ = std::make_unique<RunningStore>(loops_, settings.data_dir, settings.durability,
                                           memory.journal, events, replication_.store);
   control_loop().add_part<RetainedStore>(settings.data_dir, *replication_.database, clock);
+  auto& losses = control_loop().add_part<LossRegister>(clock);
   const auto gather_usage = std::make_shared<GatherUsage>();
   for (std::uint16_t i = 0; i < loops_.count(); ++i) {
     add_parts(loops_.at(i), *store_, gather_usage, node_name(settings));
+    queues_of(loops_.at(i)).set_loss_register(losses);
     if (const auto* lease = replication_.controls.lease_until)
       queues_of(loops_.at(i)).set_lease(*lease);
   }
@@ -348,6 +353,10 @@ void Broker::publish_settings() {
 }
 
 void Broker::publish_users(const config::Catalog& before, const config::Catalog& in_force) {
+  if (in_force.vhosts.size() < before.vhosts.size()) {
+    control_loop().part<LossRegister>().dismiss(
+        [&in_force](const LossSite& site) { return !in_force.vhosts.contains({site.vhost}); });
+  }
   const auto table =
       std::make_shared<const config::AccessTable>(in_force, node_->users.get()->table.get());
   const Users users{table,
@@ -438,11 +447,26 @@ void Broker::wait_for_links(int polls_left) {
 void Broker::wait_for_connections(int polls_left) {
   if (control().connections.count() == 0 || polls_left == 0) {
     shut_down_in_order_ = true;
-    control_loop().stop();
-    return;
+    return finish_stop();
   }
   control_loop().call_at(control_loop().now() + kStopPollMs,
                          [this, polls_left](Loop&) { wait_for_connections(polls_left - 1); });
+}
+
+void Broker::finish_stop() {
+  const char* wanted = std::getenv("LEVERET_CHECK_BALANCE");
+  if (wanted == nullptr || std::string_view(wanted) != "1" || exit_code_ != 0 || hands_over_)
+    return control_loop().stop();
+  const auto checked = [this, left = std::make_shared<std::size_t>(loops_.count())](
+                           const std::vector<Imbalance>& found) {
+    for (const Imbalance& it : found) spdlog::error("{}", it.text());
+    // A full disk delays mail, but not post().
+    control_loop().post([left](Loop& loop) {
+      if (--*left == 0) loop.stop();
+    });
+  };
+  for (std::uint16_t i = 0; i < loops_.count(); ++i)
+    loops_.at(i).post([checked](Loop& loop) { check_balance(loop, checked); });
 }
 
 std::vector<std::string> Broker::addresses() const {

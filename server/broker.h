@@ -103,6 +103,8 @@ class Broker {
   void request_stop();
   void wait_for_links(int polls_left);
   void wait_for_connections(int polls_left);
+  // Checks the balance of all queues first, if the environment asks for that.
+  void finish_stop();
   // Any thread.
   void on_store_failed();
 

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "config/model/discard_reasons.h"
 #include "protocol/amqp_error.h"
 #include "protocol/field_table.h"
 
@@ -72,6 +73,7 @@ struct QueueSettings {
   bool delays = false;
   // The expiration property of messages has no effect. No argument asks for it.
   bool ignores_expiration = false;
+  DiscardReasons expected_discards;  // set by policies only
   // Of streams, for which max_length_bytes is the size of their files.
   std::optional<std::int64_t> max_age_ms;
   std::optional<std::int64_t> segment_bytes;

@@ -174,6 +174,8 @@ Source settle(std::string_view key, const Claims& claims, QueueSettings* setting
     }
     return source;
   }
+  if (key == kExpectedDiscardsKey)
+    return first_of(claims, {Source::kOperatorPolicy, Source::kPolicy});
   // The queue is paused if its argument or either policy says so.
   if (key == kPausedKey) {
     settings->paused |= pauses_queues(claims.policy) || pauses_queues(claims.operator_policy);
@@ -228,6 +230,12 @@ const PolicyDefinition* EffectivePolicy::pausing_policy() const {
   return key != nullptr && pauses_queues(key->policy) ? key->policy.get() : nullptr;
 }
 
+DiscardReasons EffectivePolicy::expected_discards() const {
+  const EffectiveKey* key = find(kExpectedDiscardsKey);
+  const auto value = key == nullptr ? std::nullopt : value_in(key->policy, key->name);
+  return value ? read_discard_reasons(*value).value_or(DiscardReasons()) : DiscardReasons();
+}
+
 std::string EffectivePolicy::to_text() const {
   std::string text;
   for (const EffectiveKey& key : keys) {
@@ -254,6 +262,7 @@ EffectiveQueue effective_queue(const QueueSettings& from_arguments, AppliedPolic
     result.policy.keys.push_back(from(source, key, claims));
   }
   result.policy.keys.shrink_to_fit();
+  result.settings.expected_discards = result.policy.expected_discards();
   return result;
 }
 

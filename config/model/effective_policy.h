@@ -39,6 +39,7 @@ struct EffectivePolicy {
   const EffectiveKey* find(std::string_view name) const;
   // The policy or operator policy that pauses the queue. Null: none does.
   const PolicyDefinition* pausing_policy() const;
+  DiscardReasons expected_discards() const;
   // Whether keys and their values come from the same places; the order of priorities aside.
   friend bool operator==(const EffectivePolicy& a, const EffectivePolicy& b) {
     return a.keys == b.keys;

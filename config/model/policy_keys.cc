@@ -3,6 +3,7 @@
 #include <array>
 #include <initializer_list>
 
+#include "config/model/discard_reasons.h"
 #include "config/model/pattern.h"
 #include "config/model/redelivery_keys.h"
 #include "config/model/router_settings.h"
@@ -102,6 +103,9 @@ bool a_retry_type(const FieldValue& value) {
 bool a_retry_wait(const FieldValue& value) {
   return read_retry_wait(value).has_value();
 }
+bool a_list_of_reasons(const FieldValue& value) {
+  return read_discard_reasons(value).has_value();
+}
 
 using Key = PolicyKey;
 
@@ -120,6 +124,9 @@ constexpr auto kPolicyKeys = std::to_array<PolicyKey>({
     {kRetryTypeKey, Key::kClassicIfNamed, true, a_retry_type,
      "retry type (disabled, all, failed, returned)", true},
     {"delivery-limit", Key::kClassicIfNamed, true, an_integer, "delivery limit"},
+    {kExpectedDiscardsKey, Key::kAllTypes, true, a_list_of_reasons,
+     "list of reasons (all, unroutable, expired, overflow, rejected, delivery_limit, "
+     "dead_letter_cycle, duplicate, purged, queue_deleted, undeliverable)"},
     {"expires", Key::kNoStreams, true, positive, "queue expiry"},
     {"federation-upstream", Key::kNoStreams, false, a_string, "federation upstream name", true},
     {"federation-upstream-pattern", Key::kNoStreams, false, a_pattern, "regular expression", true},

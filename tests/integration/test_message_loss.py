@@ -95,7 +95,7 @@ def test_every_kind_of_loss_ranks_before_a_growing_backlog(api, shop):
     eventually(lambda: losses(api) == expected)
     findings = api("GET", "attention")
     assert [it["name"] for it in findings] == [name for name, _ in expected] + ["backlog"]
-    assert "The dead-letter exchange missing does not exist." in findings[3]["text"]
+    assert "does not exist. The dead-letter exchange is 'missing'." in findings[3]["text"]
     assert (findings[4]["exchange"], findings[4]["routing_key"]) == ("amq.direct", "unbound")
     assert {it["name"] for it in api("GET", "queues?only=loss")} == {name for name, _ in expected}
     assert api.metrics()["leveret_queue_dead_letters_lost_total"] == 11

@@ -5,6 +5,7 @@
 
 #include "exchange/route_builder.h"
 #include "server/core/durability/turn_journal.h"
+#include "server/core/queues/balance_check.h"
 #include "server/core/queues/loop_routes.h"
 #include "server/core/queues/paging.h"
 #include "server/core/queues/publishing.h"
@@ -94,6 +95,9 @@ void Life::add_queue(const QueuePlan& plan) {
       {id, std::to_string(plan.name), "/", plan.durable, false, {}, plan.durable ? plan.name : 0},
       plan.settings);
   clients_.try_emplace(plan.name, *this, plan.name, *home.find(id));
+  check_balance(loop(plan.loop), {id}, [](const std::vector<Imbalance>& found) {
+    if (!found.empty() && !found.front().is_corruption) throw Violation(found.front().text());
+  });
 }
 
 void Life::remove_queue(QueueName name) {
@@ -167,6 +171,10 @@ void Life::settle_down() {
     while (!worker_.idle()) worker_.run_one();
     stream_reader_.run_one();
     sync();
+  }
+  for (auto& [name, of_queue] : clients_) {
+    const std::string problem = of_queue.host().core().check_balance();
+    if (!problem.empty()) throw Violation("queue " + std::to_string(name) + ": " + problem);
   }
 }
 

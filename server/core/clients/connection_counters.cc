@@ -5,6 +5,7 @@
 
 #include "server/core/control/control.h"
 #include "server/core/queues/loop_routes.h"
+#include "server/core/queues/loss_register.h"
 
 namespace leveret::server {
 namespace {
@@ -16,6 +17,21 @@ void add_exchange_flow(const ExchangeFlow& added, std::shared_ptr<const Exchange
   *flow = std::move(sum);
 }
 
+void record_exchange_discards(Loop& control, Vhost& vhost, const std::string& name,
+                              std::vector<Discard> discards) {
+  if (discards.empty()) return;
+  if (const ExchangeRecord* record = vhost.find_exchange(name)) {
+    const config::DiscardReasons expected = record->policy.expected_discards();
+    const bool has_no_subscriber =
+        is_idle_broadcast(record->spec.type, vhost.routes.source_count(name));
+    for (Discard& it : discards) {
+      it.intended |= expected[index_of(it.reason)] ||
+                     (has_no_subscriber && it.reason == DiscardReason::kUnroutable);
+    }
+  }
+  control.part<LossRegister>().record({vhost.name, "exchange", name}, discards);
+}
+
 void send_exchange_flows(Loop& from) {
   auto added = routes_of(from).take_flows();
   if (added.empty()) return;
@@ -24,6 +40,7 @@ void send_exchange_flows(Loop& from) {
       Vhost* vhost = home.part<Control>().vhosts.find(vhost_name);
       if (vhost == nullptr) continue;
       for (const auto& [name, flow] : flows) {
+        record_exchange_discards(home, *vhost, name, flow.discards.unreported);
         if (name.empty()) add_exchange_flow(flow, &vhost->default_exchange_flow);
         if (ExchangeRecord* record = vhost->find_exchange(name))
           add_exchange_flow(flow, &record->flow);

@@ -6,6 +6,7 @@
 #include "queue/expiration.h"
 #include "queue/message_headers.h"
 #include "server/core/clients/loop_gathers.h"
+#include "server/core/queues/discards.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/tracing.h"
 
@@ -265,7 +266,11 @@ void IncomingPublish::count_unroutable(Counts* counts) const {
   // The default exchange has no events.
   if (exchange_.empty()) tallies.count("", FlowCount::kUnmatched);
   // A returned message is not lost, and neither is one that a filter has left out.
-  if (mandatory_ || routed_.filtered) return;
+  if (mandatory_) return;
+  if (routed_.filtered) {
+    const auto reason = routed_.duplicate ? DiscardReason::kDuplicate : DiscardReason::kUnroutable;
+    return discard(*client.vhost(), exchange_, {.reason = reason, .intended = true});
+  }
   const auto describe = [this, &client]() -> UnroutablePublisher {
     const bool is_listed = connection_.kind() != ConnectionKind::kRequest;
     return {client.user(), client_label(client.client_name(), client.user(), connection_.peer()),

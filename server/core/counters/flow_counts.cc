@@ -17,6 +17,8 @@ bool is_same_unroutable(const UnroutableKey& a, const UnroutableKey& b) {
 
 void ExchangeFlow::operator+=(const ExchangeFlow& later) {
   counts += later.counts;
+  for (std::size_t i = 0; i < discards.totals.size(); ++i)
+    discards.totals[i] += later.discards.totals[i];
   std::vector<UnroutableKey> merged;
   const auto add = [&merged](const UnroutableKey& key) {
     const auto same = std::find_if(merged.begin(), merged.end(), [&key](const UnroutableKey& it) {

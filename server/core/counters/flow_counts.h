@@ -8,6 +8,7 @@
 
 #include "protocol/base/clock.h"
 #include "server/core/counters/counts.h"
+#include "server/core/counters/discard_tally.h"
 
 // Where messages go between their publish and their delivery, and where they get lost. Most
 // exchanges and queues never need these counts, so they are kept apart from `Count`.
@@ -45,12 +46,16 @@ struct QueueLosses {
   enum class Cause : std::uint8_t {
     kNoExchange,
     kNoRoute,
-    kRefused,  // by full queues, or because the dead letter would go round in a cycle
+    kRefused,  // by a full queue
+    kCycle,
+    // These two are intended.
+    kDuplicate,
+    kFiltered,
   };
 
   Counts counts;  // FlowCounts
+  DiscardTally discards;
   // Of the last lost dead letter.
-  Cause cause = Cause::kNoRoute;
   std::string exchange;
   std::string routing_key;
 };
@@ -79,6 +84,7 @@ struct ExchangeFlow {
 
   Counts counts;                          // FlowCounts, without kPublished and kRouted
   std::vector<UnroutableKey> unroutable;  // newest first; at most kKeysKept
+  DiscardTally discards = {};             // operator+=() adds only the totals
 };
 
 }  // namespace leveret::server

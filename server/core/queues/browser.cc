@@ -113,10 +113,10 @@ std::vector<queue::Entry> QueueBrowser::next_of_stream() {
   return entries;
 }
 
-std::uint64_t QueueBrowser::remove(const std::vector<queue::Entry>& shown) {
+std::uint64_t QueueBrowser::remove(const std::vector<queue::Entry>& shown, bool moved) {
   std::uint64_t removed = 0;
   with_queue(home_, queue_, [&](QueueHost& host, const auto& done) {
-    removed = host.remove(shown);
+    removed = host.remove(shown, moved);
     queue::store::QueueStore& store = store_of(home_);
     store.when_settled(host.store_key(), [&store, done] { store.when_durable(done); });
   });

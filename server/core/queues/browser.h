@@ -23,7 +23,7 @@ class QueueBrowser {
   // Of a stream, whose entries have their offsets as seqs: where next() goes on.
   void seek(std::uint64_t offset) { offset_ = offset; }
   // Drops those that are still ready, and returns how many once that is durable.
-  std::uint64_t remove(const std::vector<queue::Entry>& shown);
+  std::uint64_t remove(const std::vector<queue::Entry>& shown, bool moved = false);
 
  private:
   std::vector<queue::Entry> next_of_stream();

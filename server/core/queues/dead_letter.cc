@@ -10,6 +10,7 @@
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/death_history.h"
 #include "server/core/queues/delayed_message.h"
+#include "server/core/queues/discards.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/joint_publish.h"
 #include "server/core/queues/loop_routes.h"
@@ -63,14 +64,8 @@ void DeadLetters::count_published(const Letter& letter, const Route& route) {
 }
 
 void DeadLetters::count_lost(const Letter& letter, QueueLosses::Cause cause) {
-  QueueHost* source = queues_of(loop_).find(letter.queue_id);
-  if (source == nullptr || letter.delayed) return;
-  ++queues_of(loop_).totals()[static_cast<std::size_t>(source->settings().type)].lost_dead_letters;
-  QueueLosses& losses = source->statistics().losses();
-  ++losses.counts[FlowCount::kDeadLettersLost];
-  losses.cause = cause;
-  losses.exchange = letter.exchange;
-  losses.routing_key = letter.key();
+  if (letter.delayed) return;
+  discard(loop_, {letter.queue_id, letter.vhost, cause, letter.exchange, letter.key()});
 }
 
 void DeadLetters::when_gone(queue::store::QueueStore::Key source, std::function<void()> then) {

@@ -26,6 +26,9 @@ void ExchangeTallies::note_unroutable(std::string_view exchange, std::string_vie
                                       ConnectionId from, const DescribePublisher& describe,
                                       MonotonicMs now) {
   Tally& tally = tally_of(exchange);
+  tally.discards.add(
+      {.reason = DiscardReason::kUnroutable,
+       .because = exchange.empty() ? "the routing key is not the name of a queue" : ""});
   const std::uint64_t order = ++tally.counts[FlowCount::kUnroutable];
   std::vector<KeptKey>& keys = tally.keys;
   auto entry = std::find_if(keys.begin(), keys.end(), [&](const KeptKey& it) {
@@ -57,7 +60,7 @@ ExchangeTallies::Flows ExchangeTallies::take() {
   for (auto& [name, tally] : by_name_) {
     std::sort(tally.keys.begin(), tally.keys.end(),
               [](const KeptKey& a, const KeptKey& b) { return a.order > b.order; });
-    flows[name] = {tally.counts, {tally.keys.begin(), tally.keys.end()}};
+    flows[name] = {tally.counts, {tally.keys.begin(), tally.keys.end()}, std::move(tally.discards)};
   }
   by_slot_.clear();
   by_name_.clear();

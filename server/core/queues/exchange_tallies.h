@@ -28,6 +28,7 @@ class ExchangeTallies {
   // `routes` is the snapshot that has caused the events.
   void count(const exchange::RouteSnapshot& routes, const exchange::RouteEvents& events);
   void count(std::string_view exchange, FlowCount what) { ++tally_of(exchange).counts[what]; }
+  DiscardTally& discards(std::string_view exchange) { return tally_of(exchange).discards; }
   // Counts a dropped message and keeps its routing key. describe() is called only if none of the
   // kept keys is from `from`. It is empty if the publisher is not known.
   void note_unroutable(std::string_view exchange, std::string_view routing_key, ConnectionId from,
@@ -44,6 +45,7 @@ class ExchangeTallies {
   struct Tally {
     Counts counts;
     std::vector<KeptKey> keys;
+    DiscardTally discards;
   };
 
   Tally& tally_of(std::string_view exchange);
@@ -53,6 +55,12 @@ class ExchangeTallies {
   std::unordered_map<std::uint64_t, Tally*> by_slot_;
   std::uint64_t routes_version_ = 0;
 };
+
+// Such an exchange broadcasts, and may be meant to have no subscriber at times.
+inline bool is_idle_broadcast(exchange::ExchangeType type, std::size_t bindings) {
+  return bindings == 0 &&
+         (type == exchange::ExchangeType::kFanout || type == exchange::ExchangeType::kTopic);
+}
 
 // Whether a message without a queue was left out on purpose, by an exchange that is a filter.
 bool is_filtered(const exchange::RouteEvents& events);

@@ -36,7 +36,13 @@ HomeQueues::HomeQueues(Loop& loop, OnIdle on_idle, QueueWatcher* watcher)
     if (QueueHost* host = find(mail.queue)) host->return_window(mail.consumer, mail.bytes);
   });
   loop.at(Step::kDeliver, [this] { deliver(); });
-  loop.at(Step::kCloseQueues, [this] { for_each([](QueueHost& host) { host.unmark_rest(); }); });
+  loop.at(Step::kCloseQueues, [this] {
+    for_each([](QueueHost& host) {
+      host.unmark_rest();
+      // The log gets the losses of the last seconds.
+      host.report_discards();
+    });
+  });
   loop.busy_while([this] { return may_deliver(); });
 }
 

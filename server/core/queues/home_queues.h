@@ -13,6 +13,8 @@
 
 namespace leveret::server {
 
+class LossRegister;
+
 // Observes each publish and each effect in the queues of a loop, just before it happens. The
 // simulator uses this to track what must survive a crash.
 class QueueWatcher {
@@ -55,6 +57,11 @@ class HomeQueues {
   DeadLetters& dead_letters() { return dead_letters_; }
   DuplicateConfirms& duplicate_confirms() { return duplicate_confirms_; }
 
+  // Before the loop runs. The register must outlive the loop's last iteration.
+  void set_loss_register(LossRegister& losses) { losses_ = &losses; }
+  // Null in simulations.
+  LossRegister* loss_register() const { return losses_; }
+
   // For the leader of a cluster, before the loop runs. `until` is the time after which another node
   // may lead. Another thread extends it, and it outlives the loop.
   void set_lease(const std::atomic<MonotonicMs>& until);
@@ -96,6 +103,7 @@ class HomeQueues {
   const std::atomic<MonotonicMs>* lease_until_ = nullptr;  // null: there is no cluster
   bool lease_expired_ = false;
   TotalsByType totals_;
+  LossRegister* losses_ = nullptr;
   std::vector<std::unique_ptr<queue::Effects>> idle_effects_;
   const std::unique_ptr<queue::FieldReader> field_reader_;
   std::vector<QueueId> dirty_;

@@ -107,6 +107,7 @@ Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
   }
   routed.delayed = outcome.delayed;
   routed.claims = routes_of(loop).router().take_claims();
+  routed.duplicate = routed.claims && routed.claims->is_duplicate();
   // Nobody learns whether the queues accept a replayed message.
   if (source == kHistoryReplay && routed.claims) routed.claims->decide(!queues->empty());
   const Histories& histories = routes_of(loop).router().histories();

@@ -42,7 +42,7 @@ struct Routed {
     slip_change = exchange::SlipChange::kNone;
     histories.clear();
     rule_work = 0;
-    too_costly = delayed = to_control_queue = filtered = false;
+    too_costly = delayed = to_control_queue = filtered = duplicate = false;
   }
 
   exchange::SlipChange slip_change = exchange::SlipChange::kNone;
@@ -55,7 +55,8 @@ struct Routed {
   bool cacheable = false;
   bool delayed = false;
   bool to_control_queue = false;
-  bool filtered = false;  // see is_filtered()
+  bool filtered = false;   // see is_filtered()
+  bool duplicate = false;  // a deduplicating exchange has left the message out
   // Null unless the message has met a deduplicating exchange. The publishing code passes
   // them on. If they are dropped instead, the exchange does not remember the message.
   std::shared_ptr<exchange::DeduplicationClaims> claims;

@@ -93,6 +93,11 @@ void QueueDispatcher::settle(SettleMail::Kind kind, std::span<const MessageSeq> 
     case SettleMail::Kind::kReject:
       for (MessageSeq seq : seqs) core_.reject(seq, effects.get());
       break;
+    case SettleMail::Kind::kUndeliverable:
+    case SettleMail::Kind::kUnwanted:
+      for (MessageSeq seq : seqs)
+        core_.give_up(seq, kind == SettleMail::Kind::kUnwanted, effects.get());
+      break;
     case SettleMail::Kind::kNack:
     case SettleMail::Kind::kRecover:
       core_.requeue(seqs, queue::ReturnKind::kReturned, loop_.now(), effects.get());

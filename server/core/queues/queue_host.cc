@@ -9,8 +9,10 @@
 #include "server/core/queues/dead_letter.h"
 #include "server/core/queues/delayed_message.h"
 #include "server/core/queues/delivery_count.h"
+#include "server/core/queues/discards.h"
 #include "server/core/queues/effects_lease.h"
 #include "server/core/queues/home_queues.h"
+#include "server/core/queues/loss_register.h"
 #include "server/core/queues/paging.h"
 #include "server/core/queues/pending_deletion.h"
 #include "server/core/queues/queue_dispatcher.h"
@@ -18,6 +20,7 @@
 #include "server/core/queues/stream_dispatcher.h"
 #include "server/core/queues/stream_host.h"
 #include "server/runtime/loop/loop.h"
+#include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
 
@@ -76,6 +79,8 @@ QueueState QueueHost::report() {
   state.depth = counts();
   // Keys that come and go must not count as messages that are published and dropped.
   if (is_key_queue(identity_.name)) return state;
+  report_discards();
+  state.balance = core_.balance();
   QueueTotals& totals = queues_of(loop_).totals()[static_cast<std::size_t>(settings().type)];
   const queue::Deaths deaths = core_.take_deaths();
   statistics_.count_drops(deaths);
@@ -88,11 +93,40 @@ QueueState QueueHost::report() {
   return state;
 }
 
-std::uint64_t QueueHost::remove(std::span<const queue::Entry> shown) {
+void QueueHost::report_discards() {
+  loop_.assert_home();
+  if (is_key_queue(identity_.name)) return;
+  for (Discard what : core_.take_discards()) {
+    const bool is_deletion = what.reason == DiscardReason::kQueueDeleted;
+    // prepare_delete() counts the messages of a stream, of which the core has only the newest.
+    if (is_deletion && stream_) continue;
+    if (is_deletion && has_expired_) {
+      what.because = "the queue was unused for its expiry time, and was deleted";
+    } else if (is_deletion && settings().delays) {
+      what.because = "the exchange was deleted before the delay ended";
+    } else if (is_deletion) {
+      what.intended = true;
+    }
+    if ((is_deletion || what.reason == DiscardReason::kPurged) && identity_.store_id != 0 &&
+        what.because.empty()) {
+      log_of(LogArea::kQueue)
+          .info("{} messages were {} queue '{}' in vhost '{}'", what.count,
+                is_deletion ? "deleted with" : "purged from", identity_.name, identity_.vhost);
+    }
+    discard(*this, what);
+  }
+  const std::vector<Discard> discards = statistics_.take_unreported_discards();
+  LossRegister* losses = queues_of(loop_).loss_register();
+  if (losses != nullptr && !discards.empty())
+    losses->record({identity_.vhost, "queue", identity_.name}, discards);
+}
+
+std::uint64_t QueueHost::remove(std::span<const queue::Entry> shown, bool moved) {
   loop_.assert_home();
   EffectsLease effects(loop_);
   std::uint64_t removed = 0;
-  for (const queue::Entry& entry : shown) removed += core_.remove(entry, effects.get()) ? 1 : 0;
+  for (const queue::Entry& entry : shown)
+    removed += core_.remove(entry, effects.get(), moved) ? 1 : 0;
   execute(*effects);
   queues_of(loop_).mark_dirty(*this);
   return removed;
@@ -274,6 +308,7 @@ void QueueHost::postpone_dead_letter(const queue::Effect& dead, std::uint64_t ro
 
 void QueueHost::apply_settings(const config::QueueSettings& settings) {
   loop_.assert_home();
+  report_discards();
   const std::int64_t ack_timeout_before = ack_timeout_ms();
   const bool pause_changes = settings.paused != core_.settings().paused;
   EffectsLease effects(loop_);
@@ -346,7 +381,8 @@ void QueueHost::execute(queue::Effects& effects) {
         break;
       case queue::Effect::Kind::kUnused:
       case queue::Effect::Kind::kExpired:
-        queues_of(loop_).report_idle(identity_, effect.kind == queue::Effect::Kind::kExpired);
+        has_expired_ = effect.kind == queue::Effect::Kind::kExpired;
+        queues_of(loop_).report_idle(identity_, has_expired_);
         break;
     }
   }
@@ -378,6 +414,7 @@ QueueHost::DeleteResult QueueHost::prepare_delete(bool if_unused, bool if_empty)
     // The core cancels only its own consumers, and those of a stream are not among them.
     dispatcher_->announce_cancel_to_all();
     stream_->log().destroy();
+    discard(*this, {.reason = DiscardReason::kQueueDeleted, .count = ready, .intended = true});
   }
   core_.clear_for_deletion(effects.get());
   execute(*effects);

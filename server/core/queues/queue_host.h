@@ -56,6 +56,8 @@ class QueueHost final : public queue::store::StoredQueue {
   void apply_settings(const config::QueueSettings& settings);
   // Also adds what was counted since the last call to the totals of the loop.
   QueueState report();
+  // Gives the LossRegister what was discarded since the last call. report() does so, too.
+  void report_discards();
   // How long a delivery may stay unacked. 0 means no limit, and -1 the broker's default.
   std::int64_t ack_timeout_ms() const { return settings().consumer_timeout_ms.value_or(-1); }
   // Returns error 405 if the queue is exclusive to another connection.
@@ -123,7 +125,7 @@ class QueueHost final : public queue::store::StoredQueue {
   // Answers the basic.get requests that no longer have to wait, and schedules a pump().
   void resume_deliveries();
   // See MessageQueue::remove(). Returns how many of the messages were still ready.
-  std::uint64_t remove(std::span<const queue::Entry> shown);
+  std::uint64_t remove(std::span<const queue::Entry> shown, bool moved = false);
   // Calls `answer` with the number of purged messages once their removal is durable.
   void purge(std::function<void(std::uint64_t)> answer);
 
@@ -206,6 +208,7 @@ class QueueHost final : public queue::store::StoredQueue {
   DeadlineTimer timer_;
   queue::store::QueueStore::Key store_key_ = 0;
   bool dirty_ = false;
+  bool has_expired_ = false;  // x-expires has asked for the deletion
 };
 
 }  // namespace leveret::server

@@ -37,6 +37,7 @@ struct StreamState {
 // A queue at one moment, for another thread.
 struct QueueState {
   queue::QueueCounts depth;
+  queue::QueueBalance balance;
   Counts counts;
   std::uint64_t persistent = 0;  // of those ready and unacknowledged
   std::uint64_t memory = 0;      // bytes, roughly

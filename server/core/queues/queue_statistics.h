@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "protocol/base/clock.h"
 #include "server/core/counters/counts.h"
@@ -25,6 +26,9 @@ class QueueStatistics {
   QueueLosses& losses() {
     if (!losses_) losses_ = std::make_unique<QueueLosses>();
     return *losses_;
+  }
+  std::vector<Discard> take_unreported_discards() {
+    return losses_ ? std::exchange(losses_->discards.unreported, {}) : std::vector<Discard>();
   }
   // Counts those of the deaths that had no dead-letter exchange.
   void count_drops(const queue::Deaths& deaths) {

@@ -5,6 +5,7 @@
 #include "protocol/limits.h"
 #include "protocol/mqtt/encoder.h"
 #include "server/core/clients/protocol_totals.h"
+#include "server/core/queues/discards.h"
 #include "server/core/retained/retained_messages.h"
 #include "server/frontends/mqtt/ledger.h"
 #include "server/frontends/mqtt/mqtt_connection.h"
@@ -157,7 +158,11 @@ Reason Inbound::route(const wire::Publish& publish, queue::MessageRef message,
   const std::size_t matches = queues->size();
   // A topic without subscribers is normal in MQTT, so the message must not be reported as lost.
   incoming_.count(matches, /*is_routed=*/true, &unreported_);
-  if (matches == 0) ++unreported_[Count::kDropped];
+  if (matches == 0) {
+    ++unreported_[Count::kDropped];
+    discard(*connection_.client().vhost(), incoming_.exchange(),
+            {.reason = DiscardReason::kUnroutable, .intended = true});
+  }
   incoming_.routed().update_slip(&message);
   incoming_.routed().remember(message);
 

@@ -1,5 +1,6 @@
 #include "server/management/diagnosis/attention.h"
 
+#include <set>
 #include <vector>
 
 #include "server/management/api/catalog_calls.h"
@@ -40,10 +41,40 @@ HttpResponse get_alarms(Call& call) {
   return list_findings(call, alarm_findings(call.node, NodeState(call.node)));
 }
 
+// A loss is dismissed for all users, so seeing it is not enough.
+bool may_dismiss(Call& call, const LossSite& site) {
+  return call.has(Role::kAdministrator) ||
+         call.may(site.vhost, config::Access::kConfigure, site.kind, site.name);
+}
+
+HttpResponse dismiss_losses(Call& call) {
+  const auto name = call.part("name");
+  const std::string kind = call.query("kind");
+  if (!kind.empty() && kind != "queue" && kind != "exchange")
+    throw std::invalid_argument("kind should be queue or exchange");
+  // Losses that the loops have not reported yet would appear right after the dismissal.
+  const StatsSnapshot collected(call.node, [](const QueueId&) { return false; });
+  std::set<LossSite> sites;
+  for (const auto& [site, losses] : call.node.losses().all()) {
+    call.check_time();
+    if (!selects(call, "vhost", site.vhost) || !call.sees_objects_in(site.vhost)) continue;
+    if (!kind.empty() && site.kind != kind) continue;
+    if (name && site.name != call.exchange("name")) continue;
+    if (!may_dismiss(call, site)) {
+      throw ApiError::not_authorised("Dismissing a loss needs the configure permission for the " +
+                                     std::string(site.kind) + " '" + site.name + "'.");
+    }
+    sites.insert(site);
+  }
+  call.node.losses().dismiss([&sites](const LossSite& site) { return sites.contains(site); });
+  return call.object([&](JsonWriter& out) { out.field("dismissed", sites.size()); });
+}
+
 }  // namespace
 
 Endpoints attention_endpoints() {
   return {{"GET", "attention/:vhost?", Role::kManagement, get_attention, Role::kMonitoring},
+          {"DELETE", "losses/:vhost?/:name?", Role::kManagement, dismiss_losses},
           {"GET", "alarms", Role::kManagement, get_alarms}};
 }
 

@@ -323,7 +323,8 @@ class Relocation {
     if (arrived.size() < messages.size()) to.problem = "is full";
     if (verb_ != "copy")
       also_consumed_ +=
-          arrived.size() - browser_.remove(std::vector(arrived.begin(), arrived.end()));
+          arrived.size() -
+          browser_.remove(std::vector(arrived.begin(), arrived.end()), /*moved=*/true);
     return arrived.size();
   }
 

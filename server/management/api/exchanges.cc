@@ -40,6 +40,7 @@ HttpResponse get_exchanges(Call& call) {
         out.field("policy", exchange.policy.policies.front()->name);
       if (with_stats)
         rates.exchange_stats(out, call.history.of(exchange), call.history.flow_of(exchange));
+      if (with_stats && exchange.flow) write_discarded(out, exchange.flow->discards.totals);
       if (const auto& router = exchange.spec.counters) {
         out.object("router", [&] {
           out.field("without_recipient", router->without_recipient.load())

@@ -47,7 +47,11 @@ void write_finding(JsonWriter& out, Call& call, const Finding& finding) {
   out.field("severity", name_of(finding.severity)).field("trouble", finding.trouble);
   out.field("kind", finding.kind).field("vhost", finding.vhost).field("name", finding.name);
   out.field("text", finding.text()).field("loss", finding.lost > 0);
-  if (finding.lost > 0) out.field("lost", finding.lost);
+  if (finding.lost > 0) {
+    out.field("lost", finding.lost).field("reason", finding.reason);
+    out.field("last_at", call.node.clock().wall_ms() - finding.age_ms);
+    out.field("deleted", finding.is_deleted);
+  }
   if (finding.consumer != nullptr && call.sees(*finding.consumer))
     out.field("connection", finding.consumer->name);
   if (!finding.policy.empty()) out.field("policy", finding.policy);
@@ -57,6 +61,15 @@ void write_finding(JsonWriter& out, Call& call, const Finding& finding) {
   if (call.has(Role::kAdministrator) ||
       call.may(finding.vhost, config::Access::kRead, "queue", finding.name))
     out.field("routing_key", finding.dead_letter->routing_key);
+}
+
+void write_discarded(JsonWriter& out, const DiscardCounts& counts) {
+  if (counts == DiscardCounts()) return;
+  out.object("discarded", [&] {
+    for (std::size_t i = 0; i < counts.size(); ++i) {
+      if (counts[i] > 0) out.field(config::kDiscardReasonNames[i], counts[i]);
+    }
+  });
 }
 
 void write_exchange_findings(JsonWriter& out, Call& call, const ListedExchange& exchange) {

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/core/queues/balance_check.h"
 #include "server/management/api/endpoints.h"
 #include "server/runtime/loop/call.h"
 
@@ -136,6 +137,27 @@ HttpResponse check_connection_limit(Call& call) {
                                    : check_loops(call);
 }
 
+HttpResponse check_queue_balance(Call& call) {
+  using Found = std::vector<Imbalance>;
+  Found all;
+  for (std::uint16_t i = 0; i < call.node.loops.count(); ++i) {
+    const auto some =
+        await_reply<Found>(call.node.loops.at(i), [](Loop& home, const Reply<Found>& reply) {
+          check_balance(home, [&home, reply](Found found) { reply(home, std::move(found)); });
+        });
+    all.insert(all.end(), some.begin(), some.end());
+  }
+  if (all.empty()) return health_response(nullptr);
+  return health_response(all.front().text().c_str(), [&](JsonWriter& out) {
+    out.objects("queues", all, [&](const Imbalance& it) {
+      out.field("vhost", it.vhost)
+          .field("name", it.queue)
+          .field("problem", it.problem)
+          .field("corrupt", it.is_corruption);
+    });
+  });
+}
+
 }  // namespace
 
 Endpoints health_endpoints() {
@@ -144,6 +166,7 @@ Endpoints health_endpoints() {
       {"GET", "aliveness-test/:vhost", kManagement, check_alarms},
       {"GET", "healthchecks/node/:node?", kManagement, check_alarms},
       {"GET", "health/checks/alarms", kManagement, check_alarms},
+      {"GET", "health/checks/balance", kAdministrator, check_queue_balance},
       {"GET", "health/checks/local-alarms", kManagement, check_alarms},
       {"GET", "health/checks/port-listener/:port", kManagement, check_port},
       {"GET", "health/checks/protocol-listener/:protocols", kManagement, check_protocols},

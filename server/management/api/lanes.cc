@@ -36,6 +36,8 @@ HttpLane& ApiLanes::of(const Match& match) {
   const Endpoint& endpoint = *match.endpoint;
   if (endpoint.pattern.starts_with("retained/")) return endpoint.method == "GET" ? bulk : sends;
   if (endpoint.method == "GET") {
+    // It reads whole backlogs, and must not keep a liveness probe waiting.
+    if (endpoint.pattern == "health/checks/balance") return sends;
     if (is_health_word(split_at(endpoint.pattern, '/').first)) return health;
     return names_one_object(match) ? reads : lists;
   }

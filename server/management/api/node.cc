@@ -18,6 +18,7 @@
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/connections.h"
 #include "server/management/api/endpoints.h"
+#include "server/management/api/findings.h"
 #include "server/management/api/rate_samples.h"
 #include "server/runtime/loop/call.h"
 #include "server/runtime/process/processors.h"
@@ -144,6 +145,7 @@ HttpResponse get_overview(Call& call) {
     out.object("object_totals", [&] { write_object_totals(out, call, stats); });
     out.object("churn_rates", [&] { rates.churn(out, call.history.of(stats.node)); });
     if (!call.has(Role::kMonitoring)) return;
+    write_discarded(out, call.node.losses().totals());
     out.object("gathers", [&] { write_gather_counts(out, stats.node.gathers); });
     out.objects("listeners", call.node.ports, [&](const BrokerContext::Port& port) {
       out.field("node", call.node.name)

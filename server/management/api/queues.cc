@@ -7,6 +7,7 @@
 
 #include "server/management/api/connections.h"
 #include "server/management/api/endpoints.h"
+#include "server/management/api/findings.h"
 #include "server/management/api/lists.h"
 #include "server/management/api/name_page.h"
 #include "server/management/api/policies.h"
@@ -110,6 +111,15 @@ class QueueAnswer {
     rates_.depths(out, trend);
     rates_.message_stats(out, trend);
     if (state.losses) rates_.drops(out, call_.history.losses_of(row));
+    if (state.losses) write_discarded(out, state.losses->discards.totals);
+    if (one_ && !state.stream) {
+      out.object("balance", [&] {
+        out.field("entered", state.balance.entered)
+            .field("acknowledged", state.balance.acknowledged);
+        out.field("dead_lettered", state.balance.dead_lettered)
+            .field("discarded", state.balance.discarded);
+      });
+    }
     write_idle(out, trend);
     out.field("messages_persistent", state.persistent).field("messages_paged_out", depth.paged);
     out.field("messages_ram", state.messages() - depth.paged)

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "config/model/federation_settings.h"
+#include "server/core/queues/exchange_tallies.h"
 #include "server/management/diagnosis/queue_diagnosis.h"
 #include "server/management/statistics/low_disks.h"
 #include "server/management/ui/texts.h"
@@ -108,17 +109,41 @@ const ConnectionState* busiest_consumer(const std::vector<ConsumerRow>& consumer
   return busiest == consumers.end() ? nullptr : busiest->connection;
 }
 
+Finding of_loss(const LossSite& site, const ReportedLoss& loss, const QueueLosses* last = nullptr) {
+  return {.severity = Severity::kWarning,
+          .trouble = loss.trouble(),
+          .kind = site.kind,
+          .vhost = site.vhost,
+          .name = site.name,
+          .text = [loss, last] { return loss.text(last); },
+          .weight = loss.count(),
+          .lost = loss.count(),
+          .reason = config::kDiscardReasonNames.at(index_of(loss.what.reason)),
+          .age_ms = loss.age_ms};
+}
+
 void add_queue_losses(Findings& all, const QueueRow& queue, const QueueDiagnosis& diagnosis,
                       const ConnectionState* consumer) {
-  for (const QueueLoss& loss : diagnosis.losses()) {
-    Finding finding{
-        Severity::kWarning, loss.trouble, "queue",
-        queue.vhost(),      queue.name(), [&queue, loss] { return describe_loss(queue, loss); },
-        loss.count};
-    finding.lost = loss.count;
-    finding.consumer = consumer;
-    if (loss.trouble == "dead_letters_lost") finding.dead_letter = queue.state.losses.get();
-    all.push_back(std::move(finding));
+  for (const ReportedLoss& loss : diagnosis.losses()) {
+    all.push_back(of_loss({queue.vhost(), "queue", queue.name()}, loss, queue.state.losses.get()));
+    all.back().consumer = consumer;
+    if (loss.what.dead_letter) all.back().dead_letter = queue.state.losses.get();
+  }
+}
+
+void add_losses_of_deleted(Findings& all, const BrokerContext& node, const StatsSnapshot& stats) {
+  LossRegister::Losses left = node.losses().all();
+  if (left.empty()) return;
+  for (const QueueRow& row : stats.queues) left.erase({row.vhost(), "queue", row.name()});
+  for (const ListedExchange& row : stats.exchanges)
+    left.erase({row.definition.vhost, "exchange", row.definition.name});
+  const auto catalog = node.registry.in_force();
+  for (const auto& [site, losses] : left) {
+    if (!catalog->vhosts.contains({site.vhost})) continue;
+    for (const Loss& loss : losses) {
+      all.push_back(of_loss(site, {loss, node.clock().now_ms() - loss.last_at}));
+      all.back().is_deleted = true;
+    }
   }
 }
 
@@ -146,27 +171,22 @@ void add_queues(Findings& all, const StatsSnapshot& stats, const History& histor
   }
 }
 
-void add_unroutable(Findings& all, const ListedExchange& row, const History& history) {
-  if (!row.flow) return;
+void add_exchange_losses(Findings& all, const ListedExchange& row, const History& history) {
+  const LossSite site{row.definition.vhost, "exchange", row.definition.name};
+  const config::DiscardReasons expected = row.policy.expected_discards();
+  const std::vector<ReportedLoss> losses = find_losses(history.node(), site, expected);
+  for (const ReportedLoss& loss : losses) {
+    all.push_back(of_loss(site, loss));
+    if (loss.trouble() == "unroutable") all.back().exchange = &row;
+  }
+  if (!row.flow || !losses.empty() || expected[index_of(DiscardReason::kUnroutable)] ||
+      !is_idle_broadcast(row.spec.type, row.bindings))
+    return;
   const std::int64_t dropped = history.flow_of(row).last_minute(FlowCount::kUnroutable);
   if (dropped <= 0) return;
-  // Such an exchange broadcasts, and may be meant to have no subscriber at times.
-  const bool has_no_subscriber =
-      row.bindings == 0 && (row.spec.type == exchange::ExchangeType::kFanout ||
-                            row.spec.type == exchange::ExchangeType::kTopic);
-  const char* text = has_no_subscriber             ? "attention.no_subscriber"
-                     : row.definition.name.empty() ? "attention.no_queue"
-                                                   : "attention.unroutable";
-  Finding finding{has_no_subscriber ? Severity::kNotice : Severity::kWarning,
-                  "unroutable",
-                  "exchange",
-                  row.definition.vhost,
-                  row.definition.name,
-                  deferred_text(text, {{"n", dropped}}),
-                  dropped};
-  finding.lost = has_no_subscriber ? 0 : dropped;
-  finding.exchange = &row;
-  all.push_back(std::move(finding));
+  all.push_back({Severity::kNotice, "unroutable", site.kind, site.vhost, site.name,
+                 deferred_text("attention.no_subscriber", {{"n", dropped}}), dropped});
+  all.back().exchange = &row;
 }
 
 void add_costly_rule(Findings& all, const BrokerContext& node,
@@ -184,7 +204,7 @@ void add_costly_rule(Findings& all, const BrokerContext& node,
 
 void add_exchange(Findings& all, const BrokerContext& node, const ListedExchange& row,
                   const History& history) {
-  add_unroutable(all, row, history);
+  add_exchange_losses(all, row, history);
   if (row.spec.counters) {
     add_costly_rule(all, node, row.spec.counters->costly_rule.last(), "exchange",
                     {row.definition.vhost, row.definition.name});
@@ -295,6 +315,7 @@ std::vector<Finding> all_findings(const BrokerContext& node, const StatsSnapshot
   add_peers(all, node, status);
   add_queues(all, stats, history);
   for (const ListedExchange& row : stats.exchanges) add_exchange(all, node, row, history);
+  add_losses_of_deleted(all, node, stats);
   add_streams(all, node, stats);
   add_clients(all, node, stats, sees);
   add_failed_links(all, federation.list());

@@ -27,7 +27,10 @@ struct Finding {
   std::string vhost, name;
   std::function<std::string()> text;  // a function, because most findings are never shown
   std::int64_t weight = 0;            // orders the findings of one severity, highest first
-  std::int64_t lost = 0;  // messages in the last minute; 0 if the finding is not about loss
+  std::int64_t lost = 0;              // messages; 0 if the finding is not about loss
+  std::string_view reason = {};       // of a loss; see config::DiscardReason
+  std::int64_t age_ms = 0;            // of the latest lost message
+  bool is_deleted = false;            // the object that has lost messages no longer exists
 
   // What helps with the next step. Each is null or empty where it does not apply.
   const ConnectionState* consumer = nullptr;  // the one with the most unacked messages

@@ -36,15 +36,15 @@ QueueDiagnosis::QueueDiagnosis(const QueueRow& queue, const History& history)
       trend_(history.of(queue)),
       unserved_ms_(trend_.now_ms -
                    std::max(trend_.created_ms, history.wall_of(queue.state.delivered_at))),
-      losses_(queue.state.losses ? find_losses(queue, history.losses_of(queue))
-                                 : std::vector<QueueLoss>()) {}
+      losses_(find_losses(history.node(), {queue.vhost(), "queue", queue.name()},
+                          settings_.expected_discards)) {}
 
 QueueDiagnosis::QueueDiagnosis(const QueueRow& queue, Trend trend, std::int64_t unserved_ms,
-                               const Trend& losses)
+                               std::vector<ReportedLoss> losses)
     : queue_(queue),
       trend_(std::move(trend)),
       unserved_ms_(unserved_ms),
-      losses_(find_losses(queue, losses)) {}
+      losses_(std::move(losses)) {}
 
 bool QueueDiagnosis::is_delay_queue() const {
   // A paused queue has no deliveries either, but for another reason.
@@ -66,7 +66,11 @@ bool QueueDiagnosis::is(std::string_view what) const {
   if (what == "loss") return !losses_.empty();
   // A stream is meant to grow, and to keep what nobody reads.
   if (queue_.state.stream && has_word(kTroubles, what)) return false;
-  if (what == "full") return is_full();
+  if (what == "full") {
+    const bool is_ring_buffer = settings_.overflow == config::Overflow::kDropHead &&
+                                settings_.expected_discards[index_of(DiscardReason::kOverflow)];
+    return is_full() && !is_ring_buffer;
+  }
   if (what == "undeliverable") return depth_.dead > 0;
   if (what == "paused") return settings_.paused;
   if (what == "stuck") return depth_.unacked > 0 && acks_ == 0 && unserved_ms_ >= kMinuteMs;
@@ -98,14 +102,14 @@ std::string_view QueueDiagnosis::trouble() const {
 
 std::int64_t QueueDiagnosis::lost() const {
   std::int64_t sum = 0;
-  for (const QueueLoss& loss : losses_) sum += loss.count;
+  for (const ReportedLoss& loss : losses_) sum += loss.count();
   return sum;
 }
 
 bool QueueDiagnosis::is_trouble_a_loss() const {
   const std::string_view what = trouble();
   return std::any_of(losses_.begin(), losses_.end(),
-                     [what](const QueueLoss& loss) { return loss.trouble == what; });
+                     [what](const ReportedLoss& loss) { return loss.trouble() == what; });
 }
 
 Severity QueueDiagnosis::severity() const {
@@ -183,9 +187,16 @@ std::string QueueDiagnosis::describe_rules(const std::vector<ConsumerRow>& consu
 std::string QueueDiagnosis::reason(const std::vector<ConsumerRow>& consumers) const {
   std::vector<std::string> sentences;
   sentences.reserve(losses_.size() + 1);
-  for (const QueueLoss& loss : losses_) sentences.push_back(describe_loss(queue_, loss));
-  if (losses_.empty() || (!trouble().empty() && !is_trouble_a_loss()))
+  for (const ReportedLoss& loss : losses_)
+    sentences.push_back(loss.text(queue_.state.losses.get()));
+  // After a recent loss, "100 in, 100 out" would mislead.
+  const bool is_losing =
+      std::ranges::any_of(losses_, [](const ReportedLoss& it) { return it.age_ms < kMinuteMs; });
+  if (!is_losing || (!trouble().empty() && !is_trouble_a_loss()))
     sentences.push_back(describe_state(consumers));
+  if (queue_.state.losses)
+    sentences.push_back(describe_other_discards(queue_.state.losses->discards.totals, losses_));
+  std::erase(sentences, "");
   return fmt::format("{}", fmt::join(sentences, " "));
 }
 

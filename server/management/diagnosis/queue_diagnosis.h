@@ -19,7 +19,7 @@ class QueueDiagnosis {
   QueueDiagnosis(const QueueRow& queue, const History& history);
   // `unserved_ms` is the time since the queue's last delivery, or since its creation.
   QueueDiagnosis(const QueueRow& queue, Trend trend, std::int64_t unserved_ms,
-                 const Trend& losses = {});
+                 std::vector<ReportedLoss> losses = {});
 
   // Returns the first problem that applies: "full", "undeliverable", "paused", "stuck",
   // "redelivers", "dead_letters", "no_consumer", "unmatched" or "grows". The result is empty if
@@ -28,7 +28,7 @@ class QueueDiagnosis {
   // Tests for one of these problems, for "not_empty" or for "loss". Throws std::invalid_argument
   // for any other word.
   bool is(std::string_view what) const;
-  const std::vector<QueueLoss>& losses() const { return losses_; }
+  const std::vector<ReportedLoss>& losses() const { return losses_; }
   // The sum of losses().
   std::int64_t lost() const;
   // Whether trouble() is also among losses(), which then say more about it.
@@ -62,7 +62,7 @@ class QueueDiagnosis {
       queue_.state.selection.value_or(queue::SelectionCounts());
   const Trend trend_;
   const std::int64_t unserved_ms_;
-  const std::vector<QueueLoss> losses_;
+  const std::vector<ReportedLoss> losses_;
   const std::int64_t in_ = trend_.last_minute(Count::kPublish);
   const std::int64_t acks_ = trend_.last_minute(Count::kAck);
   const std::int64_t change_ = trend_.last_minute(kDepth);

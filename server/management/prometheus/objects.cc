@@ -156,6 +156,41 @@ void write_loss_metrics(Exposition& out, const QueueRows& queues, const SinceSta
             "Messages dropped for lack of a dead-letter exchange", kDiscarded);
 }
 
+void write_discard_metrics(Exposition& out, const BrokerContext& node, const StatsSnapshot& stats) {
+  const auto& reasons = config::kDiscardReasonNames;
+  if (out.wants("")) {
+    out.begin("leveret_discards_total", "Messages that left the broker unconsumed");
+    const DiscardCounts totals = node.losses().totals();
+    for (std::size_t i = 0; i < reasons.size(); ++i)
+      out.sample(Exposition::labels({{"reason", reasons[i]}}), static_cast<double>(totals[i]));
+    out.single("leveret_messages_lost_total", "Discards that were not intended",
+               node.losses().lost());
+  }
+  if (out.view() == Exposition::View::kAggregated) return;
+  const auto write = [&](const LossSite& site, const DiscardCounts& counts) {
+    for (std::size_t i = 0; i < reasons.size(); ++i) {
+      if (counts[i] == 0 || !out.wants_vhost(site.vhost)) continue;
+      out.sample(Exposition::labels(
+                     {{"vhost", site.vhost}, {site.kind, site.name}, {"reason", reasons[i]}}),
+                 static_cast<double>(counts[i]));
+    }
+  };
+  if (out.wants("queue_metrics")) {
+    out.begin("leveret_queue_discards_total", "Messages that left a queue unconsumed");
+    for (const QueueRow& row : stats.queues) {
+      if (row.state.losses)
+        write({row.vhost(), "queue", row.name()}, row.state.losses->discards.totals);
+    }
+  }
+  if (!out.wants("exchange_metrics")) return;
+  out.begin("leveret_exchange_discards_total",
+            "Messages that reached no queue and were not returned");
+  for (const ListedExchange& row : stats.exchanges) {
+    if (row.flow)
+      write({row.definition.vhost, "exchange", row.definition.name}, row.flow->discards.totals);
+  }
+}
+
 // The aggregated view omits these, because their sum would fall when an exchange is deleted.
 void write_flow_metrics(Exposition& out, const std::vector<ListedExchange>& exchanges) {
   Objects<ExchangeFlow> all(out);
@@ -315,6 +350,7 @@ void write_connection_metrics(Exposition& out, const std::vector<ConnectionState
 }  // namespace
 
 void write_object_metrics(Exposition& out, BrokerContext& node, const StatsSnapshot& stats) {
+  write_discard_metrics(out, node, stats);
   const SinceStart total(node, stats.node);
   write_connection_metrics(out, stats.connections, total);
   write_exchange_metrics(out, stats.exchanges, total);

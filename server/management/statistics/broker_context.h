@@ -10,6 +10,7 @@
 #include "server/core/auth/login.h"
 #include "server/core/control/registry.h"
 #include "server/core/durability/running_store.h"
+#include "server/core/queues/loss_register.h"
 #include "server/ha/replication/controls.h"
 
 namespace leveret::server {
@@ -33,6 +34,7 @@ struct BrokerContext {
     return found;
   }
   const Clock& clock() const { return loops.control().clock(); }
+  LossRegister& losses() const { return loops.control().part<LossRegister>(); }
 
   Loops& loops;
   Registry& registry;

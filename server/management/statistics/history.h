@@ -63,6 +63,7 @@ class History {
     return sum_of_vhosts(Kind::kVhostFlow, vhosts);
   }
 
+  const BrokerContext& node() const { return node_; }
   // Converts to milliseconds since 1970. It uses the offset of the wall clock at the broker's
   // start, so that setting the clock causes no jump in the history.
   std::int64_t wall_of(MonotonicMs time) const { return time + wall_minus_monotonic_; }

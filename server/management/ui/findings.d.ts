@@ -5,6 +5,7 @@ type UnroutableKey = Numbers<'count' | 'last_at'> & { routing_key: string; delay
 type FullFinding = Finding &
   Partial<Texts<'connection' | 'policy' | 'exchange' | 'routing_key'>> & {
     loss: boolean;
+    deleted?: boolean;
     unroutable_keys?: UnroutableKey[];
   };
 type DiagnosedQueue = Queue & { loss?: boolean };

@@ -63,13 +63,15 @@ struct DeliverMail {
 struct SettleMail {
   enum class Kind : std::uint8_t {
     kAck,
-    kReject,     // basic.reject or basic.nack without requeue
-    kNack,       // basic.nack with requeue
-    kFail,       // basic.reject with requeue
-    kRecover,    // basic.recover
-    kRequeue,    // the channel has closed
-    kUndeliver,  // the client never got it
-    kRelease,    // as kRequeue, but the client is not to blame, so no delivery limit counts it
+    kReject,         // basic.reject or basic.nack without requeue
+    kNack,           // basic.nack with requeue
+    kFail,           // basic.reject with requeue
+    kRecover,        // basic.recover
+    kRequeue,        // the channel has closed
+    kUndeliver,      // the client never got it
+    kRelease,        // as kRequeue, but the client is not to blame, so no delivery limit counts it
+    kUndeliverable,  // as kReject, but it is the broker that cannot pass the message on
+    kUnwanted,       // the client has asked not to get such a message, so it is dropped
   };
   Kind kind = Kind::kAck;
   QueueId queue;

@@ -443,6 +443,7 @@ class Pair {
     const auto tied = [](const QueueCounts& c) {
       return std::tuple(c.ready, c.unacked, c.consumers, c.ready_bytes, c.unacked_bytes, c.dead);
     };
+    RC_ASSERT(queue_.check_balance() == std::string());
     RC_ASSERT(tied(queue_.counts()) == tied(model_.counts()));
     RC_ASSERT(queue_.has_exclusive_consumer() == model_.has_exclusive_consumer());
     // The queue may wake up for a message that has left, but never too late.

@@ -83,6 +83,7 @@ Script::Script(const Configure& configure)
 
 Script::~Script() {
   EXPECT_EQ(said_, std::vector<std::string>()) << "nobody expected this";
+  EXPECT_EQ(queue_.check_balance(), "");
   const QueueCounts counts = queue_.counts();
   if (counts.ready + counts.unacked + counts.dead == 0) {
     EXPECT_TRUE(ledger_.kept().empty()) << "the queue is empty and the store is not";

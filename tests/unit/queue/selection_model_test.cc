@@ -317,6 +317,7 @@ class SelectionRun {
 
   void check_rest() {
     const std::vector<std::uint64_t> ready = ready_in_order();
+    RC_ASSERT(queue_.check_balance() == std::string());
     RC_ASSERT(queue_.counts().ready == ready.size());
     RC_ASSERT(queue_.counts().ready_bytes == 4 * ready.size());
     RC_ASSERT(queue_.counts().unacked == unacked().size());

@@ -26,6 +26,17 @@ void list_attention(const Invocation& call) {
   }
 }
 
+void dismiss_reported_losses(const Invocation& call) {
+  const char* path = call.words.size() > 1 ? "losses/{v}/{1}"
+                     : call.has("vhost")   ? "losses/{v}"
+                                           : "losses";
+  const JsonFields answer = JsonFields::parse(call.ask("DELETE", path).body);
+  if (call.has("formatter")) return print_table(call, {"dismissed"}, {answer});
+  if (call.is_verbose())
+    print_out("Queues and exchanges whose losses were dismissed: {}\n",
+              cell_text(answer, "dismissed"));
+}
+
 void show_reason(const Invocation& call) {
   const JsonFields queue = call.get("queues/{v}/{1}?explain=true&columns=reason");
   if (call.has("formatter")) return print_table(call, {"reason"}, {queue});
@@ -44,6 +55,13 @@ CommandGroup diagnosis_commands() {
        .example = "attention",
        .announcement = "Listing what needs attention, worst first",
        .run = list_attention},
+      {.usage = "dismiss_losses [NAME]",
+       .summary = "Remove lost messages from the list of problems",
+       .description = "A loss stays in `attention` for a day, or until it is dismissed. NAME is a "
+                      "queue or an exchange. Without it, the command dismisses the losses of all "
+                      "vhosts, or of the one that `--vhost` names. The counters do not change.",
+       .example = "dismiss_losses orders",
+       .run = dismiss_reported_losses},
       {.usage = "why QUEUE",
        .summary = "Explain why a queue grows or is stuck",
        .description =

@@ -169,6 +169,13 @@ CommandGroup health_commands() {
                    {"unit", "days|weeks|months|years",
                     "The unit of `--within`. Default: `weeks`."}},
        .run = check_certificates},
+      {.usage = "check_balance",
+       .summary = "Recount all queues and compare their counters",
+       .description = "Checks that every message which entered a queue is still there, or was "
+                      "acknowledged, dead-lettered or discarded. It reads all backlogs from the "
+                      "disk, so do not use it as a probe. The exit code is 69 if the check fails.",
+       .example = "check_balance",
+       .run = check_handler("health/checks/balance", "All queues of node {n} are in balance")},
       {.usage = "check_virtual_hosts",
        .summary = "Check that all vhosts are running",
        .description = "The exit code is 69 if the check fails.",

@@ -49,6 +49,7 @@ function queueSteps(it) {
     case 'expired':
     case 'rejected':
     case 'delivery_limit':
+    case 'queue_deleted':
     case 'undeliverable':
       return [consumer, tab('step.settings', 'settings')];
     case 'paused':
@@ -80,7 +81,7 @@ function clientStep(it) {
  * @param {FullFinding} it
  * @returns {Content}
  */
-export function nextSteps(it) {
+function objectSteps(it) {
   const { vhost, name } = it;
   if (it.kind === 'queue') return queueSteps(it);
   if (it.kind === 'node') return nodeStep(it);
@@ -90,3 +91,15 @@ export function nextSteps(it) {
   if (it.trouble === 'costly_rule') return open('step.rules', 'exchange', { vhost, name });
   return linkButton(t('step.route'), routeAddress(vhost, name, it.unroutable_keys?.[0]?.routing_key));
 }
+
+/** @param {FullFinding} it */
+async function dismiss({ vhost, name, kind }) {
+  await request('DELETE', at`losses/${vhost}/${name || 'amq.default'}?kind=${kind}`);
+  await refresh();
+}
+
+/** @type {(it: FullFinding) => Content} */
+export const nextSteps = (it) => [
+  !it.deleted && objectSteps(it),
+  it.loss && button(t('step.dismiss'), () => dismiss(it)),
+];

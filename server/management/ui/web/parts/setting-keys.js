@@ -52,6 +52,7 @@ const DEDUPLICATING = ['x-message-deduplication'];
 const POLICY = {};
 const FEDERATED = { types: [...QUEUES, 'exchange'] };
 const OPERATOR = { operator: true };
+const EXPECTED = { operator: true, types: [...QUEUES, 'exchange'] };
 
 /** @type {[TextKey, SettingKey[]][]} */
 export const SETTING_GROUPS = [
@@ -72,6 +73,7 @@ export const SETTING_GROUPS = [
       ['x-dead-letter-routing-key', 'setting.dlk', text(), QUEUES, POLICY],
       ['x-delivery-limit', 'setting.deliveries', count(-1), QUEUES, OPERATOR],
       ['x-dead-letter-strategy', 'setting.strategy', oneOf('at-most-once', 'at-least-once'), ['quorum'], POLICY],
+      ['expected-discards', 'setting.expected', text('setting.expected_hint'), [], EXPECTED],
     ],
   ],
   [

@@ -14,16 +14,15 @@ struct QueueDiagnosisTest : testing::Test {
     constexpr std::int64_t kHourMs = 3'600'000;
     now[Count::kReady] = row.state.depth.ready;
     now[Count::kUnacked] = row.state.depth.unacked;
-    row.state.losses = losses;
     const auto past = std::make_shared<Series>();
     past->add(1, before, std::array{Series::Tier{1, 1000}});
-    return {row, {now, {past}, kHourMs}, unserved_ms, {losses->counts, {}, kHourMs}};
+    return {row, {now, {past}, kHourMs}, unserved_ms, losses};
   }
 
   ListedQueue listed;
   QueueRow row{listed};
   Counts before, now;
-  std::shared_ptr<QueueLosses> losses = std::make_shared<QueueLosses>();
+  std::vector<ReportedLoss> losses;
 };
 
 TEST_F(QueueDiagnosisTest, ABusyQueueThatIsALittleLongerDoesNotGrow) {
@@ -83,25 +82,18 @@ TEST_F(QueueDiagnosisTest, OneLostMessageWeighsMoreThanAnyBacklog) {
   now[Count::kPublish] = row.state.depth.ready = 100'000'000;
   const std::int64_t backlog = diagnose().weight();
   now[Count::kPublish] = row.state.depth.ready = 0;
-  losses->counts[FlowCount::kRejected] = 1;
+  losses.push_back({{DiscardReason::kRejected}});
   EXPECT_GT(diagnose().weight(), backlog);
   EXPECT_EQ(diagnose().severity(), Severity::kWarning);
 }
 
-TEST_F(QueueDiagnosisTest, DropsThatTheSettingsIntendAreNoLoss) {
-  losses->counts[FlowCount::kExpired] = 3;
-  EXPECT_EQ(diagnose().lost(), 0) << "the publisher has set the expiration";
-  listed.settings.message_ttl_ms = 0;
-  EXPECT_EQ(diagnose().lost(), 0);
-  listed.settings.message_ttl_ms = 1000;
-  EXPECT_EQ(diagnose().lost(), 3);
-  listed.definition.auto_delete = true;
-  EXPECT_EQ(diagnose().lost(), 0);
-  losses->counts[FlowCount::kOverflowed] = 4;
-  listed.settings.max_length = 1;
-  EXPECT_EQ(diagnose().lost(), 0);
-  listed.settings.max_length = 2;
-  EXPECT_EQ(diagnose().lost(), 4);
+TEST_F(QueueDiagnosisTest, AnOldLossDoesNotHideThePresentState) {
+  losses.push_back({{DiscardReason::kOverflow, 2}, 120'000});
+  EXPECT_EQ(
+      diagnose().reason({}),
+      "2 messages were dropped, because the queue reached its length limit. The queue had no "
+      "dead-letter exchange. This last happened 2 min ago. The queue is empty, and no message "
+      "arrived in the last minute.");
 }
 
 }  // namespace

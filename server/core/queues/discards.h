@@ -1,0 +1,41 @@
+#pragma once
+
+#include <string_view>
+
+#include "config/model/arguments.h"
+#include "protocol/base/ids.h"
+#include "server/core/counters/flow_counts.h"
+
+// The exit for messages that leave the broker unconsumed. Each is counted once, in the DiscardTally
+// of a queue or an exchange. That takes no lock and logs nothing. The tallies reach the
+// LossRegister when statistics are collected, which is every five seconds or sooner.
+//
+// A queue's core counts what it drops itself. A front end that drops an unacked delivery settles it
+// with SettleMail::Kind::kUndeliverable or kUnwanted.
+namespace leveret::server {
+
+class Loop;
+class QueueHost;
+struct QueueIdentity;
+struct VhostView;
+
+// Call it on the queue's loop. It marks as intended what the queue's settings or policy intend.
+void discard(QueueHost& queue, Discard what);
+// For a message that no queue has. Call it on the loop that owns `vhost`.
+void discard(const VhostView& vhost, std::string_view exchange, const Discard& what);
+
+struct LostDeadLetter {
+  QueueId source;  // the queue in which the message has died, which may be deleted by now
+  std::string_view vhost;
+  QueueLosses::Cause cause;
+  std::string_view exchange;
+  std::string_view routing_key;
+};
+// Call it on the source's loop.
+void discard(Loop& loop, const LostDeadLetter& letter);
+
+// Whether a queue with these properties is plainly meant to drop such messages.
+bool is_intended(const QueueIdentity& queue, const config::QueueSettings& settings,
+                 const Discard& what);
+
+}  // namespace leveret::server
