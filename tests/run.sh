@@ -115,7 +115,7 @@ count_tests() {
       for (i = 1; i < NF; i++) { if ($(i + 2) ~ /^passed/) p += $i; if ($(i + 1) ~ /^failed/) f += $i
         if ($(i + 1) ~ /^skipped/) s += $i }
     }
-    /^(crash|instructions|lint|fuzz): [0-9]+ passed, [0-9]+ failed/ { p += $2; f += $4 }
+    /^(conservation|crash|instructions|lint|fuzz): [0-9]+ passed, [0-9]+ failed/ { p += $2; f += $4 }
     /^# pass / { p += $3 }
     /^# (fail|cancelled) / { f += $3 }
     /^# skipped / { s += $3 }

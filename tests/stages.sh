@@ -14,6 +14,7 @@ stage crash default tests 30 build "kill -9 under load, with a ledger of confirm
 stage python-clients default tests 80 build "pika, py-amqp, kombu, aio-pika and Celery"
 
 stage wire-one-loop full tests 60 build "the main wire tests with one event loop; with --long, all of them"
+stage conservation full tests 60 build "random combinations of features, with a ledger of confirmed messages"
 stage cluster full tests 130 build "clusters and warm standbys"
 stage wire-follower full tests 100 build "wire tests through a follower; with --long, all that can use one"
 stage other-clients full tests 60 build "clients in C, Go, Java, JavaScript, PHP and Ruby"
@@ -57,7 +58,7 @@ install_for_stages() {
   for name in "$@"; do
     case $name in
       build-asan | build-fuzz) packages+=(clang-19 libclang-rt-19-dev) ;;
-      scripts | wire* | docs | crash | python-clients | cluster* | operations | ui)
+      scripts | wire* | conservation | docs | crash | python-clients | cluster* | operations | ui)
         packages+=(python3-pytest python3-pytest-timeout python3-pika python3-jwt python3-cryptography openssl) ;;&
       docs) packages+=(curl) ;;
       wire*) packages+=(gcc mount util-linux iproute2 mosquitto-clients python3-paho-mqtt python3-stomp) ;;
@@ -231,6 +232,11 @@ stage_wire_one_loop() {
   names+='|get|group_commit|mandatory|memory_budget|mqtt|qos|queue_features_.*|queue_lifecycle|recover|requeue_order'
   names+='|restart|routing_slip|shovels|stomp|stream_clients|tx|websocket'
   wire_tests full 1 "$(by_length "test_($names)[.]py" .)"
+}
+
+stage_conservation() {
+  use_daemon full && pytest tests/conservation && tests/conservation/run.py --seeds 100 || return 1
+  [ "$mode" != long ] || tests/conservation/run.py --first "$SRANDOM" --seeds 500
 }
 
 stage_cluster() { npm_install tests/interop/node && cluster_tests full 1; }

@@ -1,0 +1,74 @@
+#!/usr/bin/python3
+"""Checks that the broker in LEVERET_BINARY conserves messages under random combinations of features."""
+import argparse
+import contextlib
+import functools
+import os
+import shutil
+import sys
+import tempfile
+import traceback
+from concurrent.futures import ProcessPoolExecutor
+from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "integration"))
+
+from broker import Broker  # noqa: E402
+from daemon import binary  # noqa: E402
+from plan import FEATURES, make_plan  # noqa: E402
+from scenario import Scenario  # noqa: E402
+
+
+def run_seed(options, seed):
+    """Returns the report of a failure, or None."""
+    plan = make_plan(seed, options.without)
+    directory = tempfile.mkdtemp(prefix=f"leveret-conservation-{seed}-")
+    if options.verbose:
+        print(f"seed {seed} in {directory}", plan.features, plan.settings, plan.entry_type, plan.queues,
+              *(f"{number:3} {step}" for number, step in enumerate(plan.steps)), sep="\n", flush=True)
+    with contextlib.ExitStack() as cleanup:
+        if not options.verbose:
+            cleanup.callback(shutil.rmtree, directory)
+        broker = Broker(directory, plan.settings | {"loops": options.loops}, options.patience)
+        cleanup.callback(broker.close)
+        scenario = Scenario(broker, plan)
+        try:
+            scenario.run()
+        except Exception as error:
+            without = "".join(" --without " + name for name in options.without)
+            return "\n".join([
+                f"VIOLATED by seed {seed} at {scenario.position}: {type(error).__name__}: {error}",
+                f"replay: LEVERET_BINARY={binary()} {sys.argv[0]} --first {seed} --seeds 1 --repeat 5 "
+                f"--loops {options.loops}{without} --verbose",
+                "".join(traceback.format_tb(error.__traceback__)) + "The end of the broker's log:",
+                *broker.daemon.output().splitlines()[-8:], ""])
+    return None
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
+    add = parser.add_argument
+    add("--first", type=int, default=1, help="the first seed")
+    add("--seeds", type=int, default=20, help="the number of seeds")
+    add("--repeat", type=int, default=1, help="how often each seed runs")
+    add("--jobs", type=int, default=4, help="how many seeds run at a time")
+    add("--loops", type=int, default=4, help="the broker's event loops")
+    add("--patience", type=float, default=60, help="the seconds without progress after which a problem counts")
+    add("--without", action="append", default=[], choices=FEATURES, metavar="FEATURE",
+        help="leave out one of: %(choices)s")
+    add("--verbose", action="store_true", help="print each plan, and keep the broker's log and data")
+    options = parser.parse_args()
+
+    os.environ.update(LEVERET_MANAGEMENT_PORT="0", LEVERET_METRICS_PORT="0")
+    seeds = list(range(options.first, options.first + options.seeds)) * options.repeat
+    failed = 0
+    with ProcessPoolExecutor(options.jobs) as pool:
+        for report in filter(None, pool.map(functools.partial(run_seed, options), seeds)):
+            failed += 1
+            print(report, flush=True)
+    print(f"conservation: {len(seeds) - failed} passed, {failed} failed (seeds from {options.first})")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
