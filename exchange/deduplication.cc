@@ -49,8 +49,8 @@ void DeduplicationMatcher::remove(const BoundKey& binding) {
 void DeduplicationMatcher::match(const RouteRequest& request, MatchContext& context) const {
   if (auto value = protocol::deduplication_value(request.headers)) {
     if (!context.claims) {
-      context.claims =
-          std::make_shared<DeduplicationClaims>(std::move(*value), own_cache_ttl(request.headers));
+      context.claims = std::make_shared<DeduplicationClaims>(
+          std::move(*value), own_cache_ttl(request.headers), Arrival::of(request));
     }
     // Without bindings the message is unroutable here, even if an alternate exchange takes it.
     const bool only_looks = request.probe || bindings_ == 0;

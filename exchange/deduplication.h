@@ -11,7 +11,8 @@ namespace leveret::exchange {
 // x-message-deduplication: every destination, whatever the key, unless the message's
 // x-deduplication-header has a value that came before. The header x-cache-ttl says for how many
 // milliseconds the value is remembered, if not as long as the exchange's argument says. Clones
-// share the cache. A message only claims its value here; see DeduplicationClaims.
+// share the cache. A message only claims its value here; see DeduplicationClaims. Arrival has the
+// cases in which a known value passes.
 class DeduplicationMatcher final : public Matcher {
  public:
   explicit DeduplicationMatcher(std::shared_ptr<DeduplicationCache> cache);

@@ -18,19 +18,21 @@ DeduplicationCache::DeduplicationCache(const config::DeduplicationSettings& sett
                                        const Clock& clock)
     : settings_(settings), clock_(clock) {}
 
-bool DeduplicationCache::enter(std::string_view value, std::optional<std::int64_t> ttl_ms) {
+bool DeduplicationCache::enter(std::string_view value, std::optional<std::int64_t> ttl_ms,
+                               Arrival arrival) {
   const Lock lock(mutex_);
-  return insert(value, ttl_ms);
+  return insert(value, ttl_ms, arrival);
 }
 
-bool DeduplicationCache::insert(std::string_view value, std::optional<std::int64_t> ttl_ms) {
+bool DeduplicationCache::insert(std::string_view value, std::optional<std::int64_t> ttl_ms,
+                                Arrival arrival) {
   const std::optional<std::int64_t> ttl = ttl_ms ? ttl_ms : settings_.ttl_ms;
   const MonotonicMs now = clock_.now_ms();
   drop_expired(now);
   if (by_value_.contains(value)) return false;
   if (ttl && *ttl <= 0) return true;
   if (by_age_.size() >= settings_.size) drop(by_age_.begin());
-  const auto entry = by_age_.insert(by_age_.end(), {std::string(value), by_expiry_.end()});
+  const auto entry = by_age_.insert(by_age_.end(), {std::string(value), by_expiry_.end(), arrival});
   by_value_.emplace(entry->value, entry);
   if (ttl && *ttl < kNever - now) entry->expiry = by_expiry_.emplace(now + *ttl, entry);
   return true;
@@ -55,25 +57,43 @@ std::size_t DeduplicationCache::size() const {
 }
 
 DeduplicationCache::Answer DeduplicationCache::claim(const std::string& value,
-                                                     const Accepted& accepted) {
+                                                     const Accepted& accepted, Arrival arrival) {
   const Lock lock(mutex_);
   drop_expired(clock_.now_ms());
-  if (by_value_.contains(value)) return {.duplicate = true};
-  if (const auto at = claimed_.find(value); at != claimed_.end())
-    return {.duplicate = true, .original = at->second};
-  if (accepted) claimed_.emplace(value, accepted);
-  return {.key_queue = key_queue_};
+  if (const auto at = by_value_.find(value); at != by_value_.end()) {
+    const Arrival original = at->second->arrival;
+    if (arrival.may_be(original)) return {};
+    if (original.durable || !arrival.durable) return {.duplicate = true};
+  }
+  if (const auto at = claimed_.find(value); at != claimed_.end()) {
+    const Arrival original = at->second.arrival;
+    if (arrival.may_be(original)) return {};
+    if (original.durable || !arrival.durable)
+      return {.duplicate = true, .original = at->second.accepted};
+  }
+  if (!accepted) return {};
+  claimed_[value] = {accepted, arrival};
+  return {.claimed = true, .key_queue = key_queue_};
 }
 
-void DeduplicationCache::accept(const std::string& value, std::optional<std::int64_t> ttl_ms) {
+void DeduplicationCache::accept(const std::string& value, const Accepted& claim,
+                                std::optional<std::int64_t> ttl_ms, Arrival arrival) {
   const Lock lock(mutex_);
-  claimed_.erase(value);
-  insert(value, ttl_ms);
+  end_claim(value, claim);
+  if (insert(value, ttl_ms, arrival) || !arrival.durable) return;
+  // The value starts again, as its stored key does.
+  drop(by_value_.at(value));
+  insert(value, ttl_ms, arrival);
 }
 
-void DeduplicationCache::release(const std::string& value) {
+void DeduplicationCache::release(const std::string& value, const Accepted& claim) {
   const Lock lock(mutex_);
-  claimed_.erase(value);
+  end_claim(value, claim);
+}
+
+void DeduplicationCache::end_claim(const std::string& value, const Accepted& claim) {
+  const auto at = claimed_.find(value);
+  if (at != claimed_.end() && at->second.accepted == claim) claimed_.erase(at);
 }
 
 std::optional<QueueId> DeduplicationCache::key_queue() const {

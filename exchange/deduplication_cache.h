@@ -12,6 +12,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "config/model/exchange_rules.h"
+#include "exchange/deduplication_arrival.h"
 #include "exchange/persistent/hash.h"
 #include "protocol/base/clock.h"
 #include "protocol/base/ids.h"
@@ -34,7 +35,7 @@ class DeduplicationCache {
 
   // False: the value is in already, and stays as it was. Else it is in from now on, for `ttl_ms`,
   // by default that of the cache; with 0 or less it is not kept at all.
-  bool enter(std::string_view value, std::optional<std::int64_t> ttl_ms);
+  bool enter(std::string_view value, std::optional<std::int64_t> ttl_ms, Arrival arrival = {});
   void forget(std::string_view value);
   bool contains(std::string_view value) const;
   // With those that have expired since the last enter().
@@ -48,15 +49,18 @@ class DeduplicationCache {
   using Accepted = std::shared_ptr<std::atomic<bool>>;
   struct Answer {
     bool duplicate = false;
+    bool claimed = false;
     Accepted original = {};  // of a duplicate whose original is undecided
     std::optional<QueueId> key_queue = {};
   };
-  // Unless it is a duplicate, the value is claimed until accept() or release(). With null it is
-  // only looked up.
-  Answer claim(const std::string& value, const Accepted& accepted);
+  // If the answer says so, the value is claimed until accept() or release(). With null it is only
+  // looked up. A message that returns passes without a claim. A durable message takes the value
+  // over from an original that is not.
+  Answer claim(const std::string& value, const Accepted& accepted, Arrival arrival);
   // Ends the claim and enters the value.
-  void accept(const std::string& value, std::optional<std::int64_t> ttl_ms);
-  void release(const std::string& value);
+  void accept(const std::string& value, const Accepted& claim, std::optional<std::int64_t> ttl_ms,
+              Arrival arrival);
+  void release(const std::string& value, const Accepted& claim);
 
   // The queue that stores the values. Empty: they are in memory only.
   std::optional<QueueId> key_queue() const;
@@ -69,13 +73,20 @@ class DeduplicationCache {
   struct Entry {
     std::string value;
     ByExpiry::iterator expiry;  // end(): it does not expire
+    Arrival arrival;
+  };
+  struct OpenClaim {
+    Accepted accepted;
+    Arrival arrival;
   };
   struct Hash {
     using is_avalanching = void;
     std::size_t operator()(std::string_view value) const { return hash_bytes(value); }
   };
 
-  bool insert(std::string_view value, std::optional<std::int64_t> ttl_ms) LV_REQUIRES(mutex_);
+  bool insert(std::string_view value, std::optional<std::int64_t> ttl_ms, Arrival arrival)
+      LV_REQUIRES(mutex_);
+  void end_claim(const std::string& value, const Accepted& claim) LV_REQUIRES(mutex_);
   void drop_expired(MonotonicMs now) LV_REQUIRES(mutex_);
   void drop(ByAge::iterator entry) LV_REQUIRES(mutex_);
 
@@ -87,7 +98,7 @@ class DeduplicationCache {
   ByExpiry by_expiry_ LV_GUARDED_BY(mutex_);
   boost::unordered_flat_map<std::string_view, ByAge::iterator, Hash> by_value_
       LV_GUARDED_BY(mutex_);
-  boost::unordered_flat_map<std::string, Accepted, Hash> claimed_ LV_GUARDED_BY(mutex_);
+  boost::unordered_flat_map<std::string, OpenClaim, Hash> claimed_ LV_GUARDED_BY(mutex_);
   std::optional<QueueId> key_queue_ LV_GUARDED_BY(mutex_);
 };
 

@@ -25,7 +25,7 @@ class DeduplicationClaims {
   };
 
   // `ttl_ms`: from the message's header; see DeduplicationCache::enter().
-  DeduplicationClaims(std::string value, std::optional<std::int64_t> ttl_ms);
+  DeduplicationClaims(std::string value, std::optional<std::int64_t> ttl_ms, Arrival arrival = {});
   ~DeduplicationClaims() { decide(false); }
   DeduplicationClaims(const DeduplicationClaims&) = delete;
   DeduplicationClaims& operator=(const DeduplicationClaims&) = delete;
@@ -33,7 +33,9 @@ class DeduplicationClaims {
   // Returns false if the message is a duplicate for this cache.
   bool claim(const std::shared_ptr<DeduplicationCache>& cache);
   // The same answer without a claim. Only values of accepted messages count.
-  bool probe(const DeduplicationCache& cache);
+  bool probe(DeduplicationCache& cache);
+  // All queues of the message store it, whatever its delivery mode. Call it before decide().
+  void note_durable() { arrival_.durable = true; }
   // Makes the caches remember the value, or frees it for a resend. Only the first call counts.
   void decide(bool accepted);
 
@@ -47,6 +49,7 @@ class DeduplicationClaims {
  private:
   const std::string value_;
   const std::optional<std::int64_t> ttl_ms_;
+  Arrival arrival_;
   std::vector<Claim> claims_;
   DeduplicationCache::Accepted accepted_;                // null before the first claim
   std::vector<DeduplicationCache::Accepted> originals_;  // that were undecided at the time

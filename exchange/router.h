@@ -52,6 +52,8 @@ struct RouteRequest {
   // Deduplicating exchanges let the message pass and claim nothing. If take_claims() is not null
   // afterwards, the caller routes the message again before it publishes it.
   bool deduplicate_later = false;
+  // The message comes out of a queue, as a dead letter or after its delay.
+  bool forwarded = false;
 };
 
 enum class RouteStatus : std::uint8_t {

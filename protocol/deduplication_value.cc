@@ -2,9 +2,21 @@
 
 #include <bit>
 #include <cstdint>
+#include <openssl/sha.h>
 
 namespace leveret::protocol {
 namespace {
+
+constexpr std::size_t kLiteralValueMax = 128;
+constexpr char kDigestKind = 'H';
+
+std::string value_of_bytes(std::string_view bytes) {
+  if (bytes.size() <= kLiteralValueMax) return "S" + std::string(bytes);
+  std::string value(1 + SHA256_DIGEST_LENGTH, kDigestKind);
+  SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(),
+         reinterpret_cast<unsigned char*>(value.data() + 1));
+  return value;
+}
 
 std::string with_bits(char kind, std::uint64_t bits) {
   std::string value(1, kind);
@@ -20,7 +32,7 @@ std::optional<std::string> deduplication_value(FieldTable headers) {
   switch (header->type) {
     case 'S':
     case 'x':
-      return "S" + std::string(header->payload);
+      return value_of_bytes(header->payload);
     case 't':
       return header->boolean().value_or(false) ? "t1" : "t0";
     case 'V':
@@ -35,6 +47,10 @@ std::optional<std::string> deduplication_value(FieldTable headers) {
     return with_bits('d', std::bit_cast<std::uint64_t>(*header->number()));
   }
   return std::nullopt;
+}
+
+bool is_deduplication_digest(std::string_view value) {
+  return value.starts_with(kDigestKind);
 }
 
 }  // namespace leveret::protocol

@@ -1,5 +1,7 @@
 #include "server/core/queues/ingress.h"
 
+#include <algorithm>
+
 #include "exchange/content/router_counters.h"
 #include "exchange/deduplication_claims.h"
 #include "exchange/extra_keys.h"
@@ -49,6 +51,12 @@ void probe_after_delay(Loop& loop, const VhostView& vhost, exchange::RouteReques
   if (request.mandatory && later.empty()) queues->clear();
 }
 
+bool all_store_everything(const VhostView& vhost, const std::vector<QueueId>& queues) {
+  const auto& storing = vhost.routes->tables().storing_queues;
+  return std::ranges::all_of(queues,
+                             [&](const QueueId& id) { return storing.find(id) != nullptr; });
+}
+
 // Only a publish advances a routing slip. A delay does not change what a message is.
 bool is_publish(MessageSource source, protocol::FieldTable headers) {
   return source == MessageSource::kClient ||
@@ -86,6 +94,9 @@ Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
   if (is_counted) source = kClient;
   if (source == kDelayEnded || source == kBroker) request.ignore_delay = true;
   if (source == kDelayEnded) request.require_all = exchange::requires_all(request.headers);
+  request.forwarded = source == kDeadLetter || source == kDelayEnded;
+  // A letter that its queue keeps is routed by a probe. As a duplicate it would stay for ever.
+  if (source == kDeadLetter && request.probe) request.deduplicate_later = true;
 
   Routed routed;
   const bool has_slips = vhost.routes->tables().slip_exchanges > 0;
@@ -108,6 +119,7 @@ Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
   routed.delayed = outcome.delayed;
   routed.claims = routes_of(loop).router().take_claims();
   routed.duplicate = routed.claims && routed.claims->is_duplicate();
+  if (routed.claims && all_store_everything(vhost, *queues)) routed.claims->note_durable();
   // Nobody learns whether the queues accept a replayed message.
   if (source == kHistoryReplay && routed.claims) routed.claims->decide(!queues->empty());
   const Histories& histories = routes_of(loop).router().histories();

@@ -6,12 +6,23 @@
 #include <vector>
 
 #include "exchange/deduplication_cache.h"
+#include "exchange/delayed.h"
 #include "protocol/deduplication_value.h"
 #include "protocol/properties.h"
 #include "queue/store/store.h"
 
 namespace leveret::server {
 namespace {
+
+// Replaces a long x-deduplication-header in a key.
+constexpr std::string_view kKeyDigestHeader = "x-deduplication-digest";
+
+// Only a key lacks x-deduplication-header, so a digest that a client has sent is never read.
+std::optional<std::string> value_of_key(protocol::FieldTable headers) {
+  if (auto value = protocol::deduplication_value(headers)) return value;
+  const auto digest = headers.find(kKeyDigestHeader);
+  return digest ? std::optional(std::string(digest->payload)) : std::nullopt;
+}
 
 protocol::FieldTable headers_for_key(const queue::Message& message) {
   protocol::BasicProperties properties;
@@ -37,9 +48,16 @@ config::QueueSettings key_queue_settings(const exchange::DeduplicationCache& cac
 queue::MessageRef key_of(const queue::Message& message, const exchange::DeduplicationCache& cache) {
   const protocol::FieldTable headers = headers_for_key(message);
   protocol::FieldTableBuilder builder;
-  for (const std::string_view name : {protocol::kDeduplicationHeader, exchange::kCacheTtlHeader}) {
-    if (const auto value = headers.find(name)) builder.value(name, *value);
+  if (const auto value = value_of_key(headers);
+      value && protocol::is_deduplication_digest(*value)) {
+    builder.string(kKeyDigestHeader, *value);
+  } else if (const auto header = headers.find(protocol::kDeduplicationHeader)) {
+    builder.value(protocol::kDeduplicationHeader, *header);
   }
+  if (const auto ttl = exchange::own_cache_ttl(headers))
+    builder.int64(exchange::kCacheTtlHeader, *ttl);
+  if (const auto delay = exchange::delay_of(headers); delay > 0)
+    builder.int64(exchange::kDelayHeader, delay);
   const std::string kept = builder.take();
   protocol::BasicProperties properties;
   properties.headers = protocol::FieldTable(kept);
@@ -59,22 +77,26 @@ void restore_keys(queue::store::Store& store, std::uint64_t store_id, std::int64
     MessageSeq seq;
     std::string value;
     std::int64_t remaining_ms = INT64_MAX;
+    exchange::Arrival arrival;
   };
   std::vector<Key> keys;
   store.visit_restored(store_id, [&](queue::Entry& entry) {
     // The journal has the complete message, with its body and its own expiration.
     if (entry.page == 0) entry.message = key_of(*entry.message, *cache);
     const protocol::FieldTable headers = headers_for_key(*entry.message);
-    std::optional<std::string> value = protocol::deduplication_value(headers);
+    std::optional<std::string> value = value_of_key(headers);
     const std::int64_t age = std::max<std::int64_t>(now - entry.published_at, 0);
     const std::int64_t lifetime = key_lifetime_ms(headers, *cache).value_or(INT64_MAX);
-    if (value && lifetime > age) keys.push_back({entry.seq, std::move(*value), lifetime - age});
+    exchange::Arrival arrival;
+    if (exchange::delay_of(headers) > 0) arrival.stage = exchange::Arrival::Stage::kBeforeDelay;
+    if (value && lifetime > age)
+      keys.push_back({entry.seq, std::move(*value), lifetime - age, arrival});
   });
   std::sort(keys.begin(), keys.end(), [](const Key& a, const Key& b) { return a.seq < b.seq; });
   for (const Key& key : keys) {
     // A value that the cache had forgotten may have been stored again. The later key counts.
     cache->forget(key.value);
-    cache->enter(key.value, key.remaining_ms);
+    cache->enter(key.value, key.remaining_ms, key.arrival);
   }
 }
 

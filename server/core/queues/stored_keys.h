@@ -33,8 +33,8 @@ inline bool is_key_queue(std::string_view name) {
 
 config::QueueSettings key_queue_settings(const exchange::DeduplicationCache& cache);
 
-// What the key queue of `cache` holds for the message: only the headers x-deduplication-header and
-// x-cache-ttl. It expires with the value. The key of a key is the same key. Any thread.
+// What the key queue of `cache` holds for the message: only x-deduplication-header or its digest,
+// x-cache-ttl and x-delay. It expires with the value. The key of a key is the same key. Any thread.
 queue::MessageRef key_of(const queue::Message& message, const exchange::DeduplicationCache& cache);
 
 // Fills the cache with the keys that the store has recovered for the key queue `store_id`. `now` is
