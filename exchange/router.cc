@@ -46,6 +46,8 @@ RouteOutcome ask_exchanges(const RouteTables& tables, const RouteRequest& reques
     context.keys_only = false;
     if (context.fields.budget().exceeded()) break;
     if (exchange.matcher->looks_beyond_keys()) outcome.cacheable = false;
+    if (exchange.info.follows_slip && request.slips_use_alternate)
+      visit_alternate(tables, exchange, context);
     // A destination that other exchanges gave already counts: the bindings took the message.
     if (context.found.given() != given_before || alternates == Alternates::kIgnored) continue;
     if (visit_alternate(tables, exchange, context)) continue;

@@ -54,6 +54,8 @@ struct RouteRequest {
   bool deduplicate_later = false;
   // The message comes out of a queue, as a dead letter or after its delay.
   bool forwarded = false;
+  // Routing-slip exchanges pass the message to their alternate exchange even if a binding matches.
+  bool slips_use_alternate = false;
 };
 
 enum class RouteStatus : std::uint8_t {

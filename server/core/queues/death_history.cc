@@ -81,6 +81,21 @@ std::string counted_entry(FieldTable entry, std::int64_t count) {
   return raised.take();
 }
 
+template <typename Predicate>
+bool any_cycle_queue(FieldTable headers, const Predicate& matches) {
+  const auto value = headers.find("x-death");
+  const auto array = value ? value->array() : std::nullopt;
+  if (!array) return false;
+  // Newest first: a rejection on the way round means that a client decided it.
+  for (const FieldValue& item : *array) {
+    const auto entry = item.table();
+    if (!entry) continue;
+    if (string_at(*entry, "reason") == "rejected") return false;
+    if (matches(string_at(*entry, "queue"))) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 std::string_view reason_name(queue::DeadLetterReason reason) {
@@ -143,17 +158,17 @@ std::vector<std::string_view> DeathHistory::cc_keys() const {
 }
 
 bool DeathHistory::is_cycle(std::string_view queue) const {
-  const auto value = FieldTable(headers_).find("x-death");
-  const auto array = value ? value->array() : std::nullopt;
-  if (!array) return false;
-  // Newest first: a rejection on the way round means that a client decided it.
-  for (const FieldValue& item : *array) {
-    const auto entry = item.table();
-    if (!entry) continue;
-    if (string_at(*entry, "reason") == "rejected") return false;
-    if (string_at(*entry, "queue") == queue) return true;
-  }
-  return false;
+  return any_cycle_queue(FieldTable(headers_),
+                         [queue](std::string_view name) { return name == queue; });
+}
+
+std::vector<std::string_view> cycle_queues(FieldTable headers) {
+  std::vector<std::string_view> names;
+  any_cycle_queue(headers, [&names](std::string_view name) {
+    names.push_back(name);
+    return false;
+  });
+  return names;
 }
 
 }  // namespace leveret::server

@@ -40,6 +40,9 @@ class DeathHistory {
   std::string headers_;
 };
 
+// The queues for which DeathHistory::is_cycle() holds, as views into `headers`.
+std::vector<std::string_view> cycle_queues(protocol::FieldTable headers);
+
 std::string_view reason_name(queue::DeadLetterReason reason);
 
 }  // namespace leveret::server

@@ -8,6 +8,7 @@
 #include "exchange/routing_slip.h"
 #include "protocol/properties.h"
 #include "queue/message_headers.h"
+#include "server/core/queues/death_history.h"
 #include "server/core/queues/tail.h"
 #include "server/runtime/process/log_area.h"
 
@@ -49,6 +50,39 @@ void probe_after_delay(Loop& loop, const VhostView& vhost, exchange::RouteReques
   std::vector<QueueId> later;
   run_router(loop, vhost, request, &later, routed);
   if (request.mandatory && later.empty()) queues->clear();
+}
+
+// Returns the queues of a dead letter, sorted, if all of them would be cycles. Otherwise nothing.
+std::vector<QueueId> find_only_cycles(Loop& loop, const VhostView& vhost,
+                                      exchange::RouteRequest request, Routed* routed) {
+  std::vector<QueueId> cycles;
+  for (const std::string_view name : cycle_queues(request.headers)) {
+    if (const auto id = vhost.routes->find_queue(name)) cycles.push_back(*id);
+  }
+  if (cycles.empty()) return {};
+  request.probe = true;
+  std::vector<QueueId> queues;
+  exchange::Router& router = routes_of(loop).router();
+  router.route(*vhost.routes, request, &queues);
+  routed->rule_work += router.rule_work();
+  std::ranges::sort(cycles);
+  std::ranges::sort(queues);
+  if (!std::ranges::includes(cycles, queues)) queues.clear();
+  return queues;
+}
+
+// A routing slip sends a dead letter back to its step. If that would be a cycle, the alternate
+// exchange gets the letter instead.
+exchange::RouteOutcome route_around_cycles(Loop& loop, const VhostView& vhost,
+                                           exchange::RouteRequest request,
+                                           std::vector<QueueId>* queues, Routed* routed) {
+  const std::vector<QueueId> cycles = find_only_cycles(loop, vhost, request, routed);
+  request.slips_use_alternate = !cycles.empty();
+  const exchange::RouteOutcome outcome = run_router(loop, vhost, request, queues, routed);
+  if (queues->size() > cycles.size())
+    std::erase_if(*queues,
+                  [&](const QueueId& id) { return std::ranges::binary_search(cycles, id); });
+  return outcome;
 }
 
 bool all_store_everything(const VhostView& vhost, const std::vector<QueueId>& queues) {
@@ -104,7 +138,10 @@ Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
     request.slip_step =
         step_to_repeat(routes_of(loop).router(), *vhost.routes, request, &routed.rule_work);
   }
-  const exchange::RouteOutcome outcome = run_router(loop, vhost, request, queues, &routed);
+  const exchange::RouteOutcome outcome =
+      has_slips && source == kDeadLetter
+          ? route_around_cycles(loop, vhost, request, queues, &routed)
+          : run_router(loop, vhost, request, queues, &routed);
   if (const auto& events = routes_of(loop).router().events(); !events.empty()) [[unlikely]] {
     routed.filtered = is_filtered(events);
     if (!request.probe && !is_counted) vhost.tallies->count(*vhost.routes, events);
