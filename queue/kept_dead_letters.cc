@@ -19,6 +19,10 @@ constexpr std::uint32_t kDeadCount = 0x7FFFFFFC;
 
 }  // namespace
 
+bool KeptDeadLetters::is_stored_retry(const Effect& dead) {
+  return dead.delivery_count >= kDeadCount;
+}
+
 void KeptDeadLetters::keep(const Entry& entry, DeadLetterReason reason, Effects* effects) {
   body_bytes_ += entry.message->body_size();
   announce(letters_.emplace(entry.seq.value, Letter{entry, reason}).first->second, effects);

@@ -26,6 +26,8 @@ class KeptDeadLetters {
     bool note_death();
   };
 
+  // Whether this kDeadLetter is a further attempt for a stored letter.
+  static bool is_stored_retry(const Effect& dead);
   // Adds the letter's first kDeadLetter effect.
   void keep(const Entry& entry, DeadLetterReason reason, Effects* effects);
   // For a letter whose kDeadLetter effect is already under way.

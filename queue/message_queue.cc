@@ -23,6 +23,7 @@ MessageQueue::MessageQueue(const QueueOptions& options, MonotonicMs now)
       mark_(options.journal_file != nullptr),
       paged_(options, settings_, ready_, deadlines_, mark_),
       field_reader_(options.field_reader),
+      dead_letter_space_(options.dead_letter_space),
       last_used_(now) {
   apply_deduplication();
   consumers_.set_queue_paused(settings_.paused);
@@ -403,14 +404,22 @@ std::uint64_t MessageQueue::clear_for_deletion(Effects* effects) {
   const auto unacked = std::exchange(unacked_, {});
   for (const auto& [seq, held] : unacked) drop(held.entry, {DiscardReason::kQueueDeleted}, effects);
   unacked_bytes_ = 0;
+  held_deaths_.reset();
   std::exchange(dead_, {}).for_each(
       [&](const Entry& entry) { drop(entry, {DiscardReason::kQueueDeleted}, effects); });
   return drop_ready(DiscardReason::kQueueDeleted, effects);
 }
 
 QueueCounts MessageQueue::counts() const {
-  return {ready_.size(),  unacked_.size(), consumers_.size(), ready_.body_bytes(),
-          unacked_bytes_, paged_.count(),  dead_.size()};
+  QueueCounts counts{ready_.size(),  unacked_.size(), consumers_.size(), ready_.body_bytes(),
+                     unacked_bytes_, paged_.count(),  dead_.size()};
+  if (held_deaths_) [[unlikely]] {
+    counts.unacked -= held_deaths_->count;
+    counts.unacked_bytes -= held_deaths_->body_bytes;
+    counts.dead += held_deaths_->count;
+    counts.awaits_disk = true;
+  }
+  return counts;
 }
 
 bool MessageQueue::has_exclusive_consumer() const {

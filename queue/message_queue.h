@@ -40,8 +40,9 @@ struct QueueCounts {
   std::uint64_t consumers = 0;
   std::uint64_t ready_bytes = 0;  // bodies
   std::uint64_t unacked_bytes = 0;
-  std::uint64_t paged = 0;  // of those ready, in pages only
-  std::uint64_t dead = 0;   // kept until they can be dead-lettered; not ready, not unacked
+  std::uint64_t paged = 0;   // of those ready, in pages only
+  std::uint64_t dead = 0;    // kept until they can be dead-lettered; not ready, not unacked
+  bool awaits_disk = false;  // see held_deaths.h
 };
 
 // Messages that have died, by what became of them (dropped, passed on, kept until they are passed
@@ -232,10 +233,13 @@ class MessageQueue {
   // When on_timer() wants to be called; empty: no need.
   std::optional<MonotonicMs> next_deadline() const {
     const bool none = deadlines_.size() == 0 && paged_.deadline() == kNever &&
-                      dead_.retry_at() == kNever && !settings_.expires_ms && !selection_;
+                      dead_.retry_at() == kNever && !settings_.expires_ms && !selection_ &&
+                      !held_deaths_;
     return none ? std::nullopt : soonest_deadline();
   }
   void on_timer(MonotonicMs now, Effects* effects);
+  // Dead letters wait for disk space. The next on_timer() must then be followed by pump().
+  bool awaits_disk() const { return held_deaths_ != nullptr; }
 
   // The store. Messages beyond a budget go to pages on the disk and come back before they are due;
   // see Page.
@@ -354,6 +358,19 @@ class MessageQueue {
   // Returns an entry to the ready list. `due`: when it may be delivered again.
   void put_back(Entry entry, std::optional<MonotonicMs> due = std::nullopt);
 
+  // Dead letters on a full disk: message_queue_held.cc.
+
+  // As discard(), without asking for disk space.
+  void discard_now(const Entry& entry, DeadLetterReason reason, Effects* effects);
+  void expire_in_page(MessageSeq seq, Effects* effects);
+  bool reserve_dead_letter(const Message& message);
+  // Returns false if the message may die now.
+  bool hold_death(const Message& message, HeldDeaths::Death death);
+  void limit_held_deaths();
+  // Returns false if there is still no space.
+  bool release_death(HeldDeaths::Death death, Effects* effects);
+  void release_held_deaths(MonotonicMs now, Effects* effects);
+
   // Queues with selectors, groups or retries: message_queue_selection.cc.
 
   bool needs_selection() const;
@@ -393,6 +410,8 @@ class MessageQueue {
   PagedMessages paged_;
   std::unique_ptr<Deduplication> deduplication_;  // null: duplicates are welcome
   FieldReader* const field_reader_;
+  DeadLetterSpace* const dead_letter_space_;
+  std::unique_ptr<HeldDeaths> held_deaths_;  // null unless some wait
   // Null while messages are simply taken from the front. It stays until the queue has been empty,
   // because it leaves the ready list out of order.
   std::unique_ptr<Selection> selection_;

@@ -43,7 +43,7 @@ void recount_page(const Page& page, const Contents& contents, std::string* probl
 
 }  // namespace
 
-void MessageQueue::discard(const Entry& entry, DeadLetterReason reason, Effects* effects) {
+void MessageQueue::discard_now(const Entry& entry, DeadLetterReason reason, Effects* effects) {
   static constexpr std::array kReasons{DiscardReason::kRejected, DiscardReason::kExpired,
                                        DiscardReason::kOverflow, DiscardReason::kDeliveryLimit};
   if (!settings_.dead_letter_exchange) {

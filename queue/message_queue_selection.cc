@@ -19,7 +19,10 @@ void MessageQueue::start_selection(MonotonicMs now) {
   if (selection_) return;
   selection_ = std::make_unique<Selection>(
       Selection::Parts{settings_, ready_, paged_, consumers_, last_seq_, field_reader_,
-                       [this](std::uint64_t seq) { return unacked_.contains(seq); }},
+                       [this](std::uint64_t seq) {
+                         const auto at = unacked_.find(seq);
+                         return at != unacked_.end() && at->second.consumer != HeldDeaths::kHolder;
+                       }},
       unacked_in_groups(), now);
 }
 
@@ -36,7 +39,9 @@ Selection::Unacked MessageQueue::unacked_in_groups() const {
   Selection::Unacked entries;
   if (!settings_.group_by) return entries;
   entries.reserve(unacked_.size());
-  for (const auto& [seq, unacked] : unacked_) entries.push_back(&unacked.entry);
+  for (const auto& [seq, unacked] : unacked_) {
+    if (unacked.consumer != HeldDeaths::kHolder) entries.push_back(&unacked.entry);
+  }
   std::ranges::sort(entries, {}, &Entry::seq);
   return entries;
 }

@@ -221,9 +221,15 @@ std::uint64_t MessageQueue::too_costly_under(MessageSeq seq) {
 }
 
 void MessageQueue::expire(MonotonicMs now, Effects* effects) {
-  if (paged_.deadline() <= now) paged_.look_at_due_pages(now, effects);
-  // They expire in their order, wherever they are, so that dead letters come in order, too.
-  const auto limit = std::min(paged_.unread_due(), PagedMessages::DuePoint{now + 1, 0});
+  PagedMessages::DuePoint limit{now + 1, 0};
+  if (held_deaths_) [[unlikely]] {
+    // On a full disk, expired messages stay in their places unless a client could get them.
+    if (settings_.delays || (!consumers_.any_ready() && last_used_ != now)) return;
+  } else {
+    if (paged_.deadline() <= now) paged_.look_at_due_pages(now, effects);
+    // They expire in their order, wherever they are, so that dead letters come in order, too.
+    limit = std::min(paged_.unread_due(), limit);
+  }
   while (const auto due = deadlines_.take_before(limit.at, MessageSeq(limit.seq))) {
     if (held_back_ && consumers_.any_ready()) {
       // It would have been delivered before it expired, and so would all others.
@@ -233,8 +239,8 @@ void MessageQueue::expire(MonotonicMs now, Effects* effects) {
     }
     if (const auto entry = ready_.take(due->seq, due->priority)) {
       discard(*entry, DeadLetterReason::kExpired, effects);
-    } else if (const auto paged = paged_.take_expired(due->seq, effects)) {
-      discard(*paged, DeadLetterReason::kExpired, effects);
+    } else {
+      expire_in_page(due->seq, effects);
     }
   }
 }
@@ -242,7 +248,7 @@ void MessageQueue::expire(MonotonicMs now, Effects* effects) {
 std::optional<MonotonicMs> MessageQueue::soonest_deadline() const {
   std::optional<MonotonicMs> next = deadlines_.next();
   if (next) next = std::max(*next, expires_next_at_);
-  next = paged_.next_look(next);
+  next = held_deaths_ ? held_deaths_->retry_at : paged_.next_look(next);
   if (dead_.retry_at() != kNever) next = std::min(next.value_or(kNever), dead_.retry_at());
   if (selection_ && selection_->next_retry() != kNever)
     next = std::min(next.value_or(kNever), selection_->next_retry());
@@ -254,6 +260,7 @@ std::optional<MonotonicMs> MessageQueue::soonest_deadline() const {
 }
 
 void MessageQueue::on_timer(MonotonicMs now, Effects* effects) {
+  if (held_deaths_) release_held_deaths(now, effects);
   expire(now, effects);
   if (selection_) selection_->end_waits(now);
   dead_.retry(now, effects);

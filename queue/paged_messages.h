@@ -168,6 +168,11 @@ class PagedMessages {
   void look_at_due_pages(MonotonicMs now, Effects* effects);
   // The first message that is due but must be read; nothing expires behind it.
   const DuePoint& unread_due() const { return unread_due_; }
+  // What take_expired() would return at most. Valid until the next change.
+  const Entry* find_soon(MessageSeq seq) const {
+    const auto at = soon_.find(seq.value);
+    return at == soon_.end() ? nullptr : &at->second;
+  }
   // Empty: no page has that message any more.
   std::optional<Entry> take_expired(MessageSeq seq, Effects* effects);
   // The queue's time to live has changed.

@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "config/model/arguments.h"
+#include "queue/held_deaths.h"
 #include "queue/page.h"
 
 namespace leveret::queue {
@@ -23,6 +24,8 @@ struct QueueOptions {
   const bool* thrifty = nullptr;
   // Must outlive the queue. It may be null if the queue will have neither selectors nor groups.
   FieldReader* field_reader = nullptr;
+  // Must outlive the queue. Null: there is always space.
+  DeadLetterSpace* dead_letter_space = nullptr;
 };
 
 // Whether a durable queue with these settings stores messages whatever their delivery_mode.

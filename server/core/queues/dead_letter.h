@@ -16,6 +16,7 @@
 #include "queue/message.h"
 #include "queue/store/queue_store.h"
 #include "server/core/counters/flow_counts.h"
+#include "server/core/queues/dead_letter_space.h"
 #include "server/core/queues/death_history.h"
 #include "server/core/queues/ingress.h"
 #include "server/core/queues/under_way.h"
@@ -45,6 +46,7 @@ class DeadLetters {
  public:
   explicit DeadLetters(Loop& loop) : loop_(loop) {}
 
+  queue::DeadLetterSpace& space() { return space_; }
   // `effect`: a kDeadLetter of that queue.
   void add(const QueueHost& source, const queue::Effect& effect);
   // Publishes what was added. No effect inside itself.
@@ -138,6 +140,7 @@ class DeadLetters {
                             const std::vector<QueueId>& targets);
 
   Loop& loop_;
+  JournalSpace space_{loop_};
   std::deque<Letter> letters_;
   std::vector<QueueId> targets_;
   bool running_ = false;

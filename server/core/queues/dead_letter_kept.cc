@@ -44,6 +44,10 @@ void DeadLetters::publish_kept(const Letter& letter) {
   if (tried != 0 && vhost != nullptr && vhost->routes->version() == tried) {
     return postpone(letter, tried);
   }
+  // The queue has asked for disk space only before the first attempt.
+  if (queue::KeptDeadLetters::is_stored_retry(letter.effect) &&
+      !space_.reserve(queue::memory_of(*letter.effect.message)))
+    return postpone(letter, 0);
   if (letter.delayed) return publish_postponed_delayed(letter, *source);
   // The route is a probe: the letter may be tried again, and must not be its own duplicate then.
   const std::optional<Route> route = find_route(letter, true);

@@ -29,7 +29,7 @@ QueueHost::QueueHost(Loop& loop, QueueIdentity identity, const config::QueueSett
       identity_(std::move(identity)),
       core_({identity_.store_id != 0, identity_.auto_delete, StreamHost::core_settings(settings),
              store_of(loop).journal_file(), paging_of(loop).page_sizes(), paging_of(loop).thrifty(),
-             &queues_of(loop).field_reader()},
+             &queues_of(loop).field_reader(), &queues_of(loop).dead_letters().space()},
             loop.now()),
       statistics_(loop.now()),
       gets_(loop, *this),
@@ -321,6 +321,7 @@ void QueueHost::apply_settings(const config::QueueSettings& settings) {
 }
 
 void QueueHost::on_timer() {
+  if (core_.awaits_disk()) queues_of(loop_).mark_dirty(*this);
   EffectsLease effects(loop_);
   core_.on_timer(loop_.now(), effects.get());
   execute(*effects);

@@ -71,7 +71,7 @@ bool QueueDiagnosis::is(std::string_view what) const {
                                 settings_.expected_discards[index_of(DiscardReason::kOverflow)];
     return is_full() && !is_ring_buffer;
   }
-  if (what == "undeliverable") return depth_.dead > 0;
+  if (what == "undeliverable") return depth_.dead > 0 || depth_.awaits_disk;
   if (what == "paused") return settings_.paused;
   if (what == "stuck") return depth_.unacked > 0 && acks_ == 0 && unserved_ms_ >= kMinuteMs;
   if (what == "redelivers")
@@ -234,6 +234,7 @@ std::string QueueDiagnosis::main_reason(const std::vector<ConsumerRow>& consumer
     if (policy == nullptr) return format_text("why.paused", values);
     return format_text("why.paused_by_policy", {{"n", depth_.ready}, {"name", policy->name}});
   }
+  if (depth_.awaits_disk) return format_text("why.awaits_disk");
   if (what == "unmatched") {
     const char* key = settings_.single_active_consumer ? "why.unmatched_active" : "why.unmatched";
     return format_text(key, {{"n", selection_.unmatched}}) + describe_rules(consumers);
