@@ -35,7 +35,13 @@ MessageQueue::~MessageQueue() {
   consumers_.clear();
 }
 
-bool MessageQueue::would_overflow(const Message& message) const {
+bool MessageQueue::admits_waiting(std::uint64_t body_bytes) const {
+  if (!refuses_for_good()) return !keeps_too_much();
+  return !would_overflow(1, body_bytes) ||
+         (ready_.empty() && dead_.size() == 0 && !would_overflow(1, 1));
+}
+
+bool MessageQueue::would_overflow(std::uint64_t count, std::uint64_t body_bytes) const {
   const auto exceeds = [](std::optional<std::int64_t> max, std::uint64_t value) {
     return max && value > static_cast<std::uint64_t>(*max);
   };
@@ -47,8 +53,8 @@ bool MessageQueue::would_overflow(const Message& message) const {
     bytes = delivered == waiting ? 0 : bytes - bytes / waiting * delivered;
     waiting -= delivered;
   }
-  return exceeds(settings_.max_length, waiting + dead_.size() + 1) ||
-         exceeds(settings_.max_length_bytes, bytes + dead_.body_bytes() + message.body_size());
+  return exceeds(settings_.max_length, waiting + dead_.size() + count) ||
+         exceeds(settings_.max_length_bytes, bytes + dead_.body_bytes() + body_bytes);
 }
 
 MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, MonotonicMs now,
@@ -63,10 +69,7 @@ MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, Mon
     expire(now, effects);
     held_back_ = !ready_.empty();
   }
-  // Dead letters whose rules are too costly wait in memory. Dropping the head would only add more.
-  constexpr std::uint64_t kKeptBytesMax = std::uint64_t{8} << 20;
-  if (dead_.body_bytes() > kKeptBytesMax && settings_.overflow == config::Overflow::kDropHead)
-    return PublishResult::kRejected;
+  if (keeps_too_much()) return PublishResult::kRejected;
   // RabbitMQ looks at the limit before it looks for a consumer when publishes are refused, and
   // after when the head is dropped.
   if (settings_.overflow != config::Overflow::kDropHead && !(past_limits && refuses_for_good()) &&
@@ -412,7 +415,7 @@ std::uint64_t MessageQueue::clear_for_deletion(Effects* effects) {
 
 QueueCounts MessageQueue::counts() const {
   QueueCounts counts{ready_.size(),  unacked_.size(), consumers_.size(), ready_.body_bytes(),
-                     unacked_bytes_, paged_.count(),  dead_.size()};
+                     unacked_bytes_, paged_.count(),  dead_.size(),      waiting_count_};
   if (held_deaths_) [[unlikely]] {
     counts.unacked -= held_deaths_->count;
     counts.unacked_bytes -= held_deaths_->body_bytes;

@@ -40,9 +40,10 @@ struct QueueCounts {
   std::uint64_t consumers = 0;
   std::uint64_t ready_bytes = 0;  // bodies
   std::uint64_t unacked_bytes = 0;
-  std::uint64_t paged = 0;   // of those ready, in pages only
-  std::uint64_t dead = 0;    // kept until they can be dead-lettered; not ready, not unacked
-  bool awaits_disk = false;  // see held_deaths.h
+  std::uint64_t paged = 0;    // of those ready, in pages only
+  std::uint64_t dead = 0;     // kept until they can be dead-lettered; not ready, not unacked
+  std::uint64_t waiting = 0;  // see MessageQueue::set_waiting()
+  bool awaits_disk = false;   // see held_deaths.h
 };
 
 // Messages that have died, by what became of them (dropped, passed on, kept until they are passed
@@ -111,8 +112,16 @@ class MessageQueue {
   }
   // Whether a limit would keep it out, and nothing become of it: reject-publish-dlx passes it on.
   bool would_refuse(const Message& message) const {
-    return refuses_for_good() && would_overflow(message);
+    return refuses_for_good() ? would_overflow(message) : keeps_too_much();
   }
+  // So many messages wait elsewhere for room in this queue. New ones cannot take that room.
+  void set_waiting(std::uint64_t count, std::uint64_t body_bytes) {
+    waiting_count_ = count;
+    waiting_bytes_ = body_bytes;
+  }
+  // Whether the first of those may enter, with `past_limits`. One that exceeds the byte limit by
+  // itself may enter an empty queue, because it would block the others for ever.
+  bool admits_waiting(std::uint64_t body_bytes) const;
   // Its record is in the journal. pump() then delivers.
   void written(MessageSeq seq) { unwritten_.erase(seq.value); }
   bool has_unwritten() const { return !unwritten_.empty(); }
@@ -318,7 +327,17 @@ class MessageQueue {
            (settings_.overflow == config::Overflow::kRejectPublishDlx &&
             !settings_.dead_letter_exchange);
   }
-  bool would_overflow(const Message& message) const;
+  bool would_overflow(const Message& message) const {
+    if (waiting_count_ > 0 && refuses_for_good()) [[unlikely]]
+      return would_overflow(waiting_count_ + 1, waiting_bytes_ + message.body_size());
+    return would_overflow(1, message.body_size());
+  }
+  bool would_overflow(std::uint64_t count, std::uint64_t body_bytes) const;
+  // Dead letters whose rules are too costly wait in memory. Dropping the head would only add more.
+  bool keeps_too_much() const {
+    constexpr std::uint64_t kKeptBytesMax = std::uint64_t{8} << 20;
+    return dead_.body_bytes() > kKeptBytesMax && settings_.overflow == config::Overflow::kDropHead;
+  }
   // Whether it could ever refuse a message.
   bool may_refuse() const {
     return settings_.overflow != config::Overflow::kDropHead &&
@@ -403,6 +422,8 @@ class MessageQueue {
       unacked_;
   std::uint64_t unacked_bytes_ = 0;
   std::uint64_t header_bytes_ = 0;  // moving average over the messages that had to wait
+  std::uint64_t waiting_count_ = 0;
+  std::uint64_t waiting_bytes_ = 0;
   ConsumerSet consumers_;
   KeptDeadLetters dead_;
   Deadlines deadlines_;

@@ -19,6 +19,7 @@
 #include "server/core/control/load.h"
 #include "server/core/control/queue_deletion.h"
 #include "server/core/control/tails.h"
+#include "server/core/control/waiting_queues.h"
 #include "server/core/credentials/certificate_renewal.h"
 #include "server/core/durability/running_store.h"
 #include "server/core/events/audit_log.h"
@@ -80,6 +81,9 @@ void add_parts(Loop& loop, RunningStore& store, const std::shared_ptr<GatherUsag
     send_to_control(loop, [queue, expired](Control& control) {
       delete_idle_queue(control, queue.vhost, queue.name, queue.id, expired);
     });
+  });
+  queues_of(loop).waiting_queues().create_with([&loop](const QueueIdentity& target) {
+    send_to_control(loop, [target](Control& control) { create_waiting_queue(control, target); });
   });
   loop.add_part<Users>();
   loop.add_part<RetainedMessages>(loop, retained_store_of(loop.loops()));

@@ -17,6 +17,8 @@
 #include "server/core/control/rows.h"
 #include "server/core/control/rule_warnings.h"
 #include "server/core/control/vhosts.h"
+#include "server/core/control/waiting_queues.h"
+#include "server/core/queues/waiting_queues.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -74,6 +76,7 @@ void load_exchanges(Control& control, const config::StoredDefinitions& stored,
 void load_queues(Control& control, const config::StoredDefinitions& stored) {
   for (const config::StoredQueue& queue : stored.queues) {
     Vhost& vhost = require_vhost(control, queue.definition.vhost);
+    if (is_waiting_queue(queue.definition.name)) continue;
     if (mqtt::load_ledger(control, vhost, queue)) continue;
     if (load_delay_queue(control, vhost, queue) || load_key_queue(control, vhost, queue)) continue;
     QueueDeclaration wanted;
@@ -146,6 +149,7 @@ void load_definitions(Control& control, const config::StoredDefinitions& stored)
   for (const auto& vhost : stored.vhosts) put_vhost(control, vhost.definition, vhost.origin);
   load_exchanges(control, stored, &failures);
   load_queues(control, stored);
+  load_waiting_queues(control, stored);
   complete_delay_queues(control);
   load_bindings(control, stored, failures == 0);
   load_origins(control, stored);

@@ -11,6 +11,7 @@
 #include "server/core/control/exchanges.h"
 #include "server/core/control/queues.h"
 #include "server/core/control/rows.h"
+#include "server/core/control/waiting_queues.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/stored_keys.h"
@@ -179,6 +180,7 @@ void QueueDeletion::erase(Vhost& vhost) {
   // The database has forgotten these bindings before, or never had them.
   Removal with_it{{}, erase_queue(control_, vhost, wanted_.name)};
   control_.watcher->note_queue_gone(id_);
+  drop_waiting_queue(control_, vhost, wanted_.name);
   take_unbound(control_, vhost, &with_it);
   // An exchange may have got another binding since the database forgot it.
   if (forgotten_) record_what_goes(vhost, /*stored=*/true);
@@ -279,6 +281,14 @@ void delete_queue(Control& control, const DeleteQueue& wanted, const Reply<Queue
                              [again](const protocol::AmqpError&) { again(); });
   }
   if (queue->deleting) return queue->after_delete.push_back(again);
+  if (is_waiting_queue(wanted.name)) {
+    return reply(
+        control.loop,
+        {make_error(protocol::ReplyCode::kAccessRefused,
+                    "queue '" + wanted.name + "' in vhost '" + wanted.vhost +
+                        "' holds delayed messages for another queue; delete that queue instead"),
+         0});
+  }
   if (queue->from_arguments.delays) {
     return reply(control.loop, {config::delay_queue_error(wanted.name, wanted.vhost), 0});
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/core/queues/stored_keys.h"
+#include "server/core/queues/waiting_queues.h"
 
 namespace leveret::server {
 
@@ -26,7 +27,12 @@ std::size_t Vhost::queue_count() const {
   const auto delays = [](const auto& exchange) {
     return exchange.second.spec.delay_queue.has_value();
   };
-  return queues.size() - key_queue_count() -
+  std::size_t waiting = 0;
+  for (auto at = queues.lower_bound(kWaitingQueuePrefix);
+       at != queues.end() && is_waiting_queue(at->first); ++at) {
+    ++waiting;
+  }
+  return queues.size() - key_queue_count() - waiting -
          static_cast<std::size_t>(std::count_if(exchanges.begin(), exchanges.end(), delays));
 }
 

@@ -18,6 +18,19 @@
 #include "server/runtime/loop/loop.h"
 
 namespace leveret::server {
+namespace {
+
+Discard delayed_discard(QueueLosses::Cause cause) {
+  using enum QueueLosses::Cause;
+  if (cause == kDuplicate) return {.reason = DiscardReason::kDuplicate, .intended = true};
+  if (cause == kFiltered) return {.reason = DiscardReason::kUnroutable, .intended = true};
+  if (cause == kRefused)
+    return {.reason = DiscardReason::kOverflow, .because = "a queue was full when the delay ended"};
+  return {.reason = DiscardReason::kUnroutable,
+          .because = "the exchange was deleted before the delay ended"};
+}
+
+}  // namespace
 
 void DeadLetters::add(const QueueHost& source, const queue::Effect& effect) {
   loop_.assert_home();
@@ -32,6 +45,7 @@ void DeadLetters::add(const QueueHost& source, const queue::Effect& effect) {
   letter.has_routing_key = settings.dead_letter_routing_key.has_value();
   letter.routing_key = settings.dead_letter_routing_key.value_or("");
   letter.delayed = settings.delays;
+  letter.admitted_to = queues_of(loop_).waiting_queues().target_of(source.id());
   letters_.push_back(std::move(letter));
 }
 
@@ -64,8 +78,30 @@ void DeadLetters::count_published(const Letter& letter, const Route& route) {
 }
 
 void DeadLetters::count_lost(const Letter& letter, QueueLosses::Cause cause) {
-  if (letter.delayed) return;
-  discard(loop_, {letter.queue_id, letter.vhost, cause, letter.exchange, letter.key()});
+  if (!letter.delayed)
+    return discard(loop_, {letter.queue_id, letter.vhost, cause, letter.exchange, letter.key()});
+  const auto vhost = routes_of(loop_).find(letter.vhost);
+  if (vhost == nullptr) return;
+  if (cause != QueueLosses::Cause::kNoRoute)
+    return discard(*vhost, letter.exchange, delayed_discard(cause));
+  vhost->tallies->note_unroutable(letter.exchange, letter.key(), ConnectionId(), nullptr,
+                                  loop_.now());
+}
+
+void DeadLetters::count_unrouted(const Letter& letter, const Routed& routed) {
+  using enum QueueLosses::Cause;
+  if (!routed.filtered) return count_lost(letter, kNoRoute);
+  count_lost(letter, routed.duplicate ? kDuplicate : kFiltered);
+}
+
+void DeadLetters::count_outcome(const Letter& letter, const LetterOutcome& outcome) {
+  using enum QueueLosses::Cause;
+  // Its queue still has it.
+  if (letter.effect.kept && !outcome.offered) return;
+  if (outcome.refused) return count_lost(letter, kRefused);
+  if (outcome.cycle) return count_lost(letter, kCycle);
+  // Its queues were deleted after it was routed.
+  if (!outcome.offered) count_lost(letter, kNoRoute);
 }
 
 void DeadLetters::when_gone(queue::store::QueueStore::Key source, std::function<void()> then) {
@@ -162,6 +198,11 @@ bool DeadLetters::has_remote(const std::vector<QueueId>& targets) const {
 }
 
 bool DeadLetters::publish(const Letter& letter) {
+  if (letter.admitted_to) {
+    targets_.assign(1, *letter.admitted_to);
+    publish_once(letter, letter.effect.message, {}, nullptr);
+    return true;
+  }
   if (letter.delayed) return publish_delayed(letter);
   const std::optional<Route> route = find_route(letter, false);
   if (!route) {
@@ -170,8 +211,6 @@ bool DeadLetters::publish(const Letter& letter) {
   }
   if (route->routed.too_costly) return true;
   count_published(letter, *route);
-  if (route->targets.empty() && !route->routed.filtered)
-    count_lost(letter, QueueLosses::Cause::kNoRoute);
   const queue::MessageRef message = copy(letter, *route);
   route->routed.remember(message);
   publish_once(letter, message, route->routed,
@@ -181,7 +220,10 @@ bool DeadLetters::publish(const Letter& letter) {
 
 bool DeadLetters::publish_delayed(const Letter& letter) {
   const auto vhost = routes_of(loop_).find(letter.vhost);
-  if (vhost == nullptr || !vhost->routes->find_exchange(letter.exchange)) return false;
+  if (vhost == nullptr || !vhost->routes->find_exchange(letter.exchange)) {
+    count_lost(letter, QueueLosses::Cause::kNoExchange);
+    return false;
+  }
   Resumed resumed = resume(*letter.effect.message);
   const std::vector<std::string_view> extra(resumed.extra_keys.begin(), resumed.extra_keys.end());
   exchange::RouteRequest request{letter.exchange,
@@ -192,39 +234,50 @@ bool DeadLetters::publish_delayed(const Letter& letter) {
                                  resumed.message->body()};
   const Routed routed = find_targets(letter, *vhost, request);
   if (routed.too_costly) return true;
-  if (targets_.empty() && !routed.filtered) {
-    vhost->tallies->note_unroutable(letter.exchange, request.routing_key, ConnectionId(), nullptr,
-                                    loop_.now());
-  }
   routed.update_slip(&resumed.message);
   routed.remember(resumed.message);
   publish_once(letter, resumed.message, routed, nullptr);
   return true;
 }
 
+void DeadLetters::publish_here(const Letter& letter, const queue::MessageRef& message,
+                               const std::vector<QueueId>& targets,
+                               const std::function<bool(const QueueHost&)>& takes) {
+  LetterOutcome outcome;
+  for (const QueueId& id : targets) {
+    QueueHost* host = queues_of(loop_).find(id);
+    if (host == nullptr) continue;
+    if (takes(*host)) {
+      outcome.note(*host, host->publish(message));
+    } else {
+      outcome.cycle = true;
+    }
+  }
+  count_outcome(letter, outcome);
+}
+
 void DeadLetters::publish_once(const Letter& letter, const queue::MessageRef& message,
                                const Routed& routed,
                                const std::function<bool(const QueueHost&)>& takes) {
   const std::vector<QueueId> targets = targets_;
-  const bool stored = letter.effect.appended && !targets.empty();
-  if (stored || has_remote(targets) || (routed.claims && !targets.empty())) {
+  if (targets.empty()) {
+    count_unrouted(letter, routed);
+  } else if (letter.effect.appended || letter.delayed || routed.claims || has_remote(targets)) {
     JointLetter joint;
     joint.message = message;
     joint.takes = takes;
     joint.claims = routed.claims;
-    joint.refused = [this, letter] { count_lost(letter, QueueLosses::Cause::kRefused); };
+    if (letter.delayed) joint.when_full = letter.admitted_to ? WhenFull::kEnter : WhenFull::kWait;
+    joint.answered = [this, letter](const LetterOutcome& outcome) {
+      count_outcome(letter, outcome);
+    };
     joint.moved = [this, number = moving_.begin()] { moving_.end(number); };
     return publish_across_loops(letter, std::move(joint), targets);
   }
   // The letter goes nowhere, or is not stored where it was.
   queue::store::QueueStore& store = store_of(loop_);
   const queue::store::OpenRecord record(store, message);
-  bool taken = false;
-  for (const QueueId& id : targets) {
-    QueueHost* host = queues_of(loop_).find(id);
-    if (host != nullptr && (!takes || takes(*host))) taken |= host->publish(message);
-  }
-  if (!taken && !targets.empty()) count_lost(letter, QueueLosses::Cause::kRefused);
+  if (!targets.empty()) publish_here(letter, message, targets, takes);
   if (letter.effect.appended) store.settle_with_record(letter.source, letter.effect);
 }
 

@@ -27,6 +27,7 @@ namespace leveret::server {
 class Loop;
 class QueueHost;
 struct JointLetter;
+struct LetterOutcome;
 struct VhostView;
 
 // Messages that died in queues of this loop, on their way to dead-letter exchanges.
@@ -36,6 +37,8 @@ struct VhostView;
 // routed to have room, and with the record that brings them there; else the queue is told to try
 // again. Several that are under way between loops at the same time may take a queue past its limit.
 // With no exchange, no route, or nothing but cycles they stay, too.
+//
+// A message whose delay has ended takes the same way, but waits for room; see WaitingQueues.
 //
 // A letter whose rules exceed the work limit stays in its queue whatever the strategy, and is tried
 // again when the routes have changed.
@@ -79,7 +82,8 @@ class DeadLetters {
     std::string exchange;
     std::string routing_key;
     bool has_routing_key = false;
-    bool delayed = false;  // not dead at all: its delay is over
+    bool delayed = false;                // not dead at all: its delay is over
+    std::optional<QueueId> admitted_to;  // It leaves a waiting queue for this target.
 
     std::string_view key() const {
       return has_routing_key ? std::string_view(routing_key) : effect.message->routing_key();
@@ -120,11 +124,18 @@ class DeadLetters {
   // to have it; empty: all are.
   void publish_once(const Letter& letter, const queue::MessageRef& message, const Routed& routed,
                     const std::function<bool(const QueueHost&)>& takes);
+  // For targets on this loop, within an open record.
+  void publish_here(const Letter& letter, const queue::MessageRef& message,
+                    const std::vector<QueueId>& targets,
+                    const std::function<bool(const QueueHost&)>& takes);
   void settle(const Letter& letter);
   // Counts the letter at its dead-letter exchange, when it is certain that it is published.
   void count_published(const Letter& letter, const Route& route);
-  // Counts the letter as lost in the queue where it has died.
+  // Counts the letter as lost in the queue where it has died, or a delayed message at its exchange.
   void count_lost(const Letter& letter, QueueLosses::Cause cause);
+  void count_unrouted(const Letter& letter, const Routed& routed);
+  // Counts one loss if any of the letter's queues has not got it.
+  void count_outcome(const Letter& letter, const LetterOutcome& outcome);
 
   // Letters that their queues keep.
   void publish_kept(const Letter& letter);

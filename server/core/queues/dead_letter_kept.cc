@@ -77,10 +77,8 @@ void DeadLetters::publish_kept_here(const Letter& letter, const Route& route) {
   count_published(letter, route);
   queue::store::QueueStore& store = store_of(loop_);
   const queue::store::OpenRecord record(store, message);
-  for (const QueueId& id : route.targets) {
-    QueueHost* host = queues_of(loop_).find(id);
-    if (host != nullptr && route.leads_to(*host)) host->publish(message);
-  }
+  publish_here(letter, message, route.targets,
+               [&route](const QueueHost& host) { return route.leads_to(host); });
   queues_of(loop_).find(letter.queue_id)->dead_letter_moved(letter.effect.seq);
 }
 
@@ -125,6 +123,8 @@ void DeadLetters::publish_kept_jointly(const Letter& letter, const Route& route,
   route.routed.remember(joint.message);
   count_published(letter, route);
   joint.takes = [route](const QueueHost& host) { return route.leads_to(host); };
+  joint.when_full = WhenFull::kEnter;
+  joint.answered = [this, letter](const LetterOutcome& outcome) { count_outcome(letter, outcome); };
   joint.moved = [this, number] { moving_.end(number); };
   joint.settle_kept = [this, letter](bool taken) -> std::optional<queue::Effect> {
     QueueHost* source = queues_of(loop_).find(letter.queue_id);

@@ -35,7 +35,10 @@ HomeQueues::HomeQueues(Loop& loop, OnIdle on_idle, QueueWatcher* watcher)
   loop.on_mail<CreditMail>([this](const CreditMail& mail) {
     if (QueueHost* host = find(mail.queue)) host->return_window(mail.consumer, mail.bytes);
   });
-  loop.at(Step::kDeliver, [this] { deliver(); });
+  loop.at(Step::kDeliver, [this] {
+    deliver();
+    waiting_queues_.admit();
+  });
   loop.at(Step::kCloseQueues, [this] {
     for_each([](QueueHost& host) {
       host.unmark_rest();
@@ -43,7 +46,7 @@ HomeQueues::HomeQueues(Loop& loop, OnIdle on_idle, QueueWatcher* watcher)
       host.report_discards();
     });
   });
-  loop.busy_while([this] { return may_deliver(); });
+  loop.busy_while([this] { return may_deliver() || waiting_queues_.is_due(); });
 }
 
 void HomeQueues::add(const QueueIdentity& identity, const config::QueueSettings& settings) {
@@ -59,6 +62,7 @@ void HomeQueues::remove(const QueueId& id) {
   if (host == nullptr) return;
   host->end_deletion(/*stays=*/false);
   host->report();
+  waiting_queues_.forget(id);
   queues_[id.index].reset();
 }
 

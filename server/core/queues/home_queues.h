@@ -9,6 +9,7 @@
 #include "server/core/queues/dead_letter.h"
 #include "server/core/queues/duplicate_confirms.h"
 #include "server/core/queues/queue_host.h"
+#include "server/core/queues/waiting_queues.h"
 #include "server/runtime/loop/loop.h"
 
 namespace leveret::server {
@@ -55,6 +56,7 @@ class HomeQueues {
   // The sums of what QueueHost::report() has collected on this loop, deleted queues included.
   TotalsByType& totals() { return totals_; }
   DeadLetters& dead_letters() { return dead_letters_; }
+  WaitingQueues& waiting_queues() { return waiting_queues_; }
   DuplicateConfirms& duplicate_confirms() { return duplicate_confirms_; }
 
   // Before the loop runs. The register must outlive the loop's last iteration.
@@ -99,6 +101,7 @@ class HomeQueues {
   const OnIdle on_idle_;
   QueueWatcher* const watcher_;
   DeadLetters dead_letters_;
+  WaitingQueues waiting_queues_{loop_};
   DuplicateConfirms duplicate_confirms_{loop_};
   const std::atomic<MonotonicMs>* lease_until_ = nullptr;  // null: there is no cluster
   bool lease_expired_ = false;

@@ -34,7 +34,8 @@ struct Joint {
   std::function<void()> durable;  // a dead letter's
   std::size_t loops_left = 0;
   std::map<std::uint16_t, Targets> held;  // by loop
-  bool past_limits = false;
+  WhenFull when_full = WhenFull::kRefuse;
+  LetterOutcome outcome;
   bool accepted = true;
   bool taken = false;  // by any queue, be it one that stores nothing
   // Some queue has it in a record of its own, or has its duplicate in an earlier one.
@@ -62,6 +63,7 @@ struct Joint {
 };
 
 struct Part {
+  LetterOutcome outcome;
   bool refused = false;
   bool taken = false;
   bool stored_apart = false;
@@ -70,6 +72,11 @@ struct Part {
   bool other_record = false;
   queue::MessageRef held_back;
   Targets targets;
+
+  void note(const QueueHost& host, bool accepted) {
+    (accepted ? taken : refused) = true;
+    outcome.note(host, accepted);
+  }
 };
 
 Part publish_here(Loop& loop, const Joint& joint, const std::vector<QueueId>& queues) {
@@ -77,13 +84,17 @@ Part publish_here(Loop& loop, const Joint& joint, const std::vector<QueueId>& qu
   queue::store::OpenRecord record(store_of(loop), joint.message);
   for (const QueueId& id : queues) {
     QueueHost* host = queues_of(loop).find(id);
-    if (host == nullptr || (joint.takes && !joint.takes(*host))) continue;
+    if (host == nullptr) continue;
+    if (joint.takes && !joint.takes(*host)) {
+      part.outcome.cycle = true;
+      continue;
+    }
     part.stored |= host->core().stores(*joint.message);
     // A delay queue stores a changed copy. If no other queue needs the record, the copy can share
     // it with the keys.
     if (joint.claims && joint.has_one_queue && host->settings().delays) {
       part.held_back = hold_back(*joint.message, loop.wall_ms());
-      (host->publish_held_unwritten(part.held_back) ? part.taken : part.refused) = true;
+      part.note(*host, host->publish_held_unwritten(part.held_back));
       continue;
     }
     part.awaits_original |= host->has_unwritten_original();
@@ -92,7 +103,10 @@ Part publish_here(Loop& loop, const Joint& joint, const std::vector<QueueId>& qu
     const bool waits_for_key = joint.claims && joint.claims->has_key_queue() &&
                                host->stream() == nullptr && host->core().stores(*joint.message);
     if (waits_for_key) host->core().hold_deliveries(true);
-    (host->publish_unwritten(joint.message, joint.past_limits) ? part.taken : part.refused) = true;
+    part.note(*host,
+              joint.when_full == WhenFull::kWait
+                  ? queues_of(loop).waiting_queues().publish_unwritten(*host, joint.message)
+                  : host->publish_unwritten(joint.message, joint.when_full == WhenFull::kEnter));
     if (waits_for_key) host->on_lease_changed();  // sets the hold to what it was
     part.stored_apart |= host->settings().delays || host->settings().deduplicates;
   }
@@ -168,6 +182,7 @@ void store_keys_afterwards(Loop& loop, const Joint& done, const std::function<vo
 
 void take(Loop& loop, const std::shared_ptr<Joint>& joint, std::uint16_t index, Part part) {
   joint->accepted &= !part.refused;
+  joint->outcome |= part.outcome;
   joint->taken |= part.taken;
   joint->stored_apart |= part.stored_apart;
   joint->awaits_original |= part.awaits_original;
@@ -209,6 +224,10 @@ void place(Loop& home, const std::shared_ptr<Joint>& joint, const std::vector<Qu
       return host->when_decided(
           [&home, joint, queues, reply] { place(home, joint, queues, reply); });
     }
+    WaitingQueues& waiting = queues_of(home).waiting_queues();
+    if (joint->when_full == WhenFull::kWait && !waiting.prepare(queues, *joint->message))
+      return waiting.defer(queues,
+                           [&home, joint, queues, reply] { place(home, joint, queues, reply); });
   }
   if (!joint->claims) return reply(home, publish_here(home, *joint, queues));
   // A message that dies at once must stay in the record with its keys. Its dead letter would
@@ -254,6 +273,14 @@ void write_letter(Loop& loop, const Joint& joint, queue::store::QueueStore::Key 
 
 }  // namespace
 
+void LetterOutcome::note(const QueueHost& host, bool accepted) {
+  offered = true;
+  if (accepted) return;
+  const config::QueueSettings& settings = host.settings();
+  refused |=
+      settings.overflow != config::Overflow::kRejectPublishDlx || !settings.dead_letter_exchange;
+}
+
 void publish_jointly(Loop& loop, const JointPublish& publish, const std::vector<QueueId>& queues) {
   auto joint = std::make_shared<Joint>();
   joint->message = publish.message;
@@ -286,7 +313,7 @@ void dead_letter_jointly(Loop& loop, const JointLetter& letter,
   joint->takes = letter.takes;
   joint->claims = letter.claims;
   joint->source = {letter.source, letter.dead.seq.value};
-  joint->past_limits = letter.settle_kept != nullptr;
+  joint->when_full = letter.when_full;
   joint->durable = letter.durable;
   joint->finish = [letter](Loop& home, const Joint& done) {
     const std::optional<queue::Effect> settle =
@@ -297,7 +324,7 @@ void dead_letter_jointly(Loop& loop, const JointLetter& letter,
       store_of(home).write_held(done.recorded(), done.all());
     }
     if (done.lacks_keys()) store_keys_afterwards(home, done, [] {});
-    if (!done.taken && letter.refused) letter.refused();
+    if (letter.answered) letter.answered(done.outcome);
     letter.moved();
   };
   // Until its record is written a saved state must have the letter. One that is kept is in its

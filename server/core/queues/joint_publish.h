@@ -35,6 +35,27 @@ struct JointPublish {
 // one record. The outcome comes as one PublishedMail, with the message's footprint.
 void publish_jointly(Loop& loop, const JointPublish& publish, const std::vector<QueueId>& queues);
 
+// What the queues of a dead letter or a delayed message have done with it.
+struct LetterOutcome {
+  // Notes the result of a publish to that queue.
+  void note(const QueueHost& host, bool accepted);
+  void operator|=(const LetterOutcome& other) {
+    offered |= other.offered;
+    refused |= other.refused;
+    cycle |= other.cycle;
+  }
+
+  bool offered = false;  // to any queue
+  bool refused = false;  // by a full queue that has not passed it on
+  bool cycle = false;    // JointLetter::takes has left a queue out
+};
+
+enum class WhenFull : std::uint8_t {
+  kRefuse,
+  kEnter,  // The queues had room a moment ago.
+  kWait,   // See WaitingQueues.
+};
+
 struct JointLetter {
   queue::MessageRef message;
   // Whether the queue is to have it; called on the queue's loop.
@@ -45,10 +66,10 @@ struct JointLetter {
   std::function<void()> moved;    // its record is in what this loop writes next
   std::function<void()> durable;  // that is on stable storage; never called if it fails
   // For one that its queue keeps: called before the record, with whether any queue has taken it;
-  // returns its settlement, or nothing if there is none. Such a letter goes into queues past their
-  // limits.
+  // returns its settlement, or nothing if there is none.
   std::function<std::optional<queue::Effect>(bool taken)> settle_kept;
-  std::function<void()> refused;  // no queue has taken it; may be empty
+  WhenFull when_full = WhenFull::kRefuse;
+  std::function<void(const LetterOutcome&)> answered;  // may be empty
   // As in JointPublish.
   std::shared_ptr<exchange::DeduplicationClaims> claims;
 };

@@ -84,7 +84,9 @@ QueueState QueueHost::report() {
   QueueTotals& totals = queues_of(loop_).totals()[static_cast<std::size_t>(settings().type)];
   const queue::Deaths deaths = core_.take_deaths();
   statistics_.count_drops(deaths);
-  totals += {statistics_.report(&state), deaths};
+  const QueueTotals added{statistics_.report(&state), deaths};
+  // A message that waits for room is counted when it enters its target.
+  if (!is_waiting_queue(identity_.name)) totals += added;
   state.memory = sizeof(QueueHost) + sizeof(QueueDispatcher) + core_.bytes_in_memory() +
                  state.depth.unacked_bytes;
   state.could_deliver = core_.consumers().any_ready();
@@ -102,6 +104,8 @@ void QueueHost::report_discards() {
     if (is_deletion && stream_) continue;
     if (is_deletion && has_expired_) {
       what.because = "the queue was unused for its expiry time, and was deleted";
+    } else if (is_deletion && is_waiting_queue(identity_.name)) {
+      what.because = "the full queue that they were waiting for was deleted";
     } else if (is_deletion && settings().delays) {
       what.because = "the exchange was deleted before the delay ended";
     } else if (is_deletion) {
@@ -402,7 +406,8 @@ std::optional<protocol::AmqpError> QueueHost::refuse_delete(bool if_unused, bool
   loop_.assert_home();
   constexpr auto kCode = protocol::ReplyCode::kPreconditionFailed;
   if (if_unused && dispatcher_->has_consumers()) return identity_.error(kCode, "in use");
-  if (if_empty && counts().ready + counts().dead > 0) return identity_.error(kCode, "not empty");
+  if (if_empty && counts().ready + counts().dead + counts().waiting > 0)
+    return identity_.error(kCode, "not empty");
   return std::nullopt;
 }
 

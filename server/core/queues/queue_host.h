@@ -74,7 +74,7 @@ class QueueHost final : public queue::store::StoredQueue {
   bool publish(const queue::MessageRef& message);
   // As publish(), for a message whose journal record is written later; see OpenRecord::hold().
   bool publish_unwritten(const queue::MessageRef& message, bool past_limits = false);
-  // As publish_unwritten(), for a delay queue. `held` comes from hold_back().
+  // As publish_unwritten(), for a waiting queue, or for a delay queue after hold_back().
   bool publish_held_unwritten(const queue::MessageRef& held);
   // Passes a publish directly to an idle no-ack consumer on this loop, which saves building a
   // Message. Returns false if that is not possible. The caller then uses publish().

@@ -9,6 +9,7 @@
 
 #include "config/model/router_binding.h"
 #include "protocol/utf8.h"
+#include "server/core/queues/waiting_queues.h"
 #include "server/management/ui/texts.h"
 
 namespace leveret::server {
@@ -54,6 +55,7 @@ bool QueueDiagnosis::is_delay_queue() const {
 }
 
 bool QueueDiagnosis::is_full() const {
+  if (depth_.waiting > 0 && settings_.overflow != config::Overflow::kDropHead) return true;
   if (depth_.ready == 0 || (settings_.overflow == config::Overflow::kDropHead && in_ == 0))
     return false;
   return std::cmp_greater_equal(depth_.ready, settings_.max_length.value_or(INT64_MAX)) ||
@@ -202,6 +204,9 @@ std::string QueueDiagnosis::reason(const std::vector<ConsumerRow>& consumers) co
 
 std::string QueueDiagnosis::describe_state(const std::vector<ConsumerRow>& consumers) const {
   std::string text = main_reason(consumers);
+  if (depth_.waiting > 0)
+    text +=
+        " " + format_text("why.waiting_for_room", {{"n", depth_.waiting}, {"name", queue_.name()}});
   if (selection_.delayed > 0) text += " " + format_text("why.delayed", {{"n", selection_.delayed}});
   if (settings_.group_by && queue_.state.could_deliver &&
       depth_.ready > selection_.delayed + selection_.unmatched) {
@@ -254,6 +259,11 @@ std::string QueueDiagnosis::main_reason(const std::vector<ConsumerRow>& consumer
            (is("grows") ? " " + describe_flow("why.grows") : "");
   if (!what.empty())
     return format_text(what == "redelivers" ? "why.redelivers" : "why.undeliverable", values);
+  if (depth_.ready > 0 && is_waiting_queue(queue_.name())) {
+    return format_text(
+        "why.waiting_for_room",
+        {{"n", depth_.ready}, {"name", settings_.dead_letter_routing_key.value_or("")}});
+  }
   if (depth_.ready > 0 && is_delay_queue()) return format_text("why.waiting_room", values);
   if (const double rate = trend_.rate(kDepth); depth_.ready >= 10 && rate < 0)
     return format_text(
