@@ -6,6 +6,7 @@ import time
 
 import pytest
 from daemon import CONFIG, Daemon
+from management import Api, eventually
 
 ROOT_ONLY = pytest.mark.skipif(os.geteuid() != 0, reason="only root may mount")
 MIB = 2**20
@@ -196,3 +197,30 @@ def test_a_message_that_the_disk_has_no_room_for_is_refused_and_holds_up_nobody(
     transient = queue_of(other)
     other.publish("", transient, bytes((LIMIT_MIB + 24) * MIB))
     other.wait("basic.ack", timeout=60)
+
+
+@ROOT_ONLY
+@pytest.mark.parametrize("death", ["rejected", "expired"])
+def test_dead_letters_wait_for_space_and_consumers_do_not(small_disk, connect, death):
+    count = 200
+    channel = connect(small_disk.address).channel()
+    dead, other = channel.queue("dead", durable=True), channel.queue("other", durable=True)
+    dying = channel.queue("dying", durable=True, arguments={"x-dead-letter-exchange": "", "x-dead-letter-routing-key": dead})
+    channel.call("confirm.select")
+    for number in range(count):
+        for queue, size in ((dying, MIB // 5), (other, 0)):
+            channel.publish("", queue, (b"%d" % number).ljust(size), delivery_mode=2)
+            channel.wait("basic.ack")
+    # The policy needs a little space.
+    filler = fill_up(small_disk, 1)
+    if death == "expired":
+        Api(small_disk)("PUT", "policies/%2F/p", {"pattern": dying, "definition": {"message-ttl": 0}})
+    for number in range(count):
+        if death == "rejected":
+            channel.reject(channel.get(dying, no_ack=False).delivery_tag, requeue=False)
+        assert int(channel.get(other).body) == number
+    eventually(lambda: "dead letters and delayed messages stay" in str(Api(small_disk)("GET", "attention")))
+    assert channel.ready(dead) < count
+    filler.unlink()
+    channel.consume(dead, no_ack=True)
+    assert [int(it.body) for it in channel.deliveries(count)] == list(range(count))
