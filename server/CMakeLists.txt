@@ -50,7 +50,7 @@ module(management/statistics replication clients control queues durability alarm
 module(management/prometheus retained replication statistics federation clients control http loop counters)
 module(management/ui http json)
 module(management/diagnosis replication ui statistics shovels federation queues)
-module(management/api retained backup replication diagnosis shovels federation statistics subscriptions clients control queues auth rate_limits http loop process json)
+module(management/api retained backup replication diagnosis ui shovels federation statistics subscriptions clients control queues auth rate_limits http loop process json)
 
 module(tools/ping net)
 module(tools/store_check retained replication durability loop)

@@ -1,4 +1,4 @@
-"""The manual lists every API route, metric and shovel key that the broker has."""
+"""The manual lists every metric and shovel key that the broker has."""
 import itertools
 import re
 from pathlib import Path
@@ -30,12 +30,6 @@ def names_in_tables(text):
     return names
 
 
-def path_shapes(path, optional_mark):
-    """The path with and without each of its optional tails, and with * for each placeholder."""
-    cuts = [match.start() for match in re.finditer(optional_mark, path)] + [len(path)]
-    return {re.sub(r":\w+\??|[A-Z]+", "*", re.sub(r"[][]", "", path[:cut])).rstrip("/") for cut in cuts}
-
-
 @pytest.fixture(scope="module")
 def api(tmp_path_factory):
     # Some metrics have a series only while there is a stream.
@@ -43,21 +37,6 @@ def api(tmp_path_factory):
     daemon = Daemon(tmp_path_factory.mktemp("reference"), config).start()
     yield Api(daemon)
     daemon.stop()
-
-
-def test_the_manual_has_exactly_the_api_routes_with_their_tags(api):
-    served = {(route["method"], shape, route["tag"])
-              for route in api("GET", "")["endpoints"]
-              for shape in path_shapes("/api/" + route["path"], r"/:\w+\?")}
-    assert len(served) > 150
-    rows = re.findall(r"^\| ([A-Z, ]+) \| `(/api[^`]*)` \| (\w+) \|", page("http-api"), re.MULTILINE)
-    documented = {(method, shape, tag)
-                  for methods, path, tag in rows
-                  for method in methods.split(", ")
-                  for shape in path_shapes(path, r"\[")}
-    assert sorted(served - documented) == []
-    # The login is handled before the table of routes, so GET /api does not list it.
-    assert {shape for _, shape, _ in documented - served} == {"/api/login"}
 
 
 def test_the_manual_has_exactly_leverets_metrics():

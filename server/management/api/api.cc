@@ -138,7 +138,7 @@ HttpPlan Api::plan(const HttpRequest& request) {
                            "name; with \"*\", a POST needs Content-Type: application/json"});
   }
   if (request.path == std::vector<std::string>{"api", "login"} &&
-      has_word(std::array{"GET", "POST", "DELETE"}, request.method)) {
+      has_word(kLoginMethods, request.method)) {
     return HttpTask{
         &lanes_.slow_logins, "form " + request.peer.host, kHttpSmallBody,
         [this](const HttpRequest& whole) { return with_api_headers(whole, log_in_or_out(whole)); }};

@@ -6,7 +6,7 @@
 #include "server/ha/backup/downloads.h"
 #include "server/management/api/endpoints.h"
 
-// Online backups. docs/http-api.md describes the requests.
+// Online backups. openapi/routes.yaml describes the requests.
 
 namespace leveret::server {
 namespace {

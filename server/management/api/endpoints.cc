@@ -7,6 +7,7 @@
 #include <stdexcept>
 
 #include "protocol/utf8.h"
+#include "server/management/api/openapi.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -24,10 +25,19 @@ HttpResponse describe_endpoints(Call& call) {
     out.objects("endpoints", all_endpoints(), [&](const ParsedEndpoint& one) {
       const Endpoint& it = one.endpoint;
       out.field("method", it.method).field("path", it.pattern);
-      out.field("tag", std::array{"management", "policymaker", "monitoring", "administrator",
-                                  "none"}[static_cast<std::size_t>(it.role)]);
+      out.field("tag", required_tag(it.role));
     });
   });
+}
+
+HttpResponse get_openapi_document(Call&) {
+  static const std::string kDocument = [] {
+    Endpoints all;
+    for (const ParsedEndpoint& one : all_endpoints()) all.push_back(one.endpoint);
+    for (const char* method : kLoginMethods) all.push_back({method, "login", Role::kAnyone, {}});
+    return openapi_document(all);
+  }();
+  return HttpResponse(200, kDocument);
 }
 
 const std::vector<ParsedEndpoint>& all_endpoints() {
@@ -44,6 +54,8 @@ const std::vector<ParsedEndpoint>& all_endpoints() {
       for (const Endpoint& endpoint : table())
         all.push_back({endpoint, split_words(endpoint.pattern, "/")});
     }
+    all.push_back(
+        {{"GET", "openapi.json", Role::kManagement, get_openapi_document}, {"openapi.json"}});
     return all;
   }();
   return kAll;
@@ -104,6 +116,11 @@ ApiError to_api_error(const OperationRefused& refusal) {
 }
 
 }  // namespace
+
+const char* required_tag(Role role) {
+  return std::array{"management", "policymaker", "monitoring", "administrator",
+                    "none"}[static_cast<std::size_t>(role)];
+}
 
 std::map<std::string, Match> find_endpoints(const std::vector<std::string>& path) {
   std::map<std::string, Match> by_method;

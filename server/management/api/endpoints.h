@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <functional>
 #include <map>
 #include <string>
@@ -61,6 +62,12 @@ Endpoints tail_endpoints();
 Endpoints unacked_endpoints();
 Endpoints user_endpoints();
 Endpoints vhost_endpoints();
+
+// The methods of /api/login. That route is in no table, because it is answered before the login.
+inline constexpr std::array kLoginMethods{"GET", "POST", "DELETE"};
+
+// Returns the name of the user tag, or "none" for Role::kAnyone.
+const char* required_tag(Role role);
 
 // An endpoint, and the path parameters of a request for it.
 struct Match {

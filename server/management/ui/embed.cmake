@@ -1,4 +1,4 @@
-# Makes a source of the files in web/ and of the chart library.
+# Makes a source of the files in web/, the chart library, the manual and the description of the API.
 # Included, it adds the step to the build; the step runs it as a script.
 if(NOT CMAKE_SCRIPT_MODE_FILE)
   # DYGRAPHS_DIR is the folder of the npm package, for systems that have no package of their own.
@@ -11,7 +11,8 @@ if(NOT CMAKE_SCRIPT_MODE_FILE)
   endif()
   file(GLOB_RECURSE web CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/web/*)
   file(GLOB manual CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/*.md)
-  list(APPEND web ${manual})
+  file(GLOB openapi CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/../api/openapi/*.yaml)
+  list(APPEND web ${manual} ${openapi})
   add_custom_command(
     OUTPUT page_files.cc
     COMMAND ${CMAKE_COMMAND} -Dlibrary=${LEVERET_DYGRAPHS} -Dlicence=${LEVERET_DYGRAPHS_LICENCE}
@@ -53,6 +54,13 @@ foreach(path ${manual})
   string(APPEND pages "${name} ${title}\n")
 endforeach()
 embed_text(manual/pages.txt "${pages}")
+
+file(GLOB openapi ${CMAKE_CURRENT_LIST_DIR}/../api/openapi/*.yaml)
+foreach(path ${openapi})
+  get_filename_component(name ${path} NAME)
+  file(READ ${path} text)
+  embed_text(openapi/${name} "${text}")
+endforeach()
 
 file(WRITE page_files.cc "#include \"server/management/ui/files.h\"
 using namespace std::literals;
