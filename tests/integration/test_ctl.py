@@ -160,3 +160,26 @@ def test_a_dry_run_is_honoured_or_refused(ctl, tmp_path):
     assert "dry run: 1 new" in ctl("import_definitions", "--dry-run", tmp_path / "one.json")
     assert "has no --dry-run" in ctl("delete_queue", "q", "--dry-run", code=64)
     assert ctl("-s", "list_queues", "name") == "q\n"
+
+
+def test_wait_fails_if_the_process_does_not_exist(ctl):
+    ctl("wait", "--pid", str(ctl.daemon.process.pid))
+    # This is above the largest pid that Linux allows.
+    assert "Process 5000000 is not running" in ctl("wait", "--pid", "5000000", code=69)
+    for invalid in ("", "0", "abc"):
+        ctl("wait", "--pid", invalid, code=64)
+
+
+def test_diagnosis_is_limited_to_the_named_vhost(ctl):
+    api = Api(ctl.daemon)
+    for vhost in ("north", "south"):
+        ctl("add_vhost", vhost)
+        ctl("set_permissions", "-p", vhost, "guest", ".*", ".*", ".*")
+        api("PUT", f"queues/{vhost}/{vhost}-jobs")
+        api("PUT", f"queues/{vhost}/{vhost}-jobs/pause")
+    for command in ("attention", "top"):
+        assert "north-jobs" in ctl(command) and "south-jobs" in ctl(command)
+        limited = ctl(command, "-p", "north")
+        assert "north-jobs" in limited and "south-jobs" not in limited
+        assert "No vhost 'nroth'" in ctl(command, "-p", "nroth", code=69)
+    assert "It exists in vhost 'south'" in ctl("why", "south-jobs", code=69)

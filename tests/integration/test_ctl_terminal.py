@@ -214,3 +214,20 @@ def test_an_interrupted_password_prompt_restores_the_terminal(terminal):
     assert not run.modes()[3] & termios.ECHO
     run.process.send_signal(signal.SIGINT)
     run.finish(-signal.SIGINT)
+
+
+def test_passwords_of_parameters_are_hidden_only_on_a_terminal(terminal):
+    # No policy uses the upstream, so nothing connects to it.
+    uris = ["amqp://app:s3cret%40@127.0.0.1:1/v", "amqps://127.0.0.1:1?password=s3cret"]
+    Api(terminal.daemon)("PUT", "parameters/federation-upstream/%2F/up", {"value": {"uri": uris}})
+    for formatter in ("table", "pretty_table", "json", "csv"):
+        shown = terminal("list_parameters", "--formatter", formatter).finish()
+        assert "s3cret" not in shown and "amqp://app:REDACTED@127.0.0.1:1/v" in shown
+    piped = subprocess.check_output([binary().with_name("leveretctl"), "--data-dir", terminal.daemon.data, "list_parameters"],
+                                    text=True)
+    assert all(uri in piped for uri in uris)
+
+
+def test_version_names_leveret_unless_it_stands_in_for_rabbitmqctl(terminal):
+    assert terminal("version").finish().startswith("Leveret ")
+    assert terminal("version", program="rabbitmqctl").finish() == "3.10.8\n"

@@ -13,14 +13,27 @@ namespace {
 
 // The beginnings of API paths. A segment with a colon is the name of an object of that kind. The
 // first pattern that matches counts.
-constexpr auto kObjectPaths = std::to_array<std::string_view>(
-    {"queues/:vhost/:queue", "exchanges/:vhost/:exchange", "policies/:vhost/:policy",
-     "operator-policies/:vhost/:operator policy", "shovels/vhost/:vhost/:shovel",
-     "parameters/*/:vhost/:parameter", "global-parameters/:global parameter",
-     "permissions/:vhost/:user", "topic-permissions/:vhost/:user", "users/:user",
-     "user-limits/:user", "connections/username/:user", "connections/:connection",
-     "feature-flags/:feature flag", "vhosts/:vhost", "vhost-limits/:vhost", "bindings/:vhost",
-     "consumers/:vhost", "retained/:vhost"});
+constexpr auto kObjectPaths =
+    std::to_array<std::string_view>({"queues/:vhost/:queue",
+                                     "exchanges/:vhost/:exchange",
+                                     "policies/:vhost/:policy",
+                                     "operator-policies/:vhost/:operator policy",
+                                     "shovels/vhost/:vhost/:shovel",
+                                     "parameters/*/:vhost/:parameter",
+                                     "global-parameters/:global parameter",
+                                     "permissions/:vhost/:user",
+                                     "topic-permissions/:vhost/:user",
+                                     "users/:user",
+                                     "user-limits/:user",
+                                     "connections/username/:user",
+                                     "connections/:connection",
+                                     "feature-flags/:feature flag",
+                                     "vhosts/:vhost",
+                                     "vhost-limits/:vhost",
+                                     "bindings/:vhost",
+                                     "consumers/:vhost",
+                                     "retained/:vhost",
+                                     "attention/:vhost"});
 
 bool matches_pattern(const std::vector<std::string>& segments,
                      const std::vector<std::string>& pattern) {
@@ -40,6 +53,23 @@ std::string describe_missing(const ObjectReference& object) {
   const std::string place =
       object.vhost.empty() ? "" : fmt::format(" in vhost '{}'", printable(object.vhost));
   return fmt::format("No {} '{}'{}.", object.kind, printable(object.name), place);
+}
+
+// Names another vhost that has this queue or exchange. Empty if the user can see none.
+std::string other_vhost_hint(const Invocation& call, const ObjectReference& object) {
+  if (object.kind != "queue" && object.kind != "exchange") return "";
+  try {
+    const auto response =
+        call.send("GET", "search?kind=" + object.kind + "&q=" + percent_encode(object.name));
+    for (const JsonFields& item : JsonFields::parse(response.body).objects("items")) {
+      if (item.text_or("name") == object.name)
+        return fmt::format(" It exists in vhost '{}'; select that with --vhost.",
+                           printable(item.text("vhost")));
+    }
+  } catch (const std::exception&) {
+    // A failed search must not hide the original error.
+  }
+  return "";
 }
 
 // The line with the error, and a caret below the error.
@@ -119,8 +149,9 @@ std::string explain_not_found(const Invocation& call, std::string_view path) {
     } catch (const std::exception&) {
       break;
     }
-    if (!has_word(names, object.name))
-      return describe_missing(object) + did_you_mean(object.name, names);
+    if (has_word(names, object.name)) continue;
+    const std::string hint = other_vhost_hint(call, object);
+    return describe_missing(object) + (hint.empty() ? did_you_mean(object.name, names) : hint);
   }
   if (objects.size() == 2 && objects[1].kind == "user") {
     return fmt::format("User '{}' has no such permissions in vhost '{}'.",

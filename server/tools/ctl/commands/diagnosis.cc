@@ -10,7 +10,7 @@ namespace leveret::ctl {
 namespace {
 
 void list_attention(const Invocation& call) {
-  const Rows findings = call.list("attention");
+  const Rows findings = call.list(call.has("vhost") ? "attention/{v}" : "attention");
   if (!call.is_interactive())
     return print_table(call, {"severity", "vhost", "name", "text"}, findings);
   if (findings.empty() && call.is_verbose()) print_out("Nothing needs attention.\n");
@@ -50,8 +50,8 @@ CommandGroup diagnosis_commands() {
       {.usage = "attention",
        .summary = "List current problems, worst first",
        .description = "Reports alarms, stuck or growing queues, lost messages, failed shovels and "
-                      "federation links, and unhealthy cluster nodes in all vhosts. The exit code "
-                      "is 0 even if there are problems.",
+                      "federation links, and unhealthy cluster nodes. `--vhost` leaves out the "
+                      "problems of other vhosts. The exit code is 0 even if there are problems.",
        .example = "attention",
        .announcement = "Listing what needs attention, worst first",
        .run = list_attention},
@@ -71,8 +71,9 @@ CommandGroup diagnosis_commands() {
       {.usage = "top",
        .summary = "Show rates, problems and queues live",
        .description = "On a terminal, the screen is refreshed every second, and queues with a "
-                      "problem come first. It shows all vhosts unless `--vhost` names one.\nPress "
-                      "`q` to quit. Press `a` (attention), `n` (name), `r` (ready), `u` (unacked), "
+                      "problem come first. `--vhost` leaves out the queues and problems of other "
+                      "vhosts. The totals always cover the whole broker.\nPress `q` to quit. Press "
+                      "`a` (attention), `n` (name), `r` (ready), `u` (unacked), "
                       "`c` (consumers), `i` (in) or `o` (out) to sort. Press the same key again to "
                       "reverse the order.\nIn a pipe, it prints one report and exits.",
        .example = "top -p shop",

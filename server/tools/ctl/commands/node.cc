@@ -1,7 +1,10 @@
+#include <cerrno>
+#include <csignal>
 #include <filesystem>
 #include <optional>
 #include <utility>
 
+#include "protocol/base/words.h"
 #include "server/tools/ctl/commands/groups.h"
 #include "server/tools/ctl/commands/handlers.h"
 #include "server/tools/ctl/interaction.h"
@@ -20,10 +23,21 @@ std::optional<bool> probe_broker(const Invocation& call) {
   }
 }
 
+// Like rabbitmqctl, this accepts any running process, because the pid may be that of a wrapper.
+void require_running_process(const Invocation& call) {
+  const auto pid = whole_number<pid_t>(call.option("pid"));
+  if (!pid || *pid <= 0) throw Failure(EX_USAGE, "--pid must be a positive number.");
+  if (call.has("url") || ::kill(*pid, 0) == 0 || errno != ESRCH) return;
+  // The broker may run in another PID namespace.
+  if (probe_broker(call).has_value() && call.get("process").integer("pid") == *pid) return;
+  throw Failure(EX_UNAVAILABLE, fmt::format("Process {} is not running.", *pid));
+}
+
 void wait_for_process(const Invocation& call) {
   if (call.has("pid") == (call.words.size() > 1))
     throw Failure(EX_USAGE, "wait needs either a pid file or --pid.");
   wait_with_progress(call, "Waiting for the broker to start", [&] {
+    if (call.has("pid")) require_running_process(call);
     return (call.has("pid") || std::filesystem::exists(call.words[1])) &&
            probe_broker(call).value_or(false);
   });
@@ -50,7 +64,13 @@ void shut_down(const Invocation& call) {
 }
 
 void print_version(const Invocation& call) {
-  const std::string version = call.get("overview").text("rabbitmq_version");
+  const JsonFields overview = call.get("overview");
+  const std::string version = overview.text("rabbitmq_version");
+  if (call.is_interactive()) {
+    return print_out("{} {} (reports RabbitMQ version {} to clients)\n",
+                     cell_text(overview, "product_name"), cell_text(overview, "product_version"),
+                     version);
+  }
   const auto write = [&](JsonWriter& out) { out.field("result", "ok").field("value", version); };
   print_out("{}\n", call.wants_json() ? server::json_object(write) : version);
 }
@@ -84,7 +104,10 @@ CommandGroup node_commands() {
        .summary = "Wait for a pid file and for the broker to serve",
        .description = "Needs either PIDFILE or `--pid`. Waits for at most `--timeout` seconds.",
        .example = "wait /run/leveret.pid",
-       .options = {{"pid", "PID", "Do not wait for a pid file. The value is not checked.", 'P'}},
+       .options = {{"pid", "PID",
+                    "Fail as soon as this process is not running. With `--url`, the process is not "
+                    "checked.",
+                    'P'}},
        .run = wait_for_process},
       {.usage = "shutdown",
        .summary = "Stop the broker and wait until it has exited",
@@ -120,8 +143,9 @@ CommandGroup node_commands() {
        .announcement = "Resetting node {n}",
        .run = reset_broker},
       {.usage = "version",
-       .summary = "Print the RabbitMQ version that Leveret reports",
-       .description = "Scripts compare this number. `status` shows Leveret's own version.",
+       .summary = "Print the broker's version",
+       .description = "In a pipe, it prints only the RabbitMQ version that Leveret reports, "
+                      "because scripts compare that number.",
        .example = "version",
        .run = print_version},
       {.usage = "server_version",

@@ -1,6 +1,7 @@
 #include <utility>
 
 #include "config/model/link_sections.h"
+#include "protocol/base/url.h"
 #include "server/tools/ctl/commands/groups.h"
 #include "server/tools/ctl/commands/handlers.h"
 #include "server/tools/ctl/table.h"
@@ -8,11 +9,53 @@
 namespace leveret::ctl {
 namespace {
 
+// Hides the login password of a URI, and the password of its TLS key.
+std::string masked_uri(Url uri) {
+  constexpr const char* kMask = "REDACTED";
+  for (auto& [key, value] : uri.query) {
+    if (key == "password") value = kMask;
+  }
+  std::string text = uri.scheme + "://";
+  if (uri.user)
+    text += percent_encode(*uri.user) + (uri.password.empty() ? "@" : fmt::format(":{}@", kMask));
+  return text + uri.authority() + uri.path +
+         (uri.query.empty() ? "" : "?" + encode_query(uri.query));
+}
+
+void write_masked(JsonWriter& out, const protocol::FieldValue& value) {
+  if (const auto table = value.table()) {
+    out.object([&] {
+      for (const auto& entry : *table) {
+        JsonWriter inner;
+        write_masked(inner, entry.value);
+        out.field(entry.name, JsonWriter::Raw{inner.take()});
+      }
+    });
+  } else if (const auto items = value.array()) {
+    out.array([&] {
+      for (const protocol::FieldValue& item : *items) write_masked(out, item);
+    });
+  } else if (const auto uri = parse_url(value.string().value_or(""));
+             uri && (!uri->password.empty() || uri->query.contains("password"))) {
+    out.value(masked_uri(*uri));
+  } else {
+    out.value(value);
+  }
+}
+
+JsonFields with_masked_passwords(const JsonFields& row) {
+  JsonWriter out;
+  write_masked(out, {'F', row.all().bytes()});
+  return JsonFields::parse(out.take());
+}
+
 void list_link_parameters(const Invocation& call) {
+  // Configuration tools compare what rabbitmqctl prints with the URIs that they have set.
+  const bool masks = is_terminal(stdout) && !call.as_rabbitmq_tool;
   Rows rows;
   for (const config::LinkSection& section : config::kLinkSections) {
     for (JsonFields& row : call.list(std::string("parameters/") + section.component + "/{v}"))
-      rows.push_back(std::move(row));
+      rows.push_back(masks ? with_masked_passwords(row) : std::move(row));
   }
   print_table(call, {"component", "name", "value"}, rows);
 }
@@ -41,8 +84,9 @@ CommandGroup parameter_commands() {
        .run = delete_handler("shovels/vhost/{v}/{1}")},
       {.usage = "list_parameters",
        .summary = "List the runtime parameters of a vhost",
-       .description = "Prints shovels, federation upstreams and upstream sets as they were set, "
-                      "including passwords.",
+       .description =
+           "Prints shovels, federation upstreams and upstream sets. On a terminal, `leveretctl` "
+           "hides the passwords in URIs. A pipe or a file gets them unchanged.",
        .example = "list_parameters -p shop",
        .announcement = R"(Listing runtime parameters for vhost "{v}")",
        .run = list_link_parameters},

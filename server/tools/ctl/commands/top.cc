@@ -14,10 +14,10 @@ namespace {
 constexpr std::chrono::seconds kTopInterval(1);
 
 TopSnapshot fetch_top_snapshot(const Invocation& call) {
-  const std::string queues = call.has("vhost") ? "queues/{v}" : "queues";
+  const std::string scope = call.has("vhost") ? "/{v}" : "";
   return {
-      call.get("overview"), call.get("attention?page=1&page_size=20").objects("items"),
-      call.list(queues +
+      call.get("overview"), call.get("attention" + scope + "?page=1&page_size=20").objects("items"),
+      call.list("queues" + scope +
                 "?explain=true&columns=vhost,name,messages_ready,messages_unacknowledged,consumers,"
                 "trouble,severity,loss,message_stats.publish_details,"
                 "message_stats.deliver_get_details")};

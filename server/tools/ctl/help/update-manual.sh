@@ -1,5 +1,5 @@
 #!/bin/sh
-# Regenerates the man page and the reference in docs/cli.md from the command table.
+# Regenerates the man page and the table in docs/cli.md from the command table.
 # Usage: update-manual.sh PATH_OF_A_FRESHLY_BUILT_LEVERETCTL
 set -eu
 program=${1:?name the leveretctl that you have built}
