@@ -2,6 +2,7 @@
 import { param, viewName } from './core/address.js';
 import { fill, h } from './core/dom.js';
 import { focusLink, refresh } from './core/live.js';
+import { redirectRabbitmqLink } from './core/rabbitmq-links.js';
 import { loadSession, session } from './core/session.js';
 import { sayError, t } from './core/words.js';
 import { applyTheme, buildFrame } from './frame/frame.js';
@@ -31,6 +32,7 @@ async function buildView() {
 
 async function showView() {
   const mine = ++visit;
+  redirectRabbitmqLink();
   for (const dialog of document.querySelectorAll('dialog')) if (dialog.className !== 'login') dialog.close();
   const content = await buildView();
   if (mine !== visit) return;

@@ -11,18 +11,26 @@ function furnish(element, attributes, children) {
     if (typeof value === 'function') Reflect.set(element, name, value);
     else if (value !== false && value != null) element.setAttribute(name, value === true ? '' : String(value));
   }
-  element.append(...nodesOf(children));
+  // The text of an input is sent back to the broker, so it must stay unchanged.
+  element.append(...nodesOf(children, element.tagName === 'TEXTAREA' ? String : escapeBidiControls));
   return element;
 }
+
+/**
+ * A client could use these characters in a name to reverse the text and the numbers that follow it.
+ * @param {string} text
+ */
+const escapeBidiControls = (text) =>
+  text.replace(/[\u202a-\u202e\u2066-\u2069]/g, (control) => `\\u${control.charCodeAt(0).toString(16)}`);
 
 /**
  * @param {Content} content
  * @returns {Node[]}
  */
-function nodesOf(content) {
-  if (Array.isArray(content)) return content.flatMap(nodesOf);
+function nodesOf(content, escape = escapeBidiControls) {
+  if (Array.isArray(content)) return content.flatMap((item) => nodesOf(item, escape));
   if (content == null || content === false || content === '') return [];
-  return [content instanceof Node ? content : document.createTextNode(String(content))];
+  return [content instanceof Node ? content : document.createTextNode(escape(String(content)))];
 }
 
 /**
