@@ -26,7 +26,8 @@ queues:
 """
 POLICY = {"pattern": "^(jobs|out)$", "definition": {"max-length": 100}}
 RULE = {"rule": "body.total > 1", "destination": "jobs"}
-MESSAGE = {"routing_key": "k", "properties": {"headers": {"a": 1}}, "payload": '{"total": 2}', "payload_encoding": "string"}
+MESSAGE = {"routing_key": "k", "properties": {"headers": {"a": 1}}, "payload": '{"total": 2}',
+           "payload_encoding": "string"}
 SHOVEL = {"src-uri": "amqp://", "src-queue": "from", "dest-uri": "amqp://", "dest-queue": "to"}
 
 # The requests that populate the broker, in order. The test finds the operations without a body by itself.
@@ -46,7 +47,6 @@ CHANGES = [
     ("POST bindings/{vhost}/e/{source}/q/{queue}", {"routing_key": "k"}),
     ("POST bindings/{vhost}/e/{source}/e/{exchange}", {"routing_key": "k"}),
     ("POST routers/{vhost}/{router}/rules", RULE),
-    ("PUT routers/{vhost}/{router}/rules/{id}", RULE | {"priority": 1}),
     ("POST routers/{vhost}/{router}/check", RULE | {"message": MESSAGE}),
     ("POST routers/{vhost}/{router}/check", {"rule": "body >"}),
     ("POST route", {"exchange": "in", "routing_key": "k", "body": "{}"}),
@@ -56,7 +56,8 @@ CHANGES = [
     ("PUT operator-policies/{vhost}/{name}", POLICY),
     ("PUT parameters/{component}/{vhost}/{name}", {"value": SHOVEL}, {"component": "shovel"}),
     ("PUT parameters/{component}/{vhost}/{name}", {"value": {"uri": "amqp:///other"}}),
-    ("PUT policies/{vhost}/{name}", {"pattern": "^amq.fanout$", "definition": {"federation-upstream": "x"}}, {"name": "f"}),
+    ("PUT policies/{vhost}/{name}", {"pattern": "^amq.fanout$", "definition": {"federation-upstream": "x"}},
+     {"name": "f"}),
     ("PUT global-parameters/{name}", {"value": [1]}),
     ("PUT cluster-name", {"name": "test"}),
     ("PUT cluster/nodes/{node}", {"address": "127.0.0.1"}),
@@ -106,10 +107,11 @@ class CheckedClient:
         # The latest id below each first path segment.
         self.ids = {}
         self.names = {
-            "vhost": "/", "queue": "jobs", "exchange": "out", "source": "in", "router": "router", "key": "k", "name": "x",
-            "user": "app", "component": "federation-upstream", "user_limit": "max-channels", "vhost_limit": "max-queues",
-            "filter": "#", "flag": "all", "part": 0, "port": api.daemon.address[1], "protocols": "amqp", "count": 1,
-            "unit": "days", "variant": "used", "action": "start_app", "node": api("GET", "process")["node"]}
+            "vhost": "/", "queue": "jobs", "exchange": "out", "source": "in", "router": "router", "key": "k",
+            "name": "x", "user": "app", "component": "federation-upstream", "user_limit": "max-channels",
+            "vhost_limit": "max-queues", "filter": "#", "flag": "all", "part": 0, "port": api.daemon.address[1],
+            "protocols": "amqp", "count": 1, "unit": "days", "variant": "used", "action": "start_app",
+            "node": api("GET", "process")["node"]}
 
     def validate(self, route, value, schema):
         for error in Draft202012Validator(schema).iter_errors(value):
@@ -140,8 +142,9 @@ class CheckedClient:
         assert (response.status >= 400) == (fails or path.startswith(REFUSED)), (request, response.status, data)
         responses = operation["responses"]
         described = responses.get(str(response.status), responses["default"] if fails else None)
-        assert described and bool(data) == ("content" in described), (request, response.status)
-        if "application/json" in described.get("content", {}):
+        if not described or bool(data) != ("content" in described):
+            self.problems.add(f"{route}: status {response.status} with {len(data)} bytes is not described")
+        elif "application/json" in described.get("content", {}):
             value = json.loads(data)
             self.validate(route, value, described["content"]["application/json"]["schema"])
             if isinstance(value, dict) and "id" in value:
@@ -185,6 +188,8 @@ def test_every_operation_answers_as_described(api):
     client = CheckedClient(api)
     for change in CHANGES:
         client.send(*change)
+    client.ids["routers"] = api("GET", "routers/%2F/router/rules")[0]["id"]
+    client.send("PUT routers/{vhost}/{router}/rules/{id}", RULE | {"priority": 1})
 
     channel = amqp_wire.connect(api.daemon.address).channel()
     channel.call("basic.qos", prefetch_count=1)

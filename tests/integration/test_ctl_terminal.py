@@ -223,8 +223,8 @@ def test_passwords_of_parameters_are_hidden_only_on_a_terminal(terminal):
     for formatter in ("table", "pretty_table", "json", "csv"):
         shown = terminal("list_parameters", "--formatter", formatter).finish()
         assert "s3cret" not in shown and "amqp://app:REDACTED@127.0.0.1:1/v" in shown
-    piped = subprocess.check_output([binary().with_name("leveretctl"), "--data-dir", terminal.daemon.data, "list_parameters"],
-                                    text=True)
+    command = [binary().with_name("leveretctl"), "--data-dir", terminal.daemon.data, "list_parameters"]
+    piped = subprocess.check_output(command, text=True)
     assert all(uri in piped for uri in uris)
 
 

@@ -166,7 +166,7 @@ Routers:
       destination: string! The name of the queue or exchange.
       destination_type: queue|exchange=queue
       priority: integer=0 The argument `x-priority`.
-    201: Id
+    201: empty
     400: Error The rule is invalid or a duplicate, or a field is unknown.
   PUT /api/routers/{vhost}/{router}/rules/{id}:
     summary: Replace a rule atomically
@@ -387,6 +387,13 @@ Definitions and backups:
 Diagnosis:
   GET /api/attention: {summary: List current problems by severity, 200: Finding*}
   GET /api/attention/{vhost}: {summary: List the current problems of a vhost and of the node, 200: Finding*}
+  DELETE /api/losses: &dismiss
+    summary: Dismiss the reports of lost messages
+    description: The reports disappear for all users. A user who is not an administrator needs `configure` permission on each object.
+    query: {kind: queue|exchange Dismisses only the reports for objects of this kind.}
+    200: Dismissal
+  DELETE /api/losses/{vhost}: {<<: *dismiss, summary: Dismiss the reports of lost messages in a vhost}
+  DELETE /api/losses/{vhost}/{name}: {<<: *dismiss, summary: Dismiss the reports of lost messages of a queue or an exchange}
   GET /api/alarms: {summary: List the memory and disk alarms, 200: Finding*}
   GET /api/search: &search
     summary: Find up to 20 objects by name
@@ -452,6 +459,10 @@ Health checks:
     503: Health The check failed.
   GET /api/health/checks/ready-to-serve-clients: {<<: *check, summary: Check that the broker is in service and below its connection limit}
   GET /api/health/checks/alarms: {<<: *check, summary: Check that the broker is in service and has no alarm}
+  GET /api/health/checks/balance:
+    <<: *check
+    summary: Check that each queue holds the messages that its counters claim
+    description: The check reads all paged-out messages from the disk, so do not use it as a liveness probe.
   GET /api/health/checks/port-listener/{port}: {<<: *check, summary: Check that the broker listens on a port}
   GET /api/health/checks/protocol-listener/{protocols}: {<<: *check, summary: Check that each protocol has a listener}
   GET /api/health/checks/certificate-expiration/{count}/{unit}: {<<: *check, summary: Check that no certificate expires within this time}

@@ -36,6 +36,22 @@ MessageCounts: &counts
 Drops:
   discarded: metric Messages that a queue dropped without dead-lettering them.
   dead_letters_lost: metric Dead letters that reached no queue.
+Discarded:
+  unroutable: &discarded integer Messages that left the broker unconsumed for this reason. A count of 0 is left out.
+  expired: *discarded
+  overflow: *discarded
+  rejected: *discarded
+  delivery_limit: *discarded
+  dead_letter_cycle: *discarded
+  duplicate: *discarded
+  purged: *discarded
+  queue_deleted: *discarded
+  undeliverable: *discarded
+Balance:
+  entered: integer Includes recovered messages and duplicates, but not refused messages.
+  acknowledged: integer Includes messages that were delivered with auto-ack or moved to another queue.
+  dead_lettered: integer
+  discarded: integer
 Flow:
   enqueued: metric Messages that were added to queues.
   unroutable: metric Messages that reached no queue.
@@ -80,6 +96,8 @@ Queue:
   delivery_limit: integer
   message_stats: MessageStats
   drops: Drops
+  discarded: Discarded
+  balance: Balance What has entered and left the queue since its creation or the broker's start. Not in lists, and not for streams.
   idle_since: string
   messages_persistent: integer
   messages_paged_out: integer
@@ -118,8 +136,8 @@ Queue:
   reason: string With `explain`, a description of the queue's state. Not in lists.
   attention: number With `explain`, a weight for sorting by urgency.
   change_per_minute: number With `explain`, the growth of the queue.
-  loss: boolean With `explain`, whether the queue loses messages.
-  lost: integer With `explain`, the number of recently lost messages.
+  loss: boolean With `explain`, whether `lost` is above 0.
+  lost: integer With `explain`, the number of lost messages that are reported and not dismissed.
   publishers: [{<<: *address, user: string, user_provided_name: string}]
   may_configure: &may boolean With `explain`, whether the requesting user has this permission.
   may_write: *may
@@ -149,6 +167,7 @@ Exchange:
     dead_letters_in: metric
     routed: metric
     unmatched: metric Messages that matched no binding.
+  discarded: Discarded
   router: {without_recipient: integer, bodies_too_large: integer, malformed: integer}
   deduplication: {values: integer The number of remembered keys., persistence: disk|memory}
   findings: Finding[] Only with `explain`.
@@ -552,12 +571,16 @@ Finding:
   name: string
   text: string A description for people.
   loss: boolean Whether messages were lost. Such findings come before all other warnings.
-  lost: integer The number of recently lost messages.
+  lost: integer The number of lost messages.
+  reason: string Why they were lost. The values are the field names of `Discarded`.
+  last_at: integer The time of the latest loss, in milliseconds since 1970.
+  deleted: boolean Whether the object that lost them no longer exists.
   connection: string The connection of the queue's consumer that has the most unacked messages.
   policy: string The policy that pauses the queue.
   exchange: string Where the last lost dead letter was sent.
   routing_key: string The routing key of that dead letter.
   unroutable_keys: UnroutableKey[] Up to five keys.
+Dismissal: {dismissed: integer The number of queues and exchanges.}
 UnroutableKey:
   routing_key: string
   count: integer
@@ -596,6 +619,7 @@ Health:
   alarms: [{node: string, resource: memory|disk}]
   nodes: string[] The voting nodes that are not up to date.
   expired: [{node: string, certfile: string, expires_at: integer In seconds since 1970.}]
+  queues: [{vhost: string, name: string, problem: string, corrupt: boolean Whether stored messages were unreadable.}]
   missing: any The port or protocol that has no listener.
   port: integer
   ports: integer[]
@@ -622,6 +646,7 @@ Overview:
   message_stats: MessageStats
   flow: Flow
   drops: Drops
+  discarded: Discarded
   queue_totals: MessageCounts
   object_totals: {channels: integer, connections: integer, consumers: integer, exchanges: integer, queues: integer}
   churn_rates: Churn
