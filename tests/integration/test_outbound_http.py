@@ -128,7 +128,7 @@ def test_a_certificate_for_another_name_is_refused(start_daemon, tmp_path):
         service.socket.context.load_cert_chain(tmp_path / "server.pem", tmp_path / "server.key")
         daemon = start_daemon(json.dumps({"auth": service.as_auth_service(ca=str(tmp_path / "ca.pem"))}))
         assert (login_status(daemon), service.requests) == (401, [])
-        assert "subject name" in daemon.wait_log("no valid answer").partition("deny: ")[2]
+        assert "subject name" in daemon.wait_log("no valid answer").partition("no valid answer")[2]
 
 
 def test_redirects_and_oversized_answers_count_as_deny(start_daemon):

@@ -20,11 +20,11 @@ const char* permission_name(config::Access access) {
 
 bool is_allowed(const PermissionUnknown& unknown) {
   try {
-    return unknown.ask({}).value_or(false);
+    if (const std::optional<bool> allowed = unknown.ask({})) return *allowed;
   } catch (const LoginBusy& busy) {
-    log_of(LogArea::kAuth).warn("a permission check counts as denied: {}", busy.what());
-    return false;
+    throw AuthUnavailable(busy.what());
   }
+  throw AuthUnavailable(kAuthUnavailableText);
 }
 
 // Null if nothing uses HTTPS, because loading the system's authorities takes time and memory.
@@ -46,14 +46,6 @@ void AuthService::continue_from(const AuthService& before) {
   config::HttpAuthSettings old = before.settings_;
   old.proxy_url = settings_.proxy_url;
   if (settings_ == old) generation_ = before.generation_;
-}
-
-std::optional<std::vector<std::string>> AuthService::ask(const std::string& address,
-                                                         const Query& question,
-                                                         const Requester& requester) const {
-  Answer answer = request(address, question, requester);
-  if (answer.allowed != true) return std::nullopt;
-  return std::move(answer.words);
 }
 
 AuthService::Answer AuthService::request(const std::string& address, const Query& question,
@@ -85,8 +77,7 @@ AuthService::Answer AuthService::request(const std::string& address, const Query
       throw std::runtime_error("expected allow or deny");
     return {false};
   } catch (const std::runtime_error& error) {
-    log_of(LogArea::kAuth)
-        .error("no valid answer from {}, which counts as deny: {}", sent.url.shown(), error.what());
+    log_of(LogArea::kAuth).error("no valid answer from {}: {}", sent.url.shown(), error.what());
   }
   return {};
 }

@@ -41,9 +41,6 @@ class AuthService {
   // Throws LoginBusy if too many shared workers are waiting for the service already.
   Answer request(const std::string& address, const Query& question,
                  const Requester& requester) const;
-  // As request(), but returns only the words that follow "allow". A missing answer counts as deny.
-  std::optional<std::vector<std::string>> ask(const std::string& address, const Query& question,
-                                              const Requester& requester) const;
 
  private:
   const config::HttpAuthSettings settings_;
@@ -55,10 +52,18 @@ class AuthService {
 
 // Thrown by a permission check whose answer is not cached. The caller runs ask() on a worker,
 // passes the result to learn(), and repeats the operation. An operation must therefore make all its
-// checks before it changes anything.
+// checks before it changes anything. A missing answer is never passed to learn().
 struct PermissionUnknown : std::exception {
   std::function<std::optional<bool>(const Requester&)> ask;  // see AuthService::request()
   std::function<void(bool)> learn;
+};
+
+inline constexpr const char* kAuthUnavailableText =
+    "the permissions cannot be checked, because the auth service does not answer; try again later";
+
+// A permission is neither granted nor denied, because the service has given no answer.
+struct AuthUnavailable : std::runtime_error {
+  using std::runtime_error::runtime_error;
 };
 
 // Caches the service's answers about one user in one vhost. Used by one thread at a time.
@@ -91,8 +96,8 @@ class ServiceRights final : public config::Rights {
 };
 
 // Runs check() and asks the auth service whenever it throws PermissionUnknown, so the calling
-// thread may block. A request that gets no answer, or exceeds the limit of waiting requests, counts
-// as denied.
+// thread may block. Throws AuthUnavailable if a request gets no answer, or exceeds the limit of
+// waiting requests.
 bool ask_until_known(const std::function<bool()>& check);
 
 }  // namespace leveret::server

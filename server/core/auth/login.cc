@@ -35,6 +35,7 @@ Login by_any_source(const Users& users, const Claim& claim) {
   Login login{.reason = "no configured back end accepts user '" + claim.user + "'"};
   std::string token_reason;
   bool service_refused = false;
+  bool service_failed = false;
   for (const config::AuthBackend backend : users.methods.backends) {
     if (backend == config::AuthBackend::kInternal) {
       login = as_own_user(users, claim);
@@ -52,15 +53,18 @@ Login by_any_source(const Users& users, const Claim& claim) {
         !claim.user.empty()) {
       Query question{{"username", claim.user}};
       if (claim.password) question.emplace("password", *claim.password);
-      if (auto tags =
-              users.service->ask(users.service->settings().user_url, question, claim.requester)) {
-        return {Identity{claim.user, Identity::Source::kService, std::move(*tags)}};
-      }
-      service_refused = true;
+      AuthService::Answer answer =
+          users.service->request(users.service->settings().user_url, question, claim.requester);
+      if (answer.allowed == true)
+        return {Identity{claim.user, Identity::Source::kService, std::move(answer.words)}};
+      service_refused = answer.allowed.has_value();
+      service_failed = !service_refused;
     }
   }
   if (!token_reason.empty()) login.reason = token_reason;
   if (service_refused) login.reason += ", and the auth service does not allow it";
+  if (service_failed) login.reason += ", and the auth service does not answer";
+  login.is_unanswered = service_failed;
   if (users.admits(Identity::Source::kOwn) && users.has_slow_hashes && claim.password &&
       !has_slow_hash(users.table->find_user(claim.user))) {
     users.services->passwords.imitate(claim.user, *claim.password, claim.requester);

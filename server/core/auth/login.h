@@ -53,6 +53,7 @@ struct Claim {
 struct Login {
   std::optional<Identity> identity = {};  // empty: refused
   std::string reason = {};  // of a refusal; only for the log, because it reveals which users exist
+  bool is_unanswered = false;  // refused, but the auth service might have accepted it
 };
 
 // Tries the backends in their configured order. An unknown user takes as long as a wrong password.

@@ -118,16 +118,34 @@ void Connection::pause_for(MonotonicMs time, const std::function<void()>& then) 
                  [id = id_, then](Loop& loop) { take_answer(loop, id, then); });
 }
 
-void Connection::ask_auth_service(const PermissionUnknown& unknown, std::function<void()> again) {
+void Connection::ask_auth_service(const PermissionUnknown& unknown, std::function<void()> again,
+                                  std::function<void()> give_up) {
   loop_->assert_home();
+  constexpr MonotonicMs kGiveUpMs = 1000;
+  // A client may publish and leave at once. Its messages outlast an outage of this length.
+  constexpr MonotonicMs kHungUpWaitMs = 30'000;
   const auto job = [question = unknown.ask] {
-    return question({.thread = Requester::Thread::kService}).value_or(false);
+    return question({.thread = Requester::Thread::kService});
   };
-  ask_worker<bool>(loop_->part<Users>().services->service_workers, job,
-                   [learn = unknown.learn, again = std::move(again)](bool allowed) {
-                     learn(allowed);
-                     again();
-                   });
+  const auto answered = [this, learn = unknown.learn, again = std::move(again),
+                         give_up = std::move(give_up),
+                         asked_at = loop_->now()](std::optional<bool> allowed) {
+    if (allowed.has_value()) {
+      auth_outage_.reset();
+      learn(*allowed);
+      return again();
+    }
+    auth_outage_.note_failure(asked_at);
+    const MonotonicMs waited = auth_outage_.duration_ms(loop_->now());
+    if (give_up && waited >= kGiveUpMs) {
+      auth_outage_.reset();
+      return give_up();
+    }
+    // The request is repeated, and not only its question, because a reload may replace the service.
+    pause_for(auth_outage_.retry_delay_ms(loop_->now()), again);
+    if (waited >= kHungUpWaitMs) end_if_hung_up();
+  };
+  ask_worker<std::optional<bool>>(loop_->part<Users>().services->service_workers, job, answered);
 }
 
 void Connection::fence(const LoopSet& loops, const std::function<void()>& then) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "server/core/auth/login.h"
+#include "server/core/auth/service_outage.h"
 #include "server/core/clients/access_monitor.h"
 #include "server/core/clients/client_context.h"
 #include "server/core/clients/loop_connections.h"
@@ -120,7 +121,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
   template <typename Result>
   void ask_worker(Workers& workers, std::function<Result()> job, Callback<Result> then);
   // For the handler of a request that has thrown `unknown`. again() handles the request once more.
-  void ask_auth_service(const PermissionUnknown& unknown, std::function<void()> again);
+  // While the service does not answer, that is repeated at growing intervals. A caller that can
+  // refuse the request without losing a message passes give_up(), which runs after a second of
+  // that.
+  void ask_auth_service(const PermissionUnknown& unknown, std::function<void()> again,
+                        std::function<void()> give_up = {});
   void pause_for(MonotonicMs time, const std::function<void()>& then);
   // Waits until these loops have handled everything that was sent to them so far, including the
   // dead letters that it has caused.
@@ -154,6 +159,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   // Handles the requests that have waited.
   virtual void go_on() = 0;
+  // Ends the connection if the client has closed its side, although input is left.
+  virtual void end_if_hung_up() {}
   // The connection is no longer open: cancels its consumers and requeues its unacknowledged
   // messages. Adds the loops that it has sent something to.
   virtual void release_messages(LoopSet* loops) = 0;
@@ -182,6 +189,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   const std::shared_ptr<const RuntimeSettings> settings_;
   ClientContext client_{*this, id_};
   AccessMonitor access_monitor_{*this};
+  ServiceOutage auth_outage_;
   LoopSet returned_to_;  // since the last fence_returned()
 };
 

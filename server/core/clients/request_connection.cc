@@ -21,7 +21,12 @@ void RequestConnection::run(const std::function<void()>& operation) {
   try {
     operation();
   } catch (const PermissionUnknown& unknown) {
-    ask_auth_service(unknown, [this, operation] { run(operation); });
+    ask_auth_service(
+        unknown, [this, operation] { run(operation); },
+        [this] {
+          interrupt(
+              protocol::make_error(protocol::ReplyCode::kResourceError, kAuthUnavailableText));
+        });
   }
 }
 

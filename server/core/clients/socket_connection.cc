@@ -67,6 +67,10 @@ void SocketConnection::end(const char* reason) {
   output_.queue().release();
 }
 
+void SocketConnection::end_if_hung_up() {
+  if (input_.hung_up()) end("closed by the client while its requests were waiting");
+}
+
 ConnectionState SocketConnection::report_common() {
   published_since_report_ = false;
   ConnectionState state;

@@ -147,6 +147,7 @@ class SocketConnection : public Connection {
     std::uint64_t times = 0;
   };
 
+  void end_if_hung_up() final;
   bool may_read() const;
   // Input cannot be handled now, and not because of the client.
   bool input_waits() const;

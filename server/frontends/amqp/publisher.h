@@ -46,6 +46,8 @@ class Publisher {
   void begin_publish(std::string_view exchange, std::string_view routing_key, bool mandatory);
   void on_content_header(const protocol::ContentHeader& header, bool complete);
   void on_content_body(std::string_view body, bool complete);
+  // In place of on_content_header(). The error is sent when the content is complete.
+  void refuse_publish(protocol::AmqpError error, bool complete);
   // False: it has to go the general way, frame by frame.
   bool on_whole_publish(const protocol::WholePublish& publish);
 
@@ -79,7 +81,6 @@ class Publisher {
   };
   // Closes the channel or the connection for basic.publish.
   void fail(protocol::AmqpError error);
-  void refuse_publish(protocol::AmqpError error, bool complete);
   void finish_publish();
   void refuse_too_costly();
   void refuse_gather();

@@ -161,11 +161,41 @@ void Session::retry_step(const PermissionUnknown& unknown, const protocol::Conne
     if (of.kind == Kind::kContentHeader) return of.header.properties;
     return of.args;
   };
-  ask_auth_service(unknown, [this, view_of, step, bytes = std::string(view_of(step))] {
+  const auto repeat = [this, view_of, step, bytes = std::string(view_of(step))] {
     protocol::ConnectionStep again = step;
     view_of(again) = bytes;
     if (!is_open() || channels_.find(step.channel) != nullptr) handle_step(again);
-  });
+  };
+  if (!may_refuse_unchecked(step)) return ask_auth_service(unknown, repeat);
+  ask_auth_service(unknown, repeat, [this, step] { refuse_unchecked(step); });
+}
+
+bool Session::may_refuse_unchecked(const protocol::ConnectionStep& step) {
+  if (!is_open()) return true;
+  Channel* channel = channels_.find(step.channel);
+  // Closing the channel could delete an auto-delete queue, or use up a delivery limit.
+  if (kind() != ConnectionKind::kClient || channel == nullptr || channel->consumer_count() > 0 ||
+      channel->has_reply_consumer() || !channel->unacked().empty()) {
+    return false;
+  }
+  // Without confirms, a publisher would not know which messages to send again.
+  return step.kind != protocol::ConnectionStep::Kind::kContentHeader ||
+         channel->publisher().mode() != Publisher::Mode::kPlain;
+}
+
+void Session::refuse_unchecked(const protocol::ConnectionStep& step) {
+  if (!is_open()) {
+    return fail(ChannelId{0},
+                protocol::make_error(protocol::ReplyCode::kNotAllowed, kAuthUnavailableText,
+                                     protocol::ConnectionOpen::class_id,
+                                     protocol::ConnectionOpen::method_id));
+  }
+  Channel* channel = channels_.find(step.channel);
+  if (channel == nullptr) return;
+  const auto error =
+      protocol::make_error(protocol::ReplyCode::kAccessRefused, kAuthUnavailableText);
+  if (step.kind != protocol::ConnectionStep::Kind::kContentHeader) return channel->fail(error);
+  channel->publisher().refuse_publish(error, step.content_complete);
 }
 
 void Session::close_channel(ChannelId id) {

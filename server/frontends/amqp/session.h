@@ -74,6 +74,9 @@ class Session final : public SocketConnection {
   bool handle_step(protocol::ConnectionStep& step);
   // Asks the auth service, and handles the step again.
   void retry_step(const PermissionUnknown& unknown, const protocol::ConnectionStep& step);
+  // For a step about which the auth service gives no answer. False: a refusal could lose messages.
+  bool may_refuse_unchecked(const protocol::ConnectionStep& step);
+  void refuse_unchecked(const protocol::ConnectionStep& step);
   void close_channel(ChannelId id);
   void answer_close();
   void connection_failed(const protocol::AmqpError& error);

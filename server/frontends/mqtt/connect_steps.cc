@@ -101,7 +101,10 @@ void ConnectSteps::log_in() {
         if (login.identity) return connection_.with_permissions([this] { open_vhost(); });
         log_of(LogArea::kAuth)
             .error("connection {}: MQTT login refused: {}", connection_.name(), login.reason);
-        connection_.fail(Reason::kBadUserOrPassword, "the login was refused; see the broker's log");
+        // Many clients stop reconnecting when they are told that their password is wrong.
+        connection_.fail(
+            login.is_unanswered ? Reason::kServerUnavailable : Reason::kBadUserOrPassword,
+            "the login was refused; see the broker's log");
       });
 }
 

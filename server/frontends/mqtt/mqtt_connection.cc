@@ -126,7 +126,11 @@ void MqttConnection::with_permissions(const std::function<void()>& step) {
   try {
     step();
   } catch (const PermissionUnknown& unknown) {
-    ask_auth_service(unknown, [this, step] { with_permissions(step); });
+    std::function<void()> give_up;
+    if (stage_ == Stage::kConnecting)
+      give_up = [this] { fail(Reason::kServerUnavailable, kAuthUnavailableText); };
+    ask_auth_service(
+        unknown, [this, step] { with_permissions(step); }, give_up);
   }
 }
 

@@ -152,19 +152,41 @@ std::uint64_t Outbound::need_sync() {
 // Connection::ask_auth_service() would hold the input, which may be waiting for something else.
 void Outbound::await_permission(const PermissionUnknown& unknown) {
   awaits_permission_ = true;
-  const auto learned =
-      connection_.if_open([this, learn = unknown.learn,
-                           version = connection_.client().rights()->version()](bool allowed) {
-        // The answer belongs to rights that may have been replaced meanwhile.
-        if (connection_.client().rights()->version() == version) learn(allowed);
-        awaits_permission_ = false;
-        connection_.touch_output();
-      });
   Loop& loop = connection_.loop();
-  loop.part<Users>().services->service_workers.post([&loop, learned, question = unknown.ask] {
-    const bool allowed = question({.thread = Requester::Thread::kService}).value_or(false);
-    loop.post([learned, allowed](Loop&) { learned(allowed); });
-  });
+  const auto answered = connection_.if_open(
+      [this, learn = unknown.learn, asked_at = loop.now()](std::optional<bool> allowed) {
+        if (!allowed.has_value()) return on_missing_answer(asked_at);
+        auth_outage_.reset();
+        learn(*allowed);
+        end_permission_wait();
+      });
+  loop.part<Users>().services->service_workers.post(
+      [&loop, answered, question = unknown.ask, alive = connection_.weak_from_this()] {
+        if (alive.expired()) return;
+        const std::optional<bool> allowed = question({.thread = Requester::Thread::kService});
+        loop.post([answered, allowed](Loop&) { answered(allowed); });
+      });
+}
+
+// Like the consumers of other protocols, a subscription that this connection was allowed goes on
+// until the next recheck. Any other delivery waits for an answer.
+void Outbound::on_missing_answer(MonotonicMs asked_at) {
+  const std::uint64_t version = connection_.client().rights()->version();
+  bool is_extended = false;
+  for (Subscription& subscription : connection_.subscriptions().all()) {
+    if (subscription.is_allowed)
+      is_extended |= std::exchange(subscription.checked_version, version) != version;
+  }
+  if (is_extended) return end_permission_wait();
+  auth_outage_.note_failure(asked_at);
+  Loop& loop = connection_.loop();
+  loop.call_at(loop.now() + auth_outage_.retry_delay_ms(loop.now()),
+               connection_.if_open([this](Loop&) { end_permission_wait(); }));
+}
+
+void Outbound::end_permission_wait() {
+  awaits_permission_ = false;
+  connection_.touch_output();
 }
 
 void Outbound::send(const Delivery& delivery) {

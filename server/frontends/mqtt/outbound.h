@@ -8,6 +8,7 @@
 #include "protocol/mqtt/in_flight.h"
 #include "protocol/mqtt/packets.h"
 #include "queue/ring.h"
+#include "server/core/auth/service_outage.h"
 #include "server/core/clients/connection_state.h"
 #include "server/core/queues/receiver.h"
 #include "server/frontends/mqtt/delivery.h"
@@ -67,6 +68,8 @@ class Outbound final : public Receiver {
   // Returns the number of the next sync, which flush() requests. 0: the session needs none.
   std::uint64_t need_sync();
   void await_permission(const PermissionUnknown& unknown);
+  void on_missing_answer(MonotonicMs asked_at);
+  void end_permission_wait();
   void on_pubrec(const protocol::mqtt::Ack& ack);
   // Forgets the packet id, and removes its marker.
   void finish(std::uint16_t packet_id);
@@ -93,6 +96,7 @@ class Outbound final : public Receiver {
   std::uint64_t syncs_requested_ = 0;
   std::uint64_t syncs_done_ = 0;
   std::uint64_t sent_with_ack_ = 0, sent_without_ack_ = 0, sent_again_ = 0, acked_ = 0;
+  ServiceOutage auth_outage_;
   bool needs_sync_ = false;
   bool is_started_ = false;
   bool is_paused_ = false;

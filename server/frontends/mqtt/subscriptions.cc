@@ -70,6 +70,7 @@ void Subscriptions::subscribe(const wire::Subscribe& request) {
       if (pending->refusal.empty()) pending->refusal = refusal->text;
     } else {
       total += is_new ? 1 : 0;
+      wanted.is_allowed = true;
       pending->granted.insert_or_assign(std::string(filter), std::move(wanted));
     }
     pending->reasons.push_back(reason);

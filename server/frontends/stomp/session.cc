@@ -107,7 +107,10 @@ void StompSession::attempt(const std::function<void()>& step) {
   try {
     step();
   } catch (const PermissionUnknown& unknown) {
-    ask_auth_service(unknown, [this, step] { attempt(step); });
+    std::function<void()> give_up;
+    if (!is_open()) give_up = [this] { refuse(wire::Error{"Bad CONNECT", kAuthUnavailableText}); };
+    ask_auth_service(
+        unknown, [this, step] { attempt(step); }, give_up);
   }
 }
 

@@ -33,12 +33,18 @@ Receiver::Taken Subscription::deliver(const queue::Effect& delivery) {
 }
 
 Handled Subscriptions::on_subscribe(const wire::Frame& frame) {
-  const auto setup = std::make_shared<Setup>();
-  SubscribeRequest& request = setup->request;
-  auto error = read_subscribe_request(frame, session_.settings().stomp.topic_exchange, &request);
-  if (!error) error = check_room(request.id);
-  if (error) return session_.refuse(*error);
-  if (const ErrorResult refusal = prepare(*setup)) return session_.refuse(*refusal);
+  if (!unprepared_) {
+    auto read = std::make_shared<Setup>();
+    auto error =
+        read_subscribe_request(frame, session_.settings().stomp.topic_exchange, &read->request);
+    if (!error) error = check_room(read->request.id);
+    if (error) return session_.refuse(*error);
+    unprepared_ = std::move(read);
+  }
+  const ErrorResult refusal = prepare(*unprepared_);
+  const SetupPtr setup = std::exchange(unprepared_, nullptr);
+  if (refusal) return session_.refuse(*refusal);
+  const SubscribeRequest& request = setup->request;
   // Deliveries are cheapest on the loop of their queue.
   const auto existing = session_.client().vhost()->routes->find_queue(setup->queue_name());
   if (existing && session_.move_towards(existing->loop, true)) return Handled::kRepeat;

@@ -79,6 +79,9 @@ class Subscriptions {
   void emit(LifecycleEvent::Kind kind, const Subscription& subscription) const;
 
   StompSession& session_;
+  // The SUBSCRIBE frame that waits for the auth service. Reading the frame again would draw another
+  // queue name, about which the service would have to be asked again.
+  SetupPtr unprepared_;
   ConsumerKey last_key_ = 0;
   std::map<ConsumerKey, std::unique_ptr<Subscription>> by_key_;
   std::map<std::string_view, Subscription*> by_name_;  // the keys point into the subscriptions

@@ -46,7 +46,8 @@ class ShovelRights {
 
   // Throws ShovelNotAllowed if the URIs, the source or the destination are not allowed. The broker
   // checks the rest on the shovel's channels. The result changes when an open connection to this
-  // broker has rights that it would not get again, and so has to be replaced.
+  // broker has rights that it would not get again, and so has to be replaced. Throws
+  // AuthUnavailable.
   std::string check(const config::ShovelSettings& shovel) const;
   // The user of a URI without a host. Throws ShovelNotAllowed.
   Identity identity_for(const Url& uri) const;

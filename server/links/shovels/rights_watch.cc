@@ -12,10 +12,17 @@ void RightsWatch::note_change() {
 
 void RightsWatch::Check::run(const std::vector<ShovelRights>& makers,
                              const config::ShovelSettings& settings) {
-  try {
-    for (const ShovelRights& rights : makers) granted += rights.check(settings);
-  } catch (const std::exception& error) {
-    refusal = error.what();
+  for (const ShovelRights& rights : makers) {
+    try {
+      granted += rights.check(settings);
+    } catch (const AuthUnavailable& outage) {
+      refusal = outage.what();
+      is_unanswered = true;
+    } catch (const std::exception& error) {
+      refusal = error.what();
+      is_unanswered = false;
+      break;
+    }
   }
   done = true;
 }
@@ -41,6 +48,8 @@ bool RightsWatch::review() {
   if (!running_ && (LinkClock::now() >= check_at_ || (changed && !asks_auth_service_)))
     begin_check();
   if (!running_ || !running_->done) return false;
+  // Closing a running link would delete its temporary queue with the messages in it.
+  if (running_->is_unanswered && last_) running_ = last_;
   const bool must_close =
       allows() && (!running_->refusal.empty() || running_->granted != last_->granted);
   last_ = std::exchange(running_, nullptr);

@@ -10,7 +10,7 @@
 namespace leveret::server {
 
 // Keeps checking that the maker of a link may do what the link does. The auth service is asked on
-// a worker, and the previous result applies meanwhile. Used on the link's loop.
+// a worker, and the previous result applies until it answers. Used on the link's loop.
 class RightsWatch {
  public:
   // `context` must outlive this object.
@@ -32,6 +32,7 @@ class RightsWatch {
     std::atomic<bool> done{false};
     std::string granted;  // see ShovelRights::check()
     std::string refusal;
+    bool is_unanswered = false;  // the refusal only says that the auth service gave no answer
   };
 
   void begin_check();

@@ -8,6 +8,17 @@
 #include "protocol/base/spelling.h"
 
 namespace leveret::server {
+namespace {
+
+bool ask_for_call(const std::function<bool()>& check) {
+  try {
+    return ask_until_known(check);
+  } catch (const AuthUnavailable& outage) {
+    throw ApiError::unavailable(outage.what());
+  }
+}
+
+}  // namespace
 
 Call::Call(Management& of, const HttpRequest& http, Identity who)
     : management(of),
@@ -52,7 +63,7 @@ const config::Rights* Call::rights_in(const std::string& vhost) {
   if (is_new) {
     check_time();
     const auto rights = rights_of(*node.users.get(), user, vhost);
-    if (ask_until_known([&] { return server::may_enter(rights.get(), request.peer); }))
+    if (ask_for_call([&] { return server::may_enter(rights.get(), request.peer); }))
       at->second = rights;
   }
   return at->second.get();
@@ -66,13 +77,13 @@ bool Call::may(const std::string& vhost, config::Access access, std::string_view
                std::string_view name) {
   const config::Rights* rights = rights_in(vhost);
   return rights != nullptr &&
-         ask_until_known([&] { return rights->allows_resource(access, kind, name); });
+         ask_for_call([&] { return rights->allows_resource(access, kind, name); });
 }
 
 bool Call::passes(const std::string& vhost,
                   const std::function<ErrorResult(const AccessCheck&)>& check) {
   const config::Rights* rights = rights_in(vhost);
-  return rights != nullptr && ask_until_known([&] {
+  return rights != nullptr && ask_for_call([&] {
            return !check({*rights, user.name, vhost}).has_value();
          });
 }

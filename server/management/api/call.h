@@ -37,6 +37,7 @@ struct ApiError : std::runtime_error {
   ApiError(int code, const char* word, const std::string& reason)
       : std::runtime_error(reason), status(code), error(word) {}
   static ApiError not_found() { return {404, "Object Not Found", "Not Found"}; }
+  static ApiError unavailable(const std::string& reason) { return {503, "unavailable", reason}; }
   static ApiError not_authorised(const std::string& reason = "Access refused.") {
     return {401, "not_authorised", reason};
   }

@@ -108,6 +108,7 @@ ApiError to_api_error(const OperationRefused& refusal) {
   if (refusal.code == ReplyCode::kNotFound) return {404, "not_found", text};
   if (refusal.code == ReplyCode::kInternalError || refusal.code == ReplyCode::kConnectionForced)
     return {500, "internal_error", text};
+  if (refusal.code == ReplyCode::kResourceError) return ApiError::unavailable(text);
   const bool lacks_right =
       refusal.code == ReplyCode::kAccessRefused || refusal.code == ReplyCode::kNotAllowed;
   if (lacks_right && !text.starts_with("cannot publish to internal"))

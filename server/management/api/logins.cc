@@ -171,6 +171,8 @@ HttpLogins::Result HttpLogins::resume_session(const HttpRequest& request) {
   lock.unlock();
   const LoginResult login = log_in_request(*users, request, std::move(claim));
   if (login.busy) return {.delay_ms = kBusyDelayMs, .busy = login.reason};
+  if (login.is_unanswered && user.source == Identity::Source::kService)
+    return {.delay_ms = kBusyDelayMs, .busy = "the auth service does not answer"};
   const bool is_valid =
       login.identity && login.identity->name == user.name && login.identity->source == user.source;
   if (!is_valid) {

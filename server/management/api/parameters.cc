@@ -67,6 +67,8 @@ void check_shovel(const Call& call, const ParameterDefinition& parameter) {
     ShovelRights(parameter, *call.node.users.get()).check(shovel);
   } catch (const ShovelNotAllowed& refusal) {
     throw ApiError::not_authorised(refusal.what());
+  } catch (const AuthUnavailable& outage) {
+    throw ApiError::unavailable(outage.what());
   }
 }
 
