@@ -10,9 +10,21 @@ Transport::Result ClientOutput::write(Transport& transport) {
     if (buffer().capacity() > kIdleOutput) queue_.release();
     return {};
   }
+  const std::size_t size_before = size();
   const Transport::Result result = transport.write(queue_);
+  replies_end_ -= std::min(replies_end_, size_before - size());
   waits_for_socket_ = result.status == Transport::Status::kWait;
   return result;
+}
+
+void ClientOutput::account(std::uint64_t budget) {
+  constexpr std::size_t kSmallLimit = std::size_t{16} * 1024;
+  // A few replies behind a slow consumer's deliveries are no backlog.
+  constexpr std::size_t kReplyBacklogMin = std::size_t{64} * 1024;
+  reply_bytes_ = std::min({reply_bytes_, replies_end_, size()});
+  reply_share_.set(reply_bytes_ >= kReplyBacklogMin ? reply_bytes_ : 0);
+  share_.set(empty() ? 0 : size() - buffer().size() + buffer().capacity());
+  limit_ = OutputShare::total() > budget ? std::min(usual_limit_, kSmallLimit) : usual_limit_;
 }
 
 void ClientOutput::review_limit() {

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/core/clients/client_memory.h"
 #include "server/runtime/loop/mail.h"
 #include "server/runtime/net/output_queue.h"
 #include "server/runtime/net/transport.h"
@@ -18,7 +19,7 @@ class ClientOutput {
   using Paused = std::vector<std::pair<QueueId, ConsumerId>>;
 
   // `limit`: in bytes.
-  explicit ClientOutput(std::size_t limit) : limit_(limit) {}
+  explicit ClientOutput(std::size_t limit) : usual_limit_(limit), limit_(limit) {}
 
   OutputQueue& queue() { return queue_; }
   Buffer& buffer() { return queue_.buffer(); }
@@ -27,6 +28,15 @@ class ClientOutput {
   // What was added since size() was `size_before` is no reply: deliveries and confirms. It is no
   // reason to hold requests, for a client may have to send all of a message before it reads.
   void note_unasked(std::size_t size_before) { unasked_ += size() - size_before; }
+  // What was added since then is a direct reply or a returned message.
+  void note_reply(std::size_t size_before) {
+    reply_bytes_ += size() - size_before;
+    replies_end_ = size();
+  }
+  bool has_reply_backlog() const { return reply_share_.bytes() > 0; }
+  // After a write: updates this connection's part of the broker's unread output. While the total
+  // exceeds `budget` bytes, the limit is small.
+  void account(std::uint64_t budget);
 
   // Writes what the transport takes. An idle connection gives its buffer back.
   Transport::Result write(Transport& transport);
@@ -74,7 +84,12 @@ class ClientOutput {
   static constexpr std::size_t kRepliesFactor = 4;
 
   OutputQueue queue_;
-  const std::size_t limit_;
+  const std::size_t usual_limit_;
+  std::size_t limit_;
+  std::size_t reply_bytes_ = 0;  // at most so many bytes of the queue are from note_reply()
+  std::size_t replies_end_ = 0;  // the position in the queue behind the last of them
+  OutputShare share_;
+  ReplyShare reply_share_;
   std::size_t unasked_ = 0;  // since little waited last
   Paused paused_;
   std::vector<CreditMail> deferred_credit_;

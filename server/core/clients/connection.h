@@ -15,6 +15,7 @@
 #include "server/core/auth/service_outage.h"
 #include "server/core/clients/access_monitor.h"
 #include "server/core/clients/client_context.h"
+#include "server/core/clients/client_memory.h"
 #include "server/core/clients/loop_connections.h"
 #include "server/core/clients/unacked_deliveries.h"
 #include "server/core/events/lifecycle_events.h"
@@ -48,6 +49,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   ClientContext& client() { return client_; }
   const ClientContext& client() const { return client_; }
   AccessMonitor& access_monitor() { return access_monitor_; }
+  // The sum of its TransactionCharges.
+  TransactionShare& transaction_memory() { return transaction_memory_; }
+  // The client's request causes a direct reply or a return, which no queue can hold back.
+  virtual void note_adds_replies() {}
 
   Phase phase() const { return phase_; }
   bool is_open() const { return phase_ == Phase::kOpen; }
@@ -190,6 +195,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   ClientContext client_{*this, id_};
   AccessMonitor access_monitor_{*this};
   ServiceOutage auth_outage_;
+  TransactionShare transaction_memory_;
   LoopSet returned_to_;  // since the last fence_returned()
 };
 

@@ -186,6 +186,7 @@ ErrorResult IncomingPublish::read_header_keys(FieldTable headers, std::string* w
 void IncomingPublish::deliver_reply(queue::MessageRef message,
                                     std::function<void(queue::MessageRef, bool)> then) {
   Loop& loop = connection_.loop();
+  connection_.note_adds_replies();
   if (gathers_of(loop).take_reply(connection_.client().vhost_name(), message))
     return then(std::move(message), true);
   const auto address = parse_direct_reply_name(message->routing_key());
@@ -244,6 +245,21 @@ const std::vector<QueueId>& IncomingPublish::route(queue::MessageRef* message,
   if (routed_.to_control_queue && client.is_own_user())
     *message = with_verified_sender(**message, client.user());
   return queues;
+}
+
+std::size_t IncomingPublish::count_queues(std::string_view properties,
+                                          std::string_view body) const {
+  if (const RouteCache::Entry* cached = extra_keys_.empty() ? cached_route() : nullptr)
+    return cached->queues.size();
+  const std::vector<std::string_view> extra(extra_keys_.begin(), extra_keys_.end());
+  exchange::RouteRequest request{exchange_,  routing_key_, extra, FieldTable(headers_),
+                                 properties, body};
+  request.require_all = require_all_;
+  request.probe = true;
+  Loop& loop = connection_.loop();
+  std::vector<QueueId>& queues = routes_of(loop).scratch();
+  route_message(loop, *connection_.client().vhost(), MessageSource::kClientAgain, request, &queues);
+  return queues.size();
 }
 
 void IncomingPublish::trace(const queue::MessageRef& message,

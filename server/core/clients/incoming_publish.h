@@ -67,6 +67,8 @@ class IncomingPublish {
   // by a copy that names its sender.
   // `deduplicate_later`: see exchange::RouteRequest.
   const std::vector<QueueId>& route(queue::MessageRef* message, bool deduplicate_later = false);
+  // After check(): the number of queues that route() would find now. This has no effect.
+  std::size_t count_queues(std::string_view properties, std::string_view body) const;
   const Routed& routed() const { return routed_; }
   // Routed::claims. They must not stay here, because a claim blocks its value for other messages.
   Claims take_claims() { return std::move(routed_.claims); }

@@ -171,6 +171,7 @@ void LoopConnections::tick() {
   // If the process was stopped, or held up by a disk, what clients have sent meanwhile may not be
   // read yet.
   const MonotonicMs away = tick_due_ == 0 ? 0 : loop_.now() - tick_due_;
+  memory_alarm_ms_ = paging_of(loop_).has_memory_alarm() ? memory_alarm_ms_ + kTick : 0;
   for (const std::shared_ptr<Connection>& connection : all()) {
     if (away >= kTick) connection->extend_deadlines(away);
     connection->on_tick();

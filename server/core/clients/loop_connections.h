@@ -63,6 +63,8 @@ class LoopConnections {
   // For the connections.
 
   const std::string& alarm() const { return alarm_; }
+  // For how long the memory alarm has been on, counted in ticks. 0: it is off.
+  MonotonicMs memory_alarm_ms() const { return memory_alarm_ms_; }
   const std::shared_ptr<const RuntimeSettings>& settings() const { return settings_; }
   const PublishAccounts& accounts() const { return accounts_; }
   SocketEvents& events() { return events_; }
@@ -97,6 +99,7 @@ class LoopConnections {
   PublishAccounts accounts_;
   ConnectionCounters counters_;
   std::string alarm_;
+  MonotonicMs memory_alarm_ms_ = 0;
   MonotonicMs tick_due_ = 0;  // 0: there was no tick yet
   boost::unordered_flat_map<ConnectionId, std::shared_ptr<Connection>, std::hash<ConnectionId>>
       connections_;

@@ -65,6 +65,7 @@ void SocketConnection::end(const char* reason) {
   }
   transport_->close();
   output_.queue().release();
+  account_output();
 }
 
 void SocketConnection::end_if_hung_up() {
@@ -104,6 +105,7 @@ bool SocketConnection::input_waits() const {
   return pause_ != Pause::kNone || (throttle.holds() && !lingers()) ||
          (throttle.has_published() && paging_of(*loop_).holds_publishers()) ||
          (fills_backlog_ && paging_of(*loop_).writes_backlog()) ||
+         (adds_replies_ && is_open() && replies_exceed_budget()) ||
          in_flight_bytes_ > kInFlightBytes;
 }
 
@@ -205,7 +207,7 @@ void SocketConnection::process(std::string_view input) {
   const std::size_t earlier_confirms = journal.confirms_of_turn();
   const std::size_t earlier_output = output_.size();
   const bool patient = is_patient();
-  fills_backlog_ = false;
+  fills_backlog_ = adds_replies_ = false;
   input = handle_input(input);
   if (has_ended()) return;
   if (pause_ != Pause::kNone || output_.size() != earlier_output) pace_.note_answer();
@@ -344,6 +346,7 @@ bool SocketConnection::try_write() {
 // queue is in the middle of a command here, so an error is left for the end of the iteration.
 void SocketConnection::write_early() {
   try_write();
+  account_output();
   output_.review_limit();
   // One queue may go on delivering for a long time, and the process may be paused meanwhile.
   queues_of(*loop_).check_lease();
@@ -351,6 +354,7 @@ void SocketConnection::write_early() {
 
 void SocketConnection::write_output() {
   if (!try_write()) return end("connection lost");
+  account_output();
   const ClientOutput::Drained drained = output_.drained();
   if (drained.requests) go_on_later();
   resume_reading();
@@ -382,6 +386,7 @@ void SocketConnection::on_tick() {
     return;
   }
   access_monitor().on_tick();
+  if (is_open()) review_memory();
   if (has_ended()) return;
   if (client().throttle().tick()) go_on_later();
   // A fleet has many idle connections, and each buffer takes at least 512 bytes.

@@ -63,6 +63,9 @@ class SocketConnection : public Connection {
     output_.note_unasked(size_before);
     note_output();
   }
+  // As note_delivery(), for a direct reply or a returned message.
+  void note_reply(std::size_t size_before);
+  void note_adds_replies() final { adds_replies_ = true; }
   // What was added last must not leave before the journal records of this iteration are written.
   void note_reliance() { output_.rely_on_journal(true); }
   // For a consumer of this loop that has just got a message: whether it can have another.
@@ -170,6 +173,13 @@ class SocketConnection : public Connection {
   void write_output();
   void check_heartbeats();
 
+  // In socket_connection_memory.cc.
+  bool replies_exceed_budget() const;
+  void account_output();
+  // Closes the connection if it holds memory that the broker needs, and does nothing to free it.
+  void review_memory();
+  void close_for_unread_output(MonotonicMs unread_ms);
+
   bool is_moving() const { return pause_ == Pause::kMove || pause_ == Pause::kMoveAndRepeat; }
   bool is_idle() const { return is_open() && !client().throttle().is_blocked() && can_move(); }
   void try_move();
@@ -185,6 +195,7 @@ class SocketConnection : public Connection {
   bool dirty_ = false;                   // flush() is to come
   bool published_since_report_ = false;  // then it is among ConnectionCounters::publishers
   bool fills_backlog_ = false;           // its last input has met Lag::kUnconsumed
+  bool adds_replies_ = false;            // its last input has led to note_adds_replies()
   std::size_t fanned_out_ = 0;           // queue entries since input last paused for them
   std::uint64_t in_flight_bytes_ = 0;    // published, and not yet taken by another loop
   int moves_ = 0;

@@ -24,6 +24,7 @@ class Paging {
   void set_plan(const MemoryPlan& plan);
   // `any`: a memory or disk alarm is on.
   void set_alarm(bool any, bool memory_low);
+  bool has_memory_alarm() const { return memory_low_; }
   // Called when holds_publishers() or writes_backlog() ends.
   void on_release(std::function<void()> call) { on_release_ = std::move(call); }
 

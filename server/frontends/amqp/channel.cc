@@ -241,7 +241,7 @@ bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {
     return false;
   }
   if (publisher_.mode() == Publisher::Mode::kTransaction) {
-    tx_settles_.push_back({kind, entries});
+    if (!entries.empty()) tx_settles_.push_back({kind, entries});
     return true;
   }
   note_settled(entries);
@@ -352,7 +352,7 @@ bool Channel::on_direct_reply(const queue::MessageRef& message) {
   const std::size_t size_before = session_.output().size();
   write_message_frames(session_.output(), session_.frame_max(), id_, fitted,
                        DeliverStart{reply_tag_, next_delivery_tag(), false});
-  session_.note_delivery(size_before);
+  session_.note_reply(size_before);
   return true;
 }
 

@@ -18,7 +18,10 @@ namespace leveret::server {
 using protocol::AmqpError;
 
 Publisher::Publisher(Session& session, Channel& channel)
-    : session_(session), channel_(channel), incoming_(session, channel.id().value) {}
+    : session_(session),
+      channel_(channel),
+      incoming_(session, channel.id().value),
+      tx_charge_(session) {}
 
 void Publisher::begin_publish(std::string_view exchange, std::string_view routing_key,
                               bool mandatory) {
@@ -257,7 +260,8 @@ void Publisher::return_unroutable(queue::MessageRef message, const Gather* gathe
   const queue::MessageRef fitted = queue::fitted(message, session_.frame_max());
   write_content_frames(session_.output(), session_.frame_max(), channel_.id(),
                        fitted ? fitted : with_headers(*message, {}));
-  session_.note_delivery(size_before);
+  session_.note_reply(size_before);
+  session_.note_adds_replies();
 }
 
 }  // namespace leveret::server

@@ -14,6 +14,7 @@
 #include "server/core/clients/confirms.h"
 #include "server/core/clients/connection_state.h"
 #include "server/core/clients/incoming_publish.h"
+#include "server/core/clients/transaction_charge.h"
 #include "server/frontends/amqp/publish_memo.h"
 
 namespace leveret::server {
@@ -126,7 +127,7 @@ class Publisher {
   std::uint64_t last_publish_seen_ = 0;  // by write_confirms(false), since:
   std::int64_t last_publish_seen_us_ = 0;
   std::vector<PendingPublish> tx_publishes_;
-  std::uint64_t tx_bytes_ = 0;  // memory that these take, roughly
+  TransactionCharge tx_charge_;
 };
 
 }  // namespace leveret::server

@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "config/model/refusals.h"
 #include "server/core/clients/loop_connections.h"
 #include "server/core/clients/loop_gathers.h"
 #include "server/core/queues/home_queues.h"
@@ -76,16 +75,11 @@ void Publisher::write_confirms(bool all) {
   }
 }
 
-// A transaction's messages cannot go to the disk. At the watermark the publisher would be blocked
-// before its commit, and everybody else with it, for good.
 bool Publisher::charge_transaction(const queue::Message& message, std::size_t queues) {
-  if (tx_publishes_.empty()) tx_bytes_ = 0;
-  tx_bytes_ += queue::memory_of(message) + queues * sizeof(queue::Entry);
-  const std::uint64_t most = session_.settings().memory.delivery_budget;
-  if (tx_bytes_ <= most || tx_publishes_.empty()) return true;
-  fail(config::precondition_error("transaction takes more than " + std::to_string(most >> 20) +
-                                  " MiB of memory; commit more often, or raise memory_watermark"));
-  return false;
+  const ErrorResult error =
+      tx_charge_.add(queue::memory_of(message) + sizeof(PendingPublish), queues);
+  if (error) fail(*error);
+  return !error;
 }
 
 void Publisher::note_missing(std::vector<std::string>* names) const {
@@ -143,12 +137,14 @@ std::uint32_t Publisher::commit(bool* refused) {
     pending.routed.remember(pending.message);
     outcomes += publish_to(pending.message, 1, pending.queues, pending.routed.claims, refused);
   }
+  tx_charge_.release();
   return outcomes;
 }
 
 void Publisher::discard() {
   session_.loop().assert_home();
-  tx_publishes_.clear();
+  tx_publishes_ = std::vector<PendingPublish>();
+  tx_charge_.release();
   message_.reset();
   pass_on_counts();
 }

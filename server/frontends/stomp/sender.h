@@ -32,6 +32,10 @@ class Sender {
 
   // Checks the permissions and the properties. False: ERROR was sent. May throw PermissionUnknown.
   bool check(const Publication& publication);
+  // The number of queues for what check() has just accepted.
+  std::size_t count_queues(std::string_view body) const {
+    return incoming_.count_queues(parts_.properties, body);
+  }
   // Publishes what check() has just accepted. `receipt` is the number of an entry of the session's
   // receipts that the caller settles afterwards, or 0. False: ERROR was sent.
   bool publish(std::string_view body, std::uint64_t receipt);

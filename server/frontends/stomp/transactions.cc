@@ -19,7 +19,7 @@ Handled Transactions::on_begin(const wire::Frame& frame) {
         "Too many transactions",
         "A connection may have " + std::to_string(kOpenMax) + " open transactions at most."});
   }
-  if (open_.try_emplace(std::string(*name)).second) return session_.complete();
+  if (open_.try_emplace(std::string(*name), session_).second) return session_.complete();
   return session_.refuse(wire::Error{
       "Bad transaction", "The transaction " + wire::in_quotes(*name) + " is open already."});
 }
@@ -44,19 +44,10 @@ Transaction* Transactions::require(const wire::Frame& frame) {
   return found;
 }
 
-// A transaction cannot be paged out. At the memory watermark its publisher would be blocked before
-// the commit, and the alarm would never end.
-bool Transactions::charge(Transaction& transaction, std::uint64_t bytes) {
-  const std::uint64_t most = session_.settings().memory.delivery_budget;
-  if (bytes_ > 0 && bytes_ + bytes > most) {
-    session_.refuse(config::precondition_error(
-        "the transactions of this connection take more than " + std::to_string(most >> 20) +
-        " MiB of memory; commit more often, or raise memory_watermark"));
-    return false;
-  }
-  transaction.bytes += bytes;
-  bytes_ += bytes;
-  return true;
+bool Transactions::charge(Transaction& transaction, std::uint64_t bytes, std::size_t queues) {
+  const ErrorResult error = transaction.charge.add(bytes, queues);
+  if (error) session_.refuse(*error);
+  return !error;
 }
 
 Handled Transactions::add(Transaction& transaction, const Publication& publication) {
@@ -101,6 +92,8 @@ bool Transactions::prepare_commit(Transaction& transaction) {
       return false;
     }
     if (!session_.sender().check(message.view())) return false;
+    // STOMP routes at the commit, so the fan-out is not known earlier.
+    if (!charge(transaction, 0, session_.sender().count_queues(message.body))) return false;
   }
   if (std::exchange(transaction.has_taken, true)) return true;
   for (Transaction::PendingSettlement& pending : transaction.settlements) {
@@ -151,9 +144,7 @@ Handled Transactions::on_abort(const wire::Frame& frame) {
 }
 
 void Transactions::erase(const wire::Frame& frame) {
-  const auto at = open_.find(*frame.find("transaction"));
-  bytes_ -= at->second.bytes;
-  open_.erase(at);
+  open_.erase(open_.find(*frame.find("transaction")));
 }
 
 void Transactions::discard_all() {
@@ -163,7 +154,6 @@ void Transactions::discard_all() {
       taken.insert(taken.end(), pending.taken.begin(), pending.taken.end());
   }
   if (!taken.empty()) session_.deliveries().put_back(std::move(taken));
-  bytes_ = 0;
 }
 
 void Transactions::report(ChannelState* state) const {

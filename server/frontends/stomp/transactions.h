@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "server/core/clients/transaction_charge.h"
 #include "server/frontends/stomp/common.h"
 #include "server/frontends/stomp/deliveries.h"
 #include "server/frontends/stomp/sender.h"
@@ -15,6 +16,8 @@ namespace leveret::server::stomp {
 
 // What a client has sent between BEGIN and COMMIT. None of it has had an effect yet.
 struct Transaction {
+  explicit Transaction(Connection& connection) : charge(connection) {}
+
   struct Message {
     std::string exchange, routing_key, properties, body;
 
@@ -27,7 +30,7 @@ struct Transaction {
 
   std::vector<Message> messages;
   std::vector<PendingSettlement> settlements;
-  std::uint64_t bytes = 0;  // of memory, roughly
+  TransactionCharge charge;
 
   // The progress of the commit. Its frame is handled again after each wait.
   std::size_t checked = 0;
@@ -60,7 +63,7 @@ class Transactions {
   // Null: ERROR was sent.
   Transaction* require(const wire::Frame& frame);
   // These return false if ERROR was sent. The transaction no longer exists then.
-  bool charge(Transaction& transaction, std::uint64_t bytes);
+  bool charge(Transaction& transaction, std::uint64_t bytes, std::size_t queues = 0);
   bool prepare_commit(Transaction& transaction);
   bool publish_messages(Transaction& transaction);
   void apply_settlements(Transaction& transaction);
@@ -68,7 +71,6 @@ class Transactions {
 
   StompSession& session_;
   std::map<std::string, Transaction, std::less<>> open_;
-  std::uint64_t bytes_ = 0;  // of all open transactions
 };
 
 }  // namespace leveret::server::stomp

@@ -14,6 +14,7 @@ constexpr std::uint64_t kPagingPartMost = 2;  // of a budget that is configured
 // At a restart an entry of a fan-out takes about six times the memory that it takes in the journal.
 constexpr std::uint64_t kJournalPart = 6;
 constexpr std::uint64_t kGatherPart = 8;
+constexpr std::uint64_t kOutputPart = 4;
 // Of all the memory: a large message is in it once while it comes, and once more while its room
 // grows.
 constexpr std::uint64_t kMessagePart = 4;
@@ -21,6 +22,7 @@ constexpr std::uint64_t kMessagePart = 4;
 // For a watermark that is there to block everybody.
 constexpr std::uint64_t kPagingLeast = kMebibyte;
 constexpr std::uint64_t kDeliveryLeast = 16 * kMebibyte;
+constexpr std::uint64_t kOutputLeast = 8 * kMebibyte;
 constexpr std::uint64_t kJournalLeast = 8 * kMebibyte;
 
 // More does not make deep queues faster.
@@ -55,6 +57,8 @@ MemoryPlan plan_memory(const config::Limits& limits, std::uint64_t available) {
   plan.message = std::min(limits.max_message_size, available / kMessagePart);
   plan.gathers = limits.gather_memory_bytes.value_or(
       std::clamp(plan.watermark / kGatherPart, kMebibyte, 128 * kMebibyte));
+  plan.unread_output = std::max(plan.watermark / kOutputPart, kOutputLeast);
+  plan.unread_replies = plan.unread_output / 2;
   return plan;
 }
 

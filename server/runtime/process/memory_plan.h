@@ -23,7 +23,7 @@ struct MemoryPlan {
   // A queue without consumers moves its messages to the disk from here on, even within the budget.
   std::uint64_t unconsumed_backlog = ~std::uint64_t{0};
   // With more, although queues have moved what they could, who has much unacknowledged gets no
-  // more until it acknowledges. No transaction may collect more.
+  // more until it acknowledges. All open transactions together may not collect more.
   std::uint64_t delivery_budget = ~std::uint64_t{0};
   // Of a queue beside the disk, and of the pages that it moves. Smaller in a small container, and
   // smaller again when many queues share the budget.
@@ -34,6 +34,10 @@ struct MemoryPlan {
   std::uint64_t message = 128u << 20;
   // Open gathers with the replies that they have collected. These cannot move to the disk.
   std::uint64_t gathers = 128u << 20;
+  // Output that the sockets of all clients have not taken. With more, output buffers are small.
+  std::uint64_t unread_output = ~std::uint64_t{0};
+  // The direct replies and returns in that output. With more, their publishers are throttled.
+  std::uint64_t unread_replies = ~std::uint64_t{0};
 };
 
 // `available`: see available_memory().
