@@ -10,6 +10,32 @@ namespace leveret::queue {
 namespace {
 
 constexpr std::string_view kDeaths = "x-death";
+constexpr std::string_view kFederationHops = "x-received-from";
+
+bool is_history_header(std::string_view name) {
+  return name == kDeaths || name.starts_with("x-first-death-") ||
+         name.starts_with("x-last-death-") || name == "x-shovelled" ||
+         name == "x-shovelled-timestamp" || name == "x-original-exchange" ||
+         name == "x-original-routing-key";
+}
+
+// Null: the message does not fit even so.
+MessageRef without_history(const Message& message, protocol::FieldTable headers,
+                           std::size_t excess_bytes) {
+  protocol::FieldTableBuilder kept;
+  for (const auto& field : headers) {
+    if (const auto hops = field.value.array(); hops && field.name == kFederationHops) {
+      // The number of hops must stay, or the message could circle between brokers forever.
+      std::string blank;
+      for ([[maybe_unused]] const auto& hop : *hops) protocol::append_array_table(blank, "");
+      kept.array(field.name, blank);
+    } else if (!is_history_header(field.name)) {
+      kept.value(field.name, field.value);
+    }
+  }
+  if (kept.bytes().size() + excess_bytes > headers.bytes().size()) return nullptr;
+  return with_headers(message, protocol::FieldTable(kept.bytes()));
+}
 
 }  // namespace
 
@@ -52,7 +78,8 @@ MessageRef with_shorter_history(const Message& message, std::uint32_t frame_max)
   const auto headers = properties.headers.value_or(protocol::FieldTable());
   const auto deaths = headers.find(kDeaths);
   const auto list = deaths ? deaths->array() : std::nullopt;
-  if (!list) return nullptr;
+  const std::size_t too_much = size - frame_max;
+  if (!list) return without_history(message, headers, too_much);
 
   // Newest first.
   std::string entries;
@@ -62,9 +89,8 @@ MessageRef with_shorter_history(const Message& message, std::uint32_t frame_max)
     ends.push_back(entries.size());
   }
   const std::size_t whole = entries.size();
-  const std::size_t too_much = size - frame_max;
   while (!ends.empty() && whole - ends.back() < too_much) ends.pop_back();
-  if (ends.empty()) return nullptr;
+  if (ends.empty()) return without_history(message, headers, too_much);
   entries.resize(ends.back());
 
   protocol::FieldTableBuilder kept;

@@ -42,7 +42,8 @@ inline bool header_fits(const Message& message, std::uint32_t frame_max) {
   return message.body_frame_at() - message.header_frame_at() <= frame_max;
 }
 // A copy whose header fits, because as many of the oldest entries of x-death as need be are left
-// out: that list grows each time a message dies. Null: it is too large without them, too.
+// out: that list grows each time a message dies. If that is not enough, the other headers that
+// dead-lettering and links have added are left out too. Null: it is too large without all of them.
 // REQUIRES: it does not fit as it is.
 MessageRef with_shorter_history(const Message& message, std::uint32_t frame_max);
 // The message itself if its header fits, else with_shorter_history().

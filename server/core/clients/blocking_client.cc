@@ -184,8 +184,6 @@ void BlockingClient::pause_queue(const std::string& name, bool paused) {
 }
 
 ClientContext::PublishResult BlockingClient::publish(ClientContext::PublishRequest request) {
-  if (request.properties.size() + protocol::kContentHeaderFixedBytes > frame_max_)
-    throw std::invalid_argument("the properties of the message are larger than frame_max");
   // The body may be large, and tasks are copied.
   const auto shared = std::make_shared<ClientContext::PublishRequest>(std::move(request));
   return call<ClientContext::PublishResult>(

@@ -80,6 +80,14 @@ ErrorResult IncomingPublish::authorize() {
 
 ErrorResult IncomingPublish::read_properties(std::string_view raw, std::string_view reply_address,
                                              queue::Message::Parts* parts) {
+  // AMQP cannot split properties into frames. A link moves what a broker has accepted already.
+  const std::size_t size_max = request_frame_max(connection_.settings().limits) -
+                               protocol::kFrameOverhead - protocol::kContentHeaderFixedBytes;
+  if (raw.size() > size_max && connection_.kind() != ConnectionKind::kShovel) [[unlikely]] {
+    return config::precondition_error(
+        "the properties of the message are larger than frame_max allows: " +
+        std::to_string(raw.size()) + " bytes, of " + std::to_string(size_max) + " at most");
+  }
   protocol::BasicProperties properties;
   switch (protocol::parse_properties(raw, &properties)) {
     case protocol::WireError::kNone:

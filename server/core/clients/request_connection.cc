@@ -88,7 +88,7 @@ void RequestConnection::get(const std::string& queue, Callback<ClientContext::Ge
       unacked_.size() * last_message_bytes_ >= kUnackedAlways) {
     return then({});
   }
-  client().get(*readable, /*no_ack=*/false, request_frame_max(settings().limits), /*channel=*/0,
+  client().get(*readable, /*no_ack=*/false, /*frame_max=*/UINT32_MAX, /*channel=*/0,
                [this, then = std::move(then)](const ClientContext::GetResult& result) {
                  if (!result.got) return then(result);
                  unacked_.push_back(result.got->seq);

@@ -20,7 +20,7 @@ struct RuntimeSettings {
   config::StompSettings stomp;
 };
 
-// The frame_max of an HTTP request, which gets no message that a usual AMQP client could not get.
+// The frame_max for a client of any protocol, which may send only what an AMQP client could send.
 inline std::uint32_t request_frame_max(const config::Limits& limits) {
   if (limits.frame_max == 0) return protocol::kFrameMaxDefault;
   return std::clamp<std::uint32_t>(limits.frame_max, protocol::kFrameMin,

@@ -1,6 +1,7 @@
 #include "server/core/queues/get_requests.h"
 
 #include <utility>
+#include <vector>
 
 #include "server/core/queues/delivery_count.h"
 #include "server/core/queues/effects_lease.h"
@@ -28,23 +29,44 @@ void GetRequests::abandon() {
   for (const Request& request : std::exchange(waiting_, {})) request.answer(std::nullopt);
 }
 
+bool GetRequests::take_first_fitting(const Request& request,
+                                     std::optional<queue::MessageQueue::Got>* got,
+                                     queue::Effects* effects) {
+  // Every request looks at the skipped messages again.
+  constexpr std::size_t kSkippedMax = 100;
+  queue::MessageQueue& core = host_.core();
+  std::vector<MessageSeq> skipped;
+  bool is_ready = false;
+  while ((is_ready = core.ready_to_get(loop_.now(), effects))) {
+    auto next =
+        core.get(request.no_ack, loop_.now(), effects, host_.header_limit(request.frame_max));
+    if (!next) break;
+    *got = std::move(next);
+    if (!(*got)->withheld || skipped.size() == kSkippedMax) break;
+    const auto held = core.get(/*no_ack=*/false, loop_.now(), effects, UINT32_MAX);
+    if (!held) break;
+    skipped.push_back(held->seq);
+  }
+  for (const MessageSeq seq : skipped) core.undeliver(seq);
+  return is_ready;
+}
+
 bool GetRequests::try_answer(const Request& request) {
   if (queues_of(loop_).lease_expired()) return false;
   EffectsLease effects(loop_);
-  if (!host_.core().ready_to_get(loop_.now(), effects.get())) {
+  std::optional<queue::MessageQueue::Got> got;
+  if (!take_first_fitting(request, &got, effects.get())) {
     host_.execute(*effects);
     return false;
   }
-  std::optional<queue::MessageQueue::Got> got = host_.core().get(
-      request.no_ack, loop_.now(), effects.get(), host_.header_limit(request.frame_max));
   QueueStatistics& statistics = host_.statistics();
-  if (got) {
+  if (got && !got->withheld) {
     statistics.set_delivered_at(loop_.now());
     statistics.count_delivery(request.no_ack ? Count::kGetNoAck : Count::kGet, got->redelivered);
     // As in RabbitMQ 3.10, basic.get is also told a delivery count of 0.
     if (host_.counts_deliveries())
       got->message = with_delivery_count(*got->message, got->delivery_count);
-  } else {
+  } else if (!got) {
     statistics.count(Count::kGetEmpty);
   }
   host_.execute(*effects);

@@ -39,6 +39,10 @@ class GetRequests {
  private:
   // Returns false if the request has to wait.
   bool try_answer(const Request& request);
+  // Skips messages whose properties exceed the client's frame_max. *got is a withheld message if
+  // there are only such messages. Returns false if the request has to wait.
+  bool take_first_fitting(const Request& request, std::optional<queue::MessageQueue::Got>* got,
+                          queue::Effects* effects);
 
   Loop& loop_;
   QueueHost& host_;

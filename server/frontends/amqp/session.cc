@@ -17,11 +17,18 @@ namespace {
 // RabbitMQ gives it: its heartbeat interval, and no longer than this.
 constexpr MonotonicMs kLastOutputMs = 30'000;
 
+protocol::ServerOffer with_frame_max(protocol::ServerOffer offer,
+                                     std::optional<std::uint32_t> frame_max) {
+  offer.frame_max = frame_max.value_or(offer.frame_max);
+  return offer;
+}
+
 }  // namespace
 
 Session::Session(Loop& loop, ConnectionId id, std::unique_ptr<Transport> transport,
-                 ConnectionKind kind)
-    : SocketConnection(loop, id, kind, std::move(transport)), fsm_(settings().offer) {
+                 ConnectionKind kind, std::optional<std::uint32_t> offered_frame_max)
+    : SocketConnection(loop, id, kind, std::move(transport)),
+      fsm_(with_frame_max(settings().offer, offered_frame_max)) {
   // An auth service may take tokens as passwords, too.
   if (const Users& users = loop.part<Users>(); users.issuer || users.service)
     fsm_.allow_secret_bytes(static_cast<std::uint32_t>(Token::kBytesMax));

@@ -21,8 +21,10 @@ namespace leveret::server {
 // Home loop: see Connection.
 class Session final : public SocketConnection {
  public:
+  // `offered_frame_max`: in place of limits.frame_max.
   Session(Loop& loop, ConnectionId id, std::unique_ptr<Transport> transport,
-          ConnectionKind kind = ConnectionKind::kClient);
+          ConnectionKind kind = ConnectionKind::kClient,
+          std::optional<std::uint32_t> offered_frame_max = {});
 
   std::uint32_t frame_max() const { return fsm_.frame_max(); }
   bool client_capability(std::string_view name) const { return fsm_.client_capability(name); }

@@ -119,10 +119,15 @@ bool Inbound::must_wait(const wire::Publish& publish) {
 
 void Inbound::refuse(const wire::Publish& publish, const protocol::AmqpError& error) {
   const Reason reason = reason_for(error);
-  if (reason != Reason::kNotAuthorized || connection_.options().disconnect_on_unauthorized)
+  // After a disconnect, the client would send the same invalid message again.
+  const bool can_report_invalid = error.code == protocol::ReplyCode::kPreconditionFailed &&
+                                  publish.qos > 0 &&
+                                  connection_.agreed().version == wire::Version::k5;
+  const bool is_denied = reason == Reason::kNotAuthorized;
+  if (is_denied ? connection_.options().disconnect_on_unauthorized : !can_report_invalid)
     return connection_.fail(reason, error.text);
   if (!std::exchange(has_logged_refusal_, true)) {
-    log_of(LogArea::kAuth)
+    log_of(is_denied ? LogArea::kAuth : LogArea::kConnection)
         .warn(
             "connection {} (MQTT client '{}'): a message is dropped, and further ones are not "
             "logged: {}",

@@ -30,9 +30,10 @@ void AmqpClient::continue_login(const Event& method) {
     const auto tune = method.expect<protocol::ConnectionTune>();
     const std::uint16_t channels = tune.channel_max == 1 ? kChannel.value : kSideChannel.value;
     if (tune.frame_max != 0)
-      parser_.set_frame_max(std::clamp<std::uint32_t>(tune.frame_max, protocol::kFrameMin,
-                                                      16 * protocol::kFrameMaxDefault));
-    send(protocol::ConnectionTuneOk{channels, parser_.frame_max(), greeting_->heartbeat_s});
+      frame_max_ = std::clamp<std::uint32_t>(tune.frame_max, protocol::kFrameMin, kFrameBytesMax);
+    // RabbitMQ sends large properties in one frame, whatever size was agreed.
+    parser_.set_frame_max(kFrameBytesMax);
+    send(protocol::ConnectionTuneOk{channels, frame_max_, greeting_->heartbeat_s});
     send(protocol::ConnectionOpen{greeting_->vhost, "", false});
     next_login_method_ = protocol::ConnectionOpenOk::method_id;
   } else {
@@ -82,11 +83,11 @@ void AmqpClient::take_refusal(ChannelId channel, const protocol::ChannelClose& c
 
 void AmqpClient::publish(const protocol::BasicPublish& method, std::string_view properties,
                          std::string_view body) {
-  if (properties.size() + protocol::kContentHeaderFixedBytes > parser_.frame_max())
+  if (properties.size() + protocol::kContentHeaderFixedBytes > frame_max_)
     throw std::invalid_argument("the properties of the message are larger than frame_max");
   send(method);
   protocol::write_content_header(stream_.output(), kChannel, body.size(), properties);
-  protocol::write_body(stream_.output(), kChannel, body, parser_.frame_max());
+  protocol::write_body(stream_.output(), kChannel, body, frame_max_);
 }
 
 AmqpClient::Event AmqpClient::wait() {

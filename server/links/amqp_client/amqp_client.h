@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "protocol/frame_parser.h"
+#include "protocol/limits.h"
 #include "protocol/methods.h"
 #include "server/runtime/net/client_stream.h"
 
@@ -29,6 +30,9 @@ struct AmqpRefusal : std::runtime_error {
 // thread, so it uses request(), exchange() and next(). Failures are thrown as std::runtime_error.
 class AmqpClient {
  public:
+  // Twice the highest limits.frame_max, which leaves space for the headers that links add.
+  static constexpr std::uint32_t kFrameBytesMax = 32 * protocol::kFrameMaxDefault;
+
   struct Greeting {
     std::string vhost;
     std::string name;  // of the connection, as operators see it
@@ -120,7 +124,7 @@ class AmqpClient {
   bool blocked() const { return blocked_; }
   bool peer_is_leveret() const { return peer_is_leveret_; }
   const std::string& peer_cluster_name() const { return peer_cluster_name_; }
-  std::uint32_t frame_max() const { return parser_.frame_max(); }
+  std::uint32_t frame_max() const { return frame_max_; }
 
  private:
   struct Request {
@@ -142,7 +146,8 @@ class AmqpClient {
 
   ClientStream stream_;
   protocol::FrameParser parser_;
-  std::optional<Greeting> greeting_;  // until the connection is open
+  std::uint32_t frame_max_ = parser_.frame_max();  // for sending
+  std::optional<Greeting> greeting_;               // until the connection is open
   std::uint16_t next_login_method_ = protocol::ConnectionStart::method_id;
   std::array<std::list<Request>, 2> requests_;
   ClientStream::Deadline answer_due_at_;

@@ -13,7 +13,8 @@
 namespace leveret::server {
 
 ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::string& host,
-                               const std::string& fixed_queue, std::string* name) {
+                               const std::string& fixed_queue,
+                               std::optional<std::uint32_t> frame_max, std::string* name) {
   const ConnectionId id = next_internal_connection_id();
   std::array<int, 2> ends{};
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0) {
@@ -25,8 +26,8 @@ ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::st
   *name = (*transport)->peer().name();
   loops.at(static_cast<std::uint16_t>(id.value % loops.count())).post([=](Loop& loop) {
     if (loop.loops().stopping()) return;
-    const auto session =
-        std::make_shared<Session>(loop, id, std::move(*transport), ConnectionKind::kShovel);
+    const auto session = std::make_shared<Session>(loop, id, std::move(*transport),
+                                                   ConnectionKind::kShovel, frame_max);
     session->client().set_identity(user);
     session->client().set_fixed_queue(fixed_queue);
     connections_of(loop).accept(session);

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <system_error>
 
@@ -12,8 +14,10 @@ namespace leveret::server {
 // An AMQP connection of a shovel to this broker, which needs no port and no password. The same
 // shovel code then serves local and remote ends, and a local end goes through a ClientContext like
 // any client. `host`: where the user is said to be. `fixed_queue`: see ClientContext. Any thread.
+// `frame_max`: in place of limits.frame_max.
 // *name gets the name under which the connection is listed. Throws std::system_error.
 ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::string& host,
-                               const std::string& fixed_queue, std::string* name);
+                               const std::string& fixed_queue,
+                               std::optional<std::uint32_t> frame_max, std::string* name);
 
 }  // namespace leveret::server

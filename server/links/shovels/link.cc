@@ -41,9 +41,14 @@ std::chrono::milliseconds LinkEnd::connection_timeout() const {
 void LinkEnd::begin_attempt() {
   if (uri().host.empty()) {
     const ShovelRights rights = context_.rights();
+    // A link adds headers, so it needs larger frames than a publisher. For another broker, the
+    // source keeps the usual size, and so keeps the messages that would not fit there.
+    std::optional<std::uint32_t> frame_max;
+    if (is_destination_ || context_.settings.destination.uris.front().host.empty())
+      frame_max = AmqpClient::kFrameBytesMax;
     return log_in(open_inner_stream(context_.services.loops, rights.identity_for(uri()),
                                     rights.host(), is_destination_ ? context_.fixed_queue : "",
-                                    &local_name_));
+                                    frame_max, &local_name_));
   }
   // A resolver may need several of its own timeouts to reach a name server that works.
   deadline_ = LinkClock::now() + std::chrono::minutes(1);

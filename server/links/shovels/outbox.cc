@@ -4,6 +4,8 @@
 #include <fmt/format.h>
 #include <stdexcept>
 
+#include "protocol/limits.h"
+#include "queue/message_headers.h"
 #include "server/links/shovels/maker.h"
 #include "server/links/shovels/properties.h"
 
@@ -12,6 +14,13 @@ namespace {
 
 std::size_t held_bytes(const ShovelMessage& message) {
   return message.properties.size() + message.body.size();
+}
+
+// Empty: the properties cannot be made to fit.
+std::string shortened_properties(std::string_view properties, std::uint32_t frame_max) {
+  const queue::MessageRef shorter =
+      queue::fitted(queue::Message::create({"", "", properties, 0}), frame_max);
+  return shorter == nullptr ? "" : std::string(shorter->properties());
 }
 
 }  // namespace
@@ -42,11 +51,15 @@ void ShovelOutbox::release_spares() {
 }
 
 void ShovelOutbox::forget_delivery_tags() {
+  // The source delivers these again, and each copy would stay here.
+  for (const std::uint64_t number : std::exchange(oversized_, {}))
+    bytes_ -= held_bytes(held_.extract(number).mapped());
   for (auto& [number, message] : held_) message.delivery_tag = 0;
 }
 
 void ShovelOutbox::clear() {
   held_.clear();
+  oversized_.clear();
   bytes_ = 0;
   in_flight_.clear();
   refusal_.clear();
@@ -56,6 +69,7 @@ void ShovelOutbox::clear() {
 void ShovelOutbox::forget_destination() {
   in_flight_.clear();
   published_ = 0;
+  oversized_.clear();
   refusal_.clear();
   queue_is_gone_ = false;
   start_over();
@@ -97,13 +111,23 @@ void ShovelOutbox::publish(AmqpClient& destination, const std::string& stamp) {
     if (in_flight_.size() >= window_ || destination.stream().output().size() >= kOutputMax) return;
     const ShovelMessage& message = at->second;
     next_number_ = at->first + 1;
+    if (oversized_.contains(at->first)) continue;
     protocol::BasicPublish method = method_for(message);
     if (!unroutable_.empty() && unroutable_.contains(Route(method.exchange, method.routing_key)))
       continue;
     std::string changed;
     if (changes_properties(settings_))
       changed = forwarded_properties(settings_, stamp, message.properties);
-    const std::string& properties = changed.empty() ? message.properties : changed;
+    std::string_view properties = changed.empty() ? message.properties : changed;
+    if (properties.size() + protocol::kContentHeaderFixedBytes + protocol::kFrameOverhead >
+        destination.frame_max()) [[unlikely]] {
+      changed = shortened_properties(properties, destination.frame_max());
+      if (changed.empty()) {
+        oversized_.insert(at->first);
+        continue;
+      }
+      properties = changed;
+    }
     // RabbitMQ's delayed-message exchange returns every mandatory message that it delays.
     if (!method.exchange.empty() && !destination.peer_is_leveret() &&
         find_header(properties, "x-delay"))
@@ -196,6 +220,10 @@ std::string ShovelOutbox::obstacle() const {
   constexpr std::chrono::seconds kSilenceMax(30);
   if (awaits_outcomes() && std::chrono::steady_clock::now() - waiting_since_ > kSilenceMax)
     return fmt::format("the destination has confirmed nothing for {} s", kSilenceMax.count());
+  if (refusal_.empty() && !oversized_.empty()) {
+    return "the properties of a message are larger than frame_max at the destination, so it stays "
+           "unacknowledged; raise that limit";
+  }
   return refusal_;
 }
 

@@ -43,12 +43,12 @@ class ShovelOutbox {
   ShovelMessage& draft();
   void add_draft();
   void release_spares();
-  // Sets all delivery tags to 0.
+  // Sets all delivery tags to 0, and forgets the messages that are too large for the destination.
   void forget_delivery_tags();
   void clear();
 
   // Adds the messages that are due to the destination's output. `stamp`: the entry for the header
-  // x-shovelled. Throws std::invalid_argument if a message does not fit the destination's frames.
+  // x-shovelled. A message that does not fit the destination's frames is skipped, and stays.
   void publish(AmqpClient& destination, const std::string& stamp);
   // Takes a basic.ack, basic.nack or basic.return. Throws std::runtime_error for another method.
   void take_outcome(const AmqpClient::Event& event);
@@ -108,6 +108,7 @@ class ShovelOutbox {
   bool paused_ = false;         // nothing is published before the retry
   std::set<Route> unroutable_;  // these wait for the retry, while other routes go on
   bool queue_is_gone_ = false;
+  std::set<std::uint64_t> oversized_;  // held messages that this destination cannot take
 };
 
 }  // namespace leveret::server
