@@ -36,6 +36,8 @@ struct Consumer {
   std::string arguments = {};  // The encoded field table of basic.consume.
   // ClientContext sets this. The broker's own consumers have none, and are not traced.
   std::shared_ptr<const TracedClient> client = {};
+  // The consumer keeps its unacknowledged messages small, and is not paused when memory is short.
+  bool limits_own_memory = false;
 };
 
 // A queue's answer to a new consumer. The other fields are valid only if there is no error.

@@ -158,7 +158,7 @@ void QueueDispatcher::report_details(QueueState* state) {
 }
 
 void QueueDispatcher::pause_for_memory(ConsumerLink& link) {
-  if (link.terms.no_ack || (link.paused & kPausedByMemory) != 0) return;
+  if (link.terms.no_ack || link.limits_own_memory || (link.paused & kPausedByMemory) != 0) return;
   const std::uint64_t unacked = core_.unacked_bytes(link.id);
   if (unacked < kUnackedAlways) return;
   pause(link.id, kPausedByMemory);

@@ -215,7 +215,8 @@ void ConnectSteps::await_ledger() {
   Ledger* ledger = connection_.ledger();
   if (ledger == nullptr) return accept();
   constexpr MonotonicMs kPollMs = 2;
-  if (!ledger->is_loaded()) return connection_.pause_for(kPollMs, [this] { await_ledger(); });
+  if (!ledger->continue_loading())
+    return connection_.pause_for(kPollMs, [this] { await_ledger(); });
   for (const Ledger::Restored& restored : ledger->take_restored()) {
     if (restored.sent == MessageSeq()) {
       connection_.inbound().restore(restored.packet_id, restored.marker);

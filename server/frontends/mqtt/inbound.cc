@@ -188,7 +188,8 @@ Reason Inbound::route(const wire::Publish& publish, queue::MessageRef message,
   if (number != 0) acks_.expect(number, published.outcomes);
   if (publish.qos == 2) {
     const bool is_marked = ledger != nullptr && ledger->last_marker() != marker;
-    unreleased_[publish.id] = {is_marked ? ledger->last_marker() : MessageSeq()};
+    unreleased_[publish.id] = {is_marked ? ledger->last_marker() : MessageSeq(), false,
+                               is_marked && Ledger::is_large(*message) ? number : 0};
     ++unreleased_here_;
   }
   if (published.refused) return Reason::kImplementationError;
@@ -215,6 +216,12 @@ bool Inbound::forget(std::uint16_t id) {
   return true;
 }
 
+void Inbound::shrink_marker(std::uint16_t id) {
+  const auto at = unreleased_.find(id);
+  if (at != unreleased_.end() && at->second.shrink_at == acks_.front_number())
+    at->second.marker = connection_.ledger()->shrink(at->second.marker, id);
+}
+
 void Inbound::wait_for_ledger(std::uint64_t number) {
   Ledger* ledger = connection_.ledger();
   if (ledger == nullptr) return;
@@ -232,6 +239,7 @@ void Inbound::write_acks() {
     if (entry->type != wire::PacketType::kPubcomp) {
       if (!is_failure(entry->ack.reason)) {
         ++unreported_[Count::kConfirm];
+        if (entry->type == wire::PacketType::kPubrec) shrink_marker(entry->ack.id);
       } else if (!prepare_failure(*entry)) {
         break;
       }

@@ -43,6 +43,7 @@ class Inbound {
   struct Unreleased {
     MessageSeq marker;  // 0: it is not stored
     bool is_restored = false;
+    std::uint64_t shrink_at = 0;  // for a large marker: the number of its PUBREC in acks_
   };
 
   // False: the connection has ended.
@@ -56,6 +57,8 @@ class Inbound {
   Reason route(const wire::Publish& publish, queue::MessageRef message, std::uint64_t number);
   // False: the id was not in use. Otherwise its removal is on its way to the disk.
   bool forget(std::uint16_t id);
+  // The first entry of acks_ is a successful PUBREC for this id.
+  void shrink_marker(std::uint16_t id);
   // Makes the entry wait until the ledger is stored, if there is one.
   void wait_for_ledger(std::uint64_t number);
   // False: the failure cannot be written yet, or not at all.

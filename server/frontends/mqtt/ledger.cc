@@ -30,6 +30,7 @@ Ledger::Ledger(SocketConnection& connection, const QueueId& queue)
     : connection_(connection), id_(queue) {
   Consumer consumer;
   consumer.to = {connection.id(), connection.loop().index(), {}, 0};
+  consumer.limits_own_memory = true;
   if (QueueHost* queue_host = host()) consumer_ = queue_host->consume(consumer, this, 0).id;
 }
 
@@ -37,14 +38,21 @@ QueueHost* Ledger::host() const {
   return queues_of(connection_.loop()).find(id_);
 }
 
-bool Ledger::is_loaded() const {
+bool Ledger::continue_loading() {
+  for (const Restored& large : std::exchange(large_, {})) {
+    // The queue delivers the replacement, which is then restored like any other marker.
+    if (shrink(large.marker, large.packet_id) == large.marker) restored_.push_back(large);
+  }
   const QueueHost* queue_host = host();
-  return queue_host == nullptr || queue_host->counts().ready == 0;
+  return queue_host == nullptr || (queue_host->counts().ready == 0 && large_.empty());
 }
 
 Receiver::Taken Ledger::deliver(const queue::Effect& delivery) {
   held_.insert(delivery.seq);
-  if (is_loading_) restored_.push_back(read_marker(delivery.seq, *delivery.message));
+  if (is_loading_) {
+    const queue::Message& marker = *delivery.message;
+    (is_large(marker) ? large_ : restored_).push_back(read_marker(delivery.seq, marker));
+  }
   if (!removed_early_.empty()) connection_.touch_output();
   return Taken::kYes;
 }
@@ -69,18 +77,42 @@ MessageSeq Ledger::last_marker() const {
   return MessageSeq(queue_host == nullptr ? 0 : queue_host->core().last_seq());
 }
 
-MessageSeq Ledger::add_sent(std::uint16_t packet_id, MessageSeq message) {
+MessageSeq Ledger::add(const queue::MessageRef& marker) {
   QueueHost* queue_host = host();
   if (queue_host == nullptr) return {};
+  const queue::store::OpenRecord record(store_of(connection_.loop()), marker);
+  return queue_host->publish(marker) ? last_marker() : MessageSeq();
+}
+
+MessageSeq Ledger::add_sent(std::uint16_t packet_id, MessageSeq message) {
   std::array<char, kSentMarkerBytes> body{};
   protocol::store_u16(body.data(), packet_id);
   protocol::store_u64(body.data() + 2, message.value);
-  const queue::MessageRef marker = queue::Message::create(
+  return add(queue::Message::create(
       {kSentMarker, "", std::string_view("\0\0", 2), body.size(), /*persistent=*/true},
-      {body.data(), body.size()});
-  const queue::store::OpenRecord record(store_of(connection_.loop()), marker);
-  queue_host->publish(marker);
-  return last_marker();
+      {body.data(), body.size()}));
+}
+
+bool Ledger::is_large(const queue::Message& message) {
+  constexpr std::size_t kMarkerBytesMax = 1024;
+  return message.image().size() > kMarkerBytesMax;
+}
+
+MessageSeq Ledger::shrink(MessageSeq marker, std::uint16_t packet_id) {
+  wire::Publish publish;
+  publish.qos = 2;
+  publish.id = packet_id;
+  Provenance provenance;
+  provenance.with_packet_id = true;
+  std::string scratch;
+  const std::string_view properties =
+      to_amqp_properties(publish, TopicStyle(), provenance, &scratch);
+  // A crash between these two steps leaves both markers, and take_restored() removes one.
+  const MessageSeq small =
+      add(queue::Message::create({"", "", properties, 0, /*persistent=*/true}));
+  if (small == MessageSeq()) return marker;
+  remove(marker);
+  return small;
 }
 
 void Ledger::settle(SettleMail::Kind kind, const std::vector<MessageSeq>& markers) const {

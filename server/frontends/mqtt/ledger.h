@@ -15,7 +15,8 @@ namespace leveret::server::mqtt {
 // marker by acknowledging it.
 //
 //   received   The client's own message, with its packet id in a header. The publisher adds id()
-//              to the message's queues, so one journal record holds both.
+//              to the message's queues, so one journal record holds both. Once that is stored,
+//              a large one is replaced by a message that has only the header.
 //   sent       The packet id, and the seq of the message in the session's queue. While that queue
 //              has the message, PUBLISH is repeated. Afterwards PUBREL is.
 //
@@ -32,13 +33,19 @@ class Ledger final : private Receiver {
   Ledger(SocketConnection& connection, const QueueId& queue);
 
   const QueueId& id() const { return id_; }
-  bool is_loaded() const;
+  // Returns true once all markers are loaded. Not for the middle of a queue's command.
+  bool continue_loading();
   // Ends the loading. If a packet id appears twice in one direction, only the later marker counts.
   std::vector<Restored> take_restored();
 
   // The marker that was added last.
   MessageSeq last_marker() const;
   MessageSeq add_sent(std::uint16_t packet_id, MessageSeq message);
+  // Whether a received message takes too much memory to stay a marker.
+  static bool is_large(const queue::Message& message);
+  // Replaces the marker of a received message by a small one, and returns that.
+  // REQUIRES: the message is stored in all its queues.
+  MessageSeq shrink(MessageSeq marker, std::uint16_t packet_id);
   // Does nothing for 0.
   void remove(MessageSeq marker);
   // Runs then() when all that this loop has changed so far is durable. It never runs if the store
@@ -53,6 +60,8 @@ class Ledger final : private Receiver {
  private:
   Taken deliver(const queue::Effect& delivery) override;
   QueueHost* host() const;
+  // Returns 0 if the queue does not take it.
+  MessageSeq add(const queue::MessageRef& marker);
   void settle(SettleMail::Kind kind, const std::vector<MessageSeq>& markers) const;
 
   SocketConnection& connection_;
@@ -60,6 +69,7 @@ class Ledger final : private Receiver {
   ConsumerId consumer_;
   bool is_loading_ = true;
   std::vector<Restored> restored_;
+  std::vector<Restored> large_;  // loaded, and not replaced yet
   std::set<MessageSeq> held_;
   // Markers that were removed before the queue had delivered them, and who waits for those.
   std::set<MessageSeq> removed_early_;
