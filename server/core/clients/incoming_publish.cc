@@ -263,7 +263,7 @@ std::size_t IncomingPublish::count_queues(std::string_view properties,
   exchange::RouteRequest request{exchange_,  routing_key_, extra, FieldTable(headers_),
                                  properties, body};
   request.require_all = require_all_;
-  request.probe = true;
+  request.probe = request.deduplicate_later = true;
   Loop& loop = connection_.loop();
   std::vector<QueueId>& queues = routes_of(loop).scratch();
   route_message(loop, *connection_.client().vhost(), MessageSource::kClientAgain, request, &queues);

@@ -112,6 +112,7 @@ void Publisher::fail(AmqpError error) {
 
 // A client that hears of a refusal earlier may answer in the middle of the content.
 void Publisher::refuse_publish(AmqpError error, bool complete) {
+  session_.loop().assert_home();
   if (complete) return fail(std::move(error));
   refusal_ = std::move(error);
 }
