@@ -187,6 +187,11 @@ class MessageQueue {
   // The broker will not pass this delivery on to its client. If that is `intended`, the message is
   // dropped. Otherwise a dead-letter exchange gets it as a rejected one.
   void give_up(MessageSeq seq, bool intended, Effects* effects);
+  // Corrects the balance for messages that were delivered without an ack, and then dropped.
+  void count_as_discarded(std::uint64_t messages) {
+    balance_.acknowledged -= messages;
+    balance_.discarded += messages;
+  }
 
   // Of a kDeadLetter with `kept`: it is where it should be with the record that the caller writes
   // next. Returns the kSettle that belongs into that record; empty: the queue has it no more.

@@ -5,6 +5,7 @@
 #include "server/core/clients/loop_gathers.h"
 #include "server/core/clients/names.h"
 #include "server/core/clients/questions.h"
+#include "server/core/queues/discards.h"
 #include "server/core/queues/tracing.h"
 
 namespace leveret::server {
@@ -51,7 +52,8 @@ void ClientContext::get(const ReadableQueue& queue, bool no_ack, std::uint32_t f
       },
       std::move(then),
       [id = queue.id(), no_ack](Loop& loop, const GetResult& result) {
-        if (no_ack || !result.got) return;
+        if (!result.got) return;
+        if (no_ack) return discard_delivery(loop, id, kConsumerHasLeft);
         loop.send(id.loop, SettleMail{SettleMail::Kind::kUndeliver, id, {result.got->seq}});
       });
 }

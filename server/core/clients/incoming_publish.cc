@@ -210,7 +210,14 @@ void IncomingPublish::deliver_reply(queue::MessageRef message,
         address->loop, [deliver](Loop& home, const auto& reply) { reply(home, deliver(home)); },
         [message, then = std::move(then)](bool delivered) { then(message, delivered); });
   }
-  loop.send(address->loop, Task(deliver));
+  loop.send(address->loop, Task([deliver, vhost = connection_.client().vhost_name()](Loop& home) {
+              if (deliver(home)) return;
+              if (const auto view = routes_of(home).find(vhost))
+                discard(
+                    *view, "",
+                    {.reason = DiscardReason::kUnroutable,
+                     .because = "the requester of a direct reply has left, or cannot receive it"});
+            }));
   then(std::move(message), true);
 }
 

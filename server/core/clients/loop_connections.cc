@@ -7,6 +7,7 @@
 #include "server/core/auth/login_policy.h"
 #include "server/core/clients/connection.h"
 #include "server/core/durability/turn_journal.h"
+#include "server/core/queues/discards.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/loop_routes.h"
 #include "server/core/queues/paging.h"
@@ -80,7 +81,8 @@ void LoopConnections::take_mail() {
 
 void LoopConnections::on_delivery(const DeliverMail& mail) {
   Connection* connection = find(mail.to.connection);
-  if ((connection != nullptr && connection->on_delivery(mail)) || mail.no_ack) return;
+  if (connection != nullptr && connection->on_delivery(mail)) return;
+  if (mail.no_ack) return discard_delivery(loop_, mail.queue, kConsumerHasLeft);
   loop_.send(mail.queue.loop, SettleMail{SettleMail::Kind::kUndeliver, mail.queue, {mail.seq}});
   // The consumer may still exist, and only have had no room for the message.
   loop_.send(mail.queue.loop,

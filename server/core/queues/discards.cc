@@ -63,6 +63,13 @@ void discard(const VhostView& vhost, std::string_view exchange, const Discard& w
   vhost.tallies->discards(exchange).add(what);
 }
 
+void discard_delivery(Loop& loop, const QueueId& queue, const Discard& what) {
+  tell_queue(loop, queue, [what](QueueHost& host) {
+    host.core().count_as_discarded(what.count);
+    discard(host, what);
+  });
+}
+
 void discard(Loop& loop, const LostDeadLetter& letter) {
   Discard what = dead_letter_discard(letter.cause);
   what.dead_letter = true;

@@ -23,6 +23,11 @@ struct VhostView;
 void discard(QueueHost& queue, Discard what);
 // For a message that no queue has. Call it on the loop that owns `vhost`.
 void discard(const VhostView& vhost, std::string_view exchange, const Discard& what);
+// For a delivery without an ack that is not written to its client. Call it on any loop with queues,
+// also in the middle of a queue's command.
+void discard_delivery(Loop& loop, const QueueId& queue, const Discard& what);
+// A consumer without acks accepts the loss of what is on its way when it leaves.
+inline constexpr Discard kConsumerHasLeft{.intended = true};
 
 struct LostDeadLetter {
   QueueId source;  // the queue in which the message has died, which may be deleted by now

@@ -113,7 +113,8 @@ void StreamDispatcher::cancel_for_costly_rule(const ConsumerLink& link) {
 
 void StreamDispatcher::settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) {
   loop_.assert_home();
-  const bool done = kind == SettleMail::Kind::kAck || kind == SettleMail::Kind::kReject;
+  const bool done = kind == SettleMail::Kind::kAck || kind == SettleMail::Kind::kReject ||
+                    kind == SettleMail::Kind::kUndeliverable || kind == SettleMail::Kind::kUnwanted;
   const bool is_nack = kind == SettleMail::Kind::kNack || kind == SettleMail::Kind::kFail;
   if (kind == SettleMail::Kind::kAck) host_.statistics().count(Count::kAck, seqs.size());
   queue::stream::Readers& readers = stream_.readers();

@@ -133,9 +133,15 @@ void Inbound::refuse(const wire::Publish& publish, const protocol::AmqpError& er
             "logged: {}",
             connection_.name(), connection_.client_id(), error.text);
   }
+  if (publish.qos == 0 || connection_.agreed().version != wire::Version::k5)
+    drop("the MQTT client may not publish to the topic");
   if (publish.qos == 0) return;
   const auto type = publish.qos == 1 ? wire::PacketType::kPuback : wire::PacketType::kPubrec;
   acks_.settle(acks_.add(type, publish.id), reason);
+}
+
+void Inbound::drop(std::string_view because) {
+  discard(*connection_.client().vhost(), incoming_.exchange(), {.because = because});
 }
 
 void Inbound::retain(const wire::Publish& publish, const queue::MessageRef& message,
@@ -158,8 +164,14 @@ Reason Inbound::route(const wire::Publish& publish, queue::MessageRef message,
                       std::uint64_t number) {
   const std::vector<QueueId>* queues = &incoming_.route(&message);
   const Claims claims = incoming_.take_claims();
-  if (incoming_.routed().too_costly) return Reason::kImplementationError;
-  if (!incoming_.fits_on_disk(*message, *queues)) return Reason::kQuotaExceeded;
+  if (incoming_.routed().too_costly) {
+    if (publish.qos == 0) drop("the content rules exceed the work limit");
+    return Reason::kImplementationError;
+  }
+  if (!incoming_.fits_on_disk(*message, *queues)) {
+    if (publish.qos == 0) drop("the disk is full");
+    return Reason::kQuotaExceeded;
+  }
   const std::size_t matches = queues->size();
   // A topic without subscribers is normal in MQTT, so the message must not be reported as lost.
   incoming_.count(matches, /*is_routed=*/true, &unreported_);

@@ -52,6 +52,8 @@ class Inbound {
   bool must_wait(const wire::Publish& publish);
   bool holds_for_acks();
   void refuse(const wire::Publish& publish, const protocol::AmqpError& error);
+  // Counts the current message, whose refusal the client cannot be told. See Discard::because.
+  void drop(std::string_view because);
   // `number`: the entry in acks_, or 0.
   void retain(const wire::Publish& publish, const queue::MessageRef& message, std::uint64_t number);
   Reason route(const wire::Publish& publish, queue::MessageRef message, std::uint64_t number);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "protocol/mqtt/encoder.h"
+#include "server/core/queues/discards.h"
 #include "server/core/queues/home_queues.h"
 #include "server/frontends/mqtt/ledger.h"
 #include "server/frontends/mqtt/mqtt_connection.h"
@@ -102,10 +103,8 @@ bool Outbound::admit(Delivery& delivery, bool may_publish) {
   }
   if (is_for_other_members) {
     pass_on(delivery, /*may_drop=*/true);
-  } else if (!delivery.no_ack) {
-    // A rejected message goes to the dead-letter exchange, if a policy sets one.
-    match != Match::kUnwanted ? settle_soon(SettleMail::Kind::kReject, delivery.queue, delivery.seq)
-                              : acknowledge(delivery.queue, delivery.seq);
+  } else {
+    drop(delivery, match);
   }
   return delivery.is_settled = true;
 }
@@ -201,9 +200,8 @@ void Outbound::send(const Delivery& delivery) {
                               delivery.qos == 1 ? Step::kAwaitsPuback : Step::kAwaitsPubrec);
   }
   if (delivery.qos > 0) finish(delivery.packet_id);
-  if (delivery.no_ack) return;
-  is_written ? acknowledge(delivery.queue, delivery.seq)
-             : settle_soon(SettleMail::Kind::kReject, delivery.queue, delivery.seq);
+  if (!is_written) return drop(delivery, Match::kWanted);
+  if (!delivery.no_ack) acknowledge(delivery.queue, delivery.seq);
 }
 
 // From the client.
@@ -249,6 +247,23 @@ void Outbound::acknowledge(const QueueId& queue, MessageSeq seq) {
     return settle_soon(SettleMail::Kind::kAck, queue, seq);
   finished_.push_back(seq);
   connection_.touch_output();
+}
+
+void Outbound::drop(const Delivery& delivery, Match match) {
+  const bool is_unsubscribed =
+      match == Match::kUnmatched && delivery.group == 0 && is_topic_key(delivery.key);
+  if (delivery.no_ack) {
+    return discard_delivery(
+        connection_.loop(), delivery.queue,
+        {.intended = match == Match::kUnwanted || is_unsubscribed,
+         .because = "the subscriber lacks the permission, or cannot receive such a message"});
+  }
+  // A dead-letter exchange also gets the messages that UNSUBSCRIBE has left behind.
+  const QueueHost* session = connection_.subscriptions().session_queue();
+  const bool dead_letters = session != nullptr && session->settings().dead_letter_exchange;
+  const bool is_unwanted = match == Match::kUnwanted || (is_unsubscribed && !dead_letters);
+  settle_soon(is_unwanted ? SettleMail::Kind::kUnwanted : SettleMail::Kind::kUndeliverable,
+              delivery.queue, delivery.seq);
 }
 
 void Outbound::settle_soon(SettleMail::Kind kind, const QueueId& queue, MessageSeq seq) {
@@ -302,8 +317,12 @@ void Outbound::release() {
   }
   for (admitted_ = 0; !waiting_.empty();) {
     const Delivery delivery = waiting_.pop_front();
-    if (!delivery.is_settled && !delivery.no_ack)
+    if (delivery.is_settled) continue;
+    if (delivery.no_ack) {
+      discard_delivery(connection_.loop(), delivery.queue, kConsumerHasLeft);
+    } else {
       returned[{delivery.queue, SettleMail::Kind::kUndeliver}].push_back(delivery.seq);
+    }
   }
   for (auto& [where, seqs] : returned) {
     const auto& [queue, kind] = where;

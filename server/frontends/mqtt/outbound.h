@@ -74,6 +74,8 @@ class Outbound final : public Receiver {
   // Forgets the packet id, and removes its marker.
   void finish(std::uint16_t packet_id);
   void acknowledge(const QueueId& queue, MessageSeq seq);
+  // The client does not get the message. With kWanted, it exceeds the client's packet size.
+  void drop(const Delivery& delivery, Match match);
   void settle_finished();
   void settle_soon(SettleMail::Kind kind, const QueueId& queue, MessageSeq seq);
   bool is_over_quota() const;

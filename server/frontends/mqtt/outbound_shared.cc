@@ -59,7 +59,7 @@ void Outbound::pass_on(const Delivery& delivery, bool may_drop) {
     QueueHost* host = queues_of(home).find(queue);
     if (host == nullptr) return;
     if (may_drop && (host->counts().consumers < 2 || returns >= kOffersMax))
-      return host->settle(SettleMail::Kind::kReject, {&seq, 1});
+      return host->settle(SettleMail::Kind::kUndeliverable, {&seq, 1});
     host->pause(consumer, kPausedByOutput);
     host->settle(may_drop ? SettleMail::Kind::kFail : SettleMail::Kind::kUndeliver, {&seq, 1});
     home.call_at(home.now() + kPauseMs, [consumer, queue](Loop& same) {

@@ -4,6 +4,7 @@
 
 #include "queue/expiration.h"
 #include "server/core/clients/connection.h"
+#include "server/core/queues/discards.h"
 #include "server/core/queues/tracing.h"
 #include "server/core/queues/unconfirmed_publish.h"
 #include "server/core/retained/retained_messages.h"
@@ -33,7 +34,8 @@ void publish_will(Loop& loop, const WillOwner& owner, const Will& will) {
     log_of(LogArea::kAuth)
         .warn("the will of MQTT client '{}' is dropped: user '{}' may no longer publish to '{}'",
               owner.client_id, owner.identity.name, will.topic);
-    return;
+    return discard(*vhost, owner.exchange,
+                   {.because = "the user of an MQTT will may no longer publish it"});
   }
   std::string scratch;
   queue::Message::Parts parts{
@@ -54,6 +56,12 @@ void publish_will(Loop& loop, const WillOwner& owner, const Will& will) {
   const Routed routed = route_message(loop, *vhost, MessageSource::kClient, request, &queues);
   if (vhost->routes->tables().tracing)
     trace_publish(loop, *vhost, {"", owner.identity.name}, message, {}, queues);
+  if (routed.too_costly) {
+    discard(*vhost, owner.exchange, {.because = "the content rules exceed the work limit"});
+  } else if (queues.empty()) {
+    const auto reason = routed.duplicate ? DiscardReason::kDuplicate : DiscardReason::kUnroutable;
+    discard(*vhost, owner.exchange, {.reason = reason, .intended = true});
+  }
   enqueue_unconfirmed(loop, *vhost, message, routed, queues);
 }
 

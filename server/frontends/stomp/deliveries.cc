@@ -6,6 +6,7 @@
 #include "config/model/refusals.h"
 #include "protocol/stomp/destination.h"
 #include "server/core/clients/delivery_settlement.h"
+#include "server/core/queues/discards.h"
 #include "server/frontends/stomp/session.h"
 
 namespace leveret::server::stomp {
@@ -19,8 +20,8 @@ void Deliveries::deliver(Subscription& subscription, const queue::MessageRef& me
                                  .store_key = store_key,
                                  .delivered_at = static_cast<std::uint32_t>(session_.loop().now())};
   if (!is_selected(subscription, *message)) {
-    if (needs_ack) discard_later(entry);
-    return;
+    if (needs_ack) return discard_later(entry);
+    return discard_delivery(session_.loop(), subscription.queue, {.intended = true});
   }
   entry.tag = ++last_tag_;
   session_.counts().add_delivery(needs_ack ? Count::kDeliver : Count::kDeliverNoAck, redelivered);
@@ -40,7 +41,7 @@ bool Deliveries::is_selected(const Subscription& subscription,
   return holds && !fields.budget().exceeded();
 }
 
-// The queue cannot take an acknowledgement while it delivers.
+// The queue cannot take a settlement while it delivers.
 void Deliveries::discard_later(const UnackedDeliveries::Entry& entry) {
   discarded_.push_back(entry);
   if (discarded_.size() > 1) return;
@@ -53,7 +54,7 @@ void Deliveries::discard_later(const UnackedDeliveries::Entry& entry) {
 
 void Deliveries::settle_discarded() {
   Entries entries = std::exchange(discarded_, {});
-  settle_deliveries(session_.loop(), SettleMail::Kind::kAck, entries);
+  settle_deliveries(session_.loop(), SettleMail::Kind::kUnwanted, entries);
 }
 
 void Deliveries::write_message(const Subscription& subscription, const queue::MessageRef& message,

@@ -66,7 +66,7 @@ class Deliveries {
 
   StompSession& session_;
   UnackedDeliveries unacked_;
-  Entries discarded_;  // rejected by a selector, and not acknowledged to their queues yet
+  Entries discarded_;  // rejected by a selector, and not settled with their queues yet
   Entries settling_;
   std::uint64_t last_tag_ = 0;
   std::int64_t shortest_timeout_ms_ = INT64_MAX;  // that a subscription has ever had
