@@ -209,3 +209,21 @@ def test_a_reload_changes_paths_and_origins_for_new_connections(web):
             assert link.status == 101
     finally:
         web.reload(CONFIG, "configuration reloaded")
+
+
+def test_guest_is_refused_behind_a_local_proxy(start_daemon):
+    log = start_daemon(QUICK_HASHES + "listeners:\n" + "".join(
+        f"  - {{address: 127.0.0.1, port: 0, websocket: true, protocol: {protocol}}}\n"
+        for protocol in ("amqp", "mqtt", "stomp"))).output()
+    for headers, is_local in (({}, True), ({"X-Forwarded-For": "127.0.0.1"}, True),
+                              ({"Origin": "http://localhost:8000", "Host": "localhost"}, True),
+                              ({"X-Forwarded-For": "127.0.0.1, 192.0.2.7"}, False), ({"X-Real-IP": "192.0.2.7"}, False),
+                              ({"Forwarded": "for=192.0.2.7"}, False), ({"Origin": "https://broker.test"}, False)):
+        with (WebSocket(listener_address(log, "http/web-mqtt"), headers=MQTT | headers,
+                        after=client_frame(BINARY, mqtt_connect())) as mqtt,
+              WebSocket(listener_address(log, "http/web-stomp"), headers=headers) as stomp,
+              WebSocket(listener_address(log, "http/web-amqp"), headers=headers) as amqp):
+            stomp.sendall(STOMP_CONNECT)
+            answer = amqp_over(amqp).handshake(until="start-ok").wait(0, "connection.tune", "connection.close")
+            assert [answer.name == "connection.tune", mqtt.receive_frame()[1] == CONNACK,
+                    stomp.receive_frame()[1].startswith(b"CONNECTED")] == [is_local] * 3, headers

@@ -13,6 +13,7 @@
 #include "config/model/password.h"
 #include "protocol/base/base64.h"
 #include "server/core/auth/login_policy.h"
+#include "server/runtime/http/local_client.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -45,15 +46,9 @@ std::string backend_state_of(const Users& users, const Identity& user) {
   return own == nullptr ? "" : own->password_hash;
 }
 
-// Guards against DNS rebinding: another site could point its own name to 127.0.0.1 and try guest's
-// password. So a browser counts as local only if Host is a local name.
 Peer effective_peer(const HttpRequest& request) {
   Peer peer = request.peer;
-  if (!request.headers.contains("origin") && !request.header("user-agent").starts_with("Mozilla/"))
-    return peer;
-  const std::string host = parse_url("http://" + request.header("host")).value_or(Url()).host;
-  peer.is_loopback &= host == "localhost" || host.ends_with(".localhost") ||
-                      host == peer.own_host || host == "127.0.0.1" || host == "::1";
+  if (is_browser_with_foreign_host(request, peer)) peer.is_loopback = false;
   return peer;
 }
 

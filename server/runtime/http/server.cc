@@ -11,6 +11,7 @@
 
 #include "protocol/base/thread.h"
 #include "protocol/base/words.h"
+#include "server/runtime/http/local_client.h"
 #include "server/runtime/json/writer.h"
 #include "server/runtime/process/log_area.h"
 
@@ -65,18 +66,6 @@ Result call_safely(const std::function<Result(const HttpRequest&)>& work,
 
 bool only_reads(const HttpRequest& request) {
   return request.method == "GET" || request.method == "HEAD";
-}
-
-// A proxy on this host must not make its clients local, which would let guest in from anywhere. Any
-// client can write these headers, so they can remove the privilege but never grant it.
-bool is_relayed_from_elsewhere(const HttpRequest& request) {
-  for (const char* name : {"x-forwarded-for", "x-real-ip"}) {
-    for (const std::string& address : split_words(request.header(name), ", ")) {
-      if (!address.starts_with("127.") && !address.starts_with("::ffff:127.") && address != "::1")
-        return true;
-    }
-  }
-  return request.headers.contains("forwarded");
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "server/runtime/http/codec.h"
+#include "server/runtime/http/local_client.h"
 #include "server/runtime/websocket/frames.h"
 #include "server/runtime/websocket/message_writer.h"
 #include "server/runtime/websocket/upgrade.h"
@@ -134,6 +135,9 @@ std::size_t WebSocketTransport::take_request(char* bytes, std::size_t size) {
     return 0;
   }
   const std::unique_ptr<Upgrade> done = std::move(upgrade_);
+  const HttpRequest& request = done->reader.message();
+  if (is_relayed_from_elsewhere(request) || is_browser_with_foreign_host(request, peer_))
+    peer_.is_loopback = false;
   // The request has ended within `bytes`, so the rest fits there.
   const std::size_t rest = std::min(done->input.size(), size);
   std::memcpy(bytes, done->input.data(), rest);
