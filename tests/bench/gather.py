@@ -116,13 +116,13 @@ class Load:
             for number in range(self.sent, self.sent + count)))
         self.sent += count
         requests = [take_properties(responder, count) for responder in self.responders]
-        self.waiting.extend(map(reply_start, requests[0]))
+        self.waiting.extend(zip(*(map(reply_start, received) for received in requests), strict=True))
 
     def reply(self, count):
         oldest = [self.waiting.popleft() for _ in range(count)]
-        for responder, body in zip(self.responders, REPLIES, strict=True):
+        for responder, body, starts in zip(self.responders, REPLIES, zip(*oldest, strict=True), strict=True):
             responder.send(b"".join(method + content(CORRELATION_ID, correlation_id, body)
-                                    for method, correlation_id in oldest))
+                                    for method, correlation_id in starts))
         take_properties(self.requester, count * self.answers)
 
 

@@ -64,7 +64,7 @@ void run_gather(FieldTable headers, std::string_view body) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   std::string_view rest(reinterpret_cast<const char*>(data), size);
   if (const auto address = parse_gather_address(rest))
-    LEVERET_ASSERT(rest.ends_with({address->token.data(), address->token.size()}));
+    LEVERET_ASSERT(rest.find(address->token.data(), 0, address->token.size()) != rest.npos);
   if (protocol::validate_table(rest) == protocol::TableError::kNone)
     run_gather(FieldTable(rest), "{}");
   protocol::FieldTableBuilder headers;

@@ -16,6 +16,7 @@ class Scatter:
 
     def __init__(self, connect, exchange, address=None):
         self.exchange = exchange
+        self.unused = {}
         self.channel = connect(address).channel()
         self.channel.exchange(exchange, "fanout")
         self.inbox = self.channel.queue(exclusive=True)
@@ -31,18 +32,22 @@ class Scatter:
         (channel or self.channel).publish(self.exchange, "", b"question", **options)
 
     def address(self):
-        """Takes the request at each responder, and returns its reply_to."""
-        (address,) = {responder.delivery().properties["reply_to"] for responder in self.responders}
-        return address
+        """Takes the request at each responder, and returns the reply_to of the first."""
+        return self.remember([responder.delivery() for responder in self.responders])
+
+    def remember(self, requests):
+        addresses = [request.properties["reply_to"] for request in requests]
+        self.unused[addresses[0]] = iter(addresses)
+        return addresses[0]
 
     def ask(self, *arguments, **options):
         self.publish(*arguments, **options)
         return self.address()
 
     def reply(self, address, *bodies, **properties):
-        """Replies in this order, whichever event loops are involved."""
+        """Replies for one queue after the other, whichever event loops are involved."""
         for responder, body in zip(self.responders, bodies, strict=False):
-            responder.publish("", address, body, **properties)
+            responder.publish("", next(self.unused.get(address, iter([])), address), body, **properties)
             self.is_open(address, responder.connection)
 
     def is_open(self, address, connection=None):
@@ -87,10 +92,10 @@ def figures(api):
 def test_all_replies_come_as_one_array_in_order_of_arrival(scatter):
     scatter.publish(delivery_mode=2, headers={"x-gather": "all", "x-gather-complete": True, "own": 1, "BCC": ["k"]})
     requests = [responder.delivery() for responder in scatter.responders]
-    address = requests[0].properties["reply_to"]
+    address = scatter.remember(requests)
     for request in requests:
-        assert request.properties == {"reply_to": address, "correlation_id": "c1", "delivery_mode": 2,
-                                      "headers": {"own": 1}}
+        assert request.properties == {"reply_to": request.properties["reply_to"], "correlation_id": "c1",
+                                      "delivery_mode": 2, "headers": {"own": 1}}
     scatter.reply(address, '{"rate": 4.5}', correlation_id="c1", headers={"bank": "a"}, priority=3, timestamp=7)
     scatter.reply(address, 'not "JSON"\né')
     assert scatter.channel.get(scatter.inbox) is None
@@ -120,6 +125,27 @@ def test_first_is_passed_on_unchanged_and_late_replies_cause_no_error(scatter):
     assert slow.next().name == "basic.ack"
     assert not scatter.is_open(address)
     assert scatter.channel.get(scatter.inbox) is None
+
+
+@pytest.mark.parametrize("again", ["requeue", "dead letter", "stream"])
+def test_all_counts_one_reply_for_each_queue(channel, name, again):
+    exchange, inbox, spare = channel.exchange(name(), "fanout"), channel.queue(name()), channel.queue(name())
+    dead_letters = {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": spare}
+    arguments = {"x-queue-type": "stream"} if again == "stream" else dead_letters
+    north, south = channel.queue(name(), durable=True, arguments=arguments), channel.queue(name())
+    for queue in (north, south):
+        channel.bind(queue, exchange)
+    channel.call("basic.qos", prefetch_count=1)
+    for queue in (north, north, spare):
+        channel.consume(queue)
+    channel.publish(exchange, "", reply_to=inbox, delivery_mode=2, headers={"x-gather": "all"})
+    first = channel.delivery()
+    if again != "stream":
+        channel.reject(first.delivery_tag, requeue=again == "requeue")
+    for number, request in enumerate((first, channel.delivery(), channel.get_soon(south))):
+        channel.publish("", request.properties["reply_to"], str(number))
+    answer = channel.get_soon(inbox)
+    assert (bodies(answer), summary(answer)) == ([0, 2], (2, 2, True))
 
 
 def test_a_number_counts_replies_and_not_responders(scatter):

@@ -21,7 +21,8 @@ ErrorResult IncomingGather::read(const Publish& publish, protocol::BasicProperti
   if (auto error = check_destination(publish, headers)) return error;
 
   LoopGathers& gathers = gathers_of(connection_.loop());
-  const GatherAddress address = gathers.new_address();
+  GatherAddress address = gathers.new_address();
+  if (options_.replies == 0) address.responder = kUnknownResponder;
   if (requester_ == nullptr || requester_loop_ != address.loop ||
       requester_->reply_to != reply_to) {
     const ClientContext& client = connection_.client();

@@ -36,6 +36,7 @@ std::uint64_t Gather::bytes() const {
   std::uint64_t sum = sizeof(Gather) + kGatherOverheadBytes + request_.requester->reply_to.size() +
                       request_.sent_properties.size() + array_.capacity() + score_.text.size();
   if (request_.correlation_id) sum += request_.correlation_id->size();
+  sum += responders_.bucket_count() * sizeof(GatherResponder);
   if (chosen_) sum += chosen_->footprint();
   if (const GatherRanking* ranking = request_.options.ranking.get()) {
     sum += 3 * ranking->text.size() +
@@ -55,6 +56,14 @@ void Gather::start(std::size_t queues, MonotonicMs now) {
   if (request_.sent_properties.empty()) return;
   std::string().swap(request_.sent_properties);
   charge_.set_bytes(bytes(), UINT64_MAX);
+}
+
+bool Gather::note_responder(const queue::Message& reply) {
+  if (request_.options.replies != 0) return true;
+  const auto address = parse_gather_address(reply.routing_key()).value_or(GatherAddress());
+  const GatherResponder responder = address.responder.value_or(kUnknownResponder);
+  // A request that was only browsed or traced names no queue.
+  return responder == kUnknownResponder || responders_.insert(responder).second;
 }
 
 bool Gather::add(const queue::MessageRef& reply, const GatherLimits& limits,

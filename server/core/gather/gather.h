@@ -8,6 +8,7 @@
 
 #include <boost/intrusive/list_hook.hpp>
 #include <boost/intrusive/set_hook.hpp>
+#include <boost/unordered/unordered_flat_set.hpp>
 
 #include "protocol/base/clock.h"
 #include "queue/message.h"
@@ -51,6 +52,8 @@ class Gather : public boost::intrusive::set_base_hook<>, public boost::intrusive
   bool reserve(const GatherLimits& limits);
   // REQUIRES: `queues`, the number of queues that get the request, is not 0.
   void start(std::size_t queues, MonotonicMs now);
+  // Notes the queue that the reply's address names. Returns false if that queue has replied before.
+  bool note_responder(const queue::Message& reply);
   // Returns false if the gather has to end now, because it is complete or has reached a limit. A
   // reply is left out only if the array would exceed its size limit. `fields` is working memory.
   bool add(const queue::MessageRef& reply, const GatherLimits& limits,
@@ -67,6 +70,7 @@ class Gather : public boost::intrusive::set_base_hook<>, public boost::intrusive
   MonotonicMs deadline_ = 0;
   std::uint32_t expected_ = 0;
   std::uint32_t received_ = 0;
+  boost::unordered_flat_set<GatherResponder> responders_;
   std::string array_;  // without the closing bracket; empty before the first reply
   queue::MessageRef chosen_;
   ReplyScore score_;  // of chosen_

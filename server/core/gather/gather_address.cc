@@ -2,12 +2,19 @@
 
 #include <algorithm>
 #include <charconv>
+#include <fmt/format.h>
+#include <iterator>
 #include <openssl/rand.h>
 
 #include "protocol/base/assert.h"
 #include "protocol/base/words.h"
 
 namespace leveret::server {
+namespace {
+
+constexpr std::size_t kResponderDigits = 16;
+
+}  // namespace
 
 void write_gather_address(const GatherAddress& address, std::string* name) {
   constexpr std::size_t kLoopDigitsMax = 5;
@@ -17,15 +24,24 @@ void write_gather_address(const GatherAddress& address, std::string* name) {
   *at++ = '.';
   at = std::copy(address.token.begin(), address.token.end(), at);
   name->assign(text.data(), static_cast<std::size_t>(at - text.data()));
+  if (address.responder)
+    fmt::format_to(std::back_inserter(*name), ".{:0{}x}", *address.responder, kResponderDigits);
 }
 
 std::optional<GatherAddress> parse_gather_address(std::string_view name) {
   if (!name.starts_with(kGatherAddressPrefix)) return std::nullopt;
-  const auto [digits, token] = split_at(name.substr(kGatherAddressPrefix.size()), '.');
+  const auto [digits, rest] = split_at(name.substr(kGatherAddressPrefix.size()), '.');
+  const std::string_view token = rest.substr(0, sizeof(GatherToken));
   const auto loop = whole_number<std::uint16_t>(digits);
   if (!loop || token.size() != sizeof(GatherToken)) return std::nullopt;
   GatherAddress address{.loop = *loop};
   std::copy_n(token.data(), address.token.size(), address.token.data());
+  const std::string_view suffix = rest.substr(token.size());
+  if (suffix.empty()) return address;
+  if (suffix.size() != 1 + kResponderDigits || suffix.front() != '.') return std::nullopt;
+  const char* end = suffix.data() + suffix.size();
+  if (std::from_chars(suffix.data() + 1, end, address.responder.emplace(), 16).ptr != end)
+    return std::nullopt;
   return address;
 }
 

@@ -16,9 +16,15 @@ inline constexpr std::string_view kGatherAddressPrefix = "amq.rabbitmq.reply-to.
 // The secret part of an address: 132 random bits, as characters of the base64url alphabet.
 using GatherToken = std::array<char, 22>;
 
+// Identifies the queue that has delivered a request; see responder.h.
+using GatherResponder = std::uint64_t;
+inline constexpr GatherResponder kUnknownResponder = 0;
+
 struct GatherAddress {
   std::uint16_t loop = 0;  // the event loop that has the gather
   GatherToken token{};
+  // Only a gather with `all` has this part. Its text has a fixed length.
+  std::optional<GatherResponder> responder = {};
 };
 
 // Replaces *name. The caller keeps the string, so that its memory is reused.

@@ -32,7 +32,8 @@ bool GatherTable::is_open(const GatherToken& token, std::string_view vhost) cons
 std::optional<GatherAnswer> GatherTable::add_reply(const GatherToken& token, std::string_view vhost,
                                                    const queue::MessageRef& reply) {
   const auto at = by_token_.find(token);
-  if (at == by_token_.end() || at->second->request().requester->vhost != vhost) {
+  if (at == by_token_.end() || at->second->request().requester->vhost != vhost ||
+      !at->second->note_responder(*reply)) {
     ++counts_.late_replies;
     return std::nullopt;
   }

@@ -48,6 +48,7 @@ class GatherTable {
   bool is_open(const GatherToken& token, std::string_view vhost) const;
 
   // Returns the answer if this reply ends its gather. A reply without a gather is counted as late.
+  // So is the second reply of one queue to a gather with `all`.
   std::optional<GatherAnswer> add_reply(const GatherToken& token, std::string_view vhost,
                                         const queue::MessageRef& reply);
   std::optional<MonotonicMs> next_deadline() const;

@@ -8,6 +8,7 @@
 
 #include "config/model/router_binding.h"
 #include "config/rule/warnings.h"
+#include "server/core/gather/responder.h"
 #include "server/core/queues/effects_lease.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/queue_host.h"
@@ -233,6 +234,7 @@ void ConsumerDispatcher::send(queue::Effect& delivery) {
     return log_withheld(host_.identity(), link, *delivery.message);
   statistics.count_delivery(delivery.no_ack ? Count::kDeliverNoAck : Count::kDeliver,
                             delivery.redelivered);
+  name_responder(host_.identity().name, &delivery.message);
   if (link.local != nullptr) {
     if (link.local->deliver(delivery) == Receiver::Taken::kLast) pause(link.id, kPausedByOutput);
     return;

@@ -8,6 +8,7 @@
 #include "queue/message_headers.h"
 #include "queue/store/open_record.h"
 #include "server/core/durability/turn_journal.h"
+#include "server/core/gather/responder.h"
 #include "server/core/queues/death_history.h"
 #include "server/core/queues/delayed_message.h"
 #include "server/core/queues/discards.h"
@@ -189,6 +190,7 @@ queue::MessageRef DeadLetters::copy(const Letter& letter, const Route& route) {
                                                                .properties = route.properties,
                                                                .expiration_ms = -1});
   route.routed.update_slip(&message);
+  name_responder(letter.queue, &message);
   return message;
 }
 

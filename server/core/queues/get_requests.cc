@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/core/gather/responder.h"
 #include "server/core/queues/delivery_count.h"
 #include "server/core/queues/effects_lease.h"
 #include "server/core/queues/home_queues.h"
@@ -63,6 +64,7 @@ bool GetRequests::try_answer(const Request& request) {
   if (got && !got->withheld) {
     statistics.set_delivered_at(loop_.now());
     statistics.count_delivery(request.no_ack ? Count::kGetNoAck : Count::kGet, got->redelivered);
+    name_responder(host_.identity().name, &got->message);
     // As in RabbitMQ 3.10, basic.get is also told a delivery count of 0.
     if (host_.counts_deliveries())
       got->message = with_delivery_count(*got->message, got->delivery_count);
