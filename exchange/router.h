@@ -23,6 +23,7 @@ enum class SlipStep : std::uint8_t {
   kLastDone,  // The last entry of x-routing-slip-done, for a message that repeats its step.
   kNext,      // The first entry of x-routing-slip.
   kRoutingKey,
+  kExtraKeysOnly,  // For a CC copy, which takes no part in the slip.
 };
 
 struct RouteRequest {

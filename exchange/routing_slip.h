@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "exchange/direct.h"
@@ -27,15 +28,22 @@ class RoutingSlipMatcher final : public Matcher {
 };
 
 // Returns the key by which an x-routing-slip exchange routes the message: an entry of its slip, or
-// its routing key. Returns nothing if the slip is malformed.
+// its final destination. Returns nothing if the slip is malformed.
 std::optional<std::string_view> slip_key(const RouteRequest& request);
 
 // Chooses the step for a dead letter, so that it repeats the step that has failed.
 //
-// After the last step and after the final delivery by routing key, the headers are the same. In
-// that case the function probes both routes with `router`, and chooses the one with the queue in
-// which the message has died most recently. It adds the work of their rules to *rule_work.
+// The headers of the slip do not say where the message has died: in a step, at its destination, as
+// a CC copy, or behind the alternate exchange. So the function probes these routes with `router`,
+// and compares their queues with x-death. It adds the work of their rules to *rule_work. The result
+// is kNext only if no step can have failed, because to skip a step is worse than to repeat it.
 SlipStep step_to_repeat(Router& router, const RouteSnapshot& snapshot, RouteRequest request,
                         std::uint64_t* rule_work);
+
+// Returns the header entries for a dead letter whose final destination would be lost to `new_key`,
+// and nothing for any other. `dead` has the exchange and the key from before the death.
+std::optional<std::string> keep_slip_destination(const RouteSnapshot& snapshot,
+                                                 const RouteRequest& dead, std::string_view new_key,
+                                                 bool has_expired);
 
 }  // namespace leveret::exchange

@@ -11,6 +11,12 @@ struct SlipEnds {
   std::optional<std::string_view> last;
 };
 
+bool is_slip_key(const protocol::FieldValue& value) {
+  // Some clients send text as a byte array.
+  return (value.type == 'S' || value.type == 'x') &&
+         value.payload.size() <= protocol::kShortStringMax;
+}
+
 // Returns nothing if the header is malformed.
 std::optional<SlipEnds> ends_of_slip_header(protocol::FieldTable headers, std::string_view name) {
   SlipEnds ends;
@@ -18,13 +24,15 @@ std::optional<SlipEnds> ends_of_slip_header(protocol::FieldTable headers, std::s
   if (value.is_void()) return ends;
   if (value.type != 'A') return std::nullopt;
   for (const protocol::FieldValue& step : protocol::FieldArray(value.payload)) {
-    // Some clients send text as a byte array.
-    const bool is_text = step.type == 'S' || step.type == 'x';
-    if (!is_text || step.payload.size() > protocol::kShortStringMax) return std::nullopt;
+    if (!is_slip_key(step)) return std::nullopt;
     if (!ends.first) ends.first = step.payload;
     ends.last = step.payload;
   }
   return ends;
+}
+
+bool is_destination_header(std::string_view name) {
+  return name == kSlipDestinationHeader || name == kSlipDeadLetterKeyHeader;
 }
 
 }  // namespace
@@ -43,10 +51,29 @@ std::optional<protocol::AmqpError> check_slip(protocol::FieldTable headers) {
                                     "': expected an array of strings of at most 255 bytes each");
 }
 
-std::string change_slip(protocol::FieldTable headers, SlipChange change) {
-  const bool advances = change == SlipChange::kAdvance;
+std::string_view slip_destination(protocol::FieldTable headers, std::string_view routing_key) {
+  const auto replacement = headers.find(kSlipDeadLetterKeyHeader);
+  if (!replacement || replacement->payload != routing_key) return routing_key;
+  const auto destination = headers.find(kSlipDestinationHeader);
+  return destination && is_slip_key(*destination) ? destination->payload : routing_key;
+}
+
+std::string with_slip_destination(protocol::FieldTable headers, std::string_view old_key,
+                                  std::string_view new_key) {
   protocol::FieldTableBuilder changed;
   for (const auto& [name, value] : headers) {
+    if (!is_destination_header(name)) changed.value(name, value);
+  }
+  changed.string(kSlipDestinationHeader, slip_destination(headers, old_key));
+  return changed.string(kSlipDeadLetterKeyHeader, new_key).take();
+}
+
+std::string change_slip(protocol::FieldTable headers, SlipChange change) {
+  const bool advances =
+      change == SlipChange::kAdvance || change == SlipChange::kAdvanceAndRestoreKey;
+  protocol::FieldTableBuilder changed;
+  for (const auto& [name, value] : headers) {
+    if (restores_key(change) && is_destination_header(name)) continue;
     const bool is_replaced = advances && (name == kSlipHeader || name == kSlipDoneHeader);
     if (!is_replaced && name != kSlipRetryHeader) changed.value(name, value);
   }

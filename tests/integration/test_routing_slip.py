@@ -1,4 +1,4 @@
-"""x-routing-slip: a publish advances the slip, and nothing else does."""
+"""x-routing-slip: a publish advances the slip, and a retry does not."""
 import pytest
 from management import QUICK_HASHES, Api
 
@@ -159,3 +159,87 @@ bindings: [{source: steps, destination: a, routing_key: a}, {source: steps, dest
         {"routing_key": "b", "payload": "", "payload_encoding": "string",
          "properties": {"delivery_mode": 2, "headers": headers}})
     assert slip_of(connect(api.daemon.address).channel().get_soon("a")) == (["b"], ["b", "a"])
+
+
+def work_on(channel, queue, exchange, key=None):
+    message = channel.get_soon(queue)
+    channel.publish(exchange, key or message.routing_key, headers=message.properties["headers"])
+
+
+def reject_in(channel, queue):
+    channel.reject(channel.get_soon(queue, no_ack=False).delivery_tag, requeue=False)
+
+
+def dead_letters(exchange, key):
+    return {"x-dead-letter-exchange": exchange, "x-dead-letter-routing-key": key}
+
+
+@pytest.mark.parametrize("through_slip", [False, True])
+@pytest.mark.parametrize("later_steps", [[], ["a"]])
+@pytest.mark.parametrize("redirect", [None, "b"])
+def test_a_dead_letter_key_does_not_replace_the_destination(channel, name, build, through_slip, later_steps, redirect):
+    (exchange, queues), step, wait = build(), name(), name()
+    channel.queue(wait, arguments={"x-message-ttl": 0} | dead_letters(exchange if through_slip else "", step))
+    channel.bind(channel.queue(step, arguments=dead_letters("", wait)), exchange, step)
+    channel.publish(exchange, "end", headers={SLIP: [step, *later_steps]})
+    for _ in range(2):
+        reject_in(channel, step)
+    work_on(channel, step, exchange, redirect)
+    for later in later_steps:
+        work_on(channel, queues[later], exchange)
+    result = channel.get_soon(queues[redirect or "end"])
+    assert result.routing_key == (redirect or "end")
+    assert {header for header in result.properties["headers"] if header.startswith(SLIP)} == {SLIP, DONE}
+    assert channel.ready(step) == 0
+
+
+def test_a_retry_at_the_destination_repeats_no_step(channel, name, build):
+    exchange, queues = build()
+    last = channel.queue(name(), arguments=dead_letters(exchange, "retry"))
+    channel.bind(last, exchange, "last")
+    channel.publish(exchange, "last", headers={SLIP: ["a"]})
+    work_on(channel, queues["a"], exchange)
+    reject_in(channel, last)
+    assert slip_of(channel.get_soon(last)) == ([], ["a"])
+
+
+def test_another_exchange_routes_to_the_destination_but_keeps_the_published_key(channel, name, build):
+    (exchange, queues), front = build(), channel.exchange(name(), "topic")
+    channel.bind_exchange(exchange, front, "#")
+    channel.publish(front, "a", headers={f"{SLIP}-destination": "end", f"{SLIP}-dead-letter-key": "a"})
+    assert channel.get_soon(queues["end"]).routing_key == "a"
+
+
+@pytest.mark.parametrize("headers", [{SLIP: ["a"]}, {SLIP: [], DONE: ["a"]}], ids=["start", "retry"])
+def test_a_message_published_to_a_waiting_queue_runs_its_step_once(channel, name, build, headers):
+    exchange, queues = build()
+    wait = channel.queue(name(), arguments={"x-message-ttl": 0} | dead_letters(exchange, "end"))
+    channel.publish("", wait, headers=headers)
+    work_on(channel, queues["a"], exchange)
+    assert slip_of(channel.get_soon(queues["end"])) == ([], ["a"])
+
+
+def test_a_replayed_message_starts_its_slip(channel, name, build):
+    (exchange, queues), history = build(), channel.exchange(name(), "x-recent-history")
+    channel.publish(history, "end", headers={SLIP: ["a"]})
+    channel.bind_exchange(exchange, history)
+    assert slip_of(channel.get_soon(queues["a"])) == ([], ["a"])
+
+
+def test_the_dead_letter_of_a_copy_repeats_no_step(channel, build):
+    exchange, queues = build()
+    channel.publish(exchange, "end", headers={SLIP: ["a"], "CC": ["b"]})
+    reject_in(channel, queues["b"])
+    channel.get_soon(queues["b"])
+    assert channel.ready(queues["a"]) == 1
+
+
+def test_a_dead_letter_from_the_alternate_exchange_goes_on_with_the_next_step(channel, name, build):
+    alternate = channel.exchange(name(), "fanout")
+    exchange, queues = build({"alternate-exchange": alternate})
+    parked = channel.queue(name(), arguments={"x-dead-letter-exchange": exchange})
+    channel.bind(parked, alternate)
+    channel.publish(exchange, "end", headers={SLIP: ["late"], DONE: ["a"]})
+    channel.bind(queues["b"], exchange, "late")
+    reject_in(channel, parked)
+    assert slip_of(channel.get_soon(queues["b"])) == ([], ["a", "late"])

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "exchange/routing_slip.h"
 #include "protocol/properties.h"
 #include "queue/message_headers.h"
 #include "queue/store/open_record.h"
@@ -170,6 +171,10 @@ std::optional<DeadLetters::Route> DeadLetters::find_route(const Letter& letter, 
                                                           .seconds = loop_.wall_ms() / 1000,
                                                           .keep_cc = !letter.has_routing_key});
   properties.headers = protocol::FieldTable(history.headers());
+  const auto slip_headers = exchange::keep_slip_destination(
+      *vhost->routes, {dead.exchange(), dead.routing_key(), {}, *properties.headers}, letter.key(),
+      letter.effect.reason == queue::DeadLetterReason::kExpired);
+  if (slip_headers) properties.headers = protocol::FieldTable(*slip_headers);
   properties.expiration.reset();
   const std::vector<std::string_view> extra = history.cc_keys();
   std::string encoded = protocol::encode_properties(properties);

@@ -91,18 +91,29 @@ bool all_store_everything(const VhostView& vhost, const std::vector<QueueId>& qu
                              [&](const QueueId& id) { return storing.find(id) != nullptr; });
 }
 
-// Only a publish advances a routing slip. A delay does not change what a message is.
+// A publish always takes the next step of its slip. A delay does not change what a message is.
 bool is_publish(MessageSource source, protocol::FieldTable headers) {
   return source == MessageSource::kClient ||
          (source == MessageSource::kDelayEnded && !headers.find(exchange::kSlipRetryHeader));
 }
 
-exchange::SlipChange slip_change_after(MessageSource source, protocol::FieldTable headers,
+// Only a publish to the slip exchange itself gets its old key back. On a topic exchange, the
+// headers would let a publisher choose a key that its topic permissions forbid.
+bool restores_slip_key(const VhostView& vhost, const exchange::RouteRequest& request) {
+  if (!request.headers.find(exchange::kSlipDestinationHeader)) return false;
+  const auto start = vhost.routes->find_exchange(request.exchange);
+  return start && start->follows_slip;
+}
+
+exchange::SlipChange slip_change_after(const VhostView& vhost, MessageSource source,
+                                       const exchange::RouteRequest& request,
                                        const exchange::RouteOutcome& outcome) {
   using exchange::SlipChange;
-  if (is_publish(source, headers)) {
-    return outcome.took_slip_step ? SlipChange::kAdvance : SlipChange::kNone;
-  }
+  const protocol::FieldTable headers = request.headers;
+  if (is_publish(source, headers) && restores_slip_key(vhost, request))
+    return outcome.took_slip_step ? SlipChange::kAdvanceAndRestoreKey : SlipChange::kRestoreKey;
+  if (outcome.took_slip_step) return SlipChange::kAdvance;
+  if (is_publish(source, headers)) return SlipChange::kNone;
   if (source == MessageSource::kDelayEnded) return SlipChange::kUnmarkRetry;
   return outcome.delayed && headers.find(exchange::kSlipHeader) ? SlipChange::kMarkRetry
                                                                 : SlipChange::kNone;
@@ -113,11 +124,14 @@ exchange::SlipChange slip_change_after(MessageSource source, protocol::FieldTabl
 queue::MessageRef with_changed_slip(const queue::Message& message, exchange::SlipChange change) {
   protocol::BasicProperties properties;
   protocol::parse_properties(message.properties(), &properties);
+  std::string_view key = message.routing_key();
+  if (restores_key(change)) key = exchange::slip_destination(*properties.headers, key);
   const std::string headers = exchange::change_slip(*properties.headers, change);
   properties.headers = protocol::FieldTable(headers);
   const std::string encoded = protocol::encode_properties(properties);
-  return queue::rebuilt(message,
-                        {.properties = encoded, .verified_sender = message.has_verified_sender()});
+  return queue::rebuilt(message, {.routing_key = key,
+                                  .properties = encoded,
+                                  .verified_sender = message.has_verified_sender()});
 }
 
 Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
@@ -137,6 +151,8 @@ Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
   if (has_slips && !is_publish(source, request.headers)) {
     request.slip_step =
         step_to_repeat(routes_of(loop).router(), *vhost.routes, request, &routed.rule_work);
+  } else if (has_slips && restores_slip_key(vhost, request)) {
+    request.routing_key = exchange::slip_destination(request.headers, request.routing_key);
   }
   const exchange::RouteOutcome outcome =
       has_slips && source == kDeadLetter
@@ -170,7 +186,7 @@ Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
     std::erase_if(*queues, [&tables](const QueueId& id) { return tables.is_control_queue(id); });
   // A message without a queue may be returned, and the publisher must be able to send it again.
   if (has_slips && !queues->empty())
-    routed.slip_change = slip_change_after(source, request.headers, outcome);
+    routed.slip_change = slip_change_after(vhost, source, request, outcome);
   return routed;
 }
 

@@ -12,8 +12,10 @@
 namespace leveret::server {
 namespace {
 
+// Replaces *replayed if the route changes its routing slip.
 std::vector<QueueId> targets_of(Loop& loop, const VhostView& vhost,
-                                const exchange::Binding& binding, const queue::Message& message) {
+                                const exchange::Binding& binding, queue::MessageRef* replayed) {
+  const queue::Message& message = **replayed;
   std::vector<QueueId> targets;
   if (!binding.to_exchange) {
     if (const auto queue = vhost.routes->find_queue(binding.destination)) targets.push_back(*queue);
@@ -26,10 +28,11 @@ std::vector<QueueId> targets_of(Loop& loop, const VhostView& vhost,
   // The header was an array when the message came.
   static_cast<void>(exchange::read_extra_keys(headers, exchange::kCc, &keys));
   const std::vector<std::string_view> extra(keys.begin(), keys.end());
-  route_message(loop, vhost, MessageSource::kHistoryReplay,
-                {binding.destination, message.routing_key(), extra, headers, message.properties(),
-                 message.body()},
-                &targets);
+  const Routed routed = route_message(loop, vhost, MessageSource::kHistoryReplay,
+                                      {binding.destination, message.routing_key(), extra, headers,
+                                       message.properties(), message.body()},
+                                      &targets);
+  routed.update_slip(replayed);
   return targets;
 }
 
@@ -63,9 +66,8 @@ void replay(Loop& loop, const std::string& vhost_name, const exchange::Binding& 
             const exchange::History& history, std::uint64_t routes) {
   const auto vhost = routes_of(loop).find(vhost_name);
   if (vhost == nullptr) return;
-  for (const queue::MessageRef& message :
-       static_cast<const MessageHistory&>(history).before(routes)) {
-    for (const QueueId& queue : targets_of(loop, *vhost, binding, *message)) {
+  for (queue::MessageRef& message : static_cast<const MessageHistory&>(history).before(routes)) {
+    for (const QueueId& queue : targets_of(loop, *vhost, binding, &message)) {
       loop.send(queue.loop, PublishMail{{}, 0, message, queue});
     }
   }
