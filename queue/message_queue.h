@@ -316,6 +316,13 @@ class MessageQueue {
   bool has_backlog() const { return !ready_.empty() && (!selection_ || selection_->lags()); }
   // Empty unless the queue has selectors, groups or retries.
   std::optional<SelectionCounts> selection_counts() const;
+  // Selection documents these two functions.
+  std::optional<BlockedGroup> most_blocked_group() {
+    return selection_ ? selection_->most_blocked_group() : std::nullopt;
+  }
+  std::optional<std::string> group_of_unacked(MessageSeq seq) {
+    return selection_ ? selection_->group_of_unacked(seq) : std::nullopt;
+  }
   bool has_exclusive_consumer() const;
   const config::QueueSettings& settings() const;
 

@@ -17,13 +17,14 @@ bool MessageQueue::needs_selection() const {
 
 void MessageQueue::start_selection(MonotonicMs now) {
   if (selection_) return;
-  selection_ = std::make_unique<Selection>(
-      Selection::Parts{settings_, ready_, paged_, consumers_, last_seq_, field_reader_,
-                       [this](std::uint64_t seq) {
-                         const auto at = unacked_.find(seq);
-                         return at != unacked_.end() && at->second.consumer != HeldDeaths::kHolder;
-                       }},
-      unacked_in_groups(), now);
+  const auto find_unacked = [this](std::uint64_t seq) -> const Entry* {
+    const auto at = unacked_.find(seq);
+    if (at == unacked_.end() || at->second.consumer == HeldDeaths::kHolder) return nullptr;
+    return &at->second.entry;
+  };
+  selection_ = std::make_unique<Selection>(Selection::Parts{settings_, ready_, paged_, consumers_,
+                                                            last_seq_, field_reader_, find_unacked},
+                                           unacked_in_groups(), now);
 }
 
 void MessageQueue::apply_selection_settings(bool groups_changed, MonotonicMs now) {

@@ -5,24 +5,45 @@
 #include <string_view>
 #include <utility>
 
-namespace leveret::queue {
+#include "protocol/utf8.h"
 
-std::optional<GroupKey> group_key(const config::rule::Value& value) {
+namespace leveret::queue {
+namespace {
+
+using KeyDigits = std::array<char, 32>;
+
+// The result may point into `text`.
+std::optional<std::string_view> group_text(const config::rule::Value& value, KeyDigits& text) {
   using Kind = config::rule::Value::Kind;
-  const std::hash<std::string_view> hash;
-  if (value.kind == Kind::kText) return hash(value.text);
-  if (value.kind == Kind::kBoolean) return hash(value.integer != 0 ? "true" : "false");
+  if (value.kind == Kind::kText) return value.text;
+  if (value.kind == Kind::kBoolean) return value.integer != 0 ? "true" : "false";
   if (!value.is_number()) return std::nullopt;
   // Below this limit a double is exact, and 42.0 must be written like 42.
   constexpr double kExactMax = 9e15;
   const bool is_whole = std::abs(value.real) < kExactMax && value.real == std::trunc(value.real);
   const std::int64_t whole = is_whole ? static_cast<std::int64_t>(value.real) : value.integer;
-  std::array<char, 32> text{};
   char* const begin = text.data();
   const char* end = is_whole || value.kind == Kind::kInteger
                         ? std::to_chars(begin, begin + text.size(), whole).ptr
                         : std::to_chars(begin, begin + text.size(), value.real).ptr;
-  return hash({begin, end});
+  return std::string_view(begin, end);
+}
+
+}  // namespace
+
+std::optional<GroupKey> group_key(const config::rule::Value& value) {
+  KeyDigits digits;
+  const auto text = group_text(value, digits);
+  if (!text) return std::nullopt;
+  return std::hash<std::string_view>()(*text);
+}
+
+std::optional<std::string> group_name(const config::rule::Value& value) {
+  constexpr std::size_t kNameBytesMax = 200;
+  KeyDigits digits;
+  const auto text = group_text(value, digits);
+  if (!text) return std::nullopt;
+  return std::string(text->substr(0, protocol::utf8_cut(*text, kNameBytesMax)));
 }
 
 bool MessageGroups::add(GroupKey key, MessagePlace place) {
@@ -78,6 +99,17 @@ std::vector<MessagePlace> MessageGroups::sweep(const Exists& exists) {
     if (const auto next = remove(seq, exists)) new_heads.push_back(*next);
   }
   return new_heads;
+}
+
+std::optional<MessageGroups::Backlog> MessageGroups::longest_backlog() const {
+  std::optional<Backlog> longest;
+  for (const auto& [seq, head] : heads_) {
+    const std::uint64_t followers = groups_.at(head.key).size();
+    if (!longest || followers > longest->followers ||
+        (followers == longest->followers && seq < longest->head.seq))
+      longest = Backlog{head.place, followers};
+  }
+  return longest;
 }
 
 }  // namespace leveret::queue

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "config/rule/value.h"
@@ -18,6 +19,8 @@ using GroupKey = std::uint64_t;
 // Returns nothing for NULL, a table or an array. The number 42 and the text "42" have the same key,
 // because clients disagree about the types of headers.
 std::optional<GroupKey> group_key(const config::rule::Value& value);
+// Returns the text that group_key() hashes, cut to 200 bytes.
+std::optional<std::string> group_name(const config::rule::Value& value);
 
 // The order within the groups of one queue.
 //
@@ -41,6 +44,13 @@ class MessageGroups {
   std::uint64_t size() const { return groups_.size(); }
   // May include followers that have left.
   std::uint64_t followers() const { return followers_; }
+
+  struct Backlog {
+    MessagePlace head;
+    std::uint64_t followers = 0;
+  };
+  // The group with the most followers, and of those the oldest. It visits all groups.
+  std::optional<Backlog> longest_backlog() const;
 
  private:
   struct Head {

@@ -22,7 +22,7 @@ Selection::Selection(Parts parts, const Unacked& unacked, MonotonicMs now)
     : parts_(std::move(parts)),
       exists_([this](MessagePlace place) {
         return parts_.paged.locate(place.level, place.seq).seq == place.seq ||
-               parts_.is_unacked(place.seq);
+               parts_.find_unacked(place.seq) != nullptr;
       }),
       started_at_(now) {
   regroup(unacked);
@@ -32,6 +32,7 @@ void Selection::regroup(const Unacked& unacked) {
   const auto& group_by = parts_.settings.group_by;
   group_field_ = group_by ? config::parse_group_field(*group_by) : nullptr;
   groups_ = {};
+  ungrouped_ = 0;
   fields_ = nullptr;
   if (group_field_) {
     for (const Entry* entry : unacked) add_to_group(*entry);
@@ -223,6 +224,7 @@ bool Selection::group_before(std::uint64_t seq, Effects* effects) {
 bool Selection::add_to_group(const Entry& entry) {
   grouped_up_to_ = entry.seq.value;
   const std::optional<GroupKey> key = key_of(entry);
+  if (!key) ++ungrouped_;
   return !key || groups_.add(*key, place_of(entry));
 }
 
@@ -257,10 +259,13 @@ bool Selection::fetch(std::size_t level, PageNumber page, Effects* effects) {
   return false;
 }
 
-config::rule::FieldSource& Selection::fields_of(const Entry& entry) {
+config::rule::FieldSource& Selection::fields_of(const Entry& entry, std::uint32_t delivery_count) {
   // An exceeded budget may have left the body half parsed.
-  if (fields_ == nullptr || fields_seq_ != entry.seq || fields_->budget().exceeded()) {
-    fields_ = &parts_.reader->open(*entry.message);
+  if (fields_ == nullptr || fields_seq_ != entry.seq || fields_delivery_count_ != delivery_count ||
+      fields_->budget().exceeded()) {
+    fields_ = delivery_count == 0 ? &parts_.reader->open(*entry.message)
+                                  : &parts_.reader->open_returned(*entry.message, delivery_count);
+    fields_delivery_count_ = delivery_count;
     fields_seq_ = entry.seq;
     spend(kOpenWork);
   }
@@ -269,16 +274,42 @@ config::rule::FieldSource& Selection::fields_of(const Entry& entry) {
   return *fields_;
 }
 
-std::optional<GroupKey> Selection::key_of(const Entry& entry) {
-  config::rule::FieldSource& fields = fields_of(entry);
-  const std::optional<GroupKey> key = group_key(fields.get(*group_field_));
+config::rule::Value Selection::group_value(const Entry& entry) {
+  // A message must keep its group when it is returned, so the delivery count is left out.
+  config::rule::FieldSource& fields = fields_of(entry, 0);
+  const config::rule::Value value = fields.get(*group_field_);
   spend(fields.budget().spent());
-  return key;
+  if (value.kind != config::rule::Value::Kind::kNull) return value;
+  return parts_.reader->read_large_body(*entry.message, *group_field_);
+}
+
+std::optional<GroupKey> Selection::key_of(const Entry& entry) {
+  return group_key(group_value(entry));
+}
+
+std::optional<std::string> Selection::group_name_of(const Entry* entry) {
+  if (entry == nullptr || !group_field_) return std::nullopt;
+  fields_ = nullptr;
+  return group_name(group_value(*entry));
+}
+
+std::optional<std::string> Selection::group_of_unacked(MessageSeq seq) {
+  return group_name_of(parts_.find_unacked(seq.value));
+}
+
+std::optional<BlockedGroup> Selection::most_blocked_group() {
+  const auto backlog = groups_.longest_backlog();
+  if (!backlog) return std::nullopt;
+  const MessagePlace head = backlog->head;
+  const PagedMessages::Located ready = parts_.paged.locate(head.level, head.seq);
+  auto name = group_name_of(ready.seq == head.seq ? ready.entry : parts_.find_unacked(head.seq));
+  if (!name) return std::nullopt;
+  return BlockedGroup{std::move(*name), std::min(backlog->followers, parts_.ready.size())};
 }
 
 bool Selection::matches(const Searcher& searcher, const Entry& entry) {
   if (searcher.group == nullptr || !searcher.group->selector) return true;
-  config::rule::FieldSource& fields = fields_of(entry);
+  config::rule::FieldSource& fields = fields_of(entry, entry.delivery_count);
   const bool holds = config::rule::holds(*searcher.group->selector->rule, fields);
   spend(fields.budget().spent());
   if (!fields.budget().exceeded()) return holds;
@@ -388,7 +419,12 @@ std::uint64_t Selection::page_out(std::uint64_t bytes, const PageSizes& sizes,
 }
 
 SelectionCounts Selection::counts() const {
-  return {waits_.size(), groups_.size(), count_unmatched(), too_costly_};
+  SelectionCounts counts{waits_.size(), groups_.size(), count_unmatched(), too_costly_, ungrouped_};
+  if (group_field_) {
+    for (const auto& consumer : parts_.consumers.all())
+      counts.auto_ack_consumers += consumer->no_ack ? 1 : 0;
+  }
+  return counts;
 }
 
 std::uint64_t Selection::count_unmatched() const {

@@ -29,6 +29,14 @@ struct SelectionCounts {
   std::uint64_t unmatched = 0;  // At least so many messages match no consumer.
   // How often a rule has exceeded the work limit. Such a message counts as not matching.
   std::uint64_t too_costly = 0;
+  std::uint64_t ungrouped = 0;           // Messages that had no key, since group_by was set.
+  std::uint64_t auto_ack_consumers = 0;  // Counted only if the queue has groups.
+};
+
+// The group in which the most messages are known to wait.
+struct BlockedGroup {
+  std::string name;
+  std::uint64_t waiting = 0;  // Behind its head, as far as scans have come.
 };
 
 // Chooses the next message of a queue that has selective consumers, message groups or delayed
@@ -47,7 +55,7 @@ class Selection {
     ConsumerSet& consumers;
     const std::uint64_t& last_seq;
     FieldReader* reader;  // May be null if the queue has neither selectors nor groups.
-    std::function<bool(std::uint64_t seq)> is_unacked;
+    std::function<const Entry*(std::uint64_t seq)> find_unacked;  // Null: it is not unacked.
   };
   using Unacked = std::vector<const Entry*>;
 
@@ -100,6 +108,10 @@ class Selection {
   std::uint64_t page_out(std::uint64_t bytes, const PageSizes& sizes, const Unacked& unacked,
                          Effects* effects);
   SelectionCounts counts() const;
+  // Only the hashes of keys are kept, so these two read a message again. They return nothing if
+  // that message is on the disk.
+  std::optional<BlockedGroup> most_blocked_group();
+  std::optional<std::string> group_of_unacked(MessageSeq seq);
 
  private:
   // A scan that takes part in the current search.
@@ -124,7 +136,10 @@ class Selection {
   // True: the messages of the page are in memory now.
   bool fetch(std::size_t level, PageNumber page, Effects* effects);
 
-  config::rule::FieldSource& fields_of(const Entry& entry);
+  // With a `delivery_count` of 0, the headers are those that were published.
+  config::rule::FieldSource& fields_of(const Entry& entry, std::uint32_t delivery_count);
+  config::rule::Value group_value(const Entry& entry);
+  std::optional<std::string> group_name_of(const Entry* entry);
   std::optional<GroupKey> key_of(const Entry& entry);
   bool matches(const Searcher& searcher, const Entry& entry);
   void spend(std::uint64_t units) const;
@@ -155,8 +170,10 @@ class Selection {
   std::vector<Searcher> involved_;
   config::rule::FieldSource* fields_ = nullptr;  // Of the message `fields_seq_`, or null.
   MessageSeq fields_seq_;
+  std::uint32_t fields_delivery_count_ = 0;
 
   std::uint64_t too_costly_ = 0;
+  std::uint64_t ungrouped_ = 0;
   std::uint32_t fetches_ = 0;
   bool lags_ = true;
   bool wake_up_ = false;

@@ -28,6 +28,18 @@ class FieldReader {
 
   // The result is valid until the next call, and only while `message` lives.
   virtual config::rule::FieldSource& open(const Message& message) = 0;
+  // As open(), but the header x-delivery-count has this value.
+  virtual config::rule::FieldSource& open_returned(const Message& message,
+                                                   std::uint32_t /*delivery_count*/) {
+    return open(message);
+  }
+  // Reads a field of a body that is too large for rules, and spends the work. Returns NULL for
+  // other fields and bodies. The result is valid until the next call, and only while `message`
+  // lives.
+  virtual config::rule::Value read_large_body(const Message& /*message*/,
+                                              const config::rule::Field& /*field*/) {
+    return {};
+  }
 
   // `units` are those of config::rule::WorkBudget, about a nanosecond each.
   void spend(std::uint64_t units) { spent_ += units; }

@@ -211,3 +211,52 @@ def test_a_backlog_on_the_disk_blocks_nobody_and_keeps_its_order_through_a_crash
     channel = connect(api.daemon.address).channel()
     channel.consume("q", no_ack=True)
     expect(channel, *bodies)
+
+
+@pytest.mark.parametrize("key", [7, 'a "é"', True])
+def test_a_large_body_keeps_its_place_in_its_group(channel, name, key):
+    queue = declare(channel, name("q"), group_by="body.to[1].id")
+    filler = {"to": [0, {"id": 0}], "text": '"]},\\' + "x" * 1_100_000}
+    for step, value, before in (("1", key, 0), ("2", key, filler), ("3", key, 0), ("other", 0, filler)):
+        channel.publish("", queue, json.dumps({"é": before, "to": [[1, 2], {"id": value}]}, indent=1), type=step)
+    channel.publish("", queue, '{"a": [{"' + "\\" * 1_100_001, type="cut off")
+    channel.consume(queue)
+    free = channel.deliveries(3)
+    assert [delivery.properties["type"] for delivery in free] == ["1", "other", "cut off"]
+    channel.ack(free[0].delivery_tag)
+    assert channel.delivery().properties["type"] == "2"
+    expect_nothing_else(channel, queue)
+
+
+@both_types
+def test_a_rule_sees_the_delivery_count(channel, name, queue_type):
+    queue = declare(channel, name("q"), queue_type, group_by="key")
+    send(channel, queue, "a1", "b1")
+    channel.consume(queue, arguments={"x-rule": """key = 'a' AND "x-delivery-count" = 2"""})
+    for _ in range(2):
+        channel.reject(channel.get_soon(queue, no_ack=False).delivery_tag, requeue=True)
+    expect(channel, "a1")
+
+
+def test_groups_that_keep_no_order_are_reported(api, connect):
+    channel = connect(api.daemon.address).channel()
+    channel.consume(declare(channel, "q"), no_ack=True)
+    api("PUT", "policies/%2F/keys", {"pattern": "^q$", "definition": {"group-by": "correlation_id"}})
+    send(channel, "q", "a1", "a2", correlation_id="order")
+    eventually(lambda: api("GET", "queues/%2F/q").get("messages_ungrouped") == 2)
+    reason = api("GET", "queues/%2F/q?explain=true")["reason"]
+    assert "write properties.correlation_id" in reason and "1 consumer uses automatic acknowledgement" in reason
+    api.daemon.wait_log("x-group-by field correlation_id")
+    api.daemon.wait_log("a consumer with automatic acknowledgement")
+
+
+def test_the_blocked_key_is_shown_to_users_who_may_read_the_queue(api, connect):
+    channel = connect(api.daemon.address).channel()
+    send(channel, declare(channel, "q", group_by="key"), "a1", "b1", "a2", "b2", "b3", "c1")
+    channel.consume("q")
+    expect(channel, "a1", "b1", "c1")
+    assert "'b' has the longest backlog: 2 messages" in api("GET", "queues/%2F/q?explain=true")["reason"]
+    assert [row["group"] for row in api("GET", "queues/%2F/q/unacked")] == ["a", "b", "c"]
+    watcher = api.add_user("watcher", "monitoring", {"configure": "^$", "write": "^$", "read": "^$"})
+    assert "'b'" not in watcher("GET", "queues/%2F/q?explain=true")["reason"]
+    assert [row.get("group") for row in watcher("GET", "queues/%2F/q/unacked")] == [None] * 3

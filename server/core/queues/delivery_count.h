@@ -1,7 +1,9 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
+#include "protocol/field_table.h"
 #include "queue/message.h"
 
 namespace leveret::server {
@@ -13,5 +15,8 @@ inline constexpr std::uint32_t kDeliveryCountBytes = 30;
 // replaces one that the publisher set: the number of returns before this delivery. Copies the
 // message; the one in the queue stays as it was published.
 queue::MessageRef with_delivery_count(const queue::Message& message, std::uint32_t count);
+
+// Returns the header entries of such a copy.
+std::string headers_with_delivery_count(protocol::FieldTable original, std::uint32_t count);
 
 }  // namespace leveret::server

@@ -53,6 +53,7 @@ ConsumerId QueueDispatcher::add_consumer(const Consumer& consumer,
                                          const queue::ConsumerSpec& terms) {
   queue::ConsumerSpec spec = terms;
   read_selector(host_.identity(), consumer, &spec.selector);
+  if (terms.no_ack && core_.settings().group_by) warn_about_groups({.auto_ack_consumers = 1});
   return core_.add_consumer(spec, loop_.now());
 }
 
@@ -140,7 +141,29 @@ void QueueDispatcher::set_global_prefetch(ConsumerId id, std::uint16_t count) {
   queues_of(loop_).mark_dirty(host_);
 }
 
+void QueueDispatcher::warn_about_groups(const queue::SelectionCounts& counts) {
+  const QueueIdentity& identity = host_.identity();
+  if (counts.auto_ack_consumers > 0 && !std::exchange(warned_of_auto_ack_, true)) {
+    log_of(LogArea::kQueue)
+        .warn(
+            "queue '{}' in vhost '{}' has x-group-by and a consumer with automatic "
+            "acknowledgement, so messages of one group can be processed at the same time. Use "
+            "manual acknowledgement",
+            identity.name, identity.vhost);
+  }
+  if (counts.ungrouped > 0 && !std::exchange(warned_of_missing_key_, true)) {
+    log_of(LogArea::kQueue)
+        .warn(
+            "queue '{}' in vhost '{}' has got a message without a value for its x-group-by field "
+            "{}. Such messages are not kept in order. Check the field: a bare name is a header, "
+            "and a property needs the prefix 'properties.'",
+            identity.name, identity.vhost, core_.settings().group_by.value_or(""));
+  }
+}
+
 void QueueDispatcher::report_details(QueueState* state) {
+  // A publish, a consumer or a policy can be the cause, and the message path must not log.
+  if (state->selection) warn_about_groups(*state->selection);
   if (const queue::Entry* first = core_.front()) {
     protocol::BasicProperties properties;
     protocol::parse_properties(first->message->properties(), &properties);

@@ -44,6 +44,8 @@ class QueueDispatcher final : public ConsumerDispatcher {
   void on_paused(ConsumerId id) override { core_.pause_consumer(id); }
   void on_resumed(ConsumerId id, PauseReason reason) override;
   void report_details(QueueState* state) override;
+  // Logs each reason for which groups do not keep their order, once for the queue.
+  void warn_about_groups(const queue::SelectionCounts& counts);
 
   // Pauses the consumer if it has many unacked bytes. Called while memory is low.
   void pause_for_memory(ConsumerLink& link);
@@ -60,6 +62,8 @@ class QueueDispatcher final : public ConsumerDispatcher {
   std::size_t paused_by_memory_ = 0;  // The number of consumers with kPausedByMemory.
   std::uint64_t last_handover_ = 0;   // Handovers are numbered, so that late answers are ignored.
   bool in_handover_ = false;
+  bool warned_of_auto_ack_ = false;
+  bool warned_of_missing_key_ = false;
 };
 
 }  // namespace leveret::server

@@ -8,6 +8,7 @@
 #include "server/management/api/connections.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/findings.h"
+#include "server/management/api/group_names.h"
 #include "server/management/api/lists.h"
 #include "server/management/api/name_page.h"
 #include "server/management/api/policies.h"
@@ -83,7 +84,8 @@ class QueueAnswer {
         .field("change_per_minute", diagnosis.change());
     out.field("loss", diagnosis.lost() > 0).field("lost", diagnosis.lost());
     if (!one_) return;
-    out.field("reason", diagnosis.reason(consumer_rows(connections_, queues_)));
+    out.field("reason", diagnosis.reason(consumer_rows(connections_, queues_)) +
+                            describe_blocked_group(call_, row));
     const bool shared = row.listed.exclusive_owner == ConnectionId();
     call_.write_rights(out, "queue", row.name(), shared);
     out.field("may_send", call_.may(row.vhost(), config::Access::kWrite, "exchange", ""));
@@ -136,6 +138,7 @@ class QueueAnswer {
       out.field("messages_delayed", selection->delayed)
           .field("messages_unmatched", selection->unmatched)
           .field("message_groups", selection->groups)
+          .field("messages_ungrouped", selection->ungrouped)
           .field("rule_work_exceeded", selection->too_costly);
     }
     const double capacity = state.could_deliver ? 1 : 0;

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "server/management/api/endpoints.h"
+#include "server/management/api/group_names.h"
 #include "server/management/api/lists.h"
 
 namespace leveret::server {
@@ -24,7 +25,8 @@ HttpResponse get_unacked(Call& call) {
       oldest_unacked_messages(call.node, connections, queues.front().listed.id, kShown);
   Listing list(call, Listing::Pages::kOnRequest);
   for (const UnackedMessage& it : all) {
-    const auto write = [&it, &stream = queues.front().state.stream](JsonWriter& out) {
+    const auto write = [&it, group = group_of_unacked(call, queues.front(), it.seq),
+                        &stream = queues.front().state.stream](JsonWriter& out) {
       // The stream may have grown since its state was taken.
       out.field("id", stream ? queue::stream_offset_of(it.seq, stream->next_offset + UINT32_MAX)
                              : it.seq.value)
@@ -35,6 +37,7 @@ HttpResponse get_unacked(Call& call) {
           .field("user_provided_name", it.connection->client_name())
           .field("user", it.connection->user)
           .field("channel", it.channel);
+      if (group) out.field("group", *group);
     };
     list.add(write, it.connection->label() + " " + it.consumer);
   }

@@ -212,6 +212,14 @@ std::string QueueDiagnosis::describe_state(const std::vector<ConsumerRow>& consu
       depth_.ready > selection_.delayed + selection_.unmatched) {
     text += " " + format_text("why.groups", {{"n", selection_.groups}});
   }
+  if (settings_.group_by && selection_.ungrouped > 0) {
+    const std::string& field = *settings_.group_by;
+    text += " " + format_text("why.ungrouped", {{"n", selection_.ungrouped}, {"field", field}});
+    if (has_word(config::rule::kPropertyNames, field))
+      text += " " + format_text("why.group_property", {{"field", field}});
+  }
+  if (selection_.auto_ack_consumers > 0)
+    text += " " + format_text("why.group_auto_ack", {{"n", selection_.auto_ack_consumers}});
   if (selection_.too_costly > 0 && selection_.unmatched > 0)
     text += " " + format_text("why.costly_selector", {{"n", selection_.too_costly}});
   return text;
@@ -277,6 +285,11 @@ std::string QueueDiagnosis::main_reason(const std::vector<ConsumerRow>& consumer
 
 std::optional<std::int64_t> ack_time_ms(const ConsumerRow& consumer, const History& history) {
   return time_held_ms(history.of(*consumer.connection, *consumer.channel));
+}
+
+std::string describe_group(const queue::BlockedGroup& group) {
+  return format_text(group.waiting > 0 ? "why.group_blocked" : "why.group_oldest",
+                     {{"name", group.name}, {"n", group.waiting}});
 }
 
 }  // namespace leveret::server

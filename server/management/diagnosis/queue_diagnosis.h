@@ -72,4 +72,7 @@ class QueueDiagnosis {
 // messages and its ack rate. The result is empty if either is 0.
 std::optional<std::int64_t> ack_time_ms(const ConsumerRow& consumer, const History& history);
 
+// Returns a sentence with the key of the group.
+std::string describe_group(const queue::BlockedGroup& group);
+
 }  // namespace leveret::server

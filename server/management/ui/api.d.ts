@@ -123,7 +123,7 @@ type Consumer = Flags<'active' | 'exclusive' | 'ack_required'> &
     offset_lag?: number;
     channel_details: Holder;
   };
-type Held = Holder & Numbers<'id' | 'channel' | 'held_ms'> & { consumer_tag: string };
+type Held = Holder & Numbers<'id' | 'channel' | 'held_ms'> & { consumer_tag: string; group?: string };
 
 type Message = Texts<'exchange' | 'routing_key' | 'payload' | 'payload_encoding'> &
   Partial<Numbers<'id' | 'position' | 'age_ms'>> & {

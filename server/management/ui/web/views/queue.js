@@ -157,7 +157,8 @@ export default async function () {
   const queue = await read(explained());
   const { vhost, name } = queue;
   const overview = explained(SUMMARY_FIELDS);
-  const heldList = () => pagedList({ path: () => `${path}/unacked`, columns: HELD_COLUMNS, empty: 'held.none' });
+  const heldColumns = queue.message_groups ? [...HELD_COLUMNS, textColumn('held.group', 'group')] : HELD_COLUMNS;
+  const heldList = () => pagedList({ path: () => `${path}/unacked`, columns: heldColumns, empty: 'held.none' });
   const leave = () => goTo(addressOf('queues'));
   const sections = tabs([
     queue.may_read && ['messages', 'messages', () => messageBrowser(queue, path)],
