@@ -101,6 +101,7 @@ BindingRecord* RouteBuilder::State::find_binding(const Binding& binding) const {
 void RouteBuilder::State::remove_binding(BindingRecord& record) {
   edit(*record.source).matcher->remove(bound_key(record));
   if (record.source->is_router) rules.remove(record);
+  MqttFilters::count_binding(record, -1, &tables);
   bindings.remove(record);
 }
 
@@ -152,6 +153,7 @@ std::vector<Binding> RouteBuilder::remove_exchange(std::string_view name) {
     BindingRecord& binding = record->outgoing.front();
     removed.push_back(binding.to_binding());
     if (record->is_router) state_->rules.remove(binding);
+    MqttFilters::count_binding(binding, -1, &state_->tables);
     state_->bindings.remove(binding);
   }
   state_->remove_incoming(*record, &removed);
@@ -221,6 +223,7 @@ bool RouteBuilder::bind(const Binding& binding) {
   if (record.ordinal == 0) record.ordinal = state_->last_ordinal + 1;
   reserve_ordinal(record.ordinal);
   if (source->is_router) state_->rules.add(record);
+  MqttFilters::count_binding(record, +1, &state_->tables);
   state_->edit(*source).matcher->add(bound_key(record));
   return true;
 }

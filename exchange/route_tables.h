@@ -9,6 +9,7 @@
 #include "exchange/destination_set.h"
 #include "exchange/exchange_type.h"
 #include "exchange/matcher.h"
+#include "exchange/mqtt_filters.h"
 #include "exchange/persistent/map.h"
 #include "exchange/persistent/ref_counted.h"
 #include "exchange/persistent/string_map.h"
@@ -82,6 +83,9 @@ struct RouteTables {
   std::shared_ptr<const std::vector<QueueId>> control_queues;
   // Queues that store a message whatever its delivery_mode: quorum queues and streams.
   PersistentMap<QueueSetTraits> storing_queues;
+  // By the name of the queue of an MQTT session or shared subscription.
+  StringMap<MqttFilters> mqtt_filters;
+  std::uint64_t mqtt_revision = 0;  // The latest MqttFilters::revision().
   // The number of exchanges that route as x-router.
   std::size_t routers = 0;
   // The number of exchanges that route as x-routing-slip.

@@ -36,6 +36,7 @@ MessageQueue::~MessageQueue() {
 }
 
 bool MessageQueue::admits_waiting(std::uint64_t body_bytes) const {
+  if (refuses_for_good() && may_have_expendable()) return true;
   if (!refuses_for_good()) return !keeps_too_much();
   return !would_overflow(1, body_bytes) ||
          (ready_.empty() && dead_.size() == 0 && !would_overflow(1, 1));
@@ -73,7 +74,7 @@ MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, Mon
   // RabbitMQ looks at the limit before it looks for a consumer when publishes are refused, and
   // after when the head is dropped.
   if (settings_.overflow != config::Overflow::kDropHead && !(past_limits && refuses_for_good()) &&
-      would_overflow(*message)) {
+      would_overflow(*message) && !(expendable_ && make_room_for(entry, effects))) {
     if (settings_.overflow == config::Overflow::kRejectPublishDlx) {
       // The message has never entered, and its publisher gets a nack.
       forget(entry, DeadLetterReason::kMaxLength, effects);
@@ -136,15 +137,17 @@ MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, Mon
   return PublishResult::kAccepted;
 }
 
+bool MessageQueue::exceeds_limits() const {
+  return (settings_.max_length &&
+          ready_.size() > static_cast<std::uint64_t>(*settings_.max_length)) ||
+         (settings_.max_length_bytes &&
+          ready_.body_bytes() > static_cast<std::uint64_t>(*settings_.max_length_bytes));
+}
+
 void MessageQueue::enforce_limits(Effects* effects) {
+  if (expendable_ && !trim_expendable(effects)) return;
   if (settings_.overflow != config::Overflow::kDropHead) return;
-  const auto exceeded = [this] {
-    return (settings_.max_length &&
-            ready_.size() > static_cast<std::uint64_t>(*settings_.max_length)) ||
-           (settings_.max_length_bytes &&
-            ready_.body_bytes() > static_cast<std::uint64_t>(*settings_.max_length_bytes));
-  };
-  while (!ready_.empty() && exceeded()) {
+  while (!ready_.empty() && exceeds_limits()) {
     const std::size_t level = settings_.overflow_drops == config::OverflowDrops::kHighestPriority
                                   ? ready_.highest()
                                   : ready_.lowest();

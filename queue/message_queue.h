@@ -24,6 +24,7 @@
 #include "queue/discard.h"
 #include "queue/effects.h"
 #include "queue/entry.h"
+#include "queue/expendable_messages.h"
 #include "queue/kept_dead_letters.h"
 #include "queue/message.h"
 #include "queue/page.h"
@@ -112,7 +113,8 @@ class MessageQueue {
   }
   // Whether a limit would keep it out, and nothing become of it: reject-publish-dlx passes it on.
   bool would_refuse(const Message& message) const {
-    return refuses_for_good() ? would_overflow(message) : keeps_too_much();
+    if (!refuses_for_good()) return keeps_too_much();
+    return would_overflow(message) && !(message.persistent() && may_have_expendable());
   }
   // So many messages wait elsewhere for room in this queue. New ones cannot take that room.
   void set_waiting(std::uint64_t count, std::uint64_t body_bytes) {
@@ -242,6 +244,10 @@ class MessageQueue {
   // A policy changed: applies to messages already queued, too.
   void apply_settings(const config::QueueSettings& settings, MonotonicMs now, Effects* effects);
 
+  // At a length limit, the messages to which the rule applies give way to all others.
+  // REQUIRES: the queue has a field reader.
+  void set_expendable_rule(std::unique_ptr<ExpendableRule> rule);
+
   // Declares, gets and consumers keep a queue with x-expires alive.
   void touch(MonotonicMs now);
   // When on_timer() wants to be called; empty: no need.
@@ -355,6 +361,7 @@ class MessageQueue {
     return settings_.overflow != config::Overflow::kDropHead &&
            (settings_.max_length || settings_.max_length_bytes);
   }
+  bool exceeds_limits() const;
   void enforce_limits(Effects* effects);
   void deliver(QueueConsumer& consumer, Entry entry, Effects* effects);
   // Unacked from now on.
@@ -418,6 +425,18 @@ class MessageQueue {
   // As ReadyList::pop_oldest(), which also has the page read if the message is not in memory.
   std::optional<Entry> take_oldest(std::size_t level, Effects* effects);
 
+  // Queues with an ExpendableRule: message_queue_expendable.cc.
+
+  // kPending: the search goes on in a later call of enforce_limits().
+  enum class DropResult : std::uint8_t { kDropped, kNoneLeft, kPending };
+  bool may_have_expendable() const { return expendable_ && expendable_->may_exist(last_seq_); }
+  DropResult drop_expendable(Effects* effects);
+  void discard_expendable(const Entry& entry, Effects* effects);
+  // For a new entry that the queue would refuse. True: it is accepted after all.
+  bool make_room_for(const Entry& entry, Effects* effects);
+  // Drops expendable messages while a limit is exceeded. False: no other may be dropped yet.
+  bool trim_expendable(Effects* effects);
+
   // False: the entry waits for its record, or for a mark.
   bool may_deliver(const Entry& entry) const;
   // Calls visit(Entry&) for all that is ready in memory, unacked or dead.
@@ -445,6 +464,7 @@ class MessageQueue {
   FieldReader* const field_reader_;
   DeadLetterSpace* const dead_letter_space_;
   std::unique_ptr<HeldDeaths> held_deaths_;  // null unless some wait
+  std::unique_ptr<ExpendableMessages> expendable_;  // Null without an ExpendableRule.
   // Null while messages are simply taken from the front. It stays until the queue has been empty,
   // because it leaves the ready list out of order.
   std::unique_ptr<Selection> selection_;

@@ -97,6 +97,8 @@ bool MessageQueue::pump_selected(MonotonicMs now, std::size_t budget, Effects* e
     deliver(consumers_.next_of(*found.group), std::move(entry), effects);
   }
   if (held_back_) end_hold(now, effects);
+  // The search for an expendable message may have run out of time.
+  if (expendable_) enforce_limits(effects);
   return false;
 }
 

@@ -86,6 +86,7 @@ void MessageQueue::put_back(Entry entry, std::optional<MonotonicMs> due) {
   // Also without a selection: a later one must not replace the entry with the copy in its page.
   paged_.note_changed(entry);
   if (selection_) selection_->note_returned(entry, due);
+  if (expendable_) expendable_->note_returned(entry);
   paged_.add_deadline(entry);
   ready_.put_back(std::move(entry));
 }

@@ -394,6 +394,7 @@ std::vector<Pin> Selection::pins(std::size_t level, std::uint64_t bytes) const {
   // Until the first basic.get this is the front, where a length limit drops messages.
   pin_scan(get_scan_);
   if (parts_.settings.max_length || parts_.settings.max_length_bytes) pin(0);
+  if (limit_pin_ && limit_pin_->level == level) pin(limit_pin_->seq);
   if (group_field_) pin(grouped_up_to_ + 1);
   return found;
 }

@@ -104,6 +104,16 @@ class Selection {
   bool take_wake_up() { return std::exchange(wake_up_, false); }
   void wake_up() { wake_up_ = true; }
 
+  // A length limit is looking for messages to drop from this place on, which stays in memory.
+  void pin_for_limit(std::size_t level, std::uint64_t seq) {
+    limit_pin_ = MessagePlace::of(seq, level);
+  }
+  // Has a page read for that search. True: its messages are in memory now.
+  bool fetch_for_limit(std::size_t level, PageNumber page, Effects* effects) {
+    involved_.clear();
+    return fetch(level, page, effects);
+  }
+
   // See MessageQueue::page_out().
   std::uint64_t page_out(std::uint64_t bytes, const PageSizes& sizes, const Unacked& unacked,
                          Effects* effects);
@@ -164,6 +174,7 @@ class Selection {
   std::uint64_t unacked_followers_ = 0;
   RetryWaits waits_;
   Scan get_scan_;
+  std::optional<MessagePlace> limit_pin_;
 
   // The state of one search. They are members so that a search allocates nothing.
   std::vector<Searcher> searchers_;

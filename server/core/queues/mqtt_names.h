@@ -7,13 +7,14 @@
 #include <string>
 #include <string_view>
 
+#include "exchange/mqtt_filters.h"
 #include "server/core/queues/stored_keys.h"
 
 // The names of the queues that hold MQTT sessions. Any thread.
 namespace leveret::server::mqtt {
 
 // RabbitMQ's name, so that its permissions and policies keep their meaning.
-inline constexpr std::string_view kSessionPrefix = "mqtt-subscription-";
+inline constexpr std::string_view kSessionPrefix = exchange::kMqttSessionPrefix;
 inline constexpr std::string_view kSessionSuffix = "qos1";
 // The ledger of a session holds the packet ids of its unfinished QoS 2 exchanges. It is a key
 // queue, and therefore hidden. No client can declare an exchange that would have this key queue.
@@ -21,9 +22,13 @@ inline constexpr std::string_view kLedgerPrefix = "amq.deduplication-amq.mqtt-";
 static_assert(kLedgerPrefix.starts_with(kKeyQueuePrefix));
 // A shared subscription has a queue and an exchange of the same name. The exchange routes nothing.
 // Each member session is bound to it, so it is auto-deleted with its last member.
-inline constexpr std::string_view kGroupPrefix = "mqtt-shared-";
+inline constexpr std::string_view kGroupPrefix = exchange::kMqttGroupPrefix;
+// Begins the exchange name of a message that was copied into a session. Its QoS is the next digit.
+inline constexpr std::string_view kAddressPrefix = "amq.mqtt.addressed:";
 // In bytes. All names stay within the 255 bytes of a queue name.
 inline constexpr std::size_t kClientIdMax = 220;
+// How many CC keys of a message count. Each is compared with every subscription.
+inline constexpr int kCcKeysMax = 100;
 
 inline std::string session_queue_name(std::string_view client_id) {
   return std::string(kSessionPrefix).append(client_id).append(kSessionSuffix);

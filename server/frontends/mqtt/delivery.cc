@@ -6,6 +6,7 @@
 #include "protocol/limits.h"
 #include "protocol/mqtt/topics.h"
 #include "protocol/properties.h"
+#include "server/core/queues/mqtt_names.h"
 #include "server/frontends/mqtt/mqtt_connection.h"
 
 namespace leveret::server::mqtt {
@@ -79,8 +80,6 @@ Match match_key(MqttConnection& connection, const Envelope& envelope, Delivery* 
 // Tries the keys of the header CC. Those of BCC are not stored with the message.
 Match match_cc_keys(MqttConnection& connection, const Envelope& envelope, Match so_far,
                     Delivery* delivery) {
-  // Each key is compared with every subscription.
-  constexpr int kCcKeysMax = 100;
   protocol::BasicProperties properties;
   protocol::parse_properties(delivery->message->properties(), &properties);
   const auto header = properties.headers.value_or(protocol::FieldTable()).find(exchange::kCc);

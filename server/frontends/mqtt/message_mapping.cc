@@ -13,6 +13,7 @@
 #include "protocol/utf8.h"
 #include "queue/message_headers.h"
 #include "server/core/gather/gather_options.h"
+#include "server/core/queues/mqtt_names.h"
 
 namespace leveret::server::mqtt {
 namespace {
@@ -35,8 +36,6 @@ constexpr std::string_view kCorrelationHeader = "x-correlation-id";
 constexpr std::string_view kContentTypeHeader = "x-mqtt-content-type";
 constexpr std::string_view kResponseTopicHeader = "x-mqtt-response-topic";
 constexpr std::string_view kUserPropertiesHeader = "x-mqtt-user-properties";
-
-constexpr std::string_view kAddressPrefix = "amq.mqtt.addressed:";
 
 // Encoded properties that have nothing but a delivery mode.
 constexpr std::string_view kOnlyTransient("\x10\x00\x01", 3);

@@ -10,8 +10,6 @@ namespace leveret::server::mqtt {
 namespace {
 
 constexpr std::string_view kFilterArgument = "x-mqtt-filter";
-// RabbitMQ's table, with its keys.
-constexpr std::string_view kOptionsArgument = "x-mqtt-subscription-opts";
 
 std::string_view without_group(std::string_view filter) {
   const auto shared = wire::split_shared(filter);
@@ -48,7 +46,8 @@ std::optional<Subscription> Subscription::restore(const exchange::Binding& bindi
   const auto named = arguments.find(kFilterArgument).value_or(protocol::FieldValue()).string();
   const std::string text = named ? std::string(*named) : place.style.to_filter(binding.routing_key);
   if (!wire::is_valid_filter(text)) return std::nullopt;
-  const auto table = arguments.find(kOptionsArgument).value_or(protocol::FieldValue()).table();
+  const auto table =
+      arguments.find(exchange::kMqttOptionsArgument).value_or(protocol::FieldValue()).table();
   Subscription restored =
       make(text, stored_options(table.value_or(protocol::FieldTable())), place.style);
   const exchange::Binding usual = restored.session_binding(place);
@@ -85,7 +84,7 @@ exchange::Binding Subscription::session_binding(const SessionPlace& place) const
   protocol::FieldTableBuilder arguments;
   if (place.style.to_filter(binding.routing_key) != filter)
     arguments.string(kFilterArgument, filter);
-  binding.arguments = arguments.table(kOptionsArgument, table.bytes()).take();
+  binding.arguments = arguments.table(exchange::kMqttOptionsArgument, table.bytes()).take();
   return binding;
 }
 

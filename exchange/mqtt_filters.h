@@ -1,0 +1,53 @@
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "exchange/persistent/string_map.h"
+
+namespace leveret::exchange {
+
+struct BindingRecord;
+struct RouteTables;
+
+// server/core/queues/mqtt_names.h explains these names.
+inline constexpr std::string_view kMqttSessionPrefix = "mqtt-subscription-";
+inline constexpr std::string_view kMqttGroupPrefix = "mqtt-shared-";
+// The binding argument with the options of a subscription. It is RabbitMQ's table, with its keys.
+inline constexpr std::string_view kMqttOptionsArgument = "x-mqtt-subscription-opts";
+
+// The QoS of the subscriptions that one MQTT queue serves: those of a session, or those of the
+// members of a shared subscription. It is derived from the bindings, so it is also known while the
+// clients are away. Like the RouteTables that hold it, it is a value whose copies are free.
+class MqttFilters {
+ public:
+  // Must be called for each binding that is added (+1) or removed (-1), while its source exists.
+  static void count_binding(const BindingRecord& binding, int change, RouteTables* tables);
+
+  // The highest QoS among the subscriptions that match.
+  enum class Match : std::uint8_t { kNone, kQos0, kAcknowledged };
+  // Adds its cost to *work, in units of about a nanosecond.
+  Match match(std::string_view routing_key, std::uint64_t* work) const;
+  // The exchange to which the session has subscribed. Empty for a shared subscription.
+  std::string_view exchange() const { return exchange_.view(); }
+  // Changes with the subscriptions, and is never 0.
+  std::uint64_t revision() const { return revision_; }
+
+ private:
+  struct Subscribers {
+    int at_qos0 = 0;
+    int acknowledging = 0;
+    char separator = '.';
+
+    Match best() const { return acknowledging > 0 ? Match::kAcknowledged : Match::kQos0; }
+  };
+
+  void count(std::string_view filter, char separator, bool is_qos0, int change);
+
+  StringMap<Subscribers> exact_;
+  StringMap<Subscribers> with_wildcards_;
+  SharedString exchange_;
+  std::uint64_t revision_ = 0;
+};
+
+}  // namespace leveret::exchange

@@ -1,0 +1,71 @@
+#include "server/core/queues/mqtt_qos0_rule.h"
+
+#include <algorithm>
+
+#include "exchange/extra_keys.h"
+#include "exchange/route_tables.h"
+#include "protocol/properties.h"
+#include "server/core/queues/loop_routes.h"
+#include "server/core/queues/mqtt_names.h"
+
+namespace leveret::server::mqtt {
+namespace {
+
+// It must never apply to a message that match_delivery() would send with QoS 1 or 2.
+class Qos0Rule final : public queue::ExpendableRule {
+ public:
+  Qos0Rule(Loop& loop, const QueueIdentity& identity) : loop_(loop), identity_(identity) {}
+
+  std::optional<std::uint64_t> refresh() override {
+    const auto vhost = routes_of(loop_).find(identity_.vhost);
+    // At a start, the queues exist before their routes.
+    if (vhost == nullptr || !vhost->routes->find_queue(identity_.name)) return std::nullopt;
+    filters_ = vhost->routes->tables().mqtt_filters.find(identity_.name);
+    return filters_ == nullptr ? 0 : filters_->revision();
+  }
+
+  bool applies_to(const queue::Entry& entry, std::uint64_t* work) const override {
+    const queue::Message& message = *entry.message;
+    const std::string_view source = message.exchange();
+    if (source.starts_with(kAddressPrefix))
+      return source.substr(kAddressPrefix.size()).starts_with('0');
+    if (!message.persistent()) return true;
+    if (filters_ == nullptr) return false;
+    const Qos by_key = filters_->match(message.routing_key(), work);
+    if (by_key == Qos::kAcknowledged) return false;
+    if (source.empty() || source != filters_->exchange()) return by_key == Qos::kQos0;
+    const Qos best = std::max(by_key, match_cc(message, work));
+    // After UNSUBSCRIBE, a message is sent only if its delivery may have begun.
+    return best == Qos::kQos0 || (best == Qos::kNone && !entry.redelivered);
+  }
+
+ private:
+  using Qos = exchange::MqttFilters::Match;
+
+  Qos match_cc(const queue::Message& message, std::uint64_t* work) const {
+    protocol::BasicProperties properties;
+    protocol::parse_properties(message.properties(), &properties);
+    const auto header = properties.headers.value_or(protocol::FieldTable()).find(exchange::kCc);
+    Qos best = Qos::kNone;
+    if (!header) return best;
+    int tried = 0;
+    for (const protocol::FieldValue& key : header->array().value_or(protocol::FieldArray())) {
+      if (++tried > kCcKeysMax) break;
+      best = std::max(best, filters_->match(key.payload, work));
+    }
+    return best;
+  }
+
+  Loop& loop_;
+  const QueueIdentity& identity_;
+  const exchange::MqttFilters* filters_ = nullptr;  // Points into the loop's routes.
+};
+
+}  // namespace
+
+std::unique_ptr<queue::ExpendableRule> make_qos0_rule(Loop& loop, const QueueIdentity& identity) {
+  if (!client_of_session(identity.name) && !identity.name.starts_with(kGroupPrefix)) return nullptr;
+  return std::make_unique<Qos0Rule>(loop, identity);
+}
+
+}  // namespace leveret::server::mqtt
