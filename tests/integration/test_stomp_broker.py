@@ -1,5 +1,6 @@
 """What STOMP shares with AMQP: logins, permissions, limits, alarms, statistics and the store."""
 import select
+import socket
 
 import pytest
 from auth_mocks import Key, serve
@@ -17,13 +18,23 @@ def test_a_login_needs_a_version_a_password_and_a_vhost(dial):
     assert [dial().connect(accept_version=offer).connected["version"] for offer in offers] == ["1.0", "1.1", "1.2"]
     error = dial().send_connect(accept_version="7.0").error()
     assert (error["message"], error["version"]) == ("Version mismatch", "1.0,1.1,1.2")
-    for headers, advice in [({"passcode": "wrong"}, b"refused"), ({"host": "localhost"}, b"Set the header host"),
+    for headers, advice in [({"passcode": "wrong"}, b"refused"), ({"host": "shpo"}, b"Set the header host"),
                             ({"login": None, "passcode": None}, b"no anonymous login")]:
         error = dial().send_connect(**headers).error()
         assert error["message"] == "Bad CONNECT"
         assert advice in error.body
     assert dial().refused("SEND", destination="q") == "Illegal command"
     assert dial().send_connect(padding="x" * 70_000).error()["message"] == "Frame too large"
+
+
+def test_an_address_in_the_host_header_means_the_default_vhost_unless_a_vhost_has_that_name(start_daemon, dial):
+    api = Api(start_daemon(configuration()))
+    for host in ("localhost", "127.0.0.1", "::1", "[::1]", socket.gethostname()):
+        dial(api.daemon).connect(host=host).publish("/queue/default")
+    api("PUT", "vhosts/localhost", {})
+    api("PUT", "permissions/localhost/guest", EVERYTHING)
+    dial(api.daemon).connect(host="localhost").publish("/queue/named")
+    assert {it["name"]: it["vhost"] for it in api("GET", "queues")} == {"default": "/", "named": "localhost"}
 
 
 def test_every_setting_has_its_effect(start_daemon, dial, connect):
@@ -67,6 +78,26 @@ def test_permissions_apply_and_can_be_withdrawn(daemon, dial):
     assert consumer.error()["message"] == "Server cancelled subscription"
     eventually(lambda: app().send("SEND", destination="/topic/mine", receipt=1).read().command == "ERROR")
     assert sender.refused("COMMIT", transaction="t") == "access_refused"
+
+
+def test_a_subscription_ends_with_its_topic_permission(daemon, dial):
+    api = Api(daemon)
+    api.add_user("reader")
+    kept, lost = (dial().connect(login="reader", passcode="s3cret").subscribe(f"/topic/{key}") for key in "ab")
+    api("PUT", "topic-permissions/%2F/reader", {"exchange": "amq.topic", "write": ".*", "read": "^a$"})
+    assert lost.error()["message"] == "Server cancelled subscription"
+    assert kept.publish("/topic/a", "x").bodies(1) == ["x"]
+
+
+def test_a_subscription_ends_when_the_auth_service_denies_its_topic(start_daemon, dial):
+    with serve(lambda path, form: "deny" if (path, form.get("routing_key")) == ("/new", "b") else "allow") as service:
+        old, new = (configuration(auth=service.as_auth_service(topic_path=service.url + path))
+                    for path in ("/old", "/new"))
+        own = start_daemon(old)
+        kept, lost = (dial(own).connect(login="outsider", passcode="pw").subscribe(f"/topic/{key}") for key in "ab")
+        own.reload(new, RELOADED)
+        assert lost.error()["message"] == "Server cancelled subscription"
+        assert kept.publish("/topic/a", "x").bodies(1) == ["x"]
 
 
 def test_tokens_and_the_auth_service_log_in(start_daemon, dial, tmp_path):

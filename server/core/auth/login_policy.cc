@@ -56,18 +56,22 @@ std::string why_login_ended(const Users& users, const Identity& user, bool from_
   return "";
 }
 
+bool ConsumedQueue::is_readable(const config::Rights& rights) const {
+  return rights.allows_resource(config::Access::kRead, "queue", name) &&
+         (topic_exchange.empty() || !rights.has_topic_permissions() ||
+          rights.allows_topic(config::Access::kRead, topic_exchange, topic_key));
+}
+
 std::vector<std::string> unreadable_queues(const Users& users, const Identity& user,
                                            const std::string& vhost, const Peer& peer,
-                                           const std::vector<std::string>& queues) {
+                                           const std::set<ConsumedQueue>& queues) {
   const auto rights = rights_of(users, user, vhost);
   std::vector<std::string> unreadable;
-  for (const std::string& queue : queues) {
-    const std::optional<bool> allowed = answer_to([&] {
-      return may_enter(rights.get(), peer) &&
-             rights->allows_resource(config::Access::kRead, "queue", queue);
-    });
+  for (const ConsumedQueue& queue : queues) {
+    const std::optional<bool> allowed =
+        answer_to([&] { return may_enter(rights.get(), peer) && queue.is_readable(*rights); });
     if (!allowed) break;
-    if (!*allowed) unreadable.push_back(queue);
+    if (!*allowed) unreadable.push_back(queue.name);
   }
   return unreadable;
 }

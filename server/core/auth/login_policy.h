@@ -1,6 +1,8 @@
 #pragma once
 
+#include <compare>
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -36,10 +38,23 @@ std::uint64_t backend_generation(const Users& users, Identity::Source source);
 // Returns the reason to disconnect a user who has logged in, or an empty text if there is none.
 std::string why_login_ended(const Users& users, const Identity& user, bool from_loopback);
 
-// Returns those of `queues` that the user may no longer read. Blocks while the auth service is
-// asked. It stops at the first request without an answer, so that an outage cancels no consumer.
+// A queue that a client consumes from.
+struct ConsumedQueue {
+  std::string name;
+  // If the exchange is not empty, the client also needs the topic permission for this binding key.
+  std::string topic_exchange = {};
+  std::string topic_key = {};
+
+  // May throw PermissionUnknown.
+  bool is_readable(const config::Rights& rights) const;
+  auto operator<=>(const ConsumedQueue&) const = default;
+};
+
+// Returns the sorted names of those `queues` that the user may no longer read. Blocks while the
+// auth service is asked. It stops at the first request without an answer, so that an outage cancels
+// no consumer.
 std::vector<std::string> unreadable_queues(const Users& users, const Identity& user,
                                            const std::string& vhost, const Peer& peer,
-                                           const std::vector<std::string>& queues);
+                                           const std::set<ConsumedQueue>& queues);
 
 }  // namespace leveret::server

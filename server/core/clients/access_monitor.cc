@@ -1,6 +1,7 @@
 #include "server/core/clients/access_monitor.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "server/core/auth/login_policy.h"
@@ -155,17 +156,20 @@ void AccessMonitor::adopt_token(const Identity& holder, std::shared_ptr<const st
 }
 
 void AccessMonitor::review_consumers() {
-  std::vector<std::string> queues;
-  for (ConsumerState& consumer : connection_.consumers())
-    queues.push_back(std::move(consumer.queue_name));
+  std::set<ConsumedQueue> queues;
+  for (const ConsumerState& consumer : connection_.consumers()) {
+    const exchange::Binding* topic = consumer.topic.get();
+    queues.insert(topic == nullptr
+                      ? ConsumedQueue{consumer.queue_name}
+                      : ConsumedQueue{consumer.queue_name, topic->source, topic->routing_key});
+  }
   if (queues.empty()) return;
-  std::sort(queues.begin(), queues.end());
-  queues.erase(std::unique(queues.begin(), queues.end()), queues.end());
   if (dynamic_cast<const ServiceRights*>(client().rights()) == nullptr) {
-    std::erase_if(queues, [access = client().access()](const std::string& queue) {
-      return !access.read_queue(queue).has_value();
-    });
-    return cancel_consumers_of(queues);
+    std::vector<std::string> unreadable;
+    for (const ConsumedQueue& queue : queues) {
+      if (!queue.is_readable(*client().rights())) unreadable.push_back(queue.name);
+    }
+    return cancel_consumers_of(unreadable);
   }
   // While the service is slow, a connection has only one round of questions waiting.
   if (!running_recheck_.expired()) return;
@@ -192,9 +196,9 @@ void AccessMonitor::cancel_consumers_of(const std::vector<std::string>& queues) 
     log_of(LogArea::kAuth)
         .warn(
             "connection {}: consumer '{}' is cancelled, because user '{}' may no longer read queue "
-            "'{}' in vhost '{}'",
+            "'{}'{} in vhost '{}'",
             connection_.name(), consumer.tag, client().user(), consumer.queue_name,
-            client().vhost_name());
+            consumer.topic ? " or its topic" : "", client().vhost_name());
     // The notice comes from the queue's loop, so that it follows the deliveries under way.
     const auto cancel = [queue = consumer.queue, id = consumer.id,
                          notice = CancelMail{consumer.to, consumer.key}](Loop& home) {

@@ -2,10 +2,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "exchange/binding.h"
 #include "protocol/base/ids.h"
 #include "server/core/counters/counts.h"
 #include "server/core/queues/queue_host.h"
@@ -50,6 +52,9 @@ struct ConsumerState : Consumer {
   std::string queue_name;
 
   std::int64_t ack_timeout_ms = 0;  // in force; 0: none, and deliveries are not watched
+  // The binding to a topic exchange that the broker has made for this consumer, or null. The
+  // consumer is cancelled when its user loses the topic permission for it.
+  std::shared_ptr<const exchange::Binding> topic = {};
 };
 
 struct ChannelState {

@@ -1,13 +1,30 @@
 #include "server/frontends/stomp/handshake.h"
 
+#include <arpa/inet.h>
+#include <netinet/in.h>
+
 #include "protocol/limits.h"
 #include "protocol/stomp/destination.h"
 #include "server/core/clients/authentication.h"
 #include "server/core/clients/names.h"
 #include "server/frontends/stomp/session.h"
+#include "server/runtime/process/host_name.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server::stomp {
+namespace {
+
+// Any other name could be that of a misspelt or deleted vhost, whose clients must not end up in the
+// default one.
+bool is_network_address(std::string host) {
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  in6_addr parsed{};
+  return host == "localhost" || host.substr(0, host.find('.')) == short_host_name() ||
+         inet_pton(AF_INET, host.c_str(), &parsed) == 1 ||
+         inet_pton(AF_INET6, host.c_str(), &parsed) == 1;
+}
+
+}  // namespace
 
 Handled StompHandshake::on_frame(const wire::Frame& frame) {
   const config::StompSettings& settings = session_.settings().stomp;
@@ -34,7 +51,11 @@ Handled StompHandshake::on_frame(const wire::Frame& frame) {
         wire::Error{"Bad CONNECT",
                     "The broker allows no anonymous login. Send the headers login and passcode."});
   }
-  log_in(*claim, host.empty() ? settings.vhost : std::string(host), /*answers=*/true);
+  // Many clients fill the header with the address that they have connected to.
+  const std::string named(host);
+  const bool uses_default = named.empty() || (routes_of(session_.loop()).find(named) == nullptr &&
+                                              is_network_address(named));
+  log_in(*claim, uses_default ? settings.vhost : named, /*answers=*/true);
   return Handled::kDone;
 }
 
@@ -66,7 +87,6 @@ void StompHandshake::log_in(const Claim& claim, const std::string& vhost, bool a
 void StompHandshake::open_vhost(const std::string& vhost, bool answers) {
   session_.client().open_vhost(vhost, "", [this, vhost, answers](const ErrorResult& error) {
     if (error) {
-      // Many clients fill the header with the broker's host name unless they are told otherwise.
       const bool is_unknown = answers && routes_of(session_.loop()).find(vhost) == nullptr;
       const char* advice = is_unknown ? ". Set the header host to a vhost, such as /." : "";
       session_.refuse(wire::Error{"Bad CONNECT", error->text + advice});

@@ -19,6 +19,7 @@ struct Subscriptions::Setup {
   config::ConsumerArguments arguments;
   std::shared_ptr<const config::rule::Expression> rule;
   bool is_temporary = false;
+  bool is_to_topic = false;
   // A durable subscription to a router may be bound with the selector of an earlier SUBSCRIBE.
   bool may_have_old_selectors = false;
   std::vector<exchange::Binding> old_selectors;
@@ -115,6 +116,7 @@ ErrorResult Subscriptions::prepare(Setup& setup) const {
         protocol::FieldTableBuilder().string(config::kRuleArgument, *request.selector).take();
   }
   if (!has_topics(source->type)) return std::nullopt;
+  setup.is_to_topic = true;
   return client.access().bind_topic(binding.source, binding.routing_key);
 }
 
@@ -184,7 +186,11 @@ void Subscriptions::unbind_old_selectors(const SetupPtr& setup) {
 void Subscriptions::consume(const SetupPtr& setup) {
   ErrorResult refusal;
   const auto readable = session_.client().find_readable_queue(setup->queue_name(), &refusal);
-  if (!readable) {
+  // The permission may have been withdrawn since the queue was bound.
+  if (readable && setup->is_to_topic)
+    refusal =
+        session_.client().access().bind_topic(setup->binding.source, setup->binding.routing_key);
+  if (!readable || refusal) {
     session_.refuse(*refusal);
     return;
   }
@@ -207,6 +213,7 @@ void Subscriptions::consume(const SetupPtr& setup) {
   added.arguments = request.consumer_arguments;
   added.queue = readable->id();
   added.queue_name = readable->name();
+  if (setup->is_to_topic) added.topic = std::make_shared<exchange::Binding>(setup->binding);
   by_name_.emplace(added.name, &added);
   const auto started = [this, &added, setup](const QueueHost::ConsumeResult& result) {
     if (result.error) {
@@ -284,7 +291,7 @@ void Subscriptions::on_cancelled(ConsumerKey key) {
       {"Server cancelled subscription",
        "The broker has cancelled subscription " + wire::in_quotes(name) +
            ". The usual reasons are that queue " + wire::in_quotes(cancelled->queue_name) +
-           " was deleted, or that the user may no longer read it."},
+           " was deleted, or that the user may no longer read it or its topic."},
       {"subscription", name});
 }
 
