@@ -42,9 +42,10 @@ def test_claims_of_an_unexpected_type_are_skipped(start_daemon, tmp_path):
 def test_a_token_needs_an_expiry_only_with_require_exp(start_daemon, tmp_path):
     daemon = start_daemon(json.dumps({"auth": KEY.settings(tmp_path)}))
     assert status_of(daemon, bearer(KEY.token(exp=None))) == 200
+    daemon.wait_log("the token of user 'app' never expires")
     daemon.reload(json.dumps({"auth": KEY.settings(tmp_path, require_exp=True)}), RELOADED)
     assert [status_of(daemon, bearer(token)) for token in (KEY.token(exp=None), KEY.token())] == [401, 200]
-    daemon.wait_log("auth.oauth2.require_exp")
+    daemon.wait_log("auth.oauth2.require_exp demands")
 
 
 def test_a_token_of_64_kib_logs_in_everywhere_and_a_larger_one_nowhere(start_daemon, connect, tmp_path):

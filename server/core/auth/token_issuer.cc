@@ -44,7 +44,15 @@ Identity TokenIssuer::verify_token(std::string_view text, Workers& fetchers) con
       !(published_ && published_->has_signed(token, http_, fetchers))) {
     throw std::invalid_argument("no known key has signed it");
   }
-  return token.identity(settings_, clock_.wall_ms() / 1000);
+  Identity holder = token.identity(settings_, clock_.wall_ms() / 1000);
+  if (holder.expires_at_s == 0 && !has_warned_about_exp_.exchange(true)) {
+    log_of(LogArea::kAuth)
+        .warn(
+            "the token of user '{}' never expires, because it has no claim exp; set "
+            "auth.oauth2.require_exp to refuse such tokens",
+            holder.name);
+  }
+  return holder;
 }
 
 std::string TokenIssuer::sign_on_address(std::string_view verifier) const {

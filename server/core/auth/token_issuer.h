@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <stdexcept>
@@ -50,6 +51,7 @@ class TokenIssuer {
   std::uint64_t generation_ = new_backend_generation();
   std::shared_ptr<const OutboundClient> http_;  // null: the settings name no server
   std::shared_ptr<PublishedKeys> published_;    // null: there are only files
+  mutable std::atomic<bool> has_warned_about_exp_{false};
   mutable WaitLimit sign_ons_{16, 16, "too many sign-ons are waiting for an answer", false};
 };
 
