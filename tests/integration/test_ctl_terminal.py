@@ -139,6 +139,20 @@ def test_commands_that_destroy_messages_ask_and_take_no_for_an_answer(terminal):
     assert "y/N" not in terminal("delete_queue", "jobs").finish()
 
 
+def test_a_pause_asks_only_if_the_queue_can_drop_messages(terminal):
+    assert "y/N" not in terminal("pause_queue", "jobs").finish()
+    terminal("resume_queue", "jobs").finish()
+    terminal("set_policy", "p", "^jobs", '{"message-ttl": 3600000}', "--yes").finish()
+    terminal.channel.queue("short", arguments={"x-max-length": 5})
+    for queue, setting in (("jobs", "message-ttl"), ("short", "max-length")):
+        run = terminal("pause_queue", queue)
+        run.expect(rf"has {setting}, .*\[y/N\]")
+        run.type("n\n")
+        run.finish(1)
+    terminal("pause_queue", "jobs", "--yes").finish()
+    assert terminal("list_queues", "state").finish().count("paused") == 1
+
+
 def test_a_yes_covers_only_the_messages_that_the_question_counted(terminal):
     run = terminal("remove_messages", "jobs", "--filter", '{"contains": "t"}')
     run.expect(r"Delete 2 messages from queue 'jobs' in vhost '/'\? \[y/N\]")

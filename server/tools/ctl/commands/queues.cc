@@ -29,6 +29,31 @@ void delete_queue(const Invocation& call) {
             call.ask("DELETE", path, "", EX_USAGE).header("x-message-count"));
 }
 
+// Returns the key of a setting that takes waiting messages out of the queue, or an empty text.
+std::string setting_that_drops(const JsonFields& queue) {
+  const JsonFields arguments = queue.object("arguments");
+  const JsonFields policy = queue.object("effective_policy_definition");
+  for (const char* key : {"message-ttl", "max-length", "max-length-bytes", "expires"}) {
+    if (arguments.has(std::string("x-") + key) || policy.has(key)) return key;
+  }
+  return {};
+}
+
+void pause_queue(const Invocation& call) {
+  if (needs_confirmation(call)) {
+    const JsonFields queue =
+        call.get("queues/{v}/{1}?columns=type,state,arguments,effective_policy_definition");
+    const std::string setting = setting_that_drops(queue);
+    if (!setting.empty() && queue.text_or("type") != "stream" &&
+        queue.text_or("state") != "paused") {
+      confirm(fmt::format(
+          "Queue '{}' has {}, so it can drop or refuse messages during a pause. Pause it?",
+          call.words[1], setting));
+    }
+  }
+  call.ask("PUT", "queues/{v}/{1}/pause");
+}
+
 }  // namespace
 
 CommandGroup queue_commands() {
@@ -80,10 +105,12 @@ CommandGroup queue_commands() {
       {.usage = "pause_queue QUEUE",
        .summary = "Stop the deliveries of a queue",
        .description = "The queue still accepts messages, and its consumers stay connected. A "
-                      "durable queue stays paused after a restart.",
+                      "durable queue stays paused after a restart. On a terminal, it asks first if "
+                      "the queue has a TTL or a length limit.",
        .example = "pause_queue orders",
+       .options = {kYesOption},
        .announcement = "Pausing queue '{1}' in vhost '{v}'",
-       .run = [](const Invocation& call) { call.ask("PUT", "queues/{v}/{1}/pause"); }},
+       .run = pause_queue},
       {.usage = "resume_queue QUEUE",
        .summary = "Let a paused queue deliver again",
        .description = "It fails if a policy pauses the queue.",
