@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "config/model/uri_options.h"
 #include "config/yaml/definition_reader.h"
 #include "config/yaml/yaml_loader.h"
 #include "config/yaml/yaml_users.h"
@@ -202,6 +203,8 @@ void DefinitionsReader::read_link_parameters(const LinkSection& section) {
     ParameterDefinition parameter = read_link_parameter(item, section);
     if (!seen.emplace(parameter.vhost, parameter.name).second)
       fail_duplicate(item, std::string(section.noun) + " '" + parameter.name + "'");
+    if (const std::string warning = uri_option_warning(parameter); !warning.empty())
+      notices_->push_back(item.located(warning));
     out_.parameters.push_back(std::move(parameter));
   });
 }

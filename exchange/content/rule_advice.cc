@@ -39,6 +39,12 @@ void find_dotted_headers(const config::rule::Expression& part, MessageFields& me
                     "\" for the header of that name, which this message has");
 }
 
+// Names from other products, such as x-filter or selector, show by their value what was meant.
+bool is_meant_as_rule(const protocol::FieldTable::Entry& argument) {
+  return resembles_rule_argument(argument.name) ||
+         looks_like_rule(argument.value.string().value_or(""));
+}
+
 }  // namespace
 
 bool looks_like_rule(std::string_view text) {
@@ -60,8 +66,8 @@ bool resembles_rule_argument(std::string_view name) {
 std::optional<std::string_view> misplaced_rule(const Binding& binding) {
   const protocol::FieldTable arguments(binding.arguments);
   if (arguments.find(config::kRuleArgument)) return std::nullopt;
-  for (const auto& [name, value] : arguments) {
-    if (value.string() && resembles_rule_argument(name)) return value.string();
+  for (const auto& entry : arguments) {
+    if (entry.value.string() && is_meant_as_rule(entry)) return entry.value.string();
   }
   if (looks_like_rule(binding.routing_key)) return binding.routing_key;
   return std::nullopt;
@@ -72,7 +78,7 @@ std::vector<std::string> binding_warnings(const Binding& binding) {
   if (const auto rule = arguments.find(config::kRuleArgument))
     return config::rule::warnings(rule->payload);
   for (const auto& entry : arguments) {
-    if (!resembles_rule_argument(entry.name)) continue;
+    if (!is_meant_as_rule(entry)) continue;
     return {"the argument " + std::string(entry.name) +
             " is ignored, so this binding has no rule and gets every message with " +
             (binding.routing_key.empty() ? "an empty routing key" : "its routing key") +

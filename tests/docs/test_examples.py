@@ -19,6 +19,7 @@ TUTORIALS = {
     "README.md": 4,
     "docs/getting-started.md": 15,
     "docs/changing-configuration.md": 1,
+    "docs/consumer-patterns.md": 3,
     "docs/content-routing.md": 3,
     "docs/dead-letters.md": 5,
     "docs/event-exchange.md": 2,

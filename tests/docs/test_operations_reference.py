@@ -71,4 +71,6 @@ def test_the_manual_has_every_shovel_key():
 def test_the_manual_has_every_option_of_a_shovel_uri():
     known = set(re.findall(r'(?:option\((?:uri, )?|\.query, )"(\w+)"', sources("server/links/*/*.cc")))
     assert len(known) > 7
+    accepted = re.search(r"kLinkUriOptions =[^;]*", sources("config/model/uri_options.cc"))[0]
+    assert set(re.findall(r'"(\w+)"', accepted)) == known
     assert sorted(known - names_in_tables(page("shovels"))) == []

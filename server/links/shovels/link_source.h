@@ -17,6 +17,7 @@ struct ShovelProgress {
   std::atomic<std::uint64_t> pending{0};   // taken from the source, and not confirmed
   std::atomic<std::int64_t> remaining{0};  // as ShovelSettings::delete_after
   std::atomic<bool> blocked{false};
+  std::atomic<bool> created_source{false};  // src-queue was missing
 };
 
 // The consumer of a link, and its acknowledgements. A subclass decides what to declare, when to

@@ -9,6 +9,7 @@
 
 #include "server/core/control/control.h"
 #include "server/links/shovels/properties.h"
+#include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
 namespace {
@@ -57,6 +58,13 @@ void ShovelSource::prepare(AmqpClient& client, const Url& uri) {
   queue_ = *settings_.source.queue;
   find_queue(client, [this, vhost = config::vhost_of(uri)](ProvidedQueue queue) {
     provided_ = queue;
+    if (queue.is_new && !progress_.created_source.exchange(true)) {
+      log_of(LogArea::kShovel)
+          .warn(
+              "shovel '{}' in vhost '{}' has created its source queue '{}'; if you expected that "
+              "queue to exist, check the spelling of src-queue",
+              context_.parameter.name, context_.parameter.vhost, queue_);
+    }
     ask_queue_type(vhost);
   });
 }

@@ -14,6 +14,7 @@
 #include "config/model/federation_settings.h"
 #include "server/core/queues/exchange_tallies.h"
 #include "server/management/diagnosis/queue_diagnosis.h"
+#include "server/management/diagnosis/setup_findings.h"
 #include "server/management/statistics/low_disks.h"
 #include "server/management/ui/texts.h"
 
@@ -320,6 +321,7 @@ std::vector<Finding> all_findings(const BrokerContext& node, const StatsSnapshot
   add_clients(all, node, stats, sees);
   add_failed_links(all, federation.list());
   add_missing_upstreams(all, *node.registry.in_force());
+  add_setup_findings(all, node, stats, shovels);
   for (const auto& shovel : shovels.list()) {
     const std::string reason = shovel->status()->reason;
     if (!reason.empty())

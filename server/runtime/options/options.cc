@@ -13,6 +13,7 @@
 #include "config/rabbitmq/rabbitmq_conf.h"
 #include "config/yaml/yaml_environment.h"
 #include "server/runtime/options/environment.h"
+#include "server/runtime/options/exposure.h"
 #include "server/runtime/options/protocol_plugins.h"
 #include "server/runtime/options/rabbitmq_files.h"
 
@@ -376,6 +377,7 @@ void apply_overrides(const Options& options, config::Configuration* configuratio
   if (options.action == Options::Action::kServe ||
       options.action == Options::Action::kCheckConfig) {
     apply_surroundings(options, configuration, followed);
+    warn_about_exposure(options, configuration);
   }
   for (config::Listener& listener : settings.other_listeners)
     listener.address = options.bind.value_or(listener.address);

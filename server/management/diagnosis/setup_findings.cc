@@ -1,0 +1,161 @@
+#include "server/management/diagnosis/setup_findings.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "config/model/pattern.h"
+#include "config/model/policy_keys.h"
+#include "config/model/uri_options.h"
+#include "server/core/subscriptions/routers.h"
+#include "server/management/ui/texts.h"
+#include "server/runtime/loop/call.h"
+#include "server/runtime/net/service.h"
+
+namespace leveret::server {
+namespace {
+
+Finding setup_finding(Severity severity, std::string_view trouble, std::string_view kind,
+                      const ObjectName& object,
+                      const std::map<std::string_view, TextValue>& values) {
+  const auto text = [=] { return format_text("attention." + std::string(trouble), values); };
+  return {severity, trouble, kind, object.vhost, object.name, text};
+}
+
+// Only a default port can be missing. Any other port stops the start if it cannot be opened.
+void add_closed_ports(std::vector<Finding>& all, const BrokerContext& node) {
+  const auto check = [&](Service service, std::string_view section, std::uint16_t number) {
+    const auto serves = [service](const BrokerContext::Port& port) {
+      return port.protocol == listener_protocol(service, port.where.tls);
+    };
+    if (std::ranges::any_of(node.ports, serves)) return;
+    all.push_back(setup_finding(Severity::kWarning, "port_closed", "node", {"", node.name},
+                                {{"name", section}, {"port", std::to_string(number)}}));
+  };
+  if (node.started_with.management.enabled)
+    check(Service::kManagement, "management", config::kManagementPort);
+  if (node.started_with.metrics.enabled) check(Service::kMetrics, "metrics", config::kMetricsPort);
+}
+
+// Returns a key of the policy that skips classic queues, and that this one gets from nowhere else.
+std::string_view skipped_policy_key(const config::PolicyDefinition& policy,
+                                    const ListedQueue& queue) {
+  for (const auto& entry : protocol::FieldTable(policy.definition)) {
+    const config::PolicyKey* key = config::find_policy_key(entry.name);
+    if (key != nullptr && key->types == config::PolicyKey::kClassicIfNamed &&
+        queue.policy.find(key->name) == nullptr)
+      return key->name;
+  }
+  return {};
+}
+
+void add_skipped_classic_queues(std::vector<Finding>& all,
+                                const config::Keyed<config::PolicyDefinition>& policies,
+                                const QueueRows& queues) {
+  // The UI polls the findings, so their cost must not grow with policies times queues.
+  std::int64_t comparisons_left = 200'000;
+  for (const auto& [id, policy] : policies) {
+    if (config::classic_queue_warning(policy).empty()) continue;
+    std::string error;
+    const auto pattern =
+        config::Pattern::compile(policy.pattern.empty() ? ".*" : policy.pattern, &error);
+    if (!pattern) continue;
+    for (auto row = std::ranges::lower_bound(queues, policy.vhost, {}, &QueueRow::vhost);
+         row != queues.end() && row->vhost() == policy.vhost; ++row) {
+      if (--comparisons_left < 0) return;
+      const ListedQueue& queue = row->listed;
+      // A broad pattern also matches reply queues, for which nobody wants retries.
+      if (queue.settings.type != config::QueueType::kClassic ||
+          queue.exclusive_owner != ConnectionId() || !pattern->matches(row->name()))
+        continue;
+      const std::string_view key = skipped_policy_key(policy, queue);
+      if (key.empty()) continue;
+      all.push_back(setup_finding(Severity::kNotice, "skips_classic", "policy",
+                                  {policy.vhost, policy.name},
+                                  {{"key", key}, {"name", row->name()}}));
+      break;
+    }
+  }
+}
+
+void add_unordered_groups(std::vector<Finding>& all, const StatsSnapshot& stats) {
+  const auto has_groups = [](const QueueRow& row) {
+    return row.listed.settings.group_by.has_value();
+  };
+  if (std::ranges::none_of(stats.queues, has_groups)) return;
+  struct Consumers {
+    int count = 0;
+    const ConnectionState* without_acks = nullptr;
+  };
+  std::map<const QueueRow*, Consumers> by_queue;
+  for (const ConsumerRow& row : consumer_rows(stats.connections, stats.queues)) {
+    if (!has_groups(*row.queue) || !row.is_active()) continue;
+    ++by_queue[row.queue].count;
+    if (row.consumer->terms.no_ack) by_queue[row.queue].without_acks = row.connection;
+  }
+  for (const auto& [queue, consumers] : by_queue) {
+    if (consumers.count < 2 || consumers.without_acks == nullptr) continue;
+    all.push_back(setup_finding(Severity::kWarning, "groups_unordered", "queue",
+                                {queue->vhost(), queue->name()}, {}));
+    all.back().consumer = consumers.without_acks;
+  }
+}
+
+void add_refused_control_messages(std::vector<Finding>& all, const BrokerContext& node,
+                                  const StatsSnapshot& stats) {
+  // A subscriber gets no answer, so it takes a while until somebody misses its messages.
+  constexpr std::int64_t kShownMs = 3'600'000;
+  std::vector<RouterName> routers;
+  for (const ListedExchange& row : stats.exchanges) {
+    if (row.spec.counters && row.spec.counters->malformed > 0)
+      routers.push_back({row.definition.vhost, row.definition.name});
+  }
+  if (routers.empty()) return;
+  call_on(node.loops.control(), [&](Loop& loop) {
+    for (const RouterName& name : routers) {
+      const auto report = loop.part<Routers>().report(name);
+      if (!report || report->refused.empty()) continue;
+      const std::int64_t age_ms =
+          std::max<std::int64_t>(loop.wall_ms() - report->refused.front().wall_ms, 0);
+      if (age_ms > kShownMs) continue;
+      all.push_back(setup_finding(Severity::kWarning, "control_refused", "exchange",
+                                  {name.vhost, name.exchange},
+                                  {{"n", report->refused_count}, {"time", duration_text(age_ms)}}));
+    }
+  });
+}
+
+void add_link_typos(std::vector<Finding>& all, const config::Catalog& catalog, Shovels& shovels) {
+  for (const auto& [id, parameter] : catalog.parameters) {
+    const std::string warning = config::uri_option_warning(parameter);
+    if (warning.empty()) continue;
+    const bool is_shovel = parameter.component == config::ParameterDefinition::kShovel;
+    all.push_back(setup_finding(Severity::kNotice, "uri_option", is_shovel ? "shovel" : "upstream",
+                                {parameter.vhost, parameter.name}, {{"reason", warning}}));
+  }
+  for (const auto& shovel : shovels.list()) {
+    const ShovelProgress& progress = shovel->progress();
+    if (!progress.created_source || progress.forwarded > 0 || progress.pending > 0) continue;
+    all.push_back(setup_finding(Severity::kNotice, "source_created", "shovel",
+                                {shovel->definition().vhost, shovel->definition().name},
+                                {{"name", shovel->settings().source.queue.value_or("")}}));
+  }
+}
+
+}  // namespace
+
+void add_setup_findings(std::vector<Finding>& all, const BrokerContext& node,
+                        const StatsSnapshot& stats, Shovels& shovels) {
+  const auto catalog = node.registry.in_force();
+  add_closed_ports(all, node);
+  add_skipped_classic_queues(all, catalog->policies, stats.queues);
+  add_skipped_classic_queues(all, catalog->operator_policies, stats.queues);
+  add_unordered_groups(all, stats);
+  add_refused_control_messages(all, node, stats);
+  add_link_typos(all, *catalog, shovels);
+}
+
+}  // namespace leveret::server

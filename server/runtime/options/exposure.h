@@ -1,0 +1,11 @@
+#pragma once
+
+#include "server/runtime/options/options.h"
+
+namespace leveret::server {
+
+// Appends a notice for each thing that the settings open to other hosts as a side effect.
+// REQUIRES: the options have been applied to the configuration.
+void warn_about_exposure(const Options& options, config::Configuration* configuration);
+
+}  // namespace leveret::server
