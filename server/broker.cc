@@ -21,6 +21,7 @@
 #include "server/core/control/tails.h"
 #include "server/core/control/waiting_queues.h"
 #include "server/core/credentials/certificate_renewal.h"
+#include "server/core/durability/lost_and_found.h"
 #include "server/core/durability/running_store.h"
 #include "server/core/events/audit_log.h"
 #include "server/core/queues/balance_check.h"
@@ -153,6 +154,7 @@ config::StoredDefinitions Broker::load_database() {
     spdlog::log(harmless ? spdlog::level::info : spdlog::level::err, "{}", notice);
   }
   config::StoredDefinitions stored = database_->take_stored();
+  adopt_lost_queues(options.directory, *store_, *database_, &stored);
   database_->avoid_store_ids(std::max(store_->store().last_id(), store_->streams().last_id()));
   control_loop().add_part<Routers>(control_loop().add_part<Control>(control_loop(), *database_));
   control_loop().add_part<Tails>(control());

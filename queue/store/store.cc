@@ -88,6 +88,18 @@ void Store::visit_restored(StoreId id, const std::function<void(Entry&)>& visit)
   }
 }
 
+std::map<StoreId, std::size_t> Store::unclaimed() {
+  const Lock lock(restored_mutex_);
+  std::map<StoreId, std::size_t> found;
+  for (const auto& [id, queue] : recovered_.queues) {
+    if (!is_durable(id) || (queue.entries.empty() && queue.pages.empty())) continue;
+    std::size_t& priority = found[id];
+    for (const Page& page : queue.pages)
+      priority = std::max(priority, page.level + (page.top_level ? 0 : 1));
+  }
+  return found;
+}
+
 std::pair<std::uint64_t, std::uint64_t> Store::drop_unclaimed() {
   const Lock lock(restored_mutex_);
   std::uint64_t messages = 0;

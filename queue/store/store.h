@@ -3,6 +3,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -59,6 +60,9 @@ class Store {
   // reads pages. `visit` may replace the message of an entry that is in no page.
   // REQUIRES: no loop runs yet.
   void visit_restored(StoreId id, const std::function<void(Entry&)>& visit);
+  // The queues that have messages and are not taken yet, each with the x-max-priority that its
+  // pages need; 0: none.
+  std::map<StoreId, std::size_t> unclaimed();
   // Forgets messages of queues that nobody asked for: how many messages of how many queues. No
   // state is saved before.
   std::pair<std::uint64_t, std::uint64_t> drop_unclaimed();

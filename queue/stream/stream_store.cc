@@ -21,6 +21,13 @@ StoredStream StreamStore::take(std::uint64_t id) {
   return found ? std::move(found.mapped()) : StoredStream();
 }
 
+std::set<std::uint64_t> StreamStore::unclaimed() {
+  const Lock lock(mutex_);
+  std::set<std::uint64_t> ids;
+  for (const auto& [id, stream] : unclaimed_) ids.insert(id);
+  return ids;
+}
+
 std::uint64_t StreamStore::drop_unclaimed() {
   const Lock lock(mutex_);
   std::uint64_t messages = 0;

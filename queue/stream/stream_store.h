@@ -33,6 +33,8 @@ class StreamStore {
   // Hands out what was found of a stream at startup. The result is empty for an unknown stream and
   // for a second call.
   StoredStream take(std::uint64_t id);
+  // The streams that nobody has taken yet.
+  std::set<std::uint64_t> unclaimed();
   // Removes the streams that nobody has taken, and returns how many messages they had.
   std::uint64_t drop_unclaimed();
   // Removes all files of a stream, after the writer's earlier jobs. `segments` must list all its

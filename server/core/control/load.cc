@@ -18,6 +18,7 @@
 #include "server/core/control/rule_warnings.h"
 #include "server/core/control/vhosts.h"
 #include "server/core/control/waiting_queues.h"
+#include "server/core/durability/lost_and_found.h"
 #include "server/core/queues/waiting_queues.h"
 #include "server/runtime/process/log_area.h"
 
@@ -94,6 +95,7 @@ void load_queues(Control& control, const config::StoredDefinitions& stored) {
         {wanted.vhost, wanted.name}, protocol::FieldTable(wanted.arguments), &record.from_arguments,
         record.is_legacy);
     record.from_arguments.paused = queue.flags.paused;
+    if (is_lost_queue(queue.definition)) record.from_arguments.ignores_expiration = true;
     for (const std::string& refusal : left_out) {
       log_of(LogArea::kDefinitions)
           .error("an argument of a stored queue has no effect any more: {}", refusal);
