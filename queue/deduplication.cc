@@ -20,27 +20,36 @@ std::optional<std::string> value_of(const Message& message) {
 
 }  // namespace
 
-bool Deduplication::enter(const Message& message, MessageSeq seq) {
+bool Deduplication::enter(const Message& message, MessageSeq seq, bool needs_persistent) {
   std::optional<std::string> value = value_of(message);
   if (!value) return true;
-  const auto [at, added] = values_.try_emplace(std::move(*value), 1);
-  if (added) by_seq_.emplace(seq.value, at);
-  return added;
+  const auto at = values_.try_emplace(std::move(*value)).first;
+  const std::uint32_t& originals = needs_persistent ? at->second.persistent : at->second.all;
+  if (originals == 0 && add_missing_ && add_missing_()) add_missing_ = nullptr;
+  if (originals > 0) return false;
+  hold(at, message, seq);
+  return true;
 }
 
 void Deduplication::add(const Message& message, MessageSeq seq) {
   if (by_seq_.contains(seq.value)) return;
   std::optional<std::string> value = value_of(message);
   if (!value) return;
-  const auto at = values_.try_emplace(std::move(*value), 0).first;
-  ++at->second;
-  by_seq_.emplace(seq.value, at);
+  hold(values_.try_emplace(std::move(*value)).first, message, seq);
+}
+
+void Deduplication::hold(Values::iterator value, const Message& message, MessageSeq seq) {
+  ++value->second.all;
+  if (message.persistent()) ++value->second.persistent;
+  by_seq_.emplace(seq.value, Holder{value, message.persistent()});
 }
 
 void Deduplication::remove(MessageSeq seq) {
   const auto at = by_seq_.find(seq.value);
   if (at == by_seq_.end()) return;
-  if (--at->second->second == 0) values_.erase(at->second);
+  const auto [value, persistent] = at->second;
+  if (persistent) --value->second.persistent;
+  if (--value->second.all == 0) values_.erase(value);
   by_seq_.erase(at);
 }
 

@@ -1,8 +1,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
+#include <utility>
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
@@ -12,12 +14,18 @@
 namespace leveret::queue {
 
 // The deduplication values (see protocol/deduplication_value.h) of the messages of one queue, ready
-// or unacked. Costs time only for messages that have one, and memory: the value, and some 150 bytes
-// for each message.
+// or unacked. Costs time only for messages that have one, and 150 to 300 bytes of memory
+// for each of them, however long the value is.
 class Deduplication {
  public:
+  // enter() calls `add_missing` before it accepts a value, until that has returned true. The
+  // function adds the messages that only the disk has.
+  explicit Deduplication(std::function<bool()> add_missing = nullptr)
+      : add_missing_(std::move(add_missing)) {}
+
   // For a new message. False: another has its value, and it must not come in.
-  bool enter(const Message& message, MessageSeq seq);
+  // `needs_persistent`: a transient message does not count, because a restart would lose it.
+  bool enter(const Message& message, MessageSeq seq, bool needs_persistent = false);
   // A message that is in the queue, whatever others there are; it may be known already.
   void add(const Message& message, MessageSeq seq);
   // It has left; nothing happens if it is not known.
@@ -26,10 +34,21 @@ class Deduplication {
 
  private:
   // How many messages have a value: more than one if they came before the queue looked at them.
-  using Values = std::map<std::string, std::uint32_t>;
+  struct Counts {
+    std::uint32_t all = 0;
+    std::uint32_t persistent = 0;
+  };
+  using Values = std::map<std::string, Counts>;
+  struct Holder {
+    Values::iterator value;
+    bool persistent = false;
+  };
 
+  void hold(Values::iterator value, const Message& message, MessageSeq seq);
+
+  std::function<bool()> add_missing_;
   Values values_;
-  boost::unordered_flat_map<std::uint64_t, Values::iterator> by_seq_;
+  boost::unordered_flat_map<std::uint64_t, Holder> by_seq_;
 };
 
 }  // namespace leveret::queue

@@ -49,6 +49,9 @@ struct Effect {
   std::uint32_t journal_file = 0;
   std::uint32_t left_file = 0;  // kAppend: the one that it no longer needs
   PageNumber page = 0;
+  // kAppend, rewritten: the journal has the message, and needs only its delivery count and retry
+  // time.
+  bool return_only = false;
   MonotonicMs published_at = 0;  // kDeliver, kAppend, kDeadLetter
   MessageSeq seq;
   ConsumerId consumer;

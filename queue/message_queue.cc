@@ -46,16 +46,13 @@ bool MessageQueue::would_overflow(std::uint64_t count, std::uint64_t body_bytes)
   const auto exceeds = [](std::optional<std::int64_t> max, std::uint64_t value) {
     return max && value > static_cast<std::uint64_t>(*max);
   };
-  std::uint64_t waiting = ready_.size();
-  std::uint64_t bytes = ready_.body_bytes();
-  if (held_back_) {
-    // What only the store holds back is as good as delivered. Its bytes are taken as average ones.
-    const std::uint64_t delivered = consumers_.would_take(waiting);
-    bytes = delivered == waiting ? 0 : bytes - bytes / waiting * delivered;
-    waiting -= delivered;
-  }
-  return exceeds(settings_.max_length, waiting + dead_.size() + count) ||
-         exceeds(settings_.max_length_bytes, bytes + dead_.body_bytes() + body_bytes);
+  // What only the store holds back is as good as delivered.
+  const std::uint64_t delivered = held_back_ ? consumers_.would_take(ready_.size()) : 0;
+  if (exceeds(settings_.max_length, ready_.size() - delivered + dead_.size() + count)) return true;
+  const std::uint64_t bytes = ready_.body_bytes() + dead_.body_bytes() + body_bytes;
+  if (!exceeds(settings_.max_length_bytes, bytes)) return false;
+  const std::uint64_t excess = bytes - static_cast<std::uint64_t>(*settings_.max_length_bytes);
+  return !ready_.front_holds(delivered, excess);
 }
 
 MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, MonotonicMs now,
@@ -81,7 +78,9 @@ MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, Mon
     }
     return PublishResult::kRejected;
   }
-  if (deduplication_ && !deduplication_->enter(*message, MessageSeq(last_seq_ + 1))) {
+  if (deduplication_ &&
+      !deduplication_->enter(*message, MessageSeq(last_seq_ + 1),
+                             stores(*message) && !stores_every_message(settings_))) {
     ++balance_.entered;
     count_discard({DiscardReason::kDuplicate});
     return PublishResult::kDuplicate;
@@ -170,6 +169,9 @@ void MessageQueue::deliver(QueueConsumer& consumer, Entry entry, Effects* effect
   effect.redelivered = entry.redelivered;
   effect.delivery_count = entry.delivery_count;
   effect.published_at = entry.published_at;
+  // A selection has removed the header already.
+  if (entry.redelivered && !selection_) [[unlikely]]
+    entry.message = without_retry_time(entry.message);
   effect.message = fitted(entry.message, consumer.frame_max);
   if (effect.message == nullptr) [[unlikely]] {
     effect.message = entry.message;
@@ -212,14 +214,8 @@ void MessageQueue::hold(Entry entry, ConsumerId consumer) {
 
 void MessageQueue::forget(const Entry& entry, std::optional<DeadLetterReason> reason,
                           Effects* effects) {
-  if (selection_) [[unlikely]] {
-    if (reason && entry.redelivered) {
-      Entry as_published = entry;
-      as_published.message = without_retry_time(entry.message);
-      if (as_published.message != entry.message) return forget(as_published, reason, effects);
-    }
+  if (selection_) [[unlikely]]
     selection_->note_removed(entry.seq);
-  }
   if (deduplication_) deduplication_->remove(entry.seq);
   if (reason) {
     const bool kept = settings_.keeps_dead_letters();
@@ -361,8 +357,7 @@ std::optional<MessageQueue::Got> MessageQueue::get(bool no_ack, MonotonicMs now,
   const Entry* next = found.entry;
   if (next == nullptr) return std::nullopt;
   MessageRef message =
-      fitted(selection_ && next->redelivered ? without_retry_time(next->message) : next->message,
-             frame_max);
+      fitted(next->redelivered ? without_retry_time(next->message) : next->message, frame_max);
   if (message == nullptr) return Got{.seq = next->seq, .message = next->message, .withheld = true};
   Entry entry = selection_ ? selection_->take(found) : ready_.pop_front();
   Got got{entry.seq,     std::move(message), entry.redelivered, entry.delivery_count,

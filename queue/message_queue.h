@@ -380,7 +380,7 @@ class MessageQueue {
   // Gone for good; dead-lettered if `reason` says why and the queue has a dead-letter exchange.
   void forget(const Entry& entry, std::optional<DeadLetterReason> reason, Effects* effects);
   void expire(MonotonicMs now, Effects* effects);
-  // Of what is in memory; a page that is not counts from when it has been read.
+  // Of what is in memory; PagedMessages::start_survey() adds the rest.
   void apply_deduplication();
   // See message_queue_priorities.cc. The first two require that no message is ready.
   void use_implicit_priorities(bool implicit);
@@ -463,7 +463,7 @@ class MessageQueue {
   std::unique_ptr<Deduplication> deduplication_;  // null: duplicates are welcome
   FieldReader* const field_reader_;
   DeadLetterSpace* const dead_letter_space_;
-  std::unique_ptr<HeldDeaths> held_deaths_;  // null unless some wait
+  std::unique_ptr<HeldDeaths> held_deaths_;         // null unless some wait
   std::unique_ptr<ExpendableMessages> expendable_;  // Null without an ExpendableRule.
   // Null while messages are simply taken from the front. It stays until the queue has been empty,
   // because it leaves the ready list out of order.

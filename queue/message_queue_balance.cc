@@ -51,7 +51,10 @@ void MessageQueue::discard_now(const Entry& entry, DeadLetterReason reason, Effe
   } else if (!settings_.keeps_dead_letters()) {
     ++balance_.dead_lettered;
   }
-  forget(entry, reason, effects);
+  if (!entry.redelivered) return forget(entry, reason, effects);
+  Entry as_published = entry;
+  as_published.message = without_retry_time(entry.message);
+  forget(as_published, reason, effects);
 }
 
 void MessageQueue::drop(const Entry& entry, const Discard& why, Effects* effects) {
@@ -104,7 +107,8 @@ std::string MessageQueue::check_page(PageNumber number,
                                      const std::vector<LoadedMessage>& messages) const {
   std::string problem;
   const Page* page = paged_.find_page(number);
-  if (page != nullptr && !page->resident) recount_page(*page, messages, &problem);
+  if (page != nullptr && !page->resident && !page->unmeasured)
+    recount_page(*page, messages, &problem);
   return problem;
 }
 

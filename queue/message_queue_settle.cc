@@ -76,7 +76,7 @@ void MessageQueue::requeue(std::span<const MessageSeq> seqs, ReturnKind kind, Mo
       if (due && entry.appended) write_retry_time(entry, *due);
     }
     // Its count must survive, too.
-    if (settings_.uses_delivery_count() && entry.appended) paged_.append_again(entry, effects);
+    if (settings_.uses_delivery_count() && entry.appended) paged_.store_return(entry, effects);
     put_back(std::move(entry), due);
   }
   enforce_limits(effects);
@@ -113,10 +113,12 @@ void MessageQueue::apply_settings(const config::QueueSettings& settings, Monoton
   // As in RabbitMQ, a queue that was idle before has all of its new time.
   if (settings.expires_ms != settings_.expires_ms) last_used_ = now;
   const bool groups_changed = settings.group_by != settings_.group_by;
+  const bool deduplication_changed = settings.deduplicates != settings_.deduplicates;
   settings_ = settings;
   consumers_.set_queue_paused(settings_.paused);
   if (settings_.paused) held_back_ = false;
   apply_deduplication();
+  if (deduplication_changed) paged_.start_survey(effects);
   apply_selection_settings(groups_changed, now);
   if (ttl_changed) {
     deadlines_.clear();
@@ -140,7 +142,8 @@ void MessageQueue::apply_deduplication() {
   if (settings_.deduplicates == (deduplication_ != nullptr)) return;
   deduplication_.reset();
   if (!settings_.deduplicates) return;
-  deduplication_ = std::make_unique<Deduplication>();
+  deduplication_ = std::make_unique<Deduplication>(
+      [this] { return paged_.read_unknown_values(*deduplication_); });
   ready_.for_each([this](const Entry& entry) { deduplication_->add(*entry.message, entry.seq); });
   for (const auto& [seq, unacked] : unacked_) {
     deduplication_->add(*unacked.entry.message, unacked.entry.seq);

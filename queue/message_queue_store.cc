@@ -72,6 +72,7 @@ void MessageQueue::page_loaded(PageNumber number, std::vector<LoadedMessage> mes
   // A message that the disk has lost must not block its group.
   if (selection_ && ready_.size() < ready_before) selection_->sweep();
   if (loaded != PagedMessages::Loaded::kInVain) expire(now, effects);
+  if (loaded == PagedMessages::Loaded::kForSurvey && !held_back_) enforce_limits(effects);
   // A selection may have had too many pages under way to ask for the one that a limit needs.
   if (loaded == PagedMessages::Loaded::kIntoMemory || (selection_ && !held_back_))
     enforce_limits(effects);

@@ -71,4 +71,14 @@ SeqSet SeqSet::common(const SeqSet& other) const {
   return both;
 }
 
+void Page::measure(const std::vector<Entry>& entries) {
+  count = entries.size();
+  body_bytes = transient_bytes = 0;
+  for (const Entry& entry : entries) {
+    body_bytes += entry.message->body_size();
+    if (!entry.appended) transient_bytes += entry.message->body_size();
+  }
+  unmeasured = false;
+}
+
 }  // namespace leveret::queue

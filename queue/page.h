@@ -104,7 +104,9 @@ struct Page {
   SeqSet alive;                  // not settled
   SeqSet appended;               // those that outlive a restart
   std::uint64_t count = 0;       // alive
-  std::uint64_t body_bytes = 0;  // alive
+  std::uint64_t body_bytes = 0;  // alive; exact, or 0 if the page is `unmeasured`
+  // The part of `body_bytes` that does not survive a restart.
+  std::uint64_t transient_bytes = 0;
   MonotonicMs published_min = kNever;
   MonotonicMs own_expiry_min = kNever;  // by the messages' own expiration
   // Messages due before this are in the queue's memory, too; without a value: none is.
@@ -112,13 +114,23 @@ struct Page {
   bool implicit_priorities = false;  // `level` comes from implicit_priority_of()
   bool resident = false;
   bool stored = false;
-  bool failed = false;     // could not be written; `run` stays
-  bool loading = false;    // kPageIn is under way
-  bool fetched = false;    // Its messages are, or will be, loose entries of the ready list.
-  bool unchanged = false;  // It is fetched, and none of its messages has been returned since.
-  PageLocation location;   // if stored
+  bool failed = false;          // could not be written; `run` stays
+  bool loading = false;         // kPageIn is under way
+  bool fetched = false;         // Its messages are, or will be, loose entries of the ready list.
+  bool unchanged = false;       // It is fetched, and none of its messages has been returned since.
+  bool unmeasured = false;      // Its bytes are unknown until it is read.
+  bool values_unknown = false;  // So are the deduplication values of its messages.
+  bool survey_only = false;     // It is loading only to learn these, and stays on the disk.
+  PageLocation location;        // if stored
   // What is to be written; null once stored.
   std::shared_ptr<const std::vector<Entry>> run;
+
+  // Sets the count and the byte totals. `entries`: all of its messages that are alive.
+  void measure(const std::vector<Entry>& entries);
+  void forget_bytes() {
+    body_bytes = 0;
+    unmeasured = true;
+  }
 };
 
 }  // namespace leveret::queue

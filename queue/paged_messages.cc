@@ -35,14 +35,13 @@ Page& PagedMessages::add_page(std::size_t level, std::shared_ptr<const std::vect
   for (const Entry& entry : *run) {
     page->alive.insert(entry.seq.value);
     if (entry.appended) page->appended.insert(entry.seq.value);
-    page->body_bytes += entry.message->body_size();
     page->published_min = std::min(page->published_min, entry.published_at);
     if (entry.message->expiration_ms() >= 0) {
       page->own_expiry_min =
           std::min(page->own_expiry_min, entry.published_at + entry.message->expiration_ms());
     }
   }
-  page->count = run->size();
+  page->measure(*run);
   page->run = std::move(run);
   if (!resident) {
     paged_ += page->count;
@@ -158,6 +157,7 @@ void PagedMessages::leave_failed(Entry& entry, Effects* effects) {
 }
 
 void PagedMessages::read(Page& page, Effects* effects) {
+  page.survey_only = false;
   if (std::exchange(page.loading, true)) return;
   Effect& effect = effects->emplace_back();
   effect.kind = Effect::Kind::kPageIn;
@@ -174,7 +174,8 @@ void PagedMessages::read_ahead(Effects* effects) {
       continue;
     }
     Page& page = *pages_.find(number)->second;
-    const bool large = page.body_bytes > kLargePage * page_sizes_.page_bytes;
+    const std::uint64_t bytes = page.unmeasured ? page.location.bytes : page.body_bytes;
+    const bool large = bytes > kLargePage * page_sizes_.page_bytes;
     const std::uint64_t wanted = large || (thrifty_ != nullptr && *thrifty_) ? 1 : 2 * page.count;
     if (before < wanted) read_first_page(level, effects);
     return;
@@ -208,9 +209,9 @@ std::vector<Entry> PagedMessages::alive_in_run(const Page& page) const {
 void PagedMessages::load(Page& page, std::vector<Entry> entries) {
   paged_ -= page.count;
   paged_bytes_ -= page.body_bytes;
-  const std::uint64_t count = std::exchange(page.count, entries.size());
-  const std::uint64_t body_bytes = std::exchange(page.body_bytes, 0);
-  for (const Entry& entry : entries) page.body_bytes += entry.message->body_size();
+  const std::uint64_t count = page.count;
+  const std::uint64_t body_bytes = page.body_bytes;
+  page.measure(entries);
   page.resident = true;
   page.unread_due.reset();
   for (const Entry& entry : entries) {
@@ -229,6 +230,7 @@ PagedMessages::Loaded PagedMessages::page_loaded(PageNumber number,
                                                  std::vector<LoadedMessage> messages,
                                                  MonotonicMs now, Deduplication* deduplication,
                                                  Effects* effects) {
+  if (number == surveying_) continue_survey(effects);
   const bool was_due = number == due_page_;
   if (was_due) forget_due_page();
   const auto at = pages_.find(number);
@@ -237,7 +239,8 @@ PagedMessages::Loaded PagedMessages::page_loaded(PageNumber number,
     return was_due ? Loaded::kForExpiry : Loaded::kInVain;
   }
   Page& page = *at->second;
-  page.loading = false;
+  page.loading = page.values_unknown = false;
+  const bool survey_only = std::exchange(page.survey_only, false);
   std::vector<Entry> entries;
   SeqSet read(page.alive.first(), page.alive.last());
   for (LoadedMessage& message : messages) {
@@ -260,37 +263,39 @@ PagedMessages::Loaded PagedMessages::page_loaded(PageNumber number,
     for (const Entry& entry : entries) deduplication->add(*entry.message, entry.seq);
   }
   page.alive = page.alive.common(read);
-  if (page.fetched || ready_.first_page(page.level) == number) {
+  if (!survey_only && (page.fetched || ready_.first_page(page.level) == number)) {
     load(page, std::move(entries));
     if (page.count == 0) drop_page(page, effects);
     return Loaded::kIntoMemory;
   }
-  // It was read for what expired in it. What was lost counts no more.
-  std::uint64_t body_bytes = 0;
-  for (const Entry& entry : entries) body_bytes += entry.message->body_size();
-  paged_ -= page.count - entries.size();
-  paged_bytes_ -= page.body_bytes - body_bytes;
-  ready_.forget_in_page(page.level, page.count - entries.size(), page.body_bytes - body_bytes);
-  page.count = entries.size();
-  page.body_bytes = body_bytes;
+  // The page stays on the disk. It may have lost messages, or may have been unmeasured.
+  paged_ -= page.count;
+  paged_bytes_ -= page.body_bytes;
+  ready_.forget_in_page(page.level, page.count, page.body_bytes);
+  page.measure(entries);
+  paged_ += page.count;
+  paged_bytes_ += page.body_bytes;
+  ready_.count_page(page);
   if (page.count == 0) {
     drop_page(page, effects);
-  } else {
+  } else if (!survey_only) {
     keep_soon(page, std::move(entries), now);
   }
-  return Loaded::kForExpiry;
+  return survey_only ? Loaded::kForSurvey : Loaded::kForExpiry;
 }
 
 void PagedMessages::settle_in_page(const Entry& entry, Effects* effects) {
   Page* page = page_of(entry);
   if (page == nullptr || !page->alive.erase(entry.seq.value)) return;
   --page->count;
-  page->body_bytes -= std::min(page->body_bytes, entry.message->body_size());
+  if (!page->unmeasured) page->body_bytes -= entry.message->body_size();
+  if (!entry.appended) page->transient_bytes -= entry.message->body_size();
   if (page->count == 0) drop_page(*page, effects);
 }
 
 // It holds nothing that is needed.
 void PagedMessages::drop_page(Page& page, Effects* effects) {
+  if (page.number == surveying_) continue_survey(effects);
   if (!page.resident) ready_.remove_page(page.level, page.number);
   page.resident = true;
   if (page.stored) {
@@ -374,9 +379,10 @@ std::optional<Entry> PagedMessages::take(const Entry& shown) {
   entry.page = page->number;
   entry.appended = page->appended.contains(shown.seq.value);
   take_soon(shown.seq.value);
-  ready_.forget_in_page(page->level, 1, entry.message->body_size());
+  const std::uint64_t counted_bytes = page->unmeasured ? 0 : entry.message->body_size();
+  ready_.forget_in_page(page->level, 1, counted_bytes);
   --paged_;
-  paged_bytes_ -= entry.message->body_size();
+  paged_bytes_ -= counted_bytes;
   return entry;
 }
 

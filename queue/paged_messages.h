@@ -42,6 +42,14 @@ struct LoadedMessage {
   bool redelivered = false;  // it was when the page was written
 };
 
+// Reads a stored page while its queue waits.
+class PageReader {
+ public:
+  virtual ~PageReader() = default;
+  // Returns the readable messages, or nothing if the file cannot be opened at the moment.
+  virtual std::optional<std::vector<LoadedMessage>> read_now(const PageLocation& where) = 0;
+};
+
 // The messages of one queue that are in pages on the disk, and their ways between memory, pages and
 // the journal. The queue's ready list knows where in its order each page stands.
 //
@@ -67,7 +75,8 @@ class PagedMessages {
         mark_(mark),
         page_sizes_(options.page_sizes),
         journal_file_(options.journal_file),
-        thrifty_(options.thrifty) {}
+        thrifty_(options.thrifty),
+        reader_(options.page_reader) {}
 
   // Of the ready messages that are in pages only.
   std::uint64_t count() const { return paged_; }
@@ -98,7 +107,7 @@ class PagedMessages {
   void read_ahead(Effects* effects);
   // True: its messages are in memory. REQUIRES: the level has a page.
   bool read_first_page(std::size_t level, Effects* effects);
-  enum class Loaded : std::uint8_t { kInVain, kForExpiry, kIntoMemory };
+  enum class Loaded : std::uint8_t { kInVain, kForExpiry, kForSurvey, kIntoMemory };
   // `deduplication` may be null, here and below.
   Loaded page_loaded(PageNumber number, std::vector<LoadedMessage> messages, MonotonicMs now,
                      Deduplication* deduplication, Effects* effects);
@@ -148,6 +157,8 @@ class PagedMessages {
   std::uint32_t needed_journal_file(const Entry& entry) const;
   // Moves the message from its page or its journal file to the current one.
   void append_again(Entry& entry, Effects* effects);
+  // Stores the delivery count and the retry time of a message that a consumer has returned.
+  void store_return(Entry& entry, Effects* effects);
   // The entries, sorted by seq, stay in memory.
   void copy_to_pages(std::size_t level, const std::vector<Entry*>& entries, Effects* effects);
   void write_failed_again(Effects* effects);
@@ -155,6 +166,15 @@ class PagedMessages {
   // true if entries lie inside pages, so that the list cannot be read from its front.
   bool restore(RestoredQueue restored, const std::function<bool(const Entry&)>& is_ready,
                Effects* effects);
+
+  // The survey reads pages whose bytes or deduplication values are unknown, one at a time and in
+  // the background: paged_messages_survey.cc.
+
+  // Call this after a restart, and when deduplication is turned on or off.
+  void start_survey(Effects* effects);
+  // Adds the values of the pages that the survey has not reached. Blocks while it reads them.
+  // Returns false if some pages are left.
+  bool read_unknown_values(Deduplication& deduplication);
 
   // Expiry: paged_messages_expiry.cc.
 
@@ -192,6 +212,8 @@ class PagedMessages {
   void restore_between(std::size_t level, std::vector<Entry>& entries, std::size_t* at,
                        std::uint64_t end, Effects* effects);
 
+  void continue_survey(Effects* effects);
+
   static void write(Page& page, Effects* effects);
   static void read(Page& page, Effects* effects);
   void load(Page& page, std::vector<Entry> entries);
@@ -212,6 +234,7 @@ class PagedMessages {
   const PageSizes page_sizes_;
   const std::uint32_t* journal_file_;
   const bool* thrifty_;
+  PageReader* const reader_;
   boost::unordered_flat_map<PageNumber, std::unique_ptr<Page>> pages_;
   PageNumber last_page_ = 0;
   std::uint64_t paged_ = 0;              // messages in pages only
@@ -219,6 +242,8 @@ class PagedMessages {
   MonotonicMs pages_deadline_ = kNever;  // no page has a message that expires before
   std::vector<PageLocation> gone_pages_;
   std::vector<PageNumber> fetching_;  // The pages that fetch() has last asked the store for.
+  std::vector<PageNumber> to_survey_;
+  PageNumber surveying_ = 0;  // The page that the survey waits for.
 
   // Messages of pages that are not resident, by seq: those that are due next, so that a page is not
   // read again for each. Some may have gone with their page.

@@ -33,6 +33,16 @@ void PagedMessages::append_again(Entry& entry, Effects* effects) {
   effect.message = entry.message;
 }
 
+void PagedMessages::store_return(Entry& entry, Effects* effects) {
+  // A page can outlast the journal file that would have the small record. A message in the journal
+  // cannot, because it takes its current count along when it leaves its file.
+  const std::uint32_t file = entry.page == 0 ? entry.journal_file : 0;
+  append_again(entry, effects);
+  if (file == 0) return;
+  effects->back().return_only = true;
+  effects->back().journal_file = entry.journal_file = file;
+}
+
 void PagedMessages::copy_to_pages(std::size_t level, const std::vector<Entry*>& entries,
                                   Effects* effects) {
   // Seqs of other pages must not lie between those of one.
@@ -136,6 +146,7 @@ bool PagedMessages::restore(RestoredQueue restored,
     }
     push_until(kEverything);
   }
+  start_survey(effects);
   return has_loose;
 }
 

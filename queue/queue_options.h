@@ -10,6 +10,7 @@
 namespace leveret::queue {
 
 class FieldReader;
+class PageReader;
 
 struct QueueOptions {
   bool durable = false;
@@ -26,6 +27,8 @@ struct QueueOptions {
   FieldReader* field_reader = nullptr;
   // Must outlive the queue. Null: there is always space.
   DeadLetterSpace* dead_letter_space = nullptr;
+  // Must outlive the queue. If it is null, deduplication knows a page only after page_loaded().
+  PageReader* page_reader = nullptr;
 };
 
 // Whether a durable queue with these settings stores messages whatever their delivery_mode.

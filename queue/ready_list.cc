@@ -132,6 +132,25 @@ void ReadyList::close_gaps(Level& level) {
   }
 }
 
+bool ReadyList::front_holds(std::uint64_t count, std::uint64_t bytes) const {
+  if (bytes > body_bytes_) return false;
+  if (count >= count_) return true;
+  const auto is_decided = [&] { return count == 0 || bytes == 0; };
+  const auto pass = [&](const Entry& entry) {
+    if (!entry.message) return;
+    --count;
+    bytes -= std::min(bytes, entry.message->body_size());
+  };
+  for (std::size_t index = highest_ + 1; index-- > 0 && !is_decided();) {
+    const Level& level = levels_[index];
+    for (auto at = level.returned.begin(); at != level.returned.end() && !is_decided(); ++at)
+      pass(at->second);
+    for (std::size_t i = 0; i < level.head.size() && !is_decided(); ++i) pass(level.head[i]);
+    if (!level.pages.empty()) break;
+  }
+  return bytes == 0;
+}
+
 std::size_t ReadyList::places() const {
   std::size_t places = 0;
   for (const Level& level : levels_) {
@@ -269,10 +288,13 @@ void ReadyList::insert_first_page(std::size_t level, PageNumber page) {
 }
 
 void ReadyList::append_page(const Page& page) {
-  Level& level = levels_[page.level];
+  levels_[page.level].pages.push_back(page.number);
+  count_page(page);
+}
+
+void ReadyList::count_page(const Page& page) {
   highest_ = std::max(highest_, page.level);
-  level.pages.push_back(page.number);
-  level.count += page.count;
+  levels_[page.level].count += page.count;
   count_ += page.count;
   body_bytes_ += page.body_bytes;
 }

@@ -36,6 +36,9 @@ class ReadyList {
   // With those in pages.
   std::uint64_t size() const { return count_; }
   std::uint64_t body_bytes() const { return body_bytes_; }
+  // Whether the bodies of the next `count` messages have at least `bytes`. Unless these are
+  // all messages, the sum ends at the first page.
+  bool front_holds(std::uint64_t count, std::uint64_t bytes) const;
   // Entries in memory: what is ready there and the gaps that take() left.
   std::size_t places() const;
 
@@ -101,6 +104,8 @@ class ReadyList {
   void insert_first_page(std::size_t level, PageNumber page);
   // A page behind all others, its messages not counted yet (recovery).
   void append_page(const Page& page);
+  // Adds the messages of a listed page to the totals.
+  void count_page(const Page& page);
   // The page whose messages come next and how many are in memory before them; 0: none.
   PageNumber first_page(std::size_t level) const;
   std::uint64_t before_first_page(std::size_t level) const;

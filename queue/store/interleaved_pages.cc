@@ -81,6 +81,7 @@ void InterleavedPages::read_page(PageNumber number, RestoredQueue* restored,
   page.resident = true;
   SeqSet read(page.alive.first(), page.alive.last());
   page.body_bytes = 0;
+  page.unmeasured = false;
   for (PageMessage& message : segments_.read(queue_, page.location, note_)) {
     if (!page.alive.contains(message.seq.value) || read.contains(message.seq.value)) continue;
     read.insert(message.seq.value);

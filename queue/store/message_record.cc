@@ -16,6 +16,7 @@ constexpr std::uint32_t kDelivered = 1u << 31;
 
 constexpr std::uint32_t kPersistentFlag = 1;
 constexpr std::uint32_t kRewrittenFlag = 2;
+constexpr std::uint32_t kTransientFlag = 4;
 
 }  // namespace
 
@@ -32,6 +33,7 @@ void append_message_record_start(const MessageRecordInfo& info, const Message& m
   put_u32(at + 24, static_cast<std::uint32_t>(message.image().size()));
   std::uint32_t flags = message.persistent() ? kPersistentFlag : 0;
   if (info.rewritten) flags |= kRewrittenFlag;
+  if (info.transient) flags |= kTransientFlag;
   put_u32(at + 28, flags | std::uint32_t{message.priority()} << 8);
   at += kFixedBytes;
   for (const MessageTarget& target : targets) {
@@ -61,6 +63,7 @@ bool parse_message_record(std::string_view payload, MessageRecord* record) {
   }
   record->persistent = (flags & kPersistentFlag) != 0;
   record->info.rewritten = (flags & kRewrittenFlag) != 0;
+  record->info.transient = (flags & kTransientFlag) != 0;
   record->priority = static_cast<std::uint8_t>(flags >> 8);
   at += kFixedBytes;
   record->targets.clear();

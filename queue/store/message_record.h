@@ -35,6 +35,8 @@ struct MessageRecordInfo {
   std::int64_t published_wall_ms = 0;
   // It stands elsewhere in the store already and is written once more; this one counts.
   bool rewritten = false;
+  // In a page: the message must not survive a restart.
+  bool transient = false;
 };
 
 // Everything before the message's image.

@@ -1,5 +1,6 @@
 #include "queue/store/page_jobs.h"
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <thread>
@@ -9,6 +10,17 @@ namespace {
 
 // A page that no descriptor is left for is tried again after this long.
 constexpr std::chrono::milliseconds kDescriptorRetry{20};
+
+std::vector<LoadedMessage> to_loaded(std::vector<PageMessage> messages, const PageLocation& where) {
+  std::vector<LoadedMessage> loaded;
+  loaded.reserve(messages.size());
+  for (PageMessage& message : messages) {
+    loaded.push_back({message.seq, std::move(message.message),
+                      message.published_wall_ms - where.wall_minus_monotonic,
+                      message.delivery_count, message.redelivered});
+  }
+  return loaded;
+}
 
 }  // namespace
 
@@ -68,7 +80,7 @@ void PageJobs::page_in(QueueKey key, PageNumber number) {
   StoredQueue* queue = queues_.find(key);
   const Page* page = queue == nullptr ? nullptr : queue->core().find_page(number);
   if (page == nullptr || !page->stored) return;
-  read_page(key, page->location,
+  post_read(key, page->location, !page->survey_only,
             [this, key, number](std::vector<LoadedMessage> loaded, const auto& damages) {
               for (const Damage& damage : damages) parts_.on_damage(damage);
               queues_.tell(key, [&](MessageQueue& core, Effects* effects) {
@@ -77,27 +89,51 @@ void PageJobs::page_in(QueueKey key, PageNumber number) {
             });
 }
 
-// The worker tries until there is a descriptor to read the page with.
 void PageJobs::read_page(QueueKey key, const PageLocation& where, const OnRead& then) {
-  parts_.worker->post_first([this, key, then, where, alive = std::weak_ptr<int>(alive_)] {
+  post_read(key, where, /*urgent=*/true,
+            [this, key, where, then](std::vector<LoadedMessage> loaded, const auto& damages) {
+              if (!damages.empty()) recount(key, where, loaded);
+              then(std::move(loaded), damages);
+            });
+}
+
+void PageJobs::recount(QueueKey key, const PageLocation& where,
+                       const std::vector<LoadedMessage>& loaded) {
+  StoredQueue* queue = queues_.find(key);
+  if (queue == nullptr) return;
+  queue->core().for_each_page([&](const Page& page) {
+    if (page.location.segment != where.segment || page.location.offset != where.offset) return;
+    const auto readable = std::ranges::count_if(loaded, [&](const LoadedMessage& message) {
+      return page.alive.contains(message.seq.value);
+    });
+    if (!page.resident && !page.loading && std::cmp_less(readable, page.count))
+      page_in(key, page.number);
+  });
+}
+
+// Damage is reported when the queue loads the page.
+std::optional<std::vector<LoadedMessage>> PageJobs::read_now(const PageLocation& where) {
+  auto messages = parts_.segments->try_read(0, where, [](const Damage&) {});
+  if (!messages) return std::nullopt;
+  return to_loaded(std::move(*messages), where);
+}
+
+// The worker tries until there is a descriptor to read the page with.
+void PageJobs::post_read(QueueKey key, const PageLocation& where, bool urgent, const OnRead& then) {
+  auto job = [this, key, then, where, urgent, alive = std::weak_ptr<int>(alive_)] {
     auto damages = std::make_shared<std::vector<Damage>>();
     auto messages =
         std::make_shared<std::optional<std::vector<PageMessage>>>(parts_.segments->try_read(
             key, where, [&](const Damage& damage) { damages->push_back(damage); }));
     if (!*messages) std::this_thread::sleep_for(kDescriptorRetry);
-    parts_.post([this, key, then, where, messages, damages, alive] {
+    parts_.post([this, key, then, where, urgent, messages, damages, alive] {
       if (alive.expired()) return;
-      if (!*messages) return read_page(key, where, then);
-      std::vector<LoadedMessage> loaded;
-      loaded.reserve((*messages)->size());
-      for (PageMessage& message : **messages) {
-        loaded.push_back({message.seq, std::move(message.message),
-                          message.published_wall_ms - where.wall_minus_monotonic,
-                          message.delivery_count, message.redelivered});
-      }
-      then(std::move(loaded), *damages);
+      if (!*messages) return post_read(key, where, urgent, then);
+      then(to_loaded(std::move(**messages), where), *damages);
     });
-  });
+  };
+  if (urgent) return parts_.worker->post_first(std::move(job));
+  parts_.worker->post(std::move(job));
 }
 
 void PageJobs::page_gone(QueueKey key) {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -15,7 +16,7 @@ namespace leveret::queue::store {
 // Pages of one loop's queues on their way to the worker, which writes and reads them, and back.
 //
 // Lifetime: a member of its QueueStore. Answers of the worker that come later are dropped.
-class PageJobs {
+class PageJobs final : public PageReader {
  public:
   PageJobs(const StoreParts& parts, AttachedQueues& queues) : parts_(parts), queues_(queues) {}
 
@@ -23,9 +24,10 @@ class PageJobs {
   void page_out(QueueKey key, PageNumber number);
   void page_in(QueueKey key, PageNumber number);
   void page_gone(QueueKey key);
-  // Reads a stored page without telling its queue; then() runs on the loop.
+  // Reads a stored page; then() runs on the loop. The queue is told only if messages are lost.
   using OnRead = std::function<void(std::vector<LoadedMessage>, const std::vector<Damage>&)>;
   void read_page(QueueKey key, const PageLocation& where, const OnRead& then);
+  std::optional<std::vector<LoadedMessage>> read_now(const PageLocation& where) override;
 
   // write_pages() has something to do.
   bool has_pending() const { return !page_writes_.empty(); }
@@ -38,6 +40,10 @@ class PageJobs {
   std::vector<PageLocation> take_gone() { return std::exchange(gone_, {}); }
 
  private:
+  // `urgent`: a client waits, so the read goes before the worker's other jobs.
+  void post_read(QueueKey key, const PageLocation& where, bool urgent, const OnRead& then);
+  // Has the queue read the page if that counts more messages than `loaded` has.
+  void recount(QueueKey key, const PageLocation& where, const std::vector<LoadedMessage>& loaded);
   void write_segment(std::vector<PageWrite> writes, std::int64_t wall,
                      const std::function<void()>& then);
   void pages_written(const std::vector<PageWrite>& pages,

@@ -80,6 +80,7 @@ bool read_page(Reader* in, Page* page) {
   page->location.offset = in->u64();
   page->location.bytes = in->u64();
   page->body_bytes = in->u64();
+  page->unmeasured = page->body_bytes == 0;
   page->published_min = static_cast<MonotonicMs>(in->u64());
   page->own_expiry_min = static_cast<MonotonicMs>(in->u64());
   const std::uint64_t first = in->u64();

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/base/assert.h"
+#include "queue/selection/retry_waits.h"
 
 namespace leveret::queue::store {
 namespace {
@@ -54,6 +55,11 @@ void QueueStore::append(Key key, const Effect& effect) {
       // The message must first stand in the journal with its other queues.
       held->again = {target, effect.message, info.published_wall_ms};
       return;
+    }
+    if (effect.return_only) {
+      const Entry published_at_zero{.seq = effect.seq, .message = effect.message};
+      return batch_.add_return(
+          {target.place, effect.delivery_count, read_retry_time(published_at_zero)});
     }
   }
   if (effect.rewritten || open_records_ == 0) {

@@ -35,6 +35,8 @@ class QueueStore {
   // Number of the journal's current file, for QueueOptions. Kept up to date by begin_turn().
   const std::uint32_t* journal_file() const { return &journal_file_; }
   void begin_turn();
+  // For QueueOptions.
+  PageReader* page_reader() { return &pages_; }
 
   // Queues.
 

@@ -66,6 +66,12 @@ void RecordBatch::add_settles(const std::vector<SettleRun>& runs, RecordType typ
   end({});
 }
 
+// Older releases would take a new type of record for damage, but they skip runs of length 0.
+void RecordBatch::add_return(const ReturnNote& note) {
+  const auto retry = static_cast<std::uint64_t>(note.retry_after_ms.value_or(-1) + 1);
+  add_settles({{note.place, 0}, {{note.delivery_count, retry}, 0}});
+}
+
 void RecordBatch::add_mark(const DeliveryMark& mark) {
   std::array<char, 16> payload;
   put_u64(payload.data(), mark.queue);
@@ -134,6 +140,17 @@ bool parse_settles(std::string_view payload, std::vector<SettleRun>* runs) {
     runs->push_back({{get_u64(at), get_u64(at + 8)}, get_u32(at + 16)});
   }
   return true;
+}
+
+std::optional<ReturnNote> parse_return(const std::vector<SettleRun>& runs) {
+  if (runs.size() != 2 || runs[0].length != 0 || runs[1].length != 0) return std::nullopt;
+  const auto [count, retry] = runs[1].first;
+  // Thousands of years. Sums of such times do not overflow.
+  constexpr std::uint64_t kRetryMax = std::uint64_t{1} << 48;
+  if (count > INT32_MAX || retry > kRetryMax) return std::nullopt;
+  ReturnNote note{runs[0].first, static_cast<std::uint32_t>(count), std::nullopt};
+  if (retry != 0) note.retry_after_ms = static_cast<std::int64_t>(retry - 1);
+  return note;
 }
 
 bool parse_place(std::string_view payload, JournalPlace* place) {

@@ -2,6 +2,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <sys/uio.h>
@@ -16,6 +17,13 @@ namespace leveret::queue::store {
 struct SettleRun {
   QueueSeq first;
   std::uint32_t length = 0;
+};
+
+// What has changed about a message in the journal that a consumer has returned.
+struct ReturnNote {
+  QueueSeq place;
+  std::uint32_t delivery_count = 0;
+  std::optional<std::int64_t> retry_after_ms;  // from the time of the publish
 };
 
 // Up to where a queue may have delivered: messages above were not, the others perhaps.
@@ -36,6 +44,8 @@ struct JournalPlace {
 
 bool parse_place(std::string_view payload, JournalPlace* place);
 bool parse_settles(std::string_view payload, std::vector<SettleRun>* runs);
+// `runs`: those of one kSettle record. Returns nothing for an ordinary settlement.
+std::optional<ReturnNote> parse_return(const std::vector<SettleRun>& runs);
 bool parse_mark(std::string_view payload, DeliveryMark* mark);
 
 // Records on their way to one file, built before their place in it is known. Reused by its owner.
@@ -48,6 +58,7 @@ class RecordBatch {
                     const std::vector<MessageTarget>& targets,
                     const std::vector<QueueSeq>& settles);
   void add_settles(const std::vector<SettleRun>& runs, RecordType type = RecordType::kSettle);
+  void add_return(const ReturnNote& note);
   void add_mark(const DeliveryMark& mark);
   // `type`: kSynced, kClosed or kSaved.
   void add_place(RecordType type, const JournalPlace& place);

@@ -2,13 +2,18 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
+#include "queue/selection/retry_waits.h"
 #include "queue/store/alive_messages.h"
 #include "queue/store/interleaved_pages.h"
+#include "queue/store/page_checks.h"
 #include "queue/store/record_batch.h"
+#include "queue/store/recovery_sync.h"
+#include "queue/store/salvage.h"
 #include "queue/store/unfinished.h"
 
 namespace leveret::queue::store {
@@ -25,6 +30,9 @@ struct ReplayedQueue {
   std::uint64_t delivered_up_to = 0;
   std::vector<Page> pages;                 // by first seq
   std::vector<std::uint64_t> last_so_far;  // the greatest seq of pages up to each
+  std::vector<bool> in_journal;            // for each page: the journal has copies of its messages
+  // By seq: ReturnNote::retry_after_ms, if that is newer than the record of the message.
+  boost::unordered_flat_map<std::uint64_t, std::optional<std::int64_t>> retries;
 };
 
 class Recovery {
@@ -52,11 +60,14 @@ class Recovery {
   void apply(const RecordReader::Record& record, std::uint32_t file);
   void apply_message(const RecordReader::Record& record, std::uint32_t file);
   void settle(StoreId queue, std::uint64_t first, std::uint64_t count);
+  void apply_return(const ReturnNote& returned);
+  void use_spare_copies(const std::vector<FileName>& files);
+  void take_spares_from_journal();
+  void take_spares_from_segments(const std::vector<FileName>& files);
   void build();
+  void restore_retry_times();
   void read_alive();
   void sort_pages(ReplayedQueue* queue);
-  DiskFailure make_durable(const std::vector<FileName>& files);
-  bool write_state_again(const std::vector<FileName>& files);
   DiskFailure clean_up(const std::vector<FileName>& files);
   void note(const Damage& damage) { result_.damages.push_back(damage); }
   static void take_from_page(Page* page, std::uint64_t seq);
@@ -143,6 +154,7 @@ void Recovery::load(const std::vector<FileName>& files) {
     }
     std::sort(queue.pages.begin(), queue.pages.end(),
               [](const Page& a, const Page& b) { return a.alive.first() < b.alive.first(); });
+    queue.in_journal.resize(queue.pages.size());
     std::uint64_t last = 0;
     for (const Page& page : queue.pages) {
       last = std::max(last, page.alive.last());
@@ -168,7 +180,7 @@ Page* Recovery::page_with(ReplayedQueue& queue, std::uint64_t seq) {
 void Recovery::take_from_page(Page* page, std::uint64_t seq) {
   page->alive.erase(seq);
   // How large it was is known when the page is read.
-  page->body_bytes -= page->body_bytes / page->count;
+  page->forget_bytes();
   --page->count;
 }
 
@@ -208,18 +220,33 @@ void Recovery::apply_message(const RecordReader::Record& record, std::uint32_t f
     if (message_.info.rewritten && is_ahead(target.place)) continue;
     if (target.delivered) queue.delivered_up_to = std::max(queue.delivered_up_to, seq);
     if (Page* page = queue.pages.empty() ? nullptr : page_with(queue, seq)) {
-      if (!message_.info.rewritten) continue;
+      if (!message_.info.rewritten) {
+        queue.in_journal[static_cast<std::size_t>(page - queue.pages.data())] = true;
+        continue;
+      }
       take_from_page(page, seq);
     } else if (message_.info.rewritten && hole_ && !queue.alive.contains(seq)) {
       orphans_.push_back(
           {target.place, {file, record.offset}, record_bytes(record.payload.size()), *hole_});
     }
     queue.alive[seq] = {file, target.delivery_count, record.offset};
+    if (message_.info.rewritten) queue.retries.erase(seq);
   }
   for (const QueueSeq& settled : message_.settles) {
     settle(settled.queue, settled.seq, 1);
     forget_ahead({settled, 1});
   }
+}
+
+void Recovery::apply_return(const ReturnNote& returned) {
+  const auto queue = queues_.find(returned.place.queue);
+  if (queue == queues_.end()) return;
+  // If a page has the message, that page was written after the return.
+  const auto message = queue->second.alive.find(returned.place.seq);
+  if (message == queue->second.alive.end()) return;
+  queue->second.delivered_up_to = std::max(queue->second.delivered_up_to, returned.place.seq);
+  message->second.delivery_count = returned.delivery_count;
+  queue->second.retries[returned.place.seq] = returned.retry_after_ms;
 }
 
 void Recovery::forget_ahead(const SettleRun& run) {
@@ -265,6 +292,7 @@ void Recovery::apply(const RecordReader::Record& record, std::uint32_t file) {
       return apply_message(record, file);
     case RecordType::kSettle:
       if (!parse_settles(record.payload, &settles_)) return;
+      if (const auto returned = parse_return(settles_)) return apply_return(*returned);
       for (const SettleRun& run : settles_) {
         settle(run.first.queue, run.first.seq, run.length);
         forget_ahead(run);
@@ -400,6 +428,51 @@ void Recovery::drop_orphans() {
   }
 }
 
+void Recovery::use_spare_copies(const std::vector<FileName>& files) {
+  const bool may_lack_pages = !result_.damages.empty() || (state_damaged_ && !has_whole_journal());
+  take_spares_from_journal();
+  if (may_lack_pages) take_spares_from_segments(files);
+}
+
+void Recovery::take_spares_from_journal() {
+  // Each queue of a fan-out has its own pages, which together can be far larger than the journal.
+  std::uint64_t budget = 4 * result_.journal_bytes;
+  std::set<QueueSeq> lost;
+  for (const auto& [id, queue] : queues_) {
+    for (std::size_t i = 0; i < queue.pages.size() && budget > 0; ++i) {
+      const Page& page = queue.pages[i];
+      if (!queue.in_journal[i] || page.count == 0) continue;
+      budget -= std::min(budget, page.location.bytes);
+      find_unreadable(segments_, id, page, std::bind_front(&Recovery::note, this), &lost);
+    }
+  }
+  for (const ReplayedFile& file : replayed_) {
+    const auto take = [&](std::uint64_t offset, const MessageRecord&, const auto& targets) {
+      for (const MessageTarget& target : targets) {
+        settle(target.place.queue, target.place.seq, 1);
+        queues_[target.place.queue].alive[target.place.seq] = {file.name.number,
+                                                               target.delivery_count, offset};
+        ++result_.from_spare_copies;
+      }
+    };
+    find_in_journal(disk_, file.name, &lost, take);
+  }
+}
+
+void Recovery::take_spares_from_segments(const std::vector<FileName>& files) {
+  const LoadedState loaded = load_state(disk_, files, [](const Damage&) {});
+  for (auto& [id, found] : salvage_pages(disk_, files, loaded)) {
+    ReplayedQueue& queue = queues_[id];
+    queue.last_seq = std::max(queue.last_seq, found.last_seq);
+    queue.delivered_up_to = std::max(queue.delivered_up_to, found.delivered_up_to);
+    for (Page& page : found.pages) {
+      segments_.adopt_page(page.location);
+      result_.from_spare_copies += page.count;
+      queue.pages.push_back(std::move(page));
+    }
+  }
+}
+
 // Pages that hold nothing any more go; the bounds of the others become tight.
 void Recovery::sort_pages(ReplayedQueue* queue) {
   std::erase_if(queue->pages, [this](Page& page) {
@@ -424,12 +497,29 @@ void Recovery::build() {
     restored.pages = std::move(queue.pages);
   }
   read_alive();
+  restore_retry_times();
+  std::uint64_t budget = options_.measure_bytes;
   for (auto& [id, restored] : result_.queues) {
     sort_by_seq(&restored.entries);
     if (!options_.read_interleaved) continue;
     InterleavedPages(segments_, id, [this](const Damage& damage) {
       note(damage);
     }).read(&restored, &result_.gone);
+    for (Page& page : restored.pages) measure_page(segments_, id, &page, &budget);
+  }
+}
+
+void Recovery::restore_retry_times() {
+  for (const auto& [id, queue] : queues_) {
+    if (queue.retries.empty()) continue;
+    for (Entry& entry : result_.queues[id].entries) {
+      const auto retry = queue.retries.find(entry.seq.value);
+      if (retry == queue.retries.end()) continue;
+      // Only the difference is stored, so the origin of the two times does not matter.
+      Entry changed{.seq = entry.seq, .message = without_retry_time(entry.message)};
+      if (retry->second) write_retry_time(changed, *retry->second);
+      entry.message = std::move(changed.message);
+    }
   }
 }
 
@@ -449,45 +539,6 @@ void Recovery::read_alive() {
     }
   }
   for (auto& [id, entries] : found.entries) result_.queues[id].entries = std::move(entries);
-}
-
-// A process that was killed left what it wrote last to the kernel. From now on it is relied on.
-DiskFailure Recovery::make_durable(const std::vector<FileName>& files) {
-  std::vector<std::string> names;
-  for (const Journal::FileInfo& file : result_.journal_files) names.push_back(file.name.text());
-  for (const FileName& file : files) {
-    if (file.kind == FileKind::kState && file.number == state_number_) names.push_back(file.text());
-  }
-  for (const std::string& name : names) {
-    auto file = disk_.open(name, Disk::OpenMode::kReadWrite);
-    if (!file) {
-      // Nothing of such a file was read either, and that is reported.
-      if (!file.error().shut_out() && !disk_.open(name, Disk::OpenMode::kRead)) continue;
-      return file.error();
-    }
-    if (auto error = (*file)->sync()) return error;
-  }
-  // Its last sync may have been refused. A disk that still is full, or damaged there, must not keep
-  // the broker from starting: what is at stake has never been confirmed.
-  for (const Journal::FileInfo& info : result_.journal_files) {
-    if (JournalPlace{info.name.number, info.bytes} <= notes_.synced) continue;
-    const std::uint64_t from = info.name.number == notes_.synced.file ? notes_.synced.offset : 0;
-    const auto file = disk_.open(info.name.text(), Disk::OpenMode::kReadWrite);
-    if (file && !write_over(**file, from, info.bytes)) (*file)->sync();
-  }
-  return disk_.sync_directory();
-}
-
-// A state whose write or sync was refused may be whole in the kernel's cache and nowhere else, and
-// another sync does not change that. Returns whether the state is known to be on the disk.
-bool Recovery::write_state_again(const std::vector<FileName>& files) {
-  if (state_number_ <= notes_.saved) return true;
-  return std::all_of(files.begin(), files.end(), [this](const FileName& name) {
-    if (name.kind != FileKind::kState || name.number != state_number_) return true;
-    const auto file = disk_.open(name.text(), Disk::OpenMode::kReadWrite);
-    const auto size = file ? (*file)->size() : file.error();
-    return size && !write_over(**file, 0, *size) && !(*file)->sync();
-  });
 }
 
 DiskFailure Recovery::clean_up(const std::vector<FileName>& files) {
@@ -516,12 +567,16 @@ DiskResult<Recovered> Recovery::run() {
   if (!result_.refusal) load(files);
   if (!result_.refusal) replay(files);
   if (result_.refusal) return std::move(result_);
+  if (options_.use_spare_copies) use_spare_copies(files);
   build();
   tell_flaws(result_.damages);
   if (options_.clean_up) {
-    if (auto error = make_durable(files)) return *error;
+    if (auto error =
+            make_durable(disk_, files, state_number_, result_.journal_files, notes_.synced))
+      return *error;
     // Otherwise the older state and its journal files are all that a power cut would leave.
-    if (!write_state_again(files)) return std::move(result_);
+    if (state_number_ > notes_.saved && !write_state_again(disk_, files, state_number_))
+      return std::move(result_);
     // What could not be removed will be removed another time.
     if (const auto error = clean_up(files)) note({"", 0, 0, error->what});
   }

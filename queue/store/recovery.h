@@ -37,6 +37,7 @@ struct Recovered {
   std::uint64_t cut_bytes = 0;
   std::uint64_t messages = 0;  // alive in the journal; those in pages are not counted
   std::uint64_t journal_bytes = 0;
+  std::uint64_t from_spare_copies = 0;  // messages; see RecoveryOptions
   // Why this version must not touch the store; nothing was changed then.
   std::optional<std::string> refusal;
 };
@@ -56,6 +57,12 @@ struct RecoveryOptions {
   // Hears of all that is not sound, whether a crash explains it or not, before any message is given
   // up for it. That is the moment for who knows of a better copy of the store.
   std::function<void(const Damage&)> on_flaw = nullptr;
+  // Takes what damage has destroyed in one file from another file that still has it, as a repair
+  // does. Otherwise the clean-up would delete these copies.
+  bool use_spare_copies = false;
+  // Pages of this size together are read to learn their exact bytes. Their queues read any others
+  // in the background. Without `read_interleaved`, none are read.
+  std::uint64_t measure_bytes = 512u << 20;
 };
 
 // Reads the saved state and replays the journal. Damage is passed over and reported. An error: the

@@ -12,6 +12,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "queue/store/file_check.h"
+#include "queue/store/page_checks.h"
 #include "queue/store/record_batch.h"
 #include "queue/store/recovery.h"
 #include "queue/store/salvage.h"
@@ -88,7 +89,7 @@ class Repair {
     std::unique_ptr<File> file;
     std::uint64_t end = 0;
   } new_journal_;
-  std::map<StoreId, std::set<std::uint64_t>> lost_;  // messages of pages that cannot be read
+  std::set<QueueSeq> lost_;  // messages of pages that cannot be read
   std::uint64_t done_ = 0;
   std::uint64_t total_ = 0;
 };
@@ -202,13 +203,14 @@ DiskFailure Repair::write_pages(std::vector<Page*>* pages, const std::vector<Sto
       entry.seq = message.seq;
       entry.published_at = message.published_wall_ms;
       entry.delivery_count = message.delivery_count;
+      entry.appended = true;
       page.body_bytes += message.message->body_size();
       entry.message = std::move(message.message);
     }
     report(page.location.bytes);
     page.alive.for_each_run([&](std::uint64_t first, std::uint64_t length) {
       for (std::uint64_t seq = first; seq < first + length; ++seq) {
-        if (!found.contains(seq)) lost_[queues[i]].insert(seq);
+        if (!found.contains(seq)) lost_.insert({queues[i], seq});
       }
     });
     page.alive = std::move(found);
@@ -250,29 +252,12 @@ DiskFailure Repair::move_pages() {
 
 // The journal may still have what a page has lost.
 void Repair::look_for_lost() {
-  MessageRecord record;
+  const auto keep = [this](std::uint64_t, const MessageRecord& record, const auto& targets) {
+    if (MessageRef message = restore_message(record))
+      journal_.push_back({std::move(message), record.info.published_wall_ms, targets});
+  };
   for (const FileName& name : files_) {
-    if (name.kind != FileKind::kJournal || lost_.empty()) continue;
-    const auto file = disk_.open(name.text(), Disk::OpenMode::kRead);
-    if (!file) continue;
-    const auto size = (*file)->size();
-    if (!size) continue;
-    RecordReader reader(**file, name, 0, *size, [](const Damage&) {});
-    while (const auto next = reader.next()) {
-      if (next->type != RecordType::kMessage || !parse_message_record(next->payload, &record)) {
-        continue;
-      }
-      JournalMessage found{nullptr, record.info.published_wall_ms, {}};
-      for (const MessageTarget& target : record.targets) {
-        const auto queue = lost_.find(target.place.queue);
-        if (queue == lost_.end() || !queue->second.contains(target.place.seq)) continue;
-        if (found.message == nullptr) found.message = restore_message(record);
-        if (found.message == nullptr) break;
-        queue->second.erase(target.place.seq);
-        found.targets.push_back(target);
-      }
-      if (!found.targets.empty()) journal_.push_back(std::move(found));
-    }
+    if (name.kind == FileKind::kJournal) find_in_journal(disk_, name, &lost_, keep);
   }
 }
 

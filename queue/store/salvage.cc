@@ -8,6 +8,7 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
+#include "queue/store/attached_queues.h"
 #include "queue/store/record_batch.h"
 #include "queue/store/record_reader.h"
 
@@ -98,6 +99,7 @@ void Salvage::note(const FileName& file, const RecordReader::Record& record) {
     return;
   }
   for (const MessageTarget& target : message_.targets) {
+    if (message_.info.transient || !is_durable(target.place.queue)) continue;
     if (is_told(file, target.place)) continue;
     segment_of_[target.place.queue][target.place.seq] = file.number;
   }
@@ -109,7 +111,9 @@ void Salvage::forget(const QueueSeq& place) {
 }
 
 void Salvage::strike(const RecordReader::Record& record) {
-  if (record.type == RecordType::kSettle && parse_settles(record.payload, &settles_)) {
+  const bool settles =
+      record.type == RecordType::kSettle || record.type == RecordType::kSettleAhead;
+  if (settles && parse_settles(record.payload, &settles_)) {
     for (const SettleRun& run : settles_) {
       for (std::uint64_t i = 0; i < run.length; ++i) {
         forget({run.first.queue, run.first.seq + i});

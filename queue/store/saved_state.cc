@@ -11,6 +11,9 @@
 namespace leveret::queue::store {
 namespace {
 
+// A flag of the kState record. Releases before 0.3.0 saved estimates of the bytes in a page.
+constexpr std::uint32_t kExactPageBytes = 1;
+
 struct Piece {
   RecordType type;
   std::string payload;
@@ -66,6 +69,7 @@ bool contiguous(const std::map<std::uint64_t, Piece>& pieces) {
 bool interpret(const std::map<std::uint64_t, Piece>& pieces, SavedState* state) {
   bool sound = contiguous(pieces);
   bool has_start = false;
+  bool has_exact_bytes = false;
   state->next_segment = 0;
   for (const auto& [offset, piece] : pieces) {
     if (piece.type == RecordType::kState && piece.payload.size() >= kStatePayloadBytes) {
@@ -73,8 +77,14 @@ bool interpret(const std::map<std::uint64_t, Piece>& pieces, SavedState* state) 
       state->next_segment = get_u32(piece.payload.data() + 4);
       state->synced = {get_u32(piece.payload.data() + 8), get_u64(piece.payload.data() + 16)};
       has_start = true;
+      has_exact_bytes = (get_u32(piece.payload.data() + 12) & kExactPageBytes) != 0;
     } else if (piece.type == RecordType::kQueueState) {
       sound &= parse_queue_states(piece.payload, &state->queues);
+    }
+  }
+  if (!has_exact_bytes) {
+    for (QueueState& queue : state->queues) {
+      for (Page& page : queue.pages) page.forget_bytes();
     }
   }
   return sound && has_start;
@@ -91,6 +101,7 @@ DiskFailure save_state(Disk& disk, const SavedState& state,
   put_u32(start.data(), state.journal_first);
   put_u32(start.data() + 4, state.next_segment);
   put_u32(start.data() + 8, state.synced.file);
+  put_u32(start.data() + 12, kExactPageBytes);
   put_u64(start.data() + 16, state.synced.offset);
   batch.add(RecordType::kState, {start.data(), start.size()});
   for (const std::string& payload : queue_states) batch.add(RecordType::kQueueState, payload);

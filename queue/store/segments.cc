@@ -39,6 +39,7 @@ DiskResult<std::vector<PageLocation>> Segments::write(const std::vector<PageWrit
       for (const Entry& entry : *page.run) {
         MessageRecordInfo info;
         info.published_wall_ms = entry.published_at + wall_minus_monotonic;
+        info.transient = !entry.appended && !entry.message->persistent();
         batch.add_message(
             info, entry.message,
             {{{page.queue, entry.seq.value}, entry.delivery_count, entry.redelivered}}, {});
@@ -56,6 +57,7 @@ DiskResult<std::vector<PageLocation>> Segments::write(const std::vector<PageWrit
     return *error;
   }
   bytes_written_ += offset;
+  const Lock lock(mutex_);
   segments_[name.number] = {name, static_cast<std::uint32_t>(pages.size()), false};
   return locations;
 }
@@ -74,18 +76,19 @@ std::optional<std::vector<PageMessage>> Segments::read(
     StoreId queue, const PageLocation& where, const std::function<void(const Damage&)>& on_damage,
     bool may_wait) {
   std::vector<PageMessage> messages;
-  const auto at = segments_.find(where.segment);
-  if (at == segments_.end()) {
+  const std::optional<FileName> name = name_of(where.segment);
+  if (!name) {
     on_damage({"segment " + std::to_string(where.segment), where.offset, where.bytes,
                "the file is missing"});
     return messages;
   }
-  Segment& segment = at->second;
   const auto report = [&](std::uint64_t offset, std::uint64_t bytes, const std::string& what) {
-    segment.damaged = true;
-    on_damage({segment.name.text(), offset, bytes, what});
+    on_damage({name->text(), offset, bytes, what});
+    const Lock lock(mutex_);
+    if (const auto at = segments_.find(where.segment); at != segments_.end())
+      at->second.damaged = true;
   };
-  auto file = disk_.open(segment.name.text(), Disk::OpenMode::kRead);
+  auto file = disk_.open(name->text(), Disk::OpenMode::kRead);
   if (!file) {
     if (may_wait && file.error().used_up()) return std::nullopt;
     report(where.offset, where.bytes, file.error().what);
@@ -98,7 +101,7 @@ std::optional<std::vector<PageMessage>> Segments::read(
   }
   const std::uint64_t end = where.offset + where.bytes;
   RecordReader reader(
-      **file, segment.name, std::min(where.offset, *size), std::min(end, *size),
+      **file, *name, std::min(where.offset, *size), std::min(end, *size),
       [&](const Damage& damage) { report(damage.offset, damage.bytes, damage.what); });
   MessageRecord record;
   while (const auto next = reader.next()) {
@@ -119,12 +122,36 @@ std::optional<std::vector<PageMessage>> Segments::read(
   return messages;
 }
 
+std::optional<FileName> Segments::name_of(std::uint32_t segment) {
+  const Lock lock(mutex_);
+  const auto at = segments_.find(segment);
+  if (at == segments_.end()) return std::nullopt;
+  return at->second.name;
+}
+
+bool Segments::is_intact(const PageLocation& where) {
+  const std::optional<FileName> name = name_of(where.segment);
+  if (!name) return false;
+  const auto file = disk_.open(name->text(), Disk::OpenMode::kRead);
+  const auto size = file ? (*file)->size() : file.error();
+  if (!size || where.offset > *size || where.bytes > *size - where.offset) return false;
+  const std::uint64_t end = where.offset + where.bytes;
+  bool has_gap = false;
+  RecordReader reader(**file, *name, where.offset, end, [&](const Damage&) { has_gap = true; });
+  while (reader.next()) {
+    if (has_gap) return false;
+  }
+  return reader.sound_end() == end;
+}
+
 void Segments::release(const PageLocation& where) {
+  const Lock lock(mutex_);
   const auto at = segments_.find(where.segment);
   if (at != segments_.end() && at->second.pages > 0) --at->second.pages;
 }
 
 DiskFailure Segments::remove_unneeded() {
+  const Lock lock(mutex_);
   for (auto at = segments_.begin(); at != segments_.end();) {
     const Segment& segment = at->second;
     if (segment.pages > 0) {
@@ -143,15 +170,18 @@ DiskFailure Segments::remove_unneeded() {
 }
 
 void Segments::keep_unneeded() {
+  const Lock lock(mutex_);
   for (auto& [number, segment] : segments_) segment.damaged |= segment.pages == 0;
 }
 
 void Segments::adopt(const FileName& name) {
+  const Lock lock(mutex_);
   segments_[name.number] = {name, 0, false};
   next_number_ = std::max(next_number_, name.number + 1);
 }
 
 bool Segments::adopt_page(const PageLocation& where) {
+  const Lock lock(mutex_);
   const auto at = segments_.find(where.segment);
   if (at == segments_.end()) return false;
   ++at->second.pages;

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "protocol/base/mutex.h"
 #include "queue/entry.h"
 #include "queue/page.h"
 #include "queue/store/disk.h"
@@ -36,7 +37,7 @@ struct PageMessage {
 // The files that hold pages. A file is written once, and removed when none of its pages is needed
 // and no saved state speaks of it.
 //
-// Home: the worker.
+// Home: the worker. Any thread may read a page that has not been released.
 class Segments {
  public:
   Segments(Disk& disk, std::function<std::uint64_t()> random)
@@ -55,6 +56,8 @@ class Segments {
   std::optional<std::vector<PageMessage>> try_read(
       StoreId queue, const PageLocation& where,
       const std::function<void(const Damage&)>& on_damage);
+  // Whether all records of the page pass their checksums. Faster than read(), and reports nothing.
+  bool is_intact(const PageLocation& where);
 
   // A page is not needed by its queue.
   void release(const PageLocation& where);
@@ -82,10 +85,12 @@ class Segments {
   std::optional<std::vector<PageMessage>> read(StoreId queue, const PageLocation& where,
                                                const std::function<void(const Damage&)>& on_damage,
                                                bool may_wait);
+  std::optional<FileName> name_of(std::uint32_t segment);
 
   Disk& disk_;
   std::function<std::uint64_t()> random_;
-  std::map<std::uint32_t, Segment> segments_;
+  Mutex mutex_;
+  std::map<std::uint32_t, Segment> segments_ LV_GUARDED_BY(mutex_);
   std::uint32_t next_number_ = 1;
   std::uint64_t bytes_written_ = 0;
 };

@@ -61,13 +61,14 @@ StateCollector::State StateCollector::current_state() {
       saved.location = page.location;
       saved.alive = page.alive.common(page.appended);
       // A held message counts only when its record is written.
+      bool is_exact = true;
       const auto end = held.upper_bound(saved.alive.last());
       for (auto seq = held.lower_bound(saved.alive.first()); seq != end; ++seq) {
-        saved.alive.erase(*seq);
+        if (saved.alive.erase(*seq)) is_exact = false;
       }
       const std::uint64_t count = saved.alive.size();
       if (count == 0) return;
-      saved.body_bytes = page.body_bytes / page.count * count;
+      saved.body_bytes = is_exact ? page.body_bytes - page.transient_bytes : 0;
       const auto to_wall = [shift = page.location.wall_minus_monotonic](MonotonicMs at) {
         return at == kNever ? kNever : at + shift;
       };

@@ -44,10 +44,14 @@ Inspected inspect(Disk& disk) {
     }
     for (const Page& page : queue.pages) {
       if (page.resident) continue;
+      std::uint64_t bytes = 0;
       for (const PageMessage& message : segments.read(id, page.location, on_damage)) {
         if (!page.alive.contains(message.seq.value)) continue;
         here.push_back(found(queue, message.seq, *message.message, message.delivery_count));
+        bytes += message.message->body_size();
       }
+      if (bytes != page.body_bytes && !result.damage_reported)
+        throw Violation("a recovered page has a wrong byte count");
     }
   }
   return result;

@@ -76,6 +76,7 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
     report(damage);
   };
   options.recovery.on_flaw = replicated.on_damage;
+  options.recovery.use_spare_copies = true;
   options.recovery.threads = available_processors();
   options.recovery.progress = queue::store::StoreProgress(
       "reading the journal", clock_,
@@ -100,6 +101,11 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
   const queue::store::Recovered& found = store_->recovered();
   if (!found.damages.empty()) replicated.on_loss();
   for (const Damage& damage : found.damages) report(damage);
+  if (found.from_spare_copies > 0) {
+    log_of(LogArea::kStore)
+        .warn("{} messages of damaged or missing files were recovered from copies in other files",
+              found.from_spare_copies);
+  }
   for (const Damage& cut : found.cuts) {
     log_of(LogArea::kStore)
         .warn(

@@ -230,24 +230,19 @@ TEST_F(PagedDeduplication, WhatCanNotBeReadBackIsForgotten) {
   EXPECT_EQ(held(), kValues.size() - lost);
 }
 
-TEST_F(PagedDeduplication, WhatWasOnTheDiskWhenItWasTurnedOnCountsOnceItHasBeenRead) {
+TEST_F(PagedDeduplication, WhatWasOnTheDiskWhenItWasTurnedOnIsReadInTheBackground) {
   config::QueueSettings settings = queue.settings();
   settings.deduplicates = false;
   queue.apply_settings(settings, 1000, &effects);
   settings.deduplicates = true;
   queue.apply_settings(settings, 1000, &effects);
-  const std::string_view last = kValues.back();
-  EXPECT_EQ(publish(kValues.front()), Result::kDuplicate);
-  EXPECT_EQ(publish(kValues[kValues.size() / 2]), Result::kAccepted);
-  for (;;) {
-    while (!queue.ready_to_get(1000, &effects)) {
-      note();
-      disk.finish_read(1000, &effects);
-    }
-    if (queue.counts().ready == 2) break;
-    queue.get(true, 1000, &effects);
+  const std::uint64_t paged = queue.counts().paged;
+  while (!effects.empty()) {
+    note();
+    disk.finish_read(1000, &effects);
   }
-  EXPECT_EQ(publish(last), Result::kDuplicate);
+  EXPECT_EQ(held(), kValues.size());
+  EXPECT_EQ(queue.counts().paged, paged);
 }
 
 RC_GTEST_PROP(DeduplicationProperty, ItIsAListOfValues, ()) {

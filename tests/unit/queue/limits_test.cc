@@ -229,6 +229,26 @@ TEST(RejectPublish, MessagesThatWaitForTheStoreAndNotForAConsumerDoNotCount) {
   EXPECT_FALSE(publish("m5"));
 }
 
+TEST(RejectPublish, MessagesThatWaitForTheStoreCountWithTheirOwnSizes) {
+  for (const std::size_t first : {10u, 90u}) {
+    Script q([](QueueOptions& o) {
+      o.settings.overflow = Overflow::kRejectPublish;
+      o.settings.max_length_bytes = 100;
+      o.durable = true;
+    });
+    const auto publish = [&q](std::size_t size) {
+      const MessageRef message = make_message("m", {.size = size, .persistent = true});
+      return q.queue().publish_unwritten(message, q.now(), q.effects()) ==
+             MessageQueue::PublishResult::kAccepted;
+    };
+    q.consume("c", {.prefetch = 1});
+    ASSERT_TRUE(publish(first) && publish(100 - first));
+    EXPECT_FALSE(publish(first + 1));
+    EXPECT_TRUE(publish(first));
+    q.collect();
+  }
+}
+
 TEST(MaxLength, BacklogIsTheNewConsumersBeforeTheNextPublishCounts) {
   for (const Overflow overflow : {Overflow::kDropHead, Overflow::kRejectPublish}) {
     Script q(max_length(2, overflow));

@@ -169,7 +169,10 @@ MessageQueue::PublishResult QueueModel::publish(Message message, MonotonicMs now
 
 bool QueueModel::has_value_of(const Message& message) const {
   if (message.value.empty()) return false;
-  const auto same = [&](const Message& other) { return other.value == message.value; };
+  const auto same = [&](const Message& other) {
+    const bool would_be_lost = options_.durable && message.persistent && !other.persistent;
+    return other.value == message.value && !would_be_lost;
+  };
   return std::any_of(ready_.begin(), ready_.end(), same) ||
          std::any_of(unacked_.begin(), unacked_.end(), same);
 }

@@ -97,6 +97,30 @@ TEST_F(RepairStore, EveryKindOfDamageIsMendedAndWhatCanBeReadStays) {
   }
 }
 
+TEST_F(RepairStore, AStartRecoversWhatARepairWould) {
+  const auto compare = [this](const std::function<void(FakeDisk&)>& damage) {
+    FakeDisk repaired_first;
+    FakeDisk started_first;
+    for (FakeDisk* store : {&repaired_first, &started_first}) {
+      copy_files(disk, *store);
+      damage(*store);
+    }
+    if (verified(repaired_first).sound()) return;
+    ASSERT_FALSE(repaired(repaired_first));
+    start_with_spare_copies(started_first);
+    EXPECT_EQ(names_in(started_first), names_in(repaired_first));
+  };
+  for (const std::string& name : store_files(disk)) {
+    for (std::uint64_t at = 105; at < file_size(disk, name); at += 3001) {
+      SCOPED_TRACE(name + " " + std::to_string(at));
+      compare([&](FakeDisk& store) { flip(store, name, at); });
+    }
+  }
+  compare([&](FakeDisk& store) {
+    for (const std::string& name : files_of(FileKind::kState)) store.remove(name);
+  });
+}
+
 TEST_F(RepairStore, DamagedStretchesAreKept) {
   const std::string name = files_of(FileKind::kJournal).front();
   flip(disk, name, 100);

@@ -75,6 +75,14 @@ Names names_in(FakeDisk& disk) {
   return names;
 }
 
+void start_with_spare_copies(FakeDisk& disk) {
+  SmallBroker::Sizes sizes = kSizes;
+  sizes.use_spare_copies = true;
+  SmallBroker broker(disk, sizes);
+  declare_all(broker);
+  broker.save_state();
+}
+
 Verification verified(Disk& disk) {
   auto result = verify(disk, nullptr);
   EXPECT_TRUE(result);

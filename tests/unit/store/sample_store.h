@@ -24,6 +24,9 @@ void make_sample_store(FakeDisk& disk);
 using Names = std::map<StoreId, std::vector<std::string>>;
 Names names_in(FakeDisk& disk);
 
+// Starts a broker as the daemon does, and saves its state.
+void start_with_spare_copies(FakeDisk& disk);
+
 // A disk with the same files.
 void copy_files(FakeDisk& from, FakeDisk& to);
 Verification verified(Disk& disk);

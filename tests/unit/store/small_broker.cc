@@ -31,6 +31,7 @@ SmallBroker::SmallBroker(Disk& disk, Sizes sizes) : sizes_(sizes) {
   Store::Options options;
   options.journal_file_bytes = sizes.journal_file_bytes;
   options.journal_bytes = sizes.journal_bytes;
+  options.recovery.use_spare_copies = sizes.use_spare_copies;
   options.random = [this] { return random_(); };
   options.on_failed = [this](const std::string& what) { failure_ = what; };
   options.on_damage = [this](const Damage& damage) { damages_.push_back(damage); };

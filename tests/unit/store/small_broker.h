@@ -23,6 +23,7 @@ class SmallBroker {
     std::uint64_t journal_file_bytes = 256 * 1024;
     std::uint64_t journal_bytes = 8 * 1024 * 1024;
     PageSizes pages;
+    bool use_spare_copies = false;
   };
   // Reads what the disk holds.
   explicit SmallBroker(Disk& disk, Sizes sizes);

@@ -86,6 +86,7 @@ class Model {
         return;
     }
     rig_->turn();
+    compare_counts();
   }
 
   void crash(bool power_cut) {
@@ -113,12 +114,27 @@ class Model {
   StoreId id(unsigned queue) const { return ids_[queue]; }
 
   void boot() {
-    rig_ = std::make_unique<StoreRig>(disk_);
+    RecoveryOptions recovery;
+    // Every other start leaves it to the queues to measure their pages.
+    if (++boots_ % 2 == 0) recovery.measure_bytes = 0;
+    rig_ = std::make_unique<StoreRig>(disk_, 1000, sim::SimClock(), recovery);
     settings_.delivery_limit = 1000;
     for (unsigned queue : {0u, 1u}) rig_->queue(id(queue), settings_);
     rig_->store().drop_unclaimed();
     for (auto& [queue, list] : lists_) {
       for (auto& [seq, item] : list) item.held = false;
+    }
+    if (recovery.measure_bytes == 0) rig_->settle_down();
+    compare_counts();
+  }
+
+  void compare_counts() {
+    for (const auto& [queue, list] : lists_) {
+      std::uint64_t bytes = 0;
+      for (const auto& [seq, item] : list) bytes += item.body.size();
+      const QueueCounts counts = rig_->queue(queue, settings_).core().counts();
+      RC_ASSERT(counts.ready + counts.unacked == list.size());
+      RC_ASSERT(counts.ready_bytes + counts.unacked_bytes == bytes);
     }
   }
 
@@ -199,6 +215,7 @@ class Model {
   config::QueueSettings settings_;
   std::array<StoreId, 2> ids_{1, 2};
   StoreId last_id_ = 2;
+  unsigned boots_ = 0;
   std::uint64_t last_body_ = 0;
   std::map<StoreId, List> lists_;
   std::unique_ptr<StoreRig> rig_;

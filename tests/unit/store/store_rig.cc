@@ -15,7 +15,8 @@ StoreRig::Queue::Queue(StoreRig& owner, StoreId store_id, const config::QueueSet
              .auto_delete = false,
              .settings = settings,
              .journal_file = owner.loop().journal_file(),
-             .page_sizes = {.page_bytes = 600, .keep_bytes = 300}},
+             .page_sizes = {.page_bytes = 600, .keep_bytes = 300},
+             .page_reader = owner.loop().page_reader()},
             owner.clock().now_ms()) {
   key = rig.loop().attach(id, *this);
   RestoredQueue restored = rig.store().take_restored(id);
@@ -98,12 +99,14 @@ void StoreRig::Queue::page_out() {
   execute(effects);
 }
 
-StoreRig::StoreRig(Disk& disk, std::uint64_t rewrite_bytes, const sim::SimClock& clock)
+StoreRig::StoreRig(Disk& disk, std::uint64_t rewrite_bytes, const sim::SimClock& clock,
+                   const RecoveryOptions& recovery)
     : clock_(clock) {
   Store::Options options;
   options.journal_file_bytes = 4096;
   options.journal_bytes = 3 * 4096;
   options.rewrite_bytes = rewrite_bytes;
+  options.recovery = recovery;
   options.random = [this] { return ++salt_; };
   options.on_failed = [this](const std::string&) { failed_ = true; };
   options.on_damage = [](const Damage&) {};

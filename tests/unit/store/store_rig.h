@@ -47,8 +47,8 @@ class StoreRig {
   };
 
   // Recovers what the disk holds; queues of it that are not asked for are kept in the store.
-  explicit StoreRig(Disk& disk, std::uint64_t rewrite_bytes = 1000,
-                    const sim::SimClock& clock = {});
+  explicit StoreRig(Disk& disk, std::uint64_t rewrite_bytes = 1000, const sim::SimClock& clock = {},
+                    const RecoveryOptions& recovery = {});
 
   Queue& queue(StoreId id, const config::QueueSettings& settings = {});
   void remove(StoreId id);
