@@ -85,6 +85,7 @@ def test_a_policy_silences_only_the_reasons_that_it_names(api, channel):
     policy = "policies: [{name: p, pattern: ., definition: {expected-discards: [overflow, unroutable]}}]\n"
     api.daemon.reload(QUICK_HASHES + policy, "configuration reloaded")
     send(channel, "", "ring", 4)
+    send(channel, "", "nowhere", 1)
     send(channel, "amq.direct", "", 1)
     channel.reject(channel.get_soon("ring", no_ack=False).delivery_tag, requeue=False)
     eventually(lambda: losses(api) == {("ring", "rejected"): 1})
@@ -103,3 +104,15 @@ def test_a_new_vhost_does_not_inherit_the_losses_of_its_namesake(api, connect):
     api("DELETE", "vhosts/v")
     api("PUT", "vhosts/v", {})
     assert losses(api) == {}
+
+
+def test_a_transaction_discards_only_at_its_commit(api, connect):
+    channel = connect(api.daemon.address).channel()
+    channel.exchange("once", "x-message-deduplication", arguments={"x-cache-size": 9})
+    channel.bind(channel.queue("q"), "once")
+    channel.call("tx.select")
+    for end in ("tx.rollback", "tx.commit"):
+        for exchange in ("", "once") * 3:
+            channel.publish(exchange, "nowhere", headers={"x-deduplication-header": "a"})
+        channel.call(end)
+    assert api("GET", "overview")["discarded"] == {"unroutable": 3, "duplicate": 2}

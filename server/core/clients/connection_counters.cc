@@ -20,15 +20,15 @@ void add_exchange_flow(const ExchangeFlow& added, std::shared_ptr<const Exchange
 void record_exchange_discards(Loop& control, Vhost& vhost, const std::string& name,
                               std::vector<Discard> discards) {
   if (discards.empty()) return;
-  if (const ExchangeRecord* record = vhost.find_exchange(name)) {
-    const config::DiscardReasons expected = record->policy.expected_discards();
-    const bool has_no_subscriber =
-        is_idle_broadcast(record->spec.type, vhost.routes.source_count(name));
-    for (Discard& it : discards) {
-      it.intended |= expected[index_of(it.reason)] ||
-                     (has_no_subscriber && it.reason == DiscardReason::kUnroutable);
-    }
+  config::DiscardReasons expected;
+  if (name.empty()) {
+    expected = control.part<Control>().policies.of_default_exchange(vhost).expected_discards();
+  } else if (const ExchangeRecord* record = vhost.find_exchange(name)) {
+    expected = record->policy.expected_discards();
+    if (is_idle_broadcast(record->spec.type, vhost.routes.source_count(name)))
+      expected.set(index_of(DiscardReason::kUnroutable));
   }
+  for (Discard& it : discards) it.intended |= expected[index_of(it.reason)];
   control.part<LossRegister>().record({vhost.name, "exchange", name}, discards);
 }
 

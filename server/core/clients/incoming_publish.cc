@@ -290,25 +290,27 @@ void IncomingPublish::count_events(const exchange::RouteEvents& events) const {
   vhost.tallies->count(*vhost.routes, events);
 }
 
-void IncomingPublish::count_unroutable(Counts* counts) const {
+void IncomingPublish::count_unroutable(Counts* counts, bool in_transaction) const {
   ++(*counts)[mandatory_ ? Count::kReturned : Count::kDropped];
-  const ClientContext& client = connection_.client();
-  ExchangeTallies& tallies = *client.vhost()->tallies;
   // The default exchange has no events.
-  if (exchange_.empty()) tallies.count("", FlowCount::kUnmatched);
-  // A returned message is not lost, and neither is one that a filter has left out.
-  if (mandatory_) return;
-  if (routed_.filtered) {
-    const auto reason = routed_.duplicate ? DiscardReason::kDuplicate : DiscardReason::kUnroutable;
-    return discard(*client.vhost(), exchange_, {.reason = reason, .intended = true});
+  if (exchange_.empty()) connection_.client().vhost()->tallies->count("", FlowCount::kUnmatched);
+  if (!mandatory_ && !in_transaction) discard_unroutable(exchange_, routing_key_, routed_);
+}
+
+void IncomingPublish::discard_unroutable(std::string_view exchange, std::string_view routing_key,
+                                         const Routed& routed) const {
+  const ClientContext& client = connection_.client();
+  if (routed.filtered) {
+    const auto reason = routed.duplicate ? DiscardReason::kDuplicate : DiscardReason::kUnroutable;
+    return discard(*client.vhost(), exchange, {.reason = reason, .intended = true});
   }
   const auto describe = [this, &client]() -> UnroutablePublisher {
     const bool is_listed = connection_.kind() != ConnectionKind::kRequest;
     return {client.user(), client_label(client.client_name(), client.user(), connection_.peer()),
             is_listed ? connection_.name() : ""};
   };
-  tallies.note_unroutable(exchange_, routing_key_, connection_.id(), describe,
-                          connection_.loop().now());
+  client.vhost()->tallies->note_unroutable(exchange, routing_key, connection_.id(), describe,
+                                           connection_.loop().now());
 }
 
 IncomingPublish::RouteAgain IncomingPublish::route_again() const {

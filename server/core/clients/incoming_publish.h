@@ -78,12 +78,16 @@ class IncomingPublish {
   RouteAgain route_again() const;
   // As the other fits_on_disk(), for a transient message that its queues store.
   bool fits_on_disk(const queue::Message& message, const std::vector<QueueId>& queues) const;
-  void count(std::size_t queues, bool is_routed, Counts* counts) const {
+  // A transaction may be rolled back, so its commit calls discard_unroutable() itself.
+  void count(std::size_t queues, bool is_routed, Counts* counts,
+             bool in_transaction = false) const {
     ++(*counts)[Count::kPublish];
     (*counts)[Count::kRouted] += queues;
     if (!is_routed) [[unlikely]]
-      count_unroutable(counts);
+      count_unroutable(counts, in_transaction);
   }
+  void discard_unroutable(std::string_view exchange, std::string_view routing_key,
+                          const Routed& routed) const;
   // The last steps are routed().update_slip(), routed().remember() and enqueue_publish(). A
   // transaction delays them.
 
@@ -117,7 +121,7 @@ class IncomingPublish {
   void redirect_to_fixed_queue();
   [[gnu::noinline]] void trace(const queue::MessageRef& message,
                                const std::vector<QueueId>& queues) const;
-  void count_unroutable(Counts* counts) const;
+  void count_unroutable(Counts* counts, bool in_transaction) const;
   ErrorResult authorize();
   ErrorResult authorize_default_exchange();
   ErrorResult read_gather(std::string_view raw, protocol::BasicProperties* properties);

@@ -61,6 +61,7 @@ std::vector<ListedExchange> list_exchanges(const Control& control, const Selecti
   const auto add_default = [&](const Vhost& vhost) {
     if (!which.name.value_or("").empty()) return;
     all.emplace_back().definition.vhost = vhost.name;
+    all.back().policy = control.policies.of_default_exchange(vhost);
     all.back().counts = vhost.default_exchange_counts;
     all.back().flow = vhost.default_exchange_flow;
   };

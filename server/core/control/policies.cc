@@ -39,6 +39,14 @@ config::EffectiveQueue Policies::in_force(const Vhost& vhost, const std::string&
   return result;
 }
 
+config::EffectivePolicy Policies::of_default_exchange(const Vhost& vhost) const {
+  const config::EffectiveExchange all = config::effective_exchange(
+      std::nullopt, policies_.match(vhost.name, config::PolicyTarget::kExchange, "amq.default"));
+  config::EffectivePolicy applied;
+  if (const auto* key = all.policy.find(config::kExpectedDiscardsKey)) applied.keys.push_back(*key);
+  return applied;
+}
+
 bool Policies::apply_to(const Vhost& vhost, ExchangeRecord* exchange) const {
   exchange::ExchangeSpec& spec = exchange->spec;
   const bool is_router = exchange::is_router(spec);

@@ -19,6 +19,8 @@ class Policies {
                                   const config::QueueSettings& from_arguments) const;
   // True: the exchange's spec has changed.
   bool apply_to(const Vhost& vhost, ExchangeRecord* exchange) const;
+  // Only expected-discards applies to the default exchange, whose name for patterns is amq.default.
+  config::EffectivePolicy of_default_exchange(const Vhost& vhost) const;
   // See config::PolicySet::replace().
   void replace(const config::PolicyDefinition* before, const config::PolicyDefinition* after,
                bool of_operator) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/core/durability/turn_journal.h"
+#include "server/core/queues/loss_register.h"
 #include "server/core/queues/message_field_reader.h"
 #include "server/core/queues/publishing.h"
 
@@ -64,6 +65,16 @@ void HomeQueues::remove(const QueueId& id) {
   host->report();
   waiting_queues_.forget(id);
   queues_[id.index].reset();
+}
+
+void HomeQueues::discard_for_deleted_queue() {
+  loop_.assert_home();
+  if (losses_ != nullptr && of_deleted_queues_.unreported.empty()) {
+    loop_.call_at(loop_.now(), [this](Loop&) {
+      losses_->record({}, std::exchange(of_deleted_queues_.unreported, {}));
+    });
+  }
+  of_deleted_queues_.add({.reason = DiscardReason::kQueueDeleted, .intended = true});
 }
 
 void HomeQueues::set_lease(const std::atomic<MonotonicMs>& until) {

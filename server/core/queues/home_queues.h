@@ -61,6 +61,8 @@ class HomeQueues {
 
   // Before the loop runs. The register must outlive the loop's last iteration.
   void set_loss_register(LossRegister& losses) { losses_ = &losses; }
+  // Counts a message whose queue was deleted after it was routed.
+  void discard_for_deleted_queue();
   // Null in simulations.
   LossRegister* loss_register() const { return losses_; }
 
@@ -107,6 +109,7 @@ class HomeQueues {
   bool lease_expired_ = false;
   TotalsByType totals_;
   LossRegister* losses_ = nullptr;
+  DiscardTally of_deleted_queues_;
   std::vector<std::unique_ptr<queue::Effects>> idle_effects_;
   const std::unique_ptr<queue::FieldReader> field_reader_;
   std::vector<QueueId> dirty_;

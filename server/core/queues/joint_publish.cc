@@ -84,7 +84,11 @@ Part publish_here(Loop& loop, const Joint& joint, const std::vector<QueueId>& qu
   queue::store::OpenRecord record(store_of(loop), joint.message);
   for (const QueueId& id : queues) {
     QueueHost* host = queues_of(loop).find(id);
-    if (host == nullptr) continue;
+    if (host == nullptr) {
+      // A dead letter or a delayed message is counted by its outcome.
+      if (!joint.durable) queues_of(loop).discard_for_deleted_queue();
+      continue;
+    }
     if (joint.takes && !joint.takes(*host)) {
       part.outcome.cycle = true;
       continue;

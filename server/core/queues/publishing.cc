@@ -48,7 +48,10 @@ Published publish_to_queues(Loop& loop, const ChannelAddress& from, std::uint64_
     }
     // A queue that is gone counts as done, as in RabbitMQ.
     QueueHost* host = queues_of(loop).find(id);
-    if (host == nullptr) continue;
+    if (host == nullptr) {
+      queues_of(loop).discard_for_deleted_queue();
+      continue;
+    }
     awaits_original |= host->has_unwritten_original();
     if (!host->publish(message)) published.refused = true;
     if (host->has_backlog())
@@ -79,6 +82,8 @@ void publish_from_mail(Loop& home, const PublishMail& mail) {
     if (record.close() && mail.publish_seq != 0) {
       return confirm_when_durable(home, answer, awaits_original);
     }
+  } else {
+    queues_of(home).discard_for_deleted_queue();
   }
   home.send(mail.from.loop, answer);
 }

@@ -175,7 +175,7 @@ void Publisher::accept_publish(queue::MessageRef message, const std::vector<Queu
     counted_exchange_ = incoming_.exchange();
     memo_.forget();
   }
-  incoming_.count(queues.size(), !unroutable, &counts_);
+  incoming_.count(queues.size(), !unroutable, &counts_, mode_ == Mode::kTransaction);
   const Routed& routed = incoming_.routed();
   if (mode_ == Mode::kTransaction) {
     if (!charge_transaction(*message, queues.size())) return;

@@ -129,6 +129,10 @@ std::uint32_t Publisher::commit(bool* refused) {
     const bool unroutable =
         pending.queues.empty() ? !pending.replied : none_left(session_.loop(), pending.queues);
     if (pending.mandatory && unroutable) return_unroutable(pending.message, pending.gather.get());
+    if (!pending.mandatory && unroutable && pending.queues.empty() && !pending.routed.too_costly) {
+      incoming_.discard_unroutable(pending.message->exchange(), pending.message->routing_key(),
+                                   pending.routed);
+    }
     if (pending.gather != nullptr && !unroutable)
       gathers_of(session_.loop()).open(std::move(pending.gather), pending.queues.size());
     if (pending.replied)
