@@ -12,7 +12,8 @@ data_dir: /var/lib/leveret
 #   - {address: 0.0.0.0, port: 5672}
 #   - {address: 0.0.0.0, port: 1883, protocol: mqtt}
 #   - {address: 0.0.0.0, port: 61613, protocol: stomp}
-# metrics: {listeners: [{address: 127.0.0.1}]}  # this port has no login
+# metrics:
+#   listeners: [{address: 127.0.0.1}]  # this port has no login
 # users:
 #   - {name: admin, password: change-me, tags: [administrator]}
 #   - {name: app, password: change-me-too}

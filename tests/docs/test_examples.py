@@ -84,7 +84,7 @@ def test_the_example_configuration_gets_no_warning():
 
 
 def test_the_suggestion_in_the_packaged_configuration_gets_no_warning(tmp_path):
-    text = re.sub(r"(?m)^# (\w+:|  - .*)$", r"\1", read("server/packaging/leveret.yaml"))
+    text = re.sub(r"(?m)^# (\w+:|  .*)$", r"\1", read("server/packaging/leveret.yaml"))
     assert "\nusers:\n" in text
     (tmp_path / "leveret.yaml").write_text(text, encoding="utf-8")
     result = run_leveret("--config", tmp_path / "leveret.yaml", "--check-config")
