@@ -6,7 +6,7 @@ from mqtt_wire import Client, mqtt_address
 pytestmark = pytest.mark.better
 
 SESSION = "queues/%2F/mqtt-subscription-deviceqos1"
-QUOTA_EXCEEDED = 0x97
+REFUSED = 0x83
 both_overflows = pytest.mark.parametrize("overflow", ["drop-head", "reject-publish"])
 
 
@@ -52,7 +52,7 @@ def test_qos_0_gives_way_while_the_client_is_away(start, overflow, topic_filter,
         send(sender, alarm, [number])
         send(sender, topic, range(100, 110), qos)
     refuses = overflow == "reject-publish"
-    assert sender.publish(alarm, b"5") == (QUOTA_EXCEEDED if refuses else 0)
+    assert sender.publish(alarm, b"5") == (REFUSED if refuses else 0)
     assert received(client("device"), 5) == ([0, 1, 2, 3, 4] if refuses else [1, 2, 3, 4, 5])
 
 
@@ -76,12 +76,12 @@ def test_a_slow_client_keeps_its_qos_1_messages_and_the_newest_others(start, con
 def test_a_changed_subscription_applies_to_waiting_messages(start):
     api, client = start("drop-head")
     device, sender = client("device").subscribe("alarm").subscribe("a").subscribe("b"), client()
-    api("PUT", "policies/%2F/full", {"pattern": "^mqtt-", "definition": {"paused": True}})
+    api("PUT", "policies/%2F/pause", {"pattern": "^mqtt-", "priority": 1, "definition": {"paused": True}})
     for number, topic in enumerate(("alarm", "alarm", "a", "b", "a", "b")):
         send(sender, topic, [number])
     device.subscribe("a", 0).unsubscribe("b")
     send(sender, "alarm", range(6, 10))
-    api("DELETE", "policies/%2F/full")
+    api("DELETE", "policies/%2F/pause")
     assert received(device, 5) == [1, 6, 7, 8, 9]
 
 
