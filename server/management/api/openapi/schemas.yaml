@@ -108,6 +108,7 @@ Queue:
   messages_delayed: integer Messages that wait for a retry.
   messages_unmatched: integer Messages that match no consumer's rule.
   message_groups: integer
+  messages_ungrouped: integer Messages that had no value for x-group-by.
   rule_work_exceeded: integer How often consumers' rules exceeded the work limit.
   message_bytes: integer
   message_bytes_ready: integer
@@ -253,6 +254,7 @@ TransferResult:
 UnackedMessage:
   id: integer
   held_ms: integer The time since the delivery.
+  group: string The value of x-group-by, for a user who may read the queue.
   delivery_tag: integer
   consumer_tag: string
   connection_name: string
