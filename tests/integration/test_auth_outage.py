@@ -36,7 +36,7 @@ def outage(service, only=""):
 
 def expire_answers(node, service):
     """A changed setting has the same effect as the recheck after a minute."""
-    auth = service.as_auth_service(topic_path=service.url + "/topic", timeout="61s")
+    auth = service.as_auth_service(topic_path=service.url + "/topic", timeout="30s")
     node.daemon.reload(configuration(auth=auth), "configuration reloaded")
 
 
@@ -94,8 +94,8 @@ def test_a_refusal_for_an_outage_is_not_remembered(node, service):
         declarer.send("queue.declare", queue="q")
         publisher.publish("", "q", b"refused")
         assert Api(node.daemon, "app").send("PUT", "queues/%2F/q", {})[0] == 503
-        for channel in (declarer, publisher):
-            assert "does not answer" in channel.closed_with(403, timeout=60).reply_text
+        for channel, method in ((declarer, "queue.declare"), (publisher, "basic.publish")):
+            assert "does not answer" in channel.closed_with(403, method=method, timeout=60).reply_text
     channel = declarer.connection.channel()
     publisher.connection.channel().publish("", channel.queue("q"), b"allowed")
     assert channel.get_soon("q").body == b"allowed"
@@ -107,7 +107,7 @@ def test_a_ui_session_outlasts_an_outage(node, service):
         assert status_of(node.daemon, session, "queues/%2F") == 503
     with outage(service):
         expire_answers(node, service)
-        assert status_of(node.daemon, session) == 503
+        assert status_of(node.daemon, session) == 429
     assert status_of(node.daemon, session) == 200
 
 

@@ -33,7 +33,7 @@ def test_the_transactions_of_all_protocols_share_one_budget(node):
     channel = node.amqp()
     channel.call("tx.select")
     channel.publish("amq.topic", "t", MEBIBYTE)
-    assert "all clients" in channel.closed_with(406).reply_text
+    assert "all clients" in channel.closed_with(406, method="basic.publish").reply_text
 
     small = [node.stomp().call("BEGIN", transaction="t").publish("/topic/t", b"x" * 200_000, transaction="t")
              for _ in range(10)]

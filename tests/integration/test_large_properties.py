@@ -17,7 +17,7 @@ def test_every_protocol_refuses_properties_that_fit_no_frame(start_node):
     large = "x" * 4062
     other = node.amqp()
     other.publish("amq.topic", "t", headers={"trace": large})
-    other.closed_with(406)
+    other.closed_with(406, method="basic.publish")
     assert node.stomp().refused("SEND", destination="/topic/t", trace=large) == "precondition_failed"
     request = {"routing_key": "t", "properties": {"headers": {"trace": large}}, "payload": "",
                "payload_encoding": "string"}
