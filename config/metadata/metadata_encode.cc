@@ -263,7 +263,7 @@ void decode_table(const Contents& contents, Kind kind, std::vector<Item>* items,
   }
   if (unknown == 0) return;
   problems->push_back(std::to_string(unknown) + " rows of table " + table.name +
-                      " are not understood and left out");
+                      " are invalid and were skipped");
 }
 
 }  // namespace

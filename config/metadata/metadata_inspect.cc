@@ -45,7 +45,7 @@ void read_table(sqlite::Database& database, const std::string& name, Use use) {
     std::optional<Row> row = read_row(all, columns);
     if (!row || all.type(columns) != sqlite::Statement::Type::kInteger ||
         all.integer(columns) != std::int64_t{row_checksum(name, *row)}) {
-      throw Damage{"a row of table " + name + " does not have its checksum"};
+      throw Damage{"a row of table " + name + " has a wrong checksum"};
     }
     use(*std::move(row));
   }
@@ -95,7 +95,7 @@ void read_all(const std::string& path, std::int64_t version, const char* vfs, In
   const auto schema = read_schema(database);
   if (schema.empty()) throw Damage{"the file is empty"};
   if (!schema.contains(std::string(kMetaTable))) throw Damage{"the schema is not Leveret's"};
-  if (database.read_only()) throw Damage{"the header allows nothing but reading"};
+  if (database.read_only()) throw Damage{"the header marks the file as read-only"};
   read_meta(database, result);
   if (result->meta.version > version) return;
   if (result->meta.version == version) check_schema(schema);

@@ -187,10 +187,10 @@ class Recovery {
   }
 
   void report_salvage(const Meta& newest, std::int64_t kept) {
-    std::string text = "no sound copy of the definitions is left in " + directory_ + "; " +
+    std::string text = "no valid copy of the definitions is left in " + directory_ + "; " +
                        std::to_string(kept) + " rows were salvaged";
     if (newest.version == 0) {
-      text += ", and how many are lost is not known";
+      text += ", and an unknown number are lost";
     } else if (newest.rows > kept) {
       text += " and " + std::to_string(newest.rows - kept) + " of " + std::to_string(newest.rows) +
               " are lost";
@@ -223,10 +223,10 @@ class Recovery {
     const Inspection& found = copy.found;
     if (best != nullptr && found.sound() && !differs(copy, *best)) return;
     if (!found.exists) {
-      if (any_exists()) result_.notices.push_back(copy.path + ": missing, written anew");
+      if (any_exists()) result_.notices.push_back(copy.path + ": missing, recreated");
     } else if (!found.sound()) {
       const std::string aside = set_aside(copy, "damaged");
-      std::string text = copy.path + ": damaged (" + found.damage + "), set aside as " + aside;
+      std::string text = copy.path + ": damaged (" + found.damage + "), renamed to " + aside;
       if (best != nullptr) text += ", restored from " + best->name + " without loss";
       result_.notices.push_back(text);
     } else if (found.meta.version < version_) {
@@ -236,7 +236,7 @@ class Recovery {
       const std::string aside = set_aside(copy, "damaged");
       result_.notices.push_back(copy.path + ": older than " + best->name + " (transaction " +
                                 std::to_string(found.meta.generation) + ", not " +
-                                std::to_string(best->found.meta.generation) + "), set aside as " +
+                                std::to_string(best->found.meta.generation) + "), renamed to " +
                                 aside + ", restored without loss");
     }
     write(copy.name);

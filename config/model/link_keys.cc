@@ -102,7 +102,7 @@ std::vector<Url> LinkKeys::uris(const std::string& key) {
 
 void LinkKeys::finish(const std::string& subject) const {
   if (!left_.empty())
-    throw std::invalid_argument("'" + left_.begin()->first + "' is no key of " + subject);
+    throw std::invalid_argument("'" + left_.begin()->first + "' is not a key of " + subject);
 }
 
 void check_uri_hosts(const std::string& key, const std::vector<Url>& uris) {

@@ -160,7 +160,7 @@ constexpr auto kPolicyKeys = std::to_array<PolicyKey>({
     {"stream-max-segment-size-bytes", Key::kStreamOnly, false, non_negative, "segment size"},
     {"target-group-size", Key::kQuorumOnly, true, any, ""},
     {"x-message-deduplication", Key::kNoStreams, false, a_boolean, "message deduplication"},
-    router_key<0>("way to settle conflicts (all, first, last, reject)"),
+    router_key<0>("conflict mode (all, first, last, reject)"),
     router_key<1>("control queue name"),
     router_key<2>("boolean"),
     router_key<3>("announce exchange name"),

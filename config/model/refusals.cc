@@ -64,9 +64,10 @@ AmqpError precondition_error(std::string_view text) {
 }
 
 protocol::AmqpError delay_queue_error(std::string_view queue, std::string_view vhost) {
-  return protocol::make_error(protocol::ReplyCode::kAccessRefused,
-                              "queue '" + std::string(queue) + "' in vhost '" + std::string(vhost) +
-                                  "' holds delayed messages of an exchange and goes with it");
+  return protocol::make_error(
+      protocol::ReplyCode::kAccessRefused,
+      "queue '" + std::string(queue) + "' in vhost '" + std::string(vhost) +
+          "' holds delayed messages of an exchange; delete the exchange instead");
 }
 
 }  // namespace leveret::config

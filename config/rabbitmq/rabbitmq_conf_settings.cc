@@ -144,7 +144,7 @@ ConfSettings::ConfSettings(const std::string& text, const std::string& name,
       auto setting = split_setting(line, number, file);
       if (!setting) {
         throw ConfigError(place_text(name, {number, 1, file}) +
-                          "no setting of rabbitmq.conf; expected KEY = VALUE or KEY = 'VALUE'");
+                          "not a setting of rabbitmq.conf; expected KEY = VALUE or KEY = 'VALUE'");
       }
       positions_[setting->key] = all.size();
       all.push_back(*std::move(setting));

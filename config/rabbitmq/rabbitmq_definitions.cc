@@ -328,7 +328,7 @@ bool RabbitmqItems::adopt_topic_permission(YamlNode* permission) {
   if (!has_key(*permission, "exchange") || !text_of(permission, "exchange", "?").empty())
     return true;
   note_(permission->place, Loss::kHarmless,
-        "a topic permission for the default exchange, which is no topic exchange, is left out");
+        "a topic permission for the default exchange, which is not a topic exchange, is left out");
   return false;
 }
 
@@ -456,7 +456,7 @@ std::string_view RabbitmqItems::adopt_binding(YamlNode* binding) {
   }
   if (kind != "queue" || !destination.starts_with("amq.")) return "bindings";
   note_(binding->place, Loss::kHarmless,
-        "a binding of queue '" + destination + "' is left out: the broker has named that queue");
+        "a binding of queue '" + destination + "' is left out: that queue is server-named");
   return kLeftOut;
 }
 

@@ -41,7 +41,7 @@ std::string explanation(const protocol::AmqpError& error) {
 const char* expected_arguments(std::string_view error) {
   if (error.find("x-recent-history-") != std::string_view::npos) return "how many it remembers";
   if (error.find("x-cache-") != std::string_view::npos) {
-    return "x-cache-size: VALUES, and for an end x-cache-ttl: MILLISECONDS";
+    return "x-cache-size: VALUES, and optionally x-cache-ttl: MILLISECONDS";
   }
   return "hash-header: HEADER, or hash-property: correlation_id, message_id or timestamp";
 }

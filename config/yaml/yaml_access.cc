@@ -36,7 +36,7 @@ TlsSettings::Certificate read_certificate(const YamlFields& fields) {
 std::string read_http_url(const YamlValue& value) {
   const std::optional<Url> url = parse_url(value.text());
   if (!url || (url->scheme != "http" && url->scheme != "https") || url->host.empty()) {
-    value.fail("is no address; expected http://HOST/PATH or https://HOST/PATH");
+    value.fail("is not a URL; expected http://HOST/PATH or https://HOST/PATH");
   }
   return value.text();
 }
@@ -71,7 +71,7 @@ HttpAuthSettings read_http_auth(const YamlValue& value) {
 
 std::string read_https_url(const YamlValue& value) {
   if (!read_http_url(value).starts_with("https:"))
-    value.fail("could be answered by anybody; expected https");
+    value.fail("does not authenticate the server; expected https");
   return value.text();
 }
 
@@ -133,7 +133,7 @@ std::vector<std::size_t> read_choices(const YamlValue& value,
   for (const YamlValue& item : single ? std::vector{value} : value.items()) {
     const std::size_t position = item.choice(names);
     if (std::find(result.begin(), result.end(), position) != result.end())
-      item.fail("is there twice; expected each name once");
+      item.fail("appears twice; expected each name once");
     result.push_back(position);
   }
   if (result.empty()) value.fail("is empty, so nobody could log in; expected at least one name");

@@ -14,7 +14,7 @@ constexpr const char* kExpectedNodeName = "a name of up to 63 letters, digits, d
 std::string read_shared_secret(const YamlFields& fields) {
   const auto text = fields.find("secret");
   const auto file = fields.find("secret_file");
-  if (text && file) file->fail("stands beside secret; expected one of the two");
+  if (text && file) file->fail("is set together with secret; expected one of the two");
   if (!text && !file)
     fields.value().fail("has no secret; expected secret_file or secret, the same on all nodes");
   std::string error;
@@ -42,16 +42,17 @@ std::map<std::string, PeerAddress> read_nodes(const YamlValue& value) {
   std::map<std::string, PeerAddress> nodes;
   std::set<std::string> taken;
   for (const auto& [name, where] : value.entries()) {
-    if (!is_node_name(name)) where.fail(std::string("is no name; expected ") + kExpectedNodeName);
+    if (!is_node_name(name))
+      where.fail(std::string("is not a valid name; expected ") + kExpectedNodeName);
     const PeerAddress& address = nodes[name] = read_peer_address(where);
     if (address.port == 0 || address.host == "*" || address.host == "0.0.0.0" ||
         address.host == "::")
       where.fail_expected("an address and a port at which the other nodes reach this one");
     if (!taken.insert(address.text()).second)
-      where.fail("is there twice; expected an address of its own for each node");
+      where.fail("appears twice; expected an address of its own for each node");
   }
   if (nodes.size() == 2)
-    value.fail("has two nodes, and the death of either would stop both; expected three");
+    value.fail("has two nodes, and the failure of either would stop both; expected three");
   if (nodes.empty() || nodes.size() > kNodesMax)
     value.fail("has " + std::to_string(nodes.size()) + " nodes; expected three, five, or up to " +
                std::to_string(kNodesMax));

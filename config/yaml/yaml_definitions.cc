@@ -79,7 +79,7 @@ class DefinitionsReader final : private DefinitionReader {
   }
 
   [[noreturn]] static void fail_duplicate(const YamlValue& item, const std::string& what) {
-    item.fail(what + " is there twice; expected it once");
+    item.fail(what + " appears twice; expected it once");
   }
 
   void read_vhosts();

@@ -170,7 +170,7 @@ std::string read_secret_from_disk(const std::string& path, const std::string& co
   const std::filesystem::file_status status = std::filesystem::status(file, ignored);
   // Opening a pipe could block forever.
   if (std::filesystem::exists(status) && !std::filesystem::is_regular_file(status)) {
-    *error = "it is no regular file";
+    *error = "it is not a regular file";
     return {};
   }
   errno = 0;

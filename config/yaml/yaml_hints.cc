@@ -40,7 +40,7 @@ constexpr auto kErrorHints = std::to_array<ErrorHint>({
     {"illegal block entry", "a list begins on a line of its own; put other text in quotes"},
     {"illegal EOF in scalar", "a quote is not closed"},
     {"end of sequence flow not found", "close the list with ], or put text with [ in quotes"},
-    {"end of map", "put text that begins with [, { or a quote, and goes on behind it, in quotes"},
+    {"end of map", "put text that begins with [, { or a quote, and continues after it, in quotes"},
 });
 
 }  // namespace
@@ -57,7 +57,7 @@ std::string yaml_error_hint(std::string_view error, std::string_view line) {
   if (has_any(line, kQuotes)) return "write straight quotes in place of curly ones";
   if (has_any(line, kInvisible)) return "write plain spaces in place of non-breaking ones";
   if (error.starts_with("end of") && line.find("${") != line.npos) {
-    return "put a variable that stands between {} or [] in quotes: '${NAME}'";
+    return "put a variable that is inside {} or [] in quotes: '${NAME}'";
   }
   for (const ErrorHint& known : kErrorHints) {
     if (error.starts_with(known.error)) return std::string(known.hint);

@@ -116,7 +116,7 @@ std::vector<Listener> read_listeners(const YamlValue& value, std::uint16_t port)
   for (const YamlValue& item : single ? std::vector{value} : value.items()) {
     Listener listener = read_listener(item, port);
     if (listener.port != 0 && !seen.emplace(listener.address, listener.port).second) {
-      item.fail("is there twice; expected each address and port once");
+      item.fail("appears twice; expected each address and port once");
     }
     const bool takes_amqp_port = listener.port == port && !kListenerKinds.front().has(listener);
     if (takes_amqp_port) on_amqp_port.push_back(item);

@@ -185,7 +185,7 @@ void note_cluster(const YamlFields& top, Configuration* result) {
     result->digests["cluster.prefer"] = digest_of(YamlNode(), name);
   if (result->settings.cluster->nodes.size() % 2 == 0) {
     result->notices.push_back(top.require("cluster").located(
-        "has an even number of nodes, which outlives no more failures than one node fewer"));
+        "has an even number of nodes, which tolerates no more failures than one node fewer"));
   }
 }
 
@@ -209,7 +209,7 @@ void shorten(std::vector<std::string>* notices) {
   if (notices->size() <= kNoticesMax) return;
   const std::size_t more = notices->size() - kNoticesMax;
   notices->resize(kNoticesMax);
-  notices->push_back("and " + std::to_string(more) + " notices more about the configuration");
+  notices->push_back("and " + std::to_string(more) + " more notices about the configuration");
 }
 
 }  // namespace

@@ -185,7 +185,7 @@ std::vector<std::string> YamlValue::names() const {
   std::unordered_set<std::string> seen;
   const auto add = [&](const YamlValue& from, std::string name) {
     if (!seen.insert(name).second) {
-      from.fail("'" + name + "' is there twice; expected each name once");
+      from.fail("'" + name + "' appears twice; expected each name once");
     }
     result.push_back(std::move(name));
   };
@@ -251,9 +251,10 @@ YamlFields::Field* YamlFields::field_of(const YamlEntry& entry) {
 
 void YamlFields::refuse_key(const YamlEntry& entry) const {
   if (entry.key.find_first_not_of("0123456789") == std::string::npos) {
-    value_.fail_at(entry.place, "the number '" + entry.key +
-                                    "' stands as a key; expected a point in numbers, 0.5, as a "
-                                    "comma begins the next key");
+    value_.fail_at(
+        entry.place,
+        "the number '" + entry.key +
+            "' is read as a key; expected a point in numbers, 0.5, as a comma begins the next key");
   }
   std::vector<std::string_view> keys;
   for (const Field& field : fields_) keys.push_back(field.key);

@@ -79,7 +79,7 @@ HttpSettings read_http(const YamlValue& value, std::uint16_t usual_port, bool ha
   if (const auto tls = fields.find("tls")) result.tls = read_tls(*tls);
   if (const auto port = fields.find("port")) result.port = port->integer(0, UINT16_MAX);
   if (const auto listeners = fields.find("listeners")) {
-    if (result.port) listeners->fail("stands beside port; expected one of the two");
+    if (result.port) listeners->fail("is set together with port; expected one of the two");
     result.listeners = read_listeners_with(has_tls || result.tls, *listeners, usual_port);
     result.enabled = !result.listeners.empty();
   } else if (result.tls) {
@@ -104,8 +104,7 @@ Durability read_durability(const YamlValue& value) {
     const YamlValue interval = YamlFields(value, {"interval"}).require("interval");
     result.mode = Durability::Mode::kInterval;
     result.interval_ms = interval.duration_ms(kIntervalMaxMs, /*bare_unit_ms=*/0);
-    if (result.interval_ms == 0)
-      interval.fail_expected("a duration above 0, or fsync in its place");
+    if (result.interval_ms == 0) interval.fail_expected("a duration above 0, or fsync instead");
     return result;
   }
   if (value.node().kind != YamlNode::Kind::kScalar) value.fail_expected(kExpected);
@@ -146,7 +145,7 @@ void read_disk_free_limit(const YamlValue& value, Limits* out) {
   const YamlValue relative = YamlFields(value, {"relative"}).require("relative");
   const auto times = parse_share(relative.text());
   if (!times || !(*times > 0 && *times <= 1000)) {
-    relative.fail_expected("a number above 0, at most 1000: so many times the memory");
+    relative.fail_expected("a number above 0, at most 1000, as a multiple of the memory size");
   }
   out->disk_free_relative = times;
 }
@@ -286,8 +285,8 @@ Settings read_settings(const YamlFields& top) {
     result.cluster = read_cluster(*section);
     if (result.replication)
       section->fail(
-          "stands beside replication; expected one of the two, for copies can follow a node of a "
-          "cluster as it is");
+          "is set together with replication; expected one of the two, because a warm standby can "
+          "follow a cluster node without that section");
     if (result.durability != Durability())
       top.require("durability")
           .fail_expected("fsync, since a cluster confirms what a majority has on its disks");

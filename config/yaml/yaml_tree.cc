@@ -64,9 +64,9 @@ class TreeBuilder : public YAML::EventHandler {
     add(std::move(node), 0);
   }
   void OnAlias(const YAML::Mark& mark, YAML::anchor_t anchor) override {
-    if (awaits_key()) fail(mark, "an alias stands as a key; expected text");
+    if (awaits_key()) fail(mark, "an alias is used as a key; expected text");
     const auto target = anchors_.find(anchor);
-    if (target == anchors_.end()) fail(mark, "repeats the value that it stands in");
+    if (target == anchors_.end()) fail(mark, "refers to the value that contains it");
     if (stack_.size() + static_cast<std::size_t>(target->second.height) > kYamlDepthMax) {
       fail(mark, "nested too deeply; expected at most 64 levels");
     }
@@ -83,7 +83,7 @@ class TreeBuilder : public YAML::EventHandler {
     const bool text = tag == "!" || tag == "tag:yaml.org,2002:str";
     if (!text && !is_plain_tag(tag)) refuse_tag(mark);
     if (anchor != 0 && awaits_key()) {
-      fail(mark, "an anchor stands before a key; expected it behind the ':' of the key above");
+      fail(mark, "an anchor precedes a key; expected it after the ':' of the key above");
     }
     if (value.find('\0') != std::string::npos) fail(mark, "contains a zero byte; expected text");
     const std::string_view look_alike = find_look_alike(value);
@@ -143,7 +143,7 @@ class TreeBuilder : public YAML::EventHandler {
     const std::string what(look_alike);
     if (plain && awaits_key()) fail(mark, "a key has " + what + " in it; expected a plain one");
     if (plain && in_curly_quotes(value)) {
-      fail(mark, "stands in curly quotes; expected straight ones, \" or '");
+      fail(mark, "is in curly quotes; expected straight ones, \" or '");
     }
     if (notices_ == nullptr) return;
     notices_->push_back(place_text(name_, place_of(mark)) + "the value has " + what +
@@ -156,7 +156,7 @@ class TreeBuilder : public YAML::EventHandler {
     if (stack_.size() == kYamlDepthMax) {
       fail(mark, "nested too deeply; expected at most 64 levels");
     }
-    if (awaits_key()) fail(mark, "a list or mapping stands as a key; expected text");
+    if (awaits_key()) fail(mark, "a list or mapping is used as a key; expected text");
     Open level;
     level.node.kind = kind;
     level.node.place = place_of(mark);
@@ -257,7 +257,7 @@ void merge_mappings(YamlNode* node, const std::string& name) {
   for (YamlNode& source : sources) {
     if (source.kind != YamlNode::Kind::kMap) {
       throw ConfigError(place_text(name, place) +
-                        "<< merges something else than mappings; expected an alias to a mapping, "
+                        "<< merges something other than mappings; expected an alias to a mapping, "
                         "or a list of them");
     }
     for (YamlEntry& entry : source.entries) {

@@ -83,7 +83,7 @@ void read_password(const YamlFields& fields, UserDefinition* user) {
     read_password_hash(*given, algorithm, user);
     return;
   }
-  if (algorithm) algorithm->fail("stands without password_hash; expected both or none");
+  if (algorithm) algorithm->fail("is set without password_hash; expected both or none");
   user->password_hash = hash_configured_password(user->name, read_clear_text(*given, given_key));
 }
 
@@ -102,13 +102,13 @@ PublishLimits read_publish_limits(const YamlFields& limits) {
   result.max_rate = limits.limit_or("max_publish_rate", -1, -1, kUserLimitMax);
   if (result.max_rate == 0) {
     limits.require("max_publish_rate")
-        .fail_expected("messages a second from 1 on, or -1 for no limit");
+        .fail_expected("messages per second, at least 1, or -1 for no limit");
   }
   const auto rate = limits.find("max_publish_bytes_rate");
   if (rate && !rate->is_unlimited() && parse_integer(rate->text()) != -1) {
     result.max_bytes_rate = static_cast<std::int64_t>(rate->size(0, kBytesRateMax));
     if (result.max_bytes_rate == 0) {
-      rate->fail_expected("a size for each second, such as 1MB, or -1 for no limit");
+      rate->fail_expected("a size per second, such as 1MB, or -1 for no limit");
     }
   }
   return result;

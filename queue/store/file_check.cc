@@ -32,7 +32,7 @@ class Contents {
     if (first != (record.type == RecordType::kFileHeader)) {
       return first ? "the file header is missing" : "a second file header";
     }
-    if (ended) return "a record behind the end";
+    if (ended) return "a record after the end";
     if (!belongs(record.type)) return "a record of another kind of file";
     return sound(record.type, record.payload) ? "" : "cannot be understood";
   }

@@ -67,7 +67,7 @@ DiskFailure write(Disk& disk, bool keep_old, std::uint32_t version = kDirectoryF
 FormatCheck repair(Disk& disk, const std::string& what, bool keep_old) {
   FormatCheck check;
   check.notice = std::string(kFormatFileName) + " " + what +
-                 "; the directory is taken for format " + std::to_string(kDirectoryFormat);
+                 "; the directory is assumed to have format " + std::to_string(kDirectoryFormat);
   if (const auto error = write(disk, keep_old)) check.notice += ", but " + error->what;
   return check;
 }

@@ -349,7 +349,7 @@ DiskFailure Journal::write_refused(const SyncPart& part) {
   }
   if (sound && reader.sound_end() == part.end) return std::nullopt;
   return DiskError{EIO, "write " + file.name.text() +
-                            ": the disk was full, and what it did not take is gone from memory"};
+                            ": the disk was full, and the unwritten data is no longer in memory"};
 }
 
 void Journal::fill_ahead(std::uint64_t synced_bytes) {

@@ -120,7 +120,7 @@ void Verifier::check_state_files() {
   copy_missing_ = known && copies[0] != copies[1];
   if (known && all_segments_needed_) {
     result_.damages.push_back(
-        {state_name(), 0, 0, "neither copy is whole: messages in segments may be missing"});
+        {state_name(), 0, 0, "neither copy is complete: messages in segments may be missing"});
   } else if (anything && all_segments_needed_) {
     result_.damages.push_back({"state", 0, 0, "the file is missing"});
   }

@@ -92,7 +92,7 @@ class Surveyor {
         left_over_.insert(left_over_.end(), {segment.log_file(), segment.file(".index")});
       } else {
         survey_.damages.push_back(
-            {segment.log_file(), 0, 0, error ? error->what : "it has no sound chunk"});
+            {segment.log_file(), 0, 0, error ? error->what : "it has no valid chunk"});
       }
     }
     return std::nullopt;

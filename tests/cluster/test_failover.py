@@ -118,7 +118,7 @@ def test_a_follower_without_a_leader_says_why_it_closes_its_clients(cluster):
     third.freeze()
     with pytest.raises(BROKEN):
         connection.wait(0, "connection.close", timeout=60)
-    follower.wait_log("connections closed because their leader is not heard: 1")
+    follower.wait_log("connections closed because their leader is unreachable: 1")
     with pytest.raises(BROKEN):
         connect(follower.address)
     follower.wait_log("connections closed after 5 s without a leader: 1")

@@ -63,7 +63,7 @@ def test_a_single_broker_becomes_a_cluster_with_its_data(unstarted):
     single.kill()
     await_service(cluster.nodes[:1])
     assert read(cluster.nodes[0], "q") == list(range(500))
-    assert "is that of a node of a cluster" in single.configure("").run(code=1)
+    assert "belongs to a cluster node" in single.configure("").run(code=1)
 
 
 def test_two_brokers_with_data_found_nothing(unstarted):

@@ -42,7 +42,7 @@ CHANGES = [
     ("POST users/{user}/authenticate", {"password": "p"}),
     ("POST users/bulk-delete", {"users": ["nobody"]}),
     ("POST login", {"username": "guest", "password": "guest"}),
-    ("PUT queues/{vhost}/{queue}", {"durable": True, "arguments": {"x-dead-letter-exchange": "amq.direct"}}),
+    ("PUT queues/{vhost}/{queue}", {"arguments": {"x-dead-letter-exchange": "amq.direct", "x-group-by": "a"}}),
     ("PUT exchanges/{vhost}/{exchange}", {"type": "topic", "arguments": {"alternate-exchange": "router"}}),
     ("POST bindings/{vhost}/e/{source}/q/{queue}", {"routing_key": "k"}),
     ("POST bindings/{vhost}/e/{source}/e/{exchange}", {"routing_key": "k"}),

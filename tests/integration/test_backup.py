@@ -264,7 +264,7 @@ def test_a_damaged_or_truncated_archive_is_refused_and_leaves_the_directory_empt
     cases = [(valid[:at], "is truncated") for at in places]
     cases += [(valid[:at] + bytes([valid[at] ^ 4]) + valid[at + 1:], "damaged" if at else "is not an archive")
               for at in places]
-    cases.append((valid + b"\0", "bytes behind its end"))
+    cases.append((valid + b"\0", "bytes after its end"))
     for archive, complaint in cases:
         assert complaint in restore("-", tmp_path / "data", input=archive, code=1)
         assert not list((tmp_path / "data").iterdir())

@@ -83,7 +83,8 @@ def test_a_damaged_format_file_is_repaired_and_nothing_is_lost(start_daemon, con
     daemon.stop()
     (daemon.data / "FORMAT").write_bytes(damage)
     daemon.start()
-    assert f"data directory {daemon.data}: FORMAT was damaged; the directory is taken for format 1" in daemon.output()
+    notice = f"data directory {daemon.data}: FORMAT was damaged; the directory is assumed to have format 1"
+    assert notice in daemon.output()
     assert SOUND.fullmatch((daemon.data / "FORMAT").read_text())
     assert (daemon.data / "FORMAT.damaged").read_bytes() == damage
     assert connect(daemon.address).channel().exists("queue", "kept")

@@ -188,8 +188,8 @@ def test_a_message_that_the_disk_has_no_room_for_is_refused_and_holds_up_nobody(
     queue = queue_of(channel, durable=True)
     fill_up(small_disk, LIMIT_MIB + 16)
     channel.publish("", queue, bytes((LIMIT_MIB + 24) * MIB), delivery_mode=2)
-    channel.closed_with(311, f"CONTENT_TOO_LARGE - message size {(LIMIT_MIB + 24) * MIB} is larger than what is "
-                             "free on the disk", "basic.publish", timeout=60)
+    channel.closed_with(311, f"CONTENT_TOO_LARGE - message size {(LIMIT_MIB + 24) * MIB} is larger than "
+                             "the free disk space", "basic.publish", timeout=60)
     other.call("confirm.select")
     other.publish("", queue, b"small", delivery_mode=2)
     other.wait("basic.ack")

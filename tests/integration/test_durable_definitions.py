@@ -379,14 +379,14 @@ def test_a_damaged_copy_is_repaired_from_the_other_and_reported(daemon, connect,
     damaged = path.read_bytes().replace(b"queue-33", b"queue-34")
     path.write_bytes(damaged)
     daemon.start()
-    assert f"{name}: damaged" in daemon.output() and f"set aside as {name}.damaged-1" in daemon.output()
+    assert f"{name}: damaged" in daemon.output() and f"renamed to {name}.damaged-1" in daemon.output()
     assert (daemon.data / f"{name}.damaged-1").read_bytes() == damaged
     channel = channel_of(connect, daemon)
     assert all(channel.exists("queue", f"queue-{i}") for i in range(50))
     end(daemon, signal.SIGTERM)
     before = len(daemon.output())
     daemon.start()
-    assert "set aside" not in daemon.output()[before:]
+    assert "renamed to" not in daemon.output()[before:]
 
 
 def test_with_both_copies_damaged_the_broker_starts_with_the_good_rows(daemon, connect):
@@ -398,7 +398,7 @@ def test_with_both_copies_damaged_the_broker_starts_with_the_good_rows(daemon, c
     for path in daemon.data.glob("definitions*"):
         path.write_bytes(path.read_bytes().replace(b"queue-33", b"queue-34"))
     daemon.start()
-    assert "no sound copy of the definitions is left" in daemon.output()
+    assert "no valid copy of the definitions is left" in daemon.output()
     channel = channel_of(connect, daemon)
     assert [i for i in range(50) if not channel.exists("queue", f"queue-{i}")] == [33]
 

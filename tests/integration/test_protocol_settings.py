@@ -23,7 +23,7 @@ def own_loopback_address():
 
 @pytest.mark.parametrize(("text", "code", "words"), [
     ("listeners: [{protocol: mqqt}]", 1, "expected amqp, mqtt or stomp"),
-    ("listeners: [{protocol: mqtt}, 1883]", 1, "is there twice"),
+    ("listeners: [{protocol: mqtt}, 1883]", 1, "appears twice"),
     ("listeners: [{protocol: stomp, port: 5672}]", 1, "the default AMQP listener"),
     ("listeners: [{protocol: mqtt, tls: true}]", 1, "expected a section `tls`"),
     ("management: {listeners: [{websocket: true}]}", 1, "unknown key 'websocket'"),

@@ -116,7 +116,7 @@ def test_an_export_and_its_import_keep_the_maker(api, maker, start_daemon):
     for broker in (api, other):
         await_state(broker, "running")
         broker("DELETE", "users/maker")
-        await_state(broker, "terminated", "user 'maker', who made this shovel")
+        await_state(broker, "terminated", "user 'maker', who created this shovel")
 
 
 def test_an_export_in_the_configuration_keeps_the_maker(api, maker, start_daemon, tmp_path):
@@ -133,7 +133,7 @@ def test_an_imported_shovel_without_a_maker_belongs_to_the_importer(api):
     boss("POST", "definitions", {"parameters": [row]})
     await_state(api, "running")
     api("DELETE", "users/boss")
-    await_state(api, "terminated", "user 'boss', who made this shovel")
+    await_state(api, "terminated", "user 'boss', who created this shovel")
 
 
 def test_a_maker_on_another_host_cannot_use_a_loopback_only_user(api, maker):

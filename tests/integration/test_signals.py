@@ -33,7 +33,7 @@ def wait_ready_for_signals(pid):
 def test_the_start_ends_when_it_is_told_to(waiting, number):
     waiting.process.send_signal(number)
     assert waiting.process.wait(TIMEOUT) == 0
-    assert f"{number.name} received during the start" in waiting.process.stdout.read().decode()
+    assert f"{number.name} received during startup" in waiting.process.stdout.read().decode()
 
 
 def test_the_configuration_is_read_again_after_a_start_with_sighup(waiting, tmp_path):

@@ -293,4 +293,4 @@ def test_text_names_file_and_offset(filled):
 
 def test_json_is_for_the_tools_only(tmp_path):
     code, _, said = tool(tmp_path, "--json")
-    assert code == 2 and "--json goes with --verify or --repair" in said
+    assert code == 2 and "--json needs --verify or --repair" in said

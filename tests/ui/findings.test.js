@@ -32,8 +32,8 @@ pageTest('lost messages come first, and each finding leads to its next step', as
 
   await step('held', 'Resume');
   await eventually(async () => (await it.api('GET', 'queues/%2F/held')).state === 'running');
-  await step('dead.orders', 'Replay');
-  await it.press('Replay 1 message');
+  await step('dead.orders', 'Redrive');
+  await it.press('Redrive 1 message');
   await eventually(async () => (await it.depth('orders.eu')) === 1);
   await step('orders.us', 'Open consumer');
   await it.page.locator('h1', { hasText: 'mail-worker' }).waitFor();

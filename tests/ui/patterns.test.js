@@ -62,9 +62,9 @@ pageTest('dead letters are counted by cause, are visible without scrolling, and 
   await it.sees(/Sep \d+, 2001/);
   await it.sees('2 (persistent)');
   assert.equal(await it.page.locator('.messages [open] pre .json-key').innerText(), '"order"');
-  await it.press('Replay to original queue');
-  await it.press('Replay 2 messages');
-  await it.sees('Replayed 2; 25 left.');
+  await it.press('Redrive to original queue');
+  await it.press('Redrive 2 messages');
+  await it.sees('Returned 2; 25 left.');
   await it.press('0 expired in orders.us');
   await it.sees('All messages');
 });

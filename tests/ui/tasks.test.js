@@ -176,10 +176,10 @@ pageTest('one dead letter is deleted, and the others go back after a preview', a
   await it.press('Delete');
   await it.press('Delete 1 message');
   await it.sees('Deleted 1; 3 left.');
-  await it.press('Replay to original queue');
+  await it.press('Redrive to original queue');
   assert.match(await it.page.locator('dialog tbody').innerText(), /orders.eu\s+2.*orders.us\s+1/s);
-  await it.press('Replay 3 messages');
-  await it.sees('Replayed 3; 0 left.');
+  await it.press('Redrive 3 messages');
+  await it.sees('Returned 3; 0 left.');
   assert.deepEqual([await it.depth('orders.eu'), await it.depth('orders.us')], [2, 1]);
 });
 

@@ -100,7 +100,7 @@ void Alarms::give_back_memory(std::uint64_t used, std::uint64_t messages) {
   malloc_trim(0);
   look.resident = resident_memory();
   idle_memory_.released(look);
-  spdlog::debug("memory that messages have left is given back: {} MiB in use, {} MiB before",
+  spdlog::debug("freed memory was returned to the system: {} MiB in use, {} MiB before",
                 look.resident >> 20, used >> 20);
 }
 
@@ -161,7 +161,7 @@ void Alarms::publish() {
   }
   if (reason == reason_) return;
   reason_ = reason;
-  if (reason.empty()) spdlog::warn("no alarm is left, publishers go on");
+  if (reason.empty()) spdlog::warn("all alarms are cleared, publishers are unblocked");
   on_change_(reason, memory_low_);
 }
 

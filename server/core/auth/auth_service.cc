@@ -51,7 +51,7 @@ void AuthService::continue_from(const AuthService& before) {
 AuthService::Answer AuthService::request(const std::string& address, const Query& question,
                                          const Requester& requester) const {
   if (requester.has_left && requester.has_left())
-    throw LoginBusy("the client has left before the auth service was asked", false);
+    throw LoginBusy("the client disconnected before the auth service was asked", false);
   std::optional<WaitLimit::Place> place;
   if (requester.thread != Requester::Thread::kService)
     place.emplace(waiters_, value_or(question, "username"));

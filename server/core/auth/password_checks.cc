@@ -96,7 +96,7 @@ bool PasswordChecks::check(const config::UserDefinition& user, std::string_view 
   while (own->state == State::kQueued || own->state == State::kRunning) {
     if ((requester.has_left && requester.has_left()) || place.must_stop()) {
       if (--own->waiters == 0 && own->state == State::kQueued) finish(*own, State::kDropped);
-      throw LoginBusy("the client has left before its password was checked", false);
+      throw LoginBusy("the client disconnected before its password was checked", false);
     }
     if (!may_start(*own)) {
       changed_.wait_for(lock.native(), kPollInterval);

@@ -336,7 +336,7 @@ bool IncomingPublish::fits_on_disk(const queue::Message& message,
 protocol::AmqpError disk_full_error(std::uint64_t body_size) {
   return protocol::make_error(
       protocol::ReplyCode::kContentTooLarge,
-      "message size " + std::to_string(body_size) + " is larger than what is free on the disk");
+      "message size " + std::to_string(body_size) + " is larger than the free disk space");
 }
 
 }  // namespace leveret::server

@@ -33,7 +33,7 @@ void review_vhosts(Control& control, const config::Definitions& definitions) {
                                  vhost.routes.binding_count() > 0;
     if (holds_something) {
       log_of(LogArea::kDefinitions)
-          .warn("vhost '{}' is no longer in the configuration; it stays, with what it holds",
+          .warn("vhost '{}' is no longer in the configuration; it is kept with its contents",
                 vhost.name);
     } else if (control.turn.started()) {
       log_of(LogArea::kDefinitions)

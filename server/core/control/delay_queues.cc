@@ -58,8 +58,8 @@ bool load_delay_queue(Control& control, Vhost& vhost, const config::StoredQueue&
   if (owner == vhost.exchanges.end()) {
     log_of(LogArea::kDefinitions)
         .error(
-            "the exchange '{}' in vhost '{}', whose delayed messages are stored, is not; "
-            "they are kept until it is declared again",
+            "the definition of exchange '{}' in vhost '{}' is missing; its delayed messages are "
+            "kept until it is declared again",
             exchange, vhost.name);
     return true;
   }

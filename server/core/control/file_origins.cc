@@ -38,9 +38,8 @@ void drop_file_binding(Control& control, Vhost& vhost, const exchange::Binding& 
   if (!control.origins.noted) {
     log_of(LogArea::kDefinitions)
         .warn(
-            "{} was once made from the configuration, which does not have it now; it stays, "
-            "because a "
-            "client may have made it, too",
+            "{} was created from an earlier configuration; it stays, because a client may also "
+            "have declared it",
             text);
     if (is_stored(vhost, binding)) control.turn.record(put_change(vhost, binding));
     return;

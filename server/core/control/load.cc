@@ -28,7 +28,7 @@ namespace {
 Vhost& require_vhost(Control& control, const std::string& name) {
   if (Vhost* vhost = control.vhosts.find(name)) return *vhost;
   log_of(LogArea::kDefinitions)
-      .error("vhost '{}' is not stored, but what it holds is; it is created anew", name);
+      .error("vhost '{}' has stored objects but no stored definition; it is created again", name);
   config::VhostDefinition definition;
   definition.name = name;
   // The vhost gets the row that it lacks.

@@ -214,9 +214,8 @@ void QueueDeletion::store_again(const Task& then) {
       [this, self, then, again](const protocol::AmqpError&) {
         log_of(LogArea::kDefinitions)
             .error(
-                "queue '{}' in vhost '{}', which is not deleted after all, could not be stored "
-                "again; "
-                "confirms wait until it is",
+                "queue '{}' in vhost '{}', whose deletion was cancelled, could not be stored "
+                "again; confirms wait until it is",
                 wanted_.name, wanted_.vhost);
         then(control_.loop);
         try_later(control_, again);

@@ -165,7 +165,7 @@ void Turn::on_stored(std::uint64_t epoch, const std::optional<std::string>& erro
 
 void Turn::roll_back(const std::string& why) {
   log_of(LogArea::kDefinitions)
-      .error("definitions not stored: {}; what clients wanted to change is refused", why);
+      .error("definitions not stored: {}; the requested changes are refused", why);
   ++epoch_;
   // The database has refused the later ones, too.
   std::deque<Batch> refused = std::exchange(storing_, {});

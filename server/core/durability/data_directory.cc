@@ -158,7 +158,7 @@ void DataDirectory::check_format() {
 
 void DataDirectory::fail(const std::string& reason) const {
   throw DataDirectoryError("data directory " + path_ + ": " + reason +
-                           " (data_dir or --data-dir names another)");
+                           " (choose another with data_dir or --data-dir)");
 }
 
 std::string default_data_directory() {

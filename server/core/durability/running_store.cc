@@ -36,9 +36,11 @@ constexpr MonotonicMs kSlowSyncsEvery = 60'000;
 
 void report(const Damage& damage) {
   log_of(LogArea::kStore)
-      .error("damage in {} at offset {}, {} bytes: {}; what stood there is lost, the rest is kept",
-             damage.file.empty() ? "the data directory" : damage.file, damage.offset, damage.bytes,
-             damage.what);
+      .error(
+          "damage in {} at offset {}, {} bytes: {}; the data in that range is lost, the rest is "
+          "kept",
+          damage.file.empty() ? "the data directory" : damage.file, damage.offset, damage.bytes,
+          damage.what);
 }
 
 }  // namespace
@@ -139,7 +141,7 @@ CommitPoint::Calls RunningStore::calls(const Events& events, const Replicated& r
       .failed =
           [failed = events.failed](const std::string& what) {
             log_of(LogArea::kStore)
-                .critical("{}: nothing can be made durable any more, the broker ends", what);
+                .critical("{}: data can no longer be stored, so the broker exits", what);
             failed();
           },
       .start_sync = replicated.start_sync,

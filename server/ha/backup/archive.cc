@@ -78,7 +78,7 @@ void ArchiveReader::feed(std::string_view bytes) {
   buffer_ += bytes;
   std::string_view rest = buffer_;
   while (!rest.empty()) {
-    require(!is_complete_, "there are bytes behind its end");
+    require(!is_complete_, "there are bytes after its end");
     const std::size_t used = position_ == 0 ? read_preamble(rest) : read_record(rest);
     if (used == 0) break;
     position_ += used;

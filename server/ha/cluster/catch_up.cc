@@ -96,7 +96,7 @@ void CatchUp::install() {
   is_installing_ = true;
   replica_.install(fetch_->staging(), fetch_->listing(), [this] {
     server::log_of(config::LogArea::kCluster)
-        .info("the files are those of {}; {} bytes were fetched", fetch_->source(),
+        .info("the files now match those of {}; {} bytes were fetched", fetch_->source(),
               fetch_->bytes_fetched());
     if (!repairs_.empty()) end_repair(fetch_->staging().replaces(repairs_));
     is_installing_ = false;

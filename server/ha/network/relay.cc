@@ -226,7 +226,7 @@ void Relay::check_deadlines() {
   check_soon();
   // These clients get no reason and no leader knows of them, so this log is their only trace.
   auto& log = log_of(LogArea::kCluster);
-  if (cut_off > 0) log.warn("connections closed because their leader is not heard: {}", cut_off);
+  if (cut_off > 0) log.warn("connections closed because their leader is unreachable: {}", cut_off);
   if (unserved > 0)
     log.warn("connections closed after {} s without a leader: {}", kHoldMs / 1000, unserved);
 }

@@ -119,7 +119,7 @@ HttpResponse AdminServer::answer_locally(const HttpRequest& request) const {
   }
   if (path[2] != "stop" || request.method != "POST")
     return error_response(
-        {400, "bad_request", "that is for a single broker; see `leveret cluster`"});
+        {400, "bad_request", "this command works only on a single broker; see `leveret cluster`"});
   callbacks_.stop();
   return HttpResponse();
 }

@@ -112,8 +112,8 @@ void refuse_cluster_node(const std::string& data_dir) {
     return;
   throw std::runtime_error(
       "data directory " + data_dir +
-      ": is that of a node of a cluster; start it with its section cluster, or make it a single "
-      "broker's with `leveret cluster recover --from-this-node`");
+      ": belongs to a cluster node; start it with its section cluster, or convert it to a single "
+      "broker with `leveret cluster recover --from-this-node`");
 }
 
 }  // namespace leveret::server

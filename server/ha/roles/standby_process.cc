@@ -27,7 +27,7 @@ void verify_standby(queue::store::Disk& disk) {
   if (found.refusal) return log.error("the standby's files cannot be checked: {}", *found.refusal);
   must(queue::stream::verify_streams(disk, &found));
   for (const queue::store::Damage& damage : found.damages)
-    log.error("damage in {} at offset {}, as the source has it: {}", damage.file, damage.offset,
+    log.error("damage in {} at offset {}, copied from the source: {}", damage.file, damage.offset,
               damage.what);
   if (found.sound()) log.info("the standby's files are valid: {} messages", found.messages());
 }

@@ -58,7 +58,7 @@ void LinkEnd::begin_attempt() {
 
 void LinkEnd::continue_lookup() {
   if (!lookup_->done) {
-    if (LinkClock::now() >= deadline_) throw TimedOut("the DNS lookup has no answer in time");
+    if (LinkClock::now() >= deadline_) throw TimedOut("the DNS lookup timed out");
     return;
   }
   if (!lookup_->error.empty()) throw std::runtime_error(lookup_->error);

@@ -96,7 +96,7 @@ ParameterDefinition with_imported_maker(const ParameterDefinition& parameter,
   if (!maker_entry(table, "user").string() ||
       (backend != "internal" && backend != "oauth2" && backend != "http")) {
     throw std::invalid_argument(
-        "maker should be an object with a user and the backend internal, oauth2 or http");
+        "the field 'maker' must be an object with a user and the backend internal, oauth2 or http");
   }
   return replace_maker(parameter, table.bytes());
 }
@@ -159,7 +159,7 @@ Identity ShovelRights::identity_for(const Url& uri) const {
   const Identity& maker = *maker_;
   const auto refuse = [this, &maker](const std::string& problem) {
     throw ShovelNotAllowed(
-        fmt::format("user '{}', who made this {}, {}", maker.name, noun_, problem));
+        fmt::format("user '{}', who created this {}, {}", maker.name, noun_, problem));
   };
   const bool is_own = maker.source == Identity::Source::kOwn;
   if (is_own && users_.table->find_user(maker.name) == nullptr)
@@ -180,7 +180,7 @@ void ShovelRights::check_loopback_login(const Url& uri) const {
       !has_word(users_.loopback_only, *uri.user))
     return;
   throw ShovelNotAllowed(
-      fmt::format("user '{}' can only connect via localhost, and this {} was made from another "
+      fmt::format("user '{}' can only connect via localhost, and this {} was created from another "
                   "host; name another user in the URI",
                   *uri.user, noun_));
 }

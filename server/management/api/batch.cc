@@ -33,7 +33,8 @@ HttpResponse answer_part(Call& call, const std::string& target, std::size_t byte
 }
 
 HttpResponse get_batch(Call& call) {
-  if (call.request.query.size() > 10) throw std::invalid_argument("several takes 10 paths at most");
+  if (call.request.query.size() > 10)
+    throw std::invalid_argument("/api/several takes at most 10 paths");
   const std::size_t most = std::min<std::size_t>(call.list_max / 2, 16U << 20);
   HttpResponse response = call.object([&](JsonWriter& out) {
     for (const auto& [name, target] : call.request.query) {

@@ -170,7 +170,7 @@ class Relocation {
     if (verb_ != "remove" && !call.may(call["vhost"], config::Access::kWrite, "exchange", ""))
       throw ApiError::not_authorised();
     if (verb_ != "copy" && readable_queue(call).front().state.stream)
-      throw std::invalid_argument("no message leaves a stream; it can be copied");
+      throw std::invalid_argument("the messages of a stream can only be copied");
     if (verb_ == "move" || verb_ == "copy") {
       destination_ = json_.name("destination");
       const Target& to = target(destination_);
@@ -266,7 +266,7 @@ class Relocation {
       return to;
     }
     to = {rows.front().listed.id, rows.front().state.depth.consumers};
-    if (to.id == source_) to.problem = "is where the messages are";
+    if (to.id == source_) to.problem = "is the source queue";
     // A router would execute these messages with the permissions of their original publisher.
     call_on(call_.node.loops.at(to.id.loop), [&](Loop& home) {
       const auto view = routes_of(home).find(call_["vhost"]);
@@ -316,7 +316,7 @@ class Relocation {
     sender_.wait_for_rates(messages.size(), body_bytes);
     if (const Alarms::State alarms = alarm_state(call_.node);
         alarms.memory_low || alarms.disk_low) {
-      to.problem = "takes nothing during an alarm";
+      to.problem = "accepts no messages during an alarm";
       return 0;
     }
     const std::span arrived = entries.first(put_into_queue(call_.node.loops, to.id, messages));
@@ -342,7 +342,7 @@ class Relocation {
           .field("done", to.done)
           .field("consumers", to.consumers);
       if (to.problem != nullptr)
-        out.field("problem", name.empty() ? "these are no dead letters"
+        out.field("problem", name.empty() ? "these messages are not dead letters"
                                           : "queue '" + name + "' " + to.problem);
     });
   }

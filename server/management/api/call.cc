@@ -90,7 +90,7 @@ bool Call::passes(const std::string& vhost,
 
 void Call::check_time() const {
   if (node.loops.ended()) throw ApiError(503, "stopped", "the broker is shutting down");
-  if (request.is_abandoned()) throw ApiError(503, "cancelled", "the client has gone");
+  if (request.is_abandoned()) throw ApiError(503, "cancelled", "the client has disconnected");
   if (node.clock().now_ms() - started_at < time_max_ms) return;
   throw ApiError(503, "timeout",
                  fmt::format("the request was stopped after {} seconds; ask for less at a time",

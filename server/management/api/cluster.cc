@@ -14,7 +14,8 @@ HttpResponse get_cluster(Call& call) {
 
 // Answers 202 when the change has begun. GET /api/cluster shows when it is complete.
 HttpResponse run_cluster_command(Call& call, const replication::Command& command) {
-  if (!call.node.replication.command) throw std::invalid_argument("this broker is in no cluster");
+  if (!call.node.replication.command)
+    throw std::invalid_argument("this broker is not in a cluster");
   const std::string refusal = call.node.replication.command(command);
   if (!refusal.empty()) throw ApiError(409, "refused", refusal);
   return HttpResponse(202);

@@ -207,7 +207,7 @@ void Import::put(Item& item, config::Keyed<Definition> config::Catalog::*kind,
     item.outcome = *here == wanted ? Outcome::kSame : Outcome::kChanged;
   if (item.outcome == Outcome::kSame) return;
   if ((context_.declared.*kind).declares(key)) {
-    item = {item.object, Outcome::kConflict, "it is declared otherwise in " + context_.file};
+    item = {item.object, Outcome::kConflict, "it is declared differently in " + context_.file};
   } else {
     (catalog_.*kind).put(wanted);
   }

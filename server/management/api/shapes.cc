@@ -46,7 +46,7 @@ std::string table_of_limits(const NamedLimits& limits) {
 void set_named_limit(const NamedLimits& limits, std::string_view name,
                      const std::optional<protocol::FieldValue>& value) {
   if (!limits.contains(name))
-    validation_failed(fmt::format("'{}' is no limit; expected {} or {}", name,
+    validation_failed(fmt::format("'{}' is not a known limit; expected {} or {}", name,
                                   limits.begin()->first, limits.rbegin()->first));
   if (value && !value->integer())
     validation_failed(

@@ -85,8 +85,8 @@ bool QueueDiagnosis::is(std::string_view what) const {
   if (what == "no_consumer") return unserved;
   if (what == "unmatched") return selection_.unmatched > 0;
   if (what != "grows")
-    throw std::invalid_argument(
-        fmt::format("only should be not_empty, loss, {}", fmt::join(kTroubles, ", ")));
+    throw std::invalid_argument(fmt::format(
+        "the parameter 'only' must be one of not_empty, loss, {}", fmt::join(kTroubles, ", ")));
   // The thresholds ignore the normal fluctuation of a busy queue. The current rate excludes a burst
   // that is already draining.
   return depth_.ready >= 10 && change_ >= std::max<std::int64_t>(10, in_ / 50) &&

@@ -47,16 +47,17 @@ void write_process(Exposition& out, const BrokerContext& node, const NodeState& 
     out.single("process_open_fds", "File descriptors in use", counts[kDescriptors]);
     out.single("process_open_tcp_sockets", "Open AMQP connections", state.connections());
     out.single("process_resident_memory_bytes", "Memory in use", counts[kMemory]);
-    out.single("disk_space_available_bytes", "Free in the data directory", counts[kDiskFree]);
+    out.single("disk_space_available_bytes", "Free disk space in the data directory",
+               counts[kDiskFree]);
   }
   if (out.wants("node_metrics")) {
     out.single("erlang_uptime_seconds", "Since the start",
                (node.clock().now_ms() - node.started_at) / 1000);
     out.single("process_max_fds", "Limit of file descriptors", state.descriptors_max);
     out.single("process_max_tcp_sockets", "Limit of file descriptors", state.descriptors_max);
-    out.single("resident_memory_limit_bytes", "Where the memory alarm starts",
+    out.single("resident_memory_limit_bytes", "Threshold of the memory alarm",
                state.alarms.memory_limit);
-    out.single("disk_space_available_limit_bytes", "Where the disk alarm starts",
+    out.single("disk_space_available_limit_bytes", "Threshold of the disk alarm",
                state.alarms.disk_limit);
   }
   if (!out.wants("connection_churn_metrics")) return;
@@ -64,7 +65,8 @@ void write_process(Exposition& out, const BrokerContext& node, const NodeState& 
   out.single("connections_closed_total", "Connections closed", counts[kConnectionClosed]);
   out.single("channels_opened_total", "Channels opened", counts[kChannelCreated]);
   out.single("channels_closed_total", "Channels closed", counts[kChannelClosed]);
-  out.single("queues_declared_total", "Declarations, of old queues too", counts[kQueueDeclared]);
+  out.single("queues_declared_total", "Queue declarations, including those of existing queues",
+             counts[kQueueDeclared]);
   out.single("queues_created_total", "Queues created", counts[kQueueCreated]);
   out.single("queues_deleted_total", "Queues deleted", counts[kQueueDeleted]);
 }
@@ -112,7 +114,7 @@ void write_deaths(Exposition& out, const TotalsByType& totals) {
   constexpr std::array kFates{"disabled", "at_most_once", "at_least_once"};
   for (std::size_t why = 0; why < kReasons.size(); ++why) {
     out.begin(fmt::format("global_messages_dead_lettered_{}_total", kReasons[why]),
-              "Messages that have died for this reason");
+              "Messages dead-lettered for this reason");
     for (std::size_t type = 0; type < totals.size(); ++type) {
       for (std::size_t fate = 0; fate < kFates.size(); ++fate) {
         out.sample(Exposition::labels({{"queue_type", kQueueTypeLabels[type]},
@@ -157,22 +159,22 @@ void write_object_counts(Exposition& out, const StatsSnapshot& stats) {
   out.single("connections", "Open connections", stats.connections.size());
   out.single("channels", "Open channels", channels);
   out.single("consumers", "Consumers", consumers);
-  out.single("leveret_oldest_unacked_age_seconds", "Since the oldest open delivery",
+  out.single("leveret_oldest_unacked_age_seconds", "Age of the oldest unacked delivery",
              static_cast<double>(oldest) / 1000);
 }
 
 void write_store_and_alarms(Exposition& out, const BrokerContext& node, const NodeState& state) {
   out.single("alarms_memory_used_watermark", "1 during a memory alarm", state.alarms.memory_low);
   out.single("alarms_free_disk_space_watermark", "1 during a disk alarm", state.alarms.disk_low);
-  out.single("alarms_file_descriptor_limit", "1 if hardly a descriptor is left",
+  out.single("alarms_file_descriptor_limit", "1 if file descriptors are nearly exhausted",
              state.counts[NodeCount::kDescriptors] + 64 >= state.descriptors_max);
-  out.histogram("leveret_confirm_latency_seconds", "From storing a message to its confirm",
+  out.histogram("leveret_confirm_latency_seconds", "Time from storing a message to its confirm",
                 state.confirm_times, 1e6);
   out.histogram("leveret_fsync_seconds", "Time of a sync of the journal", state.sync_times, 1e6);
   out.single("leveret_journal_written_bytes_total", "Bytes written to the journal",
              state.counts[NodeCount::kWrittenBytes]);
   out.single("leveret_message_memory_bytes", "Memory that messages take", state.message_memory);
-  out.begin("leveret_certificate_expiry_timestamp_seconds", "When a certificate in use ends");
+  out.begin("leveret_certificate_expiry_timestamp_seconds", "Expiry time of a certificate in use");
   const auto expiries = node.certificate_expiries.get();
   for (const auto& [file, end] : *expiries)
     out.sample(Exposition::labels({{"file", file}}), static_cast<double>(end));

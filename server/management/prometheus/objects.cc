@@ -100,7 +100,7 @@ void write_queue_sizes(Objects<QueueState>& all) {
             [](auto& it) { return it.messages() - it.depth.paged; });
   all.write("queue_messages_paged_out", "Messages on the disk only",
             [](auto& it) { return it.depth.paged; });
-  all.write("queue_messages_persistent", "Messages that outlive a restart",
+  all.write("queue_messages_persistent", "Persistent messages",
             [](auto& it) { return it.persistent; });
   all.write("queue_messages_bytes", "Bodies of all messages", [](auto& it) { return it.bytes(); });
   all.write("queue_messages_ready_bytes", "Bodies of ready messages",
@@ -109,7 +109,8 @@ void write_queue_sizes(Objects<QueueState>& all) {
             [](auto& it) { return it.depth.unacked_bytes; });
   if (all.sums()) return;
   for (const char* name : {"queue_consumer_capacity", "queue_consumer_utilisation"})
-    all.write(name, "1 if a consumer has room", [](auto& it) { return it.could_deliver; });
+    all.write(name, "1 if a consumer can take a delivery",
+              [](auto& it) { return it.could_deliver; });
   all.write("queue_head_message_timestamp", "Timestamp property of the first message",
             [](auto& it) { return it.head_timestamp.value_or(0); });
   all.write("leveret_queue_head_message_age_seconds", "How long the first message has waited",
@@ -232,7 +233,8 @@ void write_publishes(Objects<Object>& all, const std::string& of, const Counts& 
   write("_messages_published_total", "Messages that clients have published", Count::kPublish);
   write("_messages_confirmed_total", "Messages confirmed", Count::kConfirm);
   write("_messages_unroutable_returned_total", "Messages returned", Count::kReturned);
-  write("_messages_unroutable_dropped_total", "Messages that nobody got", Count::kDropped);
+  write("_messages_unroutable_dropped_total", "Unroutable messages that were dropped",
+        Count::kDropped);
 }
 
 void write_queue_metrics(Exposition& out, const QueueRows& queues, const SinceStart& total) {
@@ -255,8 +257,7 @@ void write_queue_metrics(Exposition& out, const QueueRows& queues, const SinceSt
   if (out.wants("queue_metrics") && out.view() != Exposition::View::kPerObject)
     write_derived_sizes(all);
   if (out.wants("queue_delivery_metrics") || out.wants("channel_queue_exchange_metrics")) {
-    all.count_total("queue_messages_published_total", "Messages that have come", total.queues,
-                    kPublish);
+    all.count_total("queue_messages_published_total", "Messages received", total.queues, kPublish);
   }
   if (out.wants("queue_delivery_metrics")) write_deliveries(all, "queue", total.queues);
 }
@@ -278,7 +279,7 @@ void write_exchange_metrics(Exposition& out, const std::vector<ListedExchange>& 
   if (out.wants("exchange_metrics")) {
     write_publishes(all, "exchange", total.published);
     write_flow_metrics(out, exchanges);
-    routers.write_total("leveret_router_without_recipient_total", "Messages that no rule took",
+    routers.write_total("leveret_router_without_recipient_total", "Messages that matched no rule",
                         total.routers.without_recipient,
                         [](auto& it) { return it.without_recipient.load(); });
     routers.write_total("leveret_router_bodies_too_large_total", "Bodies too large for rules",
@@ -343,7 +344,7 @@ void write_connection_metrics(Exposition& out, const std::vector<ConnectionState
                  [](auto& it) { return it.acks_uncommitted; });
   channels.write("consumer_prefetch", "Prefetch count", [](auto& it) { return it.prefetch; });
   if (channels.sums()) return;
-  channels.write("leveret_channel_oldest_unacked_age_seconds", "Since the oldest open delivery",
+  channels.write("leveret_channel_oldest_unacked_age_seconds", "Age of the oldest unacked delivery",
                  [](auto& it) { return static_cast<double>(it.oldest_unacked_ms) / 1000; });
 }
 

@@ -99,8 +99,8 @@ void write_publishes_by_protocol(Exposition& out, BrokerContext& node) {
                static_cast<double>(totals.published_for_confirm));
   }
   write("confirmed", "Messages confirmed", Count::kConfirm);
-  write("routed", "Copies given to queues", Count::kRouted);
-  write("unroutable_dropped", "Messages that nobody got", Count::kDropped);
+  write("routed", "Messages routed, counted once for each queue", Count::kRouted);
+  write("unroutable_dropped", "Unroutable messages that were dropped", Count::kDropped);
   write("unroutable_returned", "Messages returned", Count::kReturned);
   out.begin("message_size_bytes", "Sizes of published bodies", "histogram");
   for (const auto& [label, totals] : table)

@@ -450,7 +450,7 @@ void HttpServer::account(Connection& connection) {
     }
     if (largest == by_held_.rend() || held_ - spared - largest->first <= budget_) return;
     log_of(LogArea::kHttp)
-        .warn("HTTP clients hold {} MiB; the one with most is cut off", held_ >> 20);
+        .warn("HTTP clients hold {} MiB; closing the connection that holds the most", held_ >> 20);
     close(largest->second);
   }
 }

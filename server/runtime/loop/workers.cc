@@ -49,7 +49,7 @@ void Workers::wake_or_start_thread() {
   try {
     threads_.push_back(start_thread(name_, [this] { run(); }));
   } catch (const std::system_error& error) {
-    spdlog::warn("no further thread for {}, so its work waits: {}", name_, error.what());
+    spdlog::warn("cannot start another thread for {}, so its work waits: {}", name_, error.what());
   }
 }
 

@@ -94,7 +94,7 @@ std::vector<WantedAddress> addresses_of(const std::vector<config::Listener>& lis
       } else {
         if (same->wanted.tls != listener.tls ||
             same->wanted.proxy_protocol != listener.proxy_protocol) {
-          throw std::runtime_error("two listeners want " + address_text({address, listener.port}));
+          throw std::runtime_error("two listeners use " + address_text({address, listener.port}));
         }
         same->need = std::max(same->need, need);
       }

@@ -52,7 +52,8 @@ constexpr std::pair<const char*, const char*> kWithoutEffect[] = {
     {"RABBITMQ_LOG", kLogging},
     {"RABBITMQ_LOGS", kLogging},
     {"RABBITMQ_MNESIA_BASE", "set `data_dir` in the configuration"},
-    {"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", "set in the configuration what is meant by them"},
+    {"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS",
+     "use the equivalent settings in the configuration file"},
 };
 
 bool has_text(const char* value) {
@@ -190,7 +191,7 @@ void apply_environment(config::Configuration* configuration,
   }
   if (!user.value.empty() && password.variable.empty() &&
       config::verify_password(definitions.users.front(), "guest")) {
-    notices.push_back(user.variable + " is set without a password, which is guest then: set " +
+    notices.push_back(user.variable + " is set without a password, so the password is guest: set " +
                       user.variable.substr(0, user.variable.find("USER")) + "PASS, too");
   }
   if (!vhost.value.empty()) set_vhost(vhost.value, &definitions);

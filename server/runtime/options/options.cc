@@ -37,7 +37,7 @@ config::LogLevel parse_level(std::string_view text) {
   if (text == "warning") return config::LogLevel::kWarning;
   if (text == "error") return config::LogLevel::kError;
   throw OptionError("--log-level: '" + std::string(text) +
-                    "' is none of trace, debug, info, warning, error");
+                    "' is not one of trace, debug, info, warning, error");
 }
 
 std::vector<std::string> parse_list(const std::string& text) {
@@ -178,10 +178,9 @@ void apply_container_defaults(const Options& options, config::Configuration* con
     settings.listeners.push_back(container_listener(followed));
   const std::string missing = options.config_file.empty() ? missing_file_text() : "";
   if (!missing.empty()) {
-    configuration->notices.push_back(
-        missing +
-        ", which is not there: the built-in configuration holds, and guest can connect only from "
-        "inside the container");
+    configuration->notices.push_back(missing +
+                                     ", which does not exist: the built-in configuration applies, "
+                                     "and guest can connect only from inside the container");
   } else if (!configuration->loopback_users_configured) {
     settings.loopback_users.clear();
   }
@@ -291,14 +290,15 @@ Options parse_options(int argc, const char* const* argv) {
   choose_promotion(&options);
   if (options.json && options.action != Options::Action::kVerify &&
       options.action != Options::Action::kRepair) {
-    throw OptionError("--json goes with --verify or --repair");
+    throw OptionError("--json needs --verify or --repair");
   }
   if (recovers && options.action != Options::Action::kRecover &&
       options.action != Options::Action::kHelp) {
     throw OptionError(
-        "cluster recover gives up all other nodes, and what only they have; say --from-this-node");
+        "cluster recover removes all other nodes, and loses the data that only they have; confirm "
+        "with --from-this-node");
   }
-  if (options.secret_file && !options.follow) throw OptionError("--secret-file goes with --follow");
+  if (options.secret_file && !options.follow) throw OptionError("--secret-file needs --follow");
   if (options.container && options.config_file.empty()) {
     options.config_file = find_container_file();
   }
@@ -307,48 +307,57 @@ Options parse_options(int argc, const char* const* argv) {
 
 const char* help_text() {
   return R"(Usage: leveret [OPTION...]        run the broker
-       leveret ping [OPTION...]   ask a running broker whether it serves AMQP; exit code 0 or 1
-       leveret cluster status     show the nodes or copies, and how far each is behind
+       leveret ping [OPTION...]   check that a running broker serves AMQP; exit code 0 or 1
+       leveret cluster status     show the nodes and warm standbys, and their replication lag
        leveret cluster add NODE [ADDRESS] | remove NODE [--yes] | handover [NODE]
        leveret cluster recover --from-this-node
-                                  with the node stopped, when a majority is lost for good
+                                  make this stopped node the only member, after a majority of
+                                  the nodes is lost permanently
 
-  --config FILE        read FILE (YAML or rabbitmq.conf); SIGHUP reads it again
-  --check-config       read the configuration, say what is wrong with it, and exit
-  --data-dir DIR       keep data in DIR, which is created if missing; default: /var/lib/leveret if
-                       this user may write there, else leveret in $XDG_DATA_HOME or ~/.local/share
-  --verify             check every byte of the data of a broker that does not run, print messages
-                       by queue and all damage, and exit: 0 sound, 1 damaged, 2 cannot be checked
-  --repair             the same, then set aside what is damaged, in DIR/damaged, and keep the rest;
-                       exit code 0: sound now
-  --json               with --verify and --repair: print JSON
-  --restore FILE       check an archive of `leveretctl backup`, fill the data directory with it,
-                       and exit; the directory must be empty; FILE - is standard input
-  --follow HOST[:PORT] run no broker, but keep the data directory a copy of that broker's; to take
-                       over, start without this option
-  --force-promote      take over even if the warm standby has never synchronised, its source still
-                       runs, or its files were changed; or set LEVERET_FORCE_PROMOTE=true
-  --secret-file FILE   with --follow: the secret, in place of the configuration's
-  --port N             the AMQP port in place of the configured ones; 0: any free port, printed
-  --bind ADDR          listen on ADDR in place of the configured addresses, for every protocol
-  --management-port N  the management API's port in place of 15672; 0: any free port, printed
-  --metrics-port N     the same for the metrics, in place of 15692
+Configuration:
+  --config FILE        read FILE (YAML or rabbitmq.conf); SIGHUP reloads it
+  --check-config       print the errors and warnings of the configuration, and exit
+  --data-dir DIR       store data in DIR, which is created if missing; default: /var/lib/leveret
+                       if it is writable, otherwise leveret in $XDG_DATA_HOME or ~/.local/share
+  --container          use the defaults for a container: read $LEVERET_CONFIG_FILE,
+                       /etc/leveret/leveret.yaml or /etc/rabbitmq/rabbitmq.conf if one exists;
+                       unless that file says otherwise, listen on all addresses, let guest connect
+                       from any host, and store data in $LEVERET_DATA_DIR
+  --loops N            number of event loops; 0 means one per core, but only one on two cores
   --log-format FORMAT  text or json
   --log-level LEVEL    trace, debug, info, warning or error
-  --loops N            event loops; 0: one up to two cores, beyond that one a core
-  --loopback-users L   comma-separated users that may only connect from this host; none: no such
-                       restriction (built-in default: guest)
-  --container          for a broker in a container: read the file that LEVERET_CONFIG_FILE names, or
-                       /etc/leveret/leveret.yaml, or /etc/rabbitmq/rabbitmq.conf, if it is there;
-                       where it does not decide, listen on every address, let guest come from
-                       anywhere, and keep data in LEVERET_DATA_DIR
+
+Network (port 0 selects a free port, which the log shows):
+  --port N             listen for AMQP on this port instead of the configured ones
+  --management-port N  port of the management UI and the HTTP API; default: 15672
+  --metrics-port N     port of the Prometheus metrics; default: 15692
+  --bind ADDR          listen on ADDR instead of the configured addresses, for every protocol
+  --loopback-users L   comma-separated users who can connect only from localhost, or "none";
+                       default: guest
+
+Checking and restoring data (the broker must be stopped):
+  --verify             check all stored data, print the message counts and any damage, and exit;
+                       exit code 0: valid, 1: damaged, 2: cannot be checked
+  --repair             like --verify, but move damaged data to DIR/damaged and keep the rest;
+                       exit code 0: the data is now valid
+  --json               print the report of --verify or --repair as JSON
+  --restore FILE       check an archive of `leveretctl backup`, restore it into the empty data
+                       directory, and exit; FILE - is standard input
+
+Warm standby:
+  --follow HOST[:PORT] run as a warm standby of that broker; to take over, restart without this
+  --secret-file FILE   with --follow, read the replication secret from FILE
+  --force-promote      take over even if the standby has never synchronised, its source still
+                       runs, or its files were changed; or set LEVERET_FORCE_PROMOTE=true
+
+Other:
   --version            print the version and exit
-  --help               print this and exit
+  --help               print this help and exit
 
 Without a configuration: localhost:5672, user guest with password guest, vhost "/".
-Where no user is configured, the environment may name one: LEVERET_DEFAULT_USER,
-LEVERET_DEFAULT_PASS, LEVERET_DEFAULT_VHOST, or the same names with RABBITMQ_. With _FILE behind
-any of them it names a file that holds the value.
+If the configuration has no users, LEVERET_DEFAULT_USER, LEVERET_DEFAULT_PASS and
+LEVERET_DEFAULT_VHOST define one. The same names with RABBITMQ_ also work. With the suffix _FILE,
+a variable names a file that contains the value.
 )";
 }
 

@@ -61,8 +61,7 @@ void Signals::run() {
     } else if (signal == SIGHUP) {
       hang_up_waits_ = true;
     } else {
-      spdlog::info("{} received during the start, which ends here",
-                   signal == SIGTERM ? "SIGTERM" : "SIGINT");
+      spdlog::info("{} received during startup, exiting", signal == SIGTERM ? "SIGTERM" : "SIGINT");
       flush_log();
       std::_Exit(EXIT_SUCCESS);
     }

@@ -96,7 +96,7 @@ void Client::flush() {
   while (!write_output()) {
     pollfd wait{socket_, POLLOUT, 0};
     if (::poll(&wait, 1, timeout_ms_) == 0) {
-      throw BenchError(address_ + " takes no bytes, and did not in time");
+      throw BenchError(address_ + " stopped reading, and the write timed out");
     }
   }
 }
@@ -157,7 +157,7 @@ bool Client::next_frame(protocol::Frame* frame) {
   const auto cut = parser_.next(input_.view(), frame, &error);
   if (cut.status == protocol::FrameParser::Status::kNeedMore) return false;
   if (cut.status == protocol::FrameParser::Status::kError) {
-    throw BenchError("the broker sent what is not an AMQP frame");
+    throw BenchError("the broker sent an invalid AMQP frame");
   }
   if (frame->type != 1) return true;
   const std::uint32_t method = method_of(*frame);

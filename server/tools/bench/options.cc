@@ -44,17 +44,19 @@ AckMode parse_ack(std::string_view text) {
   if (text == "none") return AckMode::kNone;
   if (text == "each") return AckMode::kEach;
   if (text == "multiple") return AckMode::kMultiple;
-  throw BenchError("--ack: '" + std::string(text) + "' is none of none, each, multiple");
+  throw BenchError("--ack: '" + std::string(text) + "' is not one of none, each, multiple");
 }
 
 std::string parse_exchange_type(std::string_view text) {
   if (text == "direct" || text == "topic" || text == "fanout") return std::string(text);
-  throw BenchError("--exchange-type: '" + std::string(text) + "' is none of direct, topic, fanout");
+  throw BenchError("--exchange-type: '" + std::string(text) +
+                   "' is not one of direct, topic, fanout");
 }
 
 std::string parse_allocation(std::string_view text) {
   if (text == "append" || text == "fallocate" || text == "zeros") return std::string(text);
-  throw BenchError("--allocation: '" + std::string(text) + "' is none of append, fallocate, zeros");
+  throw BenchError("--allocation: '" + std::string(text) +
+                   "' is not one of append, fallocate, zeros");
 }
 
 // What an option does with its value.

@@ -48,7 +48,7 @@ void Workers::watch(const std::function<std::uint64_t()>& pause_ns,
       last_at = now_ns();
     } else if (now_ns() - last_at > limit) {
       throw BenchError("nothing happened for " + std::to_string(timeout_seconds_) +
-                       " s; the count stands at " + std::to_string(last));
+                       " s; the count is " + std::to_string(last));
     }
   }
 }

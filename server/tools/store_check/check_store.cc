@@ -151,7 +151,7 @@ int run(const CheckStoreOptions& options) {
     const auto disk = value_of(store::open_posix_disk(directory.path()));
     if (replication::is_replica(*disk) && options.repair)
       throw CheckError(
-          "is a warm copy or a node of a cluster, which get their files from the others; a repair "
+          "belongs to a warm standby or a cluster node; its files are replicated, and a repair "
           "would make them differ");
     StoreReport report = look(directory.path(), *disk, clock);
     bool sound = report.sound();
@@ -163,7 +163,7 @@ int run(const CheckStoreOptions& options) {
         const StoreReport after = look(directory.path(), *disk, clock);
         outcome.messages_after = after.store.messages();
         sound = outcome.sound = after.sound();
-        if (!sound) outcome.notices.emplace_back("damage is left: repair once more");
+        if (!sound) outcome.notices.emplace_back("some damage remains; run --repair again");
       }
     }
     const std::string text = options.json ? json_report(report) : text_report(report);

@@ -59,8 +59,8 @@ TEST(BenchOptions, MistakesAreNamed) {
   EXPECT_EQ(complaint({"--connections", "0"}),
             "--connections: '0' is not a number from 1 to 1000000");
   EXPECT_EQ(complaint({"--exchange-type", "headers"}),
-            "--exchange-type: 'headers' is none of direct, topic, fanout");
-  EXPECT_EQ(complaint({"--ack", "all"}), "--ack: 'all' is none of none, each, multiple");
+            "--exchange-type: 'headers' is not one of direct, topic, fanout");
+  EXPECT_EQ(complaint({"--ack", "all"}), "--ack: 'all' is not one of none, each, multiple");
   EXPECT_EQ(complaint({"--sise", "1"}), "there is no option '--sise'");
 }
 

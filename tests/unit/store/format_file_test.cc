@@ -93,7 +93,7 @@ TEST_F(FormatFile, IsRepairedWhereverABitFlips) {
       disk.put("FORMAT", damaged);
       const FormatCheck result = check_format_file(disk);
       ASSERT_EQ(result.refusal, "");
-      ASSERT_EQ(result.notice, "FORMAT was damaged; the directory is taken for format 1");
+      ASSERT_EQ(result.notice, "FORMAT was damaged; the directory is assumed to have format 1");
       ASSERT_EQ(disk.durable("FORMAT"), kSound);
       ASSERT_EQ(disk.durable("FORMAT.damaged"), damaged);
     }
@@ -105,21 +105,21 @@ TEST_F(FormatFile, IsRepairedWhenCutLongOrEmpty) {
        {std::string(), kSound.substr(0, 47), kSound + "x", std::string(48, '\0'),
         format_file_text(0), std::string(100000, 'x')}) {
     disk_.put("FORMAT", text);
-    EXPECT_EQ(check().notice, "FORMAT was damaged; the directory is taken for format 1");
+    EXPECT_EQ(check().notice, "FORMAT was damaged; the directory is assumed to have format 1");
     expect_sound();
   }
 }
 
 TEST_F(FormatFile, IsWrittenWhereOnlyItIsMissing) {
   disk_.put("journal", "x");
-  EXPECT_EQ(check().notice, "FORMAT was missing; the directory is taken for format 1");
+  EXPECT_EQ(check().notice, "FORMAT was missing; the directory is assumed to have format 1");
   expect_sound();
 }
 
 TEST_F(FormatFile, ThatCannotBeReadFromTheDiskIsReplaced) {
   disk_.put("FORMAT", kSound);
   disk_.fail({.operation = Operation::kRead, .code = EIO});
-  EXPECT_EQ(check().notice, "FORMAT could not be read; the directory is taken for format 1");
+  EXPECT_EQ(check().notice, "FORMAT could not be read; the directory is assumed to have format 1");
   expect_sound();
 }
 
@@ -135,8 +135,8 @@ TEST_F(FormatFile, ThatCannotBeRepairedDoesNotKeepTheBrokerFromStarting) {
   const FormatCheck result = check();
   EXPECT_EQ(result.refusal, "");
   EXPECT_EQ(result.notice,
-            "FORMAT was damaged; the directory is taken for format 1, but write FORMAT.new: No "
-            "space left on device");
+            "FORMAT was damaged; the directory is assumed to have format 1, but write FORMAT.new: "
+            "No space left on device");
 }
 
 TEST_F(FormatFile, ThatCannotBeWrittenAtFirstIsAReasonToRefuse) {

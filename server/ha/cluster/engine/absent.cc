@@ -6,7 +6,7 @@ namespace leveret::cluster {
 
 const char* why_no_engine() {
   return "this Leveret was built without clusters, which need Rust: build it with "
-         "-DLEVERET_CLUSTER=ON, or take the package or the image";
+         "-DLEVERET_CLUSTER=ON, or use the package or the container image";
 }
 
 std::unique_ptr<Engine> make_engine(const Engine::Start&, const Members&,

@@ -14,7 +14,7 @@ description: |
   | 404 | The object or the route does not exist. |
   | 409 | The request conflicts with another operation, or the cluster refuses it. |
   | 413, 429, 431 | The request exceeds a limit. |
-  | 503 | A health check failed, the request timed out, or an alarm blocks publishing. |
+  | 503 | A health check failed, the request timed out, an alarm blocks publishing, or the auth service is unavailable. |
 
 path:
   action: stop|stop_app|start_app|reset The `leveretctl` command of the same name.

@@ -78,7 +78,7 @@ JsonFields request_action(const Invocation& call, const std::string& action,
                           std::optional<std::uint64_t> count, bool dry_run) {
   const JsonFields filter = parse_nonempty_filter(call);
   const Query activities{
-      {"move", "Moving"}, {"copy", "Copying"}, {"redrive", "Replaying"}, {"remove", "Deleting"}};
+      {"move", "Moving"}, {"copy", "Copying"}, {"redrive", "Redriving"}, {"remove", "Deleting"}};
   const std::string activity = dry_run ? "Counting" : value_or(activities, action);
   std::function<std::string()> detail;
   if (!dry_run) detail = [&] { return action_progress(call, action); };
@@ -92,8 +92,8 @@ JsonFields request_action(const Invocation& call, const std::string& action,
 
 void print_action_sentences(const Invocation& call, const std::string& action, const Rows& rows) {
   const Query past_tense{
-      {"move", "Moved"}, {"copy", "Copied"}, {"redrive", "Replayed"}, {"remove", "Deleted"}};
-  const Query infinitive{{"redrive", "replay"}, {"remove", "delete"}};
+      {"move", "Moved"}, {"copy", "Copied"}, {"redrive", "Returned"}, {"remove", "Deleted"}};
+  const Query infinitive{{"redrive", "return"}, {"remove", "delete"}};
   const std::string verb = call.has("dry-run") ? "Would " + value_or(infinitive, action, action)
                                                : value_or(past_tense, action);
   for (const JsonFields& row : rows) {
@@ -230,7 +230,7 @@ CommandGroup message_commands() {
        .options = {kCountOption, kFilterOption, kDryRunOption},
        .run = transfer_messages},
       {.usage = "redrive QUEUE",
-       .summary = "Replay dead letters to their original queues",
+       .summary = "Return dead letters to their original queues",
        .description = "Moves each message to the queue that its `x-death` header names.",
        .example = R"(redrive orders.dead --filter '{"died_in":"orders"}')",
        .options = {kCountOption, kFilterOption, kDryRunOption},

@@ -21,7 +21,7 @@
 namespace leveret::ctl {
 namespace {
 
-constexpr CommandOption kOfflineOption{"offline", "", "Do not remind of the restart."};
+constexpr CommandOption kOfflineOption{"offline", "", "Do not print the reminder to restart."};
 constexpr CommandOption kOnlineOption{"online", "", "Fail if the change needs a restart."};
 
 config::EnabledPlugins read_plugin_list() {

@@ -20,7 +20,7 @@ constexpr std::size_t kPayloadBytesShown = 100;
 std::size_t count_to_list(const Invocation& call) {
   if (!call.has("count")) return SIZE_MAX;
   const auto count = whole_number<std::size_t>(call.option("count"));
-  if (!count || *count == 0) throw Failure(EX_USAGE, "--count must be a number from 1 on.");
+  if (!count || *count == 0) throw Failure(EX_USAGE, "--count must be a number above 0.");
   return *count;
 }
 

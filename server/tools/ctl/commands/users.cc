@@ -24,7 +24,7 @@ void add_user(const Invocation& call) {
     throw Failure(EX_SOFTWARE, call.fill(R"(User "{1}" already exists)"));
   put_json(call, "users/{1}",
            [&](JsonWriter& out) { out.field("password", read_password(call)).field("tags", ""); });
-  call.announce("Done. The user can enter no vhost until set_permissions allows it.");
+  call.announce("Done. Use set_permissions to give the user access to a vhost.");
 }
 
 void change_password(const Invocation& call) {

@@ -93,7 +93,7 @@ CommandGroup vhost_commands() {
        .summary = "Turn tracing on in a vhost",
        .description =
            "The broker copies every publish and delivery to the exchange `amq.rabbitmq.trace`. "
-           "This lowers the throughput. For a quick look, use `tail`.",
+           "This lowers the throughput. To see only samples, use `tail`.",
        .example = "trace_on -p shop",
        .announcement = R"(Starting tracing for vhost "{v}")",
        .run = switch_tracing},

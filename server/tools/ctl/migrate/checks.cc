@@ -276,7 +276,7 @@ class Inspection {
     }
     if (others.empty()) return;
     findings_.notes.push_back(fmt::format(
-        "These plug-ins and their settings are not carried over: {}.", fmt::join(others, ", ")));
+        "These plugins and their settings are not carried over: {}.", fmt::join(others, ", ")));
   }
 
   void check_what_leveret_has() {

@@ -177,10 +177,9 @@ void OldBroker::use(const std::string& vhost,
     throw;
   } catch (const std::runtime_error& error) {
     connections_.erase(vhost);
-    throw Outage(
-        fmt::format("Cannot reach RabbitMQ at {}: {}. If its AMQP address is another, "
-                    "give it with --amqp-url.",
-                    amqp_.shown(), error.what()));
+    throw Outage(fmt::format(
+        "Cannot reach RabbitMQ at {}: {}. If it has another AMQP address, give it with --amqp-url.",
+        amqp_.shown(), error.what()));
   }
 }
 

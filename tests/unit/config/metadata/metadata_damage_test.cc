@@ -116,9 +116,9 @@ TEST(MetadataDamage, AFlippedBitInAValueIsFoundAndTheFileSetAside) {
   EXPECT_EQ(rows_of(all), kRows);
   ASSERT_EQ(notices.size(), 1u);
   EXPECT_TRUE(mentions(notices, directory.file(kPrimaryFile) + ": damaged"));
-  EXPECT_TRUE(mentions(notices,
-                       "set aside as definitions.db.damaged-1, restored from "
-                       "definitions.mirror.db without loss"));
+  EXPECT_TRUE(mentions(
+      notices,
+      "renamed to definitions.db.damaged-1, restored from definitions.mirror.db without loss"));
   EXPECT_EQ(directory.read("definitions.db.damaged-1"), files.primary);
 }
 
@@ -149,7 +149,7 @@ TEST(MetadataDamage, AMissingFileIsWrittenAnew) {
     std::filesystem::remove(directory.file(name));
     std::vector<std::string> notices;
     EXPECT_EQ(rows_of(reopened(directory, &notices)), kRows);
-    EXPECT_TRUE(mentions(notices, std::string(name) + ": missing, written anew"));
+    EXPECT_TRUE(mentions(notices, std::string(name) + ": missing, recreated"));
   }
 }
 
@@ -208,10 +208,10 @@ TEST(MetadataDamage, ALossIsReportedWithItsNumber) {
   put_files(directory, files);
   std::vector<std::string> notices;
   EXPECT_EQ(rows_of(reopened(directory, &notices)), kRows - 1);
-  EXPECT_TRUE(mentions(notices, "no sound copy of the definitions is left in " + directory.path() +
+  EXPECT_TRUE(mentions(notices, "no valid copy of the definitions is left in " + directory.path() +
                                     "; 240 rows were salvaged and 1 of 241 are lost: "));
-  EXPECT_TRUE(mentions(notices, "set aside as definitions.db.damaged-1"));
-  EXPECT_TRUE(mentions(notices, "set aside as definitions.mirror.db.damaged-1"));
+  EXPECT_TRUE(mentions(notices, "renamed to definitions.db.damaged-1"));
+  EXPECT_TRUE(mentions(notices, "renamed to definitions.mirror.db.damaged-1"));
   EXPECT_EQ(directory.read("definitions.mirror.db.damaged-1"), files.mirror);
 }
 
@@ -220,7 +220,7 @@ TEST(MetadataDamage, GarbageForBothFilesStartsEmpty) {
   put_files(directory, {std::string(10'000, 'g'), ""});
   std::vector<std::string> notices;
   EXPECT_EQ(rows_of(reopened(directory, &notices)), 0u);
-  EXPECT_TRUE(mentions(notices, "how many are lost is not known"));
+  EXPECT_TRUE(mentions(notices, "an unknown number are lost"));
 }
 
 TEST(MetadataDamage, TheNewerOfTwoSoundFilesWins) {

@@ -25,7 +25,7 @@ TEST(TheSectionCluster, NeedsOnlyNamesAddressesAndASecret) {
 
 TEST(TheSectionCluster, IsRefusedWithTheCureWhereItCouldNotKeepItsPromise) {
   expect_cures({
-      {cluster_with("", "{a: h1, b: h2}"), "the death of either would stop both"},
+      {cluster_with("", "{a: h1, b: h2}"), "the failure of either would stop both"},
       {cluster_with("", "{a: h1, b: h1, c: h3}"), "an address of its own"},
       {cluster_with("", "{a: h1, b: 0.0.0.0, c: h3}"), "at which the other nodes reach"},
       {cluster_with("", "{a: h1, b: 5680, c: h3}"), "HOST or HOST:PORT"},

@@ -18,14 +18,14 @@ TEST(YamlDefinitionErrors, MistakesInVhostsAreRefusedWithTheirPlace) {
       {"vhosts: [{name: " + std::string(256, 'a') + "}]",
        "f:1:17: vhosts[0].name: has 256 bytes; expected at most 255"},
       {"vhosts: [{name: a}, {name: a}]",
-       "f:1:21: vhosts[1]: vhost 'a' is there twice; expected it once"},
+       "f:1:21: vhosts[1]: vhost 'a' appears twice; expected it once"},
       {"vhosts: [{name: a, limits: {max_queues: -2}}]",
        "f:1:41: vhosts[0].limits.max_queues: got '-2'; expected an integer from -1 to 2147483647"},
       {"vhosts: [{name: a, limits: {queues: 1}}]",
        "f:1:29: vhosts[0].limits: unknown key 'queues'; did you mean max_queues?"},
       {"vhosts: [{name: a, limits: {max_publish_rate: 0}}]",
-       "f:1:47: vhosts[0].limits.max_publish_rate: got '0'; expected messages a second from 1 on, "
-       "or -1 for no limit"},
+       "f:1:47: vhosts[0].limits.max_publish_rate: got '0'; expected messages per second, at least "
+       "1, or -1 for no limit"},
       {"vhosts: [{name: [a]}]", "f:1:17: vhosts[0].name: got a list; expected text"},
   });
 }
@@ -54,17 +54,17 @@ TEST(YamlDefinitionErrors, MistakesInUsersAreRefusedWithTheirPlace) {
        "f:1:57: users[0].hashing_algorithm: got 'sha1'; expected rabbit_password_hashing_sha256, "
        "rabbit_password_hashing_sha512, rabbit_password_hashing_md5 or leveret_pbkdf2_sha512"},
       {"users: [{name: u, password: p, hashing_algorithm: rabbit_password_hashing_md5}]",
-       "f:1:51: users[0].hashing_algorithm: stands without password_hash; expected both or none"},
+       "f:1:51: users[0].hashing_algorithm: is set without password_hash; expected both or none"},
       {"users: [{name: u, password: p}, {name: u, password: q}]",
-       "f:1:33: users[1]: user 'u' is there twice; expected it once"},
+       "f:1:33: users[1]: user 'u' appears twice; expected it once"},
       {"users: [{name: u, password: p, limits: {max_channels: x}}]",
        "f:1:55: users[0].limits.max_channels: got 'x'; expected an integer from -1 to 2147483647"},
       {"users: [{name: u, password: p, limits: {max_publish_rate: 1MB}}]",
        "f:1:59: users[0].limits.max_publish_rate: got '1MB'; expected an integer from -1 to "
        "2147483647"},
       {"users: [{name: u, password: p, limits: {max_publish_bytes_rate: 0MB}}]",
-       "f:1:65: users[0].limits.max_publish_bytes_rate: got '0MB'; expected a size for each "
-       "second, such as 1MB, or -1 for no limit"},
+       "f:1:65: users[0].limits.max_publish_bytes_rate: got '0MB'; expected a size per second, "
+       "such as 1MB, or -1 for no limit"},
       {"users: [{name: u, password: ~}]",
        "f:1:19: users[0].password: got nothing; expected text, in quotes if it is ~ or begins with "
        "#"},
@@ -87,8 +87,8 @@ TEST(YamlDefinitionErrors, MistakesInPermissionsAreRefusedWithTheirPlace) {
        "repeatable item at offset 2; expected PCRE syntax"},
       {"permissions:\n  - {user: guest, configure: '', write: '', read: ''}\n  - {user: guest, "
        "configure: '', write: '', read: ''}",
-       "f:3:5: permissions[1]: the permission of user 'guest' in vhost '/' is there twice; "
-       "expected it once"},
+       "f:3:5: permissions[1]: the permission of user 'guest' in vhost '/' appears twice; expected "
+       "it once"},
       {"vhosts: []\npermissions: [{user: guest, configure: '', write: '', read: ''}]",
        "f:2:15: permissions[0]: vhost '/' does not exist; expected one of vhosts"},
       {"topic_permissions: [{user: guest, write: '', read: ''}]",
@@ -101,7 +101,7 @@ TEST(YamlDefinitionErrors, MistakesInPermissionsAreRefusedWithTheirPlace) {
       {"topic_permissions:\n- {user: guest, exchange: x, write: '', read: ''}\n- {user: guest, "
        "exchange: x, write: '', read: ''}",
        "f:3:3: topic_permissions[1]: the topic permission of user 'guest' for exchange 'x' in "
-       "vhost '/' is there twice; expected it once"},
+       "vhost '/' appears twice; expected it once"},
   });
 }
 
@@ -133,7 +133,7 @@ TEST(YamlDefinitionErrors, MistakesInPoliciesAreRefusedWithTheirPlace) {
        "f:1:29: policies[0].vhost: vhost 'v' does not exist; expected one of vhosts"},
       {"policies:\n- {name: p, pattern: a, definition: {expires: 1}}\n- {name: p, pattern: b, "
        "definition: {expires: 1}}",
-       "f:3:3: policies[1]: policy 'p' in vhost '/' is there twice; expected it once"},
+       "f:3:3: policies[1]: policy 'p' in vhost '/' appears twice; expected it once"},
       {"operator_policies: [{name: p, pattern: a, definition: {alternate-exchange: a}}]",
        "f:1:76: operator_policies[0].definition.alternate-exchange: "
        "[{<<\"alternate-exchange\">>,<<\"a\">>}] are not recognised policy settings; expected "
@@ -168,7 +168,7 @@ TEST(YamlDefinitionErrors, MistakesInExchangesAreRefusedWithTheirPlace) {
        "positive integer; expected how many it remembers"},
       {"exchanges: [{name: x, type: x-message-deduplication, arguments: {x-cache-size: 0}}]",
        "f:1:65: exchanges[0].arguments: Missing or invalid argument, 'x-cache-size' must be an "
-       "integer greater than 0; expected x-cache-size: VALUES, and for an end x-cache-ttl: "
+       "integer greater than 0; expected x-cache-size: VALUES, and optionally x-cache-ttl: "
        "MILLISECONDS"},
       {"exchanges: [{name: x, type: x-consistent-hash, arguments: {hash-property: app_id}}]",
        "f:1:59: exchanges[0].arguments: Unsupported property: app_id; expected hash-header: "
@@ -193,7 +193,7 @@ TEST(YamlDefinitionErrors, MistakesInExchangesAreRefusedWithTheirPlace) {
       {"exchanges: [{name: x, arguments: [a]}]",
        "f:1:34: exchanges[0].arguments: got a list; expected a mapping"},
       {"exchanges: [{name: x}, {name: x}]",
-       "f:1:24: exchanges[1]: exchange 'x' in vhost '/' is there twice; expected it once"},
+       "f:1:24: exchanges[1]: exchange 'x' in vhost '/' appears twice; expected it once"},
       {"exchanges: [{name: x, exclusive: true}]",
        "f:1:23: exchanges[0]: unknown key 'exclusive'; expected name, vhost, type, durable, "
        "auto_delete, internal, arguments"},
@@ -236,7 +236,7 @@ TEST(YamlDefinitionErrors, MistakesInQueuesAreRefusedWithTheirPlace) {
        "f:1:20: queues[0]: unknown key 'exclusive'; expected name, vhost, durable, auto_delete, "
        "arguments"},
       {"queues:\n  - {name: q}\n  - {name: q}",
-       "f:3:5: queues[1]: queue 'q' in vhost '/' is there twice; expected it once"},
+       "f:3:5: queues[1]: queue 'q' in vhost '/' appears twice; expected it once"},
   });
 }
 
@@ -269,8 +269,8 @@ TEST(YamlDefinitionErrors, MistakesInBindingsAreRefusedWithTheirPlace) {
        "f:2:61: bindings[0].routing_key: has 256 bytes; expected at most 255"},
       {"queues: [{name: q}]\nbindings:\n- {source: amq.topic, destination: q, routing_key: k}\n- "
        "{source: amq.topic, destination: q, routing_key: k, arguments: {}}",
-       "f:4:3: bindings[1]: the binding of 'q' to 'amq.topic' with key 'k' is there twice; "
-       "expected it once"},
+       "f:4:3: bindings[1]: the binding of 'q' to 'amq.topic' with key 'k' appears twice; expected "
+       "it once"},
       {"queues: [{name: q}]\nbindings: [{source: amq.topic, destination: q, routing_key: [k]}]",
        "f:2:61: bindings[0].routing_key: got a list; expected text"},
       {"queues: [{name: q}]\nbindings: [{source: amq.topic, destination: q, key: k}]",

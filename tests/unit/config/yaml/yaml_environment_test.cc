@@ -95,7 +95,7 @@ TEST(YamlEnvironment, PasswordsMayStandInFiles) {
   EXPECT_TRUE(
       verify_password(load_yaml_file(folder / "relative.yaml").definitions.users.at(0), "s3cret "));
   for (const auto& [file, problem] : {std::pair{"missing.yaml", "No such file or directory"},
-                                      std::pair{"folder.yaml", "it is no regular file"},
+                                      std::pair{"folder.yaml", "it is not a regular file"},
                                       std::pair{"empty.yaml", "it is empty"}}) {
     try {
       load_yaml_file(folder / file);

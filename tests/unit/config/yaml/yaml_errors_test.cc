@@ -75,16 +75,16 @@ TEST(YamlErrors, TopLevelMustBeAMappingOfKnownKeys) {
       {"[a]", "f:1:1: the document: got a list; expected a mapping with " + kTopKeys},
       {"lops: 1", "f:1:1: the document: unknown key 'lops'; did you mean loops?"},
       {"loops: 1\nloops: 2", "f:2:1: duplicate key 'loops'; the first is at line 1"},
-      {"? [a]\n: b", "f:1:3: a list or mapping stands as a key; expected text"},
+      {"? [a]\n: b", "f:1:3: a list or mapping is used as a key; expected text"},
       {"~: 1", "f:1:1: empty key; expected text"},
-      {"? {a: b}\n: c", "f:1:3: a list or mapping stands as a key; expected text"},
+      {"? {a: b}\n: c", "f:1:3: a list or mapping is used as a key; expected text"},
   });
 }
 
 TEST(YamlErrors, AliasesNeedTheirAnchorAndTagsAreRefused) {
   expect_errors({
       {"data_dir: &a x\nloops: *a", "f:1:11: loops: got 'x'; expected an integer from 0 to 1024"},
-      {"listeners: &a [*a]", "f:1:16: repeats the value that it stands in"},
+      {"listeners: &a [*a]", "f:1:16: refers to the value that contains it"},
       {"data_dir: !x y", "f:1:11: unknown tag; put text that begins with ! in quotes"},
       {"listeners: !!set []", "f:1:12: unknown tag; put text that begins with ! in quotes"},
   });
@@ -111,7 +111,7 @@ TEST(YamlErrors, ListenersAreChecked) {
       {"listeners:\n  - {adress: 127.0.0.1}",
        "f:2:6: listeners[0]: unknown key 'adress'; did you mean address?"},
       {"listeners:\n  - {port: 1}\n  - {port: 1}",
-       "f:3:5: listeners[1]: is there twice; expected each address and port once"},
+       "f:3:5: listeners[1]: appears twice; expected each address and port once"},
   });
 }
 
@@ -131,7 +131,7 @@ TEST(YamlErrors, SettingsAreChecked) {
       {"logging: {levels: info}", "f:1:11: logging: unknown key 'levels'; did you mean level?"},
       {"logging: {file: {}}", "f:1:17: logging.file: got a mapping; expected text"},
       {"loopback_users: [a, a]",
-       "f:1:21: loopback_users[1]: 'a' is there twice; expected each name once"},
+       "f:1:21: loopback_users[1]: 'a' appears twice; expected each name once"},
       {"loopback_users: ['']", "f:1:18: loopback_users[0]: is empty; expected a name"},
   });
 }
@@ -208,11 +208,11 @@ TEST(YamlErrors, LimitsAreChecked) {
        "f:1:27: limits.disk_free_limit: got '99999999TiB'; expected a size such as 128MiB or 50MB, "
        "or bytes, from 0 to 9223372036854775807"},
       {"limits: {disk_free_limit: {relative: 0}}",
-       "f:1:38: limits.disk_free_limit.relative: got '0'; expected a number above 0, at most 1000: "
-       "so many times the memory"},
+       "f:1:38: limits.disk_free_limit.relative: got '0'; expected a number above 0, at most 1000, "
+       "as a multiple of the memory size"},
       {"limits: {disk_free_limit: {relative: 1GB}}",
        "f:1:38: limits.disk_free_limit.relative: got '1GB'; expected a number above 0, at most "
-       "1000: so many times the memory"},
+       "1000, as a multiple of the memory size"},
       {"limits: {disk_free_limit: {}}",
        "f:1:27: limits.disk_free_limit: has no 'relative'; expected that key"},
       {"limits: {disk_free_limit: [1]}",
@@ -238,7 +238,7 @@ TEST(YamlErrors, DurabilityIsChecked) {
       {"durability: {}", "f:1:13: durability: has no 'interval'; expected that key"},
       {"durability: {fsync: true}", "f:1:14: durability: unknown key 'fsync'; expected interval"},
       {"durability: {interval: 0}",
-       "f:1:24: durability.interval: got '0'; expected a duration above 0, or fsync in its place"},
+       "f:1:24: durability.interval: got '0'; expected a duration above 0, or fsync instead"},
       {"durability: {interval: 200}",
        "f:1:24: durability.interval: got '200'; expected a duration such as 10s, 500ms or 1m, at "
        "most 60s"},

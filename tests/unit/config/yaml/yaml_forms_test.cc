@@ -395,9 +395,9 @@ TEST(YamlForms, AnchorsAndMergesWorkAsInComposeFiles) {
   EXPECT_EQ(typed(queues[3].arguments, "x-max-length"), "I:5");
   EXPECT_EQ(typed(queues[3].arguments, "x-expires"), "I:1000");
   expect_cures({{"x-a: &a [1]\nqueues: [{<<: *a}]", "expected an alias to a mapping"},
-                {"queues: &a [*a]", "repeats the value that it stands in"},
+                {"queues: &a [*a]", "refers to the value that contains it"},
                 {"data_dir: *nobody", "put text that begins with * in quotes"},
-                {"x-a: {&a b: 1}\nloops: *a", "an anchor stands before a key"},
+                {"x-a: {&a b: 1}\nloops: *a", "an anchor precedes a key"},
                 {"users: [{name: u, password: &x}]", "put text that begins with & in quotes"}});
 }
 

@@ -21,7 +21,7 @@ TEST(YamlHints, TyposGetAHint) {
   expect_cures({
       {binding + "*.created", "put text that begins with * in quotes"},
       {binding + "#", "in quotes if it is ~ or begins with #"},
-      {binding + "[a-z]+", "goes on behind it, in quotes"},
+      {binding + "[a-z]+", "continues after it, in quotes"},
       {binding + "@x", "put text that begins with @, % or ` in quotes"},
       {binding + "a: b", "put text with ': ' in it"},
       {binding + "!x", "put text that begins with ! in quotes"},
@@ -38,7 +38,7 @@ TEST(YamlHints, TyposGetAHint) {
 
 TEST(YamlHints, CurlyQuotesAndInvisibleSpacesAreReported) {
   expect_cures({
-      {"data_dir: \xE2\x80\x9C/x\xE2\x80\x9D", "f:1:11: stands in curly quotes"},
+      {"data_dir: \xE2\x80\x9C/x\xE2\x80\x9D", "f:1:11: is in curly quotes"},
       {"data_dir: \xE2\x80\x98/x\xE2\x80\x99", "expected straight ones"},
       {"data_dir: \xE2\x80\x9Cx: y\xE2\x80\x9D", "write straight quotes in place of curly ones"},
       {"\xE2\x80\x9Cloops\xE2\x80\x9D: 1", "f:1:1: a key has a curly quote in it"},

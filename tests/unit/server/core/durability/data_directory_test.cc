@@ -38,7 +38,7 @@ class DataDirectoryTest : public ::testing::Test {
   }
 
   fs::path root_;
-  const std::string tail_ = " (data_dir or --data-dir names another)";
+  const std::string tail_ = " (choose another with data_dir or --data-dir)";
 };
 
 TEST_F(DataDirectoryTest, IsCreatedWithItsParentsForThisUserAlone) {

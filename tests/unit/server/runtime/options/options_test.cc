@@ -90,8 +90,8 @@ TEST(Options, ActionsAreTaken) {
 }
 
 TEST(Options, JsonIsOnlyForReports) {
-  EXPECT_EQ(complaint({"--json"}), "--json goes with --verify or --repair");
-  EXPECT_EQ(complaint({"--json", "--check-config"}), "--json goes with --verify or --repair");
+  EXPECT_EQ(complaint({"--json"}), "--json needs --verify or --repair");
+  EXPECT_EQ(complaint({"--json", "--check-config"}), "--json needs --verify or --repair");
 }
 
 TEST(Options, EveryLogLevelHasItsName) {
@@ -120,7 +120,7 @@ TEST(Options, BadNumbersAreNamed) {
 
 TEST(Options, BadWordsAreNamed) {
   EXPECT_EQ(complaint({"--log-level", "loud"}),
-            "--log-level: 'loud' is none of trace, debug, info, warning, error");
+            "--log-level: 'loud' is not one of trace, debug, info, warning, error");
   EXPECT_EQ(complaint({"serve"}), "unknown argument 'serve'");
   EXPECT_EQ(complaint({"backup", "a.lvb"}),
             "to back up a running broker, run `leveretctl backup FILE`");
