@@ -3,7 +3,7 @@ import socket
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from all_protocols import start_node  # noqa: F401
+from all_protocols import configuration, start_node  # noqa: F401
 from management import eventually
 from mqtt_wire import PUBREC
 from stomp_wire import encode
@@ -52,6 +52,14 @@ def test_a_stomp_commit_is_charged_for_its_fan_out_before_it_has_an_effect(node)
     client.socket.sendall(encode("SEND", b"x", destination="/topic/t", transaction="t") * 4000)
     assert client.refused("COMMIT", transaction="t") == "precondition_failed"
     assert channel.ready("q0") == 0
+
+
+@pytest.mark.memory
+def test_an_open_transaction_is_rolled_back_to_end_an_alarm(node):
+    client = fill_transaction(node.stomp(), 70)
+    node.daemon.reload(configuration(limits={"memory_watermark": "70MiB"}), "memory alarm")
+    assert b"rolled back" in client.error().body
+    node.daemon.wait_log("memory alarm cleared")
 
 
 def request_replies(node):

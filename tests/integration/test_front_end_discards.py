@@ -60,3 +60,11 @@ def test_direct_replies_to_a_client_that_has_left(start_node):
     for _ in range(4):
         node.amqp().publish("", address)
     await_discarded(node, "amq.default", unroutable=4)
+
+
+def test_the_answer_of_a_gather_without_a_reply_queue(start_node):
+    node = start_node()
+    channel = node.amqp()
+    channel.publish("", channel.queue("workers"), reply_to="missing", headers={"x-gather": 1})
+    channel.publish("", channel.get_soon("workers").properties["reply_to"], b"{}")
+    await_discarded(node, "amq.default", undeliverable=1)

@@ -23,7 +23,7 @@ void ClientOutput::account(std::uint64_t budget) {
   constexpr std::size_t kReplyBacklogMin = std::size_t{64} * 1024;
   reply_bytes_ = std::min({reply_bytes_, replies_end_, size()});
   reply_share_.set(reply_bytes_ >= kReplyBacklogMin ? reply_bytes_ : 0);
-  share_.set(empty() ? 0 : size() - buffer().size() + buffer().capacity());
+  share_.set(empty() ? 0 : queue_.memory());
   limit_ = OutputShare::total() > budget ? std::min(usual_limit_, kSmallLimit) : usual_limit_;
 }
 

@@ -7,6 +7,7 @@
 #include "server/core/clients/access_check.h"
 #include "server/core/clients/connection.h"
 #include "server/core/clients/direct_reply.h"
+#include "server/core/queues/discards.h"
 #include "server/core/queues/ingress.h"
 #include "server/core/queues/publishing.h"
 
@@ -98,8 +99,9 @@ void LoopGathers::send_reply(const GatherAddress& to, const std::string& vhost,
 
 void LoopGathers::deliver(const GatherAnswer& answer) {
   auto& requester = static_cast<Requester&>(*answer.requester);
-  if (!may_answer(requester)) return table_.count_dropped_answer();
-  if (requester.channel) return deliver_directly(*requester.channel, answer.message);
+  if (!may_answer(requester)) return drop_answer(requester.vhost);
+  if (requester.channel)
+    return deliver_directly(*requester.channel, requester.vhost, answer.message);
   // This goes by mail even within the loop, so that a long chain of gathers cannot fill the stack.
   if (requester.outer_gather)
     return send_reply(*requester.outer_gather, requester.vhost, answer.message);
@@ -108,31 +110,38 @@ void LoopGathers::deliver(const GatherAnswer& answer) {
                                              {.routing_key = requester.reply_to}, &requester.queues)
                                    .routes_version;
   }
-  if (requester.queues.empty()) return table_.count_dropped_answer();
-  deliver_to_queue(requester.queues.front(), answer.message);
+  if (requester.queues.empty()) return drop_answer(requester.vhost);
+  deliver_to_queue(requester.queues.front(), requester.vhost, answer.message);
 }
 
-void LoopGathers::deliver_directly(const ChannelAddress& to, const queue::MessageRef& answer) {
+void LoopGathers::drop_answer(const std::string& vhost) {
+  table_.count_dropped_answer();
+  if (const auto view = routes_of(loop_).find(vhost))
+    discard(*view, "", {.because = "the reply address of a gather did not take the answer"});
+}
+
+void LoopGathers::deliver_directly(const ChannelAddress& to, const std::string& vhost,
+                                   const queue::MessageRef& answer) {
   if (to.loop != loop_.index() && to.loop < loop_.loops().count()) {
-    return loop_.send(
-        to.loop, Task([to, answer](Loop& home) { gathers_of(home).deliver_directly(to, answer); }));
+    return loop_.send(to.loop, Task([to, vhost, answer](Loop& home) {
+                        gathers_of(home).deliver_directly(to, vhost, answer);
+                      }));
   }
   Connection* connection = connections_of(loop_).find(to.connection);
-  if (connection == nullptr || !connection->on_direct_reply(to, answer))
-    table_.count_dropped_answer();
+  if (connection == nullptr || !connection->on_direct_reply(to, answer)) drop_answer(vhost);
 }
 
 // The queue's own loop publishes the answer, because only that loop learns whether it is refused.
-void LoopGathers::deliver_to_queue(const QueueId& queue, const queue::MessageRef& answer) {
+void LoopGathers::deliver_to_queue(const QueueId& queue, const std::string& vhost,
+                                   const queue::MessageRef& answer) {
   if (queue.loop != loop_.index()) {
-    return loop_.send(queue.loop, Task([queue, answer](Loop& home) {
-                        gathers_of(home).deliver_to_queue(queue, answer);
+    return loop_.send(queue.loop, Task([queue, vhost, answer](Loop& home) {
+                        gathers_of(home).deliver_to_queue(queue, vhost, answer);
                       }));
   }
   std::vector<QueueId>& queues = routes_of(loop_).scratch();
   queues.assign(1, queue);
-  if (publish_to_queues(loop_, {}, /*seq=*/0, answer, queues).refused)
-    table_.count_dropped_answer();
+  if (publish_to_queues(loop_, {}, /*seq=*/0, answer, queues).refused) drop_answer(vhost);
 }
 
 bool LoopGathers::may_answer(Requester& requester) const {

@@ -50,8 +50,11 @@ class LoopGathers {
   void send_reply(const GatherAddress& to, const std::string& vhost,
                   const queue::MessageRef& reply);
   void deliver(const GatherAnswer& answer);
-  void deliver_directly(const ChannelAddress& to, const queue::MessageRef& answer);
-  void deliver_to_queue(const QueueId& queue, const queue::MessageRef& answer);
+  void drop_answer(const std::string& vhost);
+  void deliver_directly(const ChannelAddress& to, const std::string& vhost,
+                        const queue::MessageRef& answer);
+  void deliver_to_queue(const QueueId& queue, const std::string& vhost,
+                        const queue::MessageRef& answer);
   bool may_answer(Requester& requester) const;
   bool is_gone(Requester& requester) const;
   void expire();

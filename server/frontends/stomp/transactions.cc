@@ -52,8 +52,10 @@ bool Transactions::charge(Transaction& transaction, std::uint64_t bytes, std::si
 
 Handled Transactions::add(Transaction& transaction, const Publication& publication) {
   const auto& [exchange, key, properties, body, needs_queue] = publication;
-  if (!charge(transaction, 2 * sizeof(Transaction::Message) + exchange.size() + key.size() +
-                               properties.size() + body.size()))
+  if (!charge(transaction,
+              2 * sizeof(Transaction::Message) + exchange.size() + key.size() + properties.size() +
+                  body.size(),
+              /*queues=*/1))
     return Handled::kDone;
   transaction.messages.push_back({std::string(exchange), std::string(key), std::string(properties),
                                   std::string(body), needs_queue});
@@ -92,8 +94,9 @@ bool Transactions::prepare_commit(Transaction& transaction) {
       return false;
     }
     if (!session_.sender().check(message.view())) return false;
-    // STOMP routes at the commit, so the fan-out is not known earlier.
-    if (!charge(transaction, 0, session_.sender().count_queues(message.body))) return false;
+    // STOMP routes at the commit, so the fan-out is not known earlier. SEND has charged one queue.
+    const std::size_t queues = session_.sender().count_queues(message.body);
+    if (queues > 1 && !charge(transaction, 0, queues - 1)) return false;
   }
   if (std::exchange(transaction.has_taken, true)) return true;
   for (Transaction::PendingSettlement& pending : transaction.settlements) {

@@ -25,6 +25,12 @@ void OutputQueue::copy_borrowed() {
   copied_ = std::move(all);
 }
 
+std::size_t OutputQueue::memory() const {
+  const bool has_message = !borrowed_.empty() && borrowed_.front().message != nullptr;
+  const std::size_t first_body = has_message ? borrowed_.front().message->body_size() : 0;
+  return copied_.capacity() + std::max(borrowed_bytes_, first_body);
+}
+
 std::size_t OutputQueue::gather(std::array<iovec, kGatherMax>* vectors) {
   std::size_t count = 0;
   char* copied = copied_.data();

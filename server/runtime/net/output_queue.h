@@ -33,6 +33,8 @@ class OutputQueue {
 
   std::size_t size() const { return copied_.size() + borrowed_bytes_; }
   bool empty() const { return size() == 0; }
+  // About how many bytes it keeps allocated. A message counts fully until its last byte is written.
+  std::size_t memory() const;
 
   // Fills `vectors` with the front of the queue; returns how many.
   std::size_t gather(std::array<iovec, kGatherMax>* vectors);

@@ -63,9 +63,15 @@ RC_GTEST_PROP(MessageHeadersProperty, AsManyOfTheNewestDeathsStayAsTheFrameHolds
   }
   const auto none = message_of(FieldTable(headers_with({})));
   const auto shorter = with_shorter_history(*message, frame_max);
-  RC_ASSERT((shorter == nullptr) == !header_fits(*none, frame_max));
+  const auto bare =
+      message_of(FieldTable(FieldTableBuilder().string("a", "x").string("b", "y").take()));
+  RC_ASSERT((shorter == nullptr) == !header_fits(*bare, frame_max));
   if (shorter == nullptr) return;
   RC_ASSERT(header_fits(*shorter, frame_max));
+  if (!header_fits(*none, frame_max)) {
+    RC_ASSERT(shorter->properties() == bare->properties());
+    return;
+  }
   const auto kept = counts_in(*shorter);
   RC_ASSERT(kept == std::vector(counts.begin(), counts.begin() + std::ssize(kept)));
   const std::vector one_more(counts.begin(), counts.begin() + std::ssize(kept) + 1);
