@@ -1,4 +1,5 @@
 """The disk: publishers are blocked while it is low on space, and nobody else."""
+import contextlib
 import os
 import shutil
 import subprocess
@@ -205,7 +206,8 @@ def test_dead_letters_wait_for_space_and_consumers_do_not(small_disk, connect, d
     count = 200
     channel = connect(small_disk.address).channel()
     dead, other = channel.queue("dead", durable=True), channel.queue("other", durable=True)
-    dying = channel.queue("dying", durable=True, arguments={"x-dead-letter-exchange": "", "x-dead-letter-routing-key": dead})
+    dying = channel.queue("dying", durable=True,
+                          arguments={"x-dead-letter-exchange": "", "x-dead-letter-routing-key": dead})
     channel.call("confirm.select")
     for number in range(count):
         for queue, size in ((dying, MIB // 5), (other, 0)):
@@ -216,6 +218,9 @@ def test_dead_letters_wait_for_space_and_consumers_do_not(small_disk, connect, d
     if death == "expired":
         Api(small_disk)("PUT", "policies/%2F/p", {"pattern": dying, "definition": {"message-ttl": 0}})
     for number in range(count):
+        # The store frees files as it goes, and the disk is to stay full.
+        with filler.open("ab") as out, contextlib.suppress(OSError):
+            os.posix_fallocate(out.fileno(), out.tell(), shutil.disk_usage(small_disk.data).free)
         if death == "rejected":
             channel.reject(channel.get(dying, no_ack=False).delivery_tag, requeue=False)
         assert int(channel.get(other).body) == number
