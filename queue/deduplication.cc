@@ -1,5 +1,6 @@
 #include "queue/deduplication.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -26,7 +27,13 @@ bool Deduplication::enter(const Message& message, MessageSeq seq, bool needs_per
   const auto at = values_.try_emplace(std::move(*value)).first;
   const std::uint32_t& originals = needs_persistent ? at->second.persistent : at->second.all;
   if (originals == 0 && add_missing_ && add_missing_()) add_missing_ = nullptr;
-  if (originals > 0) return false;
+  const auto is_original = [&](MessageSeq moving) {
+    const auto holder = by_seq_.find(moving.value);
+    return holder != by_seq_.end() && holder->second.value == at &&
+           (holder->second.persistent || !needs_persistent);
+  };
+  if (originals > 0 && std::cmp_greater(originals, std::ranges::count_if(moving_, is_original)))
+    return false;
   hold(at, message, seq);
   return true;
 }

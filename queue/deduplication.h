@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
@@ -30,6 +31,9 @@ class Deduplication {
   void add(const Message& message, MessageSeq seq);
   // It has left; nothing happens if it is not known.
   void remove(MessageSeq seq);
+  // These messages are being copied to another queue, and are removed afterwards. Until the next
+  // call they are nobody's originals, because a copy may come back as a dead letter before that.
+  void set_moving(std::vector<MessageSeq> seqs) { moving_ = std::move(seqs); }
   std::size_t size() const { return by_seq_.size(); }
 
  private:
@@ -49,6 +53,7 @@ class Deduplication {
   std::function<bool()> add_missing_;
   Values values_;
   boost::unordered_flat_map<std::uint64_t, Holder> by_seq_;
+  std::vector<MessageSeq> moving_;
 };
 
 }  // namespace leveret::queue

@@ -230,6 +230,10 @@ class MessageQueue {
   // Drops a message that a look has shown, wherever it is now. False: it is not ready any more.
   // `moved`: another queue has a copy, so the message does not count as purged.
   bool remove(const Entry& shown, Effects* effects, bool moved = false);
+  // See Deduplication::set_moving().
+  void set_moving(std::vector<MessageSeq> seqs) {
+    if (deduplication_) deduplication_->set_moving(std::move(seqs));
+  }
   // The next to be delivered, if it is in memory.
   const Entry* front() {
     return selection_ ? paged_.locate(ready_.highest(), 0).entry : ready_.front();

@@ -10,7 +10,13 @@ KEEPS = {"x-queue-type": "quorum", "x-dead-letter-strategy": "at-least-once", "x
 
 
 def put(channel, exchange, key, body, value="v", mode=2, headers=None):
-    channel.publish(exchange, key, body, delivery_mode=mode, headers={"x-deduplication-header": value} | (headers or {}))
+    channel.publish(exchange, key, body, delivery_mode=mode,
+                    headers={"x-deduplication-header": value} | (headers or {}))
+
+
+@pytest.fixture
+def queue(channel):
+    return channel.queue(exclusive=True)
 
 
 @pytest.fixture
@@ -25,7 +31,8 @@ def test_a_retry_is_no_duplicate_but_a_resend_is(channel, name, once, way, argum
     if way == "alternate":
         channel.exchange(back, arguments={"alternate-exchange": once})
     elif way != "direct":
-        channel.exchange(back, "x-delayed-message" if way == "delay" else "fanout", arguments={"x-delayed-type": "fanout"})
+        channel.exchange(back, "x-delayed-message" if way == "delay" else "fanout",
+                         arguments={"x-delayed-type": "fanout"})
         channel.bind_exchange(once, back)
     queue = channel.queue(name("q"), durable=True, arguments=arguments | {"x-dead-letter-exchange": back})
     channel.bind(queue, once)
@@ -96,6 +103,20 @@ def test_the_alternate_exchange_keeps_a_step_at_its_delivery_limit(channel, name
         channel.reject(channel.get_soon(step, no_ack=False).delivery_tag, requeue=requeue)
     assert channel.get_soon(queue).properties["headers"]["x-last-death-reason"] == "delivery_limit"
     assert channel.ready(step) == channel.ready(queue) == 0
+
+
+def test_a_redriven_message_that_dies_at_once_is_no_duplicate(start_daemon, connect):
+    daemon = start_daemon(QUICK_HASHES)
+    channel = connect(daemon.address).channel()
+    channel.queue("dead", durable=True, arguments={"x-message-deduplication": True})
+    channel.queue("q", durable=True,
+                  arguments={"x-message-ttl": 0, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead"})
+    put(channel, "", "q", b"only")
+    channel.await_ready("dead", 1)
+    assert Api(daemon)("POST", "queues/%2F/dead/redrive", {})["done"] == 1
+    channel.await_ready("dead", 1)
+    put(channel, "", "dead", b"resend")
+    assert channel.bodies("dead") == ["only"]
 
 
 @pytest.mark.parametrize("mode", [1, 2])

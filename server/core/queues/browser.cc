@@ -113,9 +113,20 @@ std::vector<queue::Entry> QueueBrowser::next_of_stream() {
   return entries;
 }
 
+void QueueBrowser::begin_move(std::span<const queue::Entry> shown) {
+  std::vector<MessageSeq> seqs;
+  seqs.reserve(shown.size());
+  for (const queue::Entry& entry : shown) seqs.push_back(entry.seq);
+  with_queue(home_, queue_, [seqs](QueueHost& host, const auto& done) {
+    host.core().set_moving(seqs);
+    done(true);
+  });
+}
+
 std::uint64_t QueueBrowser::remove(const std::vector<queue::Entry>& shown, bool moved) {
   std::uint64_t removed = 0;
   with_queue(home_, queue_, [&](QueueHost& host, const auto& done) {
+    host.core().set_moving({});
     removed = host.remove(shown, moved);
     queue::store::QueueStore& store = store_of(home_);
     store.when_settled(host.store_key(), [&store, done] { store.when_durable(done); });

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <stdexcept>
 #include <vector>
 
@@ -22,6 +23,8 @@ class QueueBrowser {
   std::vector<queue::Entry> next();
   // Of a stream, whose entries have their offsets as seqs: where next() goes on.
   void seek(std::uint64_t offset) { offset_ = offset; }
+  // Call it before these are copied to another queue. It lasts until remove().
+  void begin_move(std::span<const queue::Entry> shown);
   // Drops those that are still ready, and returns how many once that is durable.
   std::uint64_t remove(const std::vector<queue::Entry>& shown, bool moved = false);
 

@@ -319,6 +319,7 @@ class Relocation {
       to.problem = "accepts no messages during an alarm";
       return 0;
     }
+    if (verb_ != "copy") browser_.begin_move(entries.first(messages.size()));
     const std::span arrived = entries.first(put_into_queue(call_.node.loops, to.id, messages));
     if (arrived.size() < messages.size()) to.problem = "is full";
     if (verb_ != "copy")
