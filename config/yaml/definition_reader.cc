@@ -14,6 +14,7 @@
 #include "config/model/policy_keys.h"
 #include "config/model/redelivery_keys.h"
 #include "config/model/router_binding.h"
+#include "config/yaml/yaml_keys.h"
 #include "config/yaml/yaml_users.h"
 
 namespace leveret::config {
@@ -137,8 +138,7 @@ std::string DefinitionReader::user_of(const YamlFields& fields) const {
 }
 
 VhostDefinition DefinitionReader::read_vhost(const YamlValue& item) {
-  const YamlFields fields(item, {"name", "description", "tags", "limits", "default_queue_type",
-                                 "protected_from_deletion", "tracing"});
+  const YamlFields fields(item, yaml_keys::kVhost);
   VhostDefinition vhost;
   vhost.name = fields.require("name").name();
   if (const auto description = fields.find("description")) {
@@ -155,14 +155,13 @@ VhostDefinition DefinitionReader::read_vhost(const YamlValue& item) {
 }
 
 VhostLimits DefinitionReader::read_vhost_limits(const YamlValue& limits) {
-  const YamlFields fields(
-      limits, {"max_connections", "max_queues", "max_publish_rate", "max_publish_bytes_rate"});
+  const YamlFields fields(limits, yaml_keys::kVhostLimits);
   return {fields.limit_or("max_connections", -1, -1, kLimitMax),
           fields.limit_or("max_queues", -1, -1, kLimitMax), read_publish_limits(fields)};
 }
 
 PermissionDefinition DefinitionReader::read_permission(const YamlValue& item) const {
-  const YamlFields fields(item, {"user", "vhost", "configure", "write", "read"});
+  const YamlFields fields(item, yaml_keys::kPermission);
   PermissionDefinition permission;
   permission.user = user_of(fields);
   permission.vhost = vhost_of(fields);
@@ -173,7 +172,7 @@ PermissionDefinition DefinitionReader::read_permission(const YamlValue& item) co
 }
 
 TopicPermissionDefinition DefinitionReader::read_topic_permission(const YamlValue& item) const {
-  const YamlFields fields(item, {"user", "vhost", "exchange", "write", "read"});
+  const YamlFields fields(item, yaml_keys::kTopicPermission);
   TopicPermissionDefinition permission;
   permission.user = user_of(fields);
   permission.vhost = vhost_of(fields);
@@ -184,8 +183,7 @@ TopicPermissionDefinition DefinitionReader::read_topic_permission(const YamlValu
 }
 
 PolicyDefinition DefinitionReader::read_policy(const YamlValue& item, bool of_operator) const {
-  const YamlFields fields(
-      item, {"name", "vhost", "pattern", "apply-to", "priority", "merge", "definition"});
+  const YamlFields fields(item, yaml_keys::kPolicy);
   PolicyDefinition policy;
   policy.name = fields.require("name").name();
   policy.vhost = vhost_of(fields);
@@ -214,8 +212,7 @@ PolicyDefinition DefinitionReader::read_policy(const YamlValue& item, bool of_op
 }
 
 ExchangeDefinition DefinitionReader::read_exchange(const YamlValue& item) const {
-  const YamlFields fields(
-      item, {"name", "vhost", "type", "durable", "auto_delete", "internal", "arguments"});
+  const YamlFields fields(item, yaml_keys::kExchange);
   ExchangeDefinition exchange;
   exchange.name = new_name(fields, "exchange");
   exchange.vhost = vhost_of(fields);
@@ -248,7 +245,7 @@ ExchangeDefinition DefinitionReader::read_exchange(const YamlValue& item) const 
 }
 
 QueueDefinition DefinitionReader::read_queue(const YamlValue& item) const {
-  const YamlFields fields(item, {"name", "vhost", "durable", "auto_delete", "arguments"});
+  const YamlFields fields(item, yaml_keys::kQueue);
   QueueDefinition queue;
   queue.name = new_name(fields, "queue");
   queue.vhost = vhost_of(fields);
@@ -292,7 +289,7 @@ bool DefinitionReader::drop_invalid_argument(const YamlFields& fields,
 
 ParameterDefinition DefinitionReader::read_link_parameter(const YamlValue& item,
                                                           const LinkSection& section) const {
-  const YamlFields fields(item, {"name", "vhost", "value", "maker"});
+  const YamlFields fields(item, yaml_keys::kLink);
   const YamlValue value = fields.require("value");
   ParameterDefinition parameter{vhost_of(fields), section.component, fields.require("name").name(),
                                 value.table_entry("value")};
@@ -308,16 +305,14 @@ ParameterDefinition DefinitionReader::read_link_parameter(const YamlValue& item,
 }
 
 BindingDefinition DefinitionReader::read_binding(const YamlValue& item) const {
-  const YamlFields fields(
-      item, {"source", "vhost", "destination", "destination_type", "routing_key", "arguments"});
+  const YamlFields fields(item, yaml_keys::kBinding);
   BindingDefinition binding;
   binding.source = fields.require("source").name();
   binding.vhost = vhost_of(fields);
   binding.destination = fields.require("destination").name();
   if (const auto kind = fields.find("destination_type")) {
-    constexpr auto kNames = std::to_array<std::string_view>({"queue", "exchange"});
     constexpr std::array kKinds = {DestinationKind::kQueue, DestinationKind::kExchange};
-    binding.destination_kind = kKinds[kind->choice(kNames)];
+    binding.destination_kind = kKinds[kind->choice(yaml_keys::kDestinationTypes)];
   }
   if (const auto key = fields.find("routing_key")) binding.routing_key = key->short_text();
   binding.arguments = fields.table_or_empty("arguments");

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "config/yaml/yaml_keys.h"
 #include "config/yaml/yaml_settings.h"
 #include "protocol/base/url.h"
 
@@ -22,10 +23,6 @@ std::string path_from_config(const std::optional<YamlValue>& value) {
 
 std::string text_or(const std::optional<YamlValue>& value, const std::string& otherwise = "") {
   return value ? value->text() : otherwise;
-}
-
-std::size_t choose(const YamlValue& value, std::initializer_list<std::string_view> names) {
-  return value.choice({names.begin(), names.size()});
 }
 
 TlsSettings::Certificate read_certificate(const YamlFields& fields) {
@@ -54,15 +51,14 @@ std::string read_proxy_url(const YamlValue& value) {
 }
 
 HttpAuthSettings read_http_auth(const YamlValue& value) {
-  const YamlFields fields(
-      value, {"user_path", "vhost_path", "resource_path", "topic_path", "method", "ca", "timeout"});
+  const YamlFields fields(value, yaml_keys::kHttpAuth);
   HttpAuthSettings result;
   result.user_url = read_http_url(fields.require("user_path"));
   result.vhost_url = read_http_url(fields.require("vhost_path"));
   result.resource_url = read_http_url(fields.require("resource_path"));
   if (const auto topic = fields.find("topic_path")) result.topic_url = read_http_url(*topic);
   if (const auto method = fields.find("method"))
-    result.post = choose(*method, {"get", "post"}) == 1;
+    result.post = method->choice(yaml_keys::kHttpMethods) == 1;
   result.ca_file = path_from_config(fields.find("ca"));
   if (const auto timeout = fields.find("timeout"))
     result.timeout_ms = timeout->duration_ms(60'000, /*bare_unit_ms=*/1);
@@ -76,18 +72,14 @@ std::string read_https_url(const YamlValue& value) {
 }
 
 SignOnSettings read_sign_on(const YamlValue& value) {
-  const YamlFields fields(
-      value, {"authorization_url", "token_url", "client_id", "client_secret", "scopes"});
+  const YamlFields fields(value, yaml_keys::kSignOn);
   return {read_https_url(fields.require("authorization_url")),
           read_https_url(fields.require("token_url")), fields.require("client_id").text(),
           text_or(fields.find("client_secret")), text_or(fields.find("scopes"), "openid")};
 }
 
 OAuthSettings read_oauth(const YamlValue& value) {
-  const YamlFields fields(
-      value, {"resource_server_id", "issuer", "jwks_url", "key_files", "ca", "algorithms",
-              "scope_prefix", "additional_scopes_key", "preferred_username_claims", "scope_aliases",
-              "verify_aud", "require_exp", "sign_on"});
+  const YamlFields fields(value, yaml_keys::kOAuth);
   OAuthSettings result;
   result.resource_server_id = fields.require("resource_server_id").name();
   result.issuer = text_or(fields.find("issuer"));
@@ -159,33 +151,29 @@ void read_backend_list(const YamlValue& value, AuthSettings* auth) {
 }  // namespace
 
 TlsSettings read_tls(const YamlValue& value) {
-  const YamlFields fields(value, {"certificate", "key", "key_password", "more_certificates", "ca",
-                                  "client_certificates", "login_from", "min_version", "max_version",
-                                  "verify_depth", "ciphers", "cipher_suites", "kernel"});
+  const YamlFields fields(value, yaml_keys::kTls);
   TlsSettings result;
   result.certificates.push_back(read_certificate(fields));
   if (const auto more = fields.find("more_certificates")) {
     for (const YamlValue& item : more->items()) {
-      result.certificates.push_back(
-          read_certificate(YamlFields(item, {"certificate", "key", "key_password"})));
+      result.certificates.push_back(read_certificate(YamlFields(item, yaml_keys::kCertificate)));
     }
   }
   result.ca_file = path_from_config(fields.find("ca"));
   if (const auto clients = fields.find("client_certificates")) {
     result.client_certificates =
-        static_cast<TlsSettings::Clients>(choose(*clients, {"none", "optional", "required"}));
+        static_cast<TlsSettings::Clients>(clients->choice(yaml_keys::kClientCertificates));
     if (result.client_certificates != TlsSettings::Clients::kNone && result.ca_file.empty()) {
       clients->fail("cannot be checked; expected `ca` with the authorities that sign them");
     }
   }
   if (const auto from = fields.find("login_from")) {
-    result.login_from = static_cast<TlsSettings::LoginFrom>(
-        choose(*from, {"subject", "common_name", "dns", "email", "uri"}));
+    result.login_from = static_cast<TlsSettings::LoginFrom>(from->choice(yaml_keys::kLoginSources));
   }
   if (const auto version = fields.find("min_version"))
-    result.only_1_3 = choose(*version, {"1.2", "1.3"}) == 1;
+    result.only_1_3 = version->choice(yaml_keys::kTlsVersions) == 1;
   if (const auto version = fields.find("max_version")) {
-    result.only_1_2 = choose(*version, {"1.2", "1.3"}) == 0;
+    result.only_1_2 = version->choice(yaml_keys::kTlsVersions) == 0;
     if (result.only_1_2 && result.only_1_3) version->fail("is below min_version; expected 1.3");
   }
   if (const auto depth = fields.find("verify_depth"))
@@ -197,12 +185,11 @@ TlsSettings read_tls(const YamlValue& value) {
 }
 
 AuthSettings read_auth(const YamlValue& value) {
-  const YamlFields fields(
-      value, {"backends", "mechanisms", "password_hashing", "http", "oauth2", "proxy"});
+  const YamlFields fields(value, yaml_keys::kAuth);
   AuthSettings result;
   if (const auto hashing = fields.find("password_hashing")) {
     constexpr std::array kAlgorithms = {kPbkdf2, kSaltedSha256, kSaltedSha512};
-    result.password_hashing = kAlgorithms[choose(*hashing, {"pbkdf2", "sha256", "sha512"})];
+    result.password_hashing = kAlgorithms[hashing->choice(yaml_keys::kPasswordHashings)];
   }
   if (const auto http = fields.find("http")) result.http = read_http_auth(*http);
   if (const auto oauth = fields.find("oauth2")) result.oauth2 = read_oauth(*oauth);

@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "config/yaml/yaml_environment.h"
+#include "config/yaml/yaml_keys.h"
 #include "config/yaml/yaml_settings.h"
 
 namespace leveret::config {
@@ -62,7 +63,7 @@ std::map<std::string, PeerAddress> read_nodes(const YamlValue& value) {
 }  // namespace
 
 ReplicationSettings read_replication(const YamlValue& value) {
-  const YamlFields fields(value, {"listen", "secret", "secret_file"});
+  const YamlFields fields(value, yaml_keys::kReplication);
   ReplicationSettings result;
   if (const auto listen = fields.find("listen")) result.listen = read_peer_address(*listen);
   result.secret = read_shared_secret(fields);
@@ -70,8 +71,7 @@ ReplicationSettings read_replication(const YamlValue& value) {
 }
 
 ClusterSettings read_cluster(const YamlValue& value) {
-  const YamlFields fields(value, {"name", "node", "nodes", "listen", "secret", "secret_file",
-                                  "election_timeout", "clients", "prefer"});
+  const YamlFields fields(value, yaml_keys::kCluster);
   ClusterSettings result;
   const YamlValue name = fields.require("name");
   result.name = name.text();
@@ -93,8 +93,7 @@ ClusterSettings read_cluster(const YamlValue& value) {
       preferred->fail_expected("one of the names under nodes");
   }
   if (const auto clients = fields.find("clients")) {
-    result.proxies_clients =
-        clients->choice(std::to_array<std::string_view>({"proxy", "refuse"})) == 0;
+    result.proxies_clients = clients->choice(yaml_keys::kFollowerModes) == 0;
   }
   return result;
 }

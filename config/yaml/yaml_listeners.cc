@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "config/listener_kinds.h"
+#include "config/yaml/yaml_keys.h"
 #include "config/yaml/yaml_scalar.h"
 #include "config/yaml/yaml_settings.h"
 
@@ -83,10 +84,8 @@ Listener read_short(const YamlValue& value, std::uint16_t port) {
 Listener read_listener(const YamlValue& value, std::uint16_t port) {
   if (value.node().kind == YamlNode::Kind::kScalar) return read_short(value, port);
   const bool is_http = port == kManagementPort || port == kMetricsPort;
-  const YamlFields fields =
-      is_http ? YamlFields(value, {"address", "port", "tls", "proxy_protocol"})
-              : YamlFields(value,
-                           {"address", "port", "tls", "proxy_protocol", "protocol", "websocket"});
+  const YamlFields fields = is_http ? YamlFields(value, yaml_keys::kHttpListener)
+                                    : YamlFields(value, yaml_keys::kListener);
   Listener result{"", port, fields.boolean_or("tls", false),
                   fields.boolean_or("proxy_protocol", false)};
   if (is_http) {

@@ -15,6 +15,7 @@
 #include "config/yaml/yaml_arguments.h"
 #include "config/yaml/yaml_definitions.h"
 #include "config/yaml/yaml_environment.h"
+#include "config/yaml/yaml_keys.h"
 #include "config/yaml/yaml_reader.h"
 #include "config/yaml/yaml_sections.h"
 #include "config/yaml/yaml_settings.h"
@@ -25,38 +26,6 @@
 namespace leveret::config {
 
 namespace {
-
-const std::initializer_list<std::string_view> kTopKeys = {"listeners",
-                                                          "data_dir",
-                                                          "durability",
-                                                          "loops",
-                                                          "logging",
-                                                          "limits",
-                                                          "compatibility",
-                                                          "loopback_users",
-                                                          "definitions",
-                                                          "vhosts",
-                                                          "users",
-                                                          "permissions",
-                                                          "topic_permissions",
-                                                          "policies",
-                                                          "operator_policies",
-                                                          "exchanges",
-                                                          "queues",
-                                                          "bindings",
-                                                          "shovels",
-                                                          "tls",
-                                                          "auth",
-                                                          "management",
-                                                          "metrics",
-                                                          "replication",
-                                                          "cluster",
-                                                          "mqtt",
-                                                          "stomp",
-                                                          "websocket",
-                                                          "event_exchange",
-                                                          "federation_upstreams",
-                                                          "federation_upstream_sets"};
 
 // Templates for anchors, as compose files have them.
 void drop_templates(YamlNode* root) {
@@ -100,7 +69,7 @@ YamlNode read_document(const std::string& text, const std::string& name,
     // Definitions that were written by hand do not say what they are.
     if (!name.ends_with(".json") || !has_only_definitions(root)) return root;
   }
-  adopt_rabbitmq_definitions(&root, name, kTopKeys, notices);
+  adopt_rabbitmq_definitions(&root, name, yaml_keys::kTop.names(), notices);
   return root;
 }
 
@@ -119,8 +88,8 @@ void settle_default_user(const RabbitmqConf& conf, const std::string& name, Conf
     return;
   }
   if (described || all.users.empty()) {
-    Definitions own = read_definitions(YamlFields(YamlValue(name, conf.default_user, ""), kTopKeys),
-                                       &result->notices);
+    Definitions own = read_definitions(
+        YamlFields(YamlValue(name, conf.default_user, ""), yaml_keys::kTop), &result->notices);
     all.users = std::move(own.users);
     all.permissions = std::move(own.permissions);
     if (!conf.loads_definitions) all.vhosts.clear();
@@ -222,7 +191,7 @@ Configuration load_yaml(const std::string& text, const std::string& name) {
   list_sections(&root, name);
   include_definitions(&root, name, &included, &result.notices);
   read_known_arguments(&root, name, &result.notices);
-  const YamlFields top(YamlValue(name, root, ""), kTopKeys);
+  const YamlFields top(YamlValue(name, root, ""), yaml_keys::kTop);
   result.settings = read_settings(top);
   result.from_rabbitmq_conf = conf.has_value();
   DefinitionSources sources;

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "config/listener_kinds.h"
+#include "config/yaml/yaml_keys.h"
 #include "config/yaml/yaml_settings.h"
 #include "protocol/limits.h"
 
@@ -59,7 +60,7 @@ AnonymousLogin read_anonymous(const YamlFields& section) {
     result.allowed = !value->is_off() && value->boolean();
     return result;
   }
-  const YamlFields fields(*value, {"user", "password"});
+  const YamlFields fields(*value, yaml_keys::kAnonymous);
   return {true, fields.require("user").name(), fields.require("password").text()};
 }
 
@@ -82,12 +83,7 @@ std::uint32_t read_session_expiry(const YamlValue& value) {
 }
 
 MqttSettings read_mqtt(const YamlValue& value, const Settings& settings) {
-  const YamlFields fields(
-      value,
-      {"vhost", "exchange", "anonymous", "certificate_login", "disconnect_on_unauthorized",
-       "quorum_queues", "prefetch", "receive_max", "topic_alias_max", "session_expiry_max",
-       "packet_max_before_login", "packet_max", "subscriptions_per_client", "session_max_messages",
-       "session_max_bytes", "retained_max_messages", "retained_max_bytes"});
+  const YamlFields fields(value, yaml_keys::kMqtt);
   MqttSettings result;
   read_name(fields, "vhost", &result.vhost);
   read_name(fields, "exchange", &result.exchange);
@@ -112,9 +108,7 @@ MqttSettings read_mqtt(const YamlValue& value, const Settings& settings) {
 }
 
 StompSettings read_stomp(const YamlValue& value, const Settings& settings) {
-  const YamlFields fields(
-      value, {"vhost", "topic_exchange", "anonymous", "certificate_login", "implicit_connect",
-              "nack_requeues", "frame_max_before_login", "frame_max", "subscriptions_per_client"});
+  const YamlFields fields(value, yaml_keys::kStomp);
   StompSettings result;
   read_name(fields, "vhost", &result.vhost);
   read_name(fields, "topic_exchange", &result.topic_exchange);
@@ -164,8 +158,7 @@ std::vector<std::string> read_origins(const YamlValue& value) {
 }
 
 WebSocketSettings read_websocket(const YamlValue& value) {
-  const YamlFields fields(
-      value, {"amqp_path", "mqtt_path", "stomp_path", "allowed_origins", "stomp_binary_frames"});
+  const YamlFields fields(value, yaml_keys::kWebSocket);
   WebSocketSettings result;
   read_url_path(fields, "amqp_path", &result.amqp_path);
   read_url_path(fields, "mqtt_path", &result.mqtt_path);

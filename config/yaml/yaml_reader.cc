@@ -219,10 +219,16 @@ std::vector<std::pair<std::string, YamlValue>> YamlValue::entries() const {
   return result;
 }
 
-YamlFields::YamlFields(YamlValue value, std::initializer_list<std::string_view> keys)
-    : value_(std::move(value)) {
-  fields_.reserve(keys.size());
-  for (const std::string_view key : keys) fields_.push_back({key});
+std::vector<std::string_view> YamlMapping::names() const {
+  std::vector<std::string_view> result;
+  result.reserve(keys.size());
+  for (const YamlKey& key : keys) result.push_back(key.name);
+  return result;
+}
+
+YamlFields::YamlFields(YamlValue value, const YamlMapping& mapping) : value_(std::move(value)) {
+  fields_.reserve(mapping.keys.size());
+  for (const YamlKey& key : mapping.keys) fields_.push_back({key.name});
   const YamlNode& node = value_.node();
   if (node.kind == YamlNode::Kind::kNull) return;
   if (node.kind != YamlNode::Kind::kMap) value_.fail_expected("a mapping with " + keys_text());

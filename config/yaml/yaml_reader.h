@@ -76,11 +76,41 @@ class YamlValue {
   std::string path_;
 };
 
+struct YamlMapping;
+
+// A key, and the forms that its value may have. yaml_keys.h has those of the configuration.
+struct YamlKey {
+  enum Form : unsigned {
+    kText = 1,
+    kBoolean = 2,
+    kNumber = 4,  // also a size, a duration or a fraction
+    kAnyMapping = 8,
+    kQueueArguments = 16,
+    kExchangeArguments = 32,
+    kPolicyDefinition = 64,
+    kList = 128,       // of values in the other forms
+    kNamedList = 256,  // a list whose items need a name, or a mapping by name
+    kRequired = 512,
+  };
+
+  std::string_view name = {};
+  unsigned forms = 0;
+  const YamlMapping* mapping = nullptr;            // the value may be this mapping
+  std::span<const std::string_view> choices = {};  // or one of these words
+};
+
+struct YamlMapping {
+  std::string_view heading;  // under which docs/configuration.md describes the keys
+  std::span<const YamlKey> keys;
+
+  std::vector<std::string_view> names() const;
+};
+
 // A mapping with a fixed set of keys; the constructor refuses others. Case does not matter in keys,
 // nor whether -, _ or nothing joins their words. Empty YAML is an empty mapping.
 class YamlFields {
  public:
-  YamlFields(YamlValue value, std::initializer_list<std::string_view> keys);
+  YamlFields(YamlValue value, const YamlMapping& mapping);
 
   const YamlValue& value() const { return value_; }
   // Empty: the key is not there.

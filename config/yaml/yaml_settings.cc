@@ -2,11 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <span>
 #include <string>
 #include <string_view>
-#include <tuple>
 
 #include "config/listener_kinds.h"
+#include "config/yaml/yaml_keys.h"
 #include "config/yaml/yaml_scalar.h"
 #include "protocol/base/spelling.h"
 #include "protocol/base/words.h"
@@ -20,26 +21,24 @@ constexpr std::int64_t kUint32Max = 4294967295;
 constexpr std::int64_t kYearMs = 31'536'000'000;
 
 LogLevel read_level(const YamlValue& value) {
-  constexpr auto kNames =
-      std::to_array<std::string_view>({"trace", "debug", "info", "warning", "error"});
+  constexpr auto kNames = std::span(yaml_keys::kLogLevels).first<5>();
   if (same_spelling(value.node().text, "warn")) return LogLevel::kWarning;
   return static_cast<LogLevel>(value.choice(kNames));
 }
 
 LogSettings read_logging(const YamlValue& value) {
-  const YamlFields fields(value, {"level", "file", "format", "areas", "repeats", "audit_file"});
+  const YamlFields fields(value, yaml_keys::kLogging);
   LogSettings result;
   if (const auto level = fields.find("level")) result.level = read_level(*level);
   if (const auto file = fields.find("file")) result.file = file->path();
   if (const auto file = fields.find("audit_file")) result.audit_file = file->path();
   if (const auto format = fields.find("format")) {
-    result.json = format->choice(std::to_array<std::string_view>({"text", "json"})) == 1;
+    result.json = format->choice(yaml_keys::kLogFormats) == 1;
   }
   result.repeats =
       static_cast<std::uint32_t>(fields.limit_or("repeats", result.repeats, 0, kUint32Max));
   if (const auto given = fields.find("areas")) {
-    const auto areas =
-        std::apply([&](auto... names) { return YamlFields(*given, {names...}); }, kLogAreas);
+    const YamlFields areas(*given, yaml_keys::kAreas);
     for (std::size_t i = 0; i < kLogAreas.size(); ++i) {
       if (const auto level = areas.find(kLogAreas[i]))
         result.areas[static_cast<LogArea>(i)] = read_level(*level);
@@ -64,8 +63,7 @@ HttpSettings read_http(const YamlValue& value, std::uint16_t usual_port, bool ha
     result.enabled = !value.is_off() && value.boolean();
     return result;
   }
-  const YamlFields fields(value, {"port", "listeners", "tls", "max_body", "timeout",
-                                  "allowed_origins", "basic_auth", "session_timeout"});
+  const YamlFields fields(value, yaml_keys::kHttp);
   for (const char* key : {"basic_auth", "session_timeout"}) {
     if (usual_port == kMetricsPort && fields.find(key))
       fields.require(key).fail(
@@ -101,7 +99,7 @@ Durability read_durability(const YamlValue& value) {
   constexpr std::int64_t kIntervalMaxMs = 60000;
   Durability result;
   if (value.node().kind == YamlNode::Kind::kMap) {
-    const YamlValue interval = YamlFields(value, {"interval"}).require("interval");
+    const YamlValue interval = YamlFields(value, yaml_keys::kDurability).require("interval");
     result.mode = Durability::Mode::kInterval;
     result.interval_ms = interval.duration_ms(kIntervalMaxMs, /*bare_unit_ms=*/0);
     if (result.interval_ms == 0) interval.fail_expected("a duration above 0, or fsync instead");
@@ -142,7 +140,7 @@ void read_disk_free_limit(const YamlValue& value, Limits* out) {
     out->disk_free_limit = value.size(0, INT64_MAX);
     return;
   }
-  const YamlValue relative = YamlFields(value, {"relative"}).require("relative");
+  const YamlValue relative = YamlFields(value, yaml_keys::kRelativeLimit).require("relative");
   const auto times = parse_share(relative.text());
   if (!times || !(*times > 0 && *times <= 1000)) {
     relative.fail_expected("a number above 0, at most 1000, as a multiple of the memory size");
@@ -151,11 +149,7 @@ void read_disk_free_limit(const YamlValue& value, Limits* out) {
 }
 
 Limits read_limits(const YamlValue& value) {
-  const YamlFields fields(
-      value, {"frame_max", "channel_max", "heartbeat", "handshake_timeout", "max_message_size",
-              "connection_max", "consumers_per_channel", "memory_watermark", "disk_free_limit",
-              "paging_budget", "output_buffer", "read_interval", "consumer_timeout", "gather_max",
-              "gather_memory"});
+  const YamlFields fields(value, yaml_keys::kLimits);
   Limits result;
   if (const auto size = fields.find("frame_max")) {
     result.frame_max = static_cast<std::uint32_t>(
@@ -214,8 +208,7 @@ Limits read_limits(const YamlValue& value) {
 }
 
 Compatibility read_compatibility(const YamlValue& value) {
-  const YamlFields fields(
-      value, {"overflow_drops", "unknown_exchange_type", "rabbitmq_version", "quorum_queues"});
+  const YamlFields fields(value, yaml_keys::kCompatibility);
   Compatibility result;
   if (const auto version = fields.find("rabbitmq_version")) {
     const std::string text = version->name();
@@ -225,25 +218,22 @@ Compatibility read_compatibility(const YamlValue& value) {
     result.rabbitmq_version = text;
   }
   if (const auto closes = fields.find("unknown_exchange_type")) {
-    constexpr auto kNames = std::to_array<std::string_view>({"close_connection", "close_channel"});
-    result.unknown_exchange_type_closes_channel = closes->choice(kNames) == 1;
+    result.unknown_exchange_type_closes_channel =
+        closes->choice(yaml_keys::kUnknownTypeAnswers) == 1;
   }
   if (const auto quorum = fields.find("quorum_queues")) {
-    constexpr auto kNames = std::to_array<std::string_view>({"rabbitmq_3", "rabbitmq_4"});
-    result.rabbitmq4_quorum_queues = quorum->choice(kNames) == 1;
+    result.rabbitmq4_quorum_queues = quorum->choice(yaml_keys::kQuorumVersions) == 1;
   }
   if (const auto drops = fields.find("overflow_drops")) {
-    constexpr auto kNames =
-        std::to_array<std::string_view>({"lowest_priority", "highest_priority"});
     constexpr std::array kDrops = {OverflowDrops::kLowestPriority, OverflowDrops::kHighestPriority};
-    result.overflow_drops = kDrops[drops->choice(kNames)];
+    result.overflow_drops = kDrops[drops->choice(yaml_keys::kDroppedPriorities)];
   }
   return result;
 }
 
 EventExchangeSettings read_event_exchange(const YamlValue& value) {
   if (value.node().kind != YamlNode::Kind::kMap) return {.enabled = value.boolean()};
-  const YamlFields fields(value, {"enabled", "vhost"});
+  const YamlFields fields(value, yaml_keys::kEvents);
   EventExchangeSettings result{.enabled = fields.boolean_or("enabled", true)};
   if (const auto vhost = fields.find("vhost")) result.vhost = vhost->name();
   return result;

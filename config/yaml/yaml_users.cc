@@ -8,6 +8,7 @@
 
 #include "config/model/password.h"
 #include "config/yaml/yaml_environment.h"
+#include "config/yaml/yaml_keys.h"
 #include "config/yaml/yaml_scalar.h"
 #include "protocol/base/base64.h"
 
@@ -115,15 +116,13 @@ PublishLimits read_publish_limits(const YamlFields& limits) {
 }
 
 UserDefinition read_user(const YamlValue& value) {
-  const YamlFields fields(value, {"name", kPassword, kPasswordHash, kPasswordEnv, kPasswordFile,
-                                  "hashing_algorithm", "tags", "limits"});
+  const YamlFields fields(value, yaml_keys::kUser);
   UserDefinition user;
   user.name = fields.require("name").name();
   read_password(fields, &user);
   if (const auto tags = fields.find("tags")) user.tags = tags->names();
   if (const auto given = fields.find("limits")) {
-    const YamlFields limits(
-        *given, {"max_connections", "max_channels", "max_publish_rate", "max_publish_bytes_rate"});
+    const YamlFields limits(*given, yaml_keys::kUserLimits);
     user.limits.max_connections = limits.limit_or("max_connections", -1, -1, kUserLimitMax);
     user.limits.max_channels = limits.limit_or("max_channels", -1, -1, kUserLimitMax);
     user.limits.publish = read_publish_limits(limits);

@@ -40,8 +40,8 @@ def first_strings(name):
 
 def yaml_key_groups():
     """The keys of each YAML mapping. The reader refuses a key that is not in such a list."""
-    lists = re.findall(r"\bYamlFields(?: \w+)?\(\s*[*\w]+,\s*\{([^}]*)\}", sources("config/yaml"))
-    return [set(keys) for code in (*lists, table("kTopKeys"), table("kLogAreas")) if (keys := strings_in(code))]
+    lists = re.findall(r"YamlKey k\w+\[\] = \{(.*?)\};", read("config/yaml/yaml_keys.h"), re.S)
+    return [set(re.findall(r'"([^"]+)"', code)) for code in (*lists, table("kLogAreas"))]
 
 
 def shovel_keys():
