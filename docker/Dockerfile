@@ -30,7 +30,8 @@ RUN apt-get update -qq && \
       --shell /usr/sbin/nologin leveret && \
     groupadd --non-unique --gid 999 rabbitmq && \
     useradd --system --non-unique --uid 999 --gid 999 --no-create-home --home-dir /var/lib/rabbitmq rabbitmq && \
-    install -d /etc/leveret /etc/rabbitmq/conf.d && \
+    install -d /etc/leveret /opt/rabbitmq/sbin && \
+    install -d -o leveret -g leveret /etc/rabbitmq /etc/rabbitmq/conf.d && \
     install -d -o leveret -g leveret -m 1777 /var/lib/leveret /var/lib/rabbitmq /var/lib/rabbitmq/mnesia \
       /var/log/rabbitmq
 COPY docker/entrypoint.sh /usr/local/bin/leveret-entrypoint
@@ -40,7 +41,10 @@ COPY --from=build /src/build/release/server/engine-licences.txt /usr/share/doc/l
 RUN chmod 0755 /usr/local/bin/leveret-entrypoint && leveret --version && \
     for name in rabbitmqctl rabbitmq-diagnostics rabbitmq-plugins rabbitmqadmin; do \
       ln -s leveretctl /usr/local/bin/$name; done && \
-    for name in rabbitmq-server docker-entrypoint.sh; do ln -s leveret-entrypoint /usr/local/bin/$name; done
+    for name in rabbitmq-server docker-entrypoint.sh; do ln -s leveret-entrypoint /usr/local/bin/$name; done && \
+    ln -s /usr/local/bin/rabbitmq* /opt/rabbitmq/sbin/
+# With this variable, `leveret --check-config` finds the container's file without the entry point.
+ENV LEVERET_CONFIG_FILE=/etc/leveret/leveret.yaml
 # There is no USER: the entry point makes the data the broker's own, and then drops to user 999.
 WORKDIR /var/lib/leveret
 VOLUME /var/lib/leveret

@@ -1,13 +1,21 @@
 #!/bin/sh
 # Becomes the broker, with the arguments of the container; "ping" asks the running one whether it
-# serves AMQP. Some other program, such as a shell, runs as it is.
+# answers. Some other program, such as a shell, runs as it is.
 set -eu
 case ${1:-} in
   '' | -* | ping | cluster) ;;
   leveret | rabbitmq-server) shift ;;
   *) exec "$@" ;;
 esac
-[ "${1:-}" != ping ] || exec leveret --container "$@"
+if [ "${1:-}" = ping ]; then
+  [ $# = 1 ] || exec leveret --container "$@"
+  ! leveret --container ping 2>/dev/null || exit 0
+  # The data may be in an unusual place. The broker's open lock file shows it, but only to its own user.
+  data=$(find /proc/[0-9]*/fd -lname '*/leveret.lock' -printf %l -quit 2>/dev/null) || true
+  [ -z "$data" ] || exec leveret --container ping --data-dir "${data%/*}"
+  [ "$(id -u)" = 0 ] || exec leveret --container ping
+  exec setpriv --reuid leveret --regid leveret --clear-groups "$0" ping
+fi
 [ "${1:-}" != cluster ] || [ "${2:-}" = recover ] || exec leveret "$@"
 [ "${1:-}" != -detached ] || { shift && exec setsid --fork "$0" "$@"; }
 
@@ -16,10 +24,27 @@ if [ "$(id -u)" = 0 ] && ! setpriv --reuid leveret --regid leveret --keep-groups
   exit 1
 fi
 
-# A volume that was meant for RabbitMQ gets a folder of ours, unless there is data in the usual place.
+# New data goes into a volume that was meant for RabbitMQ, if there is one. Existing data stays where it is.
 data=/var/lib/leveret
 for volume in /var/lib/rabbitmq /var/lib/rabbitmq/mnesia; do
-  if mountpoint -q $volume && [ -z "$(ls -A /var/lib/leveret 2>/dev/null)" ]; then data=$volume/leveret; fi
+  if mountpoint -q $volume; then data=$volume/leveret; fi
+done
+must_choose=true
+[ -z "${LEVERET_DATA_DIR:-}" ] || must_choose=false
+for argument; do
+  case $argument in --data-dir* | --check-config | --help | --version) must_choose=false ;; esac
+done
+found=
+# The second and third place have the data of a volume whose mount point has changed.
+for place in /var/lib/leveret /var/lib/leveret/leveret /var/lib/rabbitmq /var/lib/rabbitmq/leveret \
+  /var/lib/rabbitmq/mnesia/leveret; do
+  [ -e $place/FORMAT ] || [ -e $place/definitions.db ] || continue
+  if [ -z "$found" ]; then
+    found=$place data=$place
+  elif $must_choose && [ "$(stat -Lc %d:%i "$found")" != "$(stat -Lc %d:%i $place)" ]; then
+    echo "both $found and $place hold a broker's data; set LEVERET_DATA_DIR to the one to use" >&2
+    exit 1
+  fi
 done
 export LEVERET_DATA_DIR="${LEVERET_DATA_DIR:-$data}"
 for old in /var/lib/rabbitmq/mnesia/*/msg_stores; do

@@ -33,7 +33,7 @@ module(core/clients gather control events queues durability rate_limits auth net
 module(core/subscriptions clients control queues durability auth loop process)
 
 module(ha/replication process)
-module(ha/backup replication durability process)
+module(ha/backup options replication durability process)
 module(ha/cluster replication process)
 module(ha/network backup replication net loop process)
 
@@ -49,7 +49,7 @@ module(links/federation shovels link_loops amqp_client clients control queues au
 module(management/statistics replication clients control queues durability alarms auth loop process counters)
 module(management/prometheus retained replication statistics federation clients control http loop counters)
 module(management/ui http json)
-module(management/diagnosis replication ui statistics subscriptions shovels federation queues net loop)
+module(management/diagnosis replication ui statistics subscriptions shovels federation queues net loop options)
 module(management/api retained backup replication diagnosis ui shovels federation statistics subscriptions clients control queues auth rate_limits http loop process json)
 
 module(tools/ping net)

@@ -8,6 +8,7 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
+#include "config/carry_over.h"
 #include "config/rabbitmq/compatible_version.h"
 #include "config/restart_only.h"
 #include "server/core/alarms/alarms.h"
@@ -96,10 +97,12 @@ void add_parts(Loop& loop, RunningStore& store, const std::shared_ptr<GatherUsag
 
 }  // namespace
 
-config::Configuration ConfigurationSource::read_again(Credentials* credentials,
+config::Configuration ConfigurationSource::read_again(const config::Configuration& current,
+                                                      Credentials* credentials,
                                                       const Clock& clock) const {
   config::Configuration fresh = config::load_yaml_file(file);
   overrides(&fresh);
+  config::carry_over_at_reload(current, &fresh);
   Credentials read(fresh.settings, clock);
   read.continue_from(*credentials);
   // A listener with TLS stays until the next start, and must not turn plain.
@@ -154,6 +157,9 @@ config::StoredDefinitions Broker::load_database() {
     spdlog::log(harmless ? spdlog::level::info : spdlog::level::err, "{}", notice);
   }
   config::StoredDefinitions stored = database_->take_stored();
+  configuration_.notices.clear();  // they have been logged
+  config::carry_over_at_start(stored, &configuration_);
+  for (const std::string& notice : configuration_.notices) spdlog::warn("{}", notice);
   adopt_lost_queues(options.directory, *store_, *database_, &stored);
   database_->avoid_store_ids(std::max(store_->store().last_id(), store_->streams().last_id()));
   control_loop().add_part<Routers>(control_loop().add_part<Control>(control_loop(), *database_));
@@ -162,7 +168,8 @@ config::StoredDefinitions Broker::load_database() {
     control().event_vhost = events.vhost;
   load_definitions(control(), stored);
   restore_key_queues(control(), store_->store());
-  registry_ = std::make_unique<Registry>(control(), stored, source_.file,
+  registry_ = std::make_unique<Registry>(control(), stored,
+                                         source_.file.empty() ? configuration_.file : source_.file,
                                          std::bind_front(&Broker::publish_users, this));
   return stored;
 }
@@ -345,6 +352,7 @@ void Broker::publish_settings() {
   settings->offer.frame_max = settings->limits.frame_max;
   settings->offer.heartbeat_s = settings->limits.heartbeat_s;
   node_->settings.set(configuration_.settings);
+  node_->configuration_findings.set(configuration_.findings);
   retained_store_of(loops_).set_limits(
       {settings->mqtt.retained_max_messages, settings->mqtt.retained_max_bytes});
   node_->certificate_expiries.set(credentials_.expiries());
@@ -405,7 +413,7 @@ void Broker::reload() {
   }
   config::Configuration fresh;
   try {
-    fresh = source_.read_again(&credentials_, control_loop().clock());
+    fresh = source_.read_again(configuration_, &credentials_, control_loop().clock());
   } catch (const std::exception& error) {
     spdlog::error("configuration not reloaded, the old one stays: {}", error.what());
     return;

@@ -37,7 +37,8 @@ struct HttpResponse;
 // Where the configuration comes from, so that it can be read again.
 struct ConfigurationSource {
   // Also renews the credentials. Throws std::exception, and has changed nothing then.
-  config::Configuration read_again(Credentials* credentials, const Clock& clock) const;
+  config::Configuration read_again(const config::Configuration& current, Credentials* credentials,
+                                   const Clock& clock) const;
 
   std::string file;  // empty: built-in defaults
   // What the command line and the environment say over the file.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <exception>
 #include <spdlog/spdlog.h>
 #include <string>
@@ -21,6 +22,8 @@
 #include "server/ha/roles/standby_process.h"
 #include "server/ha/roles/standby_source.h"
 #include "server/runtime/loop/system_clock.h"
+#include "server/runtime/net/local_socket.h"
+#include "server/runtime/options/container_listeners.h"
 #include "server/runtime/options/options.h"
 #include "server/runtime/process/logging.h"
 #include "server/runtime/process/memory.h"
@@ -30,6 +33,7 @@
 #include "server/runtime/process/standard_files.h"
 #include "server/toolchain/commit.h"
 #include "server/tools/ctl/commands.h"
+#include "server/tools/ctl/files.h"
 #include "server/tools/ping/ping.h"
 #include "server/tools/store_check/check_store.h"
 
@@ -85,6 +89,10 @@ int serve_alone(leveret::config::Configuration configuration,
   return broker.run();
 }
 
+std::string data_directory_of(const leveret::config::Settings& settings) {
+  return settings.data_dir.empty() ? leveret::server::default_data_directory() : settings.data_dir;
+}
+
 int serve(const Options& options) {
   // The reader of the log may exit.
   std::signal(SIGPIPE, SIG_IGN);
@@ -97,6 +105,13 @@ int serve(const Options& options) {
   leveret::server::Signals signals;
   auto configuration = load(options);
   if (!options.follow) require_engine(configuration.settings);
+  const bool opens_listeners = options.container && leveret::server::opens_container_listeners(
+                                                        data_directory_of(configuration.settings));
+  const auto place_listeners = [options, opens_listeners](leveret::config::Configuration* it) {
+    if (options.container && !options.bind)
+      leveret::server::place_container_listeners(opens_listeners, it);
+  };
+  place_listeners(&configuration);
   const leveret::config::Settings as_read = configuration.settings;
   std::string& data_dir = configuration.settings.data_dir;
   if (data_dir.empty()) data_dir = leveret::server::default_data_directory();
@@ -106,15 +121,18 @@ int serve(const Options& options) {
   for (const std::string& notice : configuration.notices) spdlog::warn("{}", notice);
   // All files from here on are data: messages, and hashes of passwords.
   umask(S_IRWXG | S_IRWXO);
-  const leveret::server::DataDirectory data_directory(data_dir);
+  const leveret::server::DataDirectory data_directory(
+      data_dir, leveret::server::DataDirectory::Purpose::kServe, options.container);
   leveret::backup::refuse_incomplete_restore(data_directory.path());
   data_dir = data_directory.path();
+  if (opens_listeners) leveret::server::mark_open_listeners(data_dir);
   raise_descriptor_limit();
   const leveret::server::SystemClock clock;
   const leveret::server::ConfigurationSource source{
       options.config_file,
-      [options](leveret::config::Configuration* fresh) {
+      [options, place_listeners](leveret::config::Configuration* fresh) {
         leveret::server::apply_overrides(options, fresh);
+        place_listeners(fresh);
       },
       as_read};
   try {
@@ -151,12 +169,12 @@ int recover(const Options& options) {
 }
 
 int restore_backup(const Options& options) {
-  const std::string directory = load(options).settings.data_dir;
+  const std::string directory = data_directory_of(load(options).settings);
   // A limit on the size of files must be an error of the write, so that the restore cleans up.
   std::signal(SIGXFSZ, SIG_IGN);
   umask(S_IRWXG | S_IRWXO);
-  const std::string report = leveret::backup::restore(
-      options.archive, directory.empty() ? leveret::server::default_data_directory() : directory);
+  const std::string report = leveret::backup::restore(options.archive, directory);
+  if (options.container) leveret::server::restore_listeners_marker(directory);
   std::fputs(report.c_str(), stdout);
   return 0;
 }
@@ -186,7 +204,23 @@ int check_config(const Options& options) {
   return 0;
 }
 
+// Returns the data directory of the process that a ping asks. Empty: it asks the AMQP port.
+std::string directory_to_ping(const Options& options) {
+  if (options.port || options.bind || (!options.container && !options.data_dir)) return "";
+  const char* named = std::getenv("LEVERET_DATA_DIR");
+  const std::string directory = options.data_dir ? *options.data_dir
+                                : named != nullptr && *named != '\0'
+                                    ? named
+                                    : leveret::ctl::find_data_directory();
+  return leveret::server::may_have_control_file(directory) ? directory : "";
+}
+
 int ping(const Options& options) {
+  if (const std::string directory = directory_to_ping(options); !directory.empty()) {
+    const int code = leveret::ctl::run_command_line(
+        "leveretctl", {"-q", "ping", "--timeout=5", "--data-dir=" + directory});
+    return code == 0 ? 0 : 1;
+  }
   const auto configuration = load(options);
   auto listeners = configuration.settings.listeners;
   std::stable_partition(listeners.begin(), listeners.end(),

@@ -10,9 +10,8 @@
 
 namespace leveret::config {
 
-// The names of the users, permissions and policies that the configuration file had when it was last
-// read. The definitions themselves are not stored, because every start reads them from the file.
-// Their names are stored, so that a start can report which ones were removed from the file. A
+// The names of the users, permissions and policies of the last applied configuration. They are
+// stored so that a start can report which ones were removed; remembered_row.h has their contents. A
 // definition that a client has created under such a name still belongs to the client.
 class ConfiguredNames {
  public:

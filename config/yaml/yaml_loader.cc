@@ -22,6 +22,7 @@
 #include "config/yaml/yaml_text.h"
 #include "config/yaml/yaml_tree.h"
 #include "protocol/base/spelling.h"
+#include "protocol/base/words.h"
 
 namespace leveret::config {
 
@@ -103,6 +104,7 @@ void settle_default_user(const RabbitmqConf& conf, const std::string& name, Conf
 void finish_rabbitmq_conf(const RabbitmqConf& conf, const std::string& name,
                           Configuration* result) {
   result->variables_used = conf.variables;
+  result->default_login_given = conf.has_default_password;
   result->plugin_listeners = conf.plugin_listeners;
   settle_default_user(conf, name, result);
   for (HttpSettings* http : {&result->settings.management, &result->settings.metrics}) {
@@ -172,6 +174,20 @@ void check_mqtt_exchange(const YamlValue& section, const Configuration& loaded) 
   }
 }
 
+bool is_blank_configuration(const std::string& text, const std::string& name) {
+  const auto is_blank = [](const std::string& bytes, const std::string& file) {
+    return std::ranges::all_of(split_words(decode_yaml(bytes, file).text, "\r\n"),
+                               [](const std::string& line) {
+                                 const std::size_t first = line.find_first_not_of(" \t");
+                                 return first == line.npos || line[first] == '#';
+                               });
+  };
+  return is_blank(text, name) &&
+         std::ranges::all_of(rabbitmq_drop_ins(name), [&](const std::string& file) {
+           return is_blank(read_text_file(file), file);
+         });
+}
+
 // A slip in a template may stand in thousands of places.
 void shorten(std::vector<std::string>* notices) {
   constexpr std::size_t kNoticesMax = 1000;
@@ -188,6 +204,8 @@ Configuration load_yaml(const std::string& text, const std::string& name) {
   std::deque<std::string> included;
   std::optional<RabbitmqConf> conf;
   YamlNode root = read_document(text, name, &included, &conf, &result.notices);
+  result.is_empty = conf ? is_blank_configuration(text, name) : root.kind == YamlNode::Kind::kNull;
+  if (!result.is_empty) result.file = name;
   list_sections(&root, name);
   include_definitions(&root, name, &included, &result.notices);
   read_known_arguments(&root, name, &result.notices);
@@ -211,6 +229,12 @@ Configuration load_yaml(const std::string& text, const std::string& name) {
   if (result.settings.cluster) note_cluster(top, &result);
   shorten(&result.notices);
   return result;
+}
+
+bool is_blank_file(const std::string& path) {
+  std::error_code unreadable;
+  return is_blank_configuration(
+      std::filesystem::is_regular_file(path, unreadable) ? read_text_file(path) : "", path);
 }
 
 Configuration load_yaml_file(const std::string& path) {

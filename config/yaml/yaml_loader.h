@@ -11,13 +11,32 @@
 
 namespace leveret::config {
 
+// A notice that `leveretctl attention` reports as long as the configuration is in force.
+struct ConfigurationFinding {
+  const char* trouble;  // a stable identifier
+  std::string text;
+};
+
 struct Configuration {
+  void add_finding(const char* trouble, const std::string& text) {
+    findings.push_back({trouble, text});
+    notices.push_back(text);
+  }
+
   Settings settings;
   Definitions definitions;
   // False: the file names no users, and there is one default user: guest, or the one that the
   // default_* keys of a rabbitmq.conf describe. Its password hash is empty if a rabbitmq.conf loads
   // definitions and sets no default_pass; then it is meant to exist only if it gets a password.
   bool users_configured = false;
+  // The default user's name and password were chosen, even if they are guest and guest.
+  bool default_login_given = false;
+  bool is_empty = false;  // there is no file, or it has only comments
+  // The file that the definitions come from. With `is_empty`, only carry_over.h sets it.
+  std::string file;
+  bool forgets_last = false;               // --forget-configuration
+  bool opens_container_listeners = false;  // see server/runtime/options/container_listeners.h
+  std::vector<ConfigurationFinding> findings;
   bool from_rabbitmq_conf = false;
   std::vector<std::string> variables_used;  // of the environment, by a rabbitmq.conf
   // Of a rabbitmq.conf: the default listeners that open if their plugins are enabled.
@@ -43,6 +62,9 @@ class ConfigError : public std::runtime_error {
 // references to things that are not declared are errors, each with its place. Throws ConfigError.
 // In a cluster node that has restarted itself, the first call reads the inherited contents instead.
 Configuration load_yaml_file(const std::string& path);
+// Whether the file and its conf.d files have nothing but comments, or do not exist. Throws
+// ConfigError.
+bool is_blank_file(const std::string& path);
 // The same from memory; `name` stands for the file in messages.
 Configuration load_yaml(const std::string& text, const std::string& name);
 

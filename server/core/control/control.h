@@ -26,6 +26,7 @@ class ExchangeWatcher {
 // What is known of the things that the configuration file has made; see file_origins.h.
 struct FileOrigins {
   config::ConfiguredNames names;
+  config::Row remembered;  // what this process has last stored; see config::remembered_row()
   // False: Vhost::file_bindings may have some that a client has made, too.
   bool noted = true;
 };

@@ -1,5 +1,6 @@
 #include "server/core/control/file_origins.h"
 
+#include <filesystem>
 #include <map>
 #include <optional>
 #include <string>
@@ -7,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "config/metadata/remembered_row.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/rows.h"
 #include "server/runtime/process/log_area.h"
@@ -67,6 +69,23 @@ void drop_file_binding(Control& control, Vhost& vhost, const exchange::Binding& 
   });
 }
 
+void remember_configuration(Control& control, const config::Configuration& configuration) {
+  config::Change change = config::remembered_row(configuration);
+  if (change.row == control.origins.remembered) return;
+  // Each process salts the passwords differently, so each start writes this row. That must not
+  // prevent a start on a full disk.
+  constexpr std::uintmax_t kFreeBytesMin = 1U << 20;
+  std::error_code unknown;
+  if (!control.turn.started() &&
+      std::filesystem::space(configuration.settings.data_dir, unknown).available < kFreeBytesMin) {
+    return log_of(LogArea::kDefinitions)
+        .warn("the disk is full, so the stored copy of the users and policies is not updated");
+  }
+  control.origins.remembered = change.row;
+  control.turn.record(std::move(change));
+  control.turn.record_undo([&control] { control.origins.remembered.clear(); });
+}
+
 }  // namespace
 
 void load_origins(Control& control, const config::StoredDefinitions& stored) {
@@ -78,7 +97,9 @@ void load_origins(Control& control, const config::StoredDefinitions& stored) {
   }
 }
 
-void follow_file(Control& control, const config::Definitions& file) {
+void follow_file(Control& control, const config::Configuration& configuration) {
+  const config::Definitions& file = configuration.definitions;
+  remember_configuration(control, configuration);
   config::ConfiguredNames before = control.origins.names;
   config::ConfiguredNames::Difference names = control.origins.names.follow(file);
   for (const std::string& name : names.gone) {
@@ -90,6 +111,7 @@ void follow_file(Control& control, const config::Definitions& file) {
     control.turn.record_undo(
         [&control, before = std::move(before)] { control.origins.names = before; });
   }
+  if (configuration.is_empty && !configuration.forgets_last) return;
   std::map<std::string_view, BindingSet> named;
   for (const config::BindingDefinition& binding : file.bindings) {
     named[binding.vhost].insert(to_binding(binding));

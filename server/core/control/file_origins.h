@@ -7,9 +7,9 @@ namespace leveret::server {
 // At start: reads what is stored about where things came from.
 void load_origins(Control& control, const config::StoredDefinitions& stored);
 
-// At start and on reload, before apply_configuration(), if there is a configuration file: what came
-// from it and is no longer in it goes, and the log says so. Exchanges and queues stay, for they may
-// hold messages, and so does what a client has made, too.
-void follow_file(Control& control, const config::Definitions& file);
+// At start and on reload, before apply_configuration(): stores the configuration for the next
+// start. What is no longer in it goes, and the log says so. Exchanges and queues stay, for they may
+// hold messages, and so does what a client has made, too. Without a file, bindings stay as well.
+void follow_file(Control& control, const config::Configuration& configuration);
 
 }  // namespace leveret::server

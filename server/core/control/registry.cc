@@ -11,26 +11,8 @@
 #include "server/core/control/file_origins.h"
 #include "server/core/control/vhosts.h"
 #include "server/runtime/loop/call.h"
-#include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
-namespace {
-
-// Forgetting --config brings guest back, and removes policies that may keep messages from being
-// lost.
-void warn_if_file_is_missing(config::ConfiguredNames of_last_file,
-                             const config::Definitions& built_in) {
-  const std::vector<std::string> missing = of_last_file.follow(built_in).gone;
-  if (missing.empty()) return;
-  log_of(LogArea::kDefinitions)
-      .warn(
-          "this data directory was used with a configuration file, but none is given now. Its "
-          "users, permissions and policies are not in effect ({} in all), such as {}. Start the "
-          "broker with --config FILE",
-          missing.size(), missing.front());
-}
-
-}  // namespace
 
 Registry::Registry(Control& control, const config::StoredDefinitions& stored, std::string file,
                    OnChange on_change)
@@ -58,11 +40,7 @@ void Registry::follow(const config::Configuration& configuration) {
     return winner == nullptr || *winner != vhost;
   });
   put_made_vhosts();
-  if (file_.empty()) {
-    warn_if_file_is_missing(control_.origins.names, configuration.definitions);
-  } else {
-    follow_file(control_, configuration.definitions);
-  }
+  follow_file(control_, configuration);
   apply_configuration(control_, applied);
   publish_all();
 }

@@ -31,6 +31,7 @@ class Registry {
   void follow(const config::Configuration& configuration);
 
   // Any thread.
+  const std::string& file() const { return file_; }
   std::shared_ptr<const config::Catalog> in_force() const { return in_force_.get(); }
   // With what is built in.
   std::shared_ptr<const config::Catalog> declared() const { return declared_.get(); }

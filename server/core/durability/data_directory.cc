@@ -74,7 +74,7 @@ std::string holder(int lock) {
 
 }  // namespace
 
-DataDirectory::DataDirectory(std::string path, Purpose purpose)
+DataDirectory::DataDirectory(std::string path, Purpose purpose, bool in_container)
     : path_(absolute_without_slash(path)) {
   const bool serve = purpose == Purpose::kServe;
   const std::string problem = serve ? create_with_parents(path_) : "";
@@ -89,7 +89,8 @@ DataDirectory::DataDirectory(std::string path, Purpose purpose)
     fail(fmt::format("is not writable for {}: it belongs to {} and has mode {:04o}",
                      user_name(::geteuid()), user_name(now.st_uid), now.st_mode & 07777));
   }
-  if (serve && (now.st_mode & (S_IWGRP | S_IWOTH)) != 0) {
+  const bool has_image_mode = in_container && (now.st_mode & S_ISVTX) != 0;
+  if (serve && !has_image_mode && (now.st_mode & (S_IWGRP | S_IWOTH)) != 0) {
     log_of(LogArea::kStore)
         .warn("data directory {}: others may write to it, its mode is {:04o}", path_,
               now.st_mode & 07777);

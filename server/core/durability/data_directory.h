@@ -17,7 +17,8 @@ class DataDirectory {
   // kInspect, kRepair: for a directory that is there already. Nothing is created but the lock, and
   // the format is not checked. kInspect does with a directory that cannot be written to.
   enum class Purpose : std::uint8_t { kServe, kInspect, kRepair };
-  DataDirectory(std::string path, Purpose purpose);
+  // `in_container`: mode 1777 gets no warning. The image sets it so that any user ID can run.
+  DataDirectory(std::string path, Purpose purpose, bool in_container = false);
   ~DataDirectory();
   DataDirectory(const DataDirectory&) = delete;
   DataDirectory& operator=(const DataDirectory&) = delete;

@@ -16,6 +16,7 @@
 #include "server/core/durability/data_directory.h"
 #include "server/ha/backup/archive.h"
 #include "server/ha/replication/files.h"
+#include "server/runtime/options/container_listeners.h"
 
 namespace leveret::backup {
 namespace {
@@ -28,7 +29,8 @@ constexpr const char* kIncompleteMarker = "RESTORE.incomplete";
 
 // These hold no data. A broker or a restore may have left them.
 bool is_bookkeeping(const std::string& name) {
-  return name == "leveret.lock" || name == queue::store::kFormatFileName || name == "FORMAT.new";
+  return name == "leveret.lock" || name == queue::store::kFormatFileName || name == "FORMAT.new" ||
+         name == server::kOpenListenersMarker;
 }
 
 bool has_incomplete_marker(const std::string& directory) {

@@ -58,7 +58,7 @@ TlsFiles NodeConfiguration::tls_files() const {
 }
 
 void NodeConfiguration::reload() {
-  config::Configuration fresh = source_.read_again(&credentials_, clock_);
+  config::Configuration fresh = source_.read_again(current(), &credentials_, clock_);
   std::string preferred = fresh.settings.cluster ? fresh.settings.cluster->preferred : "";
   // A broker that starts later must use the values that the node is running with.
   fresh.settings.data_dir = initial_settings_.data_dir;

@@ -50,7 +50,7 @@ void write_origin(JsonWriter& out, const Call& call,
   if (!call.asks("explain")) return;
   const auto declared = call.node.registry.declared();
   if (((*declared).*kind).declares(config::catalog_key(definition)))
-    out.field("declared_in", call.node.config_file);
+    out.field("declared_in", call.node.registry.file());
 }
 
 // Handles PUT and DELETE for a limit of a user or a vhost.

@@ -211,7 +211,7 @@ JsonFields uploaded_definitions(const HttpRequest& request) {
 HttpResponse import_definitions(Call& call) {
   Registry& registry = call.node.registry;
   Import plan(uploaded_definitions(call.request), call.part("vhost"),
-              {*registry.declared(), call.node.config_file,
+              {*registry.declared(), call.node.registry.file(),
                std::string(call.node.settings.get()->auth.password_hashing),
                call.user.source == Identity::Source::kOwn ? call.user.name : "", read_parameter});
   const bool dry_run = call.strict_flag_or("dry_run", false);

@@ -119,7 +119,7 @@ void require_editable(const Call& call, const ListedRule& rule) {
   if (rule.origin == RuleOrigin::kConfiguration) {
     throw std::invalid_argument(
         fmt::format("This rule is declared in {}. Change it there and reload the configuration.",
-                    call.node.config_file));
+                    call.node.registry.file()));
   }
 }
 

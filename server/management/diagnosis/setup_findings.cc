@@ -7,13 +7,16 @@
 #include <string_view>
 #include <utility>
 
+#include "config/model/password.h"
 #include "config/model/pattern.h"
 #include "config/model/policy_keys.h"
 #include "config/model/uri_options.h"
+#include "protocol/base/words.h"
 #include "server/core/subscriptions/routers.h"
 #include "server/management/ui/texts.h"
 #include "server/runtime/loop/call.h"
 #include "server/runtime/net/service.h"
+#include "server/runtime/options/exposure.h"
 
 namespace leveret::server {
 namespace {
@@ -38,6 +41,36 @@ void add_closed_ports(std::vector<Finding>& all, const BrokerContext& node) {
   if (node.started_with.management.enabled)
     check(Service::kManagement, "management", config::kManagementPort);
   if (node.started_with.metrics.enabled) check(Service::kMetrics, "metrics", config::kMetricsPort);
+}
+
+// The UI polls the findings, and a hash can take a tenth of a second, so the last result is kept.
+bool accepts_guest_password(const config::UserDefinition& user) {
+  static Latest<std::pair<std::string, bool>> last;
+  if (const auto known = last.get(); known->first == user.password_hash) return known->second;
+  const bool accepts = config::verify_password(user, "guest");
+  last.set({user.password_hash, accepts});
+  return accepts;
+}
+
+void add_open_guest(std::vector<Finding>& all, const BrokerContext& node,
+                    const config::Catalog& catalog) {
+  const auto settings = node.settings.get();
+  const config::UserDefinition* guest = catalog.users.get({"guest"});
+  const auto takes_remote_logins = [](const BrokerContext::Port& port) {
+    return serves_other_hosts(port.where) &&
+           port.protocol != listener_protocol(Service::kMetrics, port.where.tls);
+  };
+  if (guest != nullptr && !has_word(settings->loopback_users, guest->name) &&
+      std::ranges::count(settings->auth.methods.backends, config::AuthBackend::kInternal) > 0 &&
+      std::ranges::any_of(node.ports, takes_remote_logins) && accepts_guest_password(*guest))
+    all.push_back(setup_finding(Severity::kWarning, "guest_open", "node", {"", node.name}, {}));
+}
+
+void add_findings_of_loading(std::vector<Finding>& all, const BrokerContext& node) {
+  const auto findings = node.configuration_findings.get();
+  for (const config::ConfigurationFinding& it : *findings)
+    all.push_back(setup_finding(Severity::kWarning, it.trouble, "node", {"", node.name},
+                                {{"reason", it.text}}));
 }
 
 // Returns a key of the policy that skips classic queues, and that this one gets from nowhere else.
@@ -151,6 +184,8 @@ void add_setup_findings(std::vector<Finding>& all, const BrokerContext& node,
                         const StatsSnapshot& stats, Shovels& shovels) {
   const auto catalog = node.registry.in_force();
   add_closed_ports(all, node);
+  add_open_guest(all, node, *catalog);
+  add_findings_of_loading(all, node);
   add_skipped_classic_queues(all, catalog->policies, stats.queues);
   add_skipped_classic_queues(all, catalog->operator_policies, stats.queues);
   add_unordered_groups(all, stats);

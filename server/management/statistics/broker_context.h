@@ -50,6 +50,7 @@ struct BrokerContext {
   std::vector<Port> ports = {};
 
   Latest<config::Settings> settings = {};
+  Latest<std::vector<config::ConfigurationFinding>> configuration_findings = {};
   Latest<Users> users = {};
   Latest<std::map<std::string, std::int64_t>> certificate_expiries = {};  // see TlsContext
   std::atomic<bool> serving{true};  // false between stop_app and start_app

@@ -194,6 +194,7 @@ void apply_environment(config::Configuration* configuration,
     notices.push_back(user.variable + " is set without a password, so the password is guest: set " +
                       user.variable.substr(0, user.variable.find("USER")) + "PASS, too");
   }
+  if (!user.value.empty() && !password.value.empty()) configuration->default_login_given = true;
   if (!vhost.value.empty()) set_vhost(vhost.value, &definitions);
   if (!password.value.empty()) set_password(password.value, &definitions);
   if (!user.value.empty()) set_user(user.value, &definitions);

@@ -6,15 +6,12 @@
 #include "protocol/base/words.h"
 
 namespace leveret::server {
-namespace {
 
 bool serves_other_hosts(const config::Listener& listener) {
   const std::string& address = listener.address;
   return !address.empty() && address != "localhost" && address != "::1" &&
          !address.starts_with("127.");
 }
-
-}  // namespace
 
 void warn_about_exposure(const Options& options, config::Configuration* configuration) {
   const config::Settings& settings = configuration->settings;

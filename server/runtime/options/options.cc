@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <charconv>
 #include <cstdlib>
+#include <filesystem>
 #include <iterator>
 #include <sstream>
 #include <string_view>
@@ -122,6 +123,31 @@ std::string find_container_file() {
   return is_there(path) || !config::rabbitmq_drop_ins(path).empty() ? path : "";
 }
 
+// A file that is mounted but not read may be the one that has the users.
+void check_unread_files(const Options& options, config::Configuration* configuration) {
+  namespace fs = std::filesystem;
+  const char* named = named_config_file();
+  const fs::path own = named != nullptr ? named : kContainerFile;
+  const fs::path rabbitmq = config::usual_rabbitmq_conf();
+  const std::string& chosen = options.config_file;
+  for (const fs::path& other :
+       {rabbitmq, own.parent_path() / "rabbitmq.conf", own.parent_path() / "leveret.yml",
+        rabbitmq.parent_path() / "leveret.yaml", rabbitmq.parent_path() / "leveret.yml"}) {
+    std::error_code missing;
+    if (other == chosen || fs::equivalent(other, chosen, missing) || config::is_blank_file(other))
+      continue;
+    const std::string text =
+        (is_there(other) ? other.string() : *config::rabbitmq_drop_ins(other).begin()) +
+        " is not read";
+    if (chosen.empty())
+      throw EnvironmentError(text + ". Name it in LEVERET_CONFIG_FILE, or remove it");
+    const std::string reason = ", because the configuration is " + chosen;
+    if (chosen == find_container_file())
+      throw EnvironmentError(text + reason + ". Remove one of them, or put both into one file");
+    return configuration->notices.push_back(text + reason);
+  }
+}
+
 // One listener takes the place of the plain ones, or if all have TLS, of those.
 void override_listeners(std::vector<config::Listener>& listeners, std::optional<std::uint16_t> port,
                         const std::optional<std::string>& address) {
@@ -189,6 +215,7 @@ void apply_container_defaults(const Options& options, config::Configuration* con
 // What a RabbitMQ in this place would also read must not be ignored if it restricts access.
 void apply_surroundings(const Options& options, config::Configuration* configuration,
                         const std::vector<std::string>& followed) {
+  if (options.container) check_unread_files(options, configuration);
   apply_environment(configuration, followed);
   std::string main_file = configuration->from_rabbitmq_conf ? options.config_file : "";
   if (options.container && options.config_file.empty()) main_file = config::usual_rabbitmq_conf();
@@ -265,6 +292,8 @@ Options parse_options(int argc, const char* const* argv) {
       options.json = true;
     } else if (name == "--force-promote") {
       options.force_promote = true;
+    } else if (name == "--forget-configuration") {
+      options.forget_configuration = true;
     } else if (name == "--container") {
       options.container = true;
     } else if (name == "backup" || name == "--backup") {
@@ -299,6 +328,10 @@ Options parse_options(int argc, const char* const* argv) {
         "with --from-this-node");
   }
   if (options.secret_file && !options.follow) throw OptionError("--secret-file needs --follow");
+  // The image sets this variable, and `docker exec` does not run its entry point.
+  if (options.config_file.empty() && named_config_file() != nullptr &&
+      (options.action == Options::Action::kCheckConfig || options.action == Options::Action::kPing))
+    options.container = true;
   if (options.container && options.config_file.empty()) {
     options.config_file = find_container_file();
   }
@@ -382,11 +415,17 @@ void apply_overrides(const Options& options, config::Configuration* configuratio
   if (options.log_level) settings.log.level = *options.log_level;
   if (options.loops) settings.loops = *options.loops;
   if (options.loopback_users) settings.loopback_users = *options.loopback_users;
+  if (options.loopback_users) configuration->loopback_users_configured = true;
+  configuration->forgets_last = options.forget_configuration;
   // Whoever asks a broker or looks at its data needs no user, and may not read secrets.
   if (options.action == Options::Action::kServe ||
       options.action == Options::Action::kCheckConfig) {
     apply_surroundings(options, configuration, followed);
     warn_about_exposure(options, configuration);
+    if (options.action == Options::Action::kCheckConfig && configuration->is_empty &&
+        !options.config_file.empty())
+      configuration->notices.push_back(options.config_file +
+                                       " is empty, so it cannot replace a configuration");
   }
   for (config::Listener& listener : settings.other_listeners)
     listener.address = options.bind.value_or(listener.address);

@@ -33,7 +33,8 @@ struct Options {
   std::optional<config::PeerAddress> follow;  // kServe: as a warm standby of that broker
   // kServe: take over from a warm standby even if that is unsafe; see promote_standby().
   bool force_promote = false;
-  std::string archive;  // kRestore
+  bool forget_configuration = false;  // kServe; see config/carry_over.h
+  std::string archive;                // kRestore
   std::optional<std::string> secret_file;
   std::optional<std::string> data_dir;
   std::optional<std::uint16_t> port;

@@ -42,10 +42,10 @@ std::string configured_data_directory() {
 
 std::string find_data_directory() {
   std::string usual = server::default_data_directory();
-  // The last two are where the image puts the data in a volume that was meant for RabbitMQ.
-  for (const std::string& place :
-       std::vector<std::string>{configured_data_directory(), usual, "/var/lib/leveret",
-                                "/var/lib/rabbitmq/leveret", "/var/lib/rabbitmq/mnesia/leveret"}) {
+  // These are the places that docker/entrypoint.sh knows.
+  for (const std::string& place : std::vector<std::string>{
+           configured_data_directory(), usual, "/var/lib/leveret", "/var/lib/leveret/leveret",
+           "/var/lib/rabbitmq", "/var/lib/rabbitmq/leveret", "/var/lib/rabbitmq/mnesia/leveret"}) {
     if (!place.empty() && server::may_have_control_file(place)) return place;
   }
   return usual;

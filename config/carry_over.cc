@@ -1,0 +1,182 @@
+#include "config/carry_over.h"
+
+#include <algorithm>
+#include <set>
+
+#include "config/metadata/configured_names.h"
+#include "config/metadata/remembered_row.h"
+#include "config/model/password.h"
+#include "config/yaml/yaml_users.h"
+#include "protocol/base/words.h"
+
+namespace leveret::config {
+namespace {
+
+constexpr const char* kHowToForget = ", or start once with --forget-configuration";
+
+bool has_guest_password(const UserDefinition& user) {
+  return verify_password(user, "guest");
+}
+
+bool is_stock_guest(const UserDefinition& user) {
+  return user.name == kDefaultUserName && has_guest_password(user);
+}
+
+// Null: the configuration lists its users, or has none.
+const UserDefinition* default_user_of(const Configuration& configuration) {
+  const std::vector<UserDefinition>& users = configuration.definitions.users;
+  return configuration.users_configured || users.empty() ? nullptr : &users.front();
+}
+
+// Whether the default user had a chosen name or password, which is no longer given.
+bool lacks_default_login(const Configuration& last, const Configuration& fresh) {
+  const UserDefinition* before = default_user_of(last);
+  if (before == nullptr || fresh.users_configured || fresh.default_login_given) return false;
+  const UserDefinition* now = default_user_of(fresh);
+  if (now == nullptr) return !has_guest_password(*before);
+  return (now->name == kDefaultUserName && before->name != kDefaultUserName) ||
+         (has_guest_password(*now) && !has_guest_password(*before));
+}
+
+void set_default_login(const UserDefinition& login, Definitions* all) {
+  all->users.front().name = login.name;
+  all->users.front().password_hash = login.password_hash;
+  for (auto& permission : all->permissions) permission.user = login.name;
+  for (auto& permission : all->topic_permissions) permission.user = login.name;
+}
+
+bool defines_vhost(const Definitions& all, const std::string& name) {
+  return std::ranges::find(all.vhosts, name, &VhostDefinition::name) != all.vhosts.end();
+}
+
+void report_kept(const std::string& text, Configuration* fresh) {
+  fresh->add_finding("configuration_kept", text + kHowToForget);
+}
+
+void keep_missing_file(const Configuration& last, Configuration* fresh) {
+  Definitions kept = last.definitions;
+  const UserDefinition* login = default_user_of(*fresh);
+  if (login != nullptr && default_user_of(last) != nullptr && !lacks_default_login(last, *fresh))
+    set_default_login(*login, &kept);
+  fresh->definitions = std::move(kept);
+  fresh->file = last.file;
+  fresh->users_configured = last.users_configured;
+  Settings& settings = fresh->settings;
+  // Without this exchange, a start would delete its bindings.
+  if (last.settings.event_exchange.enabled) settings.event_exchange = last.settings.event_exchange;
+  if (!fresh->loopback_users_configured) {
+    settings.loopback_users = last.settings.loopback_users;
+    // The file may have protected guest by its listeners or login methods.
+    if (std::ranges::any_of(last.definitions.users, is_stock_guest) &&
+        !has_word(settings.loopback_users, kDefaultUserName))
+      settings.loopback_users.emplace_back(kDefaultUserName);
+  }
+  report_kept(
+      "the usual configuration file " + last.file +
+          " is missing or empty. Its users and policies are kept, but its settings, shovels "
+          "and federation upstreams are not in effect. Restart with the file",
+      fresh);
+}
+
+void keep_default_user(const Definitions& last, Configuration* fresh) {
+  Definitions& all = fresh->definitions;
+  const UserDefinition& user = last.users.front();
+  if (user.built_in && !all.users.empty()) {
+    set_default_login(user, &all);
+  } else {
+    // A rabbitmq.conf may have restricted this user.
+    all.users = last.users;
+    all.permissions = last.permissions;
+    all.topic_permissions = last.topic_permissions;
+    for (const VhostDefinition& vhost : last.vhosts) {
+      if (!defines_vhost(all, vhost.name)) all.vhosts.push_back(vhost);
+    }
+  }
+  report_kept("the default user '" + user.name +
+                  "' is kept, although its name or password is no longer set. Set both again",
+              fresh);
+}
+
+void keep_default_vhost(const Definitions& last, Configuration* fresh) {
+  Definitions& all = fresh->definitions;
+  const auto is_from_variable = [](const auto& it) { return it.built_in && it.name != "/"; };
+  const auto vhost = std::ranges::find_if(last.vhosts, is_from_variable);
+  if (vhost == last.vhosts.end() || default_user_of(*fresh) == nullptr ||
+      defines_vhost(all, vhost->name) || std::ranges::any_of(all.vhosts, is_from_variable))
+    return;
+  all.vhosts.push_back(*vhost);
+  for (const PermissionDefinition& permission : last.permissions) {
+    if (permission.vhost == vhost->name && permission.user == all.users.front().name)
+      all.permissions.push_back(permission);
+  }
+  report_kept("the default vhost '" + vhost->name +
+                  "' is kept, although its variable is no longer set. Set it again",
+              fresh);
+}
+
+void withhold_guest(Configuration* fresh) {
+  const UserDefinition* user = default_user_of(*fresh);
+  if (user == nullptr || fresh->default_login_given || !is_stock_guest(*user)) return;
+  fresh->definitions.users.clear();
+  fresh->definitions.permissions.clear();
+  fresh->definitions.topic_permissions.clear();
+  fresh->notices.push_back(
+      std::string(
+          "the configuration has no users, and guest is not created because it was replaced "
+          "earlier. If you need a user, add one") +
+      kHowToForget);
+}
+
+void carry_over(const Configuration& last, Configuration* fresh) {
+  if (fresh->is_empty && !last.file.empty()) return keep_missing_file(last, fresh);
+  if (lacks_default_login(last, *fresh)) keep_default_user(last.definitions, fresh);
+  keep_default_vhost(last.definitions, fresh);
+  const auto is_unchanged_guest = [&last](const UserDefinition& user) {
+    return is_stock_guest(user) && (!last.users_configured || has_word(user.tags, "administrator"));
+  };
+  if (std::ranges::none_of(last.definitions.users, is_unchanged_guest)) withhold_guest(fresh);
+}
+
+// After a downgrade, an earlier release updates the stored names but not the remembered row.
+bool matches_stored_names(const Definitions& remembered, const StoredDefinitions& stored) {
+  std::set<std::string_view> users;
+  for (const auto& user : stored.users) users.insert(user.definition.name);
+  return ConfiguredNames(stored).follow(remembered).gone.empty() &&
+         std::ranges::all_of(remembered.users, [&users](const UserDefinition& user) {
+           return user.built_in || users.contains(user.name);
+         });
+}
+
+}  // namespace
+
+void carry_over_at_start(const StoredDefinitions& stored, Configuration* fresh) {
+  if (fresh->forgets_last) {
+    fresh->notices.emplace_back(
+        "--forget-configuration: nothing is kept from the last configuration. Remove this option "
+        "before the next start");
+    return;
+  }
+  const std::optional<Configuration> last = read_remembered_row(stored);
+  if (last && matches_stored_names(last->definitions, stored)) return carry_over(*last, fresh);
+  const std::vector<std::string> gone = ConfiguredNames(stored).follow(fresh->definitions).gone;
+  if (fresh->is_empty && !gone.empty()) {
+    throw ConfigError(
+        "this data directory was used with a configuration file, which is now missing or empty. "
+        "The "
+        "data has no copy of its users and policies, such as " +
+        gone.front() + ". Start with --config FILE" + kHowToForget);
+  }
+  const auto replaced_guest = [](const Stored<UserDefinition>& user) {
+    return user.origin == Origin::kConfiguration && user.definition.name != kDefaultUserName;
+  };
+  if (std::ranges::any_of(stored.users, replaced_guest)) withhold_guest(fresh);
+}
+
+void carry_over_at_reload(const Configuration& current, Configuration* fresh) {
+  if (fresh->is_empty && !current.is_empty)
+    throw ConfigError("the configuration file is empty; to remove all of its contents, write {}");
+  fresh->forgets_last = false;
+  carry_over(current, fresh);
+}
+
+}  // namespace leveret::config

@@ -1,0 +1,17 @@
+#pragma once
+
+#include "config/metadata/metadata_encode.h"
+#include "config/yaml/yaml_loader.h"
+
+// Completes a configuration from the last applied one, so that a missing file or variable does not
+// remove users and policies, and guest does not return. What is kept is added to the
+// configuration's findings. REQUIRES: the options and the environment have been applied to *fresh.
+namespace leveret::config {
+
+// Throws ConfigError if the file is missing, and the data has only the names of its definitions.
+void carry_over_at_start(const StoredDefinitions& stored, Configuration* fresh);
+
+// Throws ConfigError if the file has become empty.
+void carry_over_at_reload(const Configuration& current, Configuration* fresh);
+
+}  // namespace leveret::config
