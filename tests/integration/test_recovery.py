@@ -100,7 +100,7 @@ def test_messages_without_a_definition_go_to_lost_and_found(daemon, confirming, 
 
 def test_the_retry_time_stays_hidden_after_its_policy_is_deleted(daemon, confirming):
     api = Api(daemon)
-    api("PUT", "policies/%2F/retries", {"pattern": "^q$", "definition": RETRIES})
+    api("PUT", "policies/%2F/retries", {"pattern": "^q$", "apply-to": "classic_queues", "definition": RETRIES})
     channel = confirming()
     channel.queue("dead", durable=True)
     channel.queue("q", durable=True, arguments={"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead"})
