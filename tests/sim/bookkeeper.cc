@@ -43,7 +43,7 @@ void Bookkeeper::carries_out(server::QueueHost& host, const queue::Effect& effec
           host.identity().durable) {
         return;
       }
-      return delivered(queue, effect);
+      return delivered(host, effect);
     case Kind::kSettle:
       return settled(queue, effect);
     case Kind::kDeadLetter:
@@ -72,11 +72,13 @@ void Bookkeeper::appended(const server::QueueHost& host, const queue::Effect& ef
   if (parent != nullptr && parent->persistent) parent->moved_to.emplace_back(queue, copy.id);
 }
 
-void Bookkeeper::delivered(QueueName queue, const queue::Effect& delivery) {
+void Bookkeeper::delivered(server::QueueHost& host, const queue::Effect& delivery) {
+  const QueueName queue = name_of(host);
   trace("    queue %lu delivers seq %lu%s", queue, delivery.seq.value,
         delivery.no_ack ? ", no ack" : "");
   const Id id = lineage_of(*delivery.message).id;
-  ledger_.check_delivery(queue, delivery.seq.value, id, delivery.redelivered);
+  ledger_.check_delivery(queue, delivery.seq.value, id, delivery.redelivered,
+                         host.core().awaits_disk());
   ledger_.at(queue, id).live = delivery.no_ack ? Copy::Live::kGone : Copy::Live::kUnacked;
 }
 

@@ -20,7 +20,7 @@ class Bookkeeper final : public server::QueueWatcher {
   // The store of this loop was told something about the copy.
   void note(Note::Kind kind, QueueName queue, const Copy& copy, std::uint32_t count = 0);
   // A message is given out: it must be the one that is due.
-  void delivered(QueueName queue, const queue::Effect& delivery);
+  void delivered(server::QueueHost& host, const queue::Effect& delivery);
   // Dead letters whose records have been made may be gone from their queues from now on.
   void note_moves();
   // The store has written all that does not wait for another loop.

@@ -46,7 +46,7 @@ void Clients::get(bool no_ack) {
     if (no_ack && got->appended) {
       life_.ledger().at_seq(name_, got->seq.value).live = Copy::Live::kReady;
     }
-    life_.books(host_.id().loop).delivered(name_, delivery);
+    life_.books(host_.id().loop).delivered(host_, delivery);
     deliver(delivery);
   };
   host_.get({no_ack, UINT32_MAX, answer});
@@ -88,6 +88,8 @@ void Clients::check_counts() {
   const Ledger& ledger = life_.ledger();
   if (ledger.damaged()) return;
   const queue::QueueCounts counts = host_.counts();
+  // No effect tells the ledger that a message has died and waits for disk space.
+  if (counts.awaits_disk) return;
   const auto at_least = [&](const char* what, std::uint64_t value, std::uint64_t persistent,
                             std::uint64_t transient) {
     if (value >= persistent && value <= persistent + transient) return;
@@ -95,7 +97,7 @@ void Clients::check_counts() {
                     what + ", not " + std::to_string(persistent));
   };
   at_least("ready", counts.ready, ledger.ready(name()), ledger.transient_ready(name()));
-  if (counts.paged == 0 && ledger.transient_ready(name()) == 0) {
+  if (ledger.transient_ready(name()) == 0) {
     at_least("bytes", counts.ready_bytes, ledger.ready_bytes(name()), 0);
   }
 }

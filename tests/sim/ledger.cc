@@ -108,7 +108,8 @@ void Ledger::written(const std::vector<Note>& notes, queue::store::JournalPositi
   }
 }
 
-void Ledger::check_delivery(QueueName queue, std::uint64_t seq, Id id, bool redelivered) {
+void Ledger::check_delivery(QueueName queue, std::uint64_t seq, Id id, bool redelivered,
+                            bool awaits_disk) {
   Copy* copy = find(queue, id);
   if (copy == nullptr) {
     throw Violation("queue " + std::to_string(queue) + " delivered message " + std::to_string(id) +
@@ -119,7 +120,7 @@ void Ledger::check_delivery(QueueName queue, std::uint64_t seq, Id id, bool rede
   if (copy->seen && !redelivered && !damaged_) {
     throw Violation(name(queue, *copy) + " lost its redelivered flag");
   }
-  if (damaged_) return;
+  if (damaged_ || awaits_disk) return;
   if (clock_ != nullptr) return check_selection(queue, *copy);
   for (const auto& [other_id, other] : queues_.at(queue).copies) {
     if (!other.persistent || other.live != Copy::Live::kReady) continue;

@@ -122,7 +122,9 @@ class Ledger {
   void asked(const Note& note);
   void written(const std::vector<Note>& notes, queue::store::JournalPosition at);
   // A client sees the delivery: it must be the message that is due.
-  void check_delivery(QueueName queue, std::uint64_t seq, Id id, bool redelivered);
+  // `awaits_disk`: the queue holds dead letters that the ledger still takes for ready.
+  void check_delivery(QueueName queue, std::uint64_t seq, Id id, bool redelivered,
+                      bool awaits_disk);
   std::uint64_t ready(QueueName queue) const;
   std::uint64_t ready_bytes(QueueName queue) const;
   // Those that are not persistent may go at any time, and nobody is told.
