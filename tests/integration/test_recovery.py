@@ -117,3 +117,12 @@ def test_the_retry_time_stays_hidden_after_its_policy_is_deleted(daemon, confirm
     channel.consume("q")
     for message in [*messages, channel.delivery()]:
         assert "x-leveret-retry-at" not in message.properties["headers"]
+
+
+def test_a_start_reports_that_the_only_journal_was_deleted(daemon, confirming):
+    channel = confirming()
+    send(channel, channel.queue("q", durable=True), b"only")
+    eventually(lambda: list(daemon.data.glob("state-*")))
+    for journal in kill(daemon).data.glob("journal-*"):
+        journal.unlink()
+    assert "has no journal file" in daemon.start().output()

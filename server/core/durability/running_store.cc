@@ -103,6 +103,14 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
   const queue::store::Recovered& found = store_->recovered();
   if (!found.damages.empty()) replicated.on_loss();
   for (const Damage& damage : found.damages) report(damage);
+  // The first state of a store is saved before any record, so recovery cannot call this damage.
+  if (found.state_number > 0 && found.journal_files.empty()) {
+    log_of(LogArea::kStore)
+        .warn(
+            "the data directory has no journal file; if journal-*.log was deleted, its messages "
+            "are "
+            "lost: restore a backup, and exclude this directory from log clean-ups");
+  }
   if (found.from_spare_copies > 0) {
     log_of(LogArea::kStore)
         .warn("{} messages of damaged or missing files were recovered from copies in other files",
