@@ -6,8 +6,6 @@ namespace leveret::config {
 
 std::vector<std::string> changed_for_restart(const Settings& running, const Settings& fresh) {
   std::vector<std::string> names;
-  if (running.listeners != fresh.listeners || running.other_listeners != fresh.other_listeners)
-    names.emplace_back("listeners");
   if (running.data_dir != fresh.data_dir) names.emplace_back("data_dir");
   if (running.loops != fresh.loops) names.emplace_back("loops");
   if (running.log.file != fresh.log.file) names.emplace_back("log.file");
@@ -15,8 +13,7 @@ std::vector<std::string> changed_for_restart(const Settings& running, const Sett
   if (running.log.json != fresh.log.json) names.emplace_back("log.format");
   if (running.log.audit_file != fresh.log.audit_file) names.emplace_back("log.audit_file");
   const auto fixed = [](const HttpSettings& http) {
-    return std::tie(http.enabled, http.listeners, http.port, http.max_body, http.timeout_ms,
-                    http.allowed_origins);
+    return std::tie(http.max_body, http.timeout_ms, http.allowed_origins);
   };
   if (fixed(running.management) != fixed(fresh.management)) names.emplace_back("management");
   if (fixed(running.metrics) != fixed(fresh.metrics)) names.emplace_back("metrics");

@@ -79,7 +79,7 @@ target_link_libraries(leveret_subscriptions PRIVATE leveret_boost_json)
 target_link_libraries(leveret_amqp PRIVATE OpenSSL::Crypto)
 
 # The wiring, which may use every module. ha/roles starts and stops the broker of a replicating node.
-leveret_library(server . ha/roles)
+leveret_library(server . reload ha/roles)
 target_link_libraries(leveret_server PUBLIC leveret_api leveret_prometheus leveret_subscriptions leveret_store_check
                                             leveret_cluster leveret_network leveret_credentials leveret_options
                                             leveret_ping leveret_ctl leveret_commit leveret_mqtt leveret_stomp

@@ -10,7 +10,6 @@
 
 #include "config/carry_over.h"
 #include "config/rabbitmq/compatible_version.h"
-#include "config/restart_only.h"
 #include "server/core/alarms/alarms.h"
 #include "server/core/clients/loop_connections.h"
 #include "server/core/clients/loop_gathers.h"
@@ -38,8 +37,8 @@
 #include "server/frontends/mqtt/factory.h"
 #include "server/links/federation/federation_links.h"
 #include "server/management/statistics/low_disks.h"
+#include "server/reload/reloader.h"
 #include "server/runtime/loop/asio_events.h"
-#include "server/runtime/process/logging.h"
 #include "server/runtime/process/memory.h"
 #include "server/runtime/process/memory_plan.h"
 #include "server/runtime/process/processors.h"
@@ -96,22 +95,6 @@ void add_parts(Loop& loop, RunningStore& store, const std::shared_ptr<GatherUsag
 }
 
 }  // namespace
-
-config::Configuration ConfigurationSource::read_again(const config::Configuration& current,
-                                                      Credentials* credentials,
-                                                      const Clock& clock) const {
-  config::Configuration fresh = config::load_yaml_file(file);
-  overrides(&fresh);
-  config::carry_over_at_reload(current, &fresh);
-  Credentials read(fresh.settings, clock);
-  read.continue_from(*credentials);
-  // A listener with TLS stays until the next start, and must not turn plain.
-  for (const auto kind : {&Credentials::amqp, &Credentials::management, &Credentials::metrics}) {
-    if (!(read.*kind)) read.*kind = credentials->*kind;
-  }
-  *credentials = std::move(read);
-  return fresh;
-}
 
 Broker::Broker(config::Configuration configuration, ConfigurationSource source, const Clock& clock,
                Replication replication)
@@ -186,6 +169,7 @@ void Broker::start() {
   federation_ = std::make_unique<FederationLinks>(link_services, control());
   publish_settings();
   registry_->follow(configuration_);
+  node_->file_definitions.set(configuration_.definitions);
   if (!control().event_vhost.empty())
     lifecycle_events(control_loop()).subscribe(std::make_unique<EventExchange>(control()));
   control().watcher->finish_turn();
@@ -243,8 +227,11 @@ void Broker::open_ports() {
         note_expiries);
     sockets_->open_for_clients();
     sockets_->open({Service::kMetrics, Service::kLocal});
+    reloader_ = std::make_unique<Reloader>(
+        source_, configuration_, Reloader::Process{control_loop(), *sockets_, credentials_}, this);
   }
-  node_->ports = sockets_ ? sockets_->ports() : *replication_.ports;
+  node_->open_ports.set(sockets_ ? sockets_->ports() : *replication_.ports);
+  node_->reloads = reloader_ ? reloader_.get() : replication_.reloads;
   const Management management{*node_, *history_, *shovels_, *federation_,
                               [this] { take_signal(SIGTERM); }};
   services_ = std::make_unique<Services>(management, configuration_.settings,
@@ -291,6 +278,7 @@ int Broker::run() {
   for (std::uint16_t i = 0; i < loops_.count(); ++i) loops_.at(i).stop();
   for (std::uint16_t i = 0; i < loops_.count(); ++i) loops_.at(i).join();
   loops_.note_ended();
+  if (reloader_) reloader_->stop();
   history_->stop();
   retained_store_of(loops_).stop();
   database_->stop();
@@ -400,40 +388,22 @@ void Broker::publish_users(const config::Catalog& before, const config::Catalog&
 
 void Broker::take_signal(int signal) {
   control_loop().post([this, signal](Loop&) {
-    if (signal == SIGHUP) return reload();
+    if (signal == SIGHUP) return reloader_->take_signal();
     spdlog::info("{} received, shutting down", signal == SIGTERM ? "SIGTERM" : "SIGINT");
     request_stop();
   });
 }
 
-void Broker::reload() {
-  if (source_.file.empty()) {
-    spdlog::warn("configuration not reloaded: started without a file");
-    return;
-  }
-  config::Configuration fresh;
-  try {
-    fresh = source_.read_again(configuration_, &credentials_, control_loop().clock());
-  } catch (const std::exception& error) {
-    spdlog::error("configuration not reloaded, the old one stays: {}", error.what());
-    return;
-  }
-  for (const std::string& notice : fresh.notices) spdlog::warn("{}", notice);
-  for (const std::string& name :
-       config::changed_for_restart(source_.started_with, fresh.settings)) {
-    spdlog::warn("{} has changed in {}, which takes effect with the next start", name,
-                 source_.file);
-  }
-  set_log_levels(fresh.settings.log);
+void Broker::follow(config::Configuration fresh, const Credentials& credentials) {
+  credentials_.replace_with(credentials);
+  if (renewal_) renewal_->start();
   fresh.settings.data_dir = configuration_.settings.data_dir;
   configuration_ = std::move(fresh);
   publish_settings();
   alarms_->set_limits(configuration_.settings.limits);
   alarms_->check_now();
   registry_->follow(configuration_);
-  // The log says so once every loop has the new configuration.
-  control().turn.when_installed(
-      [file = source_.file](Loop&) { spdlog::info("configuration reloaded from {}", file); });
+  node_->file_definitions.set(configuration_.definitions);
 }
 
 void Broker::request_stop() {

@@ -27,6 +27,7 @@ class FederationLinks;
 class History;
 class LinkLoops;
 class Registry;
+class Reloader;
 class Services;
 class Shovels;
 class Sockets;
@@ -36,15 +37,12 @@ struct HttpResponse;
 
 // Where the configuration comes from, so that it can be read again.
 struct ConfigurationSource {
-  // Also renews the credentials. Throws std::exception, and has changed nothing then.
-  config::Configuration read_again(const config::Configuration& current, Credentials* credentials,
-                                   const Clock& clock) const;
-
   std::string file;  // empty: built-in defaults
   // What the command line and the environment say over the file.
   std::function<void(config::Configuration*)> overrides;
   // As all of these gave them at start.
   config::Settings started_with;
+  bool is_watched = false;  // --watch-config
 };
 
 // What a broker is given where other machines have its files, too.
@@ -54,6 +52,7 @@ struct Replication {
   replication::Controls controls = {};
   // Not empty: the process has these open, and the broker opens none.
   std::optional<std::vector<BrokerContext::Port>> ports = {};
+  Reloads* reloads = nullptr;  // of a process that has the ports
 };
 
 // The whole daemon: puts the rooms together, owns them and ends them in order.
@@ -83,6 +82,11 @@ class Broker {
   // Closes all connections with 320, and waits for nothing.
   void send_clients_away();
 
+  // For the Reloader, once start() has returned. The first two belong to the control loop.
+  void follow(config::Configuration fresh, const Credentials& credentials);
+  const config::Configuration& configuration() const { return configuration_; }
+  BrokerContext& context() { return *node_; }
+
   Loops& loops() { return loops_; }
   // "127.0.0.1:5672" of each listener.
   std::vector<std::string> addresses() const;
@@ -100,7 +104,6 @@ class Broker {
   void feed_watchdog();
   void on_store_space_changed();
   void open_ports();
-  void reload();
   void request_stop();
   void wait_for_links(int polls_left);
   void wait_for_connections(int polls_left);
@@ -133,6 +136,7 @@ class Broker {
   std::unique_ptr<FederationLinks> federation_;
   std::unique_ptr<Sockets> sockets_;             // null: the process has them
   std::unique_ptr<CertificateRenewal> renewal_;  // null: sockets_ renews the certificates
+  std::unique_ptr<Reloader> reloader_;           // null: the process has it
   std::unique_ptr<Services> services_;
 };
 

@@ -134,10 +134,10 @@ int serve(const Options& options) {
         leveret::server::apply_overrides(options, fresh);
         place_listeners(fresh);
       },
-      as_read};
+      as_read, options.watches_config};
   try {
     if (options.follow)
-      return leveret::server::run_standby(configuration.settings, *options.follow, clock, signals);
+      return leveret::server::run_standby(configuration, source, *options.follow, clock, signals);
     if (!configuration.settings.cluster)
       return serve_alone(std::move(configuration), source, clock, signals, options.force_promote);
     if (options.force_promote) spdlog::warn("--force-promote has no effect on a node of a cluster");

@@ -46,6 +46,51 @@ std::vector<config::Listener> http_listeners(const config::Settings& settings,
   return all;
 }
 
+std::vector<config::Listener> protocol_listeners(const config::Settings& settings,
+                                                 Service service) {
+  using enum Service;
+  if (service == kAmqp)
+    return settings.listeners.empty() ? std::vector<config::Listener>(1) : settings.listeners;
+  const auto protocol = service == kMqtt || service == kWebMqtt ? config::ListenerProtocol::kMqtt
+                        : service == kStomp || service == kWebStomp
+                            ? config::ListenerProtocol::kStomp
+                            : config::ListenerProtocol::kAmqp;
+  std::vector<config::Listener> all;
+  for (const config::Listener& one : settings.other_listeners) {
+    if (one.protocol == protocol && one.websocket == (service >= kWebAmqp))
+      add_resolved(settings, one, &all);
+  }
+  return all;
+}
+
+const char* http_purpose(Service service) {
+  return service == Service::kMetrics ? "metrics" : "management API";
+}
+
+void log_listener(Service service, const Listener& listener) {
+  const bool secure = listener.where().tls;
+  if (service == Service::kAmqp) {
+    spdlog::info("listening {}on {}", secure ? "with TLS " : "", listener.address());
+  } else if (service == Service::kManagement || service == Service::kMetrics) {
+    spdlog::info("{} on {}://{}", http_purpose(service), secure ? "https" : "http",
+                 listener.address());
+  } else if (service != Service::kLocal) {
+    spdlog::info("{} on {}", listener_protocol(service, secure), listener.address());
+  }
+}
+
+std::string describe_listener(Service service, const config::Listener& where) {
+  return fmt::format("{} listener on port {} of {}", listener_protocol(service, where.tls),
+                     where.port, where.address.empty() ? "localhost" : where.address);
+}
+
+bool has_port_of(const auto& groups, const auto& group) {
+  const std::uint16_t port = group.wanted.front().port;
+  return port != 0 && std::ranges::any_of(groups, [port](const auto& it) {
+           return it.wanted.front().port == port;
+         });
+}
+
 }  // namespace
 
 Sockets::Sockets(Loop& loop, config::Settings settings, Credentials& credentials, Accept accept,
@@ -62,30 +107,13 @@ Sockets::~Sockets() {
 
 void Sockets::open(std::initializer_list<Service> services) {
   for (const Service service : services) {
-    switch (service) {
-      case Service::kAmqp:
-        open_amqp();
-        break;
-      case Service::kMqtt:
-      case Service::kWebMqtt:
-        open_protocol(service, config::ListenerProtocol::kMqtt, service == Service::kWebMqtt);
-        break;
-      case Service::kStomp:
-      case Service::kWebStomp:
-        open_protocol(service, config::ListenerProtocol::kStomp, service == Service::kWebStomp);
-        break;
-      case Service::kWebAmqp:
-        open_protocol(service, config::ListenerProtocol::kAmqp, /*websocket=*/true);
-        break;
-      case Service::kManagement:
-        open_http(service, settings_.management, config::kManagementPort, credentials_.management);
-        break;
-      case Service::kMetrics:
-        open_http(service, settings_.metrics, config::kMetricsPort, credentials_.metrics);
-        break;
-      case Service::kLocal:
-        open_local();
+    if (service == Service::kLocal) {
+      open_local();
+      continue;
     }
+    services_.push_back(service);
+    for (Group& group : groups_of(service, settings_))
+      listen(&groups_.emplace_back(std::move(group)));
   }
 }
 
@@ -94,56 +122,120 @@ void Sockets::open_for_clients() {
         Service::kWebStomp, Service::kManagement});
 }
 
-std::vector<std::unique_ptr<Listener>> Sockets::listen(Service service,
-                                                       const std::vector<config::Listener>& wanted,
-                                                       const Tls& tls) {
+Sockets::Groups Sockets::groups_of(Service service, const config::Settings& settings) {
+  const bool is_metrics = service == Service::kMetrics;
+  const bool is_http = is_metrics || service == Service::kManagement;
+  const config::HttpSettings& http = is_metrics ? settings.metrics : settings.management;
+  if (is_http && !http.enabled) return {};
+  const std::uint16_t usual_port = is_metrics ? config::kMetricsPort : config::kManagementPort;
+  Groups groups;
+  for (const config::Listener& one : is_http ? http_listeners(settings, http, usual_port)
+                                             : protocol_listeners(settings, service)) {
+    const auto same = std::ranges::find_if(groups, [&one](const Group& it) {
+      return one.port != 0 && it.wanted.front().port == one.port;
+    });
+    if (same != groups.end()) {
+      same->wanted.push_back(one);
+    } else {
+      groups.push_back({service, {one}, is_http && !http.port && http.listeners.empty()});
+    }
+  }
+  return groups;
+}
+
+void Sockets::listen(Group* group) {
+  const Service service = group->service;
+  const auto& tls = service == Service::kManagement ? credentials_.management
+                    : service == Service::kMetrics  ? credentials_.metrics
+                                                    : credentials_.amqp;
   const auto accept = [this, service, &tls](int descriptor, const config::Listener& where) {
     accept_(service,
             accepted_transport(descriptor, where.proxy_protocol, where.tls ? tls : nullptr));
   };
-  return open_listeners(loop_, accept, wanted);
-}
-
-void Sockets::open_amqp() {
-  for (auto& listener : listen(Service::kAmqp, settings_.listeners, credentials_.amqp)) {
-    const bool secure = listener->where().tls;
-    ports_.push_back({listener_protocol(Service::kAmqp, secure), listener->where()});
-    const std::string line =
-        (secure ? "listening with TLS on " : "listening on ") + listener->address();
-    open_.push_back({Service::kAmqp, std::move(listener), line});
-  }
-}
-
-void Sockets::open_protocol(Service service, config::ListenerProtocol protocol, bool websocket) {
-  std::vector<config::Listener> wanted;
-  for (const config::Listener& one : settings_.other_listeners) {
-    if (one.protocol == protocol && one.websocket == websocket)
-      add_resolved(settings_, one, &wanted);
-  }
-  if (wanted.empty()) return;
-  for (auto& listener : listen(service, wanted, credentials_.amqp)) {
-    const std::string name = listener_protocol(service, listener->where().tls);
-    ports_.push_back({name, listener->where()});
-    const std::string line = fmt::format("{} on {}", name, listener->address());
-    open_.push_back({service, std::move(listener), line});
-  }
-}
-
-void Sockets::open_http(Service service, const config::HttpSettings& http, std::uint16_t usual_port,
-                        const Tls& tls) {
-  if (!http.enabled) return;
-  const char* purpose = service == Service::kMetrics ? "metrics" : "management API";
   try {
-    for (auto& listener : listen(service, http_listeners(settings_, http, usual_port), tls)) {
-      const std::string scheme = listener->where().tls ? "https" : "http";
-      ports_.push_back({listener_protocol(service, listener->where().tls), listener->where()});
-      const std::string line = fmt::format("{} on {}://{}", purpose, scheme, listener->address());
-      open_.push_back({service, std::move(listener), line});
-    }
+    for (auto& listener : open_listeners(loop_, accept, group->wanted))
+      group->open.push_back(std::move(listener));
   } catch (const ListenError& error) {
-    if (http.port || !http.listeners.empty()) throw;
-    spdlog::warn("no {}: {}", purpose, error.what());
+    if (!group->is_optional) throw;
+    spdlog::warn("no {}: {}", http_purpose(service), error.what());
   }
+}
+
+void Sockets::close(Group* group) {
+  for (const auto& listener : std::exchange(group->open, {})) {
+    listener->stop();
+    closed_.push_back(listener);
+    spdlog::info("closed the {}", describe_listener(group->service, listener->where()));
+  }
+  group->started = false;
+}
+
+Sockets::Groups Sockets::split(const config::Settings& fresh, Groups* kept, Groups* added) const {
+  for (const Service service : services_) {
+    for (Group& group : groups_of(service, fresh)) added->push_back(std::move(group));
+  }
+  Groups removed;
+  for (const Group& group : groups_) {
+    const auto same = std::ranges::find_if(*added, [&group](const Group& it) {
+      return it.service == group.service && it.wanted == group.wanted;
+    });
+    // A default port that was taken is tried again.
+    if (group.open.empty()) continue;
+    (same != added->end() || group.service == Service::kLocal ? *kept : removed).push_back(group);
+    if (same != added->end()) added->erase(same);
+  }
+  return removed;
+}
+
+void Sockets::plan(const config::Settings& fresh, ReloadReport* report) {
+  Groups kept, added;
+  const Groups removed = split(fresh, &kept, &added);
+  const auto list = [report](const char* action, const Group& group) {
+    for (const config::Listener& one : group.wanted)
+      report->add(action, describe_listener(group.service, one));
+  };
+  for (const Group& group : removed) list("remove", group);
+  for (const Group& group : added) {
+    try {
+      // The sockets close again at once, and never accept a client.
+      if (!has_port_of(removed, group)) open_listeners(loop_, {}, group.wanted);
+      list("add", group);
+    } catch (const std::runtime_error& error) {
+      group.is_optional ? report->add("warning", error.what()) : report->fail(error.what());
+    }
+  }
+}
+
+void Sockets::follow(const config::Settings& fresh) {
+  if (is_stopped_) throw std::runtime_error("the broker is shutting down");
+  Groups kept, added;
+  Groups removed = split(fresh, &kept, &added);
+  groups_ = std::move(kept);
+  for (Group& group : removed) {
+    if (has_port_of(added, group)) close(&group);
+  }
+  try {
+    for (Group& group : added) listen(&group);
+  } catch (const std::runtime_error&) {
+    added.clear();
+    reopen(std::move(removed));
+    throw;
+  }
+  for (Group& group : removed) close(&group);
+  groups_.insert(groups_.end(), added.begin(), added.end());
+  settings_.data_dir = std::exchange(settings_, fresh).data_dir;
+}
+
+void Sockets::reopen(Groups groups) {
+  for (Group& group : groups) {
+    try {
+      if (group.open.empty()) listen(&group);
+      groups_.push_back(std::move(group));
+    } catch (const std::runtime_error& error) {
+      spdlog::error("a listener is closed until the next reload: {}", error.what());
+    }
+  }
+  start();
 }
 
 void Sockets::open_local() {
@@ -153,8 +245,10 @@ void Sockets::open_local() {
     const auto accept = [this](int descriptor, const config::Listener&) {
       accept_(Service::kLocal, std::make_unique<TcpTransport>(descriptor));
     };
-    open_.push_back(
-        {Service::kLocal, std::make_unique<Listener>(loop_, accept, socket.descriptor), ""});
+    groups_.push_back({Service::kLocal,
+                       {},
+                       false,
+                       {std::make_shared<Listener>(loop_, accept, socket.descriptor)}});
   } catch (const std::runtime_error& error) {
     spdlog::warn("leveretctl needs --url: {}", error.what());
   }
@@ -162,23 +256,38 @@ void Sockets::open_local() {
 
 void Sockets::start() {
   renewal_.start();
-  for (Open& one : open_) {
-    if (std::exchange(one.started, true)) continue;
-    one.listener->start();
-    if (!one.log_line.empty()) spdlog::info("{}", one.log_line);
+  for (Group& group : groups_) {
+    if (std::exchange(group.started, true)) continue;
+    for (const auto& listener : group.open) {
+      listener->start();
+      log_listener(group.service, *listener);
+    }
   }
 }
 
 void Sockets::stop() {
-  for (const Open& one : open_) {
-    if (one.service != Service::kLocal) one.listener->stop();
+  is_stopped_ = true;
+  for (const Group& group : groups_) {
+    if (group.service == Service::kLocal) continue;
+    for (const auto& listener : group.open) listener->stop();
   }
+}
+
+std::vector<BrokerContext::Port> Sockets::ports() const {
+  std::vector<BrokerContext::Port> all;
+  for (const Group& group : groups_) {
+    if (group.service == Service::kLocal) continue;
+    for (const auto& listener : group.open)
+      all.push_back({listener_protocol(group.service, listener->where().tls), listener->where()});
+  }
+  return all;
 }
 
 std::vector<std::string> Sockets::addresses() const {
   std::vector<std::string> all;
-  for (const Open& one : open_) {
-    if (one.service == Service::kAmqp) all.push_back(one.listener->address());
+  for (const Group& group : groups_) {
+    if (group.service != Service::kAmqp) continue;
+    for (const auto& listener : group.open) all.push_back(listener->address());
   }
   return all;
 }

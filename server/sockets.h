@@ -32,43 +32,53 @@ class Sockets {
   void open(std::initializer_list<Service> services);
   // Opens the listeners of every messaging protocol, and those of the management API.
   void open_for_clients();
+  // Adds to *report what follow() would do, and fails it for a new port that is taken.
+  void plan(const config::Settings& fresh, ReloadReport* report);
+  // Opens and closes listeners of the services that are open. Connections stay. Call start() next.
+  // Throws std::runtime_error, with the previous listeners open.
+  void follow(const config::Settings& fresh);
   // Those that are open take connections from now on.
   void start();
   // The local socket stays to the end, by which `leveretctl shutdown` tells it.
   void stop();
 
-  const std::vector<BrokerContext::Port>& ports() const { return ports_; }
+  std::vector<BrokerContext::Port> ports() const;
   // "127.0.0.1:5672" of each AMQP listener.
   std::vector<std::string> addresses() const;
   // What leveretctl has to show.
   const std::string& local_key() const { return local_key_; }
 
  private:
-  using Tls = std::shared_ptr<const TlsContext>;
-  struct Open {
+  // The listeners of one service on one port. They open together, because an IPv6 address takes
+  // IPv4 clients only if no IPv4 address has the same port.
+  struct Group {
     Service service;
-    std::unique_ptr<Listener> listener;
-    std::string log_line;
+    std::vector<config::Listener> wanted;
+    bool is_optional = false;  // a default HTTP port
+    std::vector<std::shared_ptr<Listener>> open = {};
     bool started = false;
   };
+  using Groups = std::vector<Group>;
 
-  std::vector<std::unique_ptr<Listener>> listen(Service service,
-                                                const std::vector<config::Listener>& wanted,
-                                                const Tls& tls);
-  void open_amqp();
-  void open_protocol(Service service, config::ListenerProtocol protocol, bool websocket);
-  void open_http(Service service, const config::HttpSettings& http, std::uint16_t usual_port,
-                 const Tls& tls);
+  static Groups groups_of(Service service, const config::Settings& settings);
+  // Compares the open groups with `fresh`. Fills *kept and *added, and returns the removed ones.
+  Groups split(const config::Settings& fresh, Groups* kept, Groups* added) const;
+  void listen(Group* group);
+  void close(Group* group);
+  void reopen(Groups groups);
   void open_local();
 
   Loop& loop_;
-  const config::Settings settings_;
+  config::Settings settings_;
   const Credentials& credentials_;
   const Accept accept_;
   CertificateRenewal renewal_;
   std::string local_key_;
-  std::vector<BrokerContext::Port> ports_;
-  std::vector<Open> open_;
+  std::vector<Service> services_;  // that open() was called for
+  Groups groups_;
+  // A closed listener may still have a handler queued, so it is not destroyed.
+  std::vector<std::shared_ptr<Listener>> closed_;
+  bool is_stopped_ = false;
 };
 
 }  // namespace leveret::server

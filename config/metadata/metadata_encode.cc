@@ -180,6 +180,29 @@ std::string queue_flags_entry(unsigned bits) {
 }
 constexpr unsigned kQueueIsPaused = 1;
 constexpr unsigned kQueueKnowsRedelivery = 2;
+// The higher bits count the entries before the flags that hold previous arguments.
+constexpr unsigned kPreviousArgumentsShift = 2;
+constexpr std::string_view kPreviousArgumentsKey = "leveret-previous-arguments";
+
+std::string previous_arguments_entry(const std::string& arguments) {
+  return protocol::FieldTableBuilder().table(kPreviousArgumentsKey, arguments).take();
+}
+
+std::vector<std::string> take_previous_arguments(std::string* arguments, std::size_t count) {
+  if (count == 0) return {};
+  std::vector<std::string> all;
+  for (const auto& [key, value] : protocol::FieldTable(*arguments)) {
+    if (key == kPreviousArgumentsKey) all.emplace_back(value.payload);
+  }
+  std::vector<std::string> previous;
+  for (; previous.size() < count && !all.empty(); all.pop_back()) {
+    const std::string entry = previous_arguments_entry(all.back());
+    if (!arguments->ends_with(entry)) break;
+    arguments->resize(arguments->size() - entry.size());
+    previous.insert(previous.begin(), all.back());
+  }
+  return previous;
+}
 
 QueueFlags take_queue_flags(std::string* arguments) {
   // The entry ends with its value, whose last byte has the flags.
@@ -189,7 +212,8 @@ QueueFlags take_queue_flags(std::string* arguments) {
   const unsigned bits = static_cast<unsigned char>(arguments->back());
   if (!arguments->ends_with(queue_flags_entry(bits))) return {};
   arguments->resize(begin);
-  return {(bits & kQueueIsPaused) != 0, (bits & kQueueKnowsRedelivery) != 0};
+  return {(bits & kQueueIsPaused) != 0, (bits & kQueueKnowsRedelivery) != 0,
+          take_previous_arguments(arguments, bits >> kPreviousArgumentsShift)};
 }
 
 bool read(const Row& row, StoredQueue* to) {
@@ -305,9 +329,14 @@ Change put_exchange(const ExchangeDefinition& exchange, Origin origin) {
 
 Change put_queue(const QueueDefinition& queue, std::uint64_t store_id, Origin origin,
                  QueueFlags flags) {
-  const unsigned bits = (flags.paused ? kQueueIsPaused : 0) |
-                        (flags.knows_redelivery_arguments ? kQueueKnowsRedelivery : 0);
-  const std::string arguments = queue.arguments + (bits == 0 ? "" : queue_flags_entry(bits));
+  const unsigned bits =
+      (flags.paused ? kQueueIsPaused : 0) |
+      (flags.knows_redelivery_arguments ? kQueueKnowsRedelivery : 0) |
+      static_cast<unsigned>(flags.previous_arguments.size() << kPreviousArgumentsShift);
+  std::string arguments = queue.arguments;
+  for (const std::string& previous : flags.previous_arguments)
+    arguments += previous_arguments_entry(previous);
+  if (bits != 0) arguments += queue_flags_entry(bits);
   return {Kind::kQueue,
           false,
           {queue.vhost, queue.name, number(queue.auto_delete), Blob{arguments},

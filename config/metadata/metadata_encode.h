@@ -18,12 +18,16 @@ struct Stored {
   Origin origin = Origin::kClient;
 };
 
+inline constexpr std::size_t kPreviousArgumentsMax = 16;
+
 // What is stored of a queue beside its declaration.
 struct QueueFlags {
   bool paused = false;  // by a request or by x-paused; policies do not count
   // False for a legacy queue: one declared by a release that had no message groups, retries or
   // pauses, no delivery limit on classic queues and no priorities on quorum queues.
   bool knows_redelivery_arguments = false;
+  // The field tables that reloads have replaced, oldest first. Clients may still declare them.
+  std::vector<std::string> previous_arguments = {};
 };
 
 struct StoredQueue {

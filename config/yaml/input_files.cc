@@ -19,12 +19,18 @@ thread_local InputFiles* recorded_inputs = nullptr;
 
 }  // namespace
 
-InputRecorder::InputRecorder(InputFiles* files) {
-  recorded_inputs = files;
+std::set<std::string> paths_of(const InputFiles& files) {
+  std::set<std::string> paths;
+  for (const auto& [key, contents] : files) paths.insert(key.substr(key.find(' ') + 1));
+  return paths;
+}
+
+InputRecorder::InputRecorder(InputFiles* files) : outer_(recorded_inputs) {
+  if (outer_ == nullptr) recorded_inputs = files;
 }
 
 InputRecorder::~InputRecorder() {
-  recorded_inputs = nullptr;
+  recorded_inputs = outer_;
 }
 
 std::string remember_input(const std::string& key, const std::function<std::string()>& read) {

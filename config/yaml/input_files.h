@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 
 // Records what loading a configuration reads from the disk, so that a process that executes itself
@@ -12,13 +13,23 @@ namespace leveret::config {
 // Contents by a key that names the file. They include passwords and the cluster's secret.
 using InputFiles = std::map<std::string, std::string>;
 
-// While this exists, remember_input() on the same thread uses and extends `files`.
+// A key is a word for the kind of input, a space, and a path.
+inline std::string text_input_key(const std::string& path) {
+  return "text " + path;
+}
+std::set<std::string> paths_of(const InputFiles& files);
+
+// While this exists, remember_input() on the same thread uses and extends `files`. Inside another
+// recorder, it has no effect.
 class InputRecorder {
  public:
   explicit InputRecorder(InputFiles* files);
   ~InputRecorder();
   InputRecorder(const InputRecorder&) = delete;
   InputRecorder& operator=(const InputRecorder&) = delete;
+
+ private:
+  InputFiles* const outer_;
 };
 
 // Returns the recorded contents for `key`. If there are none, calls read() and records its result.

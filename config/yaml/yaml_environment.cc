@@ -203,7 +203,8 @@ std::string read_secret_from_disk(const std::string& path, const std::string& co
 std::string read_secret_file(const std::string& path, const std::string& configuration,
                              std::string* error) {
   const auto read = [&] { return read_secret_from_disk(path, configuration, error); };
-  const std::string text = remember_input("secret " + configuration + " " + path, read);
+  const auto file = std::filesystem::path(configuration).parent_path() / path;
+  const std::string text = remember_input("secret " + file.string(), read);
   // A recorded failure does not include its reason, so the file is read again to get one.
   return text.empty() ? read() : text;
 }

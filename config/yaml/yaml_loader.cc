@@ -226,6 +226,7 @@ Configuration load_yaml(const std::string& text, const std::string& name) {
   if (!conf) note_sections_without_listener(top, result.settings, &result.notices);
   note_users_without_password(top, &result.notices);
   note_unused_proxy(top, &result);
+  for (const YamlEntry& it : root.entries) result.section_digests[it.key] = digest_of(it.value);
   if (result.settings.cluster) note_cluster(top, &result);
   shorten(&result.notices);
   return result;
@@ -242,7 +243,7 @@ Configuration load_yaml_file(const std::string& path) {
   InputFiles inputs = take_inherited_inputs();
   const InputRecorder recorder(&inputs);
   Configuration result = load_yaml(only_drop_ins ? "" : read_text_file(path), path);
-  if (result.settings.cluster) result.inputs = std::move(inputs);
+  result.inputs = std::move(inputs);
   return result;
 }
 

@@ -49,7 +49,9 @@ struct Configuration {
   std::vector<std::string> notices;
   // In a cluster: of each key of the top level that should say the same on all nodes.
   std::map<std::string, std::uint64_t> digests;
-  // In a cluster: what was read from the disk, for the restart of a node. See input_files.h.
+  // Of every key of the top level, so that a reload can name those that have changed.
+  std::map<std::string, std::uint64_t> section_digests;
+  // What was read from the disk, for --watch-config and a node's restart. See input_files.h.
   std::map<std::string, std::string> inputs;
 };
 

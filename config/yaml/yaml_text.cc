@@ -99,7 +99,7 @@ std::string read_text_from_disk(const std::string& path) {
 }  // namespace
 
 std::string read_text_file(const std::string& path) {
-  return remember_input("text " + path, [&path] { return read_text_from_disk(path); });
+  return remember_input(text_input_key(path), [&path] { return read_text_from_disk(path); });
 }
 
 YamlText decode_yaml(const std::string& bytes, const std::string& name) {

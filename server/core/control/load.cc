@@ -90,6 +90,7 @@ void load_queues(Control& control, const config::StoredDefinitions& stored) {
     wanted.origin = queue.origin;
     QueueRecord record;
     record.store_id = queue.store_id;
+    record.previous_arguments = queue.flags.previous_arguments;
     record.is_legacy = !queue.flags.knows_redelivery_arguments;
     const std::vector<std::string> left_out = config::restore_queue_arguments(
         {wanted.vhost, wanted.name}, protocol::FieldTable(wanted.arguments), &record.from_arguments,

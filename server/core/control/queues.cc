@@ -39,9 +39,14 @@ ErrorResult compare_queue(const Vhost& vhost, const QueueRecord& record,
                              record.auto_delete);
   }
   const std::string arguments = arguments_of(vhost, wanted, &record);
-  return config::compare_queue_arguments({vhost.name, wanted.name},
-                                         protocol::FieldTable(record.arguments),
-                                         protocol::FieldTable(arguments), record.is_legacy);
+  const auto compare = [&](const std::string& known) {
+    return config::compare_queue_arguments({vhost.name, wanted.name}, protocol::FieldTable(known),
+                                           protocol::FieldTable(arguments), record.is_legacy);
+  };
+  for (const std::string& previous : record.previous_arguments) {
+    if (wanted.origin == config::Origin::kClient && !compare(previous)) return std::nullopt;
+  }
+  return compare(record.arguments);
 }
 
 // Such a declaration has always succeeded, but its arguments do not take effect.

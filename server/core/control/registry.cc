@@ -65,6 +65,17 @@ void Registry::publish_all() {
   publish(catalog, config::orphans_of(all, catalog));
 }
 
+config::Catalog Registry::preview(const config::Configuration& configuration) const {
+  config::Catalog catalog =
+      config::merged(config::catalog_of(configuration.definitions), *made_.get());
+  const auto now = in_force();
+  for (const auto& [key, vhost] : now->vhosts) {
+    if (!catalog.vhosts.contains(key)) catalog.vhosts.put(vhost);
+  }
+  catalog.drop_orphans();
+  return catalog;
+}
+
 void Registry::publish(const config::Catalog& catalog, const config::Catalog& orphans) {
   const auto before = in_force();
   control_.connections.set_limits(configuration_.settings.limits.connection_max, catalog.users);

@@ -33,6 +33,8 @@ class Registry {
   // Any thread.
   const std::string& file() const { return file_; }
   std::shared_ptr<const config::Catalog> in_force() const { return in_force_.get(); }
+  // What would be in force after follow().
+  config::Catalog preview(const config::Configuration& configuration) const;
   // With what is built in.
   std::shared_ptr<const config::Catalog> declared() const { return declared_.get(); }
 

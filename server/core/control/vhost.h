@@ -40,6 +40,7 @@ struct QueueRecord {
   bool exclusive = false;
   bool auto_delete = false;
   std::string arguments;
+  std::vector<std::string> previous_arguments;  // see QueueFlags
   config::QueueSettings from_arguments;  // `paused` follows pause_queue() after the declaration
   config::QueueSettings in_force;
   config::EffectivePolicy policy;  // where they come from

@@ -12,9 +12,13 @@ Credentials::Credentials(const config::Settings& settings, const Clock& clock) {
   if (settings.auth.http) service = std::make_shared<AuthService>(*settings.auth.http);
 }
 
-void Credentials::continue_from(const Credentials& before) {
-  if (issuer && before.issuer) issuer->continue_from(*before.issuer);
-  if (service && before.service) service->continue_from(*before.service);
+void Credentials::replace_with(Credentials fresh) {
+  if (issuer && fresh.issuer && issuer != fresh.issuer) fresh.issuer->continue_from(*issuer);
+  if (service && fresh.service && service != fresh.service) fresh.service->continue_from(*service);
+  for (const auto kind : {&Credentials::amqp, &Credentials::management, &Credentials::metrics}) {
+    if (!(fresh.*kind)) fresh.*kind = this->*kind;
+  }
+  *this = std::move(fresh);
 }
 
 std::map<std::string, std::int64_t> Credentials::expiries() const {

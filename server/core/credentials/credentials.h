@@ -22,7 +22,8 @@ struct Credentials {
   Credentials(const config::Settings& settings, const Clock& clock);
 
   // For a reload: keeps the fetched keys and the generations of back ends that have not changed.
-  void continue_from(const Credentials& before);
+  // It also keeps a TLS context that `fresh` lacks, so that no open listener can turn plain.
+  void replace_with(Credentials fresh);
   // See TlsContext::expiries().
   std::map<std::string, std::int64_t> expiries() const;
 

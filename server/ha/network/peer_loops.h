@@ -25,7 +25,7 @@ class PeerLoops {
     Links::Receive receive;
     // takes_tunnels() says whether tunnels are accepted now, and tunnel() receives them. Both run
     // on the loop of the handshakes, and must not throw.
-    std::function<bool()> takes_tunnels = [] { return false; };
+    std::function<bool(Service)> takes_tunnels = [](Service) { return false; };
     std::function<void(Service, std::unique_ptr<Transport>)> tunnel = nullptr;
   };
   // Unless noted above, the callbacks run on the replica's thread and may throw

@@ -7,6 +7,7 @@
 
 #include "server/management/api/api.h"
 #include "server/management/api/cluster.h"
+#include "server/management/api/reload.h"
 #include "server/management/prometheus/cluster.h"
 #include "server/runtime/process/memory.h"
 
@@ -70,6 +71,8 @@ HttpPlan AdminServer::plan_local(const HttpRequest& request) {
 }
 
 HttpPlan AdminServer::plan_forwarded(const HttpRequest& request) {
+  if (request.target == "/reload")
+    return HttpTask{&broker_work_, "forwarded", UINT64_MAX, callbacks_.answer_node};
   return HttpTask{is_health_request(request) ? &broker_health_ : &broker_work_, "forwarded",
                   UINT64_MAX, std::bind_front(&AdminServer::answer_of_broker, this)};
 }
@@ -94,12 +97,15 @@ HttpResponse AdminServer::answer_metrics(const HttpRequest& request) const {
   if (path.empty() || path[0] != "metrics") return HttpResponse(404);
   Exposition out(Exposition::View::kAggregated, request.query);
   write_cluster_metrics(out, callbacks_.status());
+  write_reload_metrics(out, callbacks_.reloads.status());
   return HttpResponse(200, out.take(), Exposition::kContentType);
 }
 
 HttpResponse AdminServer::answer_locally(const HttpRequest& request) const {
   using Path = std::vector<std::string>;
   const Path& path = request.path;
+  if (path == Path{"api", "configuration", "reload"} && request.method == "POST")
+    return answer_reload(callbacks_.reloads, request, /*is_local=*/true);
   if (path == Path{"api", "cluster"})
     return HttpResponse(
         200, json_object([&](JsonWriter& out) { write_cluster_status(out, callbacks_.status()); }));

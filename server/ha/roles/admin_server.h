@@ -7,6 +7,7 @@
 
 #include "server/ha/network/tunnel.h"
 #include "server/ha/replication/status.h"
+#include "server/management/statistics/reloads.h"
 #include "server/runtime/http/server.h"
 
 namespace leveret::server {
@@ -22,6 +23,9 @@ class AdminServer {
     std::function<void()> stop;
     // Passes on a request for kMetrics or kLocal. Returns nothing if there is no broker to ask.
     std::function<std::optional<HttpResponse>(Service, const HttpRequest&)> ask_broker;
+    Reloads& reloads;
+    // In a cluster: see ClusterReload::answer_node().
+    std::function<HttpResponse(const HttpRequest&)> answer_node = {};
   };
 
   // `local_key` refers to Sockets::local_key(), which is set before the first request.

@@ -30,10 +30,17 @@ ClusterProcess::ClusterProcess(config::Configuration configuration, Configuratio
       node_(loops_.env(), *settings_.cluster, node_events()),
       sockets_(loops_.ports_loop(), settings_, configuration_.credentials(),
                std::bind_front(&ClusterProcess::accept, this)),
+      reloader_(configuration_.source(), configuration_.current(),
+                {loops_.ports_loop(), sockets_, configuration_.credentials(),
+                 std::bind_front(&ClusterProcess::accept_configuration, this),
+                 [this] { return cluster_reload_.leader_digest(); }}),
+      cluster_reload_(reloader_, forwarder_, [this] { return status(); }),
       admin_(settings_, clock, sockets_.local_key(),
              {.status = [this] { return status(); },
               .stop = [this] { on_ports_loop([this] { shut_down(SIGTERM); }); },
-              .ask_broker = std::bind_front(&ClusterProcess::ask_broker, this)}) {
+              .ask_broker = std::bind_front(&ClusterProcess::ask_broker, this),
+              .reloads = cluster_reload_,
+              .answer_node = std::bind_front(&ClusterReload::answer_node, &cluster_reload_)}) {
   node_.set_digests(configuration_.summary().digests);
   loops_.set_node_name(settings_.cluster->node);
 }
@@ -48,7 +55,9 @@ PeerLoops::Callbacks ClusterProcess::network_callbacks() {
     node_.receive(route, message);
     update_leader();
   };
-  callbacks.links.takes_tunnels = [this] { return lifecycle_.is_serving(); };
+  callbacks.links.takes_tunnels = [this](Service service) {
+    return service == kNodeService || lifecycle_.is_serving();
+  };
   callbacks.links.tunnel = std::bind_front(&ClusterProcess::accept_tunnel, this);
   callbacks.tick = [this] { tick(); };
   callbacks.failed = std::bind_front(&ClusterProcess::on_failed, this);
@@ -76,7 +85,7 @@ void ClusterProcess::run() {
   sockets_.start();
   loops_.start(/*with_relay=*/true);
   const Signals::Receiver receiver(signals_, [this](int signal) {
-    if (signal == SIGHUP) return on_ports_loop([this] { reload(); });
+    if (signal == SIGHUP) return reloader_.take_signal();
     // The loop may be about to restart the process, and would then never see this signal.
     lifecycle_.request_exit();
     on_ports_loop([this, signal] { shut_down(signal); });
@@ -101,6 +110,13 @@ void ClusterProcess::run() {
 }
 
 int ClusterProcess::run_broker(const std::shared_ptr<cluster::ClusterDisk>& disk) {
+  reloader_.start_broker([&]() -> Broker& { return start_broker(disk); });
+  broker_ = &*own_broker_;
+  on_ports_loop([this] { begin_serving(); });
+  return own_broker_->run();
+}
+
+Broker& ClusterProcess::start_broker(const std::shared_ptr<cluster::ClusterDisk>& disk) {
   std::vector<BrokerContext::Port> ports;
   std::string problem;
   TlsFiles tls_files;
@@ -123,16 +139,14 @@ int ClusterProcess::run_broker(const std::shared_ptr<cluster::ClusterDisk>& disk
       &database_.emplace(*disk),
       {[this] { return status(); }, std::bind_front(&ClusterProcess::command, this),
        &node_.lease_until(), std::bind_front(&ClusterProcess::take_snapshot, this)},
-      ports};
+      ports,
+      &cluster_reload_};
   {
     const TlsFallback fallback(std::move(tls_files));
     own_broker_.emplace(configuration_.current(), configuration_.source(), clock_, replication);
   }
-  Broker& broker = *own_broker_;
-  broker.start();
-  broker_ = &broker;
-  on_ports_loop([this] { begin_serving(); });
-  return broker.run();
+  own_broker_->start();
+  return *own_broker_;
 }
 
 void ClusterProcess::begin_serving() {
@@ -200,23 +214,12 @@ void ClusterProcess::accept(Service service, std::unique_ptr<Transport> transpor
   }
 }
 
-// A running broker reads the file itself, and logs the result. This reload serves the listening
-// ports, the other nodes, and a broker that starts later.
-void ClusterProcess::reload() {
-  Broker* broker = broker_;
-  try {
-    configuration_.reload();
-    loops_.env().post([this, summary = configuration_.summary()] {
-      node_.set_digests(summary.digests);
-      node_.set_preferred(summary.preferred);
-    });
-    if (broker == nullptr)
-      spdlog::info("configuration reloaded from {}", configuration_.source().file);
-  } catch (const std::exception& error) {
-    if (broker == nullptr)
-      spdlog::error("configuration not reloaded, the old one stays: {}", error.what());
-  }
-  if (broker != nullptr) broker->take_signal(SIGHUP);
+void ClusterProcess::accept_configuration(const config::Configuration& fresh) {
+  configuration_.accept(fresh);
+  loops_.env().post([this, summary = configuration_.summary()] {
+    node_.set_digests(summary.digests);
+    node_.set_preferred(summary.preferred);
+  });
 }
 
 void ClusterProcess::shut_down(int signal) {

@@ -12,6 +12,7 @@
 #include "server/ha/network/peer_loops.h"
 #include "server/ha/replication/database_on_disk.h"
 #include "server/ha/roles/admin_server.h"
+#include "server/ha/roles/cluster_reload.h"
 #include "server/ha/roles/leader_forwarder.h"
 #include "server/ha/roles/node_configuration.h"
 #include "server/ha/roles/node_lifecycle.h"
@@ -46,6 +47,7 @@ class ClusterProcess {
 
   // Runs on the main thread until the broker has stopped. Returns the broker's exit code.
   int run_broker(const std::shared_ptr<cluster::ClusterDisk>& disk);
+  Broker& start_broker(const std::shared_ptr<cluster::ClusterDisk>& disk);
 
   // These run on the replica's thread.
   void tick();
@@ -59,7 +61,7 @@ class ClusterProcess {
   // These run on the loop of the listening ports.
   void accept(Service service, std::unique_ptr<Transport> transport);
   void begin_serving();
-  void reload();
+  void accept_configuration(const config::Configuration& fresh);
   void shut_down(int signal);
   void end_after(MonotonicMs delay_ms);
   [[noreturn]] void end();
@@ -86,6 +88,8 @@ class ClusterProcess {
   LeaderForwarder forwarder_;
   cluster::Node node_;
   Sockets sockets_;
+  Reloader reloader_;
+  ClusterReload cluster_reload_;
   AdminServer admin_;
   std::optional<replication::DatabaseOnDisk> database_;
   std::optional<Broker> own_broker_;

@@ -19,12 +19,17 @@ void LeaderForwarder::relay(Service service, std::unique_ptr<Transport> client) 
 }
 
 std::optional<HttpResponse> LeaderForwarder::forward(const HttpRequest& request) const {
-  const auto leader = config::PeerAddress::parse(*leader_.get());
-  if (!leader) return std::nullopt;
+  return send_to(*leader_.get(), Service::kLocal, request);
+}
+
+std::optional<HttpResponse> LeaderForwarder::send_to(const std::string& address, Service service,
+                                                     const HttpRequest& request) const {
+  const auto node = config::PeerAddress::parse(address);
+  if (!node) return std::nullopt;
   std::optional<ClientStream> stream;
   try {
-    stream.emplace(leader->host, leader->port, loops_.tls(), WaitTimeout{std::chrono::seconds(1)});
-    append_framed(replication::encode(TunnelRequest{Service::kLocal, {}, {}, node_name_}),
+    stream.emplace(node->host, node->port, loops_.tls(), WaitTimeout{std::chrono::seconds(1)});
+    append_framed(replication::encode(TunnelRequest{service, {}, {}, node_name_}),
                   stream->output());
     stream->receive(stream->deadline());
   } catch (const std::runtime_error&) {

@@ -11,6 +11,10 @@
 
 namespace leveret::server {
 
+// The service of tunnels for requests about a node itself, which followers accept too. Scrapes are
+// never relayed, so the number is free, and earlier releases know it.
+inline constexpr Service kNodeService = Service::kMetrics;
+
 // Knows which leader serves, and sends a follower's clients and leveretctl requests to it.
 class LeaderForwarder {
  public:
@@ -26,6 +30,9 @@ class LeaderForwarder {
   // Blocks until the leader has answered. Returns nothing if no leader has accepted the request, so
   // that it is safe to try again. Throws std::runtime_error if the connection fails after that.
   std::optional<HttpResponse> forward(const HttpRequest& request) const;
+  // The same for the node at HOST:PORT.
+  std::optional<HttpResponse> send_to(const std::string& address, Service service,
+                                      const HttpRequest& request) const;
 
  private:
   PeerLoops& loops_;

@@ -31,7 +31,6 @@ NodeConfiguration::NodeConfiguration(config::Configuration configuration,
                                      ConfigurationSource source, const Clock& clock)
     : source_(std::move(source)),
       initial_settings_(configuration.settings),
-      clock_(clock),
       credentials_(first_credentials(configuration, clock)),
       current_(std::move(configuration)),
       preferred_(initial_settings_.cluster->preferred) {}
@@ -57,14 +56,12 @@ TlsFiles NodeConfiguration::tls_files() const {
   return files;
 }
 
-void NodeConfiguration::reload() {
-  config::Configuration fresh = source_.read_again(current(), &credentials_, clock_);
+void NodeConfiguration::accept(config::Configuration fresh) {
   std::string preferred = fresh.settings.cluster ? fresh.settings.cluster->preferred : "";
   // A broker that starts later must use the values that the node is running with.
   fresh.settings.data_dir = initial_settings_.data_dir;
   fresh.settings.cluster = initial_settings_.cluster;
   fresh.settings.durability = initial_settings_.durability;
-  set_log_levels(fresh.settings.log);
   const Lock lock(mutex_);
   current_ = std::move(fresh);
   preferred_ = std::move(preferred);

@@ -33,8 +33,8 @@ class NodeConfiguration {
 
   Credentials& credentials() { return credentials_; }
   TlsFiles tls_files() const;
-  // Reads the file again. Throws std::exception and keeps the old configuration if it is invalid.
-  void reload();
+  // Takes the configuration that a reload applies.
+  void accept(config::Configuration fresh);
   // Executes the program again with the accepted file contents, because the files themselves may be
   // invalid or half edited by now. Returns only if that fails, with the reason.
   std::string restart_process(const std::vector<std::string>& arguments) const;
@@ -42,7 +42,6 @@ class NodeConfiguration {
  private:
   const ConfigurationSource source_;
   const config::Settings initial_settings_;
-  const Clock& clock_;
   Credentials credentials_;
   mutable Mutex mutex_;
   config::Configuration current_ LV_GUARDED_BY(mutex_);

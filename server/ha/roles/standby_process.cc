@@ -12,6 +12,7 @@
 #include "server/ha/replication/warm_standby.h"
 #include "server/ha/roles/admin_server.h"
 #include "server/ha/roles/promotion.h"
+#include "server/reload/reloader.h"
 #include "server/runtime/process/log_area.h"
 #include "server/runtime/process/service_notice.h"
 #include "server/sockets.h"
@@ -34,36 +35,40 @@ void verify_standby(queue::store::Disk& disk) {
 
 class StandbyProcess {
  public:
-  StandbyProcess(const config::Settings& settings, const config::PeerAddress& source,
-                 const Clock& clock)
-      : data_dir_(settings.data_dir),
-        credentials_(settings, clock),
+  StandbyProcess(const config::Configuration& configuration, const ConfigurationSource& file,
+                 const config::PeerAddress& source, const Clock& clock)
+      : settings_(configuration.settings),
+        credentials_(settings_, clock),
         loops_(
-            clock, data_dir_,
-            settings.replication ? settings.replication->secret : settings.cluster->secret, 10,
+            clock, settings_.data_dir,
+            settings_.replication ? settings_.replication->secret : settings_.cluster->secret, 10,
             {{[this](const std::string&, std::string_view message) { standby_.receive(message); }},
              [this] { tick(); },
              [this](const std::string& what) { fail(what); }}),
-        standby_(loops_.env(), std::string(split_at(node_name({}), '@').second) + ":" + data_dir_,
+        standby_(loops_.env(),
+                 std::string(split_at(node_name({}), '@').second) + ":" + settings_.data_dir,
                  source.text(),
                  {[this] { verify_standby(loops_.env().disk); },
                   [this](const std::string& why) { fail(why); }}),
-        sockets_(loops_.ports_loop(), settings, credentials_,
+        sockets_(loops_.ports_loop(), settings_, credentials_,
                  [this](Service service, auto transport) {
                    admin_.accept(service, std::move(transport));
                  }),
-        admin_(settings, clock, sockets_.local_key(),
+        reloader_(file, configuration, {loops_.ports_loop(), sockets_, credentials_}),
+        admin_(settings_, clock, sockets_.local_key(),
                {[this] { return status(); }, [this] { stop(); },
-                [](Service, const HttpRequest&) { return std::nullopt; }}) {}
-  ~StandbyProcess() { loops_.stop(); }
+                [](Service, const HttpRequest&) { return std::nullopt; }, reloader_}) {}
+  ~StandbyProcess() {
+    reloader_.stop();
+    loops_.stop();
+  }
 
   int run(Signals& signals) {
     sockets_.open({Service::kMetrics, Service::kLocal});
     sockets_.start();
     loops_.start(/*with_relay=*/false);
-    const Signals::Receiver receiver(signals, [this](int signal) {
-      if (signal != SIGHUP) stop();
-    });
+    const Signals::Receiver receiver(
+        signals, [this](int signal) { signal == SIGHUP ? reloader_.take_signal() : stop(); });
     notify_systemd("READY=1");
     return exit_code_.get_future().get();
   }
@@ -97,7 +102,7 @@ class StandbyProcess {
   }
 
   void fail(const std::string& what) {
-    log_of(LogArea::kCluster).critical("data directory {}: {}", data_dir_, what);
+    log_of(LogArea::kCluster).critical("data directory {}: {}", settings_.data_dir, what);
     end(1);
   }
 
@@ -105,11 +110,12 @@ class StandbyProcess {
     if (!std::exchange(ended_, true)) exit_code_.set_value(code);
   }
 
-  const std::string data_dir_;
+  const config::Settings settings_;
   Credentials credentials_;
   PeerLoops loops_;
   replication::WarmStandby standby_;
   Sockets sockets_;
+  Reloader reloader_;
   AdminServer admin_;
   std::promise<int> exit_code_;
   // Only the replica's thread uses these.
@@ -121,12 +127,12 @@ class StandbyProcess {
 
 }  // namespace
 
-int run_standby(const config::Settings& settings, const config::PeerAddress& source,
-                const Clock& clock, Signals& signals) {
-  refuse_cluster_node(settings.data_dir);
+int run_standby(const config::Configuration& configuration, const ConfigurationSource& file,
+                const config::PeerAddress& source, const Clock& clock, Signals& signals) {
+  refuse_cluster_node(configuration.settings.data_dir);
   // The constructor refuses a broker's own directory, so it must run before the source is recorded.
-  StandbyProcess process(settings, source, clock);
-  remember_source(settings.data_dir, source);
+  StandbyProcess process(configuration, file, source, clock);
+  remember_source(configuration.settings.data_dir, source);
   return process.run(signals);
 }
 

@@ -106,7 +106,7 @@ void audit(Call& call, int status) {
   // Only these fields are logged, because any other field may contain a secret.
   static const JsonColumns kShown = JsonColumns::parse(
       "tags,configure,write,read,exchange,pattern,definition,priority,apply-to,type,durable,"
-      "arguments,rule,routing_key,destination,count,ackmode,dry_run");
+      "arguments,rule,routing_key,destination,count,ackmode,dry_run,allow_loss");
   constexpr std::size_t kBodyMax = 4096;
   JsonWriter fields(&kShown);
   try {

@@ -1,3 +1,4 @@
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -7,6 +8,7 @@
 
 #include "config/model/password.h"
 #include "protocol/base/base64.h"
+#include "server/core/control/rows.h"
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/endpoints.h"
 #include "server/runtime/loop/call.h"
@@ -66,15 +68,39 @@ std::vector<ListedBinding> named_bindings(Call& call) {
   return all;
 }
 
+std::map<std::string, BindingSet> file_bindings_by_vhost(const Call& call) {
+  std::map<std::string, BindingSet> all;
+  const auto file = call.node.file_definitions.get();
+  for (const auto& binding : file->bindings) all[binding.vhost].insert(to_binding(binding));
+  return all;
+}
+
+// The routes for rules refuse the same.
+void refuse_rule_of_file(const Call& call, const ListedBinding& binding) {
+  bool is_of_file = false;
+  call_on(call.node.loops.control(), [&](Loop& loop) {
+    Vhost* vhost = loop.part<Control>().vhosts.find(binding.vhost);
+    const auto* source = vhost == nullptr ? nullptr : vhost->find_exchange(binding.source);
+    is_of_file =
+        source != nullptr && source->spec.counters && vhost->file_bindings.contains(binding);
+  });
+  if (is_of_file)
+    throw std::invalid_argument("This rule is declared in " + call.node.config_file +
+                                ". Change it there and reload the configuration.");
+}
+
 HttpResponse get_bindings(Call& call) {
   const std::vector<ListedBinding> bindings = named_bindings(call);
   Listing list(call);
+  std::map<std::string, BindingSet> of_file;
+  if (call.asks("explain")) of_file = file_bindings_by_vhost(call);
   for (const ListedBinding& binding : bindings) {
     const auto write = [&](JsonWriter& out) {
       write_fields(out.field("vhost", binding.vhost), binding);
       out.field("properties_key", properties_key(binding));
       if (!call.asks("explain")) return;
       out.field("source_type", "exchange");
+      if (of_file[binding.vhost].contains(binding)) out.field("declared_in", call.node.config_file);
       out.field("may_unbind", call.passes(binding.vhost, [&binding](const AccessCheck& check) {
         return check.bind(binding);
       }));
@@ -101,6 +127,7 @@ HttpResponse make_binding(Call& call) {
 HttpResponse drop_binding(Call& call) {
   const std::vector<ListedBinding> bindings = named_bindings(call);
   require_found(!bindings.empty());
+  refuse_rule_of_file(call, bindings.front());
   call.client().change_binding(bindings.front(), /*add=*/false);
   return HttpResponse();
 }

@@ -6,6 +6,7 @@
 
 #include "config/listener_kinds.h"
 #include "server/management/api/endpoints.h"
+#include "server/management/api/reload.h"
 
 // Reports the settings in effect under the keys of the configuration file. No secret is included.
 
@@ -90,12 +91,12 @@ void write_stomp_settings(JsonWriter& out, const config::StompSettings& stomp) {
 }
 
 // A section is written only if one of the open listeners uses it.
-void write_protocols(JsonWriter& out, const config::Settings& first, const config::Settings& now) {
-  if (config::has_other_listener(first, config::ListenerProtocol::kMqtt))
+void write_protocols(JsonWriter& out, const config::Settings& now) {
+  if (config::has_other_listener(now, config::ListenerProtocol::kMqtt))
     out.object("mqtt", [&] { write_mqtt_settings(out, now.mqtt); });
-  if (config::has_other_listener(first, config::ListenerProtocol::kStomp))
+  if (config::has_other_listener(now, config::ListenerProtocol::kStomp))
     out.object("stomp", [&] { write_stomp_settings(out, now.stomp); });
-  if (std::none_of(first.other_listeners.begin(), first.other_listeners.end(),
+  if (std::none_of(now.other_listeners.begin(), now.other_listeners.end(),
                    [](const config::Listener& listener) { return listener.websocket; })) {
     return;
   }
@@ -133,14 +134,20 @@ HttpResponse get_configuration(Call& call) {
     if (first.event_exchange.enabled)
       out.object("event_exchange", [&] { out.field("vhost", first.event_exchange.vhost); });
     write_access(out, *now);
-    write_protocols(out, first, *now);
+    write_protocols(out, *now);
   });
+}
+
+HttpResponse post_reload(Call& call) {
+  return answer_reload(*call.node.reloads, call.request,
+                       call.user.source == Identity::Source::kLocal);
 }
 
 }  // namespace
 
 Endpoints configuration_endpoints() {
-  return {{"GET", "configuration", Role::kAdministrator, get_configuration}};
+  return {{"GET", "configuration", Role::kAdministrator, get_configuration},
+          {"POST", "configuration/reload", Role::kAdministrator, post_reload}};
 }
 
 }  // namespace leveret::server

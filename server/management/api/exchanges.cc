@@ -10,6 +10,7 @@
 #include "server/management/api/name_page.h"
 #include "server/management/api/policies.h"
 #include "server/management/api/rate_samples.h"
+#include "server/management/api/reload.h"
 #include "server/management/api/shapes.h"
 
 namespace leveret::server {
@@ -56,6 +57,8 @@ HttpResponse get_exchanges(Call& call) {
       }
       if (!one) return;
       if (call.asks("explain")) call.write_rights(out, "exchange", definition.name);
+      if (call.asks("explain"))
+        write_file_origin(out, call, &config::Definitions::exchanges, definition);
       if (call.asks("explain")) write_exchange_findings(out, call, exchange);
       out.field("incoming", kEmptyArray).field("outgoing", kEmptyArray);
       write_settings(out, exchange.policy, protocol::FieldTable(definition.arguments));

@@ -75,7 +75,7 @@ HttpResponse check_port(Call& call) {
   const auto wanted = whole_number<std::uint16_t>(call["port"]);
   if (!wanted) throw std::invalid_argument("Invalid port");
   std::set<std::uint16_t> ports;
-  for (const BrokerContext::Port& port : call.node.ports) ports.insert(port.where.port);
+  for (const BrokerContext::Port& port : call.node.ports()) ports.insert(port.where.port);
   if (ports.contains(*wanted))
     return health_response(nullptr, [&](JsonWriter& out) { out.field("port", wanted); });
   return health_response("No active listener", [&](JsonWriter& out) {
@@ -98,7 +98,7 @@ HttpResponse check_protocols(Call& call) {
                       {"web-stomp", "http/web-stomp"},
                       {"web_stomp", "http/web-stomp"}};
   std::set<std::string> protocols;
-  for (const BrokerContext::Port& port : call.node.ports) protocols.insert(port.protocol);
+  for (const BrokerContext::Port& port : call.node.ports()) protocols.insert(port.protocol);
   for (const std::string& wanted : split_words(call["protocols"], ",")) {
     if (protocols.contains(value_or(aliases, wanted, wanted))) continue;
     return health_response("No active listener", [&](JsonWriter& out) {

@@ -46,10 +46,11 @@ const char* context_description(const std::string& protocol) {
 }
 
 // The built-in plugins, and those whose protocols have a listener.
-std::vector<std::string_view> active_plugins(const config::Settings& settings) {
+std::vector<std::string_view> active_plugins(const BrokerContext& node) {
+  const auto settings = node.settings.get();
   std::vector all(config::kBuiltInPlugins.begin(), config::kBuiltInPlugins.end());
-  if (settings.event_exchange.enabled) all.push_back(config::kEventExchangePlugin);
-  for (const config::Listener& listener : settings.other_listeners) {
+  if (node.started_with.event_exchange.enabled) all.push_back(config::kEventExchangePlugin);
+  for (const config::Listener& listener : settings->other_listeners) {
     const std::string_view plugin = config::kind_of(listener).plugin;
     if (!plugin.empty() && std::find(all.begin(), all.end(), plugin) == all.end())
       all.push_back(plugin);
@@ -60,7 +61,7 @@ std::vector<std::string_view> active_plugins(const config::Settings& settings) {
 // The web listeners. As in RabbitMQ, only `monitoring` sees them.
 void write_contexts(JsonWriter& out, const Call& call, bool with_node) {
   out.array("contexts", [&] {
-    for (const BrokerContext::Port& port : call.node.ports) {
+    for (const BrokerContext::Port& port : call.node.ports()) {
       if (!port.protocol.starts_with("http") || !call.has(Role::kMonitoring)) continue;
       out.object([&] {
         if (with_node) out.field("node", call.node.name).field("ssl_opts", kEmptyArray);
@@ -147,7 +148,7 @@ HttpResponse get_overview(Call& call) {
     if (!call.has(Role::kMonitoring)) return;
     write_discarded(out, call.node.losses().totals());
     out.object("gathers", [&] { write_gather_counts(out, stats.node.gathers); });
-    out.objects("listeners", call.node.ports, [&](const BrokerContext::Port& port) {
+    out.objects("listeners", call.node.ports(), [&](const BrokerContext::Port& port) {
       out.field("node", call.node.name)
           .field("protocol", port.protocol)
           .field("tls", port.where.tls);
@@ -213,7 +214,7 @@ void write_node(JsonWriter& out, const Call& call, const NodeState& state) {
       .field("db_dir", settings->data_dir);
   out.field("log_files", as_list(settings->log.file))
       .field("config_files", as_list(node.config_file));
-  out.field("enabled_plugins", active_plugins(node.started_with));
+  out.field("enabled_plugins", active_plugins(node));
   out.objects("applications", std::array{"rabbit"}, [&](const char* name) {
     out.field("name", name)
         .field("description", "Leveret " LEVERET_VERSION)

@@ -14,9 +14,9 @@
 #include "config/model/arguments.h"
 #include "config/model/policy_keys.h"
 #include "exchange/delayed.h"
-#include "server/core/queues/browser.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/shapes.h"
+#include "server/management/diagnosis/loss_preview.h"
 
 // Previews which objects a policy would change and how many messages it would drop. With {"delete":
 // true} it previews the deletion of the policy.
@@ -84,7 +84,7 @@ class PolicyPreview {
       sums["expiring"] += it.expires ? 1 : 0;
     }
     for (const auto& [name, sum] : sums) out.field(name, sum);
-    out.field("lost_is_bound", scan_bytes_left_ <= 0);
+    out.field("lost_is_bound", losses_.is_upper_bound());
     if (!warning_.empty()) out.field("warning", warning_);
     out.objects("objects", std::span(effects_).first(std::min(kShown, effects_.size())),
                 [&](const Effect& it) { write_effect(out, it); });
@@ -161,44 +161,9 @@ class PolicyPreview {
                                 after_.match_operator(vhost_, target, queue.name()));
     Effect* effect = compare(target, listed, then.policy);
     if (effect == nullptr || !effect->changes) return;
-    effect->lost = lost_of(queue, then.settings);
+    effect->lost = losses_.lost_of(queue, then.settings);
     effect->dead_letters = then.settings.dead_letter_exchange.has_value();
-    effect->expires =
-        queue.state.depth.consumers == 0 && then.settings.expires_ms.value_or(INT64_MAX) <
-                                                listed.settings.expires_ms.value_or(INT64_MAX);
-  }
-
-  // Counts the messages that the new settings would drop. A TTL or a byte limit requires reading
-  // the messages. Once the budget for that is used up, all ready messages count as lost.
-  std::uint64_t lost_of(const QueueRow& queue, const config::QueueSettings& then) {
-    if (queue.state.stream) return stream_would_drop(call_.node.loops, queue.listed.id, then);
-    const bool drops = then.overflow == config::Overflow::kDropHead;
-    const auto limit = [drops](const std::optional<std::int64_t>& most) {
-      return drops && most ? static_cast<std::uint64_t>(*most) : UINT64_MAX;
-    };
-    const std::uint64_t ready = queue.state.depth.ready;
-    const std::uint64_t by_length = ready - std::min(ready, limit(then.max_length));
-    const std::int64_t ttl = then.message_ttl_ms.value_or(INT64_MAX);
-    std::uint64_t bytes = queue.state.depth.ready_bytes;
-    if (ready == 0 || (bytes <= limit(then.max_length_bytes) &&
-                       ttl >= queue.listed.settings.message_ttl_ms.value_or(INT64_MAX)))
-      return by_length;
-    std::uint64_t lost = 0;
-    for (QueueBrowser browser(call_.node.loops, queue.listed.id); scan_bytes_left_ > 0;) {
-      const std::vector<queue::Entry> batch = browser.next();
-      const std::uint64_t before = lost;
-      for (const queue::Entry& entry : batch) {
-        scan_bytes_left_ -= static_cast<std::int64_t>(entry.message->footprint());
-        if (bytes <= limit(then.max_length_bytes) &&
-            call_.node.clock().now_ms() - entry.published_at < ttl)
-          continue;
-        bytes -= std::min<std::uint64_t>(bytes, entry.message->body_size());
-        ++lost;
-      }
-      const bool has_priorities = then.max_priority || queue.listed.settings.implicit_priorities;
-      if (batch.empty() || (lost == before && !has_priorities)) return std::max(lost, by_length);
-    }
-    return ready;
+    effect->expires = LossPreview::expires_sooner(queue, then.settings);
   }
 
   Call& call_;
@@ -207,7 +172,7 @@ class PolicyPreview {
   config::PolicySet after_, alone_;
   std::vector<Effect> effects_;
   std::string warning_;
-  std::int64_t scan_bytes_left_ = 64 << 20;  // bytes
+  LossPreview losses_{call_.node};
 };
 
 HttpResponse preview_policy(Call& call) {

@@ -13,6 +13,7 @@
 #include "server/management/api/name_page.h"
 #include "server/management/api/policies.h"
 #include "server/management/api/rate_samples.h"
+#include "server/management/api/reload.h"
 #include "server/management/api/shapes.h"
 #include "server/management/diagnosis/queue_diagnosis.h"
 
@@ -88,6 +89,7 @@ class QueueAnswer {
                             describe_blocked_group(call_, row));
     const bool shared = row.listed.exclusive_owner == ConnectionId();
     call_.write_rights(out, "queue", row.name(), shared);
+    write_file_origin(out, call_, &config::Definitions::queues, row.listed.definition);
     out.field("may_send", call_.may(row.vhost(), config::Access::kWrite, "exchange", ""));
     out.array("publishers", [&] {
       for (const ConnectionState& connection : connections_) {

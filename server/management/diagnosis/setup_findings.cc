@@ -34,13 +34,14 @@ void add_closed_ports(std::vector<Finding>& all, const BrokerContext& node) {
     const auto serves = [service](const BrokerContext::Port& port) {
       return port.protocol == listener_protocol(service, port.where.tls);
     };
-    if (std::ranges::any_of(node.ports, serves)) return;
+    if (std::ranges::any_of(node.ports(), serves)) return;
     all.push_back(setup_finding(Severity::kWarning, "port_closed", "node", {"", node.name},
                                 {{"name", section}, {"port", std::to_string(number)}}));
   };
-  if (node.started_with.management.enabled)
+  if (node.settings.get()->management.enabled)
     check(Service::kManagement, "management", config::kManagementPort);
-  if (node.started_with.metrics.enabled) check(Service::kMetrics, "metrics", config::kMetricsPort);
+  if (node.settings.get()->metrics.enabled)
+    check(Service::kMetrics, "metrics", config::kMetricsPort);
 }
 
 // The UI polls the findings, and a hash can take a tenth of a second, so the last result is kept.
@@ -62,7 +63,7 @@ void add_open_guest(std::vector<Finding>& all, const BrokerContext& node,
   };
   if (guest != nullptr && !has_word(settings->loopback_users, guest->name) &&
       std::ranges::count(settings->auth.methods.backends, config::AuthBackend::kInternal) > 0 &&
-      std::ranges::any_of(node.ports, takes_remote_logins) && accepts_guest_password(*guest))
+      std::ranges::any_of(node.ports(), takes_remote_logins) && accepts_guest_password(*guest))
     all.push_back(setup_finding(Severity::kWarning, "guest_open", "node", {"", node.name}, {}));
 }
 
@@ -71,6 +72,25 @@ void add_findings_of_loading(std::vector<Finding>& all, const BrokerContext& nod
   for (const config::ConfigurationFinding& it : *findings)
     all.push_back(setup_finding(Severity::kWarning, it.trouble, "node", {"", node.name},
                                 {{"reason", it.text}}));
+}
+
+void add_reload_findings(std::vector<Finding>& all, const BrokerContext& node) {
+  const ReloadStatus status = node.reloads->status();
+  if (!status.failure.empty())
+    all.push_back(setup_finding(Severity::kWarning, "reload_failed", "node", {"", node.name},
+                                {{"reason", status.failure}}));
+  for (const std::string& key : status.restart_keys)
+    all.push_back(setup_finding(Severity::kNotice, "restart_pending", "node", {"", node.name},
+                                {{"key", key}}));
+  for (const Drift& drift : find_drift(node, *node.file_definitions.get())) {
+    const auto text = [drift] {
+      return format_text(drift.state == Drift::State::kMissing     ? "attention.drift_missing"
+                         : drift.state == Drift::State::kArguments ? "attention.drift_arguments"
+                                                                   : "attention.drift_conflict",
+                         {{"name", drift.object}, {"reason", drift.difference}});
+    };
+    all.push_back({Severity::kWarning, "config_drift", drift.kind, drift.vhost, drift.name, text});
+  }
 }
 
 // Returns a key of the policy that skips classic queues, and that this one gets from nowhere else.
@@ -190,6 +210,7 @@ void add_setup_findings(std::vector<Finding>& all, const BrokerContext& node,
   add_skipped_classic_queues(all, catalog->operator_policies, stats.queues);
   add_unordered_groups(all, stats);
   add_refused_control_messages(all, node, stats);
+  add_reload_findings(all, node);
   add_link_typos(all, *catalog, shovels);
 }
 

@@ -70,4 +70,11 @@ void write_cluster_metrics(Exposition& out, const replication::Status& status) {
   if (!status.cluster.empty()) write_members(out, status);
 }
 
+void write_reload_metrics(Exposition& out, const ReloadStatus& status) {
+  out.single("leveret_config_reload_failed", "1 if the last reload failed or was refused",
+             !status.failure.empty());
+  out.single("leveret_config_restart_pending", "1 if a reloaded setting needs a restart",
+             !status.restart_keys.empty());
+}
+
 }  // namespace leveret::server

@@ -2,10 +2,12 @@
 
 #include "server/ha/replication/status.h"
 #include "server/management/prometheus/exposition.h"
+#include "server/management/statistics/reloads.h"
 
 namespace leveret::server {
 
-// Writes the replication metrics. Followers and warm standbys have no other metrics.
+// Followers and warm standbys have only the metrics of these two functions.
 void write_cluster_metrics(Exposition& out, const replication::Status& status);
+void write_reload_metrics(Exposition& out, const ReloadStatus& status);
 
 }  // namespace leveret::server

@@ -207,6 +207,10 @@ HttpResponse answer_metrics(BrokerContext& node, Federation& federation,
     write_federation_metrics(out, federation.list());
     write_store_and_alarms(out, node, stats.node);
     write_cluster_metrics(out, node.replication_status());
+    write_reload_metrics(out, node.reloads->status());
+    out.single("leveret_config_drift",
+               "Objects of the configuration file that are missing or differ",
+               find_drift(node, *node.file_definitions.get()).size());
   }
   write_object_metrics(out, node, stats);
   return HttpResponse(200, out.take(), Exposition::kContentType);

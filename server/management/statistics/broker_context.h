@@ -12,6 +12,7 @@
 #include "server/core/durability/running_store.h"
 #include "server/core/queues/loss_register.h"
 #include "server/ha/replication/controls.h"
+#include "server/management/statistics/reloads.h"
 
 namespace leveret::server {
 
@@ -30,9 +31,10 @@ struct BrokerContext {
   // listener has that protocol.
   bool serves(std::string_view protocol) const {
     bool found = protocol != "mqtt" && protocol != "stomp";
-    for (const Port& port : ports) found |= port.protocol.find(protocol) != std::string::npos;
+    for (const Port& port : ports()) found |= port.protocol.find(protocol) != std::string::npos;
     return found;
   }
+  std::vector<Port> ports() const { return *open_ports.get(); }
   const Clock& clock() const { return loops.control().clock(); }
   LossRegister& losses() const { return loops.control().part<LossRegister>(); }
 
@@ -47,8 +49,10 @@ struct BrokerContext {
   MonotonicMs started_at = 0;
   config::Settings started_with;
   replication::Controls replication = {};
-  std::vector<Port> ports = {};
+  Reloads* reloads = nullptr;
 
+  Latest<std::vector<Port>> open_ports = {};
+  Latest<config::Definitions> file_definitions = {};  // as last applied
   Latest<config::Settings> settings = {};
   Latest<std::vector<config::ConfigurationFinding>> configuration_findings = {};
   Latest<Users> users = {};

@@ -45,6 +45,7 @@ type Setting = {
   in_force: boolean;
 };
 type Resource = Named &
+  Declared &
   Counted &
   Flags<'durable' | 'auto_delete' | 'may_configure' | 'may_write' | 'may_read'> & {
     type: string;
@@ -89,6 +90,7 @@ type Queue = Resource &
   };
 type Binding = Texts<'vhost' | 'source' | 'destination' | 'destination_type' | 'routing_key' | 'properties_key'> & {
   arguments: Table;
+  declared_in?: string;
   may_unbind: boolean;
   outranked?: boolean;
 };

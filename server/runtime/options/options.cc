@@ -294,6 +294,8 @@ Options parse_options(int argc, const char* const* argv) {
       options.force_promote = true;
     } else if (name == "--forget-configuration") {
       options.forget_configuration = true;
+    } else if (name == "--watch-config") {
+      options.watches_config = true;
     } else if (name == "--container") {
       options.container = true;
     } else if (name == "backup" || name == "--backup") {
@@ -350,6 +352,7 @@ const char* help_text() {
 Configuration:
   --config FILE        read FILE (YAML or rabbitmq.conf); SIGHUP reloads it
   --check-config       print the errors and warnings of the configuration, and exit
+  --watch-config       reload when a configuration file changes, unless that would drop messages
   --data-dir DIR       store data in DIR, which is created if missing; default: /var/lib/leveret
                        if it is writable, otherwise leveret in $XDG_DATA_HOME or ~/.local/share
   --container          use the defaults for a container: read $LEVERET_CONFIG_FILE,

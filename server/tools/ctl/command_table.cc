@@ -115,14 +115,12 @@ const std::vector<MissingCommands>& missing_commands() {
       {"restore",
        "A backup is restored while the broker is stopped. Run `leveret --restore FILE --data-dir "
        "DIRECTORY` with an empty directory."},
-      {"set_log_level",
-       "Set `logging.level` in the configuration file, and send the broker SIGHUP."},
+      {"set_log_level", "Set `logging.level` in the configuration file, and run `reload`."},
       {"rotate_logs", "Send the broker SIGHUP to make it reopen its log file."},
       {"log_tail log_tail_stream log_location",
        "`status` names the log file. The management UI shows the latest lines."},
       {"set_vm_memory_high_watermark set_disk_free_limit",
-       "Set the limit in the section `limits` of the configuration file, and send the broker "
-       "SIGHUP."},
+       "Set the limit in the section `limits` of the configuration file, and run `reload`."},
       {"environment",
        "The management UI and `GET /api/configuration` show the configuration in effect."},
       {"memory_breakdown report", "Use `status`."},

@@ -431,6 +431,12 @@ Broker and cluster:
   GET /api/nodes/{node}/memory: {summary: Show what the memory is used for, 200: NodeMemory}
   GET /api/auth/attempts/{node}: {summary: Count successful and failed logins, 200: LoginAttempts*}
   GET /api/configuration: {summary: Show the main settings in effect, 200: object The keys are those of the YAML file. Secrets are left out.}
+  POST /api/configuration/reload:
+    summary: Apply the configuration file on every node, or preview that
+    description: Errors and warnings of the file can quote secrets, so only the local socket gets their texts.
+    body: ReloadRequest
+    200: Reload
+    409: Reload A node has refused the file, or does not answer.
   GET /api/process: {summary: Show the process ID and whether the broker serves clients, 200: Process}
   POST /api/process/{action}:
     summary: Stop, start or reset the broker

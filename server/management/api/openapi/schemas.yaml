@@ -140,6 +140,7 @@ Queue:
   loss: boolean With `explain`, whether `lost` is above 0.
   lost: integer With `explain`, the number of lost messages that are reported and not dismissed.
   publishers: [{<<: *address, user: string, user_provided_name: string}]
+  declared_in: &in_file string With `explain`, the configuration file that declares the object. A reload restores it.
   may_configure: &may boolean With `explain`, whether the requesting user has this permission.
   may_write: *may
   may_read: *may
@@ -173,6 +174,7 @@ Exchange:
   deduplication: {values: integer The number of remembered keys., persistence: disk|memory}
   findings: Finding[] Only with `explain`.
   unroutable_keys: UnroutableKey[] Only with `explain`.
+  declared_in: *in_file
   may_configure: *may
   may_write: *may
   may_read: *may
@@ -184,6 +186,7 @@ Binding:
   vhost: string
   properties_key: string Identifies the binding among those with the same source and destination.
   source_type: string
+  declared_in: *in_file
   may_unbind: *may
 RouteResult:
   routed: boolean
@@ -703,6 +706,17 @@ Node:
   partitions: Placeholder
   cluster_links: Placeholder
 LoginAttempts: {protocol: string, auth_attempts: integer, auth_attempts_succeeded: integer, auth_attempts_failed: integer}
+ReloadRequest:
+  dry_run: boolean=false Returns the plan and changes nothing.
+  allow_loss: boolean=false Applies the file even if that drops messages.
+  text: string With `dry_run`, stands in for the contents of the file. Only the local socket accepts it.
+Reload:
+  nodes:
+    - node: string
+      file: string
+      result: planned|applied|failed|would_lose|unreachable
+      lost: integer The number of messages that the reload drops.
+      plan: [{action: add|change|remove|keep|restart|revoke|drop|dead-letter|warning|error, text: string}]
 Process: {node: string, pid: integer, serving: boolean}
 FeatureFlag: {name: string, state: string, stability: string, desc: string, doc_url: string, provided_by: string}
 ClusterName: {name: string}

@@ -22,6 +22,8 @@ CommandGroup node_commands();
 CommandGroup shell_commands();
 CommandGroup plugin_commands();
 
+Command reload_command();
+
 // Handlers that are not in the file of their section.
 void evaluate_password_check(const Invocation& call);
 void list_alarms(const Invocation& call);

@@ -94,6 +94,7 @@ void enable_feature_flag(const Invocation& call) {
 
 CommandGroup node_commands() {
   std::vector<Command> commands{
+      reload_command(),
       {.usage = "await_startup",
        .summary = "Wait until the broker has started",
        .description = "Waits for at most `--timeout` seconds. Fails if the broker was stopped with "

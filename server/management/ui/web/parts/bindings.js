@@ -3,7 +3,7 @@ import { at, read, request } from '../core/api.js';
 import { h } from '../core/dom.js';
 import { sayValue, t } from '../core/words.js';
 import { ruleCode } from '../rules/syntax.js';
-import { addButton, badge, linkTo } from './blocks.js';
+import { addButton, badge, fileNote, linkTo } from './blocks.js';
 import { FieldError, selectField, textField } from './fields.js';
 import { blaming, deleteButton, fieldGrid, formDialog } from './forms.js';
 import { pagedList } from './table.js';
@@ -41,10 +41,11 @@ const COLUMNS = [
   {
     head: 'actions',
     cell: (it) =>
-      it.may_unbind &&
-      deleteButton('unbind', `${pathOf(it)}/${encodeURIComponent(it.properties_key)}`, () =>
-        t('unbind.question', { from: it.source, to: it.destination, key: sayValue(sayBinding(it)) }),
-      ),
+      fileNote(it) ||
+      (it.may_unbind &&
+        deleteButton('unbind', `${pathOf(it)}/${encodeURIComponent(it.properties_key)}`, () =>
+          t('unbind.question', { from: it.source, to: it.destination, key: sayValue(sayBinding(it)) }),
+        )),
   },
 ];
 

@@ -8,7 +8,8 @@ import { exchangeFindings } from '../findings/exchange.js';
 import { routeTester } from '../messages/route-tester.js';
 import { liveMessages } from '../messages/tail.js';
 import { bindingList } from '../parts/bindings.js';
-import { badge, badges, exchangeName, facts, heading, linkButton, tabs, vhostNote, withIcon } from '../parts/blocks.js';
+import { badge, badges, exchangeName, facts, fileNote, heading, linkButton } from '../parts/blocks.js';
+import { tabs, vhostNote, withIcon } from '../parts/blocks.js';
 import { exchangeChart } from '../parts/chart.js';
 import { featureBadges } from '../parts/features.js';
 import { deleteButton } from '../parts/forms.js';
@@ -79,7 +80,7 @@ export default async function () {
   return [
     heading(
       exchangeName(name),
-      badges(badge(exchange.type, 'notice'), featureBadges(exchange), vhostNote(exchange)),
+      badges(badge(exchange.type, 'notice'), featureBadges(exchange), vhostNote(exchange), fileNote(exchange)),
       linkButton(
         withIcon('map', t('map.show')),
         addressOf('map', { vhost, kind: 'exchange', first: name, last: name }),

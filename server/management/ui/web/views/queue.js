@@ -7,7 +7,7 @@ import { sayBytes, sayCount, sayDuration, t } from '../core/words.js';
 import { messageBrowser } from '../messages/browser.js';
 import { routeTester } from '../messages/route-tester.js';
 import { bindingList } from '../parts/bindings.js';
-import { aside, badge, badges, button, facts, heading, linkButton, panel } from '../parts/blocks.js';
+import { aside, badge, badges, button, facts, fileNote, heading, linkButton, panel } from '../parts/blocks.js';
 import { section, tabs, tell, vhostNote, withIcon } from '../parts/blocks.js';
 import { flowChart } from '../parts/chart.js';
 import { ADDRESS_COLUMN, CONSUMER_COLUMNS, clientLink } from '../parts/client-columns.js';
@@ -184,6 +184,7 @@ export default async function () {
         queue.durable && badge(t('feature.durable')),
         featureBadges(queue),
         vhostNote(queue),
+        fileNote(queue),
       ),
       linkButton(withIcon('map', t('map.show')), addressOf('map', { vhost, kind: 'queue', first: name, last: name })),
       queue.may_configure &&

@@ -1,0 +1,26 @@
+#pragma once
+
+#include <algorithm>
+#include <vector>
+
+#include "server/management/api/call.h"
+
+namespace leveret::server {
+
+// Answers POST /api/configuration/reload, also in a process without a broker. Blocks.
+HttpResponse answer_reload(Reloads& reloads, const HttpRequest& request, bool is_local);
+void write_reload_report(JsonWriter& out, const ReloadReport& report);
+
+// Writes "declared_in" if this list of the configuration file has the queue or exchange.
+template <typename Definition>
+void write_file_origin(JsonWriter& out, const Call& call,
+                       std::vector<Definition> config::Definitions::*list,
+                       const Definition& object) {
+  const auto file = call.node.file_definitions.get();
+  const auto is_same = [&](const Definition& it) {
+    return it.name == object.name && it.vhost == object.vhost;
+  };
+  if (std::ranges::any_of((*file).*list, is_same)) out.field("declared_in", call.node.config_file);
+}
+
+}  // namespace leveret::server

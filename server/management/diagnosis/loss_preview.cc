@@ -1,0 +1,45 @@
+#include "server/management/diagnosis/loss_preview.h"
+
+#include <algorithm>
+
+#include "server/core/queues/browser.h"
+
+namespace leveret::server {
+
+std::uint64_t LossPreview::lost_of(const QueueRow& queue, const config::QueueSettings& then) {
+  if (queue.state.stream) return stream_would_drop(node_.loops, queue.listed.id, then);
+  const bool drops = then.overflow == config::Overflow::kDropHead;
+  const auto limit = [drops](const std::optional<std::int64_t>& most) {
+    return drops && most ? static_cast<std::uint64_t>(*most) : UINT64_MAX;
+  };
+  const std::uint64_t ready = queue.state.depth.ready;
+  const std::uint64_t by_length = ready - std::min(ready, limit(then.max_length));
+  const std::int64_t ttl = then.message_ttl_ms.value_or(INT64_MAX);
+  std::uint64_t bytes = queue.state.depth.ready_bytes;
+  if (ready == 0 || (bytes <= limit(then.max_length_bytes) &&
+                     ttl >= queue.listed.settings.message_ttl_ms.value_or(INT64_MAX)))
+    return by_length;
+  std::uint64_t lost = 0;
+  for (QueueBrowser browser(node_.loops, queue.listed.id); scan_bytes_left_ > 0;) {
+    const std::vector<queue::Entry> batch = browser.next();
+    const std::uint64_t before = lost;
+    for (const queue::Entry& entry : batch) {
+      scan_bytes_left_ -= static_cast<std::int64_t>(entry.message->footprint());
+      if (bytes <= limit(then.max_length_bytes) &&
+          node_.clock().now_ms() - entry.published_at < ttl)
+        continue;
+      bytes -= std::min<std::uint64_t>(bytes, entry.message->body_size());
+      ++lost;
+    }
+    const bool has_priorities = then.max_priority || queue.listed.settings.implicit_priorities;
+    if (batch.empty() || (lost == before && !has_priorities)) return std::max(lost, by_length);
+  }
+  return ready;
+}
+
+bool LossPreview::expires_sooner(const QueueRow& queue, const config::QueueSettings& then) {
+  return queue.state.depth.consumers == 0 &&
+         then.expires_ms.value_or(INT64_MAX) < queue.listed.settings.expires_ms.value_or(INT64_MAX);
+}
+
+}  // namespace leveret::server

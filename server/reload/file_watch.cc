@@ -1,0 +1,74 @@
+#include "server/reload/file_watch.h"
+
+#include <array>
+#include <fmt/format.h>
+#include <sys/inotify.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "config/rabbitmq/rabbitmq_conf.h"
+
+namespace leveret::server {
+
+FileWatch::FileWatch(std::string file)
+    : file_(std::move(file)), events_(::inotify_init1(IN_NONBLOCK | IN_CLOEXEC)) {}
+
+FileWatch::~FileWatch() {
+  if (events_ >= 0) ::close(events_);
+}
+
+void FileWatch::follow(const config::InputFiles& inputs) {
+  inputs_ = config::paths_of(inputs);
+  note_writers();
+}
+
+std::set<std::string> FileWatch::paths() const {
+  std::set<std::string> all = config::rabbitmq_drop_ins(file_);
+  all.insert(file_);
+  all.insert(inputs_.begin(), inputs_.end());
+  return all;
+}
+
+std::string FileWatch::stamp() const {
+  std::string text;
+  for (const std::string& path : paths()) {
+    struct stat status {};
+    if (::stat(path.c_str(), &status) != 0) continue;
+    text += fmt::format("{} {} {}.{};", status.st_ino, status.st_size, status.st_ctim.tv_sec,
+                        status.st_ctim.tv_nsec);
+  }
+  return text;
+}
+
+void FileWatch::note_writers() {
+  if (events_ < 0) return;
+  for (const std::string& path : paths())
+    ::inotify_add_watch(events_, path.c_str(), IN_MODIFY | IN_CLOSE_WRITE);
+  alignas(inotify_event) std::array<char, 4096> buffer{};
+  for (ssize_t size = 0; (size = ::read(events_, buffer.data(), buffer.size())) > 0;) {
+    for (const char* at = buffer.data(); at < buffer.data() + size;) {
+      const auto* event = reinterpret_cast<const inotify_event*>(at);
+      const std::pair<int, std::string> file(event->wd, event->len > 0 ? event->name : "");
+      open_files_.erase(file);
+      // An editor keeps its hidden swap file open.
+      if ((event->mask & IN_MODIFY) != 0 && !file.second.starts_with('.')) open_files_.insert(file);
+      at += sizeof(inotify_event) + event->len;
+    }
+  }
+}
+
+int FileWatch::poll() {
+  // Setting only a file's time looks like a write that never ends.
+  constexpr int kOpenPollsMax = 60;
+  std::string now = stamp();
+  note_writers();
+  if (now != stamp_) {
+    stamp_ = std::move(now);
+    return quiet_polls_ = open_polls_ = 0;
+  }
+  if (!open_files_.empty() && ++open_polls_ < kOpenPollsMax) return 0;
+  open_files_.clear();
+  return ++quiet_polls_;
+}
+
+}  // namespace leveret::server
