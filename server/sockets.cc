@@ -84,11 +84,11 @@ std::string describe_listener(Service service, const config::Listener& where) {
                      where.port, where.address.empty() ? "localhost" : where.address);
 }
 
-bool has_port_of(const auto& groups, const auto& group) {
-  const std::uint16_t port = group.wanted.front().port;
-  return port != 0 && std::ranges::any_of(groups, [port](const auto& it) {
-           return it.wanted.front().port == port;
-         });
+// Whether the open group has a port that the other one needs.
+bool holds_port_of(const auto& open, const auto& other) {
+  return std::ranges::any_of(open.open, [&other](const auto& listener) {
+    return listener->port() == other.wanted.front().port;
+  });
 }
 
 }  // namespace
@@ -198,7 +198,8 @@ void Sockets::plan(const config::Settings& fresh, ReloadReport* report) {
   for (const Group& group : added) {
     try {
       // The sockets close again at once, and never accept a client.
-      if (!has_port_of(removed, group)) open_listeners(loop_, {}, group.wanted);
+      if (std::ranges::none_of(removed, [&](const Group& it) { return holds_port_of(it, group); }))
+        open_listeners(loop_, {}, group.wanted);
       list("add", group);
     } catch (const std::runtime_error& error) {
       group.is_optional ? report->add("warning", error.what()) : report->fail(error.what());
@@ -212,7 +213,8 @@ void Sockets::follow(const config::Settings& fresh) {
   Groups removed = split(fresh, &kept, &added);
   groups_ = std::move(kept);
   for (Group& group : removed) {
-    if (has_port_of(added, group)) close(&group);
+    if (std::ranges::any_of(added, [&](const Group& it) { return holds_port_of(group, it); }))
+      close(&group);
   }
   try {
     for (Group& group : added) listen(&group);

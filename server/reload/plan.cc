@@ -240,12 +240,19 @@ class DefinitionPlan {
     const bool lowers_ttl = then.message_ttl_ms.value_or(INT64_MAX) <
                             queue.listed.settings.message_ttl_ms.value_or(INT64_MAX);
     if (lowers_ttl) *soon.message_ttl_ms -= kSoonMs;
-    const std::uint64_t count = preview_.lost_of(queue, soon);
+    std::uint64_t count = ready;
+    bool is_exact = false;
+    try {
+      count = preview_.lost_of(queue, soon);
+      is_exact = !preview_.is_upper_bound();
+    } catch (const std::runtime_error&) {
+      // A queue that cannot be read, such as on a full disk, must not prevent a reload.
+    }
     if (lowers_ttl && count < ready)
       report_.add("warning", fmt::format("{} will expire at an age of {} ms",
                                          messages(ready - count), *then.message_ttl_ms));
     if (count == 0) return;
-    std::string text = (preview_.is_upper_bound() ? "up to " : "") + messages(count);
+    std::string text = (is_exact ? "" : "up to ") + messages(count);
     bool is_kept = false;
     on_control([&](const Control& control) {
       is_kept = keeps_dead_letters(control, queue.vhost(), then);

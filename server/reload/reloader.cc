@@ -308,7 +308,11 @@ void Reloader::note_result(const ReloadReport& report) {
 void Reloader::poll_later() {
   constexpr MonotonicMs kPollMs = 1000;
   const auto poll = [this] {
-    poll_files();
+    try {
+      poll_files();
+    } catch (const std::exception& error) {
+      spdlog::warn("the configuration files cannot be watched: {}", error.what());
+    }
     poll_later();
   };
   process_.loop.post([this, poll](Loop& loop) {

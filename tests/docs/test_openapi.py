@@ -50,6 +50,7 @@ CHANGES = [
     ("POST routers/{vhost}/{router}/check", RULE | {"message": MESSAGE}),
     ("POST routers/{vhost}/{router}/check", {"rule": "body >"}),
     ("POST route", {"exchange": "in", "routing_key": "k", "body": "{}"}),
+    ("POST configuration/reload", {"dry_run": True}),
     ("POST policies/{vhost}/{name}/preview", POLICY),
     ("POST operator-policies/{vhost}/{name}/preview", POLICY),
     ("PUT policies/{vhost}/{name}", POLICY),

@@ -70,6 +70,7 @@ class Daemon:
         self.data = self.directory / "data"
         self.process = None
         self.address = None
+        self.options = []
         self.write_config(config)
 
     def write_config(self, text):
@@ -83,7 +84,7 @@ class Daemon:
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(
                 [str(binary()), "--config", str(self.config), "--port", "0", "--data-dir", str(self.data),
-                 *([] if has_loops else ["--loops", loops()])],
+                 *([] if has_loops else ["--loops", loops()]), *self.options],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT, env=environment())
         try:
             started = self.wait_log("Server startup complete", timeout, before)
