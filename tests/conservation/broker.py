@@ -86,6 +86,11 @@ class Broker:
     def queue(self, name):
         return self.api("GET", "queues/%2F/" + name)
 
+    def messages_in(self, name):
+        """Ready and unacked. A queue that does not exist has none."""
+        status, figures = self.api.send("GET", "queues/%2F/" + name)
+        return 0 if status == 404 else figures["messages"]
+
     def wait_until_resolved(self, find_problem):
         """Calls find_problem() until it returns nothing. Fails when it has returned nothing new for `patience_s`."""
         seen, changed = set(), time.monotonic()

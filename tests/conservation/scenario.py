@@ -240,7 +240,7 @@ class Scenario:
                 while consumer.held:
                     consumer.settle(0, "ack")
                 consumer.sync()
-        left = {name: count for name in self.upstream if (count := self.broker.queue(name)["messages"])}
+        left = {name: count for name in self.upstream if (count := self.broker.messages_in(name))}
         names = [*self.queues, *(ledger.sink for ledger in self.ledgers.values())]
         left |= {name: count for name in names if (count := sinks.ready(name))}
         for delivery in take_deliveries(sinks):

@@ -26,7 +26,7 @@ def declare(broker, plan):
     arguments = {"alternate-exchange": "dead.unrouted"} if "alternate" in plan.features else {}
     if plan.entry_type == "x-delayed-message":
         arguments["x-delayed-type"] = "direct"
-        upstream.append("amq.delayed-entry")
+        upstream += ["amq.delayed-entry", *("amq.waiting-" + name for name in plan.queues)]
     if plan.entry_type == "x-message-deduplication":
         channel.exchange("entry", plan.entry_type, durable=True, arguments=STORED_KEYS)
         router = channel.exchange("by-key", durable=True, arguments=arguments)
