@@ -350,7 +350,7 @@ def test_a_vhost_that_holds_something_outlives_its_place_in_the_configuration(da
     without = "".join(line for line in CONFIG.splitlines(True) if "other" not in line)
     daemon.write_config(without)
     daemon.start()
-    assert "vhost 'other' is no longer in the configuration; it stays" in daemon.output()
+    assert "vhost 'other' is no longer in the configuration; it is kept" in daemon.output()
     end(daemon, signal.SIGTERM)
     daemon.write_config(CONFIG)
     daemon.start()
