@@ -6,6 +6,10 @@
 listeners:
   - {address: "*", port: 5672}
 
+# This port has no login. compose.yaml lets Prometheus read it.
+metrics:
+  listeners: [{address: "*"}]
+
 logging:
   level: info
 
