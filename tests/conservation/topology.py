@@ -43,8 +43,8 @@ def declare(broker, plan):
 
     if "shovel" in plan.features:
         declare_fanout(channel, "outbox", "outbox")
-        # By default, a shovel retries a returned message without end. Duplicates are returned too.
-        has_returns = "alternate" not in plan.features or plan.entry_type == "x-message-deduplication"
+        # By default, a shovel retries a returned message without end.
+        has_returns = "alternate" not in plan.features
         put_shovel(broker.api, src_queue="outbox", dest_exchange="entry", src_prefetch_count=20,
                    dest_unroutable="drop" if has_returns else "retry")
         upstream.append("outbox")

@@ -40,6 +40,16 @@ def test_a_full_destination_costs_the_source_nothing(api, client, over_tcp, mode
     assert client.bodies("small") == []
 
 
+def test_duplicates_do_not_block_a_shovel_into_a_deduplicating_exchange(api, client):
+    client.bind("b", client.exchange("once", "x-message-deduplication", arguments={"x-cache-size": 99}))
+    client.queue("a", durable=True)
+    for number in [*range(5), *range(20)]:
+        client.publish("", "a", b"x", headers={"x-deduplication-header": number})
+    put_shovel(api, src_queue="a", dest_exchange="once", src_prefetch_count=5)
+    client.await_ready("b", 20, timeout=60)
+    assert api("GET", "exchanges/%2F/once")["discarded"] == {"duplicate": 5}
+
+
 def test_stopping_a_shovel_does_not_count_as_a_delivery_of_this_broker(api, client, over_tcp):
     client.queue("small", durable=True, arguments=FULL_AT_THREE)
     put_shovel(api, src_queue="a", dest_queue="small")

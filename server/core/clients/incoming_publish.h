@@ -94,6 +94,7 @@ class IncomingPublish {
   const std::string& exchange() const { return exchange_; }
   const std::string& routing_key() const { return routing_key_; }
   bool is_mandatory() const { return mandatory_; }
+  void clear_mandatory() { mandatory_ = false; }
   // From the headers CC and BCC.
   const std::vector<std::string>& extra_keys() const { return extra_keys_; }
   RouteVersions route_versions() const {

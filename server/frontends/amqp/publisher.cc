@@ -170,6 +170,10 @@ void Publisher::route_publish(queue::MessageRef message, bool replied) {
 void Publisher::accept_publish(queue::MessageRef message, const std::vector<QueueId>& queues,
                                bool replied, GatherPtr& gather, const Claims& claims) {
   const bool unroutable = queues.empty() && !replied;
+  // A shovel retries whatever is returned, and a duplicate would be returned every time.
+  if (unroutable && incoming_.routed().duplicate &&
+      session_.client_capability("leveret.confirm_duplicates"))
+    incoming_.clear_mandatory();
   if (incoming_.exchange() != counted_exchange_) {
     pass_on_counts();
     counted_exchange_ = incoming_.exchange();

@@ -51,8 +51,9 @@ void AmqpClient::answer_start(const protocol::ConnectionStart& start, const Gree
   if (const auto name = start.server_properties.find("cluster_name"))
     peer_cluster_name_ = name->string().value_or("");
   protocol::FieldTableBuilder capabilities;
-  for (const char* name : {"publisher_confirms", "basic.nack", "consumer_cancel_notify",
-                           "connection.blocked", "authentication_failure_close"}) {
+  for (const char* name :
+       {"publisher_confirms", "basic.nack", "consumer_cancel_notify", "connection.blocked",
+        "authentication_failure_close", "leveret.confirm_duplicates"}) {
     capabilities.boolean(name, true);
   }
   protocol::FieldTableBuilder about;
