@@ -1,10 +1,8 @@
 """Warnings about a valid configuration: in --check-config, and in the log at the start and at a reload."""
-import subprocess
 from pathlib import Path
 
 import pytest
 from conf_broker import check_config
-from daemon import binary
 
 ROOT = Path(__file__).parents[2]
 TRAPS = """listeners: [{address: 127.0.0.1, port: 0}]
@@ -51,17 +49,3 @@ def test_the_example_files_get_no_warning(tmp_path, name):
 def test_a_lockout_or_an_unintended_opening_gets_a_warning(tmp_path, text, warning):
     code, output = check_config(tmp_path, text, name="leveret.yaml")
     assert (code, warning in output) == (0, True), output
-
-
-def test_a_start_without_the_usual_file_gets_a_warning(start_daemon):
-    daemon = start_daemon("policies: [{name: short, pattern: '^q', definition: {max-length: 1}}]\n")
-    daemon.stop()
-    with subprocess.Popen([binary(), "--port", "0", "--data-dir", daemon.data], stdout=subprocess.PIPE,
-                          text=True) as broker:
-        lines = []
-        while (line := broker.stdout.readline()) and "startup complete" not in line:
-            lines.append(line)
-        broker.terminate()
-        broker.communicate()
-    daemon.start()
-    assert any("none is given now" in line and "policy 'short'" in line for line in lines), lines

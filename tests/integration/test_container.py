@@ -68,3 +68,54 @@ def test_the_files_of_rabbitmqs_image_are_read_and_the_last_word_holds(tmp_path,
     with running(tmp_path, "--container") as one:
         assert "20.conf:4" in one.wait_line("has no")
         assert may_log_in(one.wait_start()[0], "app", "new")
+
+
+def run_leveret(*arguments):
+    return subprocess.run([binary(), *arguments], capture_output=True, text=True, timeout=60, check=False)
+
+
+@pytest.mark.parametrize(("names", "unread"), [
+    (["leveret.yaml", "rabbitmq.conf"], "rabbitmq.conf"), (["leveret.yaml", "conf.d/a.conf"], "a.conf"),
+    (["leveret.yml"], "leveret.yml")])
+def test_a_file_that_would_be_ignored_is_refused(tmp_path, monkeypatch, names, unread):
+    monkeypatch.setenv("LEVERET_CONFIG_FILE", str(tmp_path / "leveret.yaml"))
+    (tmp_path / "conf.d").mkdir()
+    for name in names:
+        (tmp_path / name).write_text("default_user = app" if name.endswith(".conf") else "queues: [jobs]")
+    result = run_leveret("--check-config")
+    assert (result.returncode, f"{unread} is not read" in result.stderr) == (1, True), result.stderr
+    (tmp_path / names[-1]).write_text("# nothing\n")
+    assert run_leveret("--check-config").returncode == 0
+
+
+def test_a_typo_that_was_never_loaded_fails_the_check_but_not_the_probe(tmp_path, monkeypatch):
+    monkeypatch.setenv("LEVERET_CONFIG_FILE", str(tmp_path / "leveret.yaml"))
+    monkeypatch.setenv("LEVERET_DATA_DIR", str(tmp_path / "data"))
+    (tmp_path / "leveret.yaml").write_text("listeners: ['127.0.0.1:0']")
+    (tmp_path / "data").mkdir()
+    (tmp_path / "data").chmod(0o1777)
+    with running(tmp_path, "--container") as one:
+        one.wait_start()
+        assert "others may write" not in "".join(one.lines)
+        (tmp_path / "leveret.yaml").write_text("polices: []")
+        assert run_leveret("--check-config").returncode == 1
+        assert run_leveret("--container", "ping").returncode == 0
+    assert run_leveret("--container", "ping").returncode == 1
+
+
+@pytest.mark.parametrize(("files", "chosen"), [
+    ([], "rabbitmq/leveret"), (["leveret/notes.txt", "rabbitmq/leveret/FORMAT"], "rabbitmq/leveret"),
+    (["leveret/FORMAT"], "leveret"), (["rabbitmq/FORMAT"], "rabbitmq"),
+    (["leveret/FORMAT", "rabbitmq/leveret/FORMAT"], None)])
+def test_the_entry_point_finds_the_data(tmp_path, files, chosen):
+    mocks = {"bin/id": "echo 999", "bin/leveret": 'echo "$LEVERET_DATA_DIR"',
+             "bin/mountpoint": '[ "${2##*/}" = rabbitmq ]'}
+    for name in [*files, *mocks]:
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text("#!/bin/sh\n" + mocks.get(name, ""))
+        (tmp_path / name).chmod(0o755)
+    script = (Path(__file__).parents[2] / "docker/entrypoint.sh").read_text().replace("/var/lib/", "./")
+    result = subprocess.run(["sh", "-c", script], env={"PATH": f"{tmp_path}/bin:/usr/bin:/bin"}, cwd=tmp_path,
+                            capture_output=True, text=True, timeout=60, check=False)
+    assert (result.returncode, result.stdout) == ((0, f"./{chosen}\n") if chosen else (1, ""))
+    assert chosen or "both ./leveret and ./rabbitmq/leveret" in result.stderr

@@ -154,6 +154,37 @@ def test_a_container_listens_on_both_families(tmp_path, in_own_network):
     in_own_network(check)
 
 
+@pytest.mark.parametrize(("data", "more", "host", "findings"), [
+    ("new", "", "0.0.0.0", set()), ("new", "loopback_users: none", "0.0.0.0", {"guest_open"}),
+    ("existing", "", "127.0.0.1", {"listener_local"})])
+def test_only_a_new_container_opens_listeners_without_an_address(tmp_path, in_own_network, data, more, host, findings):
+    (tmp_path / "leveret.yaml").write_text("listeners: [{port: 5672}, {protocol: mqtt}]\n" + more)
+
+    def ctl(folder, *arguments):
+        return subprocess.run([binary().with_name("leveretctl"), "--data-dir", folder / "data", *arguments],
+                              capture_output=True, text=True, timeout=TIMEOUT, check=False).stdout
+
+    def start_and_back_up(folder):
+        with running(folder, "--container", "--config", str(tmp_path / "leveret.yaml")) as broker:
+            assert broker.wait_start()[0] == (host, 5672)
+            assert f"{host}:1883" in "".join(broker.lines)
+            report = ctl(folder, "attention", "--formatter", "json")
+            assert {name for name in ("guest_open", "listener_local") if name in report} == findings
+            ctl(folder, "backup", tmp_path / "backup")
+
+    def check():
+        if data == "existing":
+            with running(tmp_path) as broker:
+                broker.wait_start()
+        start_and_back_up(tmp_path)
+        start_and_back_up(tmp_path)
+        with running(tmp_path / "restored", "--container", "--restore", str(tmp_path / "backup")) as restore:
+            assert restore.process.wait(TIMEOUT) == 0
+        start_and_back_up(tmp_path / "restored")
+
+    in_own_network(check)
+
+
 def test_a_container_starts_without_ipv6(tmp_path, in_own_network):
     library = tmp_path / "no_ipv6.so"
     subprocess.run(["cc", "-shared", "-fPIC", "-o", library, Path(__file__).with_name("no_ipv6.c"), "-ldl"], check=True)

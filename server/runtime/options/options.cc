@@ -205,7 +205,7 @@ void apply_container_defaults(const Options& options, config::Configuration* con
   const std::string missing = options.config_file.empty() ? missing_file_text() : "";
   if (!missing.empty()) {
     configuration->notices.push_back(missing +
-                                     ", which does not exist: the built-in configuration applies, "
+                                     ", which does not exist: the built-in settings apply, "
                                      "and guest can connect only from inside the container");
   } else if (!configuration->loopback_users_configured) {
     settings.loopback_users.clear();
@@ -353,6 +353,8 @@ Configuration:
   --config FILE        read FILE (YAML or rabbitmq.conf); SIGHUP reloads it
   --check-config       print the errors and warnings of the configuration, and exit
   --watch-config       reload when a configuration file changes, unless that would drop messages
+  --forget-configuration
+                       do not keep the users and policies of a file or variable that is missing now
   --data-dir DIR       store data in DIR, which is created if missing; default: /var/lib/leveret
                        if it is writable, otherwise leveret in $XDG_DATA_HOME or ~/.local/share
   --container          use the defaults for a container: read $LEVERET_CONFIG_FILE,
