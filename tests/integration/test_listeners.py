@@ -155,8 +155,8 @@ def test_a_container_listens_on_both_families(tmp_path, in_own_network):
 
 
 @pytest.mark.parametrize(("data", "more", "host", "findings"), [
-    ("new", "", "0.0.0.0", set()), ("new", "loopback_users: none", "0.0.0.0", {"guest_open"}),
-    ("existing", "", "127.0.0.1", {"listener_local"})])
+    ("new", "", "0.0.0.0", set()), ("new", "loopback_users: none", "0.0.0.0", {"log in as guest"}),
+    ("existing", "", "127.0.0.1", {"cannot be reached"})])
 def test_only_a_new_container_opens_listeners_without_an_address(tmp_path, in_own_network, data, more, host, findings):
     (tmp_path / "leveret.yaml").write_text("listeners: [{port: 5672}, {protocol: mqtt}]\n" + more)
 
@@ -168,8 +168,8 @@ def test_only_a_new_container_opens_listeners_without_an_address(tmp_path, in_ow
         with running(folder, "--container", "--config", str(tmp_path / "leveret.yaml")) as broker:
             assert broker.wait_start()[0] == (host, 5672)
             assert f"{host}:1883" in "".join(broker.lines)
-            report = ctl(folder, "attention", "--formatter", "json")
-            assert {name for name in ("guest_open", "listener_local") if name in report} == findings
+            report = ctl(folder, "attention")
+            assert {text for text in ("log in as guest", "cannot be reached") if text in report} == findings
             ctl(folder, "backup", tmp_path / "backup")
 
     def check():

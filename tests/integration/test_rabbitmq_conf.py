@@ -120,7 +120,7 @@ def test_files_beside_it_are_not_ignored_silently(tmp_path, name, text, code, wo
     (tmp_path / name).write_text(text)
     result, output = check_config(tmp_path, "# only a comment\n")
     assert (result, words in output) == (code, True), output
-    assert check_config(tmp_path, "", name="leveret.yaml") == (0, VALID + "\n")
+    assert check_config(tmp_path, "{}", name="leveret.yaml") == (0, VALID + "\n")
 
 
 @pytest.mark.parametrize(("variable", "value"), [
