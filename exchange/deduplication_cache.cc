@@ -76,6 +76,12 @@ DeduplicationCache::Answer DeduplicationCache::claim(const std::string& value,
   return {.claimed = true, .key_queue = key_queue_};
 }
 
+void DeduplicationCache::note_durable(const std::string& value, const Accepted& claim) {
+  const Lock lock(mutex_);
+  const auto at = claimed_.find(value);
+  if (at != claimed_.end() && at->second.accepted == claim) at->second.arrival.durable = true;
+}
+
 void DeduplicationCache::accept(const std::string& value, const Accepted& claim,
                                 std::optional<std::int64_t> ttl_ms, Arrival arrival) {
   const Lock lock(mutex_);

@@ -57,6 +57,8 @@ class DeduplicationCache {
   // looked up. A message that returns passes without a claim. A durable message takes the value
   // over from an original that is not.
   Answer claim(const std::string& value, const Accepted& accepted, Arrival arrival);
+  // Corrects Arrival::durable of an open claim.
+  void note_durable(const std::string& value, const Accepted& claim);
   // Ends the claim and enters the value.
   void accept(const std::string& value, const Accepted& claim, std::optional<std::int64_t> ttl_ms,
               Arrival arrival);

@@ -31,6 +31,11 @@ bool DeduplicationClaims::probe(DeduplicationCache& cache) {
   return !known;
 }
 
+void DeduplicationClaims::note_durable() {
+  if (std::exchange(arrival_.durable, true)) return;
+  for (const Claim& claim : claims_) claim.cache->note_durable(value_, accepted_);
+}
+
 void DeduplicationClaims::decide(bool accepted) {
   if (std::exchange(decided_, true)) return;
   for (const Claim& claim : claims_) {

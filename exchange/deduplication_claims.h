@@ -35,7 +35,7 @@ class DeduplicationClaims {
   // The same answer without a claim. Only values of accepted messages count.
   bool probe(DeduplicationCache& cache);
   // All queues of the message store it, whatever its delivery mode. Call it before decide().
-  void note_durable() { arrival_.durable = true; }
+  void note_durable();
   // Makes the caches remember the value, or frees it for a resend. Only the first call counts.
   void decide(bool accepted);
 
