@@ -116,3 +116,16 @@ def test_a_transaction_discards_only_at_its_commit(api, connect):
             channel.publish(exchange, "nowhere", headers={"x-deduplication-header": "a"})
         channel.call(end)
     assert api("GET", "overview")["discarded"] == {"unroutable": 3, "duplicate": 2}
+
+
+def test_a_refusal_is_a_loss_only_if_the_publisher_gets_no_nack(api, channel, connect):
+    for name in "ab":
+        arguments = {"x-max-length": 2, "x-overflow": "reject-publish"}
+        channel.bind(connect(api.daemon.address).channel().queue(name, durable=True, arguments=arguments), "amq.fanout")
+    send(channel, "amq.fanout", "", 2)
+    channel.publish("amq.fanout", "")
+    channel.wait("basic.nack")
+    plain = channel.connection.channel()
+    for mode in (1, 2):
+        plain.publish("amq.fanout", "", delivery_mode=mode)
+    eventually(lambda: losses(api) == {("a", "overflow"): 2, ("b", "overflow"): 2})

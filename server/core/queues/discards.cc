@@ -59,6 +59,14 @@ void discard(QueueHost& queue, Discard what) {
   queue.statistics().losses().discards.add(what);
 }
 
+void discard_refused(QueueHost& queue) {
+  const config::QueueSettings& settings = queue.settings();
+  if (settings.overflow == config::Overflow::kRejectPublishDlx && settings.dead_letter_exchange)
+    return;
+  discard(queue, {.reason = DiscardReason::kOverflow,
+                  .because = "the queue was full, and the publisher does not use confirms"});
+}
+
 void discard(const VhostView& vhost, std::string_view exchange, const Discard& what) {
   vhost.tallies->discards(exchange).add(what);
 }

@@ -21,6 +21,8 @@ struct VhostView;
 
 // Call it on the queue's loop. It marks as intended what the queue's settings or policy intend.
 void discard(QueueHost& queue, Discard what);
+// The queue has refused a message whose publisher gets no nack.
+void discard_refused(QueueHost& queue);
 // For a message that no queue has. Call it on the loop that owns `vhost`.
 void discard(const VhostView& vhost, std::string_view exchange, const Discard& what);
 // For a delivery without an ack that is not written to its client. Call it on any loop with queues,

@@ -9,6 +9,7 @@
 #include "queue/store/open_record.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/delayed_message.h"
+#include "server/core/queues/discards.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/publishing.h"
 #include "server/core/queues/queue_host.h"
@@ -35,6 +36,7 @@ struct Joint {
   std::size_t loops_left = 0;
   std::map<std::uint16_t, Targets> held;  // by loop
   WhenFull when_full = WhenFull::kRefuse;
+  bool is_unconfirmed = false;  // a publish whose client is not told of a refusal
   LetterOutcome outcome;
   bool accepted = true;
   bool taken = false;  // by any queue, be it one that stores nothing
@@ -107,10 +109,12 @@ Part publish_here(Loop& loop, const Joint& joint, const std::vector<QueueId>& qu
     const bool waits_for_key = joint.claims && joint.claims->has_key_queue() &&
                                host->stream() == nullptr && host->core().stores(*joint.message);
     if (waits_for_key) host->core().hold_deliveries(true);
-    part.note(*host,
-              joint.when_full == WhenFull::kWait
-                  ? queues_of(loop).waiting_queues().publish_unwritten(*host, joint.message)
-                  : host->publish_unwritten(joint.message, joint.when_full == WhenFull::kEnter));
+    const bool accepted =
+        joint.when_full == WhenFull::kWait
+            ? queues_of(loop).waiting_queues().publish_unwritten(*host, joint.message)
+            : host->publish_unwritten(joint.message, joint.when_full == WhenFull::kEnter);
+    part.note(*host, accepted);
+    if (!accepted && joint.is_unconfirmed) discard_refused(*host);
     if (waits_for_key) host->on_lease_changed();  // sets the hold to what it was
     part.stored_apart |= host->settings().delays || host->settings().deduplicates;
   }
@@ -289,6 +293,7 @@ void publish_jointly(Loop& loop, const JointPublish& publish, const std::vector<
   auto joint = std::make_shared<Joint>();
   joint->message = publish.message;
   joint->claims = publish.claims;
+  joint->is_unconfirmed = publish.publish_seq == 0;
   const std::uint64_t bytes = publish.message->footprint();
   joint->finish = [from = publish.from, seq = publish.publish_seq, bytes](Loop& home,
                                                                           const Joint& done) {

@@ -5,6 +5,7 @@
 #include "exchange/route_tables.h"
 #include "queue/store/open_record.h"
 #include "server/core/durability/turn_journal.h"
+#include "server/core/queues/discards.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/joint_publish.h"
 #include "server/core/queues/paging.h"
@@ -53,7 +54,10 @@ Published publish_to_queues(Loop& loop, const ChannelAddress& from, std::uint64_
       continue;
     }
     awaits_original |= host->has_unwritten_original();
-    if (!host->publish(message)) published.refused = true;
+    if (!host->publish(message)) {
+      published.refused = true;
+      if (seq == 0) discard_refused(*host);
+    }
     if (host->has_backlog())
       published.lag = std::max(published.lag, lag_of(loop, *host, *message, queues.size() > 1));
   }
@@ -79,6 +83,7 @@ void publish_from_mail(Loop& home, const PublishMail& mail) {
     queue::store::OpenRecord record(store_of(home), mail.message);
     const bool awaits_original = host->has_unwritten_original();
     answer.accepted = host->publish(mail.message);
+    if (!answer.accepted && mail.publish_seq == 0) discard_refused(*host);
     if (record.close() && mail.publish_seq != 0) {
       return confirm_when_durable(home, answer, awaits_original);
     }
