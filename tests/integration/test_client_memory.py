@@ -4,6 +4,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from all_protocols import configuration, start_node  # noqa: F401
+from amqp_codec import FRAME_BODY, FRAME_HEADER, frame, header_payload
 from management import eventually
 from mqtt_wire import PUBREC
 from stomp_wire import encode
@@ -60,6 +61,17 @@ def test_an_open_transaction_is_rolled_back_to_end_an_alarm(node):
     node.daemon.reload(configuration(limits={"memory_watermark": "70MiB"}), "memory alarm")
     assert b"rolled back" in client.error().body
     node.daemon.wait_log("memory alarm cleared")
+
+
+@pytest.mark.memory
+def test_clients_that_stop_in_the_middle_of_a_message_are_closed_to_end_an_alarm(node):
+    for channel in [node.amqp() for _ in range(8)]:
+        channel.send("basic.publish", exchange="", routing_key="q")
+        channel.connection.send(frame(FRAME_HEADER, 1, header_payload(12 * 2**20)))
+        channel.connection.send(frame(FRAME_BODY, 1, MEBIBYTE[:2**16]) * 160)
+    node.daemon.reload(configuration(limits={"memory_watermark": "70MiB"}), "memory alarm")
+    node.daemon.wait_log("memory alarm cleared")
+    assert "stopped in the middle of a message" in node.daemon.output()
 
 
 def request_replies(node):

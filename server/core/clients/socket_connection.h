@@ -117,6 +117,8 @@ class SocketConnection : public Connection {
   virtual std::string_view handle_input(std::string_view input) = 0;
   // How many bytes the request at the start of `rest` still lacks. 0: none, or it is not known.
   virtual std::size_t missing_bytes(std::string_view /*rest*/) const { return 0; }
+  // The announced size of the messages that the protocol is still assembling from its frames.
+  virtual std::uint64_t incomplete_bytes() const { return 0; }
   // One of the outcomes of a numbered publish has come.
   virtual void on_publish_outcome(const PublishedMail& mail) = 0;
   // Adds what was collected during the loop iteration to output(), such as confirms.
@@ -195,6 +197,7 @@ class SocketConnection : public Connection {
   bool dirty_ = false;                   // flush() is to come
   bool published_since_report_ = false;  // then it is among ConnectionCounters::publishers
   bool fills_backlog_ = false;           // its last input has met Lag::kUnconsumed
+  bool was_silent_ = false;              // at the last tick of a long memory alarm
   bool adds_replies_ = false;            // its last input has led to note_adds_replies()
   std::size_t fanned_out_ = 0;           // queue entries since input last paused for them
   std::uint64_t in_flight_bytes_ = 0;    // published, and not yet taken by another loop

@@ -44,6 +44,16 @@ void SocketConnection::review_memory() {
         "the open transaction is rolled back to end a memory alarm; commit more often, or raise "
         "memory_watermark"));
   }
+  constexpr std::uint64_t kIncompleteMin = 256 * 1024;
+  const bool is_silent =
+      input_.is_wanted() && !input_waits() && loop_->now() - last_read_ >= kLongAlarmMs;
+  // Input that was held back may not have been read yet at the first tick.
+  if (std::exchange(was_silent_, is_silent) && is_silent &&
+      input_.kept().size() + incomplete_bytes() >= kIncompleteMin) {
+    return interrupt(protocol::make_error(
+        protocol::ReplyCode::kResourceError,
+        "the client has stopped in the middle of a message, and is closed to end a memory alarm"));
+  }
   if (unread_ms >= kLongAlarmMs && OutputShare::total() > plan.unread_output)
     close_for_unread_output(unread_ms);
 }

@@ -116,6 +116,12 @@ void ChannelTable::check_ack_timeouts() {
   }
 }
 
+std::uint64_t ChannelTable::incomplete_bytes() const {
+  std::uint64_t bytes = 0;
+  for (const auto& [id, channel] : channels_) bytes += channel->publisher().incomplete_bytes();
+  return bytes;
+}
+
 bool ChannelTable::are_quiet() const {
   return std::all_of(channels_.begin(), channels_.end(),
                      [](const auto& entry) { return entry.second->is_quiet(); });

@@ -59,6 +59,7 @@ class ChannelTable {
 
   // See Channel::is_quiet().
   bool are_quiet() const;
+  std::uint64_t incomplete_bytes() const;
   // Around a move of the session. REQUIRES: are_quiet().
   void leave_loop();
   void join_loop();

@@ -47,6 +47,7 @@ class Publisher {
   void begin_publish(std::string_view exchange, std::string_view routing_key, bool mandatory);
   void on_content_header(const protocol::ContentHeader& header, bool complete);
   void on_content_body(std::string_view body, bool complete);
+  std::uint64_t incomplete_bytes() const { return message_ ? message_->body_size() : 0; }
   // In place of on_content_header(). The error is sent when the content is complete.
   void refuse_publish(protocol::AmqpError error, bool complete);
   // False: it has to go the general way, frame by frame.

@@ -62,6 +62,7 @@ class Session final : public SocketConnection {
     return MonotonicMs{fsm_.heartbeat_s()} * 1000;
   }
   void send_heartbeat() override;
+  std::uint64_t incomplete_bytes() const override { return channels_.incomplete_bytes(); }
   bool can_move() const override { return channels_.are_quiet(); }
   void on_leaving_loop() override { channels_.leave_loop(); }
   void on_joined_loop() override { channels_.join_loop(); }
