@@ -95,7 +95,7 @@ const about = () => [
       ],
     ]),
     section(
-      'node.ports()',
+      'node.ports',
       table(
         [
           textColumn('node.protocol', 'protocol'),
