@@ -141,7 +141,8 @@ void LoopGathers::deliver_to_queue(const QueueId& queue, const std::string& vhos
   }
   std::vector<QueueId>& queues = routes_of(loop_).scratch();
   queues.assign(1, queue);
-  if (publish_to_queues(loop_, {}, /*seq=*/0, answer, queues).refused) drop_answer(vhost);
+  if (publish_to_queues(loop_, {}, /*seq=*/0, answer, queues).refused)
+    table_.count_dropped_answer();
 }
 
 bool LoopGathers::may_answer(Requester& requester) const {
