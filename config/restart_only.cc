@@ -12,8 +12,10 @@ std::vector<std::string> changed_for_restart(const Settings& running, const Sett
   if (running.durability != fresh.durability) names.emplace_back("durability");
   if (running.log.json != fresh.log.json) names.emplace_back("log.format");
   if (running.log.audit_file != fresh.log.audit_file) names.emplace_back("log.audit_file");
+  if (running.log.console != fresh.log.console) names.emplace_back("log.console");
+  if (running.cluster_name != fresh.cluster_name) names.emplace_back("cluster_name");
   const auto fixed = [](const HttpSettings& http) {
-    return std::tie(http.max_body, http.timeout_ms, http.allowed_origins);
+    return std::tie(http.max_body, http.timeout_ms, http.allowed_origins, http.path_prefix);
   };
   if (fixed(running.management) != fixed(fresh.management)) names.emplace_back("management");
   if (fixed(running.metrics) != fixed(fresh.metrics)) names.emplace_back("metrics");

@@ -10,6 +10,7 @@
 
 #include "config/access_settings.h"
 #include "config/cluster_settings.h"
+#include "config/ip_network.h"
 #include "config/model/arguments.h"
 #include "config/protocol_settings.h"
 
@@ -45,6 +46,10 @@ struct HttpSettings {
   // Of the management API only.
   bool basic_auth = true;                        // false: only tokens log in
   std::int64_t session_timeout_ms = 28'800'000;  // of a login to the management UI
+  std::vector<std::string> path_prefix = {};     // segments; paths also work without them
+  // Of the metrics only.
+  bool per_object = false;                    // the view of /metrics
+  std::vector<std::string> second_path = {};  // segments of an alias of /metrics
 };
 
 enum class LogArea : std::uint8_t {
@@ -71,6 +76,9 @@ struct LogSettings {
   std::map<LogArea, LogLevel> areas;  // in place of `level`
   // Warnings and errors in ten seconds that differ in nothing but numbers; 0: any number.
   std::uint32_t repeats = 100;
+  // With `file`: whether standard output gets the lines too, and in which format.
+  enum class Console : std::uint8_t { kText, kJson, kOff };
+  Console console = Console::kOff;
 };
 
 // When a confirm is sent for a persistent message in a durable queue.
@@ -134,6 +142,15 @@ struct EventExchangeSettings {
   bool operator==(const EventExchangeSettings&) const = default;
 };
 
+// What the broker adds to each message that a client publishes.
+struct MessageStamps {
+  enum class Mode : std::uint8_t { kOff, kIfMissing, kOverwrite };
+  Mode timestamp = Mode::kOff;  // the property, and the header timestamp_in_ms
+  Mode node = Mode::kOff;       // the header x-routed-by
+
+  bool any() const { return timestamp != Mode::kOff || node != Mode::kOff; }
+};
+
 // Everything about this process, as opposed to what it serves (Definitions).
 struct Settings {
   std::vector<Listener> listeners;  // empty: the default listener
@@ -158,6 +175,10 @@ struct Settings {
   StompSettings stomp;
   WebSocketSettings websocket;
   EventExchangeSettings event_exchange;
+  std::string default_queue_type = {};  // for vhosts that have none
+  std::string cluster_name = {};        // of a rabbitmq.conf
+  MessageStamps stamps = {};
+  std::vector<IpNetwork> trusted_proxies = {};  // may send a PROXY header; empty: all
 };
 
 }  // namespace leveret::config

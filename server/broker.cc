@@ -154,6 +154,7 @@ config::StoredDefinitions Broker::load_database() {
   registry_ = std::make_unique<Registry>(control(), stored,
                                          source_.file.empty() ? configuration_.file : source_.file,
                                          std::bind_front(&Broker::publish_users, this));
+  registry_->seed(configuration_, stored);
   return stored;
 }
 
@@ -330,6 +331,7 @@ void Broker::publish_settings() {
   settings->compatibility = configuration_.settings.compatibility;
   settings->mqtt = configuration_.settings.mqtt;
   settings->stomp = configuration_.settings.stomp;
+  settings->stamps = configuration_.settings.stamps;
   settings->memory = plan_memory(settings->limits, available_memory());
   settings->limits.max_message_size = settings->memory.message;
   announced_cluster_name_ = node_->cluster_name();

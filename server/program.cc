@@ -25,6 +25,7 @@
 #include "server/runtime/net/local_socket.h"
 #include "server/runtime/options/container_listeners.h"
 #include "server/runtime/options/options.h"
+#include "server/runtime/options/rabbitmq_files.h"
 #include "server/runtime/process/logging.h"
 #include "server/runtime/process/memory.h"
 #include "server/runtime/process/memory_plan.h"
@@ -110,6 +111,8 @@ int serve(const Options& options) {
   const auto place_listeners = [options, opens_listeners](leveret::config::Configuration* it) {
     if (options.container && !options.bind)
       leveret::server::place_container_listeners(opens_listeners, it);
+    if (opens_listeners && options.config_file.empty())
+      leveret::server::follow_erlang_loopback_users(it);
   };
   place_listeners(&configuration);
   const leveret::config::Settings as_read = configuration.settings;

@@ -1,12 +1,15 @@
 #include "server/services.h"
 
+#include <fmt/format.h>
 #include <functional>
 #include <utility>
 
+#include "protocol/base/words.h"
 #include "server/frontends/amqp/session.h"
 #include "server/frontends/mqtt/factory.h"
 #include "server/frontends/stomp/stomp_connection.h"
 #include "server/management/prometheus/metrics.h"
+#include "server/management/ui/files.h"
 #include "server/management/ui/serve.h"
 #include "server/runtime/process/memory.h"
 #include "server/runtime/websocket/websocket_transport.h"
@@ -31,7 +34,19 @@ Services::~Services() {
   for (HttpLane* lane : {&files_, &scrapes_, &local_health_, &local_work_}) lane->workers.stop();
 }
 
-HttpPlan Services::plan_management(const HttpRequest& request) {
+HttpPlan Services::plan_management(HttpRequest& request) {
+  if (auto rest = path_after(node_.started_with.management.path_prefix, request.path)) {
+    // The UI's links are relative, so its address must end with a slash.
+    if (rest->empty() && !split_at(request.target, '?').first.ends_with('/')) {
+      HttpResponse redirect(302);
+      redirect.headers["location"] = percent_encode(request.path.back()) + "/";
+      return redirect;
+    }
+    // A prefix such as /api must not hide the usual paths.
+    if (rest->empty() || rest->front() == "api" ||
+        find_ui_file(fmt::to_string(fmt::join(*rest, "/"))) != nullptr)
+      request.path = std::move(*rest);
+  }
   if (!request.path.empty() && request.path.front() == "api") return api_.plan(request);
   return HttpTask{&files_, request.peer.host, kHttpSmallBody, [](const HttpRequest& whole) {
                     auto file = serve_ui_file(whole);

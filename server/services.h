@@ -26,7 +26,7 @@ class Services {
 
  private:
   void accept_websocket(Service service, std::unique_ptr<Transport> transport);
-  HttpPlan plan_management(const HttpRequest& request);
+  HttpPlan plan_management(HttpRequest& request);
   HttpPlan plan_metrics(const HttpRequest& request);
   HttpPlan plan_local(const HttpRequest& request);
 

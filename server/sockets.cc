@@ -71,6 +71,8 @@ void log_listener(Service service, const Listener& listener) {
   const bool secure = listener.where().tls;
   if (service == Service::kAmqp) {
     spdlog::info("listening {}on {}", secure ? "with TLS " : "", listener.address());
+    // Testcontainers for Go waits for RabbitMQ's words.
+    if (secure) spdlog::info("started TLS (SSL) listener on {}", listener.address());
   } else if (service == Service::kManagement || service == Service::kMetrics) {
     spdlog::info("{} on {}://{}", http_purpose(service), secure ? "https" : "http",
                  listener.address());
@@ -82,6 +84,12 @@ void log_listener(Service service, const Listener& listener) {
 std::string describe_listener(Service service, const config::Listener& where) {
   return fmt::format("{} listener on port {} of {}", listener_protocol(service, where.tls),
                      where.port, where.address.empty() ? "localhost" : where.address);
+}
+
+bool is_trusted_proxy(const config::Settings& settings, const std::string& host) {
+  const auto has_host = [&host](const config::IpNetwork& it) { return it.contains(host); };
+  return settings.trusted_proxies.empty() ||
+         std::ranges::any_of(settings.trusted_proxies, has_host);
 }
 
 // Whether the open group has a port that the other one needs.
@@ -149,8 +157,14 @@ void Sockets::listen(Group* group) {
                     : service == Service::kMetrics  ? credentials_.metrics
                                                     : credentials_.amqp;
   const auto accept = [this, service, &tls](int descriptor, const config::Listener& where) {
-    accept_(service,
-            accepted_transport(descriptor, where.proxy_protocol, where.tls ? tls : nullptr));
+    auto transport =
+        accepted_transport(descriptor, where.proxy_protocol, where.tls ? tls : nullptr);
+    // Nothing has been read yet, so this is the socket's own peer.
+    const std::string& host = transport->peer().host;
+    if (where.proxy_protocol && !is_trusted_proxy(settings_, host))
+      return spdlog::warn("refused a connection to port {}: {} is not in trusted_proxies",
+                          where.port, host);
+    accept_(service, std::move(transport));
   };
   try {
     for (auto& listener : open_listeners(loop_, accept, group->wanted))

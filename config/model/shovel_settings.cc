@@ -47,8 +47,8 @@ ShovelSettings read_shovel(const ParameterDefinition& parameter) {
   LinkKeys keys(*value->table());
   // These are the names of RabbitMQ before 3.7.
   for (const std::string key :
-       {"src-prefetch-count", "src-delete-after", "dest-add-forward-headers",
-        "dest-add-timestamp-header", "dest-publish-properties"}) {
+       {"src-prefetch-count", "src-delete-after", "src-delete-after-duration",
+        "dest-add-forward-headers", "dest-add-timestamp-header", "dest-publish-properties"}) {
     keys.rename(key.substr(key.find('-') + 1), key);
   }
   ShovelSettings shovel;
@@ -66,6 +66,9 @@ ShovelSettings read_shovel(const ParameterDefinition& parameter) {
   if (ack_mode == "no-ack" && shovel.delete_after != ShovelSettings::kNever) {
     LinkKeys::refuse("src-delete-after", "never with no-ack");
   }
+  if (const auto seconds = keys.integer("src-delete-after-duration", 1, INT32_MAX))
+    shovel.lifetime = std::chrono::seconds(*seconds);
+  shovel.consumer_name = keys.name("src-consumer-name").value_or("");
   shovel.consumer_arguments = keys.table("src-consumer-args");
   shovel.publish_properties = keys.table("dest-publish-properties");
   protocol::BasicProperties tried;

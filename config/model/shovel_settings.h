@@ -36,6 +36,8 @@ struct ShovelSettings {
   bool drop_unroutable = false;    // at a destination exchange
   bool add_forward_headers = false;
   bool add_timestamp_header = false;
+  std::string consumer_name = {};                     // the consumer tag
+  std::optional<std::chrono::seconds> lifetime = {};  // from each start until it deletes itself
 };
 
 // Throws std::invalid_argument, whose text shows no URI.

@@ -39,6 +39,17 @@ std::string_view take_erlang_token(std::string_view* text) {
   return first == '\'' && token.size() > 2 ? token.substr(1, token.size() - 2) : token;
 }
 
+// `value` may be followed by other text.
+void read_definitions_path(std::string_view value, ErlangSetting* setting) {
+  if (setting->key != "load_definitions" ||
+      (setting->application != "rabbit" && setting->application != "rabbitmq_management"))
+    return;
+  const std::string_view token = take_erlang_token(&value);
+  if (token.size() > 2 && token.starts_with('"') && token.ends_with('"') &&
+      token.find('\\') == token.npos)
+    setting->definitions_path = token.substr(1, token.size() - 2);
+}
+
 }  // namespace
 
 std::vector<ErlangSetting> settings_of_erlang_file(std::string_view text) {
@@ -55,6 +66,8 @@ std::vector<ErlangSetting> settings_of_erlang_file(std::string_view text) {
       const bool is_empty_list = take_erlang_token(&rest) == "," &&
                                  take_erlang_token(&rest) == "[" && take_erlang_token(&rest) == "]";
       settings.push_back({application, std::string(token), is_empty_list});
+      rest = text;
+      if (take_erlang_token(&rest) == ",") read_definitions_path(rest, &settings.back());
     }
     opens_tuple = token == "{";
     if (token == "{" || token == "[") ++depth;
@@ -74,6 +87,7 @@ std::vector<ErlangSetting> settings_of_erlang_arguments(std::string_view text) {
       application = word.substr(1, UINT8_MAX);
     } else if (std::all_of(word.begin(), word.end(), is_atom_letter) && i + 1 < words.size()) {
       settings.push_back({application, word, words[i + 1] == "[]"});
+      read_definitions_path(words[i + 1], &settings.back());
     }
   }
   return settings;

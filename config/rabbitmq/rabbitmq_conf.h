@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "config/model/vhost_defaults.h"
 #include "config/settings.h"
 #include "config/yaml/yaml_tree.h"
 
@@ -23,6 +24,11 @@ struct RabbitmqConf {
   bool loads_definitions = false;
   std::vector<std::string> variables;      // the environment variables that had an effect
   std::vector<Listener> plugin_listeners;  // see Configuration
+  // These have no key in YAML.
+  VhostDefaults vhost_defaults;
+  std::string cluster_name;
+  std::string metrics_path;
+  bool has_cluster_formation = false;
 };
 
 // Reads the drop-ins too. *notices gets a line for each key that has no effect. Throws ConfigError
@@ -38,5 +44,9 @@ std::string named_rabbitmq_conf();
 // conf.d/*.conf. The main file need not exist, but must be called rabbitmq.conf or be
 // named_rabbitmq_conf(). Throws ConfigError for a directory that cannot be read.
 std::set<std::string> rabbitmq_drop_ins(const std::string& name);
+
+// Whether the main file need not exist, because there are drop-ins, or Erlang settings that name
+// definitions. Throws ConfigError.
+bool has_settings_elsewhere(const std::string& name);
 
 }  // namespace leveret::config

@@ -29,6 +29,7 @@ constexpr std::string_view kNoClientCertificate =
 
 // Ignoring these keys gives nobody more access. They take precedence over kGuardedPrefixes.
 constexpr auto kHarmlessKeys = std::to_array<LeftoverRule>({
+    {"amqp_client.ssl_options.", "has no effect: set the TLS options in the URI of each link"},
     {"auth_cache.", "has no effect: a connection keeps the auth service's answers for one minute"},
     {"auth_http.connection_timeout", "has no effect: auth_http.request_timeout covers connecting"},
     {"auth_http.ssl_options.certfile", kNoClientCertificate},
@@ -39,16 +40,12 @@ constexpr auto kHarmlessKeys = std::to_array<LeftoverRule>({
     {"auth_oauth2.resource_server_type", "has no effect: authorization_details is not read"},
     {"channel_max_per_node", kQuota},
     {"cluster_exchange_limit", kQuota},
-    {"cluster_name", "has no effect: use `leveretctl set_cluster_name`"},
     {"cluster_queue_limit", kQuota},
     {"credentials_obfuscation.", kNoMeaning},
-    {"default_limits.", kQuota},
-    {"default_policies.", kQuota},
-    {"default_queue_type", "has no effect: set the default queue type of each vhost"},
-    {"default_users.", "has no effect: this user is not created"},
     {"definitions.hashing.", kNoMeaning},
     {"definitions.tls.", kNoMeaning},
     {"exchange_types.", kStaysOn},
+    {"log.file.rotation.", "has no effect: use logrotate"},
     {"management.listener.server.", kNoMeaning},
     {"management.oauth_disable_basic_auth",
      "has no effect: set management.disable_basic_auth to refuse passwords"},

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "config/model/vhost_defaults.h"
 #include "config/settings.h"
 #include "config/yaml/yaml_tree.h"
 
@@ -34,6 +35,9 @@ class ConfSettings {
   // Places point into *files.
   ConfSettings(const std::string& text, const std::string& name, std::deque<std::string>* files,
                std::vector<std::string>* notices);
+
+  // Of the main file.
+  const std::string& name() const { return name_; }
 
   // Null: the key is not set.
   const ConfSetting* take(std::string_view key);
@@ -95,5 +99,7 @@ YamlNode amqp_listener(const ConfSetting& setting, bool secure);
 std::vector<Listener> convert_protocols(ConfSettings& conf, YamlNode* root);
 // rabbitmq_conf_auth.cc: back ends, mechanisms, OAuth 2 and the HTTP auth service.
 void convert_auth(ConfSettings& conf, YamlNode* root);
+// rabbitmq_conf_vhosts.cc
+VhostDefaults read_vhost_defaults(ConfSettings& conf);
 
 }  // namespace leveret::config

@@ -396,7 +396,7 @@ std::string_view RabbitmqItems::adopt_exchange(YamlNode* exchange) {
   if (name.starts_with("amq.")) {
     leave_out(exchange, "exchange", Loss::kHarmless, "its name is reserved");
   } else if (std::none_of(kExchangeTypes.begin(), kExchangeTypes.end(), is_type)) {
-    leave_out(exchange, "exchange", Loss::kUnsupported, "there is no type " + type);
+    leave_out(exchange, "exchange", Loss::kUnsupported, "unknown exchange type '" + type + "'");
   } else {
     return "exchanges";
   }

@@ -237,7 +237,9 @@ class DefinitionWarnings {
     const auto vhost =
         std::find_if(all_.vhosts.begin(), all_.vhosts.end(),
                      [&](const VhostDefinition& it) { return it.name == policy.vhost; });
-    const std::string& default_type = vhost->default_queue_type;
+    const std::string& default_type = vhost->default_queue_type.empty()
+                                          ? configuration_.settings.default_queue_type
+                                          : vhost->default_queue_type;
     std::string error;
     const auto pattern = Pattern::compile(policy.pattern.empty() ? ".*" : policy.pattern, &error);
     bool matches_any = false;

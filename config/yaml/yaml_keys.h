@@ -20,6 +20,8 @@ using enum YamlKey::Form;
 inline constexpr auto kLogLevels =
     std::to_array<std::string_view>({"trace", "debug", "info", "warning", "error", "warn"});
 inline constexpr auto kLogFormats = std::to_array<std::string_view>({"text", "json"});
+inline constexpr auto kStampModes =
+    std::to_array<std::string_view>({"never", "if_missing", "overwrite"});
 inline constexpr auto kDurabilityModes = std::to_array<std::string_view>({"fsync", "os"});
 inline constexpr auto kUnknownTypeAnswers =
     std::to_array<std::string_view>({"close_connection", "close_channel"});
@@ -75,6 +77,7 @@ inline constexpr YamlKey kLoggingKeys[] = {
     {"areas", 0, &kAreas},
     {"repeats", kNumber},
     {"audit_file", kText},
+    {"console", 0, nullptr, kLogFormats},
 };
 inline constexpr YamlMapping kLogging{"logging", kLoggingKeys};
 
@@ -145,6 +148,7 @@ inline constexpr YamlKey kHttpKeys[] = {
     {"tls", 0, &kTls},        {"max_body", kNumber},
     {"timeout", kNumber},     {"allowed_origins", kText | kList},
     {"basic_auth", kBoolean}, {"session_timeout", kNumber},
+    {"path_prefix", kText},   {"per_object", kBoolean},
 };
 inline constexpr YamlMapping kHttp{"management and metrics", kHttpKeys};
 
@@ -370,6 +374,10 @@ inline constexpr YamlKey kTopKeys[] = {
     {"limits", 0, &kLimits},
     {"compatibility", 0, &kCompatibility},
     {"loopback_users", kText | kList},
+    {"trusted_proxies", kText | kList},
+    {"default_queue_type", 0, nullptr, kQueueTypes},
+    {"add_timestamp", 0, nullptr, kStampModes},
+    {"add_routing_node", 0, nullptr, kStampModes},
     {"definitions", kText | kList},
     {"vhosts", kText | kNamedList, &kVhost},
     {"users", kNamedList, &kUser},

@@ -106,6 +106,15 @@ void finish_rabbitmq_conf(const RabbitmqConf& conf, const std::string& name,
   result->variables_used = conf.variables;
   result->default_login_given = conf.has_default_password;
   result->plugin_listeners = conf.plugin_listeners;
+  result->vhost_defaults = conf.vhost_defaults;
+  result->settings.cluster_name = conf.cluster_name;
+  result->settings.metrics.second_path = split_words(conf.metrics_path, "/");
+  if (conf.has_cluster_formation) {
+    result->add_finding("setting_ignored",
+                        "cluster_formation in " + name +
+                            " forms no cluster, so each replica is a separate broker. Remove these "
+                            "keys, or use the section `cluster` of a YAML file");
+  }
   settle_default_user(conf, name, result);
   for (HttpSettings* http : {&result->settings.management, &result->settings.metrics}) {
     for (Listener& listener : http->listeners) listener.beside_amqp = listener.address.empty();
@@ -144,6 +153,9 @@ void note_cluster(const YamlFields& top, Configuration* result) {
                           "limits",
                           "compatibility",
                           "loopback_users",
+                          "default_queue_type",
+                          "add_timestamp",
+                          "add_routing_node",
                           "mqtt",
                           "stomp",
                           "websocket",
@@ -204,7 +216,8 @@ Configuration load_yaml(const std::string& text, const std::string& name) {
   std::deque<std::string> included;
   std::optional<RabbitmqConf> conf;
   YamlNode root = read_document(text, name, &included, &conf, &result.notices);
-  result.is_empty = conf ? is_blank_configuration(text, name) : root.kind == YamlNode::Kind::kNull;
+  result.is_empty = conf ? !conf->loads_definitions && is_blank_configuration(text, name)
+                         : root.kind == YamlNode::Kind::kNull;
   if (!result.is_empty) result.file = name;
   list_sections(&root, name);
   include_definitions(&root, name, &included, &result.notices);
@@ -239,7 +252,7 @@ bool is_blank_file(const std::string& path) {
 }
 
 Configuration load_yaml_file(const std::string& path) {
-  const bool only_drop_ins = !rabbitmq_drop_ins(path).empty() && !std::filesystem::exists(path);
+  const bool only_drop_ins = has_settings_elsewhere(path) && !std::filesystem::exists(path);
   InputFiles inputs = take_inherited_inputs();
   const InputRecorder recorder(&inputs);
   Configuration result = load_yaml(only_drop_ins ? "" : read_text_file(path), path);

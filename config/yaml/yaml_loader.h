@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "config/model/definitions.h"
+#include "config/model/vhost_defaults.h"
 #include "config/settings.h"
 
 namespace leveret::config {
@@ -41,6 +42,7 @@ struct Configuration {
   std::vector<std::string> variables_used;  // of the environment, by a rabbitmq.conf
   // Of a rabbitmq.conf: the default listeners that open if their plugins are enabled.
   std::vector<Listener> plugin_listeners;
+  VhostDefaults vhost_defaults;  // of a rabbitmq.conf
   // Whether the file has these keys, whatever they say: defaults for containers stand in if not.
   bool listeners_configured = false;
   bool loopback_users_configured = false;

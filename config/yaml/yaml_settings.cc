@@ -35,6 +35,8 @@ LogSettings read_logging(const YamlValue& value) {
   if (const auto format = fields.find("format")) {
     result.json = format->choice(yaml_keys::kLogFormats) == 1;
   }
+  if (const auto format = fields.find("console"))
+    result.console = static_cast<LogSettings::Console>(format->choice(yaml_keys::kLogFormats));
   result.repeats =
       static_cast<std::uint32_t>(fields.limit_or("repeats", result.repeats, 0, kUint32Max));
   if (const auto given = fields.find("areas")) {
@@ -69,6 +71,12 @@ HttpSettings read_http(const YamlValue& value, std::uint16_t usual_port, bool ha
       fields.require(key).fail(
           "does not apply to metrics, which have no login; expected it under management");
   }
+  if (const auto misplaced = fields.find(usual_port == kMetricsPort ? "path_prefix" : "per_object"))
+    misplaced->fail(
+        "is in the wrong section; expected management.path_prefix or metrics.per_object");
+  if (const auto prefix = fields.find("path_prefix"))
+    result.path_prefix = split_words(prefix->short_text(), "/");
+  result.per_object = fields.boolean_or("per_object", false);
   result.basic_auth = fields.boolean_or("basic_auth", true);
   if (const auto timeout = fields.find("session_timeout")) {
     result.session_timeout_ms = timeout->duration_ms(kYearMs, /*bare_unit_ms=*/0);
@@ -239,6 +247,22 @@ EventExchangeSettings read_event_exchange(const YamlValue& value) {
   return result;
 }
 
+std::vector<IpNetwork> read_trusted_proxies(const YamlValue& value) {
+  constexpr const char* kExpected = "IP addresses or networks, such as 10.0.0.0/8";
+  std::vector<IpNetwork> networks;
+  for (const std::string& text : value.names()) {
+    const auto network = IpNetwork::parse(text);
+    if (!network) value.fail_expected(kExpected);
+    networks.push_back(*network);
+  }
+  if (networks.empty()) value.fail(std::string("is empty; expected ") + kExpected);
+  return networks;
+}
+
+MessageStamps::Mode read_stamp_mode(const std::optional<YamlValue>& value) {
+  return static_cast<MessageStamps::Mode>(value ? value->choice(yaml_keys::kStampModes) : 0);
+}
+
 }  // namespace
 
 Settings read_settings(const YamlFields& top) {
@@ -285,6 +309,12 @@ Settings read_settings(const YamlFields& top) {
   if (const auto compatibility = top.find("compatibility")) {
     result.compatibility = read_compatibility(*compatibility);
   }
+  if (const auto type = top.find("default_queue_type"))
+    result.default_queue_type = kQueueTypes[type->choice(kQueueTypes)];
+  result.stamps = {read_stamp_mode(top.find("add_timestamp")),
+                   read_stamp_mode(top.find("add_routing_node"))};
+  if (const auto proxies = top.find("trusted_proxies"))
+    result.trusted_proxies = read_trusted_proxies(*proxies);
   if (const auto users = top.find("loopback_users")) {
     // The word none means an empty list, as in rabbitmq.conf and for --loopback-users.
     const bool nobody = same_spelling(users->node().text, "none");

@@ -47,7 +47,8 @@ void log_applied_plan(const ReloadReport& report) {
       spdlog::warn("reload: {}: {}", action, text);
     }
   }
-  spdlog::info("configuration reloaded from {}", report.file);
+  spdlog::info("configuration reloaded from {}",
+               report.file.empty() ? "enabled_plugins" : report.file);
 }
 
 // An exception must not leave a task of an event loop, so it is thrown again on the calling thread.
@@ -66,6 +67,8 @@ void call_and_rethrow(Loop& loop, const std::function<void()>& task) {
 // Returns when the changes are stored and every event loop has them. Throws std::runtime_error.
 void install_in_broker(Broker& broker, const config::Configuration& fresh,
                        const Credentials& credentials, bool is_signal) {
+  Registry& registry = broker.context().registry;
+  const auto before = registry.in_force();
   const auto failure = await_reply<std::string>(
       broker.loops().control(), [&](Loop& loop, const Reply<std::string>& reply) {
         Control& control = loop.part<Control>();
@@ -87,6 +90,9 @@ void install_in_broker(Broker& broker, const config::Configuration& fresh,
             });
       });
   if (!failure.empty()) throw std::runtime_error(failure);
+  if (fresh.from_rabbitmq_conf)
+    registry.change(
+        [&](config::Catalog& it) { fresh.vhost_defaults.add_to_new_vhosts(*before, &it); });
 }
 
 }  // namespace
@@ -141,6 +147,13 @@ ReloadReport Reloader::reload_here(const ReloadRequest& request) {
   const Lock lock(mutex_);
   if (!is_stopped_ && !source_.file.empty())
     return run(request, read(request.text), /*logs_refusal=*/true);
+  // Without a file, only the list of enabled plugins can have changed.
+  if (!is_stopped_ && !request.text) {
+    const Candidate fresh = read(std::nullopt);
+    if (fresh.credentials &&
+        fresh.configuration.settings.other_listeners != running_.settings.other_listeners)
+      return run(request, fresh, /*logs_refusal=*/true);
+  }
   ReloadReport report{node_name(source_.started_with), source_.file};
   report.fail(is_stopped_ ? "the broker is shutting down"
                           : "the broker was started without a configuration file");
@@ -154,7 +167,8 @@ Reloader::Candidate Reloader::read(const std::optional<std::string>& text) const
   try {
     {
       const config::InputRecorder recorder(&inputs);
-      fresh.configuration = config::load_yaml_file(source_.file);
+      fresh.configuration = source_.file.empty() ? config::load_yaml("", "built-in configuration")
+                                                 : config::load_yaml_file(source_.file);
     }
     source_.overrides(&fresh.configuration);
     config::carry_over_at_reload(running_, &fresh.configuration);

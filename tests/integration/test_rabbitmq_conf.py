@@ -32,6 +32,9 @@ def test_variables_other_keys_and_files_are_put_into_values(tmp_path, monkeypatc
     ("defualt_pass = x", "Did you mean default_pass?"),
     ("managment.tcp.ip = 127.0.0.1", "Did you mean management.tcp.ip?"),
     ("default_user_tags.administrator = flase", "Use true or false"),
+    ("default_users.a.vhost_patern = b", "could allow more access"),
+    ("default_policies.operator.a.max_length = many", "default_policies.operator.a.max_length"),
+    ("cluster_formation.classic_config.nodes.1 = a@h\ncluster_formation.classic_config.nodes.2 = b@h", "a second node"),
     ("loopback_users = true", "Use none"),
     ("auth_backends.1 = ldap", "other users could log in"),
     ("auth_backends.10 = internal\nauth_backends.2 = ldap", "'auth_backends.2' cannot be honoured"),
@@ -71,7 +74,7 @@ def test_what_cannot_be_honoured_stops_the_start(tmp_path, lines, reason):
 def test_what_allows_nothing_more_only_gets_a_warning(tmp_path):
     warned = ["auth_backends.2 = ldap", "auth_mechanisms.2 = ANONYMOUS", "auth_oauth2.resource_server_id = mq",
               "management.tcp.idle_timeout = 1", "vhost_max = 5", "mqtt.max_connections = 9",
-              "default_users.a.tags = b"]
+              "log.file.rotation.size = 1", "default_user =\u00a0app"]
     silent = ["auth_backends.1 = internal", "auth_mechanisms.1 = PLAIN", "prometheus.authentication.enabled = false"]
     code, output = check_config(tmp_path, "\n".join(warned + silent))
     assert code == 0, output
@@ -124,7 +127,7 @@ def test_files_beside_it_are_not_ignored_silently(tmp_path, name, text, code, wo
 
 
 @pytest.mark.parametrize(("variable", "value"), [
-    ("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", '+S 2 -rabbitmq_management load_definitions "/d.json"'),
+    ("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", '+S 2 -rabbit default_pass <<"chosen">>'),
     ("RABBITMQ_SSL_CERTFILE", "/server.pem"), ("RABBITMQ_MANAGEMENT_SSL_KEYFILE", "/server.key"),
     ("RABBITMQ_PASSWORD", "chosen"), ("RABBITMQ_PASSWORD_FILE", "/secret"), ("RABBITMQ_DEFINITIONS_FILE", "/d.json")])
 @pytest.mark.parametrize("options", [[], ["--container"]])

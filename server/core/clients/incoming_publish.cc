@@ -6,6 +6,7 @@
 #include "queue/expiration.h"
 #include "queue/message_headers.h"
 #include "server/core/clients/loop_gathers.h"
+#include "server/core/clients/message_stamps.h"
 #include "server/core/queues/discards.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/tracing.h"
@@ -33,16 +34,31 @@ ErrorResult IncomingPublish::check(std::string_view properties, std::uint64_t bo
   require_all_ = false;
   starts_gather_ = false;
   *parts = {exchange_, routing_key_, properties, body_size};
+  if (changes_messages_) [[unlikely]]
+    return check_changed(reply_address, parts);
   // Two zero bytes: no property at all, the usual case of a light publisher.
   if (properties != std::string_view("\0\0", 2)) {
     if (auto error = read_properties(properties, reply_address, parts)) return error;
   }
-  if (has_fixed_queue()) [[unlikely]] {
+  return std::nullopt;
+}
+
+ErrorResult IncomingPublish::check_changed(std::string_view reply_address,
+                                           queue::Message::Parts* parts) {
+  repeatable_ = false;
+  if (!has_fixed_queue()) {
+    Loop& loop = connection_.loop();
+    stamped_properties_ = stamp_properties(parts->properties, connection_.settings().stamps,
+                                           loop.wall_ms(), routes_of(loop).node());
+    parts->properties = stamped_properties_;
+  }
+  if (auto error = read_properties(parts->properties, reply_address, parts)) return error;
+  if (has_fixed_queue()) {
     parts->exchange = named_exchange_;
     parts->routing_key = named_routing_key_;
     // The queues that a CC header names got their copies when the message was first published.
     extra_keys_.clear();
-    repeatable_ = require_all_ = false;
+    require_all_ = false;
   }
   return std::nullopt;
 }

@@ -120,6 +120,9 @@ class IncomingPublish {
   }
   bool has_fixed_queue() const { return !connection_.client().fixed_queue().empty(); }
   void redirect_to_fixed_queue();
+  // The end of check() if changes_messages_ is set.
+  [[gnu::noinline]] ErrorResult check_changed(std::string_view reply_address,
+                                              queue::Message::Parts* parts);
   [[gnu::noinline]] void trace(const queue::MessageRef& message,
                                const std::vector<QueueId>& queues) const;
   void count_unroutable(Counts* counts, bool in_transaction) const;
@@ -141,12 +144,15 @@ class IncomingPublish {
   std::string named_exchange_;
   std::string named_routing_key_;
   std::string properties_;  // only if they had to be rewritten
+  std::string stamped_properties_;
   std::string headers_;
   std::vector<std::string> extra_keys_;
   bool mandatory_ = false;
   bool require_all_ = false;
   bool repeatable_ = true;
   bool starts_gather_ = false;
+  // One flag for both rare cases, so that other publishers make one test.
+  const bool changes_messages_ = has_fixed_queue() || connection_.settings().stamps.any();
   const std::uint16_t channel_;
   Routed routed_;
   std::unique_ptr<IncomingGather> gather_;  // null before the first gather

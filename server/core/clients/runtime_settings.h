@@ -18,6 +18,7 @@ struct RuntimeSettings {
   protocol::ServerOffer offer;
   config::MqttSettings mqtt;
   config::StompSettings stomp;
+  config::MessageStamps stamps = {};
 };
 
 // The frame_max for a client of any protocol, which may send only what an AMQP client could send.

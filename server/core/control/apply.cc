@@ -190,6 +190,9 @@ void apply_configuration(Control& control, const config::Configuration& configur
   const config::Definitions& definitions = configuration.definitions;
 
   control.policies = Policies(configuration);
+  control.default_queue_type = configuration.settings.default_queue_type;
+  for (const auto& [name, vhost] : control.vhosts.all())
+    vhost->broker_queue_type = control.default_queue_type;
   for (const config::VhostDefinition& vhost : definitions.vhosts) {
     put_vhost(control, vhost, config::Origin::kConfiguration);
   }

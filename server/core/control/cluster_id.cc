@@ -29,4 +29,13 @@ std::string generated_cluster_name(const config::Catalog& catalog) {
   return name ? std::string(name->payload) : "";
 }
 
+void replace_generated_name(const std::string& name, config::Catalog* catalog) {
+  if (name.empty()) return;
+  protocol::FieldTableBuilder table;
+  table.string("value", config::global_text(*catalog, config::kClusterIdParameter))
+      .string("name", name);
+  catalog->parameters.put(
+      {"", config::ParameterDefinition::kGlobal, config::kClusterIdParameter, table.take()});
+}
+
 }  // namespace leveret::server

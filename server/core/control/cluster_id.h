@@ -14,5 +14,7 @@ namespace leveret::server {
 config::ParameterDefinition new_cluster_id(bool with_name);
 // Empty if the id has no name.
 std::string generated_cluster_name(const config::Catalog& catalog);
+// Replaces that name, unless `name` is empty. REQUIRES: the catalog has a cluster id.
+void replace_generated_name(const std::string& name, config::Catalog* catalog);
 
 }  // namespace leveret::server

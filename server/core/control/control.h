@@ -52,6 +52,7 @@ struct Control {
   Policies policies;
   FileOrigins origins;
   std::string event_vhost;  // has amq.rabbitmq.event; empty: none. Set before the first operation.
+  std::string default_queue_type;  // see Vhost::broker_queue_type
   RouterTotals router_totals;
   Counts churn;                        // NodeCounts of queues
   ExchangeWatcher* watcher = nullptr;  // set before the first operation

@@ -96,6 +96,7 @@ void undo_create(Control& control, Vhost& vhost, const std::string& name) {
 std::string arguments_of(const Vhost& vhost, const QueueDeclaration& wanted,
                          const QueueRecord* current) {
   std::string_view type = vhost.definition.default_queue_type;
+  if (type.empty()) type = vhost.broker_queue_type;
   // Whoever names no type is content with that of a queue that is there.
   if (current != nullptr && !type.empty()) {
     type = name_of(current->from_arguments.type);

@@ -27,8 +27,32 @@ Registry::Registry(Control& control, const config::StoredDefinitions& stored, st
   made_.set(std::move(made));
 }
 
+void Registry::seed(const config::Configuration& configuration,
+                    const config::StoredDefinitions& stored) {
+  const config::Catalog file = config::catalog_of(configuration.definitions);
+  config::CatalogState state{config::merged(file, *made_.get()), *made_.get(), {}};
+  config::Catalog known;
+  for (const auto& vhost : stored.vhosts) known.vhosts.put(vhost.definition);
+  config::Catalog wanted = state.in_force;
+  configuration.vhost_defaults.add_to_new_vhosts(known, &wanted);
+  // A link's upstream queue is named after this broker, so a new name would strand its backlog.
+  const bool may_have_links =
+      !stored.vhosts.empty() &&
+      std::any_of(wanted.parameters.begin(), wanted.parameters.end(), [](const auto& it) {
+        return it.second.component == config::ParameterDefinition::kUpstream;
+      });
+  if (!may_have_links) replace_generated_name(configuration.settings.cluster_name, &wanted);
+  if (config::adopt_changes(file, wanted, &state)) return;
+  for (const config::Change& row : config::rows_between(*made_.get(), state.made)) {
+    control_.origins.names.note(row);
+    control_.turn.record(row);
+  }
+  made_.set(std::move(state.made));
+}
+
 void Registry::follow(const config::Configuration& configuration) {
   configuration_ = configuration;
+  vhost_defaults_.set(configuration.vhost_defaults);
   declared_.set(config::catalog_of(configuration.definitions));
   const config::Catalog all = config::merged(*declared(), *made_.get());
   config::Definitions merged = config::definitions_of(all);
@@ -136,6 +160,7 @@ void Registry::change(const Edit& edit, const std::string& user) {
   const auto now = in_force();
   config::Catalog wanted = *now;
   edit(wanted);
+  vhost_defaults_.get()->add_to_new_vhosts(*now, &wanted);
   config::CatalogState state{*now, *made_.get(), *orphans_.get()};
   if (const auto what = config::adopt_changes(*declared(), wanted, &state)) refuse(*what);
   std::vector<std::string> gone;
@@ -155,7 +180,10 @@ void Registry::reset() {
   config::CatalogState empty;
   empty.made.parameters.put(new_cluster_id(/*with_name=*/true));
   commit(nullptr, empty, all, "");
-  take_turn([this] { follow(configuration_); });
+  take_turn([this] {
+    seed(configuration_, {});
+    follow(configuration_);
+  });
 }
 
 void Registry::take_turn(const std::function<void()>& work) {

@@ -27,6 +27,9 @@ class Registry {
   Registry(Control& control, const config::StoredDefinitions& stored, std::string file,
            OnChange on_change);
 
+  // At start, before follow(): stores the cluster name of a rabbitmq.conf, and its defaults for the
+  // vhosts that `stored` lacks.
+  void seed(const config::Configuration& configuration, const config::StoredDefinitions& stored);
   // On the control loop, at start and on reload: brings the file into force.
   void follow(const config::Configuration& configuration);
 
@@ -72,6 +75,7 @@ class Registry {
   Latest<config::Catalog> made_;
   Latest<config::Catalog> in_force_;
   Latest<config::Catalog> orphans_;
+  Latest<config::VhostDefaults> vhost_defaults_;
   Mutex changing_;
 };
 

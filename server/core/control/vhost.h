@@ -66,6 +66,7 @@ using BindingSet = std::set<exchange::Binding, BindingOrder>;
 struct Vhost {
   std::string name;
   config::VhostDefinition definition;
+  std::string broker_queue_type;  // applies if the definition has no default_queue_type
   config::Origin origin = config::Origin::kConfiguration;
   exchange::RouteBuilder routes;
   // Bindings that the configuration file alone has made. Some may be gone again.

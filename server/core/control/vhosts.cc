@@ -67,6 +67,7 @@ void put_vhost(Control& control, const config::VhostDefinition& definition, conf
   if (is_new) {
     const auto fresh = std::make_shared<Vhost>();
     fresh->name = definition.name;
+    fresh->broker_queue_type = control.default_queue_type;
     vhost = &control.vhosts.put(fresh);
   }
   set_vhost_definition(control, *vhost, definition);

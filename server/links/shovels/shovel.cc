@@ -1,5 +1,6 @@
 #include "server/links/shovels/shovel.h"
 
+#include <algorithm>
 #include <fmt/format.h>
 #include <string_view>
 #include <utility>
@@ -25,6 +26,7 @@ Shovel::Shovel(const LinkServices& services, const config::ParameterDefinition& 
       position_(std::move(position)),
       on_done_(std::move(on_done)) {
   progress_.remaining = settings().delete_after;
+  if (settings().lifetime) expires_at_ = LinkClock::now() + *settings().lifetime;
   own_status_.source_uri = settings().source.uris.front().shown();
   own_status_.destination_uri = settings().destination.uris.front().shown();
   become({});
@@ -54,7 +56,7 @@ LinkTime Shovel::step() {
     source_ = std::make_unique<ShovelSource>(context_, *position_, progress_);
     transfer_ = std::make_unique<Transfer>(context_, *source_, rights_, progress_);
   }
-  if (drain_) transfer_->stop(kDrainTimeMax);
+  if (drain_ || has_expired()) transfer_->stop(kDrainTimeMax);
   if (stop_ || progress_.remaining == 0) transfer_->stop();
   const LinkTime next = transfer_->step();
   if (transfer_->has_stopped()) finish();
@@ -63,7 +65,8 @@ LinkTime Shovel::step() {
 
   const Transfer::Condition condition = transfer_->condition();
   const std::string_view state = condition.state;
-  if (state == own_status_.state && condition.reason == own_status_.reason) return next;
+  if (state == own_status_.state && condition.reason == own_status_.reason)
+    return std::min(next, expires_at_);
   own_status_.source_uri = transfer_->source_end().uri().shown();
   own_status_.destination_uri = transfer_->destination_end().uri().shown();
   become(condition);
@@ -75,8 +78,9 @@ void Shovel::finish() {
   transfer_.reset();
   source_.reset();
   position_->release();
-  if (!stop_ && progress_.remaining == 0) {
-    become({"terminated", "all messages are moved"});
+  if (!stop_ && (progress_.remaining == 0 || has_expired())) {
+    become({"terminated",
+            progress_.remaining == 0 ? "all messages are moved" : "its duration is over"});
     context_.services.link_loops.workers().post(on_done_);
   }
   end();
@@ -88,7 +92,7 @@ void Shovel::become(const Transfer::Condition& condition) {
   own_status_.since_ms = context_.services.loops.control().wall_ms();
   status_.set(own_status_);
   log_.note(fmt::format("shovel '{}' in vhost '{}'", definition().name, definition().vhost),
-            condition, progress_.remaining == 0);
+            condition, progress_.remaining == 0 || has_expired());
 }
 
 }  // namespace leveret::server

@@ -28,7 +28,7 @@ class Shovel final : public LinkTask {
     std::string source_uri = {}, destination_uri = {};  // without credentials
   };
 
-  // on_done() runs on a worker when src-delete-after is reached. Throws
+  // on_done() runs on a worker when src-delete-after or its duration is reached. Throws
   // std::invalid_argument or std::system_error.
   Shovel(const LinkServices& services, const config::ParameterDefinition& definition,
          std::shared_ptr<SavedPosition> position, std::function<void()> on_done);
@@ -51,6 +51,7 @@ class Shovel final : public LinkTask {
   static constexpr std::chrono::seconds kDrainTimeMax{10};
 
   LinkTime step() override;
+  bool has_expired() const { return LinkClock::now() >= expires_at_; }
   void finish();
   void become(const Transfer::Condition& condition);
 
@@ -58,6 +59,7 @@ class Shovel final : public LinkTask {
   const std::shared_ptr<SavedPosition> position_;
   const std::function<void()> on_done_;
   ShovelProgress progress_;
+  LinkTime expires_at_ = LinkTime::max();
   Status own_status_;  // of the link's loop
   Latest<Status> status_;
   ConditionLog log_{LogArea::kShovel};

@@ -178,7 +178,8 @@ void ShovelSource::consume_from(AmqpClient& client, bool at_position) {
     tracks_offsets_ = false;
     count_and_consume(client, false);
   };
-  const std::string tag = configured_start_ == "resume" ? "shovel-" + context_.parameter.name : "";
+  std::string tag = settings_.consumer_name;
+  if (tag.empty() && configured_start_ == "resume") tag = "shovel-" + context_.parameter.name;
   consume(client, queue_, tag, arguments.take(), refused);
   requested_.reset();
   if (at_position) requested_ = position_;

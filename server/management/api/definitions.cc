@@ -62,8 +62,10 @@ void export_catalog(JsonWriter& out, const Call& call) {
 // Without its type, a classic queue would be restored with the default type of its vhost.
 config::QueueDefinition with_explicit_type(config::QueueDefinition queue, const Call& call) {
   const config::VhostDefinition* vhost = call.catalog->vhosts.get({queue.vhost});
-  const bool is_ambiguous = vhost != nullptr && !vhost->default_queue_type.empty() &&
-                            vhost->default_queue_type != "classic";
+  const std::string type = vhost != nullptr && !vhost->default_queue_type.empty()
+                               ? vhost->default_queue_type
+                               : call.node.settings.get()->default_queue_type;
+  const bool is_ambiguous = !type.empty() && type != "classic";
   if (is_ambiguous && !protocol::FieldTable(queue.arguments).find("x-queue-type"))
     queue.arguments += protocol::FieldTableBuilder().string("x-queue-type", "classic").bytes();
   return queue;
@@ -213,7 +215,8 @@ HttpResponse import_definitions(Call& call) {
   Import plan(uploaded_definitions(call.request), call.part("vhost"),
               {*registry.declared(), call.node.registry.file(),
                std::string(call.node.settings.get()->auth.password_hashing),
-               call.user.source == Identity::Source::kOwn ? call.user.name : "", read_parameter});
+               call.user.source == Identity::Source::kOwn ? call.user.name : "", read_parameter,
+               !call.node.settings.get()->default_queue_type.empty()});
   const bool dry_run = call.strict_flag_or("dry_run", false);
   config::Catalog before;
   config::Catalog wanted;

@@ -195,7 +195,12 @@ void Import::read_one(const std::string& section, const JsonFields& json, Item& 
 }
 
 void Import::note(RabbitmqItems::Loss loss, const std::string& text) {
-  add_remark(items.back(), text);
+  // The item names its object already, and a refused import leaves nothing out.
+  const std::string& object = items.back().object;
+  const std::size_t reason = text.find(": ", object.size());
+  const bool repeats =
+      loss == RabbitmqItems::Loss::kUnsupported && text.starts_with(object) && reason != text.npos;
+  add_remark(items.back(), repeats ? text.substr(reason + 2) : text);
   if (loss == RabbitmqItems::Loss::kUnsupported) items.back().outcome = Outcome::kRefused;
 }
 
@@ -363,7 +368,8 @@ void Import::plan_queue(const Entry& entry) {
   const protocol::FieldTable current(here.arguments);
   // A declaration without a type, in a vhost with a default type, accepts the type that is there.
   if (const auto type = current.find("x-queue-type");
-      type && !find_vhost(given.vhost)->default_queue_type.empty()) {
+      type &&
+      (context_.has_default_queue_type || !find_vhost(given.vhost)->default_queue_type.empty())) {
     given.arguments = config::with_default_type(given.arguments, type->string().value_or(""),
                                                 given.durable, false, given.auto_delete);
   }

@@ -57,6 +57,7 @@ class Import final : private config::DefinitionReader {
     std::function<config::ParameterDefinition(const config::Catalog&, const config::CatalogKey&,
                                               const JsonFields&)>
         read_parameter;
+    bool has_default_queue_type = false;  // of the whole broker
   };
 
   // `vhost`: all goes there, and what belongs to no vhost is left out. Throws

@@ -135,7 +135,9 @@ HttpResponse get_overview(Call& call) {
     out.field("disable_stats", false)
         .field("enable_queue_totals", false)
         .field("statistics_db_event_queue", 0);
-    out.field("default_queue_type", "classic").field("is_op_policy_updating_enabled", true);
+    const std::string queue_type = call.node.settings.get()->default_queue_type;
+    out.field("default_queue_type", queue_type.empty() ? "classic" : queue_type)
+        .field("is_op_policy_updating_enabled", true);
     out.field("cluster_tags", kEmptyObject).field("node_tags", kEmptyObject);
     out.field(
         "sample_retention_policies",

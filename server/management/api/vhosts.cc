@@ -38,7 +38,10 @@ HttpResponse list_vhosts(Call& call) {
     const auto write = [&](JsonWriter& out) {
       write_fields(out, vhost);
       write_origin(out, call, &Catalog::vhosts, vhost);
-      if (vhost.default_queue_type.empty()) out.field("default_queue_type", "undefined");
+      if (vhost.default_queue_type.empty()) {
+        const std::string type = call.node.settings.get()->default_queue_type;
+        out.field("default_queue_type", type.empty() ? "undefined" : type);
+      }
       if (!vhost.tracing) out.field("tracing", false);
       out.object("cluster_state", [&] { out.field(call.node.name, "running"); });
       if (call.asks("explain"))

@@ -68,6 +68,15 @@ void add_open_guest(std::vector<Finding>& all, const BrokerContext& node,
 }
 
 void add_findings_of_loading(std::vector<Finding>& all, const BrokerContext& node) {
+  if (const std::string& name = node.started_with.cluster_name;
+      !name.empty() && name != node.cluster_name()) {
+    const std::string reason = "cluster_name is not applied, because the name '" +
+                               node.cluster_name() +
+                               "' was set at run time or identifies federation links. When their "
+                               "upstream queues are empty, run leveretctl set_cluster_name";
+    all.push_back(setup_finding(Severity::kWarning, "setting_ignored", "node", {"", node.name},
+                                {{"reason", reason}}));
+  }
   const auto findings = node.configuration_findings.get();
   for (const config::ConfigurationFinding& it : *findings)
     all.push_back(setup_finding(Severity::kWarning, it.trouble, "node", {"", node.name},

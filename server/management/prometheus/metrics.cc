@@ -187,10 +187,13 @@ HttpResponse answer_metrics(BrokerContext& node, Federation& federation,
   using enum Exposition::View;
   const std::map<std::string, Exposition::View> views{
       {"aggregated", kAggregated}, {"per-object", kPerObject}, {"detailed", kDetailed}};
-  const std::vector<std::string>& path = request.path;
-  const auto view = views.find(path.size() == 2 ? path[1] : "aggregated");
-  if (path.empty() || path.size() > 2 || path[0] != "metrics" || view == views.end())
-    return HttpResponse(404);
+  const auto settings = node.settings.get();
+  auto rest = path_after(settings->metrics.second_path, request.path);
+  if (!rest) rest = path_after({"metrics"}, request.path);
+  if (!rest || rest->size() > 1) return HttpResponse(404);
+  if (rest->empty()) rest->emplace_back(settings->metrics.per_object ? "per-object" : "aggregated");
+  const auto view = views.find(rest->front());
+  if (view == views.end()) return HttpResponse(404);
   if (request.method != "GET" && request.method != "HEAD") return HttpResponse(405);
   const StatsSnapshot stats(node);
   Exposition out(view->second, request.query);

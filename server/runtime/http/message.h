@@ -1,9 +1,11 @@
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -40,6 +42,15 @@ struct HttpRequest : HttpMessage {
   // A long task calls this regularly, and stops if it is true. Any thread.
   bool is_abandoned() const { return abandoned != nullptr && *abandoned; }
 };
+
+// The segments after `prefix`. Empty: the prefix is empty, or the path does not begin with it.
+inline std::optional<std::vector<std::string>> path_after(const std::vector<std::string>& prefix,
+                                                          const std::vector<std::string>& path) {
+  const auto [unmatched, rest] =
+      std::mismatch(prefix.begin(), prefix.end(), path.begin(), path.end());
+  if (prefix.empty() || unmatched != prefix.end()) return std::nullopt;
+  return std::vector<std::string>(rest, path.end());
+}
 
 struct HttpResponse : HttpMessage {
   explicit HttpResponse(int code = 204, std::string content = "",

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <type_traits>
 #include <vector>
 
 #include "protocol/base/thread.h"
@@ -53,9 +54,9 @@ HttpResponse body_too_large(std::uint64_t limit, const HttpService& service) {
                : fmt::format("the body is larger than {} bytes, the limit for this path", limit));
 }
 
-template <typename Result>
-Result call_safely(const std::function<Result(const HttpRequest&)>& work,
-                   const HttpRequest& request) {
+template <typename Result, typename Request>
+Result call_safely(const std::function<Result(Request)>& work,
+                   std::type_identity_t<Request> request) {
   try {
     return work(request);
   } catch (const std::exception& error) {

@@ -57,8 +57,8 @@ using HttpPlan = std::variant<HttpResponse, HttpTask, HttpCheck>;
 
 // The handler and the limits of one or more HTTP listeners.
 struct HttpService {
-  // Runs on the server's loop, and must neither block nor use the body.
-  std::function<HttpPlan(const HttpRequest&)> plan;
+  // Runs on the server's loop, and must neither block nor use the body. It may change the path.
+  std::function<HttpPlan(HttpRequest&)> plan;
   std::uint64_t max_body = 0;  // bytes; a larger body is refused
   // For receiving a complete request, and for sending a complete response.
   std::int64_t timeout_ms = 0;

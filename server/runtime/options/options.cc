@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 
 #include "config/rabbitmq/enabled_plugins.h"
+#include "config/rabbitmq/erlang_sources.h"
 #include "config/rabbitmq/rabbitmq_conf.h"
 #include "config/yaml/yaml_environment.h"
 #include "server/runtime/options/environment.h"
@@ -120,7 +121,7 @@ std::string find_container_file() {
     return is_there(named) ? named : "";
   if (is_there(kContainerFile)) return kContainerFile;
   const std::string path = config::usual_rabbitmq_conf();
-  return is_there(path) || !config::rabbitmq_drop_ins(path).empty() ? path : "";
+  return is_there(path) || config::has_settings_elsewhere(path) ? path : "";
 }
 
 // A file that is mounted but not read may be the one that has the users.
@@ -204,6 +205,8 @@ void apply_container_defaults(const Options& options, config::Configuration* con
     settings.listeners.push_back(container_listener(followed));
   const std::string missing = options.config_file.empty() ? missing_file_text() : "";
   if (!missing.empty()) {
+    // The variable may name a file of Erlang terms, which gets its own notice.
+    if (!config::read_old_format_file(config::named_rabbitmq_conf()).settings.empty()) return;
     configuration->notices.push_back(missing +
                                      ", which does not exist: the built-in settings apply, "
                                      "and guest can connect only from inside the container");
@@ -217,6 +220,8 @@ void apply_surroundings(const Options& options, config::Configuration* configura
                         const std::vector<std::string>& followed) {
   if (options.container) check_unread_files(options, configuration);
   apply_environment(configuration, followed);
+  for (config::VhostDefinition& vhost : configuration->definitions.vhosts)
+    configuration->vhost_defaults.add_limits(&vhost);
   std::string main_file = configuration->from_rabbitmq_conf ? options.config_file : "";
   if (options.container && options.config_file.empty()) main_file = config::usual_rabbitmq_conf();
   // In an image, `rabbitmq-plugins enable` also counts beside Leveret's own configuration.

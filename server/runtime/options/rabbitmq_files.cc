@@ -1,5 +1,6 @@
 #include "server/runtime/options/rabbitmq_files.h"
 
+#include <algorithm>
 #include <array>
 #include <cstdlib>
 #include <filesystem>
@@ -9,7 +10,7 @@
 
 #include "config/plugins.h"
 #include "config/rabbitmq/enabled_plugins.h"
-#include "config/rabbitmq/erlang_config.h"
+#include "config/rabbitmq/erlang_sources.h"
 #include "config/yaml/yaml_text.h"
 #include "protocol/base/words.h"
 #include "server/runtime/options/environment.h"
@@ -50,17 +51,19 @@ void refuse_restrictions(const std::string& source,
   }
 }
 
-void check_erlang_file(const std::string& path, config::Configuration* configuration) {
-  const auto settings = config::settings_of_erlang_file(text_if_present(path).value_or(""));
-  refuse_restrictions(path, settings, *configuration);
-  if (!settings.empty())
-    configuration->notices.push_back(
-        path + " has no effect: Leveret does not read settings as Erlang terms");
+void check_erlang_sources(const std::string& main_file, config::Configuration* configuration) {
+  const auto loaded = config::find_erlang_definitions(main_file);
+  for (config::ErlangSource& source : config::read_erlang_sources(main_file)) {
+    const auto applied = std::erase_if(source.settings, [&](const config::ErlangSetting& it) {
+      return configuration->from_rabbitmq_conf && loaded && it.definitions_path == loaded->path;
+    });
+    refuse_restrictions(source.name, source.settings, *configuration);
+    if (source.settings.empty() || (!source.is_file && applied == 0)) continue;
+    configuration->notices.push_back(source.name + " has no effect" +
+                                     (applied > 0 ? " apart from load_definitions" : "") +
+                                     ": move its settings to rabbitmq.conf");
+  }
 }
-
-constexpr auto kArgumentVariables =
-    std::to_array<const char*>({"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", "RABBITMQ_SERVER_ERL_ARGS",
-                                "RABBITMQ_SERVER_START_ARGS"});
 
 // A shell script that sets RabbitMQ's variables, with or without their prefix.
 void check_environment_file(const std::string& path, config::Configuration* configuration) {
@@ -89,22 +92,20 @@ void check_environment_file(const std::string& path, config::Configuration* conf
 }  // namespace
 
 void check_rabbitmq_files(const std::string& main_file, config::Configuration* configuration) {
-  const auto with_extension = [](const std::string& path) {
-    return path.ends_with(".config") ? path : path + ".config";
-  };
-  check_erlang_file(with_extension(variable_or("RABBITMQ_ADVANCED_CONFIG_FILE",
-                                               beside_file(main_file, "advanced"))),
-                    configuration);
-  if (main_file.ends_with(".conf")) {
-    const std::string stem = main_file.substr(0, main_file.rfind('.'));
-    check_erlang_file(with_extension(stem), configuration);
-  }
+  check_erlang_sources(main_file, configuration);
   check_environment_file(
       variable_or("RABBITMQ_CONF_ENV_FILE", beside_file(main_file, "rabbitmq-env.conf")),
       configuration);
-  for (const char* name : kArgumentVariables)
-    refuse_restrictions(name, config::settings_of_erlang_arguments(variable_or(name, "")),
-                        *configuration);
+}
+
+void follow_erlang_loopback_users(config::Configuration* configuration) {
+  const auto file = config::read_old_format_file(config::named_rabbitmq_conf());
+  const config::ErlangSetting nobody{"rabbit", "loopback_users", /*is_empty_list=*/true};
+  if (configuration->loopback_users_configured || std::ranges::count(file.settings, nobody) == 0)
+    return;
+  configuration->settings.loopback_users.clear();
+  configuration->notices.push_back(
+      "of " + file.name + ", {loopback_users, []} applies: guest can connect from other hosts");
 }
 
 void check_enabled_plugins(const config::EnabledPlugins& plugins, const std::string& main_file,

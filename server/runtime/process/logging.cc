@@ -6,6 +6,7 @@
 #include <ctime>
 #include <memory>
 #include <spdlog/pattern_formatter.h>
+#include <spdlog/sinks/dist_sink.h>
 #include <spdlog/spdlog.h>
 
 #include "server/runtime/json/writer.h"
@@ -22,11 +23,14 @@ constexpr std::chrono::milliseconds kLastLines{1000};
 
 struct Logs {
   std::shared_ptr<LogSink> sink = std::make_shared<LogSink>();
-  std::shared_ptr<RecentLines> recent = std::make_shared<RecentLines>(sink);
+  std::shared_ptr<spdlog::sinks::dist_sink_mt> outputs =
+      std::make_shared<spdlog::sinks::dist_sink_mt>(std::vector<spdlog::sink_ptr>{sink});
+  std::shared_ptr<RecentLines> recent = std::make_shared<RecentLines>(outputs);
   std::shared_ptr<RepeatLimit> limit = std::make_shared<RepeatLimit>(recent);
   std::array<std::unique_ptr<spdlog::logger>, config::kLogAreas.size()> areas;
   // The thread of signals reads this one while the log is set up.
   std::atomic<LogSink*> own_audit_sink{nullptr};
+  std::atomic<LogSink*> console_sink{nullptr};  // beside a file
 };
 
 // Never destroyed: a sink's thread may be stuck, and others log until the process ends.
@@ -109,6 +113,12 @@ void start_logging() {
 void set_up_logging(const config::LogSettings& settings) {
   if (!settings.file.empty()) logs->sink->open(settings.file);
   logs->sink->set_formatter(line_format(settings.json));
+  if (!settings.file.empty() && settings.console != config::LogSettings::Console::kOff) {
+    const auto console = std::make_shared<LogSink>();
+    console->set_formatter(line_format(settings.console == config::LogSettings::Console::kJson));
+    logs->outputs->add_sink(console);
+    logs->console_sink = console.get();
+  }
   if (!settings.audit_file.empty()) {
     const auto audit = std::make_shared<LogSink>();
     audit->open(settings.audit_file);
@@ -143,6 +153,7 @@ void flush_log() {
   if (logs == nullptr) return;
   logs->limit->flush();
   logs->sink->wait_written(kLastLines);
+  if (LogSink* console = logs->console_sink) console->wait_written(kLastLines);
   if (LogSink* audit = logs->own_audit_sink) audit->wait_written(kLastLines);
 }
 

@@ -23,6 +23,13 @@ void check_running(const Invocation& call) {
   report_success(call, "RabbitMQ on node {n} is fully booted and running");
 }
 
+void print_is_running(const Invocation& call) {
+  const bool serves = call.get("process").flag("serving");
+  if (call.wants_json()) return print_out("{{\"result\":{}}}\n", serves);
+  print_out("RabbitMQ on node {} is {}\n", call.fill("{n}"),
+            serves ? "fully booted and running" : "not running");
+}
+
 void ping_broker(const Invocation& call) {
   const std::string problem = call.get("process").text_or("problem");
   if (!problem.empty()) throw Failure(EX_UNAVAILABLE, problem);
@@ -135,6 +142,11 @@ CommandGroup health_commands() {
        .description = "Use it as a readiness probe.",
        .example = "-q check_running",
        .run = check_running},
+      {.usage = "is_running",
+       .summary = "Print whether the broker serves clients",
+       .description = "Unlike `check_running`, it fails only if the process does not answer.",
+       .example = "is_running",
+       .run = print_is_running},
       {.usage = "check_alarms",
        .summary = "Check that there is no memory or disk alarm",
        .description = "The exit code is 69 if there is an alarm.",

@@ -11,8 +11,10 @@
 
 #include "config/listener_kinds.h"
 #include "config/rabbitmq/enabled_plugins.h"
+#include "config/rabbitmq/rabbitmq_conf.h"
 #include "protocol/base/words.h"
 #include "server/tools/ctl/commands/groups.h"
+#include "server/tools/ctl/running_plugins.h"
 #include "server/tools/ctl/table.h"
 
 // The commands of rabbitmq-plugins. MQTT, STOMP and the event exchange are switched in the file
@@ -21,11 +23,15 @@
 namespace leveret::ctl {
 namespace {
 
-constexpr CommandOption kOfflineOption{"offline", "", "Do not print the reminder to restart."};
-constexpr CommandOption kOnlineOption{"online", "", "Fail if the change needs a restart."};
+constexpr CommandOption kOfflineOption{"offline", "",
+                                       "Change only the file, and not a running broker."};
+constexpr CommandOption kOnlineOption{"online", "", "Fail if no broker is running."};
 
-config::EnabledPlugins read_plugin_list() {
-  return config::read_enabled_plugins(config::usual_rabbitmq_conf());
+config::EnabledPlugins read_plugin_list(const Invocation& call) {
+  const std::string file = ask_running_plugins(call).value_or(RunningPlugins()).configuration_file;
+  const bool is_beside =
+      config::named_rabbitmq_conf().empty() && file.starts_with('/') && file.ends_with(".conf");
+  return config::read_enabled_plugins(is_beside ? file : config::usual_rabbitmq_conf());
 }
 
 // Returns the built-in plugins, and the optional ones if `with_disabled` or if enabled.
@@ -53,21 +59,13 @@ void require_known_plugins(const Invocation& call, int exit_code) {
 void print_enabled_plugins(const Invocation& call) {
   if (call.is_verbose())
     print_out("These plugins are built in and enabled:\n  {}\n",
-              fmt::join(known_plugins(read_plugin_list(), /*with_disabled=*/false), "\n  "));
+              fmt::join(known_plugins(read_plugin_list(call), /*with_disabled=*/false), "\n  "));
 }
 
-// Writes `names` to the file if that turns a plugin on or off.
-void change_plugin_list(const Invocation& call, const config::EnabledPlugins& before,
-                        const std::vector<std::string>& names) {
-  const config::EnabledPlugins after{before.source, names};
-  if (known_plugins(before, false) == known_plugins(after, false)) return;
+void write_plugin_list(const config::EnabledPlugins& before,
+                       const std::vector<std::string>& names) {
   if (before.source == config::EnabledPlugins::kVariable)
     throw Failure(EX_SOFTWARE, before.source + " is set and replaces the file. Change it instead.");
-  if (call.has("online")) {
-    throw Failure(
-        EX_SOFTWARE,
-        "Leveret reads the list of plugins only when it starts. Use --offline, then restart it.");
-  }
   std::error_code ignored;
   std::filesystem::create_directories(std::filesystem::path(before.source).parent_path(), ignored);
   // The file is often mounted into a container, where it cannot be replaced by a rename.
@@ -79,25 +77,64 @@ void change_plugin_list(const Invocation& call, const config::EnabledPlugins& be
                   fmt::format("Cannot write {}: {}. Run this as a user who may write the file.",
                               before.source, std::generic_category().message(errno)));
   }
-  if (!call.has("offline")) {
-    print_err(
-        "{} is changed. Restart the broker to apply it. The broker reads this file in a container, "
-        "or with a rabbitmq.conf; otherwise, use `listeners` or `event_exchange` in "
-        "leveret.yaml.\n",
-        before.source);
-  }
 }
 
-// A new file begins with the plugins whose ports are open anyway, so the broker does not warn.
-std::vector<std::string> listed_plugins(const config::EnabledPlugins& list) {
-  return list.names.value_or(
-      std::vector<std::string>{"rabbitmq_management", "rabbitmq_prometheus"});
+// Fails unless the running broker follows for each plugin that is named or has changed.
+void apply_plugin_list(const Invocation& call, const config::EnabledPlugins& before,
+                       const config::EnabledPlugins& after) {
+  const auto find_pending = [&] {
+    const RunningPlugins running = ask_running_plugins(call).value_or(RunningPlugins());
+    std::vector<std::string_view> names = known_plugins(after, /*with_disabled=*/true);
+    std::erase_if(names, [&](std::string_view name) {
+      const bool wanted = after.enables(name);
+      return !config::is_optional_plugin(name) || wanted == has_word(running.names, name) ||
+             (wanted == before.enables(name) && !has_word(call.words, name));
+    });
+    return names;
+  };
+  if (find_pending().empty()) return;
+  std::string reason = reload_plugins(call);
+  const std::vector<std::string_view> pending = find_pending();
+  if (pending.empty()) return;
+  if (pending == std::vector{config::kEventExchangePlugin}) reason = "it needs a restart";
+  if (reason.empty()) reason = "its configuration file decides about these listeners";
+  throw Failure(EX_SOFTWARE,
+                fmt::format("{} is up to date, but the running broker has not switched {}: {}.",
+                            after.source, fmt::join(pending, ", "), reason));
+}
+
+void change_plugin_list(const Invocation& call, const config::EnabledPlugins& before,
+                        const std::vector<std::string>& names) {
+  const config::EnabledPlugins after{before.source, names};
+  const bool is_online = !call.has("offline") && ask_running_plugins(call);
+  if (known_plugins(before, false) != known_plugins(after, false)) {
+    if (call.has("online") && !is_online)
+      throw Failure(EX_SOFTWARE, "No broker is running on this host. Use --offline.");
+    write_plugin_list(before, names);
+    if (!is_online && !call.has("offline"))
+      print_err(
+          "{} is changed. It applies at the next start in a container or with a rabbitmq.conf.\n",
+          before.source);
+  }
+  if (is_online) apply_plugin_list(call, before, after);
+}
+
+// Without the file, this lists the plugins whose ports are open anyway, so that a new file closes
+// none of them.
+config::EnabledPlugins plugin_list_to_change(const Invocation& call) {
+  config::EnabledPlugins list = read_plugin_list(call);
+  if (list.names) return list;
+  list.names = std::vector<std::string>{"rabbitmq_management", "rabbitmq_prometheus"};
+  const auto running = ask_running_plugins(call);
+  if (running && running->configuration_file.ends_with(".conf"))
+    list.names->insert(list.names->end(), running->names.begin(), running->names.end());
+  return list;
 }
 
 void enable_plugins(const Invocation& call) {
   require_known_plugins(call, EX_SOFTWARE);
-  const config::EnabledPlugins before = read_plugin_list();
-  std::vector<std::string> names = listed_plugins(before);
+  const config::EnabledPlugins before = plugin_list_to_change(call);
+  std::vector<std::string> names = *before.names;
   if (call.words[0] == "set") std::erase_if(names, config::is_optional_plugin);
   for (const std::string& name : std::span(call.words).subspan(1)) {
     if (!has_word(names, name)) names.push_back(name);
@@ -108,9 +145,13 @@ void enable_plugins(const Invocation& call) {
 
 void check_plugins_enabled(const Invocation& call) {
   require_known_plugins(call, EX_UNAVAILABLE);
-  const config::EnabledPlugins list = read_plugin_list();
+  const config::EnabledPlugins list = read_plugin_list(call);
+  const auto running = ask_running_plugins(call);
   for (const std::string& name : call.words) {
-    if (config::is_optional_plugin(name) && !list.enables(name))
+    if (!config::is_optional_plugin(name)) continue;
+    if (running && !has_word(running->names, name))
+      throw Failure(EX_UNAVAILABLE, "Plugin " + name + " is not enabled in the running broker.");
+    if (!running && !list.enables(name))
       throw Failure(EX_UNAVAILABLE, "Plugin " + name + " is not enabled in " + list.source + ".");
   }
   print_enabled_plugins(call);
@@ -122,7 +163,7 @@ void list_plugins(const Invocation& call) {
       call.has("enabled") || has_word(call.words, "-e") || has_word(call.words, "-E");
   const auto part = std::find_if(call.words.begin() + 1, call.words.end(),
                                  [](const std::string& word) { return !word.starts_with('-'); });
-  const config::EnabledPlugins list = read_plugin_list();
+  const config::EnabledPlugins list = read_plugin_list(call);
   for (const std::string_view name : known_plugins(list, !enabled_only)) {
     if (part != call.words.end() && name.find(*part) == name.npos) continue;
     const char* mark = config::is_optional_plugin(name) && !list.enables(name) ? "[  ] " : "[E*] ";
@@ -138,8 +179,8 @@ void disable_plugins(const Invocation& call) {
           "configuration close those ports\n",
           name);
   }
-  const config::EnabledPlugins before = read_plugin_list();
-  std::vector<std::string> names = listed_plugins(before);
+  const config::EnabledPlugins before = plugin_list_to_change(call);
+  std::vector<std::string> names = *before.names;
   // As in RabbitMQ, a plugin that depends on a disabled one is disabled too.
   std::erase_if(names, [&call](const std::string& name) {
     const std::string_view required = config::plugin_required_by(name);
@@ -165,9 +206,10 @@ CommandGroup plugin_commands() {
                    {"enabled", "", "List only the enabled plugins."}},
        .run = list_plugins},
       {.usage = "enable PLUGIN [PLUGIN...]",
-       .summary = "Enable a plugin for the next start",
+       .summary = "Enable a plugin",
        .description = "The plugins of MQTT, STOMP and the event exchange are added to the file "
-                      "enabled_plugins. The "
+                      "enabled_plugins, and a running broker opens their ports. The event exchange "
+                      "needs a restart. The "
                       "other built-in plugins are always enabled. Any other plugin makes the "
                       "command fail with exit code 70.",
        .example = "enable --offline rabbitmq_mqtt",
@@ -186,7 +228,7 @@ CommandGroup plugin_commands() {
        .example = "is_enabled rabbitmq_shovel",
        .run = check_plugins_enabled},
       {.usage = "disable PLUGIN [PLUGIN...]",
-       .summary = "Disable a plugin for the next start",
+       .summary = "Disable a plugin",
        .description = "This applies to MQTT, STOMP and the event exchange. Any other built-in "
                       "plugin stays enabled, and the command prints a warning.",
        .example = "disable --offline rabbitmq_mqtt",

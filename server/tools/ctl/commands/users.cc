@@ -67,6 +67,18 @@ void set_permissions(const Invocation& call) {
   });
 }
 
+void set_permissions_globally(const Invocation& call) {
+  call.get("users/{1}", EX_NOUSER);
+  for (const JsonFields& vhost : call.list("vhosts?disable_stats=true&columns=name")) {
+    put_json(call, "permissions/" + percent_encode(vhost.text("name")) + "/{1}",
+             [&](JsonWriter& out) {
+               out.field("configure", call.words[2])
+                   .field("write", call.words[3])
+                   .field("read", call.words[4]);
+             });
+  }
+}
+
 // rabbitmqctl succeeds if the user has no such permission.
 void clear_permissions(const Invocation& call) {
   std::string path = "permissions/{v}/{1}";
@@ -183,6 +195,12 @@ CommandGroup user_commands() {
        .example = "set_permissions -p shop app '^app-' '.*' '.*'",
        .announcement = R"(Setting permissions for user "{1}" in vhost "{v}")",
        .run = set_permissions},
+      {.usage = "set_permissions_globally USER CONFIGURE WRITE READ",
+       .summary = "Grant a user access to all vhosts",
+       .description = "Runs `set_permissions` in each vhost that exists now.",
+       .example = "set_permissions_globally app '^app-' '.*' '.*'",
+       .announcement = R"(Setting permissions for user "{1}" in all virtual hosts)",
+       .run = set_permissions_globally},
       {.usage = "clear_permissions USER",
        .summary = "Revoke a user's access to a vhost",
        .description = "The user's permissions in other vhosts stay.",
