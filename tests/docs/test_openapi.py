@@ -211,6 +211,10 @@ def test_every_operation_answers_as_described(api):
     client.send("POST exchanges/{vhost}/{exchange}/publish", MESSAGE)
     client.send_unused("GET exchanges/{vhost}/{exchange}/tails")
     client.send_unused("DELETE exchanges/{vhost}/{exchange}/tails")
+    api("PUT", "queues/%2F/held", {})
+    api("POST", "exchanges/%2F/amq.default/publish", MESSAGE | {"routing_key": "held"})
+    client.send("POST queues/{vhost}/{queue}/deliveries", names={"queue": "held"})
+    client.send("POST queues/{vhost}/{queue}/deliveries/{id}", {"action": "ack"}, names={"queue": "held"})
     client.send("POST backups", {"idle_timeout": 3600})
 
     client.send("GET several?me=whoami&missing=nothing")

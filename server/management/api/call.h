@@ -13,6 +13,7 @@
 #include "server/ha/backup/downloads.h"
 #include "server/links/federation/federation.h"
 #include "server/links/shovels/shovels.h"
+#include "server/management/api/held_deliveries.h"
 #include "server/management/api/limits.h"
 #include "server/management/statistics/history.h"
 #include "server/runtime/http/message.h"
@@ -29,6 +30,8 @@ struct Management {
   Federation& federation;
   std::function<void()> shut_down;
   std::shared_ptr<backup::Downloads> backups = std::make_shared<backup::Downloads>();
+  std::shared_ptr<HeldDeliveries> deliveries =
+      std::make_shared<HeldDeliveries>(node.loops.control());
 };
 
 // Thrown by endpoints. std::invalid_argument stands for 400, and OperationRefused for the status

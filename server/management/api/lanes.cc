@@ -42,7 +42,8 @@ HttpLane& ApiLanes::of(const Match& match) {
     return names_one_object(match) ? reads : lists;
   }
   if (pattern_ends_with(endpoint, {"route", "/preview", "/check"})) return lists;
-  if (pattern_ends_with(endpoint, {"/peek", "/get", "/reload"}) || is_import_endpoint(endpoint))
+  if (pattern_ends_with(endpoint, {"/peek", "/get", "/deliveries", "/reload"}) ||
+      is_import_endpoint(endpoint))
     return bulk;
   if (pattern_ends_with(endpoint, {"/publish", "/move", "/copy", "/redrive", "/remove"}))
     return sends;

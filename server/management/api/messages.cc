@@ -7,6 +7,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "config/model/password.h"
 #include "protocol/base/base64.h"
 #include "protocol/named_properties.h"
 #include "protocol/utf8.h"
@@ -38,6 +39,14 @@ HttpResponse publish_message(Call& call) {
   return call.object([&](JsonWriter& out) { out.field("routed", result.routed); });
 }
 
+void write_fetched(JsonWriter& out, const queue::MessageQueue::Got& got,
+                   const PayloadFormat& format) {
+  const queue::Message& message = *got.message;
+  out.field("exchange", message.exchange()).field("routing_key", message.routing_key());
+  out.field("redelivered", got.redelivered).field("message_count", got.ready_left);
+  format.write(out, message.properties(), message.body());
+}
+
 HttpResponse get_messages(Call& call) {
   const JsonFields& json = call.body();
   for (const char* key : {"count", "encoding"}) json.require(key);
@@ -56,12 +65,7 @@ HttpResponse get_messages(Call& call) {
       call.check_time();
       const auto got = client.get(call["name"]);
       if (!got) break;
-      const queue::Message& message = *got->message;
-      out.object([&] {
-        out.field("exchange", message.exchange()).field("routing_key", message.routing_key());
-        out.field("redelivered", got->redelivered).field("message_count", got->ready_left);
-        format.write(out, message.properties(), message.body());
-      });
+      out.object([&] { write_fetched(out, *got, format); });
     }
   });
   SettleMail::Kind kind = SettleMail::Kind::kNack;
@@ -70,6 +74,49 @@ HttpResponse get_messages(Call& call) {
   if (mode == "reject_requeue_false") kind = SettleMail::Kind::kReject;
   client.settle_and_close(kind);
   return HttpResponse(200, out.take());
+}
+
+HeldDeliveries::Key delivery_key(const Call& call, const std::string& id) {
+  return {call.user.name, call["vhost"], call["name"], id};
+}
+
+HttpResponse begin_delivery(Call& call) {
+  HeldDeliveries& deliveries = *call.management.deliveries;
+  if (!deliveries.has_room_for(call.user.name)) {
+    throw ApiError(429, "too_many_requests",
+                   fmt::format("A user can have {} unacked deliveries. Acknowledge one first.",
+                               HeldDeliveries::kPerUserMax));
+  }
+  // make_unique() would have to move the client.
+  std::unique_ptr<BlockingClient> client(new BlockingClient(call.client()));
+  const auto got = client->get(call["name"]);
+  if (!got) return HttpResponse(204);
+  const std::string id = encode_base64url(config::random_bytes(12));
+  deliveries.hold(delivery_key(call, id), std::move(client));
+  const auto write = [&](JsonWriter& out) {
+    out.field("id", id);
+    out.object("message", [&] { write_fetched(out, *got, PayloadFormat(JsonFields())); });
+  };
+  return HttpResponse(201, json_object(write));
+}
+
+HttpResponse update_delivery(Call& call) {
+  const std::string action = call.body().text("action");
+  if (!has_word(std::array{"ack", "requeue", "renew"}, action))
+    throw std::invalid_argument("action should be ack, requeue or renew");
+  const HeldDeliveries::Key key = delivery_key(call, call["id"]);
+  std::unique_ptr<BlockingClient> client = call.management.deliveries->take(key);
+  if (!client) {
+    throw ApiError(410, "gone",
+                   "The delivery has ended: it was settled or not renewed in time, or the broker "
+                   "has restarted. An unacked message will be delivered again.");
+  }
+  if (action == "renew") {
+    call.management.deliveries->hold(key, std::move(client));
+  } else {
+    client->settle_and_close(action == "ack" ? SettleMail::Kind::kAck : SettleMail::Kind::kRelease);
+  }
+  return HttpResponse(204);
 }
 
 }  // namespace
@@ -135,6 +182,9 @@ Endpoints message_endpoints() {
   return {
       {"POST", "exchanges/:vhost/:name/publish", Role::kManagement, publish_message},
       {"POST", "queues/:vhost/:name/get", Role::kManagement, get_messages},
+      // Clients poll this route, so the audit log gets only the request that settles the message.
+      read_only({"POST", "queues/:vhost/:name/deliveries", Role::kManagement, begin_delivery}),
+      {"POST", "queues/:vhost/:name/deliveries/:id", Role::kManagement, update_delivery},
   };
 }
 

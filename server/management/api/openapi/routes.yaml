@@ -39,6 +39,18 @@ Messages:
       encoding: auto|base64!
       truncate: integer Cuts each payload after this many bytes.
     200: FetchedMessage[]
+  POST /api/queues/{vhost}/{queue}/deliveries:
+    summary: Get one message, and acknowledge it later
+    description: The message is requeued unless the delivery is settled or renewed within 30 seconds.
+    201: Delivery
+    204: empty The queue has no ready message.
+    429: Error The user has too many unacked deliveries.
+  POST /api/queues/{vhost}/{queue}/deliveries/{id}:
+    summary: Settle or renew a delivery
+    description: A requeue does not count toward a delivery limit.
+    body: {action: ack|requeue|renew!}
+    204: empty
+    410: Error The delivery has ended, or it belongs to another user.
   POST /api/queues/{vhost}/{queue}/peek:
     summary: Browse ready messages without consuming them
     description: >-

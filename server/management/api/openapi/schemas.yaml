@@ -216,6 +216,7 @@ RouteBinding:
 
 Properties: object AMQP properties by name, such as `delivery_mode`, `content_type` and `headers`. The limit is 1 MiB.
 PublishResult: {routed: boolean}
+Delivery: {id: string, message: FetchedMessage}
 FetchedMessage:
   <<: &content
     properties: Properties

@@ -1,6 +1,7 @@
 #include <utility>
 
 #include "server/tools/ctl/commands/groups.h"
+#include "server/tools/ctl/definitions_yaml.h"
 #include "server/tools/ctl/errors.h"
 #include "server/tools/ctl/files.h"
 #include "server/tools/ctl/interaction.h"
@@ -10,17 +11,41 @@
 namespace leveret::ctl {
 namespace {
 
+constexpr CommandOption kDefinitionsFormatOption{
+    "format", "json|yaml", "Default: `yaml` if FILE ends in `.yaml` or `.yml`, and else `json`."};
+
+bool is_yaml_format(const Invocation& call, const std::string& file) {
+  if (!call.has("format")) return file.ends_with(".yaml") || file.ends_with(".yml");
+  if (call.option("format") != "json" && call.option("format") != "yaml")
+    throw Failure(EX_USAGE, "--format must be json or yaml.");
+  return call.option("format") == "yaml";
+}
+
+void print_conversion_warnings(const std::vector<std::string>& warnings) {
+  for (const std::string& warning : warnings) print_err("Warning: {}\n", printable(warning));
+}
+
 void export_definitions(const Invocation& call) {
-  const std::string text = call.ask("GET", "definitions").body;
-  if (call.words[1] == "-") return print_out("{}\n", text);
-  call.announce(R"(Exporting definitions in JSON to a file at "{1}")");
+  const bool is_yaml = is_yaml_format(call, call.words[1]);
+  std::string text = call.ask("GET", "definitions").body;
+  std::vector<std::string> warnings;
+  if (is_yaml) text = definitions_as_yaml(text, &warnings);
+  print_conversion_warnings(warnings);
+  if (call.words[1] == "-") return print_out("{}{}", text, is_yaml ? "" : "\n");
+  call.announce(fmt::format(R"(Exporting definitions in {} to a file at "{{1}}")",
+                            is_yaml ? "YAML" : "JSON"));
   write_private_file(call.words[1], text);
 }
 
 // Returns the broker's report.
 JsonFields upload_definitions(const Invocation& call) {
   const std::string file = call.words.size() > 1 ? call.words[1] : "-";
-  const std::string text = read_file(file);
+  std::string text = read_file(file);
+  std::vector<std::string> warnings;
+  // Earlier releases exported JSON whatever the file's name was.
+  if (is_yaml_format(call, file) && (call.has("format") || !text.starts_with('{')))
+    text = definitions_as_json(text, file == "-" ? "Standard input" : file, &warnings);
+  print_conversion_warnings(warnings);
   const char* path = call.has("dry-run") ? "definitions?dry_run=true" : "definitions?report=true";
   try {
     const ProgressLine progress(call, "Importing definitions");
@@ -72,20 +97,23 @@ CommandGroup definition_commands() {
        .example = "backup broker.lvb",
        .run = take_backup},
       {.usage = "export_definitions FILE",
-       .summary = "Export the definitions as JSON",
+       .summary = "Export the definitions as JSON or YAML",
        .description = "Exports users, vhosts, permissions, policies, queues, exchanges and "
                       "bindings, but no messages. The file contains password hashes, so only its "
-                      "owner can read a new file. The FILE `-` is standard output.",
+                      "owner can read a new file. The FILE `-` is standard output.\nA YAML export "
+                      "is a valid configuration file. It has no global parameters.",
        .example = "export_definitions definitions.json",
+       .options = {kDefinitionsFormatOption},
        .run = export_definitions},
       {.usage = "import_definitions [FILE]",
-       .summary = "Import definitions from a JSON file",
+       .summary = "Import definitions from a JSON or YAML file",
        .description = "Takes an export of Leveret or RabbitMQ, and returns when the import is "
                       "complete. Without FILE, it reads standard input.\nA user without the keys "
                       "`password` and `password_hash` keeps the current password. The import is "
                       "refused if it would leave no administrator with a password.",
        .example = "import_definitions definitions.json --dry-run",
-       .options = {{"dry-run", "", "Report what would change, and change nothing."}},
+       .options = {{"dry-run", "", "Report what would change, and change nothing."},
+                   kDefinitionsFormatOption},
        .run = import_definitions},
       {.usage = "migrate URL",
        .summary = "Move a running RabbitMQ to this broker",

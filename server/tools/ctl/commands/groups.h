@@ -22,6 +22,8 @@ CommandGroup node_commands();
 CommandGroup shell_commands();
 CommandGroup plugin_commands();
 
+Command consume_command();
+Command publish_command();
 Command reload_command();
 
 // Handlers that are not in the file of their section.

@@ -185,6 +185,8 @@ void show_route(const Invocation& call) {
 
 CommandGroup message_commands() {
   std::vector<Command> commands{
+      publish_command(),
+      consume_command(),
       {.usage = "peek QUEUE",
        .summary = "Show ready messages without consuming them",
        .description =
