@@ -55,6 +55,7 @@ module(management/api retained backup replication diagnosis ui shovels federatio
 module(tools/ping net)
 module(tools/store_check retained replication durability loop)
 module(tools/ctl amqp_client backup durability http net process json)
+module(tools/config_check ctl api ui control json)
 
 include(management/ui/embed.cmake)
 include(toolchain/commit.cmake)
@@ -83,7 +84,7 @@ leveret_library(server . reload ha/roles)
 target_link_libraries(leveret_server PUBLIC leveret_api leveret_prometheus leveret_subscriptions leveret_store_check
                                             leveret_cluster leveret_network leveret_credentials leveret_options
                                             leveret_ping leveret_ctl leveret_commit leveret_mqtt leveret_stomp
-                                            leveret_websocket)
+                                            leveret_websocket leveret_config_check)
 
 add_executable(leveret main.cc)
 target_link_libraries(leveret PRIVATE leveret_server)

@@ -10,6 +10,7 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 
+#include "config/yaml/config_check.h"
 #include "config/yaml/yaml_loader.h"
 #include "queue/store/posix_disk.h"
 #include "server/broker.h"
@@ -33,6 +34,8 @@
 #include "server/runtime/process/signals.h"
 #include "server/runtime/process/standard_files.h"
 #include "server/toolchain/commit.h"
+#include "server/tools/config_check/config_schema.h"
+#include "server/tools/config_check/route_tests.h"
 #include "server/tools/ctl/commands.h"
 #include "server/tools/ctl/files.h"
 #include "server/tools/ping/ping.h"
@@ -193,14 +196,34 @@ int run_cluster_command(std::vector<std::string> arguments) {
   return leveret::ctl::run_command_line("leveret", arguments);
 }
 
+// Unlike load(), this reports all errors at once, and can do without secrets.
+leveret::config::Configuration load_for_check(const Options& options) {
+  leveret::config::ConfigCheck check(options.without_secrets);
+  auto configuration = load(options);
+  leveret::config::ConfigCheck::throw_errors();
+  if (!check.missing().empty())
+    fmt::print(stderr, "not available, and not checked: {}\n", fmt::join(check.missing(), ", "));
+  return configuration;
+}
+
 int check_config(const Options& options) {
-  const auto configuration = load(options);
+  auto configuration = load_for_check(options);
+  leveret::server::ConfiguredRoutes routes(configuration);
+  for (const std::string& refusal : routes.refusals()) configuration.notices.push_back(refusal);
   for (const std::string& notice : configuration.notices) {
     std::fprintf(stderr, "%s\n", notice.c_str());
   }
+  if (options.strict && options.config_file.empty())
+    throw std::runtime_error("no file was checked; name one with --config FILE");
+  if (options.strict && !configuration.notices.empty())
+    throw std::runtime_error("the configuration has warnings, which --strict does not allow");
+  if (!options.route_tests.empty())
+    return leveret::server::run_route_tests(routes, options.route_tests) ? 0 : 1;
   const leveret::server::SystemClock clock;
   require_engine(configuration.settings);
-  const leveret::server::Credentials readable(configuration.settings, clock);
+  if (!options.without_secrets) {
+    const leveret::server::Credentials readable(configuration.settings, clock);
+  }
   if (options.config_file.empty())
     std::fputs("no file was checked; name one with --config FILE\n", stderr);
   std::puts("configuration is valid");
@@ -274,6 +297,9 @@ int run(const Options& options) {
       return 0;
     case Options::Action::kCheckConfig:
       return check_config(options);
+    case Options::Action::kConfigSchema:
+      std::puts(leveret::server::config_schema().c_str());
+      return 0;
     case Options::Action::kPing:
       return ping(options);
     case Options::Action::kVerify:

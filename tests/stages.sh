@@ -60,7 +60,7 @@ install_for_stages() {
       build-asan | build-fuzz) packages+=(clang-19 libclang-rt-19-dev) ;;
       scripts | wire* | conservation | docs | crash | python-clients | cluster* | operations | ui)
         packages+=(python3-pytest python3-pytest-timeout python3-pika python3-jwt python3-cryptography openssl) ;;&
-      docs) packages+=(curl python3-jsonschema) ;;
+      docs) packages+=(curl python3-jsonschema python3-yaml) ;;
       wire*) packages+=(gcc mount util-linux iproute2 mosquitto-clients python3-paho-mqtt python3-stomp) ;;
       python-clients | operations) packages+=(python3-amqp python3-kombu python3-aio-pika python3-celery) ;;&
       other-clients | cluster* | operations)

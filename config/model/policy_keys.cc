@@ -188,6 +188,10 @@ std::string list_text(protocol::FieldArray array) {
 
 }  // namespace
 
+std::span<const PolicyKey> all_policy_keys() {
+  return kPolicyKeys;
+}
+
 const PolicyKey* find_policy_key(std::string_view name) {
   for (const PolicyKey& key : kPolicyKeys) {
     if (key.name == name) return &key;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -35,6 +36,7 @@ struct PolicyKey {
   bool was_unchecked = false;
 };
 
+std::span<const PolicyKey> all_policy_keys();
 // Null: not a policy key.
 const PolicyKey* find_policy_key(std::string_view name);
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "config/rabbitmq/rabbitmq_conf.h"
+#include "config/yaml/config_check.h"
 #include "config/yaml/yaml_environment.h"
 #include "config/yaml/yaml_loader.h"
 #include "config/yaml/yaml_scalar.h"
@@ -219,6 +220,7 @@ std::string ConfSettings::replacement(ConfSetting* setting, const std::string& r
     fail(*setting, "contains $(...) without a variable name. Write $(NAME), or remove it.");
   const char* value = variable(reference);
   if (value == nullptr) {
+    if (const auto placeholder = ConfigCheck::placeholder(reference)) return *placeholder;
     fail(*setting, "uses the environment variable '" + reference +
                        "', which is not set. Set the variable, or write the value in the file.");
   }

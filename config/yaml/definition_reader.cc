@@ -14,6 +14,7 @@
 #include "config/model/policy_keys.h"
 #include "config/model/redelivery_keys.h"
 #include "config/model/router_binding.h"
+#include "config/yaml/config_check.h"
 #include "config/yaml/yaml_keys.h"
 #include "config/yaml/yaml_users.h"
 
@@ -200,7 +201,7 @@ PolicyDefinition DefinitionReader::read_policy(const YamlValue& item, bool of_op
     const PolicyKey* key = find_policy_key(name);
     // A tolerated entry stays, so that the policy matches the same queues as before.
     if (error && !(key != nullptr && key->was_unchecked && tolerates(value, *error)))
-      value.fail(*error + "; expected another key or value");
+      ConfigCheck::attempt([&] { value.fail(*error + "; expected another key or value"); });
     policy.definition += entry;
   }
   if (policy.definition.empty()) definition.fail("no policy provided; expected keys and values");

@@ -8,6 +8,11 @@
 
 namespace leveret::config {
 
+// Like include_definitions(), for the key `include` and Leveret's own YAML files. They may use
+// variables, and get the same checks as the main file.
+void include_yaml_files(YamlNode* root, const std::string& name, std::deque<std::string>* files,
+                        std::vector<std::string>* notices);
+
 // Loads the files that the key `definitions` names: a file, a folder, or a list of them. Each file
 // is a RabbitMQ export or has Leveret's own sections of definitions. Their items are appended to
 // the sections of *root, and the key is removed.

@@ -9,6 +9,7 @@
 
 #include "config/model/argument_rules.h"
 #include "config/model/policy_keys.h"
+#include "config/yaml/config_check.h"
 #include "config/yaml/yaml_loader.h"
 #include "config/yaml/yaml_reader.h"
 #include "config/yaml/yaml_scalar.h"
@@ -184,7 +185,6 @@ class ArgumentReader {
   ArgumentReader(const std::string& file, std::vector<std::string>* notices)
       : file_(file), notices_(notices) {
     for (const ArgumentRule& rule : queue_argument_rules()) queue_names_.push_back(rule.name);
-    for (const Known& key : kExchangeKeys) exchange_names_.push_back(key.name);
     for (const auto& keys :
          {std::span<const Known>(kQueueKeys), std::span<const Known>(kExchangeKeys)}) {
       for (const Known& key : keys) {
@@ -192,6 +192,9 @@ class ArgumentReader {
       }
     }
   }
+
+  // An export has no units, and its numbers were in force already.
+  void set_exported(bool is_exported) { is_exported_ = is_exported; }
 
   void read_queue(YamlNode* arguments, const std::string& path) {
     for (YamlEntry& entry : arguments->entries) {
@@ -227,7 +230,8 @@ class ArgumentReader {
       if (known == nullptr) known = find_known(name, kExchangeKeys);
       // A wrong value that needs no hint about units gets RabbitMQ's own error text later.
       if (known == nullptr || known->form == Form::kName) continue;
-      if (known->form == Form::kCount && !entry.value.secret && !parse_integer(entry.value.text)) {
+      if (known->form == Form::kCount && !entry.value.secret && !parse_integer(entry.value.text) &&
+          without_comma(entry.value.text).empty()) {
         continue;
       }
       apply(known, &entry, path);
@@ -237,7 +241,11 @@ class ArgumentReader {
  private:
   void apply(const Known* known, YamlEntry* entry, const std::string& path) const {
     if (known == nullptr) return;
-    rewrite(*known, YamlValue(file_, entry->value, path + "." + entry->key), &entry->value);
+    const YamlValue value(file_, entry->value, path + "." + entry->key);
+    // Retries after some hundred milliseconds are common.
+    if (known->form == Form::kMilliseconds && !is_exported_)
+      value.note_short_duration(known->name.starts_with("delayed-retry") ? 100 : 1000, notices_);
+    ConfigCheck::attempt([&] { rewrite(*known, value, &entry->value); });
   }
 
   // RabbitMQ refuses policies with unknown keys. Another spelling of a known key is corrected here,
@@ -246,8 +254,10 @@ class ArgumentReader {
     const std::string_view nearest = nearest_name(entry->key, policy_names_);
     if (nearest.empty()) return;
     if (!same_spelling(entry->key, nearest)) {
-      throw ConfigError(place_text(file_, entry->place) + path + ": unknown key '" + entry->key +
-                        "'; did you mean " + std::string(nearest) + "?");
+      ConfigCheck::attempt([&] {
+        throw ConfigError(place_text(file_, entry->place) + path + ": unknown key '" + entry->key +
+                          "'; did you mean " + std::string(nearest) + "?");
+      });
     }
     entry->key = nearest;
   }
@@ -270,12 +280,19 @@ class ArgumentReader {
   const std::string& file_;
   std::vector<std::string>* const notices_;
   std::vector<std::string_view> queue_names_;
-  std::vector<std::string_view> exchange_names_;
+  std::vector<std::string_view> exchange_names_ = exchange_argument_names();
   std::vector<std::string_view> policy_names_;
   std::unordered_set<std::string> seen_;
+  bool is_exported_ = false;
 };
 
 }  // namespace
+
+std::vector<std::string_view> exchange_argument_names() {
+  std::vector<std::string_view> names;
+  for (const Known& key : kExchangeKeys) names.push_back(key.name);
+  return names;
+}
 
 void read_known_arguments(YamlNode* root, const std::string& file,
                           std::vector<std::string>* notices) {
@@ -294,11 +311,13 @@ void read_known_arguments(YamlNode* root, const std::string& file,
   for (const Section& section : kSections) {
     YamlNode* list = find_value(root, section.key);
     if (list == nullptr) continue;
-    for (std::size_t i = 0; i < list->items.size(); ++i) {
+    for (std::size_t i = 0, first = 0; i < list->items.size(); ++i) {
+      if (list->items[i].place.file != list->items[first].place.file) first = i;
+      reader.set_exported(list->items[i].foreign);
       YamlNode* table = find_value(&list->items[i], section.table);
       if (table == nullptr || table->entries.empty()) continue;
-      (reader.*section.read)(table, std::string(section.key) + "[" + std::to_string(i) + "]." +
-                                        std::string(section.table));
+      (reader.*section.read)(table, std::string(section.key) + "[" + std::to_string(i - first) +
+                                        "]." + std::string(section.table));
     }
   }
 }

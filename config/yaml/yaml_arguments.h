@@ -1,11 +1,14 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "config/yaml/yaml_tree.h"
 
 namespace leveret::config {
+
+std::vector<std::string_view> exchange_argument_names();
 
 // Converts the known `arguments` of queues, exchanges and bindings, and the `definition` of
 // policies, to the values that RabbitMQ expects. Durations, sizes, counts, switches and words may

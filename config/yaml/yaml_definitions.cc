@@ -4,12 +4,14 @@
 #include <map>
 #include <set>
 #include <string>
-#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "config/model/uri_options.h"
+#include "config/rabbitmq/rabbitmq_definitions.h"
+#include "config/yaml/config_check.h"
 #include "config/yaml/definition_reader.h"
+#include "config/yaml/plain_errors.h"
 #include "config/yaml/yaml_loader.h"
 #include "config/yaml/yaml_users.h"
 
@@ -48,38 +50,63 @@ class DefinitionsReader final : private DefinitionReader {
   void each_item(std::string_view section, Read read_item) {
     const auto value = top_.find(section);
     if (!value) return;
-    for (const YamlValue& item : value->items()) {
+    places_.clear();
+    std::vector<YamlValue> items;
+    ConfigCheck::attempt([&] { items = value->items(); });
+    for (const YamlValue& item : items) {
+      const auto read_one = [&] { read_item(item); };
       try {
-        read_item(item);
+        if (item.node().foreign) {
+          ConfigCheck::without_recording(read_one);
+        } else if (!ConfigCheck::attempt(read_one)) {
+          if (const YamlNode* name = value_of(item.node(), "name"))
+            invalid_.emplace(section, name->text);
+        }
       } catch (const ConfigError& error) {
-        if (!item.node().foreign) throw;
-        notices_->push_back(std::string(error.what()) + "; it is left out");
+        const std::string text = without_erlang_terms(error.what());
+        if (!item.node().foreign) throw ConfigError(text);
+        notices_->push_back(text + "; it is left out");
       }
     }
   }
 
   const VhostDefinition* find_vhost(const std::string& name) const override {
+    static const VhostDefinition kInvalid;
+    if (invalid_.contains({"vhosts", name})) return &kInvalid;
     const auto at = vhosts_.find(name);
     return at == vhosts_.end() ? nullptr : &out_.vhosts[at->second];
   }
-  bool has_user(const std::string& name) const override { return users_.contains(name); }
+  bool has_user(const std::string& name) const override {
+    return users_.contains(name) || invalid_.contains({"users", name});
+  }
   bool has_queue(const std::string& vhost, const std::string& name) const override {
-    return queues_.contains({vhost, name});
+    return queues_.contains({vhost, name}) || invalid_.contains({"queues", name});
   }
   const ExchangeDefinition* find_exchange(const std::string& vhost,
                                           const std::string& name) const override {
+    static const ExchangeDefinition kInvalid;
+    if (invalid_.contains({"exchanges", name})) return &kInvalid;
     const auto at = exchanges_.find({vhost, name});
     return at == exchanges_.end() ? nullptr : &out_.exchanges[at->second];
   }
   bool tolerates(const YamlValue& value, const std::string& problem) const override {
     // The problem may repeat the value, which may be a secret.
-    notices_->push_back(value.located((value.node().secret ? "the value is invalid" : problem) +
-                                      "; it has no effect until you correct it"));
+    notices_->push_back(value.located(
+        (value.node().secret ? "the value is invalid" : without_erlang_terms(problem)) +
+        "; it has no effect until you correct it"));
     return true;
   }
 
-  [[noreturn]] static void fail_duplicate(const YamlValue& item, const std::string& what) {
-    item.fail(what + " appears twice; expected it once");
+  // Fails if an earlier item of the section has the same identity.
+  void require_unique(const YamlValue& item, std::vector<std::string> identity,
+                      const std::string& what) {
+    const auto [first, is_new] = places_.emplace(std::move(identity), item.node().place);
+    if (is_new) return;
+    const YamlPlace place = first->second;
+    const std::string& file = place.file == nullptr ? item.file() : *place.file;
+    const std::string other = ", first at " + file + ":" + std::to_string(place.line);
+    item.fail(what + " appears twice" + (place.file == item.node().place.file ? "" : other) +
+              "; expected it once");
   }
 
   void read_vhosts();
@@ -101,13 +128,16 @@ class DefinitionsReader final : private DefinitionReader {
   std::map<ObjectKey, std::size_t> exchanges_;
   std::set<std::string> users_;
   std::set<ObjectKey> queues_;
+  std::map<std::vector<std::string>, YamlPlace> places_;  // of the current section, by identity
+  // Section and name of the items that a check has refused. A reference to one is no further error.
+  std::set<std::pair<std::string_view, std::string>> invalid_;
 };
 
 void DefinitionsReader::read_vhosts() {
   each_item("vhosts", [&](const YamlValue& item) {
     VhostDefinition vhost = read_vhost(item);
-    if (!vhosts_.emplace(vhost.name, out_.vhosts.size()).second)
-      fail_duplicate(item, "vhost '" + vhost.name + "'");
+    require_unique(item, {vhost.name}, "vhost '" + vhost.name + "'");
+    vhosts_.emplace(vhost.name, out_.vhosts.size());
     out_.vhosts.push_back(std::move(vhost));
   });
   if (top_.find("vhosts")) return;
@@ -122,7 +152,8 @@ void DefinitionsReader::read_vhosts() {
 void DefinitionsReader::read_users() {
   each_item("users", [&](const YamlValue& item) {
     UserDefinition user = read_user(item);
-    if (!users_.insert(user.name).second) fail_duplicate(item, "user '" + user.name + "'");
+    require_unique(item, {user.name}, "user '" + user.name + "'");
+    users_.insert(user.name);
     out_.users.push_back(std::move(user));
     sources_.users.push_back(item);
   });
@@ -135,10 +166,10 @@ void DefinitionsReader::read_permissions() {
   std::set<ObjectKey> seen;
   each_item("permissions", [&](const YamlValue& item) {
     PermissionDefinition permission = read_permission(item);
-    if (!seen.emplace(permission.user, permission.vhost).second) {
-      fail_duplicate(item, "the permission of user '" + permission.user + "' in vhost '" +
-                               permission.vhost + "'");
-    }
+    require_unique(
+        item, {permission.user, permission.vhost},
+        "the permission of user '" + permission.user + "' in vhost '" + permission.vhost + "'");
+    seen.emplace(permission.user, permission.vhost);
     out_.permissions.push_back(std::move(permission));
   });
   if (top_.find("users")) return;
@@ -150,25 +181,21 @@ void DefinitionsReader::read_permissions() {
 }
 
 void DefinitionsReader::read_topic_permissions() {
-  std::set<std::tuple<std::string, std::string, std::string>> seen;
   each_item("topic_permissions", [&](const YamlValue& item) {
     TopicPermissionDefinition permission = read_topic_permission(item);
-    if (!seen.emplace(permission.user, permission.vhost, permission.exchange).second) {
-      fail_duplicate(item, "the topic permission of user '" + permission.user + "' for exchange '" +
-                               permission.exchange + "' in vhost '" + permission.vhost + "'");
-    }
+    require_unique(item, {permission.user, permission.vhost, permission.exchange},
+                   "the topic permission of user '" + permission.user + "' for exchange '" +
+                       permission.exchange + "' in vhost '" + permission.vhost + "'");
     out_.topic_permissions.push_back(std::move(permission));
   });
 }
 
 void DefinitionsReader::read_policies(std::string_view key, bool operators,
                                       std::vector<PolicyDefinition>* out) {
-  std::set<ObjectKey> seen;
   each_item(key, [&](const YamlValue& item) {
     PolicyDefinition policy = read_policy(item, operators);
-    if (!seen.emplace(policy.vhost, policy.name).second) {
-      fail_duplicate(item, "policy '" + policy.name + "' in vhost '" + policy.vhost + "'");
-    }
+    require_unique(item, {policy.vhost, policy.name},
+                   "policy '" + policy.name + "' in vhost '" + policy.vhost + "'");
     out->push_back(std::move(policy));
     (operators ? sources_.operator_policies : sources_.policies).push_back(item);
   });
@@ -177,10 +204,9 @@ void DefinitionsReader::read_policies(std::string_view key, bool operators,
 void DefinitionsReader::read_exchanges() {
   each_item("exchanges", [&](const YamlValue& item) {
     ExchangeDefinition exchange = read_exchange(item);
-    if (!exchanges_.emplace(ObjectKey{exchange.vhost, exchange.name}, out_.exchanges.size())
-             .second) {
-      fail_duplicate(item, "exchange '" + exchange.name + "' in vhost '" + exchange.vhost + "'");
-    }
+    require_unique(item, {exchange.vhost, exchange.name},
+                   "exchange '" + exchange.name + "' in vhost '" + exchange.vhost + "'");
+    exchanges_.emplace(ObjectKey{exchange.vhost, exchange.name}, out_.exchanges.size());
     out_.exchanges.push_back(std::move(exchange));
     sources_.exchanges.push_back(item);
   });
@@ -189,20 +215,19 @@ void DefinitionsReader::read_exchanges() {
 void DefinitionsReader::read_queues() {
   each_item("queues", [&](const YamlValue& item) {
     QueueDefinition queue = read_queue(item);
-    if (!queues_.emplace(queue.vhost, queue.name).second) {
-      fail_duplicate(item, "queue '" + queue.name + "' in vhost '" + queue.vhost + "'");
-    }
+    require_unique(item, {queue.vhost, queue.name},
+                   "queue '" + queue.name + "' in vhost '" + queue.vhost + "'");
+    queues_.emplace(queue.vhost, queue.name);
     out_.queues.push_back(std::move(queue));
     sources_.queues.push_back(item);
   });
 }
 
 void DefinitionsReader::read_link_parameters(const LinkSection& section) {
-  std::set<ObjectKey> seen;
   each_item(section.key, [&](const YamlValue& item) {
     ParameterDefinition parameter = read_link_parameter(item, section);
-    if (!seen.emplace(parameter.vhost, parameter.name).second)
-      fail_duplicate(item, std::string(section.noun) + " '" + parameter.name + "'");
+    require_unique(item, {parameter.vhost, parameter.name},
+                   std::string(section.noun) + " '" + parameter.name + "'");
     if (const std::string warning = uri_option_warning(parameter); !warning.empty())
       notices_->push_back(item.located(warning));
     out_.parameters.push_back(std::move(parameter));
@@ -210,17 +235,14 @@ void DefinitionsReader::read_link_parameters(const LinkSection& section) {
 }
 
 void DefinitionsReader::read_bindings() {
-  std::set<
-      std::tuple<std::string, std::string, std::string, DestinationKind, std::string, std::string>>
-      seen;
   each_item("bindings", [&](const YamlValue& item) {
     BindingDefinition binding = read_binding(item);
-    if (!seen.emplace(binding.vhost, binding.source, binding.destination, binding.destination_kind,
-                      binding.routing_key, binding.arguments)
-             .second) {
-      fail_duplicate(item, "the binding of '" + binding.destination + "' to '" + binding.source +
-                               "' with key '" + binding.routing_key + "'");
-    }
+    require_unique(item,
+                   {binding.vhost, binding.source, binding.destination,
+                    binding.destination_kind == DestinationKind::kQueue ? "queue" : "exchange",
+                    binding.routing_key, binding.arguments},
+                   "the binding of '" + binding.destination + "' to '" + binding.source +
+                       "' with key '" + binding.routing_key + "'");
     out_.bindings.push_back(std::move(binding));
     sources_.bindings.push_back(item);
   });

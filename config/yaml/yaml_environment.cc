@@ -13,6 +13,7 @@
 #include <system_error>
 #include <unistd.h>
 
+#include "config/yaml/config_check.h"
 #include "config/yaml/input_files.h"
 #include "config/yaml/yaml_loader.h"
 #include "protocol/base/spelling.h"
@@ -44,15 +45,19 @@ class Expander {
   Expander(const std::string& name, std::vector<std::string>* notices)
       : name_(name), notices_(notices) {}
 
-  void expand(YamlNode* node) {
-    if (node->text.find(kOpen) != std::string::npos) node->text = expanded(node);
-    for (YamlNode& item : node->items) expand(&item);
+  void expand(YamlNode* node, std::string_view key = "") {
+    if (node->text.find(kOpen) != std::string::npos)
+      ConfigCheck::attempt([&] { node->text = expanded(node); });
+    // These URLs can contain a password, so a variable often holds all of one.
+    if (ConfigCheck::is_placeholder(node->text) && (key.ends_with("uri") || key == "proxy"))
+      node->text.insert(0, key == "proxy" ? "http://" : "amqp://");
+    for (YamlNode& item : node->items) expand(&item, key);
     for (YamlEntry& entry : node->entries) {
       if (entry.key.find(kOpen) != std::string::npos) {
         note(entry.place, "variables in keys are not replaced");
       }
       check_path(entry);
-      expand(&entry.value);
+      expand(&entry.value, entry.key);
     }
   }
 
@@ -123,8 +128,11 @@ class Expander {
     const char* value = std::getenv(variable.c_str());
     if (has_default && (value == nullptr || *value == '\0')) return std::string(otherwise);
     if (value == nullptr) {
-      throw ConfigError(at(place) + "environment variable '" + variable +
-                        "' is not set; expected a value in it, or ${" + variable + ":-DEFAULT}");
+      const std::string error = at(place) + "environment variable '" + variable +
+                                "' is not set; expected a value in it, or ${" + variable +
+                                ":-DEFAULT}";
+      if (auto placeholder = ConfigCheck::placeholder(variable, error)) return placeholder;
+      throw ConfigError(error);
     }
     return std::string(value);
   }
@@ -205,6 +213,10 @@ std::string read_secret_file(const std::string& path, const std::string& configu
   const auto read = [&] { return read_secret_from_disk(path, configuration, error); };
   const auto file = std::filesystem::path(configuration).parent_path() / path;
   const std::string text = remember_input("secret " + file.string(), read);
+  if (auto placeholder = text.empty() ? ConfigCheck::placeholder(path) : std::nullopt) {
+    error->clear();
+    return *placeholder;
+  }
   // A recorded failure does not include its reason, so the file is read again to get one.
   return text.empty() ? read() : text;
 }

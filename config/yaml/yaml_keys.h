@@ -379,6 +379,7 @@ inline constexpr YamlKey kTopKeys[] = {
     {"add_timestamp", 0, nullptr, kStampModes},
     {"add_routing_node", 0, nullptr, kStampModes},
     {"definitions", kText | kList},
+    {"include", kText | kList},
     {"vhosts", kText | kNamedList, &kVhost},
     {"users", kNamedList, &kUser},
     {"permissions", kList, &kPermission},

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "config/listener_kinds.h"
+#include "config/yaml/config_check.h"
 #include "config/yaml/yaml_keys.h"
 #include "config/yaml/yaml_scalar.h"
 #include "config/yaml/yaml_settings.h"
@@ -113,7 +114,8 @@ std::vector<Listener> read_listeners(const YamlValue& value, std::uint16_t port)
   std::set<std::pair<std::string, std::uint16_t>> seen;
   std::vector<YamlValue> on_amqp_port;
   for (const YamlValue& item : single ? std::vector{value} : value.items()) {
-    Listener listener = read_listener(item, port);
+    Listener listener;
+    if (!ConfigCheck::attempt([&] { listener = read_listener(item, port); })) continue;
     if (listener.port != 0 && !seen.emplace(listener.address, listener.port).second) {
       item.fail("appears twice; expected each address and port once");
     }

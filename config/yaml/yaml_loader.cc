@@ -9,9 +9,11 @@
 #include "config/model/exchange_types.h"
 #include "config/rabbitmq/rabbitmq_conf.h"
 #include "config/rabbitmq/rabbitmq_definitions.h"
+#include "config/yaml/config_check.h"
 #include "config/yaml/definition_warnings.h"
 #include "config/yaml/included_definitions.h"
 #include "config/yaml/input_files.h"
+#include "config/yaml/topology_warnings.h"
 #include "config/yaml/yaml_arguments.h"
 #include "config/yaml/yaml_definitions.h"
 #include "config/yaml/yaml_environment.h"
@@ -28,9 +30,18 @@ namespace leveret::config {
 
 namespace {
 
-// Templates for anchors, as compose files have them.
-void drop_templates(YamlNode* root) {
-  std::erase_if(root->entries, [](const YamlEntry& entry) { return entry.key.starts_with("x-"); });
+void note_short_timeouts(const YamlFields& top, std::vector<std::string>* notices) {
+  const auto note = [notices](const std::optional<YamlValue>& value) {
+    if (value) value->note_short_duration(1000, notices);
+  };
+  if (const auto section = top.find("limits")) {
+    const YamlFields limits(*section, yaml_keys::kLimits);
+    note(limits.find("handshake_timeout"));
+    note(limits.find("consumer_timeout"));
+  }
+  const auto auth = top.find("auth");
+  if (const auto http = auth ? YamlFields(*auth, yaml_keys::kAuth).find("http") : std::nullopt)
+    note(YamlFields(*http, yaml_keys::kHttpAuth).find("timeout"));
 }
 
 void note_users_without_password(const YamlFields& top, std::vector<std::string>* notices) {
@@ -209,9 +220,7 @@ void shorten(std::vector<std::string>* notices) {
   notices->push_back("and " + std::to_string(more) + " more notices about the configuration");
 }
 
-}  // namespace
-
-Configuration load_yaml(const std::string& text, const std::string& name) {
+Configuration read_configuration(const std::string& text, const std::string& name) {
   Configuration result;
   std::deque<std::string> included;
   std::optional<RabbitmqConf> conf;
@@ -220,15 +229,20 @@ Configuration load_yaml(const std::string& text, const std::string& name) {
                          : root.kind == YamlNode::Kind::kNull;
   if (!result.is_empty) result.file = name;
   list_sections(&root, name);
-  include_definitions(&root, name, &included, &result.notices);
+  include_yaml_files(&root, name, &included, &result.notices);
+  ConfigCheck::attempt([&] { include_definitions(&root, name, &included, &result.notices); });
   read_known_arguments(&root, name, &result.notices);
   const YamlFields top(YamlValue(name, root, ""), yaml_keys::kTop);
-  result.settings = read_settings(top);
+  ConfigCheck::attempt([&] { result.settings = read_settings(top); });
   result.from_rabbitmq_conf = conf.has_value();
   DefinitionSources sources;
   result.definitions = read_definitions(top, &result.notices, &sources);
   if (const auto section = top.find("mqtt")) check_mqtt_exchange(*section, result);
+  // The warnings need complete definitions.
+  if (ConfigCheck::has_errors()) return result;
   warn_about_definitions(top, sources, &result);
+  warn_about_topology(sources, &result);
+  if (!conf) note_short_timeouts(top, &result.notices);
   result.users_configured = top.find("users").has_value();
   // A list with only other protocols keeps the default AMQP listener.
   result.listeners_configured =
@@ -242,6 +256,15 @@ Configuration load_yaml(const std::string& text, const std::string& name) {
   for (const YamlEntry& it : root.entries) result.section_digests[it.key] = digest_of(it.value);
   if (result.settings.cluster) note_cluster(top, &result);
   shorten(&result.notices);
+  return result;
+}
+
+}  // namespace
+
+Configuration load_yaml(const std::string& text, const std::string& name) {
+  Configuration result;
+  ConfigCheck::attempt([&] { result = read_configuration(text, name); });
+  ConfigCheck::throw_errors();
   return result;
 }
 

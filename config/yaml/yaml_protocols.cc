@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "config/listener_kinds.h"
+#include "config/yaml/config_check.h"
 #include "config/yaml/yaml_keys.h"
 #include "config/yaml/yaml_settings.h"
 #include "protocol/limits.h"
@@ -174,11 +175,14 @@ WebSocketSettings read_websocket(const YamlValue& value) {
 
 void read_protocol_sections(const YamlFields& top, Settings* settings) {
   if (const auto section = top.find("mqtt"))
-    settings->mqtt = protocol_sections::read_mqtt(*section, *settings);
+    ConfigCheck::attempt(
+        [&] { settings->mqtt = protocol_sections::read_mqtt(*section, *settings); });
   if (const auto section = top.find("stomp"))
-    settings->stomp = protocol_sections::read_stomp(*section, *settings);
+    ConfigCheck::attempt(
+        [&] { settings->stomp = protocol_sections::read_stomp(*section, *settings); });
   if (const auto section = top.find("websocket"))
-    settings->websocket = protocol_sections::read_websocket(*section);
+    ConfigCheck::attempt(
+        [&] { settings->websocket = protocol_sections::read_websocket(*section); });
 }
 
 void note_sections_without_listener(const YamlFields& top, const Settings& settings,

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "config/model/pattern.h"
+#include "config/yaml/config_check.h"
 #include "config/yaml/yaml_environment.h"
 #include "config/yaml/yaml_loader.h"
 #include "config/yaml/yaml_scalar.h"
@@ -101,7 +102,8 @@ std::size_t YamlValue::choice(std::span<const std::string_view> names) const {
       if (same_spelling(node_->text, names[i])) return i;
     }
   }
-  fail_expected(joined(names));
+  ConfigCheck::attempt([&] { fail_expected(joined(names)); });
+  return 0;
 }
 
 bool YamlValue::is_off() const {
@@ -115,15 +117,18 @@ bool YamlValue::is_unlimited() const {
 bool YamlValue::boolean() const {
   const auto result =
       node_->kind == YamlNode::Kind::kScalar ? parse_boolean(node_->text) : std::nullopt;
-  if (!result) fail_expected("true or false");
-  return *result;
+  if (!result) ConfigCheck::attempt([&] { fail_expected("true or false"); });
+  return result.value_or(false);
 }
 
 std::int64_t YamlValue::integer(std::int64_t min, std::int64_t max) const {
   const auto result =
       node_->kind == YamlNode::Kind::kScalar ? parse_integer(node_->text) : std::nullopt;
   if (!result || *result < min || *result > max) {
-    fail_expected("an integer from " + std::to_string(min) + " to " + std::to_string(max));
+    ConfigCheck::attempt([&] {
+      fail_expected("an integer from " + std::to_string(min) + " to " + std::to_string(max));
+    });
+    return min;
   }
   return *result;
 }
@@ -134,20 +139,35 @@ std::int64_t YamlValue::duration_ms(std::int64_t max_ms, std::int64_t bare_unit_
                           : std::nullopt;
   if (!result || *result > max_ms) {
     const char* bare = bare_unit_ms == 1 ? ", or milliseconds" : ", or seconds";
-    fail_expected(
-        "a duration such as 10s, 500ms or 1m, at most " +
-        (max_ms < 1000 ? std::to_string(max_ms) + "ms" : std::to_string(max_ms / 1000) + "s") +
-        (bare_unit_ms == 0 ? "" : bare));
+    ConfigCheck::attempt([&] {
+      fail_expected(
+          "a duration such as 10s, 500ms or 1m, at most " +
+          (max_ms < 1000 ? std::to_string(max_ms) + "ms" : std::to_string(max_ms / 1000) + "s") +
+          (bare_unit_ms == 0 ? "" : bare));
+    });
+    return max_ms;
   }
   return *result;
+}
+
+void YamlValue::note_short_duration(std::int64_t usual_min_ms,
+                                    std::vector<std::string>* notices) const {
+  const std::int64_t ms = parse_integer(node_->text).value_or(0);
+  if (ms <= 0 || ms >= usual_min_ms) return;
+  const std::string number = node_->secret ? "N" : std::to_string(ms);
+  notices->push_back(located("a number without a unit means milliseconds; write " + number +
+                             "s for seconds, or " + number + "ms"));
 }
 
 std::uint64_t YamlValue::size(std::uint64_t min, std::uint64_t max) const {
   const auto result =
       node_->kind == YamlNode::Kind::kScalar ? parse_size(node_->text) : std::nullopt;
   if (!result || *result < min || *result > max) {
-    fail_expected("a size such as 128MiB or 50MB, or bytes, from " + std::to_string(min) + " to " +
-                  std::to_string(max));
+    ConfigCheck::attempt([&] {
+      fail_expected("a size such as 128MiB or 50MB, or bytes, from " + std::to_string(min) +
+                    " to " + std::to_string(max));
+    });
+    return max;
   }
   return *result;
 }
@@ -174,8 +194,10 @@ std::vector<YamlValue> YamlValue::items() const {
   if (node_->kind == YamlNode::Kind::kNull) return result;
   if (node_->kind != YamlNode::Kind::kSequence) fail_expected("a list");
   result.reserve(node_->items.size());
-  for (std::size_t i = 0; i < node_->items.size(); ++i) {
-    result.emplace_back(*file_, node_->items[i], path_ + "[" + std::to_string(i) + "]");
+  for (std::size_t i = 0, first = 0; i < node_->items.size(); ++i) {
+    // The items of an included file count from 0.
+    if (node_->items[i].place.file != node_->items[first].place.file) first = i;
+    result.emplace_back(*file_, node_->items[i], path_ + "[" + std::to_string(i - first) + "]");
   }
   return result;
 }
@@ -234,8 +256,9 @@ YamlFields::YamlFields(YamlValue value, const YamlMapping& mapping) : value_(std
   if (node.kind != YamlNode::Kind::kMap) value_.fail_expected("a mapping with " + keys_text());
   for (const YamlEntry& entry : node.entries) {
     Field* field = field_of(entry);
-    if (field == nullptr) refuse_key(entry);
-    if (field->entry == nullptr) {
+    if (field == nullptr) {
+      ConfigCheck::attempt([&] { refuse_key(entry); });
+    } else if (field->entry == nullptr) {
       field->entry = &entry;
     } else if (!entry.merged) {
       value_.fail_at(entry.place, "'" + entry.key + "' is the same key as '" + field->entry->key +
@@ -289,6 +312,13 @@ std::optional<YamlValue> YamlFields::find(std::string_view key) const {
 
 YamlValue YamlFields::require(std::string_view key) const {
   std::optional<YamlValue> found = find(key);
+  // A check has passed over unknown keys. If one is a typo of this key, that is the only error.
+  for (const YamlEntry& entry : value_.node().entries) {
+    const auto is_known = [&](const Field& field) { return same_spelling(field.key, entry.key); };
+    if (!found && std::ranges::none_of(fields_, is_known) &&
+        !nearest_name(entry.key, {&key, 1}).empty())
+      refuse_key(entry);
+  }
   if (!found) value_.fail("has no '" + std::string(key) + "'; expected that key");
   return *std::move(found);
 }

@@ -12,7 +12,8 @@
 #include "config/yaml/yaml_tree.h"
 
 // Typed reading of a YamlNode. All of it throws ConfigError, which names place, key, what was wrong
-// and what was expected.
+// and what was expected. During a ConfigCheck, an unknown key or an invalid number, boolean or
+// choice is recorded instead, and reading continues with some valid value.
 namespace leveret::config {
 
 // A value and its path from the top ("listeners[0].port"). A view: valid as long as the tree.
@@ -49,6 +50,9 @@ class YamlValue {
   // Milliseconds. A number without a unit counts in `bare_unit_ms`; if that is 0, only 0 may stand
   // so.
   std::int64_t duration_ms(std::int64_t max_ms, std::int64_t bare_unit_ms) const;
+  // For a duration that counts in milliseconds: adds a notice if it has no unit and is below
+  // `usual_min_ms`, so that seconds were probably meant.
+  void note_short_duration(std::int64_t usual_min_ms, std::vector<std::string>* notices) const;
   // Bytes.
   std::uint64_t size(std::uint64_t min, std::uint64_t max) const;
   // A file or folder; ~ is the home directory.

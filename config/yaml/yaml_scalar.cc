@@ -49,7 +49,8 @@ std::string_view trim(std::string_view text) {
 
 struct Number {
   std::uint64_t whole = 0;
-  double fraction = 0;  // from 0 to below 1
+  double fraction = 0;        // from 0 to below 1
+  bool is_ambiguous = false;  // as in 100.000, the point may separate thousands
 };
 
 // Reads the digits at *at, and skips underscores between them.
@@ -107,6 +108,8 @@ std::optional<Number> take_number(std::string_view* text) {
     if (!part) return std::nullopt;
     result = *part;
   }
+  result.is_ambiguous =
+      fraction.size() == 3 && !whole.empty() && whole.size() <= 3 && whole.front() != '0';
   const char* end = whole.data() + whole.size();
   if (!whole.empty() && std::from_chars(whole.data(), end, result.whole).ec != std::errc()) {
     return std::nullopt;
@@ -117,7 +120,7 @@ std::optional<Number> take_number(std::string_view* text) {
 // Returns number * factor, rounded to the nearest integer. A fraction of the base unit (a byte or a
 // millisecond) is refused.
 std::optional<std::uint64_t> scaled(const Number& number, std::uint64_t factor) {
-  if (factor == 1 && number.fraction != 0) return std::nullopt;
+  if (factor == 1 && (number.fraction != 0 || number.is_ambiguous)) return std::nullopt;
   const auto part =
       static_cast<std::uint64_t>(std::llround(number.fraction * static_cast<double>(factor)));
   if (number.whole > (std::numeric_limits<std::uint64_t>::max() - part) / factor) {
@@ -190,7 +193,8 @@ std::optional<std::int64_t> parse_integer(std::string_view text) {
   const bool negative = text.starts_with('-');
   if (negative || text.starts_with('+')) text.remove_prefix(1);
   const auto number = take_number(&text);
-  if (!number || !text.empty() || number->fraction != 0) return std::nullopt;
+  if (!number || !text.empty() || number->fraction != 0 || number->is_ambiguous)
+    return std::nullopt;
   if (number->whole > kInt64Max) return std::nullopt;
   const auto value = static_cast<std::int64_t>(number->whole);
   return negative ? -value : value;
@@ -228,6 +232,7 @@ std::optional<std::int64_t> parse_duration_ms(std::string_view text, std::int64_
     text = trim(text.substr(size));
     std::uint64_t factor = factor_of(unit, kDurationUnits);
     if (unit.empty()) {
+      if (number->is_ambiguous) return std::nullopt;
       // In a duration of several parts, each part needs a unit.
       if (!text.empty() || total != 0) return std::nullopt;
       if (bare_unit_ms == 0 && (number->whole != 0 || number->fraction != 0)) return std::nullopt;
@@ -244,16 +249,22 @@ std::optional<std::int64_t> parse_duration_ms(std::string_view text, std::int64_
   return static_cast<std::int64_t>(total);
 }
 
+bool has_ambiguous_point(std::string_view text) {
+  const auto number = take_number(&text);
+  return number && number->is_ambiguous && number->fraction == 0 &&
+         (factor_of(trim(text), kSizeUnits) > 1 || factor_of(trim(text), kDurationUnits) > 1);
+}
+
 std::string without_comma(std::string_view text) {
   text = trim(text);
-  const std::size_t first = text.find(',');
+  const std::size_t first = text.find_first_of(",. '");
   if (first == 0 || first == text.npos || !is_digit(text.front())) return {};
   // The commas separate thousands if each is followed by exactly three digits.
   bool thousands = first <= 3;
   std::string joined(text.substr(0, first));
   std::size_t at = first;
   std::size_t commas = 0;
-  for (; at < text.size() && text[at] == ','; ++commas) {
+  for (; at < text.size() && text[at] == text[first]; ++commas) {
     std::size_t end = at + 1;
     while (end < text.size() && is_digit(text[end])) ++end;
     if (end == at + 1) return {};
@@ -263,7 +274,7 @@ std::string without_comma(std::string_view text) {
   }
   if (!std::all_of(joined.begin(), joined.end(), is_digit)) return {};
   if (thousands && text.front() != '0') return joined + std::string(text.substr(at));
-  if (commas > 1) return {};
+  if (commas > 1 || text[first] != ',') return {};
   std::string result(text);
   result[first] = '.';
   return result;

@@ -27,8 +27,12 @@ std::optional<std::uint64_t> parse_size(std::string_view text);
 // `bare_unit_ms`. If that is 0, only the number 0 may omit its unit.
 std::optional<std::int64_t> parse_duration_ms(std::string_view text, std::int64_t bare_unit_ms);
 
-// Suggests how to write a number that has a comma: 0.5 for "0,5", 1000000 for "1,000,000". Returns
-// an empty text for any other input.
+// Whether the text is a valid size or duration such as 1.000MB, whose author may have meant 1000MB.
+// Without a unit, or in bytes or milliseconds, the parsers above refuse such a number.
+bool has_ambiguous_point(std::string_view text);
+
+// Suggests how to write a number that has separators: 0.5 for "0,5", and 1000 for "1,000", "1.000"
+// or "1 000". Returns an empty text for any other input.
 std::string without_comma(std::string_view text);
 
 }  // namespace leveret::config

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "config/yaml/config_check.h"
 #include "config/yaml/yaml_loader.h"
 #include "protocol/base/spelling.h"
 
@@ -126,10 +127,20 @@ class SectionList {
 
 }  // namespace
 
+bool is_definition_section(std::string_view key) {
+  return std::ranges::any_of(kSections, [key](const Section& it) { return it.key == key; });
+}
+
+void drop_templates(YamlNode* root) {
+  std::erase_if(root->entries, [](const YamlEntry& entry) { return entry.key.starts_with("x-"); });
+}
+
 void list_sections(YamlNode* root, const std::string& file) {
   for (YamlEntry& entry : root->entries) {
     for (const Section& section : kSections) {
-      if (same_spelling(entry.key, section.key)) SectionList(section, file).make(&entry.value);
+      if (!same_spelling(entry.key, section.key)) continue;
+      if (!ConfigCheck::attempt([&] { SectionList(section, file).make(&entry.value); }))
+        entry.value = {};
     }
   }
 }

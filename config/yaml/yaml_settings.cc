@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "config/listener_kinds.h"
+#include "config/yaml/config_check.h"
 #include "config/yaml/yaml_keys.h"
 #include "config/yaml/yaml_scalar.h"
 #include "protocol/base/spelling.h"
@@ -191,7 +192,7 @@ Limits read_limits(const YamlValue& value) {
     result.consumer_timeout_ms = timeout->duration_ms(1000 * kYearMs, /*bare_unit_ms=*/1);
   }
   if (const auto watermark = fields.find("memory_watermark")) {
-    read_memory_watermark(*watermark, &result);
+    ConfigCheck::attempt([&] { read_memory_watermark(*watermark, &result); });
   }
   if (const auto limit = fields.find("disk_free_limit")) {
     read_disk_free_limit(*limit, &result);
@@ -267,36 +268,43 @@ MessageStamps::Mode read_stamp_mode(const std::optional<YamlValue>& value) {
 
 Settings read_settings(const YamlFields& top) {
   Settings result;
-  if (const auto tls = top.find("tls")) result.tls = read_tls(*tls);
-  if (const auto auth = top.find("auth")) result.auth = read_auth(*auth);
-  const bool has_tls = result.tls.has_value();
+  if (const auto tls = top.find("tls")) ConfigCheck::attempt([&] { result.tls = read_tls(*tls); });
+  if (const auto auth = top.find("auth"))
+    ConfigCheck::attempt([&] { result.auth = read_auth(*auth); });
+  const bool has_tls = top.find("tls").has_value();
   if (const auto listeners = top.find("listeners")) {
-    for (const Listener& listener : read_listeners_with(has_tls, *listeners, Listener{}.port)) {
-      const bool plain_amqp = kListenerKinds.front().has(listener);
-      (plain_amqp ? result.listeners : result.other_listeners).push_back(listener);
-    }
+    ConfigCheck::attempt([&] {
+      for (const Listener& listener : read_listeners_with(has_tls, *listeners, Listener{}.port)) {
+        const bool plain_amqp = kListenerKinds.front().has(listener);
+        (plain_amqp ? result.listeners : result.other_listeners).push_back(listener);
+      }
+    });
   }
   read_protocol_sections(top, &result);
   if (const auto section = top.find("event_exchange"))
-    result.event_exchange = read_event_exchange(*section);
+    ConfigCheck::attempt([&] { result.event_exchange = read_event_exchange(*section); });
   if (const auto http = top.find("management")) {
-    result.management = read_http(*http, kManagementPort, has_tls);
+    ConfigCheck::attempt([&] { result.management = read_http(*http, kManagementPort, has_tls); });
   }
   if (const auto http = top.find("metrics")) {
-    result.metrics = read_http(*http, kMetricsPort, has_tls);
+    ConfigCheck::attempt([&] { result.metrics = read_http(*http, kMetricsPort, has_tls); });
   }
   if (const auto directory = top.find("data_dir")) {
-    result.data_dir = directory->path();
-    if (result.data_dir.empty()) directory->fail("is empty; expected a directory");
+    ConfigCheck::attempt([&] {
+      result.data_dir = directory->path();
+      if (result.data_dir.empty()) directory->fail("is empty; expected a directory");
+    });
   }
   result.loops = static_cast<std::uint16_t>(top.integer_or("loops", result.loops, 0, 1024));
-  if (const auto logging = top.find("logging")) result.log = read_logging(*logging);
+  if (const auto logging = top.find("logging"))
+    ConfigCheck::attempt([&] { result.log = read_logging(*logging); });
   if (const auto durability = top.find("durability")) {
-    result.durability = read_durability(*durability);
+    ConfigCheck::attempt([&] { result.durability = read_durability(*durability); });
   }
-  if (const auto section = top.find("replication")) result.replication = read_replication(*section);
+  if (const auto section = top.find("replication"))
+    ConfigCheck::attempt([&] { result.replication = read_replication(*section); });
   if (const auto section = top.find("cluster")) {
-    result.cluster = read_cluster(*section);
+    ConfigCheck::attempt([&] { result.cluster = read_cluster(*section); });
     if (result.replication)
       section->fail(
           "is set together with replication; expected one of the two, because a warm standby can "
@@ -305,9 +313,10 @@ Settings read_settings(const YamlFields& top) {
       top.require("durability")
           .fail_expected("fsync, since a cluster confirms what a majority has on its disks");
   }
-  if (const auto limits = top.find("limits")) result.limits = read_limits(*limits);
+  if (const auto limits = top.find("limits"))
+    ConfigCheck::attempt([&] { result.limits = read_limits(*limits); });
   if (const auto compatibility = top.find("compatibility")) {
-    result.compatibility = read_compatibility(*compatibility);
+    ConfigCheck::attempt([&] { result.compatibility = read_compatibility(*compatibility); });
   }
   if (const auto type = top.find("default_queue_type"))
     result.default_queue_type = kQueueTypes[type->choice(kQueueTypes)];

@@ -12,8 +12,10 @@
 #include <yaml-cpp/exceptions.h>
 #include <yaml-cpp/parser.h>
 
+#include "config/yaml/config_check.h"
 #include "config/yaml/yaml_hints.h"
 #include "config/yaml/yaml_loader.h"
+#include "config/yaml/yaml_scalar.h"
 #include "config/yaml/yaml_text.h"
 #include "protocol/base/assert.h"
 
@@ -88,6 +90,10 @@ class TreeBuilder : public YAML::EventHandler {
     if (value.find('\0') != std::string::npos) fail(mark, "contains a zero byte; expected text");
     const std::string_view look_alike = find_look_alike(value);
     if (!look_alike.empty()) check_look_alike(mark, value, look_alike, !text);
+    if (notices_ != nullptr && has_ambiguous_point(value)) {
+      notices_->push_back(place_text(name_, place_of(mark)) + "the point in " + value +
+                          " is a decimal point; did you mean " + without_comma(value) + "?");
+    }
     // Long texts count for more, or aliases could repeat them until no memory is left.
     constexpr std::size_t kTextOfNode = 128;
     nodes_ += value.size() / kTextOfNode;
@@ -119,6 +125,8 @@ class TreeBuilder : public YAML::EventHandler {
     std::unordered_map<std::string, YamlPlace> keys;
     std::size_t nodes_before = 0;
     int height = 1;  // levels, this one counted
+    bool key_is_plain = false;
+    std::vector<std::size_t> split_numbers;  // indexes of entries; see continues_number()
   };
   // What an alias to it stands for, counted with all that aliases in it stand for.
   struct Anchored {
@@ -169,11 +177,36 @@ class TreeBuilder : public YAML::EventHandler {
     LEVERET_ASSERT(!stack_.empty());
     Open level = std::move(stack_.back());
     stack_.pop_back();
+    for (const std::size_t index : level.split_numbers)
+      ConfigCheck::attempt([&] { refuse_split_number(level.node.entries[index]); });
     if (level.node.anchor != 0) {
       anchors_[static_cast<YAML::anchor_t>(level.node.anchor)] = {nodes_ - level.nodes_before + 1,
                                                                   level.height};
     }
     add(std::move(level.node), level.height);
+  }
+
+  // YAML reads {a: 100,000} as a: 100, followed by the key 000 without a value.
+  static bool continues_number(const Open& level, const YamlNode& value) {
+    if (value.kind != YamlNode::Kind::kNull || value.anchor != 0 || !level.key_is_plain ||
+        level.node.entries.empty())
+      return false;
+    const auto& [key, place] = *level.key;
+    const YamlNode& before = level.node.entries.back().value;
+    const auto is_numeric = [](const std::string& text) {
+      return text[0] >= '0' && text[0] <= '9';
+    };
+    const bool is_adjacent = place.column == before.place.column + std::ssize(before.text) + 1;
+    return before.plain && is_numeric(before.text) && is_numeric(key) &&
+           place.line == before.place.line && (is_adjacent || key.starts_with("00"));
+  }
+
+  [[noreturn]] void refuse_split_number(const YamlEntry& entry) const {
+    const bool is_secret = entry.key.ends_with("assword") || entry.key.ends_with("ecret");
+    const std::string number = is_secret ? "" : without_comma(entry.value.text);
+    fail(entry.value.place, entry.key + ": inside braces, a comma ends the value; " +
+                                (number.empty() ? "remove it, or put the value in quotes"
+                                                : "did you mean " + number + "?"));
   }
 
   bool awaits_key() const {
@@ -190,6 +223,13 @@ class TreeBuilder : public YAML::EventHandler {
     level.height = std::max(level.height, height + 1);
     if (level.node.kind == YamlNode::Kind::kSequence) {
       level.node.items.push_back(std::move(node));
+    } else if (level.key && continues_number(level, node)) {
+      level.node.entries.back().value.text += "," + level.key->first;
+      const std::size_t index = level.node.entries.size() - 1;
+      if (level.split_numbers.empty() || level.split_numbers.back() != index)
+        level.split_numbers.push_back(index);
+      level.keys.erase(level.key->first);
+      level.key.reset();
     } else if (level.key) {
       // Nothing is nowhere; its key is what one looks for.
       if (node.kind == YamlNode::Kind::kNull && node.anchor == 0) node.place = level.key->second;
@@ -203,6 +243,7 @@ class TreeBuilder : public YAML::EventHandler {
 
   void add_key(Open& level, YamlNode node) {
     if (node.kind != YamlNode::Kind::kScalar) fail(node.place, "empty key; expected text");
+    level.key_is_plain = node.plain;
     has_merges_ |= node.plain && node.text == kMergeKey;
     const auto [first, is_new] = level.keys.try_emplace(node.text, node.place);
     if (!is_new) {

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "config/model/password.h"
+#include "config/yaml/config_check.h"
 #include "config/yaml/yaml_environment.h"
 #include "config/yaml/yaml_keys.h"
 #include "config/yaml/yaml_scalar.h"
@@ -38,6 +39,7 @@ std::string read_clear_text(const YamlValue& value, std::string_view key) {
     const std::string name = value.name();
     const char* variable = std::getenv(name.c_str());
     if (variable == nullptr) {
+      if (const auto placeholder = ConfigCheck::placeholder(name)) return *placeholder;
       value.fail("environment variable '" + name + "' is not set; expected the password in it");
     }
     result = variable;
@@ -57,7 +59,7 @@ void read_password_hash(const YamlValue& hash, const std::optional<YamlValue>& a
   }
   user->password_hash = hash.text();
   // An empty hash is a user who cannot log in with a password.
-  if (user->password_hash.empty()) return;
+  if (user->password_hash.empty() || ConfigCheck::is_placeholder(user->password_hash)) return;
   const auto error = check_password_hash(user->password_hash, user->hashing_algorithm);
   if (error) hash.fail(*error);
 }
@@ -119,7 +121,7 @@ UserDefinition read_user(const YamlValue& value) {
   const YamlFields fields(value, yaml_keys::kUser);
   UserDefinition user;
   user.name = fields.require("name").name();
-  read_password(fields, &user);
+  ConfigCheck::attempt([&] { read_password(fields, &user); });
   if (const auto tags = fields.find("tags")) user.tags = tags->names();
   if (const auto given = fields.find("limits")) {
     const YamlFields limits(*given, yaml_keys::kUserLimits);

@@ -38,7 +38,8 @@ class PageReader:
     """Works in one directory. A broker without a configuration runs there until the page starts another."""
 
     # Everything else could reach a broker that is not the test's own, or change the machine.
-    allowed = re.compile(r"python3 |curl .*localhost:15672/|leveretctl --data-dir data |leveret .*--check-config$")
+    allowed = re.compile(r"python3 |curl .*localhost:15672/|leveretctl --data-dir data |"
+                         r"leveret .*(--check-config|--test-routes \S+)$")
 
     def __init__(self, directory):
         self.directory = directory
@@ -109,5 +110,6 @@ class PageReader:
         environment.pop("LEVERET_URL", None)
         result = subprocess.run(words, cwd=self.directory, env=environment, stdin=subprocess.DEVNULL, text=True,
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=120, check=False)
-        assert result.returncode == 0 or "--check-config" in words, f"`{command}` failed:\n{result.stdout}"
+        is_check = "--check-config" in words or "--test-routes" in words
+        assert result.returncode == 0 or is_check, f"`{command}` failed:\n{result.stdout}"
         return result.stdout

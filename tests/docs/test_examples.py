@@ -18,7 +18,7 @@ from page_reader import PageReader, matches
 TUTORIALS = {
     "README.md": 4,
     "docs/getting-started.md": 15,
-    "docs/changing-configuration.md": 1,
+    "docs/checking-configuration.md": 2,
     "docs/consumer-patterns.md": 3,
     "docs/content-routing.md": 3,
     "docs/dead-letters.md": 5,

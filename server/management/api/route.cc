@@ -1,10 +1,8 @@
 #include <algorithm>
 #include <cstddef>
 #include <fmt/format.h>
-#include <functional>
 #include <map>
 #include <optional>
-#include <span>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -12,9 +10,6 @@
 #include <vector>
 
 #include "config/model/refusals.h"
-#include "exchange/content/rule_advice.h"
-#include "exchange/delayed.h"
-#include "exchange/explanation.h"
 #include "exchange/extra_keys.h"
 #include "exchange/routing_slip.h"
 #include "exchange/slip_headers.h"
@@ -22,6 +17,7 @@
 #include "server/core/queues/loop_routes.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/messages.h"
+#include "server/management/api/route_step.h"
 #include "server/management/api/shapes.h"
 #include "server/runtime/loop/call.h"
 
@@ -64,16 +60,18 @@ class RouteAnswer {
     for (const ListedExchange& exchange : exchanges_) {
       if (const auto place = place_of(exchange.definition.name)) steps[*place] = &exchange;
     }
-    const auto is_reached = [&](const exchange::Binding& it) {
-      return it.to_exchange ? place_of(it.destination).has_value()
-                            : reached.contains(it.destination);
+    const auto is_reached = [&](const std::string& name, bool is_exchange) {
+      return is_exchange ? place_of(name).has_value() : reached.contains(name);
     };
-    out.objects("steps", steps,
-                [&](const auto& step) { write_step(out, *step.second, request, is_reached); });
+    out.objects("steps", steps, [&](const auto& entry) {
+      const ListedExchange& step = *entry.second;
+      const std::vector<ListedBinding> listed = binding_rows(node_, {vhost_, step.spec.name});
+      write_route_step(out, step.spec, step.policy, {listed.begin(), listed.end()}, request,
+                       is_reached);
+    });
   }
 
  private:
-  static constexpr std::size_t kMissesShown = 5;
   static constexpr std::size_t kDeathsFollowed = 100;
 
   std::map<std::string, const QueueRow*> route(const exchange::RouteRequest& request) {
@@ -101,12 +99,6 @@ class RouteAnswer {
     return at - visited_.begin();
   }
 
-  static void write_policy_of_key(JsonWriter& out, const config::EffectivePolicy& policy,
-                                  std::string_view name) {
-    const config::EffectiveKey* key = policy.find(name);
-    if (key != nullptr && key->policy) out.field("policy", key->policy->name);
-  }
-
   void write_queue(JsonWriter& out, const QueueRow& queue, exchange::RouteRequest request) {
     const config::QueueSettings& settings = queue.listed.settings;
     out.field("name", queue.name())
@@ -131,54 +123,6 @@ class RouteAnswer {
       out.array("queues", [&] {
         for (const auto& [name, row] : route(request)) out.value(name);
       });
-    });
-  }
-
-  static void write_slip(JsonWriter& out, const exchange::RouteRequest& request) {
-    out.object("slip", [&] {
-      if (const auto error = exchange::check_slip(request.headers)) {
-        out.field("error", error->text);
-      } else {
-        out.field("key", *exchange::slip_key(request))
-            .field("is_empty", !exchange::read_slip(request.headers).next_step);
-      }
-    });
-  }
-
-  void write_step(JsonWriter& out, const ListedExchange& step,
-                  const exchange::RouteRequest& request,
-                  const std::function<bool(const exchange::Binding&)>& reached) {
-    using Verdict = exchange::ExplainedBinding::Verdict;
-    const std::vector<ListedBinding> listed = binding_rows(node_, {vhost_, step.spec.name});
-    const std::vector<exchange::Binding> bindings(listed.begin(), listed.end());
-    const auto all = exchange::explain_bindings(step.spec, bindings, request, reached);
-    const auto taken = static_cast<std::size_t>(std::count_if(
-        all.begin(), all.end(), [](const auto& it) { return it.verdict == Verdict::kTaken; }));
-    const auto write_binding = [&](const exchange::ExplainedBinding& it) {
-      write_fields(out, *it.binding);
-      if (it.verdict == Verdict::kOutranked) out.field("outranked", true);
-    };
-    out.field("exchange", step.spec.name)
-        .field("type", step.definition.type)
-        .field("binding_count", all.size());
-    if (step.spec.delay_queue) out.field("delay_ms", exchange::delay_of(request.headers));
-    if (routing_type(step.spec) == exchange::ExchangeType::kRoutingSlip) write_slip(out, request);
-    if (is_router(step.spec)) {
-      out.objects("warnings", exchange::advise_on_rules(step.spec, bindings, request),
-                  [&](const exchange::RuleAdvice& advice) {
-                    write_fields(out, *advice.binding);
-                    out.field("warning", advice.text);
-                  });
-    }
-    out.objects("taken", std::span(all).first(taken), write_binding);
-    out.objects("near_misses",
-                std::span(all).subspan(taken, std::min(all.size() - taken, kMissesShown)),
-                write_binding);
-    if (taken > 0 || !step.spec.alternate_exchange) return;
-    out.object("alternate", [&] {
-      out.field("exchange", step.spec.alternate_exchange)
-          .field("exists", place_of(*step.spec.alternate_exchange).has_value());
-      write_policy_of_key(out, step.policy, "alternate-exchange");
     });
   }
 

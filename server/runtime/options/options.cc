@@ -57,7 +57,7 @@ constexpr std::string_view kValueOptions[] = {
     "--config",       "--data-dir",   "--port",           "--bind",
     "--log-level",    "--loops",      "--loopback-users", "--management-port",
     "--metrics-port", "--log-format", "--follow",         "--secret-file",
-    "--restore"};
+    "--restore",      "--test-routes"};
 
 bool takes_value(const std::string& name) {
   return std::find(std::begin(kValueOptions), std::end(kValueOptions), name) !=
@@ -77,6 +77,11 @@ void set_option(Options* options, const std::string& name, const std::string& va
   } else if (name == "--restore") {
     if (value.empty()) throw OptionError(name + " needs the file that `leveretctl backup` wrote");
     options->archive = value;
+  } else if (name == "--test-routes") {
+    if (value.empty()) throw OptionError(name + " needs a file of tests");
+    options->route_tests = value;
+    options->without_secrets = true;
+    options->action = Options::Action::kCheckConfig;
   } else if (name == "--port") {
     options->port = parse_number(name, value, UINT16_MAX);
   } else if (name == "--management-port") {
@@ -287,6 +292,12 @@ Options parse_options(int argc, const char* const* argv) {
       options.action = Options::Action::kVersion;
     } else if (name == "--check-config") {
       options.action = Options::Action::kCheckConfig;
+    } else if (name == "--strict") {
+      options.strict = true;
+    } else if (name == "--without-secrets") {
+      options.without_secrets = true;
+    } else if (name == "--config-schema") {
+      options.action = Options::Action::kConfigSchema;
     } else if (name == "ping") {
       options.action = Options::Action::kPing;
     } else if (name == "--verify") {
@@ -324,6 +335,10 @@ Options parse_options(int argc, const char* const* argv) {
   }
   choose_restore(&options);
   choose_promotion(&options);
+  if ((options.strict || options.without_secrets) &&
+      options.action != Options::Action::kCheckConfig && options.action != Options::Action::kHelp) {
+    throw OptionError("--strict and --without-secrets need --check-config");
+  }
   if (options.json && options.action != Options::Action::kVerify &&
       options.action != Options::Action::kRepair) {
     throw OptionError("--json needs --verify or --repair");
@@ -360,6 +375,10 @@ Configuration:
   --watch-config       reload when a configuration file changes, unless that would drop messages
   --forget-configuration
                        do not keep the users and policies of a file or variable that is missing now
+  --strict             with --check-config or --test-routes, fail if there is a warning
+  --without-secrets    with --check-config, accept unset variables and missing secret files
+  --test-routes FILE   check that the messages in FILE reach the queues that it lists, and exit
+  --config-schema      print a JSON Schema of the configuration file, and exit
   --data-dir DIR       store data in DIR, which is created if missing; default: /var/lib/leveret
                        if it is writable, otherwise leveret in $XDG_DATA_HOME or ~/.local/share
   --container          use the defaults for a container: read $LEVERET_CONFIG_FILE,

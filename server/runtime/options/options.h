@@ -15,6 +15,7 @@ struct Options {
   enum class Action : std::uint8_t {
     kServe,
     kCheckConfig,
+    kConfigSchema,
     kPing,
     kVerify,
     kRepair,
@@ -24,7 +25,10 @@ struct Options {
     kHelp
   };
   Action action = Action::kServe;
-  bool json = false;  // kVerify, kRepair
+  bool json = false;             // kVerify, kRepair
+  bool strict = false;           // kCheckConfig: a warning fails the check
+  bool without_secrets = false;  // kCheckConfig
+  std::string route_tests;       // kCheckConfig: a file of tests to run after the check
   // Defaults for clients that are on other hosts: see apply_overrides().
   bool container = false;
   // With `container`, and unless it is given: what LEVERET_CONFIG_FILE names, or

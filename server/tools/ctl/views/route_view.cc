@@ -72,9 +72,14 @@ std::string describe_route_warnings(const JsonFields& route) {
   return text;
 }
 
-std::string describe_route(const JsonFields& route) {
+std::string describe_route_steps(const JsonFields& route) {
   std::string text;
   for (const JsonFields& step : route.objects("steps")) text += exchange_lines(step) + "\n";
+  return text;
+}
+
+std::string describe_route(const JsonFields& route) {
+  std::string text = describe_route_steps(route);
   const Rows queues = route.objects("queues");
   text += queues.empty()
               ? "No queue would get the message.\n"

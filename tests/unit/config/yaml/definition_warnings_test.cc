@@ -82,7 +82,8 @@ TEST(DefinitionWarnings, BuiltInAndDeclaredExchangesAreValidTargets) {
   for (const std::string name : {"''", "amq.fanout", "late"}) {
     expect_warnings(
         fmt::format("queues: [{{name: q, arguments: {{x-dead-letter-exchange: {0}}}}}]\n"
-                    "exchanges: [{{name: e, arguments: {{alternate-exchange: {0}}}}}, late]",
+                    "exchanges: [{{name: e, arguments: {{alternate-exchange: {0}}}}}, late]\n"
+                    "bindings: [{{source: late, destination: q}}]",
                     name),
         {});
   }

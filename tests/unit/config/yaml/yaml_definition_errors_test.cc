@@ -115,7 +115,7 @@ TEST(YamlDefinitionErrors, MistakesInPoliciesAreRefusedWithTheirPlace) {
       {"policies: [{name: p, pattern: a, definition: {}}]",
        "f:1:46: policies[0].definition: no policy provided; expected keys and values"},
       {"policies: [{name: p, pattern: a, definition: {foo: 1}}]",
-       "f:1:52: policies[0].definition.foo: [{<<\"foo\">>,1}] are not recognised policy settings; "
+       "f:1:52: policies[0].definition.foo: is not a key of this kind of policy; "
        "expected another key or value"},
       {"policies:\n- name: p\n  pattern: a\n  definition:\n    max-length: 1\n    message-ttl: "
        "-1\n",
@@ -136,7 +136,7 @@ TEST(YamlDefinitionErrors, MistakesInPoliciesAreRefusedWithTheirPlace) {
        "f:3:3: policies[1]: policy 'p' in vhost '/' appears twice; expected it once"},
       {"operator_policies: [{name: p, pattern: a, definition: {alternate-exchange: a}}]",
        "f:1:76: operator_policies[0].definition.alternate-exchange: "
-       "[{<<\"alternate-exchange\">>,<<\"a\">>}] are not recognised policy settings; expected "
+       "is not a key of this kind of policy; expected "
        "another key or value"},
       {"policies: [{name: p, pattern: a, merge: maybe, definition: {expires: 1}}]",
        "f:1:41: policies[0].merge: got 'maybe'; expected true or false"},
@@ -182,11 +182,11 @@ TEST(YamlDefinitionErrors, MistakesInExchangesAreRefusedWithTheirPlace) {
        "exchange"},
       {"exchanges: [{name: x, type: x-consistent-hash}]\nqueues: [{name: q}]\nbindings: [{source: "
        "x, destination: q, routing_key: heavy}]",
-       "f:3:53: bindings[0].routing_key: The binding key must be an integer: <<\"heavy\">>; "
+       "f:3:53: bindings[0].routing_key: The binding key must be an integer: 'heavy'; "
        "expected a weight, 1 or more"},
       {"exchanges: [{name: x, type: x-consistent-hash}]\nqueues: [{name: q}]\nbindings: [{source: "
        "x, destination: q}]",
-       "f:3:12: bindings[0]: The binding key must be an integer: <<>>; expected a weight, 1 or "
+       "f:3:12: bindings[0]: The binding key must be an integer: ''; expected a weight, 1 or "
        "more"},
       {"exchanges: [{name: x, vhost: v}]",
        "f:1:30: exchanges[0].vhost: vhost 'v' does not exist; expected one of vhosts"},
@@ -218,17 +218,18 @@ TEST(YamlDefinitionErrors, MistakesInQueuesAreRefusedWithTheirPlace) {
        "f:1:17: queues[0].name: has 256 bytes; expected at most 255"},
       {"queues:\n- name: q\n  arguments:\n    x-max-length: 5\n    x-message-ttl: -1\n",
        "f:5:20: queues[0].arguments.x-message-ttl: invalid arg 'x-message-ttl' for queue 'q' in "
-       "vhost '/': {value_negative,-1}; expected a valid argument"},
+       "vhost '/': the value is negative; expected a valid argument"},
       {"queues: [{name: q, arguments: {x-overflow: foo}}]",
        "f:1:44: queues[0].arguments.x-overflow: invalid arg 'x-overflow' for queue 'q' in vhost "
-       "'/': invalid_overflow; expected a valid argument"},
+       "'/': the choices are drop-head, reject-publish and reject-publish-dlx; expected a valid "
+       "argument"},
       {"queues: [{name: q, arguments: {x-queue-type: ring}}]",
        "f:1:46: queues[0].arguments.x-queue-type: invalid arg 'x-queue-type' for queue 'q' in "
        "vhost '/': \"unsupported queue type 'ring'\"; expected a valid "
        "argument"},
       {"queues: [{name: q, arguments: {x-max-age: 1D}}]",
        "f:1:43: queues[0].arguments.x-max-age: invalid arg 'x-max-age' for queue 'q' "
-       "in vhost '/' of queue type rabbit_classic_queue; expected a valid argument"},
+       "in vhost '/' of queue type classic; expected a valid argument"},
       {"queues: [{name: q, durable: false, arguments: {x-queue-type: quorum}}]",
        "f:1:10: queues[0]: invalid property 'non-durable' for queue 'q' in vhost '/'; expected a "
        "durable queue without auto_delete"},

@@ -13,7 +13,8 @@ using test::repeat;
 
 const std::string kTopKeys =
     "listeners, data_dir, durability, loops, logging, limits, compatibility, loopback_users, "
-    "definitions, vhosts, users, permissions, topic_permissions, policies, operator_policies, "
+    "definitions, include, vhosts, users, permissions, topic_permissions, policies, "
+    "operator_policies, "
     "exchanges, "
     "queues, bindings, shovels, tls, auth, management, metrics, replication, cluster, "
     "mqtt, stomp, websocket, event_exchange, federation_upstreams, federation_upstream_sets";

@@ -143,7 +143,7 @@ TEST(YamlForms, SharesMayBePercentages) {
   EXPECT_EQ(
       load_form("limits: {disk_free_limit: {relative: 150%}}").settings.limits.disk_free_relative,
       1.5);
-  expect_cures({{"limits: {memory_watermark: 0,5}", "expected a point in numbers, 0.5"},
+  expect_cures({{"limits: {memory_watermark: 0,5}", "did you mean 0.5?"},
                 {"limits:\n  memory_watermark: 0,5\n", "did you mean 0.5?"},
                 {"limits: {memory_watermark: 60}", "did you mean 60%?"},
                 {"limits: {memory_watermark: 160%}", "expected a share above 0, at most 1"}});
