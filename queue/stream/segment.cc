@@ -152,7 +152,8 @@ DiskFailure publish_draft(Disk& disk, Segment* segment) {
 
 DiskFailure remove_segments(Disk& disk, const std::vector<Segment>& segments) {
   for (const Segment& segment : segments) {
-    for (const std::string& name : {segment.log_file(), segment.file(".index")}) {
+    // The index goes first, because a start takes an index without its segment for a loss.
+    for (const std::string& name : {segment.file(".index"), segment.log_file()}) {
       if (auto error = disk.remove(name); error && error->code != ENOENT) return error;
     }
     // Each removal is synced. Otherwise a power failure could bring back an older segment without

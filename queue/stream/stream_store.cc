@@ -51,8 +51,8 @@ void StreamStore::remove_stream(std::uint64_t id, std::vector<Segment> segments)
     };
     const auto remove_segment = [&](const Segment& segment) {
       if (segment.stream != id) return false;
-      remove_file(segment.log_file());
       remove_file(segment.file(".index"));
+      remove_file(segment.log_file());
       return true;
     };
     std::erase_if(to_remove_, remove_segment);

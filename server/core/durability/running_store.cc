@@ -3,11 +3,14 @@
 #include <algorithm>
 #include <bit>
 #include <chrono>
+#include <map>
 #include <stdexcept>
 #include <utility>
 
+#include "queue/store/file_name.h"
 #include "queue/store/posix_disk.h"
 #include "queue/store/store_progress.h"
+#include "queue/stream/segment.h"
 #include "server/runtime/loop/loop.h"
 #include "server/runtime/process/log_area.h"
 #include "server/runtime/process/processors.h"
@@ -41,6 +44,46 @@ void report(const Damage& damage) {
           "kept",
           damage.file.empty() ? "the data directory" : damage.file, damage.offset, damage.bytes,
           damage.what);
+}
+
+// Call this before recovery, because a process that runs out of memory cannot say why it ended.
+void warn_of_large_journal(queue::store::Disk& disk, const std::vector<std::string>& names,
+                           std::uint64_t planned_bytes) {
+  std::uint64_t bytes = 0;
+  for (const std::string& name : names) {
+    const auto parsed = queue::store::FileName::parse(name);
+    if (!parsed || parsed->kind != queue::store::FileKind::kJournal) continue;
+    const auto file = disk.open(name, queue::store::Disk::OpenMode::kRead);
+    if (const auto size = file ? (*file)->size() : file.error()) bytes += *size;
+  }
+  // Under load, a journal also exceeds its planned size for a while.
+  if (bytes / 2 <= planned_bytes) return;
+  log_of(LogArea::kStore)
+      .warn(
+          "the journal has {} MiB, but the memory watermark is meant for {} MiB; if this start "
+          "runs out of memory, raise the memory limit until the queues are shorter",
+          bytes >> 20, planned_bytes >> 20);
+}
+
+// Returns the segment files that are missing at the start of a stream. Retention removes an index
+// before its segment, so an index that is left shows that somebody else has deleted the file.
+std::vector<std::string> find_deleted_stream_heads(const std::vector<std::string>& names) {
+  using queue::stream::Segment;
+  std::map<std::uint64_t, std::uint64_t> first_offsets;  // by stream
+  std::vector<Segment> indexed;
+  for (const std::string& name : names) {
+    const auto segment = Segment::named(name);
+    if (!segment) continue;
+    if (name == segment->file(".index")) indexed.push_back(*segment);
+    if (name != segment->log_file()) continue;
+    std::uint64_t& first = first_offsets.try_emplace(segment->stream, segment->begin).first->second;
+    first = std::min(first, segment->begin);
+  }
+  std::vector<std::string> deleted;
+  for (const Segment& segment : indexed) {
+    if (segment.begin < first_offsets[segment.stream]) deleted.push_back(segment.log_file());
+  }
+  return deleted;
 }
 
 }  // namespace
@@ -86,6 +129,14 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
   options.on_disk_trouble = [](const std::string& what) {
     log_of(LogArea::kStore).warn("{}; trying again later", what);
   };
+  if (const auto names = disk_->list()) {
+    warn_of_large_journal(*disk_, *names, journal_most);
+    for (const std::string& name : find_deleted_stream_heads(*names)) {
+      replicated.on_loss();
+      log_of(LogArea::kStore)
+          .error("{} is missing, so its stream has lost its oldest messages", name);
+    }
+  }
   const auto begin = clock_.now_ms();
   try {
     store_ = std::make_unique<Store>(*disk_, clock_, *worker_, options);
