@@ -415,6 +415,16 @@ def test_a_message_that_is_too_large_goes_to_another_member_or_is_dead_lettered(
         assert channel.get_soon(name).body == topic.encode() * 20
 
 
+@pytest.mark.parametrize(("name", "prefix"), [("circle", ""), ("ring", "$share/g/")])
+def test_a_dead_letter_does_not_return_to_the_queue_that_could_not_send_it(mqtt, name, prefix):
+    policy = {"pattern": f"^mqtt-.*{name}", "definition": {"dead-letter-exchange": "amq.topic"}}
+    mqtt.api("PUT", f"policies/%2F/{name}", policy)
+    mqtt.client(name, keep=True, packet_max=80).subscribe(prefix + name)
+    mqtt.client().publish(name, b"x" * 100)
+    eventually(lambda: any(name in queue["name"] and queue.get("discarded", {}).get("dead_letter_cycle") == 1
+                           for queue in mqtt.api("GET", "queues")))
+
+
 def test_connect_is_refused_if_the_exchange_has_no_topics(own):
     own.api("PUT", "vhosts/other")
     own.api("PUT", "permissions/other/guest", {"configure": ".*", "write": ".*", "read": ".*"})

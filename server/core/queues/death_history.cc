@@ -3,6 +3,8 @@
 #include <optional>
 #include <utility>
 
+#include "server/core/queues/mqtt_names.h"
+
 namespace leveret::server {
 namespace {
 
@@ -90,8 +92,11 @@ bool any_cycle_queue(FieldTable headers, const Predicate& matches) {
   for (const FieldValue& item : *array) {
     const auto entry = item.table();
     if (!entry) continue;
-    if (string_at(*entry, "reason") == "rejected") return false;
-    if (matches(string_at(*entry, "queue"))) return true;
+    const std::string_view queue = string_at(*entry, "queue");
+    // In an MQTT queue the broker rejects what it cannot send, and would do so in every round.
+    if (string_at(*entry, "reason") == "rejected" && !mqtt::is_subscriber_queue(queue))
+      return false;
+    if (matches(queue)) return true;
   }
   return false;
 }

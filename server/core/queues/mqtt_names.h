@@ -49,6 +49,11 @@ inline std::optional<std::string_view> client_of_ledger(std::string_view queue) 
   return queue.substr(kLedgerPrefix.size());
 }
 
+// Whether the queue holds the messages of a session or of a shared subscription.
+inline bool is_subscriber_queue(std::string_view queue) {
+  return client_of_session(queue) || queue.starts_with(kGroupPrefix);
+}
+
 // The event loop of a client id. Its connection and its queues all live there, so a takeover needs
 // no coordination between threads. The result is not stored, and may differ after a restart.
 inline std::uint16_t home_of_client(std::string_view client_id, std::uint16_t loops) {

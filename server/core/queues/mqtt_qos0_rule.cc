@@ -64,7 +64,7 @@ class Qos0Rule final : public queue::ExpendableRule {
 }  // namespace
 
 std::unique_ptr<queue::ExpendableRule> make_qos0_rule(Loop& loop, const QueueIdentity& identity) {
-  if (!client_of_session(identity.name) && !identity.name.starts_with(kGroupPrefix)) return nullptr;
+  if (!is_subscriber_queue(identity.name)) return nullptr;
   return std::make_unique<Qos0Rule>(loop, identity);
 }
 
