@@ -98,3 +98,11 @@ def test_qos_0_gives_way_on_the_disk_and_after_a_crash(start, overflow):
         eventually(lambda: api("GET", SESSION)["messages_paged_out"] > 0)
         api.kill_and_start()
     assert received(client("device"), 150) == list(range(150))
+
+
+@both_overflows
+def test_the_diagnosis_says_that_qos_0_gives_way(start, overflow):
+    api, client = start(overflow)
+    client("device").subscribe("alarm").disconnect()
+    send(client(), "alarm", range(5))
+    eventually(lambda: "QoS 0 messages first" in str(api("GET", SESSION + "?explain=true")))

@@ -33,6 +33,10 @@ def kill(daemon):
     return daemon
 
 
+def reported_as_lost(api):
+    return {it["name"] for it in api("GET", "attention") if it["trouble"] == "lost_and_found"}
+
+
 def send_backlog(daemon, channel):
     """Fills the queue q until it has pages. Returns the bodies."""
     bodies = [f"{i:03}".encode() * (20_000 + i * i) for i in range(60)]
@@ -88,11 +92,13 @@ def test_messages_without_a_definition_go_to_lost_and_found(daemon, confirming, 
             path.write_bytes(path.read_bytes().replace(b"doomed-", b"dooned-"))
     daemon.start().wait_log("in vhost 'lost-and-found'")
     api = Api(kill(daemon).start())
+    assert len(reported_as_lost(api)) == 2
     assert api("GET", "vhosts/lost-and-found/permissions") == []
     api("PUT", "permissions/lost-and-found/guest", {"configure": ".*", "write": ".*", "read": ".*"})
     queues = {queue["type"]: queue["name"] for queue in api("GET", "queues/lost-and-found")}
     channel = confirming(vhost="lost-and-found")
-    assert channel.get(queues["classic"]).body == b"classic"
+    assert channel.get(queues["classic"], no_ack=True).body == b"classic"
+    eventually(lambda: reported_as_lost(api) == {queues["stream"]})
     channel.call("basic.qos", prefetch_count=1)
     channel.consume(queues["stream"], arguments={"x-stream-offset": "first"})
     assert channel.delivery().body == b"stream"
@@ -126,3 +132,27 @@ def test_a_start_reports_that_the_only_journal_was_deleted(daemon, confirming):
     for journal in kill(daemon).data.glob("journal-*"):
         journal.unlink()
     assert "has no journal file" in daemon.start().output()
+
+
+def test_a_start_tells_a_deleted_stream_file_from_retention(daemon, confirming):
+    channel = confirming()
+    limits = {"x-stream-max-segment-size-bytes": 5000, "x-max-length-bytes": 30_000}
+    channel.queue("s", durable=True, arguments={"x-queue-type": "stream"} | limits)
+    for _ in range(20):
+        send(channel, "s", b"x" * 6000)
+    daemon.stop()
+    daemon.start().stop()
+    assert "is missing" not in daemon.output()
+    oldest = min(daemon.data.glob("stream-*.log"))
+    oldest.unlink()
+    assert f"{oldest.name} is missing" in daemon.start().output()
+
+
+def test_a_start_warns_of_a_journal_from_a_higher_memory_limit(daemon, confirming):
+    channel = confirming()
+    channel.queue("q", durable=True)
+    for _ in range(200):
+        send(channel, "q", b"x" * 100_000)
+    assert "raise the memory limit" not in kill(daemon).start().output()
+    kill(daemon).write_config(QUICK_HASHES + "limits: {memory_watermark: 48MiB}\n")
+    assert "raise the memory limit" in daemon.start().output()

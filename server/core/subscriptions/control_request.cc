@@ -18,9 +18,10 @@ std::optional<Refusal> read_into(const queue::Message& message, const RouterName
   // A shovel may have published a dead letter again, under its own user.
   const bool dead_letter = properties.headers && properties.headers->find("x-death");
   if (!message.has_verified_sender() || !properties.user_id || dead_letter) {
-    return Refusal{"unknown-user",
-                   "its sender is not known: publish it to the control queue as one of the "
-                   "broker's own users"};
+    return Refusal{
+        "unknown-user",
+        "its sender is not known: publish it to the control queue as one of the "
+        "broker's own users; with a token or the auth service, bind the queue with x-rule instead"};
   }
   request->user = *properties.user_id;
   const auto access = users.find(request->user, router.vhost);

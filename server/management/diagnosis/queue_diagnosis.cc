@@ -9,6 +9,7 @@
 
 #include "config/model/router_binding.h"
 #include "protocol/utf8.h"
+#include "server/core/queues/mqtt_names.h"
 #include "server/core/queues/waiting_queues.h"
 #include "server/management/ui/texts.h"
 
@@ -255,6 +256,10 @@ std::string QueueDiagnosis::main_reason(const std::vector<ConsumerRow>& consumer
   if (what == "grows") return describe_flow("why.grows") + " " + describe_consumers(consumers);
   if (what == "stuck")
     return format_text("why.stuck", values) + " " + describe_consumers(consumers);
+  if (what == "full" && mqtt::is_subscriber_queue(queue_.name()))
+    return format_text(settings_.overflow == config::Overflow::kDropHead ? "why.full_mqtt"
+                                                                         : "why.full_mqtt_refuses",
+                       values);
   if (what == "full")
     return format_text(settings_.overflow != config::Overflow::kDropHead ? "why.full_refuses"
                        : settings_.dead_letter_exchange                  ? "why.full_dead_letters"

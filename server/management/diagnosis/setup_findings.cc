@@ -12,6 +12,7 @@
 #include "config/model/policy_keys.h"
 #include "config/model/uri_options.h"
 #include "protocol/base/words.h"
+#include "server/core/durability/lost_and_found.h"
 #include "server/core/subscriptions/routers.h"
 #include "server/management/ui/texts.h"
 #include "server/runtime/loop/call.h"
@@ -166,6 +167,14 @@ void add_unordered_groups(std::vector<Finding>& all, const StatsSnapshot& stats)
   }
 }
 
+void add_lost_queues(std::vector<Finding>& all, const QueueRows& queues) {
+  for (const QueueRow& row : queues) {
+    if (row.state.messages() == 0 || !is_lost_queue(row.listed.definition)) continue;
+    all.push_back(setup_finding(Severity::kWarning, "lost_and_found", "queue",
+                                {row.vhost(), row.name()}, {{"n", row.state.messages()}}));
+  }
+}
+
 void add_refused_control_messages(std::vector<Finding>& all, const BrokerContext& node,
                                   const StatsSnapshot& stats) {
   // A subscriber gets no answer, so it takes a while until somebody misses its messages.
@@ -218,6 +227,7 @@ void add_setup_findings(std::vector<Finding>& all, const BrokerContext& node,
   add_skipped_classic_queues(all, catalog->policies, stats.queues);
   add_skipped_classic_queues(all, catalog->operator_policies, stats.queues);
   add_unordered_groups(all, stats);
+  add_lost_queues(all, stats.queues);
   add_refused_control_messages(all, node, stats);
   add_reload_findings(all, node);
   add_link_typos(all, *catalog, shovels);
