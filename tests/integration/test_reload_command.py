@@ -169,11 +169,12 @@ def test_the_watch_follows_swapped_links_waits_for_writers_and_refuses_losses(ap
 
     def publish_version(name, text):
         (folder / name).mkdir()
-        (folder / name / "leveret.yaml").write_text(f"{QUICK_HASHES}definitions: teams\n{text}")
+        (folder / name / "leveret.yaml").write_text(f"{QUICK_HASHES}include: teams\n{text}")
         (folder / "..next").symlink_to(name)
         (folder / "..next").rename(folder / "..data")
 
     (folder / "teams").mkdir()
+    (folder / "teams/b.yaml").write_text("{}")
     publish_version("..1", "queues: [jobs]")
     daemon.config.unlink()
     daemon.config.symlink_to("..data/leveret.yaml")
