@@ -33,6 +33,7 @@ services:
     image: prom/prometheus:v3.5.0
     volumes:
       - ./prometheus.yaml:/etc/prometheus/prometheus.yml:ro
+      - ./chart/alerts.yaml:/etc/prometheus/chart/alerts.yaml:ro
       - prometheus:/prometheus
     restart: unless-stopped
 

@@ -1,5 +1,6 @@
 global:
   scrape_interval: 15s
+rule_files: [chart/alerts.yaml]
 scrape_configs:
   - job_name: leveret
     static_configs:

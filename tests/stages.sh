@@ -23,7 +23,8 @@ stage ui full tests 120 build "the management UI in Chromium"
 stage format full check 10 "" "clang-format"
 stage lint-ahead full build 60 build "starts the linters, which use idle CPU time after those builds"
 stage instructions full tests 40 build "instructions per message"
-stage installed full check 15 build "cmake --install and the Debian package"
+stage installed full check 20 build "cmake --install, the Debian package and the tarball"
+stage chart long tests 30 build "the Helm chart; needs helm, which Debian does not have"
 stage first-start full check 250 "" "server/run.sh builds without Rust and serves a client"
 stage power-cut full tests 70 build "power cuts under load"
 stage kill-two-loops full tests 60 build "kill -9 with two event loops"
@@ -74,7 +75,8 @@ install_for_stages() {
         ;;&
       lint*) packages+=(clang-tidy-19 shellcheck git mypy) ;;
       instructions) packages+=(valgrind) ;;
-      installed | first-start) packages+=(dpkg-dev file amqp-tools) ;;
+      installed | first-start) packages+=(dpkg-dev file patchelf amqp-tools) ;;
+      chart) packages+=(python3-pytest python3-pytest-timeout python3-pika python3-yaml openssl) ;;
       crash) packages+=(gcc mount util-linux e2fsprogs) ;;
       power-cut* | cluster* | damage | disk-faults | containers)
         packages+=(strace e2fsprogs xfsprogs btrfs-progs mount util-linux iproute2 nftables) ;;
@@ -295,6 +297,10 @@ stage_lint() { lint_once && cat "$work/lint.log" && [ "$(cat "$work/lint.code")"
 
 stage_instructions() { use_daemon full && tests/bench/instructions.py --binary "$LEVERET_BINARY"; }
 stage_installed() { use_daemon full && bash tests/installed.sh build/full; }
+stage_chart() {
+  command -v helm >/dev/null || { echo "This stage needs Helm. Put helm into PATH." && return 1; }
+  use_daemon full && pytest tests/chart
+}
 stage_first_start() { use_daemon server && bash tests/first_start.sh; }
 stage_power_cut() { crash_tests crash_loop.py --rounds "$(by_length 6 20)" --mode powercut; }
 stage_kill_two_loops() { crash_tests crash_loop.py --rounds "$(by_length 8 15)" --loops 2; }
