@@ -43,8 +43,8 @@ def test_bodies_and_properties_arrive_unchanged(api):
     ctl(api, "publish", "amq.default", "jobs", "--lines", stdin=b"a\n\nb")
     assert ctl(api, "consume", "jobs", "--count", "2") == b"a\n\n"
     assert ctl(api, "consume", "jobs") == b"b\n"
-    ctl(api, "publish", "", "jobs", "hi", "--headers", '{"n":1}', "--properties", '{"type":"t"}')
-    message = json.loads(ctl(api, "consume", "jobs", "--formatter", "json"))
+    ctl(api, "publish", "", "small", "hi", "--headers", '{"n":1}', "--properties", '{"type":"t"}')
+    message = json.loads(ctl(api, "consume", "small", "--formatter", "json"))
     assert message["properties"] == {"headers": {"n": 1}, "type": "t", "delivery_mode": 2}
     ctl(api, "consume", "jobs", "--count", "1", "--timeout", "1", code=75)
 

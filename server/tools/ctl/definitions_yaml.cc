@@ -105,6 +105,7 @@ std::string definitions_as_yaml(const std::string& json, std::vector<std::string
 std::string definitions_as_json(const std::string& yaml, const std::string& name,
                                 std::vector<std::string>* warnings) {
   YamlNode root = config::parse_yaml(yaml, name, warnings);
+  config::drop_templates(&root);
   if (root.kind != YamlNode::Kind::kMap || !config::has_only_definitions(root)) {
     throw Failure(EX_DATAERR, name +
                                   " must have only definitions, such as queues and users. "
