@@ -13,18 +13,25 @@ fail() {
   exit 1
 }
 
-# package_of FILE: dpkg may know the file by its path from before /lib was merged into /usr.
-package_of() {
-  local file
-  file=$(realpath "$1")
-  { dpkg-query --search "$file" || dpkg-query --search "${file#/usr}"; } 2>/dev/null | sed -n '$s/: .*//p' ||
-    fail "$file belongs to no Debian package, so its licence is unknown."
+# packages_of FILE...: asks dpkg only once, because each search reads all of its lists.
+packages_of() {
+  local files file owners
+  mapfile -t files < <(realpath "$@")
+  # dpkg may know a file by its path from before /lib was merged into /usr.
+  owners=$(dpkg-query --search "${files[@]}" "${files[@]#/usr}" 2>/dev/null) || true
+  for file in "${files[@]}"; do
+    grep -F -e ": $file" -e ": ${file#/usr}" <<<"$owners" | sed -n '$s/: .*//p' ||
+      fail "$file belongs to no Debian package, so its licence is unknown."
+  done
 }
 
-# add_licence PACKAGE
-add_licence() {
-  cp "/usr/share/doc/${1%:*}/copyright" "$licences/${1%:*}.txt"
-  dpkg-query --show --showformat '${Package}: apt-get source ${source:Package}=${source:Version}\n' "$1" >>"$licences/SOURCES"
+# add_licences PACKAGE...
+add_licences() {
+  local package
+  for package in "${@%:*}"; do cp "/usr/share/doc/$package/copyright" "$licences/$package.txt"; done
+  dpkg-query --show --showformat '${Package}: apt-get source ${source:Package}=${source:Version}\n' "$@" >"$licences/SOURCES"
+  # Debian's copyright files refer to these texts.
+  cp -r /usr/share/common-licenses "$licences/"
 }
 
 # Prints the paths of the libraries that the programs need. The C and C++ runtimes are part of every Debian system.
@@ -40,19 +47,15 @@ needed_libraries() {
 }
 
 bundle_libraries() {
-  local library package
+  local libraries packages
   mkdir -p "$tree/lib/leveret" "$licences"
   needed_libraries >"$work/libraries"
-  while read -r library; do
-    install -m 644 "$library" "$tree/lib/leveret/"
-    package_of "$library"
-  done <"$work/libraries" >"$work/packages"
+  mapfile -t libraries <"$work/libraries"
+  install -m 644 "${libraries[@]}" "$tree/lib/leveret/"
   # Boost and dygraphs are compiled into the programs.
-  package_of /usr/include/boost/version.hpp >>"$work/packages"
-  echo libjs-dygraphs >>"$work/packages"
-  sort -u "$work/packages" | while read -r package; do add_licence "$package"; done
-  # Debian's copyright files refer to these texts.
-  cp -r /usr/share/common-licenses "$licences/"
+  packages_of "${libraries[@]}" /usr/include/boost/version.hpp >"$work/packages"
+  mapfile -t packages <"$work/packages"
+  add_licences "${packages[@]}" libjs-dygraphs
   # Unlike RUNPATH, RPATH also applies to the dependencies of the libraries, so those stay unchanged.
   # shellcheck disable=SC2016
   patchelf --force-rpath --set-rpath '$ORIGIN/../lib/leveret' "$tree"/bin/*
