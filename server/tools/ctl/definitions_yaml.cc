@@ -90,7 +90,9 @@ std::string definitions_as_yaml(const std::string& json, std::vector<std::string
     YamlNode root = config::parse_yaml(json, name);
     std::vector<std::string> notices;
     config::adopt_rabbitmq_definitions(&root, name, {}, &notices);
-    for (const std::string& notice : notices) warnings->push_back(without_position(notice));
+    // The advice after the semicolon is for someone who loads a file.
+    for (const std::string& notice : notices)
+      warnings->push_back(without_position(notice.substr(0, notice.rfind("; "))));
     std::string text;
     for (const config::YamlEntry& section : root.entries) text += yaml_section(section);
     config::load_yaml(text, name);
