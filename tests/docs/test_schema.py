@@ -29,7 +29,8 @@ def examples(top_keys):
              for block in blocks(read(page)) if block.kind.startswith("yaml") and "# typo.yaml" not in block.text
              and "# values.yaml" not in block.text}
     texts |= {name_of(path): read(path) for folder in ("config", "docker", "exchange", "server/packaging")
-              for path in (ROOT / folder).rglob("*.yaml") if "helm" not in name_of(path)}
+              for path in (ROOT / folder).rglob("*.yaml")
+              if not any((parent / "Chart.yaml").exists() for parent in path.parents)}
     for name, text in texts.items():
         for document in yaml.safe_load_all(text):
             if isinstance(document, dict) and document.get("kind") == "ConfigMap":

@@ -168,7 +168,7 @@ policies: [{name: p, pattern: ^rules$, definition: {alternate-exchange: rest, x-
 bindings:
 - {source: in, destination: rules, destination_type: exchange, routing_key: order.*}
 - {source: rules, destination: big, arguments: {x-rule: body.total > 100}}
-- {source: rules, destination: urgent, arguments: {x-rule: priority > 4}}
+- {source: rules, destination: urgent, arguments: {x-rule: properties.priority > 4}}
 - {source: rest, destination: lost}
 - {source: amq.headers, destination: eu, arguments: {region: eu}}
 """

@@ -44,7 +44,8 @@ std::string describe_manual_row(const std::vector<std::string>& titles,
 
 KeyDescriptions::KeyDescriptions() {
   read_page("configuration", /*by_heading=*/true);
-  for (const char* page : {"streams", "content-routing", "exchanges", "queues-and-policies"})
+  // The first row for a name counts.
+  for (const char* page : {"exchanges", "content-routing", "queues-and-policies", "streams"})
     read_page(page, /*by_heading=*/false);
 }
 
@@ -59,7 +60,8 @@ void KeyDescriptions::read_page(const std::string& page, bool by_heading) {
     if (line.starts_with("|-")) titles = cells;
     if (!line.starts_with("| ")) continue;
     cells = manual_row_cells(line);
-    if (titles.empty() || line.find('`') > line.find('|', 1)) continue;
+    // Some exchange types have the name of an argument.
+    if (titles.empty() || titles.front() == "type" || line.find('`') > line.find('|', 1)) continue;
     for (const std::string& path : split_words(cells.front(), ", "))
       texts_.try_emplace({heading, path.substr(path.rfind('.') + 1)},
                          describe_manual_row(titles, cells));
