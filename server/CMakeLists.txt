@@ -49,7 +49,7 @@ module(links/federation shovels link_loops amqp_client clients control queues au
 module(management/statistics replication clients control queues durability alarms auth loop process counters)
 module(management/prometheus retained replication statistics federation clients control http loop counters)
 module(management/ui http json)
-module(management/diagnosis replication ui statistics subscriptions shovels federation queues net loop options)
+module(management/diagnosis replication ui statistics subscriptions shovels federation queues durability net loop options)
 module(management/api retained backup replication diagnosis ui shovels federation statistics subscriptions clients control queues auth rate_limits http loop process json)
 
 module(tools/ping net)
