@@ -33,7 +33,7 @@ def test_the_brokers_man_page_has_every_option():
 
 def test_help_lists_the_commands_in_groups_and_explains_each():
     overview = leveretctl("help")
-    assert re.search(r"^Messages:\n  peek +Show ready messages", overview, re.M)
+    assert re.search(r"^Messages:\n  publish +Publish a message", overview, re.M)
     assert max(map(len, overview.splitlines())) <= 80
     text = leveretctl("help", "move")
     assert text == leveretctl("move", "--help") and "--dry-run" in text and "Example:\n  leveretctl move " in text
