@@ -414,6 +414,8 @@ std::uint64_t MessageQueue::clear_for_deletion(Effects* effects) {
 QueueCounts MessageQueue::counts() const {
   QueueCounts counts{ready_.size(),  unacked_.size(), consumers_.size(), ready_.body_bytes(),
                      unacked_bytes_, paged_.count(),  dead_.size(),      waiting_count_};
+  counts.waiting_awaits_disk = waiting_awaits_disk_;
+  counts.waiting_bytes = waiting_bytes_;
   if (held_deaths_) [[unlikely]] {
     counts.unacked -= held_deaths_->count;
     counts.unacked_bytes -= held_deaths_->body_bytes;

@@ -41,10 +41,12 @@ struct QueueCounts {
   std::uint64_t consumers = 0;
   std::uint64_t ready_bytes = 0;  // bodies
   std::uint64_t unacked_bytes = 0;
-  std::uint64_t paged = 0;    // of those ready, in pages only
-  std::uint64_t dead = 0;     // kept until they can be dead-lettered; not ready, not unacked
-  std::uint64_t waiting = 0;  // see MessageQueue::set_waiting()
-  bool awaits_disk = false;   // see held_deaths.h
+  std::uint64_t paged = 0;           // of those ready, in pages only
+  std::uint64_t dead = 0;            // kept until they can be dead-lettered; not ready, not unacked
+  std::uint64_t waiting = 0;         // see MessageQueue::set_waiting()
+  bool awaits_disk = false;          // see held_deaths.h
+  bool waiting_awaits_disk = false;  // the waiting messages cannot move, because the disk is full
+  std::uint64_t waiting_bytes = 0;
 };
 
 // Messages that have died, by what became of them (dropped, passed on, kept until they are passed
@@ -117,7 +119,8 @@ class MessageQueue {
     return would_overflow(message) && !(message.persistent() && may_have_expendable());
   }
   // So many messages wait elsewhere for room in this queue. New ones cannot take that room.
-  void set_waiting(std::uint64_t count, std::uint64_t body_bytes) {
+  void set_waiting(std::uint64_t count, std::uint64_t body_bytes, bool for_disk = false) {
+    waiting_awaits_disk_ = for_disk;
     waiting_count_ = count;
     waiting_bytes_ = body_bytes;
   }
@@ -230,6 +233,11 @@ class MessageQueue {
   // Drops a message that a look has shown, wherever it is now. False: it is not ready any more.
   // `moved`: another queue has a copy, so the message does not count as purged.
   bool remove(const Entry& shown, Effects* effects, bool moved = false);
+  // The unacked message is about to leave, so a new one with its deduplication value may enter.
+  // If it is requeued instead, its value counts again.
+  void release_value(MessageSeq seq) {
+    if (deduplication_ && unacked_.contains(seq.value)) deduplication_->remove(seq);
+  }
   // See Deduplication::set_moving().
   void set_moving(std::vector<MessageSeq> seqs) {
     if (deduplication_) deduplication_->set_moving(std::move(seqs));
@@ -476,7 +484,8 @@ class MessageQueue {
   // A consumer would have all that is ready, but may not yet, for the store's sake or on_hold_.
   // Until then it is neither too much nor expired.
   bool held_back_ = false;
-  bool on_hold_ = false;             // see hold_deliveries()
+  bool on_hold_ = false;  // see hold_deliveries()
+  bool waiting_awaits_disk_ = false;
   MonotonicMs expires_next_at_ = 0;  // nothing is looked at before that for its sake
   std::uint64_t last_seq_ = 0;
   MonotonicMs last_used_ = 0;

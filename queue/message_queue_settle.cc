@@ -87,6 +87,7 @@ void MessageQueue::put_back(Entry entry, std::optional<MonotonicMs> due) {
   paged_.note_changed(entry);
   if (selection_) selection_->note_returned(entry, due);
   if (expendable_) expendable_->note_returned(entry);
+  if (deduplication_) deduplication_->add(*entry.message, entry.seq);  // see release_value()
   paged_.add_deadline(entry);
   ready_.put_back(std::move(entry));
 }

@@ -11,6 +11,7 @@
 #include "config/carry_over.h"
 #include "config/rabbitmq/compatible_version.h"
 #include "server/core/alarms/alarms.h"
+#include "server/core/clients/connection_counters.h"
 #include "server/core/clients/loop_connections.h"
 #include "server/core/clients/loop_gathers.h"
 #include "server/core/control/control.h"
@@ -285,6 +286,9 @@ int Broker::run() {
   database_->stop();
   store_->stop();
   link_loops_->stop();
+  // The log is the only record of the losses after a restart.
+  record_last_exchange_discards(loops_);
+  control_loop().part<LossRegister>().dismiss([](const LossSite&) { return true; });
   // Only now, because the threads that have just ended log as well.
   if (shut_down_in_order_) spdlog::info("shutdown complete");
   return exit_code_.load(std::memory_order_acquire);

@@ -240,7 +240,7 @@ class DefinitionPlan {
     const bool lowers_ttl = then.message_ttl_ms.value_or(INT64_MAX) <
                             queue.listed.settings.message_ttl_ms.value_or(INT64_MAX);
     if (lowers_ttl) *soon.message_ttl_ms -= kSoonMs;
-    std::uint64_t count = ready;
+    std::uint64_t count = ready + queue.state.depth.waiting;
     bool is_exact = false;
     try {
       count = preview_.lost_of(queue, soon);

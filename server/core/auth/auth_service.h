@@ -56,6 +56,7 @@ class AuthService {
 struct PermissionUnknown : std::exception {
   std::function<std::optional<bool>(const Requester&)> ask;  // see AuthService::request()
   std::function<void(bool)> learn;
+  std::optional<std::string> publishes_to;  // the exchange, if a message waits for the answer
 };
 
 inline constexpr const char* kAuthUnavailableText =

@@ -3,6 +3,7 @@
 #include "config/model/arguments.h"
 #include "config/model/exchange_rules.h"
 #include "config/model/refusals.h"
+#include "server/core/queues/waiting_queues.h"
 
 namespace leveret::server {
 
@@ -10,7 +11,8 @@ using config::Access;
 
 ErrorResult AccessCheck::require(Access access, std::string_view kind,
                                  std::string_view name) const {
-  const std::string_view checked = kind == "exchange" && name.empty() ? "amq.default" : name;
+  const std::string_view checked =
+      kind == "exchange" && name.empty() ? "amq.default" : name_for_permissions(kind, name);
   if (rights_.allows_resource(access, kind, checked)) return std::nullopt;
   return config::refused_error(kind, name, vhost_, user_);
 }

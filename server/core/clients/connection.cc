@@ -5,6 +5,8 @@
 #include "server/core/clients/questions.h"
 #include "server/core/control/queue_deletion.h"
 #include "server/core/durability/turn_journal.h"
+#include "server/core/queues/discards.h"
+#include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
 
@@ -74,6 +76,15 @@ void Connection::close_gracefully(const std::function<void()>& then) {
 }
 
 void Connection::finish() {
+  if (const auto exchange = std::move(unchecked_publish_); exchange && client_.vhost() != nullptr) {
+    log_of(LogArea::kConnection)
+        .warn(
+            "connection {} ({}): ended while a message was waiting for the auth service; that "
+            "message and any later ones are dropped",
+            name(), client_.user());
+    discard(*client_.vhost(), *exchange,
+            {.because = "the publisher's connection ended before the auth service answered"});
+  }
   const bool known_to_control = client_.vhost() != nullptr && phase_ != Phase::kClosed;
   enter_phase(Phase::kEnded);
   if (known_to_control) {
@@ -124,6 +135,14 @@ void Connection::ask_auth_service(const PermissionUnknown& unknown, std::functio
   constexpr MonotonicMs kGiveUpMs = 1000;
   // A client may publish and leave at once. Its messages outlast an outage of this length.
   constexpr MonotonicMs kHungUpWaitMs = 30'000;
+  // A shovel's source keeps the message.
+  if (unknown.publishes_to && !give_up && kind_ != ConnectionKind::kShovel) {
+    unchecked_publish_ = std::make_unique<std::string>(*unknown.publishes_to);
+    again = [this, repeat = std::move(again)] {
+      unchecked_publish_.reset();
+      repeat();
+    };
+  }
   const auto job = [question = unknown.ask] {
     return question({.thread = Requester::Thread::kService});
   };

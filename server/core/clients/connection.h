@@ -195,6 +195,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   ClientContext client_{*this, id_};
   AccessMonitor access_monitor_{*this};
   ServiceOutage auth_outage_;
+  // The exchange of a message that waits for the auth service, and cannot be refused.
+  std::unique_ptr<std::string> unchecked_publish_;
   TransactionShare transaction_memory_;
   LoopSet returned_to_;  // since the last fence_returned()
 };

@@ -74,4 +74,15 @@ void ConnectionCounters::send_exchange_counts(Loop& from) {
   });
 }
 
+void record_last_exchange_discards(Loops& loops) {
+  for (std::uint16_t i = 0; i < loops.count(); ++i) {
+    for (const auto& [vhost_name, flows] : routes_of(loops.at(i)).take_flows()) {
+      Vhost* vhost = loops.control().part<Control>().vhosts.find(vhost_name);
+      if (vhost == nullptr) continue;
+      for (const auto& [name, flow] : flows)
+        record_exchange_discards(loops.control(), *vhost, name, flow.discards.unreported);
+    }
+  }
+}
+
 }  // namespace leveret::server

@@ -46,4 +46,8 @@ class ConnectionCounters {
   config::NameMap<config::NameMap<Counts>> by_exchange_;
 };
 
+// Gives the LossRegister what the exchanges have discarded since the last send_exchange_counts().
+// REQUIRES: all loops have ended.
+void record_last_exchange_discards(Loops& loops);
+
 }  // namespace leveret::server

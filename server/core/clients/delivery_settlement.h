@@ -48,6 +48,21 @@ namespace leveret::server {
   }
 }
 
+// Call it before a transaction's publishes, for each of its settlements. Otherwise a new message
+// could be dropped as a duplicate of one that the same transaction removes. Nothing is stored.
+inline void release_deduplication_values(Loop& loop, SettleMail::Kind kind,
+                                         const std::vector<UnackedDeliveries::Entry>& entries) {
+  if (kind != SettleMail::Kind::kAck && kind != SettleMail::Kind::kReject) return;
+  for (auto at = entries.begin(); at != entries.end();) {
+    const QueueId queue = at->queue;
+    std::vector<MessageSeq> seqs;
+    for (; at != entries.end() && at->queue == queue; ++at) seqs.push_back(at->seq);
+    tell_queue(loop, queue, [seqs = std::move(seqs)](QueueHost& host) {
+      for (const MessageSeq seq : seqs) host.core().release_value(seq);
+    });
+  }
+}
+
 // Sends `settled` when the settlements that were passed to the loop `queue_loop` so far are
 // durable.
 inline void confirm_settlements(Loop& loop, std::uint16_t queue_loop,

@@ -5,6 +5,7 @@
 #include "exchange/extra_keys.h"
 #include "queue/expiration.h"
 #include "queue/message_headers.h"
+#include "server/core/auth/auth_service.h"
 #include "server/core/clients/loop_gathers.h"
 #include "server/core/clients/message_stamps.h"
 #include "server/core/queues/discards.h"
@@ -79,7 +80,7 @@ ErrorResult IncomingPublish::authorize_default_exchange() {
   return std::nullopt;
 }
 
-ErrorResult IncomingPublish::authorize() {
+ErrorResult IncomingPublish::authorize() try {
   if (exchange_.empty()) return authorize_default_exchange();
   const ClientContext& client = connection_.client();
   if (auto refusal = client.access().publish(exchange_)) return refusal;
@@ -92,6 +93,9 @@ ErrorResult IncomingPublish::authorize() {
   }
   if (!has_topics(info->type)) return std::nullopt;
   return client.access().publish_topic(exchange_, routing_key_);
+} catch (PermissionUnknown& unknown) {
+  unknown.publishes_to = exchange_;
+  throw;
 }
 
 ErrorResult IncomingPublish::read_properties(std::string_view raw, std::string_view reply_address,

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "server/core/clients/client_output.h"
 #include "server/core/clients/confirm_window.h"
@@ -125,6 +126,14 @@ class SocketConnection : public Connection {
   virtual void write_collected() = 0;
   // An alarm has begun or ended, and this client publishes.
   virtual void send_blocked(bool blocked, const std::string& reason) = 0;
+  // The messages in the output that no queue would deliver again.
+  struct Unsent {
+    std::vector<QueueId> deliveries;  // the queue of each one that needs no ack
+    std::uint64_t replies = 0;
+    bool is_cut = false;  // the output does not begin with the start of a message
+  };
+  // Searches the output, without its large bodies, so that a delivery has to record nothing.
+  virtual Unsent find_unsent(std::string_view /*output*/) { return {}; }
   // 0: the protocol has agreed on no heartbeats.
   virtual MonotonicMs heartbeat_interval_ms() const = 0;
   virtual void send_heartbeat() = 0;
@@ -181,6 +190,7 @@ class SocketConnection : public Connection {
   // Closes the connection if it holds memory that the broker needs, and does nothing to free it.
   void review_memory();
   void close_for_unread_output(MonotonicMs unread_ms);
+  void discard_unsent();
 
   bool is_moving() const { return pause_ == Pause::kMove || pause_ == Pause::kMoveAndRepeat; }
   bool is_idle() const { return is_open() && !client().throttle().is_blocked() && can_move(); }

@@ -1,5 +1,10 @@
 // The part of SocketConnection that keeps all clients together within the memory plan.
+#include <algorithm>
+#include <map>
+
 #include "server/core/clients/socket_connection.h"
+#include "server/core/queues/discards.h"
+#include "server/core/queues/home_queues.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -64,8 +69,39 @@ void SocketConnection::close_for_unread_output(MonotonicMs unread_ms) {
           "connection {} ({}): closed to free memory, because the client has read nothing for {} s "
           "and {} KiB of output are waiting; make it read while it works, or set a prefetch count",
           name(), client().user(), unread_ms / 1000, output_.size() >> 10);
+  discard_unsent();
   interrupt(protocol::make_error(protocol::ReplyCode::kResourceError, "too much unread output"));
   end("closed by the server");
+}
+
+void SocketConnection::discard_unsent() {
+  static constexpr std::string_view kBecause =
+      "a client that does not use acks had stopped reading, and was closed to free memory";
+  Unsent unsent = find_unsent(output_.buffer().view());
+  std::map<QueueId, std::uint64_t> counts;
+  for (const QueueId& queue : unsent.deliveries) ++counts[queue];
+  // A partly written message no longer names its consumer, so it counts for the likeliest one.
+  if (unsent.is_cut) {
+    const std::vector<ConsumerState> all = consumers();
+    if (!unsent.deliveries.empty()) {
+      ++counts[unsent.deliveries.front()];
+    } else if (output_.has_reply_backlog()) {
+      ++unsent.replies;
+    } else if (!all.empty() &&
+               std::ranges::all_of(all, [](const ConsumerState& it) { return it.terms.no_ack; })) {
+      ++counts[all.front().queue];
+    }
+  }
+  if (unsent.replies > 0)
+    discard(*client().vhost(), "", {.count = unsent.replies, .because = kBecause});
+  for (const auto& [queue, count] : counts) {
+    tell_queue(*loop_, queue, [found = count](QueueHost& host) {
+      if (host.stream() != nullptr) return;
+      const std::uint64_t lost = std::min(found, host.core().balance().acknowledged);
+      host.core().count_as_discarded(lost);
+      discard(host, {.count = lost, .because = kBecause});
+    });
+  }
 }
 
 }  // namespace leveret::server

@@ -29,7 +29,11 @@ QueueId put_waiting_queue(Control& control, Vhost& vhost, const std::string& tar
   record.from_arguments.dead_letter_routing_key = target;
   record.store_id = store_id;
   put_queue(control, vhost, wanted, std::move(record));
-  return vhost.queues.at(wanted.name).id;
+  // It is locked like its target. It is deleted with the target, so the owner does not list it.
+  QueueRecord& waiting = vhost.queues.at(wanted.name);
+  waiting.exclusive = vhost.queues.at(target).exclusive;
+  waiting.owner = vhost.queues.at(target).owner;
+  return waiting.id;
 }
 
 void attach_waiting_queue(Control& control, const QueueId& target, std::optional<QueueId> waiting) {

@@ -3,9 +3,13 @@
 #include <algorithm>
 #include <filesystem>
 #include <map>
+#include <set>
+#include <utility>
 #include <vector>
 
+#include "config/metadata/metadata_encode.h"
 #include "protocol/field_table.h"
+#include "server/core/durability/waiting_queue_names.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -42,6 +46,22 @@ std::map<std::uint64_t, std::string> find_undefined_queues(
   return found;
 }
 
+// Removes the definitions of waiting queues without a target, so that their messages are adopted.
+void undefine_orphans(config::MetadataDatabase& database, config::StoredDefinitions* stored) {
+  std::set<std::pair<std::string, std::string>> with_target;
+  for (const config::StoredQueue& queue : stored->queues)
+    with_target.emplace(queue.definition.vhost, waiting_queue_name(queue.definition.name));
+  std::vector<config::Change> changes;
+  std::erase_if(stored->queues, [&](const config::StoredQueue& queue) {
+    const config::QueueDefinition& it = queue.definition;
+    if (!is_waiting_queue(it.name) || with_target.contains({it.vhost, it.name})) return false;
+    changes.push_back(
+        config::removal(config::put_queue(it, queue.store_id, queue.origin, queue.flags)));
+    return true;
+  });
+  if (!changes.empty()) database.commit(changes);
+}
+
 }  // namespace
 
 bool is_lost_queue(const config::QueueDefinition& queue) {
@@ -50,11 +70,13 @@ bool is_lost_queue(const config::QueueDefinition& queue) {
 
 void adopt_lost_queues(const std::string& directory, RunningStore& store,
                        config::MetadataDatabase& database, config::StoredDefinitions* stored) {
+  const bool is_damaged =
+      has_damaged_definitions(directory) || has_damaged_definitions(directory + "/damaged");
+  if (is_damaged) undefine_orphans(database, stored);
   auto lost = find_undefined_queues(store, *stored);
   if (lost.empty()) return;
   // If intact definitions have known a queue, it was deleted just before a crash.
-  if (!has_damaged_definitions(directory) && !has_damaged_definitions(directory + "/damaged"))
-    lost.erase(lost.begin(), lost.lower_bound(database.next_store_id()));
+  if (!is_damaged) lost.erase(lost.begin(), lost.lower_bound(database.next_store_id()));
   if (lost.empty()) return;
 
   std::vector<config::Change> changes;

@@ -6,6 +6,19 @@
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
+namespace {
+
+void log_loss(const LossSite& site, Loss& loss, bool is_final) {
+  if (std::exchange(loss.logged, loss.count) == loss.count) return;
+  log_of(LogArea::kQueue)
+      .warn("{} '{}' in vhost '{}' has discarded {} {}{} {}, because {}{}", site.kind,
+            site.name.empty() ? "amq.default" : site.name, site.vhost, loss.count,
+            loss.dead_letter ? "dead letter" : "message", loss.count == 1 ? "" : "s",
+            is_final ? "in total" : "so far", explanation_of(loss),
+            is_final ? "" : "; see `leveretctl attention`");
+}
+
+}  // namespace
 
 std::string_view explanation_of(const Discard& discard) {
   if (!discard.because.empty()) return discard.because;
@@ -53,13 +66,7 @@ void LossRegister::record(const LossSite& site, std::span<const Discard> discard
     loss->last_at = clock_.now_ms();
     if (loss->last_at < loss->next_log_at || !may_log()) continue;
     loss->next_log_at = loss->last_at + kLogAgainMs;
-    log_of(LogArea::kQueue)
-        .warn(
-            "{} '{}' in vhost '{}' has discarded {} {}{} so far, because {}; see `leveretctl "
-            "attention`",
-            site.kind, site.name.empty() ? "amq.default" : site.name, site.vhost, loss->count,
-            loss->dead_letter ? "dead letter" : "message", loss->count == 1 ? "" : "s",
-            explanation_of(discard));
+    log_loss(site, *loss, /*is_final=*/false);
   }
 }
 
@@ -88,7 +95,14 @@ void LossRegister::remove_old(std::vector<Loss>* losses) const {
 
 void LossRegister::dismiss(const std::function<bool(const LossSite&)>& selects) {
   const Lock lock(mutex_);
-  std::erase_if(losses_, [&](const auto& entry) { return selects(entry.first); });
+  for (auto at = losses_.begin(); at != losses_.end();) {
+    if (!selects(at->first)) {
+      ++at;
+      continue;
+    }
+    for (Loss& loss : at->second) log_loss(at->first, loss, /*is_final=*/true);
+    at = losses_.erase(at);
+  }
 }
 
 DiscardCounts LossRegister::totals() const {

@@ -28,6 +28,7 @@ struct LossSite {
 struct Loss : Discard {
   MonotonicMs last_at = 0;
   MonotonicMs next_log_at = 0;
+  std::uint64_t logged = 0;  // the count in the last log line
 };
 
 // Completes "They were dropped, because ...".
@@ -47,7 +48,8 @@ class LossRegister {
   explicit LossRegister(const Clock& clock) : clock_(clock) {}
 
   void record(const LossSite& site, std::span<const Discard> discards);
-  // Forgets the losses of the selected sites. selects() runs under the lock, and must not block.
+  // Forgets the losses of the selected sites, and logs the totals that are not logged yet.
+  // selects() runs under the lock, and must not block.
   void dismiss(const std::function<bool(const LossSite&)>& selects);
 
   // Since the start, including intended discards and deleted objects.

@@ -123,7 +123,9 @@ void QueueHost::report_discards() {
     }
     discard(*this, what);
   }
-  const std::vector<Discard> discards = statistics_.take_unreported_discards();
+  std::vector<Discard> discards = statistics_.take_unreported_discards();
+  for (Discard& what : discards)
+    what.intended |= queues_of(loop_).waiting_queues().target_intends(id(), what);
   LossRegister* losses = queues_of(loop_).loss_register();
   if (losses != nullptr && !discards.empty())
     losses->record({identity_.vhost, "queue", identity_.name}, discards);

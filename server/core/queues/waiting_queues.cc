@@ -1,5 +1,6 @@
 #include "server/core/queues/waiting_queues.h"
 
+#include "server/core/queues/discards.h"
 #include "server/core/queues/effects_lease.h"
 #include "server/core/queues/home_queues.h"
 
@@ -9,7 +10,7 @@ namespace {
 // Tells the target how many messages wait for it. Returns false if there are none.
 bool announce_waiting(const QueueHost* waiting, QueueHost& target) {
   const queue::QueueCounts counts = waiting == nullptr ? queue::QueueCounts() : waiting->counts();
-  target.core().set_waiting(counts.ready + counts.dead, counts.ready_bytes);
+  target.core().set_waiting(counts.ready + counts.dead, counts.ready_bytes, counts.awaits_disk);
   return counts.ready + counts.dead > 0;
 }
 
@@ -34,6 +35,10 @@ void WaitingQueues::attach(const QueueId& target, std::optional<QueueId> waiting
 
 void WaitingQueues::forget(const QueueId& queue) {
   loop_.assert_home();
+  const QueueHost* waiting = find(queue);
+  if (waiting != nullptr && target_intends(waiting->id(), {DiscardReason::kQueueDeleted}))
+    expendable_.insert(waiting->id());
+  expendable_.erase(queue);
   lines_.erase(queue);
   occupied_.erase(queue);
   targets_.erase(queue);
@@ -129,6 +134,15 @@ std::optional<QueueId> WaitingQueues::target_of(const QueueId& waiting) const {
   loop_.assert_home();
   const auto at = targets_.find(waiting);
   return at == targets_.end() ? std::nullopt : std::optional(at->second);
+}
+
+bool WaitingQueues::target_intends(const QueueId& waiting, const Discard& what) const {
+  loop_.assert_home();
+  const std::optional<QueueId> id = target_of(waiting);
+  if (!id) return false;
+  const QueueHost* target = queues_of(loop_).find(*id);
+  return target == nullptr ? expendable_.contains(waiting)
+                           : is_intended(target->identity(), target->settings(), what);
 }
 
 }  // namespace leveret::server

@@ -12,21 +12,15 @@
 
 #include "protocol/base/clock.h"
 #include "protocol/base/ids.h"
+#include "queue/discard.h"
 #include "queue/message.h"
+#include "server/core/durability/waiting_queue_names.h"
 
 namespace leveret::server {
 
 class Loop;
 class QueueHost;
 struct QueueIdentity;
-
-inline constexpr std::string_view kWaitingQueuePrefix = "amq.waiting-";
-inline std::string waiting_queue_name(std::string_view target) {
-  return std::string(kWaitingQueuePrefix) + std::string(target);
-}
-inline bool is_waiting_queue(std::string_view name) {
-  return name.starts_with(kWaitingQueuePrefix);
-}
 
 // Messages whose delay has ended, and that wait for room in a full queue, their target.
 //
@@ -51,6 +45,8 @@ class WaitingQueues {
   void forget(const QueueId& queue);
   // Empty if that is no waiting queue. The target may be deleted.
   std::optional<QueueId> target_of(const QueueId& waiting) const;
+  // Whether that is a waiting queue, and its target is meant to drop such messages.
+  bool target_intends(const QueueId& waiting, const queue::Discard& what) const;
 
   // Starts to create the waiting queues that the message needs. Returns false if it has to wait for
   // that, or behind a message that does. The caller must then call defer().
@@ -89,6 +85,7 @@ class WaitingQueues {
   std::map<QueueId, Line> lines_;       // by target
   std::map<QueueId, QueueId> targets_;  // by waiting queue
   std::set<QueueId> occupied_;          // targets for which messages wait
+  std::set<QueueId> expendable_;        // waiting queues whose deleted target intended that loss
   std::vector<std::function<void()>> deferred_;
   std::set<QueueId> deferred_targets_;
   bool has_answer_ = false;  // since the deferred messages were last tried

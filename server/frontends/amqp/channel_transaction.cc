@@ -28,6 +28,10 @@ void Channel::rollback() {
 void Channel::commit() {
   session_.loop().assert_home();
   commit_refused_ = false;
+  if (publisher_.uncommitted() > 0) {
+    for (const PendingSettle& pending : tx_settles_)
+      release_deduplication_values(session_.loop(), pending.kind, pending.entries);
+  }
   commit_outcomes_ = publisher_.commit(&commit_refused_);
   std::set<std::uint16_t> settled_on;
   for (PendingSettle& pending : std::exchange(tx_settles_, {})) {

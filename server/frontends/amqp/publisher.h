@@ -64,6 +64,7 @@ class Publisher {
   void write_confirms(bool all = true);
   // Publishes what the transaction has collected; returns how many outcomes are still to come.
   std::uint32_t commit(bool* refused);
+  std::size_t uncommitted() const { return tx_publishes_.size(); }
   // Drops what is collected, and a message that is half here.
   void discard();
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
+#include <charconv>
 #include <utility>
 
 #include "server/frontends/stomp/stomp_connection.h"
@@ -338,6 +339,22 @@ std::optional<ConnectionState> StompSession::report() {
   deliveries_.report(&channel);
   transactions_.report(&channel);
   return state;
+}
+
+StompSession::Unsent StompSession::find_unsent(std::string_view output) {
+  // The key of the subscription follows; see format_delivery_id().
+  const std::string start = "\nmessage-id:" + std::string(handshake_.session_name()) + "@";
+  Unsent unsent;
+  unsent.is_cut = !output.starts_with("MESSAGE\n");
+  for (auto at = output.find(start); at != std::string_view::npos;
+       at = output.find(start, at + 1)) {
+    ConsumerKey key = 0;
+    std::from_chars(output.data() + at + start.size(), output.data() + output.size(), key);
+    const Subscription* subscription = subscriptions_.find(key);
+    if (subscription != nullptr && subscription->ack == AckMode::kAuto)
+      unsent.deliveries.push_back(subscription->queue);
+  }
+  return unsent;
 }
 
 }  // namespace leveret::server::stomp

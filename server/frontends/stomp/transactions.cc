@@ -111,6 +111,8 @@ bool Transactions::prepare_commit(Transaction& transaction) {
 bool Transactions::publish_messages(Transaction& transaction) {
   if (transaction.published == transaction.messages.size()) return true;
   if (transaction.receipt == 0) {
+    for (const Transaction::PendingSettlement& pending : transaction.settlements)
+      release_deduplication_values(session_.loop(), pending.kind, pending.taken);
     transaction.receipt = session_.receipts().add(
         {.id = session_.wanted_receipt(),
          .silent = true,

@@ -6,6 +6,7 @@
 
 #include "config/yaml/yaml_scalar.h"
 #include "protocol/base/spelling.h"
+#include "server/core/queues/waiting_queues.h"
 
 namespace leveret::server {
 namespace {
@@ -76,8 +77,9 @@ bool Call::may_enter(const std::string& vhost) {
 bool Call::may(const std::string& vhost, config::Access access, std::string_view kind,
                std::string_view name) {
   const config::Rights* rights = rights_in(vhost);
-  return rights != nullptr &&
-         ask_for_call([&] { return rights->allows_resource(access, kind, name); });
+  return rights != nullptr && ask_for_call([&] {
+           return rights->allows_resource(access, kind, name_for_permissions(kind, name));
+         });
 }
 
 bool Call::passes(const std::string& vhost,

@@ -136,6 +136,7 @@ class QueueAnswer {
         .field("message_bytes_paged_out", state.bytes_of(depth.paged));
     if (state.stream) write_stream(out, *state.stream);
     if (depth.dead > 0) out.field("messages_dlx", depth.dead);
+    if (depth.waiting > 0) out.field("messages_waiting", depth.waiting);
     if (const auto& selection = state.selection) {
       out.field("messages_delayed", selection->delayed)
           .field("messages_unmatched", selection->unmatched)

@@ -13,9 +13,19 @@ std::uint64_t LossPreview::lost_of(const QueueRow& queue, const config::QueueSet
     return drops && most ? static_cast<std::uint64_t>(*most) : UINT64_MAX;
   };
   const std::uint64_t ready = queue.state.depth.ready;
-  const std::uint64_t by_length = ready - std::min(ready, limit(then.max_length));
+  // Delayed messages that wait for room all enter a queue that drops its head.
+  const std::uint64_t waiting = drops ? queue.state.depth.waiting : 0;
+  const std::uint64_t waiting_bytes = queue.state.depth.waiting_bytes;
+  const std::uint64_t by_length =
+      ready + waiting - std::min(ready + waiting, limit(then.max_length));
+  if (waiting > 0 && waiting_bytes > limit(then.max_length_bytes)) {
+    // This assumes that the waiting messages have equal sizes.
+    const std::uint64_t each = std::max<std::uint64_t>(waiting_bytes / waiting, 1);
+    const std::uint64_t kept = std::min(waiting - 1, limit(then.max_length_bytes) / each);
+    return std::max(by_length, ready + waiting - kept);
+  }
   const std::int64_t ttl = then.message_ttl_ms.value_or(INT64_MAX);
-  std::uint64_t bytes = queue.state.depth.ready_bytes;
+  std::uint64_t bytes = queue.state.depth.ready_bytes + waiting_bytes;
   if (ready == 0 || (bytes <= limit(then.max_length_bytes) &&
                      ttl >= queue.listed.settings.message_ttl_ms.value_or(INT64_MAX)))
     return by_length;
@@ -34,7 +44,7 @@ std::uint64_t LossPreview::lost_of(const QueueRow& queue, const config::QueueSet
     const bool has_priorities = then.max_priority || queue.listed.settings.implicit_priorities;
     if (batch.empty() || (lost == before && !has_priorities)) return std::max(lost, by_length);
   }
-  return ready;
+  return std::max(ready, by_length);
 }
 
 bool LossPreview::expires_sooner(const QueueRow& queue, const config::QueueSettings& then) {

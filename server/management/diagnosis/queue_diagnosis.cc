@@ -56,7 +56,9 @@ bool QueueDiagnosis::is_delay_queue() const {
 }
 
 bool QueueDiagnosis::is_full() const {
-  if (depth_.waiting > 0 && settings_.overflow != config::Overflow::kDropHead) return true;
+  if (depth_.waiting > 0 && !depth_.waiting_awaits_disk &&
+      settings_.overflow != config::Overflow::kDropHead)
+    return true;
   if (depth_.ready == 0 || (settings_.overflow == config::Overflow::kDropHead && in_ == 0))
     return false;
   return std::cmp_greater_equal(depth_.ready, settings_.max_length.value_or(INT64_MAX)) ||
@@ -206,8 +208,9 @@ std::string QueueDiagnosis::reason(const std::vector<ConsumerRow>& consumers) co
 std::string QueueDiagnosis::describe_state(const std::vector<ConsumerRow>& consumers) const {
   std::string text = main_reason(consumers);
   if (depth_.waiting > 0)
-    text +=
-        " " + format_text("why.waiting_for_room", {{"n", depth_.waiting}, {"name", queue_.name()}});
+    text += " " + format_text(
+                      depth_.waiting_awaits_disk ? "why.waiting_for_disk" : "why.waiting_for_room",
+                      {{"n", depth_.waiting}, {"name", queue_.name()}});
   if (selection_.delayed > 0) text += " " + format_text("why.delayed", {{"n", selection_.delayed}});
   if (settings_.group_by && queue_.state.could_deliver &&
       depth_.ready > selection_.delayed + selection_.unmatched) {

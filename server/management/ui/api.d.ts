@@ -66,6 +66,8 @@ type Queue = Resource &
   Numbers<
     'consumers' | 'change_per_minute' | 'memory' | 'message_bytes' | 'messages_persistent' | 'messages_paged_out'
   > & {
+    messages_dlx?: number;
+    messages_waiting?: number;
     trouble:
       | '' | 'full' | 'undeliverable' | 'paused' | 'stuck' | 'redelivers' | 'dead_letters' | 'no_consumer' | 'unmatched'
       | 'grows';

@@ -154,8 +154,19 @@ void purge_queue(const Invocation& call) {
       confirm(fmt::format("Delete {} from queue '{}' in vhost '{}'?", count_of(ready, "message"),
                           call.words[1], call.fill("{v}")));
   }
+  // Waiting messages begin to enter right after the purge. An error is left for the purge to
+  // report.
+  const server::HttpResponse before =
+      call.send("GET", "queues/{v}/{1}?columns=messages_waiting", "");
+  const JsonFields queue = JsonFields::parse(before.status == 200 ? before.body : "{}");
   const std::string deleted(
       call.ask("DELETE", "queues/{v}/{1}/contents").header("x-message-count"));
+  if (queue.has("messages_waiting")) {
+    fmt::print(stderr,
+               "The purge has left {} that waited for room. To delete these too, run "
+               "remove_messages on 'amq.waiting-{}', and then purge again.\n",
+               count_of(queue.integer("messages_waiting"), "delayed message"), call.words[1]);
+  }
   if (const auto count = whole_number<std::int64_t>(deleted); count && call.is_interactive())
     call.announce("Deleted " + count_of(*count, "message") + " from '{1}'.");
 }

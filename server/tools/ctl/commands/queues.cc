@@ -16,11 +16,16 @@ void list_stream_tracking(const Invocation& call) {
 
 void delete_queue(const Invocation& call) {
   if (needs_confirmation(call)) {
-    const JsonFields queue = call.get("queues/{v}/{1}?columns=messages,messages_ready", EX_USAGE);
-    const bool will_be_refused = call.has("if-empty") && queue.integer("messages_ready") > 0;
-    if (queue.integer("messages") > 0 && !will_be_refused) {
+    const JsonFields queue = call.get(
+        "queues/{v}/{1}?columns=messages,messages_ready,messages_dlx,messages_waiting", EX_USAGE);
+    std::int64_t held = 0;
+    for (const char* key : {"messages_dlx", "messages_waiting"})
+      held += queue.has(key) ? queue.integer(key) : 0;
+    const std::int64_t messages = queue.integer("messages") + held;
+    const bool will_be_refused = call.has("if-empty") && queue.integer("messages_ready") + held > 0;
+    if (messages > 0 && !will_be_refused) {
       confirm(fmt::format("Delete queue '{}' in vhost '{}' with {}?", call.words[1],
-                          call.fill("{v}"), count_of(queue.integer("messages"), "message")));
+                          call.fill("{v}"), count_of(messages, "message")));
     }
   }
   const std::string path = fmt::format("queues/{{v}}/{{1}}?if-empty={}&if-unused={}",

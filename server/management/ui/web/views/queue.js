@@ -32,8 +32,8 @@ async function purge(path) {
 /** @param {string} path */
 async function deletionQuestion(path) {
   /** @type {Queue} */
-  const { name, messages: n, consumers } = await read(path);
-  return t('queue.delete_question', { name, n, consumers });
+  const { name, messages, messages_dlx: dead = 0, messages_waiting: waiting = 0, consumers } = await read(path);
+  return t('queue.delete_question', { name, n: messages + dead + waiting, consumers });
 }
 
 /**
