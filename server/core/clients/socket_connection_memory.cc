@@ -76,7 +76,7 @@ void SocketConnection::close_for_unread_output(MonotonicMs unread_ms) {
 
 void SocketConnection::discard_unsent() {
   static constexpr std::string_view kBecause =
-      "a client that does not use acks had stopped reading, and was closed to free memory";
+      "a client that does not use acks had stopped reading, and was disconnected";
   Unsent unsent = find_unsent(output_.buffer().view());
   std::map<QueueId, std::uint64_t> counts;
   for (const QueueId& queue : unsent.deliveries) ++counts[queue];
