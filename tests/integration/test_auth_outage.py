@@ -125,3 +125,12 @@ def test_a_shovel_keeps_its_messages(node, service):
 def test_a_stomp_topic_subscription_asks_about_one_queue(node, service):
     assert node.stomp("app").subscribe("/topic/t").publish("/topic/t", "x").bodies(1) == ["x"]
     assert len({form["name"] for _, form in service.requests if form.get("resource") == "queue"}) == 1
+
+
+def test_a_publish_that_ends_with_its_connection_is_a_loss(node, service):
+    channel = node.amqp("app")
+    with outage(service) as failed:
+        channel.publish("amq.topic", "key")
+        eventually(lambda: failed)
+        node.daemon.stop()
+    node.daemon.wait_log("exchange 'amq.topic' in vhost '/' has discarded 1 message")

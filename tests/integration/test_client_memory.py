@@ -100,6 +100,7 @@ def test_unread_replies_close_their_client_but_no_slow_consumer(node):
     requester, reply = request_replies(node)
     reply(170)
     assert node.daemon.output().count("closed to free memory") == 1
+    node.daemon.wait_log("had stopped reading")
     assert "memory alarm" not in node.daemon.output()
     requester.connection.wait_end(timeout=60)
     assert len(slow.bodies(20)) == 20

@@ -129,3 +129,17 @@ def test_a_refusal_is_a_loss_only_if_the_publisher_gets_no_nack(api, channel, co
     for mode in (1, 2):
         plain.publish("amq.fanout", "", delivery_mode=mode)
     eventually(lambda: losses(api) == {("a", "overflow"): 2, ("b", "overflow"): 2})
+
+
+def test_a_dismissal_and_a_stop_log_the_totals(api, channel):
+    channel.queue("q", arguments={"x-max-length": 2})
+    for count in (3, 4):
+        send(channel, "", "q", count)
+        assert losses(api)
+    api("DELETE", "losses")
+    api.daemon.wait_log("discarded 5 messages in total")
+    send(channel, "amq.direct", "nowhere", 1)
+    assert losses(api)
+    send(channel, "amq.direct", "nowhere", 6)
+    api.daemon.stop()
+    api.daemon.wait_log("discarded 7 messages in total")

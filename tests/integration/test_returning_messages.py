@@ -140,3 +140,15 @@ def test_a_letter_that_misses_some_of_its_queues_is_counted_once(start_daemon, c
         return {reason: n for reason, n in api("GET", f"queues/%2F/{queue}").get("discarded", {}).items() if n}
 
     eventually(lambda: all(counted(reason) == {reason: 1} for reason in cases))
+
+
+def test_a_transaction_replaces_a_message_with_its_duplicate(channel, name):
+    queue = channel.queue(name("q"), durable=True, arguments={"x-message-deduplication": True})
+    put(channel, "", queue, b"old")
+    channel.call("tx.select")
+    channel.ack(channel.get_soon(queue, no_ack=False).delivery_tag)
+    put(channel, "", queue, b"new")
+    put(channel, "", queue, b"duplicate")
+    channel.call("tx.commit")
+    assert channel.get(queue).body == b"new"
+    assert channel.ready(queue) == 0

@@ -236,3 +236,12 @@ def test_each_direction_has_its_own_heart_beats(dial):
     assert listening.input.read(2) == b"\n\n"
     assert silent.input.read() == b""
     listening.publish("/topic/alive")
+
+
+def test_a_transaction_replaces_a_message_with_its_duplicate(daemon, client):
+    Api(daemon)("PUT", "queues/%2F/tx-once", {"durable": True, "arguments": {"x-message-deduplication": True}})
+    queue = "/amq/queue/tx-once"
+    old = client.publish(queue, "old", x_deduplication_header="v").subscribe(queue, ack="client").message()
+    client.call("BEGIN", transaction="t").call("ACK", id=old["ack"], transaction="t")
+    client.publish(queue, "new", transaction="t", x_deduplication_header="v").send("COMMIT", transaction="t")
+    assert client.bodies(1) == ["new"]

@@ -1,5 +1,8 @@
 """A message whose delay has ended waits for room in a full queue."""
+import subprocess
+
 import pytest
+from daemon import binary
 from management import QUICK_HASHES, Api, eventually
 
 pytestmark = pytest.mark.better
@@ -100,3 +103,46 @@ def test_deleting_the_queue_ends_the_wait(fill):
         channel.connection.channel().refused("queue.delete", 406, queue="full", if_empty=True)
         channel.call("queue.delete", queue="full")
     eventually(lambda: not channel.exists("queue", WAITING))
+
+
+def test_they_need_the_permissions_of_their_queue(daemon, fill):
+    fill(numbered(2), REFUSES | {"x-max-length": 0})
+    for name, pattern, status in (("other", "^amq", 401), ("owner", "^full$", 200)):
+        user = Api(daemon).add_user(name, "management", dict.fromkeys(("configure", "write", "read"), pattern))
+        assert user.send("POST", f"queues/%2F/{WAITING}/peek", {})[0] == status
+
+
+@pytest.mark.parametrize(("exclusive", "expected", "lost"), [(True, "expired", 0), (False, "all", 0),
+                                                             (False, "expired", 1)])
+def test_exclusivity_and_intentions_are_those_of_their_queue(daemon, connect, exclusive, expected, lost):
+    api, channel = Api(daemon), connect(daemon.address).channel()
+    api("PUT", "policies/%2F/p", {"pattern": "^full$", "definition": {"expected-discards": expected}})
+    channel.exchange("later", "x-delayed-message", arguments={"x-delayed-type": "fanout"})
+    channel.bind(channel.queue("full", exclusive=exclusive, arguments=REFUSES | {"x-max-length": 0}), "later")
+    channel.publish("later", "", headers={"x-delay": 1})
+    eventually(lambda: api("GET", "queues/%2F/full").get("messages_waiting") == 1)
+    assert api.send("POST", f"queues/%2F/{WAITING}/peek", {})[0] == (400 if exclusive else 200)
+    channel.call("queue.delete", queue="full")
+    eventually(lambda: api("GET", "overview").get("discarded") == {"queue_deleted": 1})
+    assert api.metrics()["leveret_messages_lost_total"] == lost
+
+
+@pytest.mark.parametrize("limit", [{"max-length": 2}, {"max-length-bytes": 20}])
+def test_previews_and_purges_mention_them(daemon, fill, limit):
+    api = Api(daemon)
+    api("PUT", "policies/%2F/p", {"pattern": "^full$", "definition": limit | {"overflow": "reject-publish"}})
+    fill(numbered(7, 10), {}).await_ready(WAITING, 5)
+    assert api("POST", "policies/%2F/p/preview", {"pattern": "^full$", "definition": limit})["lost"] == 5
+    purge = subprocess.run([binary().with_name("leveretctl"), "--data-dir", daemon.data, "purge_queue", "full"],
+                           capture_output=True, text=True, check=True)
+    assert "left 5 delayed messages" in purge.stderr
+
+
+def test_they_go_to_lost_and_found_if_their_queue_is_damaged(daemon, fill):
+    fill(numbered(3), REFUSES | {"x-max-length": 0, "note": "doomed"}).await_ready(WAITING, 3)
+    daemon.stop()
+    for path in daemon.data.glob("definitions*"):
+        path.write_bytes(path.read_bytes().replace(b"doomed", b"dooned"))
+    for _ in range(2):
+        assert [it["messages"] for it in Api(daemon.start())("GET", "queues/lost-and-found")] == [3]
+        daemon.stop()
