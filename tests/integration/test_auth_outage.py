@@ -132,5 +132,8 @@ def test_a_publish_that_ends_with_its_connection_is_a_loss(node, service):
     with outage(service) as failed:
         channel.publish("amq.topic", "key")
         eventually(lambda: failed)
-        node.daemon.stop()
-    node.daemon.wait_log("exchange 'amq.topic' in vhost '/' has discarded 1 message")
+        node.daemon.process.terminate()
+        node.daemon.wait_log("was waiting for the auth service")
+        channel.connection.socket.close()
+        node.daemon.process.wait(60)
+    assert "exchange 'amq.topic' in vhost '/' has discarded 1 message" in node.daemon.output()

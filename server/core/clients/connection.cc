@@ -47,6 +47,15 @@ void Connection::mark_open() {
 }
 
 Connection::LoopSet Connection::enter_phase(Phase phase) {
+  if (const auto exchange = std::move(unchecked_publish_); exchange && client_.vhost() != nullptr) {
+    log_of(LogArea::kConnection)
+        .warn(
+            "connection {} ({}): ended while a message was waiting for the auth service; that "
+            "message and any later ones are dropped",
+            name(), client_.user());
+    discard(*client_.vhost(), *exchange,
+            {.because = "the publisher's connection ended before the auth service answered"});
+  }
   const bool was_open = is_open();
   phase_ = std::max(phase_, phase);
   LoopSet loops;
@@ -76,15 +85,6 @@ void Connection::close_gracefully(const std::function<void()>& then) {
 }
 
 void Connection::finish() {
-  if (const auto exchange = std::move(unchecked_publish_); exchange && client_.vhost() != nullptr) {
-    log_of(LogArea::kConnection)
-        .warn(
-            "connection {} ({}): ended while a message was waiting for the auth service; that "
-            "message and any later ones are dropped",
-            name(), client_.user());
-    discard(*client_.vhost(), *exchange,
-            {.because = "the publisher's connection ended before the auth service answered"});
-  }
   const bool known_to_control = client_.vhost() != nullptr && phase_ != Phase::kClosed;
   enter_phase(Phase::kEnded);
   if (known_to_control) {
