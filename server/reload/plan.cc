@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "protocol/base/words.h"
+#include "server/core/control/apply.h"
 #include "server/core/control/rows.h"
 #include "server/management/diagnosis/loss_preview.h"
 #include "server/runtime/loop/call.h"
@@ -30,6 +31,23 @@ std::string plan_line(std::string_view kind, const Definition* old, const Defini
   } else {
     return describe_definition(kind, "", it.name);
   }
+}
+
+// Whether a stricter TTL or length limit would act on the queue's unacked messages after a requeue.
+bool endangers_unacked(const QueueRow& queue, const config::QueueSettings& then) {
+  const auto& depth = queue.state.depth;
+  const config::QueueSettings& now = queue.listed.settings;
+  if (depth.unacked == 0 || queue.state.stream) return false;
+  const auto exceeds = [&](auto member, std::uint64_t amount) {
+    const auto limit = [member](const config::QueueSettings& it) {
+      return it.overflow == config::Overflow::kDropHead ? (it.*member).value_or(INT64_MAX)
+                                                        : INT64_MAX;
+    };
+    return limit(then) < limit(now) && std::cmp_greater(amount, limit(then));
+  };
+  return then.message_ttl_ms.value_or(INT64_MAX) < now.message_ttl_ms.value_or(INT64_MAX) ||
+         exceeds(&config::QueueSettings::max_length, depth.ready + depth.unacked) ||
+         exceeds(&config::QueueSettings::max_length_bytes, depth.ready_bytes + depth.unacked_bytes);
 }
 
 class DefinitionPlan {
@@ -116,7 +134,8 @@ class DefinitionPlan {
   void add_losses() {
     for (const QueueRow& queue : queues_) {
       const auto& depth = queue.state.depth;
-      if (depth.ready + depth.dead + depth.waiting == 0 && !queue.state.stream) continue;
+      if (depth.ready + depth.unacked + depth.dead + depth.waiting == 0 && !queue.state.stream)
+        continue;
       std::optional<config::QueueSettings> then;
       on_control([&](const Control& control) {
         then = settings_after(control, {queue.vhost(), queue.name()});
@@ -179,8 +198,9 @@ class DefinitionPlan {
     if (vhost == nullptr || (record == nullptr && !file_queues_.contains(queue)))
       return std::nullopt;
     const config::QueueSettings declared =
-        record != nullptr && !new_arguments_.contains(queue)
-            ? record->from_arguments
+        record != nullptr && !file_queues_.contains(queue) ? record->from_arguments
+        : record != nullptr && !new_arguments_.contains(queue)
+            ? with_pending_protection(*vhost, *record, *file_queues_.at(queue))
             : settings_from_file(*vhost, record == nullptr ? QueueRecord() : *record,
                                  *file_queues_.at(queue));
     return policies_.in_force(*vhost, queue.second, declared).settings;
@@ -224,8 +244,12 @@ class DefinitionPlan {
       return fmt::format("{} message{} of {}", count, count == 1 ? "" : "s",
                          describe_definition("queue", queue.vhost(), queue.name()));
     };
+    if (endangers_unacked(queue, then))
+      report_.add("warning", messages(queue.state.depth.unacked) +
+                                 ", now unacked, may exceed the new limit or TTL if requeued");
+    const std::uint64_t all = ready + dead + queue.state.depth.waiting;
+    if (all == 0 && !queue.state.stream) return;
     if (LossPreview::expires_sooner(queue, then)) {
-      const std::uint64_t all = ready + dead + queue.state.depth.waiting;
       report_.lost += all;
       return report_.add("drop", fmt::format("{}, which expires after {} ms without use",
                                              messages(all), *then.expires_ms));
@@ -237,9 +261,11 @@ class DefinitionPlan {
     // Messages that expire within moments of the reload are lost to it as well.
     constexpr std::int64_t kSoonMs = 5000;
     config::QueueSettings soon = then;
-    const bool lowers_ttl = then.message_ttl_ms.value_or(INT64_MAX) <
-                            queue.listed.settings.message_ttl_ms.value_or(INT64_MAX);
-    if (lowers_ttl) *soon.message_ttl_ms -= kSoonMs;
+    const auto ttl = queue.state.stream ? &config::QueueSettings::max_age_ms
+                                        : &config::QueueSettings::message_ttl_ms;
+    const bool lowers_ttl =
+        (then.*ttl).value_or(INT64_MAX) < (queue.listed.settings.*ttl).value_or(INT64_MAX);
+    if (lowers_ttl) *(soon.*ttl) -= kSoonMs;
     std::uint64_t count = ready + queue.state.depth.waiting;
     bool is_exact = false;
     try {
@@ -250,7 +276,7 @@ class DefinitionPlan {
     }
     if (lowers_ttl && count < ready)
       report_.add("warning", fmt::format("{} will expire at an age of {} ms",
-                                         messages(ready - count), *then.message_ttl_ms));
+                                         messages(ready - count), *(then.*ttl)));
     if (count == 0) return;
     std::string text = (is_exact ? "" : "up to ") + messages(count);
     bool is_kept = false;

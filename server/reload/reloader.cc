@@ -16,13 +16,26 @@
 namespace leveret::server {
 namespace {
 
-std::string digest_of_lossy_sections(const config::Configuration& configuration) {
+std::string digest_of_sections(const config::Configuration& configuration,
+                               std::initializer_list<const char*> keys) {
   std::string text;
-  for (const char* key : {"queues", "policies", "operator_policies", "mqtt"}) {
+  for (const char* key : keys) {
     const auto at = configuration.digests.find(key);
     text += fmt::format("{:x}.", at == configuration.digests.end() ? 0 : at->second);
   }
   return text;
+}
+
+std::string digest_of_lossy_sections(const config::Configuration& configuration) {
+  return digest_of_sections(configuration, {"queues", "policies", "operator_policies", "mqtt"});
+}
+
+// It begins with digest_of_lossy_sections().
+std::string digest_of_definitions(const config::Configuration& configuration) {
+  return digest_of_lossy_sections(configuration) +
+         digest_of_sections(configuration, {"vhosts", "users", "permissions", "topic_permissions",
+                                            "exchanges", "bindings", "shovels",
+                                            "federation_upstreams", "federation_upstream_sets"});
 }
 
 // Loading errors and warnings may quote a secret file or a variable.
@@ -127,7 +140,7 @@ void Reloader::stop() {
 
 std::string Reloader::digest() const {
   const Lock lock(mutex_);
-  return digest_of_lossy_sections(running_);
+  return digest_of_definitions(running_);
 }
 
 void Reloader::take_signal() {
@@ -186,12 +199,13 @@ ReloadReport Reloader::run(const ReloadRequest& request, const Candidate& fresh,
   const bool is_signal = request.mode == kSignal;
   const config::Configuration& configuration = fresh.configuration;
   ReloadReport report{node_name(source_.started_with), source_.file};
-  report.digest = digest_of_lossy_sections(configuration);
+  report.digest = digest_of_definitions(configuration);
   try {
     if (!fresh.credentials) throw std::runtime_error(kHiddenLoadError);
     if (!request.is_for_other_node) plan_settings(configuration, is_signal, &report);
     if (broker_ != nullptr) plan_definitions(broker_->context(), configuration, is_signal, &report);
-    if (!report.is_refused() && !request.allows_loss) require_consent(request, &report);
+    if (!report.is_refused() && !request.allows_loss)
+      require_consent(request, configuration, &report);
     if (!report.is_refused() && (is_signal || request.mode == kApply))
       apply(fresh, is_signal, &report);
   } catch (const std::exception& error) {
@@ -214,7 +228,7 @@ ReloadReport Reloader::run(const ReloadRequest& request, const Candidate& fresh,
 
 void Reloader::plan_settings(const config::Configuration& fresh, bool is_signal,
                              ReloadReport* report) {
-  // The plan lists these sections object by object.
+  // The plan lists these sections object by object, if this process has a broker.
   constexpr std::array kDetailed{"listeners",
                                  "vhosts",
                                  "users",
@@ -233,23 +247,29 @@ void Reloader::plan_settings(const config::Configuration& fresh, bool is_signal,
   auto sections = fresh.section_digests;
   for (const auto& [key, digest] : running_.section_digests) sections[key] ^= digest;
   for (const auto& [key, difference] : sections) {
-    if (difference != 0 && !has_word(kDetailed, key) && !has_word(restart_keys, key))
+    if (difference == 0 || has_word(restart_keys, key)) continue;
+    if (!has_word(kDetailed, key)) {
       report->add("change", "setting '" + key + "'");
+    } else if (broker_ == nullptr && key != "listeners") {
+      report->add("change", "section '" + key + "'");
+    }
   }
   if (!is_signal)
     call_on(process_.loop, [&](Loop&) { process_.sockets.plan(fresh.settings, report); });
 }
 
-void Reloader::require_consent(const ReloadRequest& request, ReloadReport* report) {
+void Reloader::require_consent(const ReloadRequest& request, const config::Configuration& fresh,
+                               ReloadReport* report) {
   const bool is_dry_run = request.mode == ReloadRequest::Mode::kDryRun;
+  const std::string lossy = digest_of_lossy_sections(fresh);
   std::string reason;
   if (report->lost > 0) {
     reason = fmt::format("the reload would drop {} message{}", report->lost,
                          report->lost == 1 ? "" : "s");
   } else if (broker_ == nullptr && process_.leader_digest && !request.text &&
-             report->digest != digest_of_lossy_sections(running_) &&
-             report->digest != (request.leader_digest.empty() ? process_.leader_digest()
-                                                              : request.leader_digest)) {
+             lossy != digest_of_lossy_sections(running_) &&
+             !(request.leader_digest.empty() ? process_.leader_digest() : request.leader_digest)
+                  .starts_with(lossy)) {
     // A follower cannot count messages, and applies its file without a plan when it is elected.
     reason =
         "no leader has accepted the same queues and policies, so they might drop messages when "

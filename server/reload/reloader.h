@@ -60,7 +60,8 @@ class Reloader final : public Reloads {
       LV_REQUIRES(mutex_);
   void plan_settings(const config::Configuration& fresh, bool is_signal, ReloadReport* report)
       LV_REQUIRES(mutex_);
-  void require_consent(const ReloadRequest& request, ReloadReport* report) LV_REQUIRES(mutex_);
+  void require_consent(const ReloadRequest& request, const config::Configuration& fresh,
+                       ReloadReport* report) LV_REQUIRES(mutex_);
   void apply(const Candidate& fresh, bool is_signal, ReloadReport* report) LV_REQUIRES(mutex_);
   void install(const Candidate& fresh, bool is_signal) LV_REQUIRES(mutex_);
   void restore(const Candidate& old) LV_REQUIRES(mutex_);

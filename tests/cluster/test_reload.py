@@ -19,8 +19,11 @@ def test_a_follower_reloads_all_nodes_or_none(cluster):
     assert reload(asked, code=78) == {leader.name: "planned", asked.name: "planned", other.name: "failed"}
     assert other.metrics()["leveret_config_reload_failed"] == 1
 
-    cluster.configure(LIMIT % 5, nodes=[other])
-    assert reload(asked, code=65)[other.name] == "would_lose"
+    for text in ("", LIMIT % 30 + "\nvhosts: [/, shop]", LIMIT % 5):
+        cluster.configure(text, nodes=[other])
+        assert reload(asked, "--allow-loss", code=78)[other.name] == "failed"
+    plan = asked.ctl("reload", code=78)
+    assert f"rabbit@{other.name} differ" in plan and "section 'queues'" in plan
     assert "15 messages of queue 'jobs'" in other.ctl("reload", "--dry-run", other.config)
     cluster.configure(LIMIT % 5)
     assert reload(asked, code=65)[leader.name] == "would_lose"

@@ -188,3 +188,33 @@ def test_the_watch_follows_swapped_links_waits_for_writers_and_refuses_losses(ap
     publish_version("..2", POLICY % "max-length: 5")
     daemon.wait_log("would drop 15 messages")
     assert depths(api)["jobs"] == 20 and problems(api) == {"reload_failed"}
+
+
+@pytest.mark.parametrize(("arguments", "parked"), [
+    ("x-overflow: reject-publish", 0), ("x-dead-letter-exchange: '', x-dead-letter-routing-key: parked", 15)])
+@pytest.mark.parametrize("is_signal", [False, True])
+def test_skipped_arguments_protect_a_queue_from_a_new_limit(api, arguments, parked, is_signal):
+    text = (POLICY % "max-length: 5").replace("[jobs", f"[{{name: jobs, arguments: {{{arguments}}}}}")
+    if is_signal:
+        assert "drop:" not in api.daemon.reload(QUICK_HASHES + text, "configuration reloaded")
+    else:
+        api.daemon.write_config(QUICK_HASHES + text)
+        api.kill_and_start()
+    eventually(lambda: depths(api) == {"jobs": 20 - parked, "parked": parked})
+    assert f"drop {19 - parked} messages" in reload(api, POLICY % "max-length: 1", code=65)
+
+
+def test_the_plan_warns_about_unacked_messages(api, connect):
+    connect(api.daemon.address).channel().consume("jobs", no_ack=False)
+    eventually(lambda: api("GET", "queues/%2F/jobs")["messages_unacknowledged"] == 20)
+    for limit in ("max-length: 3", "max-length-bytes: 30", "message-ttl: 1s"):
+        assert "if requeued" in reload(api, POLICY % limit, "--dry-run")
+    assert "if requeued" not in reload(api, POLICY % "max-length: 20", "--dry-run")
+
+
+def test_the_plan_looks_ahead_for_the_age_of_a_stream(api):
+    text = "queues: [{name: log, arguments: {x-queue-type: stream%s}}]"
+    reload(api, text % "")
+    api("POST", "exchanges/%2F/amq.default/publish",
+        {"routing_key": "log", "payload": "", "payload_encoding": "string", "properties": {}})
+    assert "drop 1 message" in reload(api, text % ", x-max-age: 4s", code=65)

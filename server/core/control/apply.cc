@@ -9,6 +9,7 @@
 #include "config/model/exchange_types.h"
 #include "server/core/control/bindings.h"
 #include "server/core/control/exchanges.h"
+#include "server/core/control/file_drift.h"
 #include "server/core/control/key_queues.h"
 #include "server/core/control/queues.h"
 #include "server/core/control/rows.h"
@@ -69,6 +70,10 @@ void apply_exchanges(Control& control, const config::Definitions& definitions) {
 
 void apply_queues(Control& control, const config::Definitions& definitions) {
   for (const config::QueueDefinition& queue : definitions.queues) {
+    if (Vhost* vhost = control.vhosts.find(queue.vhost)) {
+      if (QueueRecord* record = vhost->find_queue(queue.name))
+        record->from_arguments = with_pending_protection(*vhost, *record, queue);
+    }
     QueueDeclaration wanted;
     wanted.vhost = queue.vhost;
     wanted.name = queue.name;
@@ -159,6 +164,26 @@ std::string literal_prefix(std::string_view pattern) {
 }
 
 }  // namespace
+
+config::QueueSettings with_pending_protection(const Vhost& vhost, const QueueRecord& record,
+                                              const config::QueueDefinition& queue) {
+  config::QueueSettings result = record.from_arguments;
+  const config::QueueSettings file = settings_from_file(vhost, record, queue);
+  if (record.exclusive || file.type != result.type) return result;
+  // `result` may still have the protection of an earlier file.
+  config::QueueSettings own;
+  config::restore_queue_arguments({queue.vhost, queue.name}, protocol::FieldTable(record.arguments),
+                                  &own, record.is_legacy);
+  const auto& overflow =
+      own.overflow == config::Overflow::kDropHead && file.overflow != own.overflow ? file : own;
+  result.overflow = overflow.overflow;
+  result.overflow_declared = overflow.overflow_declared;
+  const auto& dead = !own.dead_letter_exchange && file.dead_letter_exchange ? file : own;
+  result.dead_letter_exchange = dead.dead_letter_exchange;
+  result.dead_letter_routing_key = dead.dead_letter_routing_key;
+  result.dead_letter_strategy = dead.dead_letter_strategy;
+  return result;
+}
 
 void apply_policies(Control& control) {
   for (const auto& [vhost_name, vhost] : control.vhosts.all()) {

@@ -6,6 +6,21 @@
 #include "server/management/api/reload.h"
 
 namespace leveret::server {
+namespace {
+
+// A node applies its own file without a plan when it becomes the leader.
+void require_same_definitions(const ReloadReport& leader, ReloadReport* node) {
+  const auto has_plan = [](const ReloadReport& it) {
+    return it.result == "planned" || it.result == "would_lose";
+  };
+  if (!has_plan(leader) || !has_plan(*node) || node->digest == leader.digest) return;
+  // The node may have advised --allow-loss, which does not help here.
+  std::erase_if(node->items, [](const auto& it) { return it.action == "error"; });
+  node->fail("the definitions in the file of " + node->node + " differ from those of the leader, " +
+             leader.node + "; make the files equal");
+}
+
+}  // namespace
 
 std::vector<ReloadReport> ClusterReload::reload(const ReloadRequest& request) {
   replication::Status cluster = cluster_();
@@ -34,6 +49,8 @@ std::vector<ReloadReport> ClusterReload::ask_all(const replication::Status& clus
   for (const replication::PeerStatus& node : cluster.peers) {
     reports.push_back(node.name == cluster.node ? here_.reload_here(request)
                                                 : ask_other(node, request));
+    if (!request.text && cluster.peers.front().name == cluster.leader)
+      require_same_definitions(reports.front(), &reports.back());
     if (node.name != cluster.leader) continue;
     request.leader_digest = reports.back().digest;
     if (reports.back().is_refused()) request.mode = ReloadRequest::Mode::kDryRun;
