@@ -6,6 +6,7 @@
 #include "config/metadata/configured_names.h"
 #include "config/metadata/remembered_row.h"
 #include "config/model/password.h"
+#include "config/yaml/included_definitions.h"
 #include "config/yaml/yaml_users.h"
 #include "protocol/base/words.h"
 
@@ -62,6 +63,7 @@ void keep_missing_file(const Configuration& last, Configuration* fresh) {
   fresh->file = last.file;
   fresh->users_configured = last.users_configured;
   Settings& settings = fresh->settings;
+  settings.auth.methods = last.settings.auth.methods;
   // Without this exchange, a start would delete its bindings.
   if (last.settings.event_exchange.enabled) settings.event_exchange = last.settings.event_exchange;
   if (!fresh->loopback_users_configured) {
@@ -71,11 +73,11 @@ void keep_missing_file(const Configuration& last, Configuration* fresh) {
         !has_word(settings.loopback_users, kDefaultUserName))
       settings.loopback_users.emplace_back(kDefaultUserName);
   }
-  report_kept(
-      "the usual configuration file " + last.file +
-          " is missing or empty. Its users and policies are kept, but its settings, shovels "
-          "and federation upstreams are not in effect. Restart with the file",
-      fresh);
+  report_kept("the usual configuration file " + last.file +
+                  " is missing or empty. Its users, login methods and policies are kept, but its "
+                  "other settings, shovels "
+                  "and federation upstreams are not in effect. Restart with the file",
+              fresh);
 }
 
 void keep_default_user(const Definitions& last, Configuration* fresh) {
@@ -114,9 +116,13 @@ void keep_default_vhost(const Definitions& last, Configuration* fresh) {
               fresh);
 }
 
+bool falls_back_to_guest(const Configuration& fresh) {
+  const UserDefinition* user = default_user_of(fresh);
+  return user != nullptr && !fresh.default_login_given && is_stock_guest(*user);
+}
+
 void withhold_guest(Configuration* fresh) {
-  const UserDefinition* user = default_user_of(*fresh);
-  if (user == nullptr || fresh->default_login_given || !is_stock_guest(*user)) return;
+  if (!falls_back_to_guest(*fresh)) return;
   fresh->definitions.users.clear();
   fresh->definitions.permissions.clear();
   fresh->definitions.topic_permissions.clear();
@@ -147,6 +153,61 @@ bool matches_stored_names(const Definitions& remembered, const StoredDefinitions
          });
 }
 
+// Earlier releases did not store a default user that came from variables. Its vhost, or permissions
+// that it got at run time, may still show that there was one.
+void review_guest_after_upgrade(const StoredDefinitions& stored, Configuration* fresh) {
+  std::set<std::string_view> users, permitted;
+  for (const auto& it : stored.users) users.insert(it.definition.name);
+  for (const auto& it : stored.permissions) permitted.insert(it.definition.user);
+  for (const auto& it : stored.topic_permissions) permitted.insert(it.definition.user);
+  if (stored.vhosts.empty() || users.contains(kDefaultUserName) || !falls_back_to_guest(*fresh))
+    return;
+  const auto lacks_variable = [fresh](const Stored<VhostDefinition>& it) {
+    return it.origin == Origin::kConfiguration &&
+           !defines_vhost(fresh->definitions, it.definition.name);
+  };
+  if (fresh->is_empty && !permitted.contains(kDefaultUserName) &&
+      (!std::ranges::includes(users, permitted) ||
+       std::ranges::any_of(stored.vhosts, lacks_variable)))
+    return withhold_guest(fresh);
+  if (has_word(fresh->settings.loopback_users, kDefaultUserName)) return;
+  fresh->notices.emplace_back(
+      "other hosts can log in as guest with the password guest. This data is from an earlier "
+      "release, which did not store its default user. If you had another one, set "
+      "LEVERET_DEFAULT_USER and LEVERET_DEFAULT_PASS again, and restart");
+}
+
+// A volume that is not mounted must not remove the definitions of its files. `findings`, `names`
+// and `binding_count` are those of the last configuration.
+void refuse_emptied_directory(const std::vector<ConfigurationFinding>& findings,
+                              ConfiguredNames names, std::size_t binding_count,
+                              const Configuration& fresh) {
+  const auto emptied = std::ranges::find_if(fresh.findings, [&findings](const auto& it) {
+    return std::string_view(it.trouble) == kDefinitionsEmpty &&
+           std::ranges::count(findings, it.text, &ConfigurationFinding::text) == 0;
+  });
+  if (emptied == fresh.findings.end()) return;
+  const std::vector<std::string> gone = names.follow(fresh.definitions).gone;
+  if (gone.empty() && fresh.definitions.bindings.size() >= binding_count) return;
+  throw ConfigError(
+      emptied->text + ", and " + (gone.empty() ? "bindings" : gone.front()) +
+      " would be removed. Restore its files, or remove the directory from the configuration");
+}
+
+// In a container, the default of loopback_users depends on the listeners.
+void keep_guest_local(const Configuration& current, Configuration* fresh) {
+  std::vector<std::string>& local = fresh->settings.loopback_users;
+  if (fresh->loopback_users_configured || has_word(local, kDefaultUserName) ||
+      !has_word(current.settings.loopback_users, kDefaultUserName))
+    return;
+  local.emplace_back(kDefaultUserName);
+  if (std::ranges::count(fresh->definitions.users, kDefaultUserName, &UserDefinition::name) == 0)
+    return;
+  fresh->notices.emplace_back(
+      "guest stays local for now, but can log in from other hosts after the next start; set "
+      "loopback_users to [guest] or none");
+}
+
 }  // namespace
 
 void carry_over_at_start(const StoredDefinitions& stored, Configuration* fresh) {
@@ -157,6 +218,11 @@ void carry_over_at_start(const StoredDefinitions& stored, Configuration* fresh) 
     return;
   }
   const std::optional<Configuration> last = read_remembered_row(stored);
+  const auto binding_count = std::ranges::count(stored.bindings, Origin::kConfiguration,
+                                                &Stored<BindingDefinition>::origin);
+  refuse_emptied_directory(last ? last->findings : std::vector<ConfigurationFinding>(),
+                           ConfiguredNames(stored), static_cast<std::size_t>(binding_count),
+                           *fresh);
   if (last && matches_stored_names(last->definitions, stored)) return carry_over(*last, fresh);
   const std::vector<std::string> gone = ConfiguredNames(stored).follow(fresh->definitions).gone;
   if (fresh->is_empty && !gone.empty()) {
@@ -170,6 +236,7 @@ void carry_over_at_start(const StoredDefinitions& stored, Configuration* fresh) 
     return user.origin == Origin::kConfiguration && user.definition.name != kDefaultUserName;
   };
   if (std::ranges::any_of(stored.users, replaced_guest)) withhold_guest(fresh);
+  review_guest_after_upgrade(stored, fresh);
 }
 
 void carry_over_at_reload(const Configuration& current, Configuration* fresh) {
@@ -177,6 +244,11 @@ void carry_over_at_reload(const Configuration& current, Configuration* fresh) {
     throw ConfigError("the configuration file is empty; to remove all of its contents, write {}");
   fresh->forgets_last = false;
   carry_over(current, fresh);
+  keep_guest_local(current, fresh);
+  ConfiguredNames names;
+  names.follow(current.definitions);
+  refuse_emptied_directory(current.findings, std::move(names), current.definitions.bindings.size(),
+                           *fresh);
 }
 
 }  // namespace leveret::config

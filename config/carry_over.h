@@ -8,10 +8,11 @@
 // configuration's findings. REQUIRES: the options and the environment have been applied to *fresh.
 namespace leveret::config {
 
-// Throws ConfigError if the file is missing, and the data has only the names of its definitions.
+// Throws ConfigError if the file is missing, and the data has only the names of its definitions,
+// or if a `definitions` directory has become empty.
 void carry_over_at_start(const StoredDefinitions& stored, Configuration* fresh);
 
-// Throws ConfigError if the file has become empty.
+// Throws ConfigError if the file or a `definitions` directory has become empty.
 void carry_over_at_reload(const Configuration& current, Configuration* fresh);
 
 }  // namespace leveret::config

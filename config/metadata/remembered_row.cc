@@ -1,9 +1,11 @@
 #include "config/metadata/remembered_row.h"
 
+#include <algorithm>
 #include <set>
 #include <tuple>
 #include <type_traits>
 
+#include "config/yaml/included_definitions.h"
 #include "protocol/field_table.h"
 
 namespace leveret::config {
@@ -50,16 +52,20 @@ auto stored_members(Definitions& it) {
   return std::tie(it.vhosts, it.users, it.permissions, it.topic_permissions, it.policies,
                   it.operator_policies, it.exchanges, it.queues, it.bindings);
 }
+auto stored_members(ConfigurationFinding& it) {
+  return std::tie(it.text);
+}
 auto stored_members(Configuration& it) {
   return std::tie(it.file, it.definitions, it.users_configured, it.opens_container_listeners,
                   it.settings.loopback_users, it.settings.event_exchange.enabled,
-                  it.settings.event_exchange.vhost);
+                  it.settings.event_exchange.vhost, it.settings.auth.methods.backends,
+                  it.settings.auth.methods.mechanisms, it.findings);
 }
 
 // Lists and structures become tables whose entries have no names.
 template <typename Member>
 void write_member(protocol::FieldTableBuilder& out, Member& member) {
-  if constexpr (std::is_same_v<Member, std::string>) {
+  if constexpr (std::is_same_v<Member, std::string> || std::is_same_v<Member, std::string_view>) {
     out.string("", member);
   } else if constexpr (std::is_scalar_v<Member>) {
     out.int64("", static_cast<std::int64_t>(member));
@@ -82,6 +88,10 @@ void read_member(protocol::FieldTable::Iterator& next, Member& member) {
   if (!is_stored) return;
   if constexpr (std::is_same_v<Member, std::string>) {
     member = next->value.payload;
+  } else if constexpr (std::is_same_v<Member, std::string_view>) {
+    // Only mechanisms are views, and they must outlive the row.
+    const auto known = std::ranges::find(kAuthMechanisms, next->value.payload);
+    if (known != kAuthMechanisms.end()) member = *known;
   } else if constexpr (std::is_scalar_v<Member>) {
     member = static_cast<Member>(next->value.integer().value_or(0));
   } else {
@@ -116,6 +126,8 @@ void drop_durable_objects(Definitions* all) {
 Change remembered_row(const Configuration& applied) {
   Configuration kept = applied;
   drop_durable_objects(&kept.definitions);
+  std::erase_if(kept.findings,
+                [](const auto& it) { return std::string_view(it.trouble) != kDefinitionsEmpty; });
   protocol::FieldTableBuilder value;
   write_member(value, kept);
   return put_parameter({"", kRememberedComponent, kRememberedName, value.take()},
@@ -130,6 +142,7 @@ std::optional<Configuration> read_remembered_row(const StoredDefinitions& stored
     Configuration remembered;
     auto value = protocol::FieldTable(row.value).begin();
     read_member(value, remembered);
+    for (ConfigurationFinding& finding : remembered.findings) finding.trouble = kDefinitionsEmpty;
     return remembered;
   }
   return std::nullopt;

@@ -153,20 +153,23 @@ void include_yaml_files(YamlNode* root, const std::string& name, std::deque<std:
   }
 }
 
-void include_definitions(YamlNode* root, const std::string& name, std::deque<std::string>* files,
-                         std::vector<std::string>* notices) {
+std::vector<std::string> include_definitions(YamlNode* root, const std::string& name,
+                                             std::deque<std::string>* files,
+                                             std::vector<std::string>* notices) {
   const auto key =
       std::find_if(root->entries.begin(), root->entries.end(), [](const YamlEntry& entry) {
         return same_spelling(entry.key, "definitions") ||
                same_spelling(entry.key, "load_definitions");
       });
-  if (key == root->entries.end()) return;
+  if (key == root->entries.end()) return {};
   const YamlNode value = std::move(key->value);
   root->entries.erase(key);
   const YamlValue named(name, value, "definitions");
   const std::vector<YamlValue> all =
       value.kind == YamlNode::Kind::kSequence ? named.items() : std::vector{named};
+  std::vector<std::string> empty;
   for (const YamlValue& one : all) {
+    const std::size_t files_before = files->size();
     const auto path = std::filesystem::path(name).parent_path() / one.path();
     for (const std::string& file : remembered_files_at(path)) {
       if (file != path && std::filesystem::path(file).extension() != ".json") {
@@ -179,7 +182,9 @@ void include_definitions(YamlNode* root, const std::string& name, std::deque<std
       YamlNode found = read_definitions_file(files->emplace_back(file), notices);
       for (YamlEntry& section : found.entries) append(std::move(section), root);
     }
+    if (files->size() == files_before) empty.push_back(one.path());
   }
+  return empty;
 }
 
 }  // namespace leveret::config

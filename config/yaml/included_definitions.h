@@ -8,6 +8,9 @@
 
 namespace leveret::config {
 
+// The ConfigurationFinding::trouble for a `definitions` directory that has nothing to load.
+inline constexpr const char* kDefinitionsEmpty = "definitions_empty";
+
 // Like include_definitions(), for the key `include` and Leveret's own YAML files. They may use
 // variables, and get the same checks as the main file.
 void include_yaml_files(YamlNode* root, const std::string& name, std::deque<std::string>* files,
@@ -21,7 +24,9 @@ void include_yaml_files(YamlNode* root, const std::string& name, std::deque<std:
 // of the loaded files, and the positions in *root point to those names. Throws ConfigError.
 //
 // REQUIRES: list_sections() was called.
-void include_definitions(YamlNode* root, const std::string& name, std::deque<std::string>* files,
-                         std::vector<std::string>* notices);
+// Returns the named directories that have no .json file.
+std::vector<std::string> include_definitions(YamlNode* root, const std::string& name,
+                                             std::deque<std::string>* files,
+                                             std::vector<std::string>* notices);
 
 }  // namespace leveret::config

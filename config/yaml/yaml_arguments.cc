@@ -14,6 +14,7 @@
 #include "config/yaml/yaml_reader.h"
 #include "config/yaml/yaml_scalar.h"
 #include "protocol/base/spelling.h"
+#include "protocol/base/words.h"
 
 namespace leveret::config {
 
@@ -196,6 +197,25 @@ class ArgumentReader {
   // An export has no units, and its numbers were in force already.
   void set_exported(bool is_exported) { is_exported_ = is_exported; }
 
+  // YAML reads {x-overflow:reject-publish} as one key that has no value.
+  void check_spaces(const YamlNode& table, const std::string& path) const {
+    if (is_exported_) return;
+    for (const YamlEntry& entry : table.entries) {
+      const std::size_t colon = entry.key.find(':');
+      if (colon == std::string::npos || entry.value.kind != YamlNode::Kind::kNull) continue;
+      const std::string name = entry.key.substr(0, colon);
+      if (!has_word(queue_names_, name) && !has_word(exchange_names_, name) &&
+          !has_word(policy_names_, name) && find_known(name, kBindingKeys) == nullptr &&
+          find_known(name, kRuleKeys) == nullptr)
+        continue;
+      ConfigCheck::attempt([&] {
+        throw ConfigError(place_text(file_, entry.place) + path +
+                          ": a space is missing after the colon; write '" + name + ": " +
+                          entry.key.substr(colon + 1) + "'");
+      });
+    }
+  }
+
   void read_queue(YamlNode* arguments, const std::string& path) {
     for (YamlEntry& entry : arguments->entries) {
       const std::string_view name = entry.key;
@@ -316,8 +336,10 @@ void read_known_arguments(YamlNode* root, const std::string& file,
       reader.set_exported(list->items[i].foreign);
       YamlNode* table = find_value(&list->items[i], section.table);
       if (table == nullptr || table->entries.empty()) continue;
-      (reader.*section.read)(table, std::string(section.key) + "[" + std::to_string(i - first) +
-                                        "]." + std::string(section.table));
+      const std::string path = std::string(section.key) + "[" + std::to_string(i - first) + "]." +
+                               std::string(section.table);
+      reader.check_spaces(*table, path);
+      (reader.*section.read)(table, path);
     }
   }
 }

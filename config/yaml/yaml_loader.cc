@@ -56,6 +56,16 @@ void note_users_without_password(const YamlFields& top, std::vector<std::string>
   }
 }
 
+void note_blank_loopback_users(const YamlFields& top, Configuration* result) {
+  const auto users = top.find("loopback_users");
+  if (!users || !result->settings.loopback_users.empty() ||
+      users->node().kind == YamlNode::Kind::kSequence || same_spelling(users->node().text, "none"))
+    return;
+  result->notices.push_back(
+      users->located("is blank, so every user can log in from other hosts; write [guest], or none "
+                     "if you mean it"));
+}
+
 void note_unused_proxy(const YamlFields& top, Configuration* result) {
   const AuthSettings& auth = result->settings.auth;
   if (!top.find("auth") || auth.http || (auth.oauth2 && auth.oauth2->makes_requests())) return;
@@ -230,7 +240,11 @@ Configuration read_configuration(const std::string& text, const std::string& nam
   if (!result.is_empty) result.file = name;
   list_sections(&root, name);
   include_yaml_files(&root, name, &included, &result.notices);
-  ConfigCheck::attempt([&] { include_definitions(&root, name, &included, &result.notices); });
+  ConfigCheck::attempt([&] {
+    for (const std::string& empty : include_definitions(&root, name, &included, &result.notices))
+      result.add_finding(kDefinitionsEmpty,
+                         "the definitions directory " + empty + " has no .json file");
+  });
   read_known_arguments(&root, name, &result.notices);
   const YamlFields top(YamlValue(name, root, ""), yaml_keys::kTop);
   ConfigCheck::attempt([&] { result.settings = read_settings(top); });
@@ -252,6 +266,7 @@ Configuration read_configuration(const std::string& text, const std::string& nam
   if (conf) finish_rabbitmq_conf(*conf, name, &result);
   if (!conf) note_sections_without_listener(top, result.settings, &result.notices);
   note_users_without_password(top, &result.notices);
+  if (!conf) note_blank_loopback_users(top, &result);
   note_unused_proxy(top, &result);
   for (const YamlEntry& it : root.entries) result.section_digests[it.key] = digest_of(it.value);
   if (result.settings.cluster) note_cluster(top, &result);

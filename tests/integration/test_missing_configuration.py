@@ -112,3 +112,39 @@ def test_a_container_without_its_file_keeps_local_users_local(tmp_path):
         with started(tmp_path, text, "--container") as broker:
             assert broker.admits(*APP)
             assert broker.request(login=":".join(APP), **{"X-Forwarded-For": "192.0.2.1"}).status == 401
+
+
+def test_guest_stays_local_with_an_empty_file_and_after_a_reload(tmp_path):
+    with started(tmp_path, "", "--container") as broker:
+        assert "is empty, so guest" in broker.log
+        for text, status in (("{}", 401), ("loopback_users: none", 200)):
+            (tmp_path / "settings").write_text(text)
+            ctl(tmp_path, "reload")
+            assert broker.request(**{"X-Forwarded-For": "192.0.2.1"}).status == status
+
+
+@pytest.mark.parametrize("auth", [
+    "mechanisms: [AMQPLAIN]",
+    "backends: [http], http: {user_path: &u 'http://127.0.0.1:1', vhost_path: *u, resource_path: *u}"])
+def test_login_methods_stay_without_the_file(tmp_path, auth):
+    with started(tmp_path, f"{FILE}auth: {{{auth}}}"):
+        pass
+    for _ in range(2):
+        with started(tmp_path) as broker:
+            assert not broker.admits(*APP)
+
+
+def test_an_emptied_definitions_directory_removes_nothing(tmp_path):
+    (tmp_path / "more").mkdir()
+    for text in (FILE, ""):  # A directory that was always empty prevents no change.
+        with started(tmp_path, text + "definitions: more") as broker:
+            assert "has no .json file" in broker.log
+    file = tmp_path / "more/a.json"
+    file.write_text(json.dumps({"policies": [{"vhost": "/", "name": "p", "pattern": "q",
+                                              "definition": {"max-length": 9}}]}))
+    with started(tmp_path, "definitions: more") as broker:
+        file.unlink()
+        broker.process.process.send_signal(signal.SIGHUP)
+        broker.process.wait_line("would be removed")
+    with running(tmp_path, "--port", "0", "--config", str(tmp_path / "settings")) as refused:
+        assert refused.process.wait(60) == 1

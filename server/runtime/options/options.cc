@@ -18,6 +18,7 @@
 #include "server/runtime/options/exposure.h"
 #include "server/runtime/options/protocol_plugins.h"
 #include "server/runtime/options/rabbitmq_files.h"
+#include "server/runtime/options/shared_ports.h"
 
 namespace leveret::server {
 namespace {
@@ -215,6 +216,11 @@ void apply_container_defaults(const Options& options, config::Configuration* con
     configuration->notices.push_back(missing +
                                      ", which does not exist: the built-in settings apply, "
                                      "and guest can connect only from inside the container");
+  } else if (configuration->is_empty && !options.config_file.empty() &&
+             !configuration->from_rabbitmq_conf && !options.loopback_users) {
+    // RabbitMQ's image admits guest with an empty rabbitmq.conf, so that file is exempt.
+    configuration->notices.push_back(
+        options.config_file + " is empty, so guest can connect only from inside the container");
   } else if (!configuration->loopback_users_configured) {
     settings.loopback_users.clear();
   }
@@ -458,6 +464,7 @@ void apply_overrides(const Options& options, config::Configuration* configuratio
   }
   for (config::Listener& listener : settings.other_listeners)
     listener.address = options.bind.value_or(listener.address);
+  if (options.action == Options::Action::kCheckConfig) refuse_shared_ports(settings);
 }
 
 }  // namespace leveret::server
