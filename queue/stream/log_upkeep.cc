@@ -43,6 +43,8 @@ std::size_t Log::segments_to_drop(const config::QueueSettings& settings) const {
 }
 
 std::uint64_t Log::would_drop(const config::QueueSettings& settings) const {
+  if (settings.max_age_ms && frontier().time_ms < shared_.clock.wall_ms() - *settings.max_age_ms)
+    return messages();
   std::size_t count = segments_to_drop(settings);
   if (settings.max_age_ms && stored_.time_ms < shared_.clock.wall_ms() - *settings.max_age_ms)
     count = segments_.size();

@@ -215,7 +215,6 @@ def test_the_plan_warns_about_unacked_messages(api, connect):
 def test_the_plan_looks_ahead_for_the_age_of_a_stream(api):
     text = "queues: [{name: log, arguments: {x-queue-type: stream%s}}]"
     reload(api, text % "")
-    for _ in range(2):  # The newest message stays.
-        api("POST", "exchanges/%2F/amq.default/publish",
-            {"routing_key": "log", "payload": "", "payload_encoding": "string", "properties": {}})
+    api("POST", "exchanges/%2F/amq.default/publish",
+        {"routing_key": "log", "payload": "", "payload_encoding": "string", "properties": {}})
     assert "drop 1 message" in reload(api, text % ", x-max-age: 4s", code=65)
