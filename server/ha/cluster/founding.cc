@@ -66,14 +66,14 @@ std::string recover_from(replication::Disk& disk,
   const replication::AppliedLog log = replication::apply_entire_log(disk);
   replication::end_replica(disk);
   std::string report = fmt::format(
-      "This node had the log up to entry {} of term {}{}.\nAny later changes that the other nodes "
-      "confirmed are lost.\nMessages that were never confirmed, and some that were acknowledged, "
-      "may be there.\n",
+      "This node had the log up to entry {} of term {}{}.\n"
+      "What the others have confirmed beyond that, while it was behind or away, is lost.\n"
+      "Messages that were never confirmed, and some that were acknowledged, may be there.\n",
       log.reached.log_id.index, log.reached.log_id.term,
       log.had_lost_entries ? ", and later entries were lost through damage" : "");
   if (!log.difference.empty())
     report += "Warning: its files are damaged, and data may be missing: " + log.difference + ".\n";
-  if (!settings) return report + "The directory now belongs to a single broker.\n";
+  if (!settings) return report + "The directory is now that of a single broker.\n";
   const HardState hard_state{random() | 1, settings->node};
   hard_state.write(disk);
   found_cluster(
