@@ -126,7 +126,7 @@ const std::vector<MissingCommands>& missing_commands() {
       {"memory_breakdown report", "Use `status`."},
       {"list_unresponsive_queues", "Use `attention` to find queues that have a problem."},
       {"observer", "Use `top`."},
-      {"is_running is_booting", "Use `check_running` or `await_startup`."},
+      {"is_booting", "Use `check_running` or `await_startup`."},
       {"join_cluster await_online_nodes",
        "Configure the section `cluster` on the new node, and run `cluster add` on a member."},
       {"force_boot force_reset",
@@ -135,7 +135,6 @@ const std::vector<MissingCommands>& missing_commands() {
       {"change_cluster_node_type rename_cluster_node update_cluster_nodes sync_queue "
        "cancel_sync_queue",
        "Every node of a Leveret cluster stores all data. Use `cluster` to change the members."},
-      {"set_permissions_globally", "Run `set_permissions` once for each vhost."},
       {"suspend_listeners resume_listeners",
        "`stop_app` and `start_app` are similar, but `stop_app` also closes the open connections."},
       {"eval_file exec force_gc encode decode erlang_version erlang_cookie_hash "
