@@ -108,5 +108,4 @@ def test_the_type_outlives_the_broker(daemon, login):
 def test_queues_of_the_configuration_are_checked_with_it(start_daemon):
     daemon = start_daemon(of_type("quorum"))
     wrong = of_type("quorum", "q, arguments: {x-queue-version: 2}")
-    daemon.reload(wrong, "invalid arg 'x-queue-version' for queue 'q' in vhost 'other' of queue type "
-                         "rabbit_quorum_queue")
+    daemon.reload(wrong, "invalid arg 'x-queue-version' for queue 'q' in vhost 'other' of queue type quorum")

@@ -384,7 +384,7 @@ def test_the_configuration_declares_exchanges_of_these_types(start_daemon, conne
     ("exchanges: [{name: x, type: x-consistent-hash, arguments: {hash-property: app_id}}]",
      "Unsupported property: app_id"),
     ("exchanges: [{name: x, type: x-consistent-hash}]\nqueues: [{name: q}]\nbindings: [{source: x, destination: q}]",
-     "The binding key must be an integer: <<>>"),
+     "The binding key must be an integer: ''"),
     ("exchanges: [{name: x, type: x-nothing}]", "got 'x-nothing'"),
 ])
 def test_the_configuration_is_checked(tmp_path, configured, text, message):

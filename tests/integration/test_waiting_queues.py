@@ -30,6 +30,7 @@ def fill(daemon, connect):
         assert [it.body for it in channel.deliveries(len(bodies))] == bodies
         channel.cancel(tag)
         eventually(lambda: channel.exists("queue", WAITING))
+        eventually(lambda: channel.ready("full") + channel.ready(WAITING) == len(bodies))
         return channel
     return run
 

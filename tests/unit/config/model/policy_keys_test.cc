@@ -77,11 +77,11 @@ const std::set<std::string> kUnchecked = {"consumer-disconnected-timeout",
                                           "shards-per-node",
                                           "target-group-size"};
 
-std::string erlang(const std::string& yaml) {
+std::string as_shown(const std::string& yaml) {
   const std::string bare = yaml.front() == '\'' ? yaml.substr(1, yaml.size() - 2) : yaml;
-  if (yaml == "[a]") return "[<<\"a\">>]";
+  if (yaml == "[a]") return "['a']";
   const bool plain = yaml == "true" || yaml.find_first_not_of("-.0123456789") == yaml.npos;
-  return plain ? bare : "<<\"" + bare + "\">>";
+  return plain ? bare : "'" + bare + "'";
 }
 
 TEST(PolicyKeys, EveryKeyTakesItsValuesAndRefusesOthersWithPlaceAndReason) {
@@ -96,7 +96,7 @@ TEST(PolicyKeys, EveryKeyTakesItsValuesAndRefusesOthersWithPlaceAndReason) {
       const std::string told = refusal(good + key + ": " + value);
       // What is no number, size or switch at all is refused by the reader of those.
       if (told.starts_with(place + "got '" + value + "'; expected ")) continue;
-      EXPECT_EQ(told, place + erlang(value) + " is not a valid " + rule.what +
+      EXPECT_EQ(told, place + as_shown(value) + " is not a valid " + rule.what +
                           "; expected another key or value");
     }
   }

@@ -13,6 +13,7 @@ using test::repeat;
 
 const std::string kTopKeys =
     "listeners, data_dir, durability, loops, logging, limits, compatibility, loopback_users, "
+    "trusted_proxies, default_queue_type, add_timestamp, add_routing_node, "
     "definitions, include, vhosts, users, permissions, topic_permissions, policies, "
     "operator_policies, "
     "exchanges, "
