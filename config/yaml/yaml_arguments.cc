@@ -208,11 +208,10 @@ class ArgumentReader {
           !has_word(policy_names_, name) && find_known(name, kBindingKeys) == nullptr &&
           find_known(name, kRuleKeys) == nullptr)
         continue;
-      ConfigCheck::attempt([&] {
-        throw ConfigError(place_text(file_, entry.place) + path +
-                          ": a space is missing after the colon; write '" + name + ": " +
-                          entry.key.substr(colon + 1) + "'");
-      });
+      std::string text = place_text(file_, entry.place);
+      text.append(path).append(": a space is missing after the colon; write '").append(name);
+      text.append(": ").append(entry.key, colon + 1).append("'");
+      ConfigCheck::attempt([&] { throw ConfigError(text); });
     }
   }
 
@@ -310,6 +309,7 @@ class ArgumentReader {
 
 std::vector<std::string_view> exchange_argument_names() {
   std::vector<std::string_view> names;
+  names.reserve(kExchangeKeys.size());
   for (const Known& key : kExchangeKeys) names.push_back(key.name);
   return names;
 }

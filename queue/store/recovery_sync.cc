@@ -9,6 +9,7 @@ DiskFailure make_durable(Disk& disk, const std::vector<FileName>& files, std::ui
                          const std::vector<Journal::FileInfo>& journal,
                          const JournalPlace& synced) {
   std::vector<std::string> names;
+  names.reserve(journal.size());
   for (const Journal::FileInfo& file : journal) names.push_back(file.name.text());
   for (const FileName& file : files) {
     if (file.kind == FileKind::kState && file.number == state_number) names.push_back(file.text());
