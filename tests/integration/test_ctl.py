@@ -40,6 +40,11 @@ def test_a_set_up_script_works_and_its_export_undoes_a_reset(ctl, connect, tmp_p
     connect(ctl.daemon.address, user="app", password="pw", vhost="shop").channel().queue("q")
 
 
+def test_csv_in_a_pipe_escapes_control_characters(ctl):
+    connect(ctl.daemon.address).channel().queue("a\x1b[31m\tb\\é")
+    assert ctl("list_queues", "name", "-s", "--formatter=csv") == '"a\\x1b[31m\tb\\é"\n'
+
+
 def test_a_name_is_no_formula_and_checks_fail_without_a_broker(ctl):
     Api(ctl.daemon)("PUT", "queues/%2F/=1")
     assert ctl("list_queues", "-s", "--formatter=csv") == '"\'=1","0"\n'

@@ -60,7 +60,7 @@ std::string rabbitmqctl_cell(const JsonFields& row, std::string_view column) {
 std::string csv_cell(const protocol::FieldValue& value) {
   const std::string text = boost::replace_all_copy(plain_text(value), "\"", "\"\"");
   return fmt::format("\"{}{}\"", value.string() && text.find_first_of("=+-@\t\r") == 0 ? "'" : "",
-                     text);
+                     printable_lines(text));
 }
 
 const char* type_name(const protocol::FieldValue& value) {
