@@ -23,7 +23,12 @@ def status(api):
 
 
 def await_state(api, state, reason=""):
-    eventually(lambda: (now := status(api))["state"] == state and reason in now.get("reason", ""))
+    def has_state():
+        # Shovels start in the background, so just after a restart the answer can be 404.
+        code, now = api.send("GET", "shovels/vhost/%2F/s")
+        return code == 200 and now["state"] == state and reason in now.get("reason", "")
+
+    eventually(has_state)
 
 
 def uri_of(address, login="guest:guest@"):

@@ -238,6 +238,11 @@ class Broker:
         """The policy is refused, and the reason holds the text; Leveret's also names the key."""
         reason = self.target.refused_policy(self.name("policy"), operator, {
             "pattern": pattern, "apply-to": apply_to, "priority": 0, "definition": definition})
+        if self.target.is_leveret:
+            # Leveret gets these policies from a YAML file, and its errors about a file have no Erlang terms.
+            text = text.replace('<<"', "'").replace('">>', "'")
+            if "not recognised" in text:
+                text = "is not a key of this kind of policy"
         same("reason has the text", text in reason or reason, True)
         if key and self.target.is_leveret:
             same("reason has the key", f".{key}: " in reason or reason, True)
