@@ -11,6 +11,6 @@ cd "$root"
 read_switches
 install_build_packages
 [ "$LEVERET_CLUSTER" = OFF ] || install_cluster_packages
-[ -e build/server/server/leveret ] || echo "The first build takes about three minutes on two cores." >&2
+[ -e build/server/server/leveret ] || echo "The first build takes three to six minutes on two idle cores." >&2
 build_broker build/server "-DLEVERET_TESTS=OFF -DLEVERET_CLUSTER=$LEVERET_CLUSTER" leveret leveretctl >&2
 exec build/server/server/leveret "$@"
