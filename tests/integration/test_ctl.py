@@ -41,7 +41,7 @@ def test_a_set_up_script_works_and_its_export_undoes_a_reset(ctl, connect, tmp_p
 
 
 def test_csv_in_a_pipe_escapes_control_characters(ctl):
-    connect(ctl.daemon.address).channel().queue("a\x1b[31m\tb\\é")
+    Api(ctl.daemon)("PUT", "queues/%2F/a%1B%5B31m%09b%5C%C3%A9")
     assert ctl("list_queues", "name", "-s", "--formatter=csv") == '"a\\x1b[31m\tb\\é"\n'
 
 
