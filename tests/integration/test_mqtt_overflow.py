@@ -86,6 +86,7 @@ def test_a_changed_subscription_applies_to_waiting_messages(start):
 
 
 @both_overflows
+@pytest.mark.memory
 def test_qos_0_gives_way_on_the_disk_and_after_a_crash(start, overflow):
     api, client = start(overflow, "session_max_bytes: 30000000", "limits: {memory_watermark: 64MiB}")
     client("device").subscribe("alarm").subscribe("reading", 0).disconnect()
