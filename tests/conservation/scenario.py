@@ -187,10 +187,19 @@ class Scenario:
             consumer.ledger.repeatable.update(consumer.unsynced)
         return [message for message in batch if message not in confirmed]
 
+    def _allow_repeated_forwarding(self):
+        """A delayed message for a deduplicating queue leaves its exchange one sync after it is forwarded."""
+        for ledger in self.queues.values():
+            if self.plan.entry_type == "x-delayed-message" and ledger.has("message-deduplication"):
+                for message in ledger.sent.values():
+                    for target in self._targets(message):
+                        target.repeatable.add(message.id)
+
     def restart(self, ledger, rng, busy, killed=False):
         unconfirmed = self._start_traffic(ledger, rng) if busy else []
         if killed:
             self.broker.kill()
+            self._allow_repeated_forwarding()
         else:
             self.broker.stop()
         self.consumers.clear()
