@@ -167,16 +167,20 @@ def test_with_clients_refuse_only_the_leader_has_its_port_open(unstarted):
 @pytest.mark.parametrize("pattern", ["journal-*", "replica.journal-*"])
 def test_a_node_with_a_flipped_bit_gets_the_file_from_the_others_before_it_leads(cluster, pattern):
     leader, rotten = cluster.leader(), cluster.followers()[0]
+    checkpoint = rotten.data / "replica.checkpoint.a"
+    first_checkpoint = checkpoint.read_bytes()
     publish(leader, "q", range(1000), size=1000)
     await_same_files(*cluster.nodes)
     # An orderly stop leaves a checkpoint, so that the log does not mend the journal by itself.
     rotten.kill() if pattern.startswith("replica") else rotten.stop()
+    # On a slow machine a periodic checkpoint may come first. The node then no longer needs the corrupt log entry.
+    must_fetch = not pattern.startswith("replica") or checkpoint.read_bytes() == first_checkpoint
     rotten.flip_bit(pattern)
     rotten.start()
     cluster.settle()
     eventually(lambda: "leads." in cluster.leader().run("cluster", "handover", rotten.name, code=None))
     assert read(rotten, "q") == list(range(1000))
-    assert "does not lead until it has fetched" in rotten.output()
+    assert "does not lead until it has fetched" in rotten.output() or not must_fetch
     await_same_files(*cluster.nodes)
 
 
