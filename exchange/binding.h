@@ -10,7 +10,7 @@
 #include "config/model/router_settings.h"
 #include "exchange/content/router_counters.h"
 #include "exchange/exchange_type.h"
-#include "exchange/history.h"
+#include "exchange/types/history.h"
 #include "protocol/base/ids.h"
 
 namespace leveret::exchange {

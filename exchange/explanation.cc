@@ -5,9 +5,9 @@
 #include <string>
 #include <utility>
 
-#include "exchange/delayed.h"
 #include "exchange/route_builder.h"
-#include "exchange/routing_slip.h"
+#include "exchange/types/delayed.h"
+#include "exchange/types/routing_slip.h"
 #include "protocol/base/spelling.h"
 #include "protocol/base/words.h"
 

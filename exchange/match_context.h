@@ -7,10 +7,10 @@
 #include "exchange/content/message_fields.h"
 #include "exchange/content/rule_index.h"
 #include "exchange/destination_collector.h"
-#include "exchange/header_condition.h"
-#include "exchange/random_numbers.h"
 #include "exchange/router.h"
-#include "exchange/topic_trie.h"
+#include "exchange/types/header_condition.h"
+#include "exchange/types/random_numbers.h"
+#include "exchange/types/topic_trie.h"
 
 namespace leveret::exchange {
 

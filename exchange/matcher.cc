@@ -3,7 +3,7 @@
 #include <array>
 #include <cstddef>
 
-#include "exchange/delayed.h"
+#include "exchange/types/delayed.h"
 
 namespace leveret::exchange {
 

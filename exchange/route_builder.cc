@@ -8,8 +8,8 @@
 #include "config/model/router_binding.h"
 #include "exchange/binding_index.h"
 #include "exchange/content/rule_register.h"
-#include "exchange/delayed.h"
 #include "exchange/route_tables.h"
+#include "exchange/types/delayed.h"
 #include "protocol/base/assert.h"
 
 namespace leveret::exchange {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "exchange/delayed.h"
+#include "exchange/types/delayed.h"
 
 namespace leveret::exchange {
 namespace {

@@ -9,10 +9,10 @@
 #include "exchange/destination_set.h"
 #include "exchange/exchange_type.h"
 #include "exchange/matcher.h"
-#include "exchange/mqtt_filters.h"
 #include "exchange/persistent/map.h"
 #include "exchange/persistent/ref_counted.h"
 #include "exchange/persistent/string_map.h"
+#include "exchange/types/mqtt_filters.h"
 #include "protocol/base/ids.h"
 
 namespace leveret::exchange {

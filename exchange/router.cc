@@ -4,9 +4,9 @@
 #include <random>
 #include <utility>
 
-#include "exchange/delayed.h"
 #include "exchange/match_context.h"
-#include "exchange/slip_headers.h"
+#include "exchange/types/delayed.h"
+#include "exchange/types/slip_headers.h"
 #include "protocol/base/assert.h"
 
 namespace leveret::exchange {

@@ -30,7 +30,7 @@ module(core/queues gather durability loop process counters)
 module(core/retained loop process)
 module(core/control events queues durability loop process counters)
 module(core/clients gather control events queues durability rate_limits auth net loop process counters)
-module(core/subscriptions clients control queues durability auth loop process)
+module(core/routers clients control queues durability auth loop process)
 
 module(ha/replication process)
 module(ha/backup options replication durability process)
@@ -43,14 +43,15 @@ module(frontends/stomp clients control events queues durability auth net loop pr
 
 module(links/amqp_client amqp clients auth net loop)
 module(links/link_loops net loop)
-module(links/shovels link_loops amqp_client clients control auth net loop process)
-module(links/federation shovels link_loops amqp_client clients control queues auth net loop process)
+module(links/transfer link_loops amqp_client clients control auth net loop process)
+module(links/shovels transfer link_loops amqp_client clients control auth net loop process)
+module(links/federation transfer link_loops amqp_client clients control queues auth net loop process)
 
 module(management/statistics replication clients control queues durability alarms auth loop process counters)
 module(management/prometheus retained replication statistics federation clients control http loop counters)
 module(management/ui http json)
-module(management/diagnosis replication ui statistics subscriptions shovels federation queues durability net loop options)
-module(management/api retained backup replication diagnosis ui shovels federation statistics subscriptions clients control queues auth rate_limits http loop process json)
+module(management/diagnosis replication ui statistics routers transfer shovels federation queues durability net loop options)
+module(management/api retained backup replication diagnosis ui transfer shovels federation statistics routers clients control queues auth rate_limits http loop process json)
 
 module(tools/ping net)
 module(tools/store_check retained replication durability loop)
@@ -76,12 +77,12 @@ target_include_directories(leveret_http SYSTEM PRIVATE ${CURL_INCLUDE_DIRS})
 target_link_libraries(leveret_net PUBLIC OpenSSL::SSL)
 target_link_libraries(leveret_gather PRIVATE OpenSSL::Crypto)
 target_link_libraries(leveret_store_check PRIVATE leveret_boost_json)
-target_link_libraries(leveret_subscriptions PRIVATE leveret_boost_json)
+target_link_libraries(leveret_routers PRIVATE leveret_boost_json)
 target_link_libraries(leveret_amqp PRIVATE OpenSSL::Crypto)
 
-# The wiring, which may use every module. ha/roles starts and stops the broker of a replicating node.
-leveret_library(server . reload ha/roles)
-target_link_libraries(leveret_server PUBLIC leveret_api leveret_prometheus leveret_subscriptions leveret_store_check
+# The wiring, which may use every module. roles starts and stops the broker of a replicating node.
+leveret_library(server . reload roles)
+target_link_libraries(leveret_server PUBLIC leveret_api leveret_prometheus leveret_routers leveret_store_check
                                             leveret_cluster leveret_network leveret_credentials leveret_options
                                             leveret_ping leveret_ctl leveret_commit leveret_mqtt leveret_stomp
                                             leveret_websocket leveret_config_check)

@@ -33,7 +33,7 @@
 #include "server/core/queues/stream_host.h"
 #include "server/core/retained/retained_messages.h"
 #include "server/core/retained/retained_store.h"
-#include "server/core/subscriptions/routers.h"
+#include "server/core/routers/routers.h"
 #include "server/frontends/amqp/server_properties.h"
 #include "server/frontends/mqtt/factory.h"
 #include "server/links/federation/federation_links.h"

@@ -39,7 +39,7 @@ def read_modules(cmake):
 def module_of(name):
     """None for the wiring, which may use every module, and for files outside server/GROUP/MODULE."""
     parts = name.split("/")
-    return parts[2] if parts[0] == "server" and len(parts) > 3 and parts[2] != "roles" else None
+    return parts[2] if parts[0] == "server" and len(parts) > 3 else None
 
 
 def text_problems(name, text):

@@ -8,8 +8,8 @@ set(message_path
     protocol/ exchange/ queue/ config/rule/ config/model/access.cc config/model/pattern.cc
     server/frontends/amqp/ server/core/clients/ server/links/amqp_client/ server/ha/cluster/ server/core/counters/
     server/core/durability/ server/runtime/loop/ server/runtime/net/ server/ha/network/ server/core/queues/
-    server/core/gather/ server/core/rate_limits/ server/ha/replication/ server/links/shovels/transfer.cc
-    server/links/shovels/outbox.cc server/links/shovels/link_source.cc server/links/federation/received_from.cc
+    server/core/gather/ server/core/rate_limits/ server/ha/replication/ server/links/transfer/transfer.cc
+    server/links/transfer/outbox.cc server/links/transfer/link_source.cc server/links/federation/received_from.cc
     server/frontends/stomp/session.cc server/frontends/stomp/sender.cc server/frontends/stomp/deliveries.cc
     server/frontends/mqtt/delivery.cc server/frontends/mqtt/inbound.cc server/frontends/mqtt/message_mapping.cc
     server/frontends/mqtt/mqtt_connection.cc server/frontends/mqtt/outbound.cc server/frontends/mqtt/publish_writer.cc

@@ -3,7 +3,7 @@
 # Targets that include the client layer, and with it most headers of the project.
 set(with_session_headers
     leveret_amqp leveret_amqp_client leveret_api leveret_clients leveret_diagnosis leveret_prometheus leveret_server
-    leveret_shovels leveret_federation leveret_statistics leveret_mqtt leveret_stomp leveret_subscriptions)
+    leveret_shovels leveret_federation leveret_statistics leveret_mqtt leveret_stomp leveret_routers leveret_transfer)
 
 # With ASan, optimizing these takes longer than the tests would gain from it. The message path stays
 # optimized, so these two libraries do not share their precompiled header there.

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "exchange/topic_trie.h"
+#include "exchange/types/topic_trie.h"
 #include "protocol/base/assert.h"
 #include "protocol/limits.h"
 #include "tests/unit/exchange/naive_topic.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "exchange/deduplication_claims.h"
+#include "exchange/types/deduplication_claims.h"
 #include "protocol/properties.h"
 #include "queue/store/verify.h"
 #include "server/core/queues/deduplicated_publish.h"

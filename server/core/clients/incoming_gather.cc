@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "config/model/refusals.h"
-#include "exchange/delayed.h"
+#include "exchange/types/delayed.h"
 #include "server/core/clients/direct_reply.h"
 #include "server/core/clients/loop_gathers.h"
 

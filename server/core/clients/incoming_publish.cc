@@ -1,8 +1,8 @@
 #include "server/core/clients/incoming_publish.h"
 
 #include "config/model/refusals.h"
-#include "exchange/delayed.h"
 #include "exchange/extra_keys.h"
+#include "exchange/types/delayed.h"
 #include "queue/expiration.h"
 #include "queue/message_headers.h"
 #include "server/core/auth/auth_service.h"

@@ -9,7 +9,7 @@
 
 #include "config/model/refusals.h"
 #include "exchange/content/subscription.h"
-#include "exchange/delayed.h"
+#include "exchange/types/delayed.h"
 #include "server/core/control/bindings.h"
 #include "server/core/control/rule_warnings.h"
 #include "server/core/queues/stored_keys.h"

@@ -7,7 +7,7 @@
 
 #include "config/model/refusals.h"
 #include "exchange/content/subscription.h"
-#include "exchange/delayed.h"
+#include "exchange/types/delayed.h"
 #include "server/core/control/definition_events.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/rows.h"

@@ -7,8 +7,8 @@
 
 #include "config/model/exchange_rules.h"
 #include "config/model/refusals.h"
-#include "exchange/deduplication.h"
-#include "exchange/delayed.h"
+#include "exchange/types/deduplication.h"
+#include "exchange/types/delayed.h"
 #include "server/core/control/definition_events.h"
 #include "server/core/control/delay_queues.h"
 #include "server/core/control/key_queues.h"

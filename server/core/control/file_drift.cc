@@ -11,7 +11,7 @@
 #include "config/model/exchange_types.h"
 #include "config/model/policy_keys.h"
 #include "exchange/content/subscription.h"
-#include "exchange/delayed.h"
+#include "exchange/types/delayed.h"
 #include "server/core/control/apply.h"
 #include "server/core/control/queues.h"
 #include "server/core/control/rows.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "config/model/exchange_rules.h"
-#include "exchange/deduplication_cache.h"
+#include "exchange/types/deduplication_cache.h"
 #include "server/core/control/queue_deletion.h"
 #include "server/core/control/queues.h"
 #include "server/core/control/rows.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "config/model/exchange_rules.h"
-#include "exchange/delayed.h"
+#include "exchange/types/delayed.h"
 #include "server/core/control/delay_queues.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/file_origins.h"

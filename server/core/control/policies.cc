@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "exchange/delayed.h"
+#include "exchange/types/delayed.h"
 #include "server/core/queues/mqtt_names.h"
 #include "server/core/queues/stored_keys.h"
 #include "server/runtime/process/log_area.h"

@@ -1,6 +1,6 @@
 #include "server/core/control/rows.h"
 
-#include "exchange/delayed.h"
+#include "exchange/types/delayed.h"
 
 namespace leveret::server {
 

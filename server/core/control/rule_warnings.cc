@@ -5,7 +5,7 @@
 
 #include "config/model/router_binding.h"
 #include "exchange/content/rule_advice.h"
-#include "exchange/delayed.h"
+#include "exchange/types/delayed.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {

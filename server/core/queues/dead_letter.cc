@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "exchange/routing_slip.h"
+#include "exchange/types/routing_slip.h"
 #include "protocol/properties.h"
 #include "queue/message_headers.h"
 #include "queue/store/open_record.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "exchange/deduplication_claims.h"
+#include "exchange/types/deduplication_claims.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/joint_publish.h"

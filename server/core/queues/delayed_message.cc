@@ -2,8 +2,8 @@
 
 #include <limits>
 
-#include "exchange/delayed.h"
 #include "exchange/extra_keys.h"
+#include "exchange/types/delayed.h"
 #include "protocol/properties.h"
 #include "queue/expiration.h"
 #include "queue/message_headers.h"

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "exchange/content/router_counters.h"
-#include "exchange/deduplication_claims.h"
 #include "exchange/extra_keys.h"
-#include "exchange/routing_slip.h"
+#include "exchange/types/deduplication_claims.h"
+#include "exchange/types/routing_slip.h"
 #include "protocol/properties.h"
 #include "queue/message_headers.h"
 #include "server/core/queues/death_history.h"

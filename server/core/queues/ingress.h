@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "exchange/router.h"
-#include "exchange/slip_headers.h"
+#include "exchange/types/slip_headers.h"
 #include "queue/message.h"
 #include "server/core/queues/loop_routes.h"
 #include "server/core/queues/message_history.h"

@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "exchange/deduplication_claims.h"
+#include "exchange/types/deduplication_claims.h"
 #include "queue/store/open_record.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/delayed_message.h"

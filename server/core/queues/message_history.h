@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "exchange/binding.h"
-#include "exchange/history.h"
+#include "exchange/types/history.h"
 #include "protocol/base/mutex.h"
 #include "queue/message.h"
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "exchange/mqtt_filters.h"
+#include "exchange/types/mqtt_filters.h"
 #include "server/core/queues/stored_keys.h"
 
 // The names of the queues that hold MQTT sessions. Any thread.

@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "exchange/deduplication_cache.h"
-#include "exchange/delayed.h"
+#include "exchange/types/deduplication_cache.h"
+#include "exchange/types/delayed.h"
 #include "protocol/deduplication_value.h"
 #include "protocol/properties.h"
 #include "queue/store/store.h"

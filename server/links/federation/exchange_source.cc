@@ -5,7 +5,7 @@
 #include <stdexcept>
 #include <utility>
 
-#include "server/links/shovels/ends.h"
+#include "server/links/transfer/ends.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {

@@ -7,7 +7,7 @@
 #include "server/links/federation/link_inputs.h"
 #include "server/links/federation/link_plan.h"
 #include "server/links/federation/received_from.h"
-#include "server/links/shovels/link_source.h"
+#include "server/links/transfer/link_source.h"
 
 namespace leveret::server {
 

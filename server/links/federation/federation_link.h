@@ -8,7 +8,7 @@
 #include "server/links/federation/federation.h"
 #include "server/links/federation/link_inputs.h"
 #include "server/links/federation/link_plan.h"
-#include "server/links/shovels/condition_log.h"
+#include "server/links/transfer/condition_log.h"
 
 namespace leveret::server {
 

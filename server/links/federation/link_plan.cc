@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 #include <tuple>
 
-#include "server/links/shovels/link_source.h"
+#include "server/links/transfer/link_source.h"
 
 namespace leveret::server {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "server/links/shovels/ends.h"
+#include "server/links/transfer/ends.h"
 
 namespace leveret::server {
 

@@ -3,8 +3,8 @@
 #include <array>
 #include <string>
 
-#include "exchange/federation_upstream.h"
-#include "server/links/shovels/outbox.h"
+#include "exchange/types/federation_upstream.h"
+#include "server/links/transfer/outbox.h"
 
 namespace leveret::server {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "exchange/delayed.h"
+#include "exchange/types/delayed.h"
 
 namespace leveret::server {
 namespace {

@@ -10,9 +10,9 @@
 #include <string>
 #include <system_error>
 
-#include "server/links/shovels/condition_log.h"
 #include "server/links/shovels/source.h"
-#include "server/links/shovels/transfer.h"
+#include "server/links/transfer/condition_log.h"
+#include "server/links/transfer/transfer.h"
 #include "server/runtime/loop/latest.h"
 #include "server/runtime/loop/loop.h"
 

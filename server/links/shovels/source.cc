@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "server/core/control/control.h"
-#include "server/links/shovels/properties.h"
+#include "server/links/transfer/properties.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {

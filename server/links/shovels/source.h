@@ -7,9 +7,9 @@
 #include <optional>
 #include <string>
 
-#include "server/links/shovels/ends.h"
-#include "server/links/shovels/link_source.h"
 #include "server/links/shovels/position.h"
+#include "server/links/transfer/ends.h"
+#include "server/links/transfer/link_source.h"
 
 namespace leveret::server {
 

@@ -17,7 +17,7 @@
 #include "server/core/control/bindings.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/queues.h"
-#include "server/links/shovels/maker.h"
+#include "server/links/transfer/maker.h"
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/import.h"

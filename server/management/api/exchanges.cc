@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "exchange/content/router_counters.h"
-#include "exchange/deduplication_cache.h"
+#include "exchange/types/deduplication_cache.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/findings.h"
 #include "server/management/api/lists.h"

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "config/model/federation_settings.h"
-#include "server/links/shovels/maker.h"
+#include "server/links/transfer/maker.h"
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/endpoints.h"
 

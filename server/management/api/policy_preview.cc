@@ -13,7 +13,7 @@
 
 #include "config/model/arguments.h"
 #include "config/model/policy_keys.h"
-#include "exchange/delayed.h"
+#include "exchange/types/delayed.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/shapes.h"
 #include "server/management/diagnosis/loss_preview.h"

@@ -11,8 +11,8 @@
 
 #include "config/model/refusals.h"
 #include "exchange/extra_keys.h"
-#include "exchange/routing_slip.h"
-#include "exchange/slip_headers.h"
+#include "exchange/types/routing_slip.h"
+#include "exchange/types/slip_headers.h"
 #include "protocol/properties.h"
 #include "server/core/queues/loop_routes.h"
 #include "server/management/api/endpoints.h"

@@ -5,10 +5,10 @@
 #include <span>
 
 #include "exchange/content/rule_advice.h"
-#include "exchange/delayed.h"
 #include "exchange/explanation.h"
-#include "exchange/routing_slip.h"
-#include "exchange/slip_headers.h"
+#include "exchange/types/delayed.h"
+#include "exchange/types/routing_slip.h"
+#include "exchange/types/slip_headers.h"
 #include "server/management/api/shapes.h"
 
 namespace leveret::server {

@@ -12,7 +12,7 @@
 #include "config/model/router_binding.h"
 #include "exchange/content/rule_advice.h"
 #include "exchange/content/subscription.h"
-#include "server/core/subscriptions/routers.h"
+#include "server/core/routers/routers.h"
 #include "server/management/api/lists.h"
 #include "server/management/api/rule_requests.h"
 #include "server/runtime/loop/call.h"

@@ -13,8 +13,8 @@
 #include "config/rabbitmq/rabbitmq_definitions.h"
 #include "protocol/base/base64.h"
 #include "protocol/base/words.h"
-#include "server/links/shovels/maker.h"
 #include "server/links/shovels/shovels.h"
+#include "server/links/transfer/maker.h"
 
 namespace leveret::server {
 namespace {

@@ -13,7 +13,7 @@
 #include "config/model/uri_options.h"
 #include "protocol/base/words.h"
 #include "server/core/durability/lost_and_found.h"
-#include "server/core/subscriptions/routers.h"
+#include "server/core/routers/routers.h"
 #include "server/management/ui/texts.h"
 #include "server/runtime/loop/call.h"
 #include "server/runtime/net/service.h"

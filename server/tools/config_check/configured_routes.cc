@@ -8,9 +8,9 @@
 
 #include "config/yaml/plain_errors.h"
 #include "exchange/content/subscription.h"
-#include "exchange/delayed.h"
 #include "exchange/extra_keys.h"
-#include "exchange/slip_headers.h"
+#include "exchange/types/delayed.h"
+#include "exchange/types/slip_headers.h"
 #include "server/core/control/rows.h"
 #include "server/management/api/route_step.h"
 #include "server/tools/ctl/views/views.h"

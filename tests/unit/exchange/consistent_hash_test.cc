@@ -1,4 +1,4 @@
-#include "exchange/consistent_hash.h"
+#include "exchange/types/consistent_hash.h"
 
 #include <algorithm>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "exchange/deduplication.h"
+#include "exchange/types/deduplication.h"
 
 #include <algorithm>
 #include <atomic>
@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "broker_words.h"
-#include "exchange/deduplication_claims.h"
+#include "exchange/types/deduplication_claims.h"
 
 namespace leveret::exchange {
 namespace {

@@ -1,4 +1,4 @@
-#include "exchange/delayed.h"
+#include "exchange/types/delayed.h"
 
 #include <gtest/gtest.h>
 #include <limits>

@@ -1,4 +1,4 @@
-#include "exchange/headers.h"
+#include "exchange/types/headers.h"
 
 #include <cstdint>
 #include <cstring>

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-#include "exchange/delayed.h"
+#include "exchange/types/delayed.h"
 #include "naive_topic.h"
 
 namespace leveret::exchange::naive {

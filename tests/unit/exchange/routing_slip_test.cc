@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "exchange/slip_headers.h"
+#include "exchange/types/slip_headers.h"
 
 namespace leveret::exchange {
 namespace {

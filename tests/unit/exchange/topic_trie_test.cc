@@ -1,4 +1,4 @@
-#include "exchange/topic_trie.h"
+#include "exchange/types/topic_trie.h"
 
 #include <cstdint>
 #include <gtest/gtest.h>

@@ -16,10 +16,10 @@ test_batch(runtime/options/options ha/network/tunnel runtime/process/cgroup runt
            core/queues/discards)
 test_batch(runtime/process/log_sink core/queues/queue_names core/queues/under_way core/rate_limits/token_bucket
            ha/replication/database_on_disk ha/replication/entry_log ha/replication/manifest ha/replication/operation
-           ha/replication/replica ha/replication/warm_standby ha/roles/node_lifecycle core/control/control
+           ha/replication/replica ha/replication/warm_standby roles/node_lifecycle core/control/control
            core/control/vhosts)
 test_batch(tools/ctl/command_table tools/ctl/errors tools/ctl/rabbitmqadmin tools/ctl/terminal tools/ctl/views)
-test_batch(links/shovels/maker links/shovels/outbox links/shovels/position links/shovels/properties
+test_batch(links/transfer/maker links/transfer/outbox links/shovels/position links/transfer/properties
            management/api/endpoints management/api/lists management/api/message_filter
            management/statistics/low_disks management/statistics/trend links/federation/hops)
 test_batch(core/gather/gather_options core/gather/gather_table core/gather/reply_json)

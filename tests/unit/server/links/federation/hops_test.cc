@@ -10,7 +10,7 @@
 #include "server/links/federation/bound_from.h"
 #include "server/links/federation/link_plan.h"
 #include "server/links/federation/received_from.h"
-#include "server/links/shovels/properties.h"
+#include "server/links/transfer/properties.h"
 
 namespace leveret::server {
 namespace {

@@ -1,0 +1,105 @@
+#include "server/links/transfer/link_source.h"
+
+#include <array>
+#include <cstddef>
+#include <openssl/sha.h>
+#include <stdexcept>
+#include <utility>
+
+#include "server/links/transfer/properties.h"
+
+namespace leveret::server {
+namespace {
+
+constexpr std::size_t kDigestsMax = 16'384;
+
+std::string message_digest(const ShovelMessage& message) {
+  return sha256_of(sha256_of(message.exchange) + sha256_of(message.routing_key) +
+                   sha256_of(without_delivery_count(message.properties)) + sha256_of(message.body));
+}
+
+}  // namespace
+
+std::string sha256_of(std::string_view bytes) {
+  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
+  SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), digest.data());
+  return {digest.begin(), digest.end()};
+}
+
+void LinkSource::consume(AmqpClient& client, const std::string& queue, const std::string& tag,
+                         std::string arguments, const AmqpClient::OnRefusal& on_refusal) {
+  const std::int64_t remaining = progress_.remaining;
+  std::uint16_t prefetch = context_.settings.prefetch;
+  if (remaining > 0 && remaining < prefetch) prefetch = static_cast<std::uint16_t>(remaining);
+  client.request(protocol::BasicQos{0, prefetch, false});
+  // The link holds messages for as long as the destination is down. Only Leveret reads 0 as
+  // "no timeout".
+  if (client.peer_is_leveret() && !protocol::FieldTable(arguments).find("x-consumer-timeout"))
+    arguments += protocol::FieldTableBuilder().int64("x-consumer-timeout", 0).take();
+  protocol::BasicConsume method;
+  method.queue = queue;
+  method.consumer_tag = std::string_view(tag).substr(0, UINT8_MAX);
+  method.arguments = protocol::FieldTable(arguments);
+  consumer_ = ConsumerState::kStarting;
+  const auto started = [this](const AmqpClient::Event& answer) {
+    consumer_tag_ = answer.expect<protocol::BasicConsumeOk>().consumer_tag;
+    consumer_ = ConsumerState::kActive;
+  };
+  client.request(method, started, on_refusal);
+}
+
+void LinkSource::cancel(AmqpClient& client) {
+  if (!is_consuming()) return;
+  consumer_ = ConsumerState::kCancelling;
+  client.request(protocol::BasicCancel{consumer_tag_, false},
+                 [this](const AmqpClient::Event&) { consumer_ = ConsumerState::kNone; });
+}
+
+bool LinkSource::take(AmqpClient& client, const protocol::BasicDeliver& delivery,
+                      ShovelMessage& message) {
+  message.exchange = delivery.exchange;
+  message.routing_key = delivery.routing_key;
+  message.delivery_tag = delivery.delivery_tag;
+  message.offset = -1;
+  bool forwards = accept(message, delivery.redelivered);
+  // Returned messages come first, so no redelivery is to be expected after a new message.
+  if (!delivery.redelivered) forwarded_early_.clear();
+  if (!forwarded_early_.empty() && forwarded_early_.extract(message_digest(message))) {
+    forwards = false;
+    count_done();
+  }
+  if (!forwards) client.send(protocol::BasicAck{message.delivery_tag, false});
+  return forwards;
+}
+
+void LinkSource::confirm(AmqpClient* client, const ShovelMessage& message, bool was_oldest,
+                         const ShovelMessage* oldest) {
+  ++progress_.forwarded;
+  if (was_oldest) note_oldest_confirmed(message, oldest);
+  if (message.delivery_tag == 0 || client == nullptr) {
+    if (!comes_again(message)) return count_done();
+    if (forwarded_early_.size() < kDigestsMax) forwarded_early_.insert(message_digest(message));
+    return;
+  }
+  if (was_oldest) {
+    ack_up_to_ = message.delivery_tag;
+  } else {
+    client->send(protocol::BasicAck{message.delivery_tag, false});
+  }
+  count_done();
+}
+
+void LinkSource::count_done() {
+  if (progress_.remaining > 0) --progress_.remaining;
+}
+
+void LinkSource::flush(AmqpClient& client) {
+  if (ack_up_to_ != 0) client.send(protocol::BasicAck{std::exchange(ack_up_to_, 0), true});
+}
+
+void LinkSource::forget_connection() {
+  consumer_ = ConsumerState::kNone;
+  ack_up_to_ = 0;
+}
+
+}  // namespace leveret::server

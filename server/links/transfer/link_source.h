@@ -1,0 +1,104 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "server/links/transfer/link_context.h"
+#include "server/links/transfer/outbox.h"
+
+namespace leveret::server {
+
+// How far a link has come, through all of its connections. Any thread may read it.
+struct ShovelProgress {
+  std::atomic<std::uint64_t> forwarded{0};
+  std::atomic<std::uint64_t> pending{0};   // taken from the source, and not confirmed
+  std::atomic<std::int64_t> remaining{0};  // as ShovelSettings::delete_after
+  std::atomic<bool> blocked{false};
+  std::atomic<bool> created_source{false};  // src-queue was missing
+};
+
+// The consumer of a link, and its acknowledgements. A subclass decides what to declare, when to
+// consume and what to forward. Used on the link's loop. Functions that take a client make requests
+// and never wait. They may throw std::runtime_error, which fails the connection.
+class LinkSource {
+ public:
+  // Both arguments must outlive this object.
+  LinkSource(const LinkContext& context, ShovelProgress& progress)
+      : context_(context), progress_(progress) {}
+  virtual ~LinkSource() = default;
+
+  // The first call on each connection. It resets what belongs to the previous one.
+  virtual void prepare(AmqpClient& client, const Url& uri) = 0;
+  // Called in each step. Returns when the next call is due. `may_consume`: the destination is open
+  // and has confirmed every message.
+  virtual LinkTime advance(AmqpClient& client, bool may_consume) = 0;
+  virtual bool is_running() const { return consumer_ > ConsumerState::kStarting; }
+  // A failure that leaves the connection open, or empty.
+  virtual std::string problem() const { return ""; }
+  // The connection has failed. True: the source has found a way around that failure.
+  virtual bool learn_from(const std::string& /*failure*/) { return false; }
+  // The consumer cannot start right after prepare().
+  virtual void note_late_start() {}
+  // Whether held messages can be dropped when the connection is lost, because the source delivers
+  // them again without counting that.
+  virtual bool redelivers_for_free() const { return false; }
+  // Stores what has to survive a restart. Called once a second, and at the end.
+  virtual void save() {}
+  // While this is true, flush() is not called, so the prefetch limit stops the deliveries.
+  virtual bool withholds_acks() const { return false; }
+  // The last requests before a close at which every delivery has been acknowledged.
+  virtual void finish(AmqpClient& /*client*/) {}
+
+  // False: no delivery can arrive.
+  bool has_consumer() const { return consumer_ != ConsumerState::kNone; }
+  // Cancels the consumer if it is_consuming().
+  void cancel(AmqpClient& client);
+  // Completes `message`, which has the content of the delivery. False: it needs no forwarding, and
+  // is acknowledged.
+  bool take(AmqpClient& client, const protocol::BasicDeliver& delivery, ShovelMessage& message);
+  // The destination has confirmed `message`. `oldest`: the oldest message that is still held, or
+  // null. `client` is null only if the message has no delivery tag.
+  void confirm(AmqpClient* client, const ShovelMessage& message, bool was_oldest,
+               const ShovelMessage* oldest);
+  // Adds the acknowledgements that confirm() has collected to the output.
+  void flush(AmqpClient& client);
+  void forget_connection();
+
+ protected:
+  bool is_consuming() const { return consumer_ == ConsumerState::kActive; }
+  // `tag`: empty lets the broker choose one. `arguments`: the entries of a table.
+  void consume(AmqpClient& client, const std::string& queue, const std::string& tag,
+               std::string arguments, const AmqpClient::OnRefusal& on_refusal = {});
+
+  const LinkContext& context_;
+  ShovelProgress& progress_;
+
+ private:
+  enum class ConsumerState : std::uint8_t { kNone, kStarting, kActive, kCancelling };
+
+  // May change a delivery. False: it is not forwarded.
+  virtual bool accept(ShovelMessage& message, bool redelivered) = 0;
+  // Whether the next connection gets this message again although the destination has it.
+  virtual bool comes_again(const ShovelMessage& /*message*/) const { return true; }
+  // The destination has confirmed the oldest message. `next`: the oldest one now, or null.
+  virtual void note_oldest_confirmed(const ShovelMessage& /*message*/,
+                                     const ShovelMessage* /*next*/) {}
+  void count_done();
+
+  // Digests of messages that were confirmed after their source connection was lost. Each entry
+  // stands for one copy in the destination, and lets one redelivery be acknowledged unforwarded.
+  std::multiset<std::string> forwarded_early_;
+
+  // Of the current connection.
+  ConsumerState consumer_ = ConsumerState::kNone;
+  std::string consumer_tag_;
+  std::uint64_t ack_up_to_ = 0;
+};
+
+// The 32 bytes of the digest.
+std::string sha256_of(std::string_view bytes);
+
+}  // namespace leveret::server

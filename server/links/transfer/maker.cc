@@ -1,0 +1,255 @@
+#include "server/links/transfer/maker.h"
+
+#include <ctime>
+#include <fmt/format.h>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <boost/algorithm/string/predicate.hpp>
+
+#include "server/core/clients/access_check.h"
+
+namespace leveret::server {
+namespace {
+
+using config::ParameterDefinition;
+using protocol::FieldTable;
+using protocol::FieldValue;
+
+FieldValue maker_entry(FieldTable maker, std::string_view name) {
+  return maker.find(name).value_or(FieldValue());
+}
+
+std::optional<FieldTable> maker_table(const ParameterDefinition& parameter) {
+  if (!parameter.configures_links()) return std::nullopt;
+  return maker_entry(FieldTable(parameter.value), "maker").table();
+}
+
+std::string encode_words(const std::vector<std::string>& words) {
+  std::string array;
+  for (const std::string& word : words) protocol::append_array_string(array, word);
+  return array;
+}
+
+std::vector<std::string> decode_words(const FieldValue& array) {
+  std::vector<std::string> words;
+  for (const FieldValue& word : array.array().value_or(protocol::FieldArray()))
+    words.emplace_back(word.string().value_or(""));
+  return words;
+}
+
+Identity decode_maker(FieldTable table) {
+  Identity maker;
+  maker.name = maker_entry(table, "user").string().value_or("");
+  const auto backend = maker_entry(table, "backend").string();
+  if (backend == "oauth2") maker.source = Identity::Source::kToken;
+  if (backend == "http") maker.source = Identity::Source::kService;
+  maker.tags = decode_words(maker_entry(table, "tags"));
+  maker.scopes = decode_words(maker_entry(table, "scopes"));
+  maker.expires_at_s = maker_entry(table, "expires_at").integer().value_or(0);
+  return maker;
+}
+
+ParameterDefinition replace_maker(const ParameterDefinition& parameter, std::string_view maker) {
+  ParameterDefinition result = without_maker(parameter);
+  if (parameter.configures_links())
+    result.value += protocol::FieldTableBuilder().table("maker", maker).take();
+  return result;
+}
+
+}  // namespace
+
+bool has_maker(const ParameterDefinition& parameter) {
+  return maker_table(parameter).has_value();
+}
+
+ParameterDefinition without_maker(ParameterDefinition parameter) {
+  if (!has_maker(parameter)) return parameter;
+  const FieldValue value = maker_entry(FieldTable(parameter.value), "value");
+  parameter.value = protocol::FieldTableBuilder().value("value", value).take();
+  return parameter;
+}
+
+ParameterDefinition with_maker(const ParameterDefinition& parameter, const Identity& user,
+                               const Peer& peer) {
+  if (user.source == Identity::Source::kLocal) return without_maker(parameter);
+  protocol::FieldTableBuilder maker;
+  maker.string("user", user.name).array("tags", encode_words(user.tags));
+  maker.boolean("loopback", peer.is_loopback);
+  if (user.source == Identity::Source::kToken) {
+    maker.string("backend", "oauth2");
+    if (!user.has_tag("administrator"))
+      maker.array("scopes", encode_words(user.scopes)).int64("expires_at", user.expires_at_s);
+  } else if (user.source == Identity::Source::kService) {
+    maker.string("backend", "http").string("host", peer.host);
+  } else {
+    maker.string("backend", "internal");
+  }
+  return replace_maker(parameter, maker.bytes());
+}
+
+ParameterDefinition with_imported_maker(const ParameterDefinition& parameter,
+                                        const FieldValue& maker) {
+  const FieldTable table = maker.table().value_or(FieldTable());
+  const auto backend = maker_entry(table, "backend").string();
+  if (!maker_entry(table, "user").string() ||
+      (backend != "internal" && backend != "oauth2" && backend != "http")) {
+    throw std::invalid_argument(
+        "the field 'maker' must be an object with a user and the backend internal, oauth2 or http");
+  }
+  return replace_maker(parameter, table.bytes());
+}
+
+std::optional<FieldTable> exported_maker(const ParameterDefinition& parameter) {
+  const auto table = maker_table(parameter);
+  if (!table || decode_maker(*table).has_tag("administrator")) return std::nullopt;
+  return table;
+}
+
+ParameterDefinition with_present_tags(const ParameterDefinition& parameter,
+                                      const config::Keyed<config::UserDefinition>& users) {
+  const auto table = maker_table(parameter);
+  if (!table) return parameter;
+  Identity maker = decode_maker(*table);
+  if (maker.source != Identity::Source::kOwn) return parameter;
+  const config::UserDefinition* user = users.get({maker.name});
+  maker.tags = user == nullptr ? std::vector<std::string>() : user->tags;
+  Peer peer;
+  peer.is_loopback = maker_entry(*table, "loopback").boolean().value_or(false);
+  return with_maker(parameter, maker, peer);
+}
+
+bool uses_external_login(const Url& uri) {
+  return boost::iequals(value_or(uri.query, "auth_mechanism"), "external");
+}
+
+ShovelRights::ShovelRights(const ParameterDefinition& parameter, Users users)
+    : users_(std::move(users)),
+      noun_(parameter.component == ParameterDefinition::kShovel ? "shovel" : "upstream"),
+      host_(parameter.component == ParameterDefinition::kShovel ? "shovel" : "federation") {
+  const auto table = maker_table(parameter);
+  if (!table) return;
+  Identity maker = decode_maker(*table);
+  if (maker.source == Identity::Source::kOwn) {
+    const config::UserDefinition* user = users_.table->find_user(maker.name);
+    maker.tags = user == nullptr ? std::vector<std::string>() : user->tags;
+  }
+  maker_ = std::move(maker);
+  if (const auto host = maker_entry(*table, "host").string()) host_ = *host;
+  made_on_loopback_ = maker_entry(*table, "loopback").boolean().value_or(false);
+}
+
+bool ShovelRights::is_unrestricted() const {
+  if (!maker_) return true;
+  const bool backend_is_gone = (maker_->source == Identity::Source::kToken && !users_.issuer) ||
+                               (maker_->source == Identity::Source::kService && !users_.service);
+  return maker_->has_tag("administrator") && !backend_is_gone;
+}
+
+bool ShovelRights::asks_auth_service() const {
+  return maker_ && maker_->source == Identity::Source::kService && !is_unrestricted();
+}
+
+Identity ShovelRights::identity_for(const Url& uri) const {
+  if (!maker_ || is_unrestricted()) {
+    // Under the administrator's name, that user's rate limits apply.
+    return uri.user ? Identity{*uri.user} : Identity::local(maker_ ? maker_->name : host_);
+  }
+  const Identity& maker = *maker_;
+  const auto refuse = [this, &maker](const std::string& problem) {
+    throw ShovelNotAllowed(
+        fmt::format("user '{}', who created this {}, {}", maker.name, noun_, problem));
+  };
+  const bool is_own = maker.source == Identity::Source::kOwn;
+  if (is_own && users_.table->find_user(maker.name) == nullptr)
+    refuse("does not exist; save the " + noun_ + " again as another user");
+  if ((maker.source == Identity::Source::kToken && !users_.issuer) ||
+      (maker.source == Identity::Source::kService && !users_.service))
+    refuse("logged in by a method that is now turned off; save the " + noun_ +
+           " again as another user");
+  if (maker.expires_at_s != 0 && std::time(nullptr) >= maker.expires_at_s)
+    refuse("used a token that has expired; save the " + noun_ + " again with a new token");
+  if (uri.user && (!is_own || *uri.user != maker.name))
+    refuse("may not act as user '" + *uri.user + "'; remove the user from the URI");
+  return maker;
+}
+
+void ShovelRights::check_loopback_login(const Url& uri) const {
+  if (is_unrestricted() || made_on_loopback_ || !uri.user ||
+      !has_word(users_.loopback_only, *uri.user))
+    return;
+  throw ShovelNotAllowed(
+      fmt::format("user '{}' can only connect via localhost, and this {} was created from another "
+                  "host; name another user in the URI",
+                  *uri.user, noun_));
+}
+
+bool keeps_routing(const config::ShovelSettings& shovel) {
+  return value_or(shovel.destination.uris.front().query, "keep_routing") == "true";
+}
+
+std::string ShovelRights::check(const config::ShovelSettings& shovel) const {
+  if (keeps_routing(shovel)) {
+    const config::ShovelSettings::End& to = shovel.destination;
+    if (!to.queue || to.uris.size() != 1 || !to.uris.front().host.empty())
+      throw ShovelNotAllowed("keep_routing needs dest-queue, and one dest-uri without a host");
+    // A message could otherwise claim an exchange that the maker may not publish to.
+    if (!is_unrestricted())
+      throw ShovelNotAllowed("only an administrator's shovel may use keep_routing");
+  }
+  std::string granted;
+  for (const auto* end : {&shovel.source, &shovel.destination}) {
+    for (const Url& uri : end->uris) {
+      if (uri.host.empty()) {
+        granted += check_local_end(*end, uri, end == &shovel.source);
+      } else if (!uri.user && !uses_external_login(uri) && !is_unrestricted()) {
+        throw ShovelNotAllowed(
+            fmt::format("{} has no user, and only an administrator's {} logs in as guest; add "
+                        "a user and a password to the URI",
+                        uri.shown(), noun_));
+      }
+    }
+  }
+  return granted;
+}
+
+std::string ShovelRights::check_local_end(const config::ShovelSettings::End& end, const Url& uri,
+                                          bool is_source) const {
+  const Identity user = identity_for(uri);
+  if (user.source == Identity::Source::kLocal) return "everything;";
+  const std::string vhost = config::vhost_of(uri);
+  const auto rights = rights_of(users_, user, vhost);
+  const auto refuse = [&](const std::string& what) {
+    throw ShovelNotAllowed(
+        fmt::format("user '{}' may not {} vhost '{}'; grant the permission or change the {}",
+                    user.name, what, vhost, noun_));
+  };
+  Peer peer;
+  peer.host = host_;
+  if (!ask_until_known([&] { return may_enter(rights.get(), peer); })) refuse("access");
+  const AccessCheck check(*rights, user.name, vhost);
+  const auto allows = [](const std::function<ErrorResult()>& rule) {
+    return ask_until_known([&rule] { return !rule().has_value(); });
+  };
+  const std::string exchange = end.exchange.value_or("");
+  const std::string shown = exchange.empty() ? "amq.default" : exchange;
+  if (!is_source) {
+    if ((end.queue || end.exchange) && !allows([&] { return check.publish(exchange); }))
+      refuse("write to exchange '" + shown + "' in");
+    return "write;";
+  }
+  if (end.queue) {
+    if (!allows([&] { return check.read_queue(*end.queue); }))
+      refuse("read from queue '" + *end.queue + "' in");
+    return "read;";
+  }
+  if (!allows([&] { return check.bind_from(exchange); }))
+    refuse("read from exchange '" + shown + "' in");
+  // A topic permission is checked when the queue is bound, and only for a topic exchange. So a
+  // change makes the shovel bind again, and the broker decides.
+  const bool allows_key = allows([&] { return check.bind_topic(exchange, end.key.value_or("")); });
+  return allows_key ? "read topic;" : "read;";
+}
+
+}  // namespace leveret::server

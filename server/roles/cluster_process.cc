@@ -1,0 +1,317 @@
+#include "server/roles/cluster_process.h"
+
+#include <chrono>
+#include <csignal>
+#include <cstdlib>
+#include <future>
+#include <string_view>
+#include <thread>
+#include <unistd.h>
+#include <utility>
+
+#include "server/runtime/loop/call.h"
+#include "server/runtime/net/local_socket.h"
+#include "server/runtime/process/log_area.h"
+#include "server/runtime/process/logging.h"
+
+namespace leveret::server {
+
+ClusterProcess::ClusterProcess(config::Configuration configuration, ConfigurationSource source,
+                               std::vector<std::string> arguments, const Clock& clock,
+                               Signals& signals)
+    : arguments_(std::move(arguments)),
+      clock_(clock),
+      signals_(signals),
+      configuration_(std::move(configuration), std::move(source), clock),
+      settings_(configuration_.initial_settings()),
+      loops_(clock, settings_.data_dir, settings_.cluster->secret, cluster::Node::kTickMs,
+             network_callbacks()),
+      forwarder_(loops_, settings_.cluster->node),
+      node_(loops_.env(), *settings_.cluster, node_events()),
+      sockets_(loops_.ports_loop(), settings_, configuration_.credentials(),
+               std::bind_front(&ClusterProcess::accept, this)),
+      reloader_(configuration_.source(), configuration_.current(),
+                {loops_.ports_loop(), sockets_, configuration_.credentials(),
+                 std::bind_front(&ClusterProcess::accept_configuration, this),
+                 [this] { return cluster_reload_.leader_digest(); }}),
+      cluster_reload_(reloader_, forwarder_, [this] { return status(); }),
+      admin_(settings_, clock, sockets_.local_key(),
+             {.status = [this] { return status(); },
+              .stop = [this] { on_ports_loop([this] { shut_down(SIGTERM); }); },
+              .ask_broker = std::bind_front(&ClusterProcess::ask_broker, this),
+              .reloads = cluster_reload_,
+              .answer_node = std::bind_front(&ClusterReload::answer_node, &cluster_reload_)}) {
+  node_.set_digests(configuration_.summary().digests);
+  loops_.set_node_name(settings_.cluster->node);
+}
+
+ClusterProcess::~ClusterProcess() {
+  loops_.stop();
+}
+
+PeerLoops::Callbacks ClusterProcess::network_callbacks() {
+  PeerLoops::Callbacks callbacks;
+  callbacks.links.receive = [this](const std::string& route, std::string_view message) {
+    node_.receive(route, message);
+    update_leader();
+  };
+  callbacks.links.takes_tunnels = [this](Service service) {
+    return service == kNodeService || lifecycle_.is_serving();
+  };
+  callbacks.links.tunnel = std::bind_front(&ClusterProcess::accept_tunnel, this);
+  callbacks.tick = [this] { tick(); };
+  callbacks.failed = std::bind_front(&ClusterProcess::on_failed, this);
+  return callbacks;
+}
+
+cluster::Node::Events ClusterProcess::node_events() {
+  cluster::Node::Events events;
+  events.elected = std::bind_front(&NodeLifecycle::elected, &lifecycle_);
+  events.deposed = std::bind_front(&ClusterProcess::on_deposed, this);
+  events.follower_lost = [this](const cluster::Member& lost) {
+    loops_.drop_tunnels(lost.name, lost.address);
+  };
+  events.preferred_ready = [this](const std::string& name) { begin_handover(name); };
+  return events;
+}
+
+void ClusterProcess::run() {
+  const config::ClusterSettings& cluster = *settings_.cluster;
+  log_of(LogArea::kCluster)
+      .info("node {} of the cluster {} listens for other nodes on {}", cluster.node, cluster.name,
+            loops_.listen(cluster.listen));
+  if (cluster.proxies_clients) sockets_.open_for_clients();
+  sockets_.open({Service::kMetrics, Service::kLocal});
+  sockets_.start();
+  loops_.start(/*with_relay=*/true);
+  const Signals::Receiver receiver(signals_, [this](int signal) {
+    if (signal == SIGHUP) return reloader_.take_signal();
+    // The loop may be about to restart the process, and would then never see this signal.
+    lifecycle_.request_exit();
+    on_ports_loop([this, signal] { shut_down(signal); });
+  });
+  // The node is ready without a leader, because the other nodes may be away for any time.
+  notify_systemd("READY=1");
+
+  const auto disk = lifecycle_.await_election();
+  int exit_code = 1;
+  try {
+    exit_code = run_broker(disk);
+  } catch (const std::exception& error) {
+    spdlog::critical("{}", error.what());
+  }
+  lifecycle_.broker_stopped(exit_code);
+  loops_.env().post([this] {
+    node_.hand_over(lifecycle_.successor(),
+                    lifecycle_.exits() ? "it stops" : "it was asked to hand over");
+  });
+  // The handover leads to on_deposed(), and another thread then ends the process.
+  while (true) ::pause();
+}
+
+int ClusterProcess::run_broker(const std::shared_ptr<cluster::ClusterDisk>& disk) {
+  reloader_.start_broker([&]() -> Broker& { return start_broker(disk); });
+  broker_ = &*own_broker_;
+  on_ports_loop([this] { begin_serving(); });
+  return own_broker_->run();
+}
+
+Broker& ClusterProcess::start_broker(const std::shared_ptr<cluster::ClusterDisk>& disk) {
+  std::vector<BrokerContext::Port> ports;
+  std::string problem;
+  TlsFiles tls_files;
+  call_on(loops_.ports_loop(), [&](Loop&) {
+    try {
+      if (!settings_.cluster->proxies_clients) sockets_.open_for_clients();
+    } catch (const std::runtime_error& error) {
+      problem = error.what();
+    }
+    ports = sockets_.ports();
+    tls_files = configuration_.tls_files();
+  });
+  if (!problem.empty()) throw std::runtime_error(problem);
+  const Replication replication{
+      {.disk = disk.get(),
+       .on_damage =
+           [disk](const queue::store::Damage& damage) { disk->report_damage(damage.file); },
+       .start_sync =
+           [disk](std::function<void()> done) { return disk->start_sync(std::move(done)); }},
+      &database_.emplace(*disk),
+      {[this] { return status(); }, std::bind_front(&ClusterProcess::command, this),
+       &node_.lease_until(), std::bind_front(&ClusterProcess::take_snapshot, this)},
+      ports,
+      &cluster_reload_};
+  {
+    const TlsFallback fallback(std::move(tls_files));
+    own_broker_.emplace(configuration_.current(), configuration_.source(), clock_, replication);
+  }
+  own_broker_->start();
+  return *own_broker_;
+}
+
+void ClusterProcess::begin_serving() {
+  if (!lifecycle_.begin_serving()) {
+    if (lifecycle_.exits()) broker_.load()->stop_for_handover();
+    return;
+  }
+  sockets_.start();
+  loops_.env().post([this] {
+    node_.set_serving(lifecycle_.is_serving());
+    update_leader();
+  });
+}
+
+void ClusterProcess::tick() {
+  node_.tick();
+  update_leader();
+  watchdog_.feed(clock_.now_ms());
+}
+
+void ClusterProcess::update_leader() {
+  const std::string address = node_.serving_address();
+  forwarder_.set_leader(address);
+  if (address.empty() || has_logged_startup_) return;
+  has_logged_startup_ = true;
+  spdlog::info("Server startup complete");
+}
+
+void ClusterProcess::on_deposed(const std::string& why) {
+  // In this time the clients get their connection.close, and the next leader gets this node's vote.
+  constexpr MonotonicMs kGraceMs = 60;
+  log_of(LogArea::kCluster)
+      .log(lifecycle_.exits() ? spdlog::level::info : spdlog::level::warn,
+           "this node does not lead any more: {}", why);
+  on_ports_loop([this] { end_after(kGraceMs); });
+}
+
+// A restart can cure the failure: disk space may have been freed, and a start detects damage in the
+// log and gets those entries from the leader again.
+void ClusterProcess::on_failed(const std::string& what) {
+  constexpr MonotonicMs kPauseMs = 1000;
+  log_of(LogArea::kCluster).critical("{}: this node restarts", what);
+  forwarder_.set_leader("");
+  on_ports_loop([this] {
+    sockets_.stop();
+    end_after(kPauseMs);
+  });
+}
+
+void ClusterProcess::accept_tunnel(Service service, std::unique_ptr<Transport> tunnel) {
+  if (service != Service::kMetrics && service != Service::kLocal)
+    return broker_.load()->accept(service, std::move(tunnel));
+  // A std::function must be copyable, so it cannot hold the unique_ptr itself.
+  const auto holder = std::make_shared<std::unique_ptr<Transport>>(std::move(tunnel));
+  on_ports_loop([this, holder] { admin_.accept_forwarded(std::move(*holder)); });
+}
+
+void ClusterProcess::accept(Service service, std::unique_ptr<Transport> transport) {
+  if (service == Service::kMetrics || service == Service::kLocal) {
+    admin_.accept(service, std::move(transport));
+  } else if (lifecycle_.is_serving()) {
+    broker_.load()->accept(service, std::move(transport));
+  } else {
+    forwarder_.relay(service, std::move(transport));
+  }
+}
+
+void ClusterProcess::accept_configuration(const config::Configuration& fresh) {
+  configuration_.accept(fresh);
+  loops_.env().post([this, summary = configuration_.summary()] {
+    node_.set_digests(summary.digests);
+    node_.set_preferred(summary.preferred);
+  });
+}
+
+void ClusterProcess::shut_down(int signal) {
+  spdlog::info("{} received, shutting down", signal == SIGTERM ? "SIGTERM" : "SIGINT");
+  notify_systemd("STOPPING=1");
+  lifecycle_.request_exit();
+  sockets_.stop();
+  if (begin_handover("")) return;
+  // A broker that is starting stops in begin_serving(). In the later phases the end is under way.
+  if (lifecycle_.phase() == NodeLifecycle::Phase::kFollowing) end_after(0);
+}
+
+void ClusterProcess::end_after(MonotonicMs delay_ms) {
+  // An exit waits this long for a last checkpoint. Without it the next start only takes longer.
+  constexpr MonotonicMs kLastCheckpointMs = 5000;
+  lifecycle_.begin_ending();
+  if (Broker* broker = broker_) broker->send_clients_away();
+  Loop& loop = loops_.ports_loop();
+  loop.call_at(loop.now() + delay_ms, [this](Loop& same) {
+    if (!lifecycle_.exits()) end();
+    const auto on_stopped = [this] { on_ports_loop([this] { end(); }); };
+    loops_.env().post([this, on_stopped] { node_.stop(on_stopped); });
+    same.call_at(same.now() + kLastCheckpointMs, [this](Loop&) { end(); });
+  });
+}
+
+void ClusterProcess::end() {
+  // A hung disk can delay the end of the process, and clients must not queue up meanwhile.
+  sockets_.stop();
+  signals_.leave_pending();
+  int exit_code = lifecycle_.exit_code();
+  if (!lifecycle_.exits()) {
+    const std::string failure = configuration_.restart_process(arguments_);
+    spdlog::critical("cannot restart: {}", failure);
+    exit_code = 1;
+  }
+  remove_control_file(settings_.data_dir);
+  if (broker_ == nullptr) spdlog::info("shutdown complete");
+  flush_log();
+  std::_Exit(exit_code);
+}
+
+replication::Status ClusterProcess::status() {
+  replication::Status report;
+  loops_.call([&] { report = node_.status(); });
+  return report;
+}
+
+std::string ClusterProcess::command(const replication::Command& command) {
+  std::string refusal;
+  loops_.call([&] { refusal = node_.command(command); });
+  if (refusal.empty() && command.type == replication::Command::Type::kHandover)
+    begin_handover(command.name);
+  return refusal;
+}
+
+std::shared_ptr<backup::Snapshot> ClusterProcess::take_snapshot() {
+  const auto checked = std::make_shared<std::promise<std::string>>();
+  std::future<std::string> result = checked->get_future();
+  loops_.call([&] {
+    node_.check_files([checked](const std::string& found) { checked->set_value(found); });
+  });
+  // If the replica fails meanwhile, no answer comes, and the process ends during this wait.
+  if (const std::string difference = result.get(); !difference.empty()) {
+    throw backup::BackupError("the leader's files are damaged: " + difference +
+                              ". Another node takes over; run the backup again");
+  }
+  return loops_.take_snapshot();
+}
+
+bool ClusterProcess::begin_handover(const std::string& successor) {
+  if (!lifecycle_.begin_handover(successor)) return false;
+  loops_.env().post([this] { node_.set_serving(false); });
+  broker_.load()->stop_for_handover();
+  return true;
+}
+
+// A request of leveretctl waits for a leader. Metrics always describe this node.
+std::optional<HttpResponse> ClusterProcess::ask_broker(Service service,
+                                                       const HttpRequest& request) {
+  constexpr MonotonicMs kLeaderWaitMs = 5000;
+  const MonotonicMs deadline = clock_.now_ms() + kLeaderWaitMs;
+  while (!lifecycle_.is_serving()) {
+    if (service == Service::kMetrics || clock_.now_ms() >= deadline) return std::nullopt;
+    if (auto answer = forwarder_.forward(request)) return answer;
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+  }
+  return broker_.load()->answer(service, request);
+}
+
+void ClusterProcess::on_ports_loop(const std::function<void()>& task) {
+  loops_.ports_loop().post([task](Loop&) { task(); });
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,55 @@
+#include "server/roles/leader_forwarder.h"
+
+#include <chrono>
+
+#include "server/runtime/http/client.h"
+
+namespace leveret::server {
+
+void LeaderForwarder::set_leader(const std::string& address) {
+  if (address == *leader_.get()) return;
+  leader_.set(address);
+  loops_.post_to_relay([address](Relay& target) { target.set_leader(address); });
+}
+
+void LeaderForwarder::relay(Service service, std::unique_ptr<Transport> client) {
+  loops_.post_to_relay([service, shared = std::shared_ptr(std::move(client))](Relay& target) {
+    target.accept(service, shared);
+  });
+}
+
+std::optional<HttpResponse> LeaderForwarder::forward(const HttpRequest& request) const {
+  return send_to(*leader_.get(), Service::kLocal, request);
+}
+
+std::optional<HttpResponse> LeaderForwarder::send_to(const std::string& address, Service service,
+                                                     const HttpRequest& request) const {
+  const auto node = config::PeerAddress::parse(address);
+  if (!node) return std::nullopt;
+  std::optional<ClientStream> stream;
+  try {
+    stream.emplace(node->host, node->port, loops_.tls(), WaitTimeout{std::chrono::seconds(1)});
+    append_framed(replication::encode(TunnelRequest{service, {}, {}, node_name_}),
+                  stream->output());
+    stream->receive(stream->deadline());
+  } catch (const std::runtime_error&) {
+    return std::nullopt;
+  }
+  if (stream->input().empty()) return std::nullopt;
+  stream->input().consume(1);
+  stream->set_timeout({std::chrono::minutes(10)});
+  HttpRequest forwarded;
+  forwarded.method = request.method;
+  forwarded.target = request.target;
+  forwarded.body = request.body;
+  for (const auto& [name, value] : request.headers) {
+    if (name == "content-type" || name.starts_with("x-")) forwarded.headers[name] = value;
+  }
+  HttpResponse answer = fetch(*stream, std::move(forwarded), 1U << 30);
+  // These describe the connection to the leader. The other headers belong to the answer.
+  for (const char* name : {"connection", "content-length", "keep-alive", "transfer-encoding"})
+    answer.headers.erase(name);
+  return answer;
+}
+
+}  // namespace leveret::server
