@@ -110,11 +110,18 @@ def name_problems(sources):
             yield f"{' and '.join(sorted(names))}: each has a local {local}"
 
 
+def import_problems():
+    for path in sorted((ROOT / "tests").rglob("test_*.py")):
+        if "node_modules" not in path.parts and re.search(r"^\s*(from|import) test_", path.read_text("utf-8"), re.M):
+            yield f"{path.relative_to(ROOT)}: imports a test file; move the shared code into a module"
+
+
 def main():
     sources = read_sources()
     modules = read_modules((ROOT / "server/CMakeLists.txt").read_text(encoding="utf-8"))
     found = [problem for name, text in sources.items() for problem in text_problems(name, text)]
     found += [*arrow_problems(sources, modules), *thread_problems(sources), *name_problems(sources)]
+    found += import_problems()
     print("\n".join(found) if found else f"{len(sources)} files, no problem")
     return 1 if found else 0
 

@@ -129,3 +129,7 @@ def ui_session(daemon, user, password):
 def renew(connection, token):
     connection.method(0, "connection.update-secret", new_secret=token, reason="")
     connection.wait(0, "connection.update-secret-ok")
+
+
+def make_certificates(folder, host="localhost"):
+    subprocess.run([Path(__file__).parents[2] / "server/tools/test-certificates.sh", folder, host], check=True)

@@ -2,12 +2,10 @@
 import re
 import signal
 import subprocess
-import time
 
 import pytest
-from amqp_wire import ClosedByBroker
+from amqp_wire import ClosedByBroker, settled
 from daemon import CONFIG, binary
-from test_confirms import settled
 
 SHUTDOWN = "CONNECTION_FORCED - broker forced connection closure with reason 'shutdown'"
 RELOADED, NOT_RELOADED = "configuration reloaded", "configuration not reloaded"

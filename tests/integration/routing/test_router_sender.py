@@ -3,8 +3,7 @@ import json
 
 import pytest
 from management import QUICK_HASHES, Api, eventually
-from test_router import crash, recipients
-from test_router_control import reasons, subscribe
+from router_tools import crash, reasons, recipients, subscribe
 
 pytestmark = pytest.mark.better
 

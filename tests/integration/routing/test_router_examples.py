@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-EXAMPLES = Path(__file__).resolve().parents[2] / "exchange/examples"
+EXAMPLES = Path(__file__).resolve().parents[3] / "exchange/examples"
 OUTPUT = {
     "credit_bureaus": ["120 -> best of 1: bureau.local at 6.9 %", "7500 -> best of 2: bureau.national at 4.2 %",
                        "80000 -> best of 3: bureau.national at 4.2 %"],

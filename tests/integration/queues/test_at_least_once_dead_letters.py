@@ -3,7 +3,7 @@ import signal
 import time
 
 import pytest
-from test_confirms import settled
+from amqp_wire import settled
 
 pytestmark = pytest.mark.better
 

@@ -4,7 +4,7 @@ import random
 import time
 
 import pytest
-from test_router import crash, recipients
+from router_tools import crash, reasons, recipients, refusals, subscribe, tell
 
 FILE = """
 users: [{name: guest, password: guest}, {name: member, password: member, tags: impersonator}]
@@ -18,29 +18,6 @@ bindings:
   - {source: amq.match, destination: refused, arguments: {x-match: all-with-x, x-control-router: r}}
   - {source: amq.direct, destination: news, routing_key: r}
 """
-
-
-def tell(channel, message, **properties):
-    body = json.dumps(message) if isinstance(message, dict) else message
-    channel.publish("", "control", body, delivery_mode=2, **properties)
-
-
-def subscribe(queue, rule="TRUE", **more):
-    return {"op": "subscribe", "queue": queue, "rule": rule, **more}
-
-
-def refusals(channel, *messages):
-    """Send them and wait until the router is through with all; returns the headers of those that it refused."""
-    for message in (*messages, "the end"):
-        tell(channel, message)
-    found = []
-    while (refused := channel.get_soon("refused", timeout=60)).body != b"the end":
-        found.append(refused.properties["headers"])
-    return found
-
-
-def reasons(channel, *messages):
-    return [headers["x-control-reason"] for headers in refusals(channel, *messages)]
 
 
 @pytest.fixture

@@ -6,19 +6,15 @@ import struct
 import subprocess
 import threading
 import time
-from pathlib import Path
 from urllib.parse import parse_qsl
 
 import amqp_wire
 import jwt
 import pytest
+from auth_mocks import make_certificates
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 from daemon import binary
 from management import Api, address_of, eventually
-
-
-def make_certificates(folder, host="localhost"):
-    subprocess.run([Path(__file__).parents[2] / "server/tools/test-certificates.sh", folder, host], check=True)
 
 
 def with_tls(folder, more=""):

@@ -1,6 +1,6 @@
 """x-require-all: every recipient that the sender names gets the message, or none does."""
 import pytest
-from test_router import recipients
+from router_tools import recipients
 
 pytestmark = pytest.mark.better
 

@@ -2,8 +2,8 @@
 import sqlite3
 import threading
 
+from limit_tools import keep, publish_many
 from process import running
-from test_memory_budget import keep, publish_many
 
 
 def test_files_stay_within_the_limit_on_their_size(tmp_path, connect):

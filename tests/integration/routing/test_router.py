@@ -3,19 +3,9 @@ import struct
 
 import pytest
 from amqp_codec import Typed
+from router_tools import crash, recipients
 
 pytestmark = pytest.mark.better
-
-
-def recipients(channel, exchange, queues, body="", key="", **properties):
-    channel.publish(exchange, key, body, **properties)
-    return [queue for queue in queues if channel.empty(queue)]
-
-
-def crash(daemon):
-    daemon.process.kill()
-    daemon.process.wait()
-    daemon.start()
 
 
 @pytest.mark.parametrize(("rule", "matching", "other"), [

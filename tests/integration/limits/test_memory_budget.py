@@ -1,9 +1,7 @@
 """A small container: what queues hold goes to the disk, what clients hold is bounded, nobody is blocked for good."""
 import pytest
-from amqp_codec import FRAME_BODY, FRAME_HEADER, FRAME_METHOD, frame, header_payload, method_payload
 from amqp_wire import NoReply
-from test_disk_alarm import limited
-from test_flow_control import peak_mib, resident_mib
+from limit_tools import keep, limited, peak_mib, publish_many, resident_mib
 
 pytestmark = pytest.mark.memory
 WATERMARK_MIB = 80
@@ -14,26 +12,6 @@ SLACK_MIB = 25
 @pytest.fixture
 def small(start_daemon):
     return start_daemon(limited(f"memory_watermark: {WATERMARK_MIB}MiB"))
-
-
-def publish_many(channel, exchange, key, body, count):
-    """Publish persistent messages with confirms, a thousand under way."""
-    one = (frame(FRAME_METHOD, channel.number, method_payload("basic.publish", exchange=exchange, routing_key=key))
-           + frame(FRAME_HEADER, channel.number, header_payload(len(body), {"delivery_mode": 2}))
-           + frame(FRAME_BODY, channel.number, body))
-    at_once = max(1, min(1000, 2**20 // len(one)))
-    channel.call("confirm.select")
-    confirmed = 0
-    for sent in range(0, count, at_once):
-        channel.connection.send(one * min(at_once, count - sent), timeout=60)
-        while confirmed < sent:
-            confirmed = channel.wait("basic.ack", timeout=60).delivery_tag
-    while confirmed < count:
-        confirmed = channel.wait("basic.ack", timeout=60).delivery_tag
-
-
-def keep(channel, name):
-    return channel.queue(name, durable=True, exclusive=False, auto_delete=False)
 
 
 def test_a_backlog_larger_than_the_watermark_goes_to_the_disk(small, connect):

@@ -7,7 +7,7 @@ import pytest
 from daemon import binary
 from management import QUICK_HASHES, Api
 
-ROOT = Path(__file__).parents[2]
+ROOT = Path(__file__).parents[3]
 REGENERATE = "is stale; run: server/tools/ctl/help/update-manual.sh PATH_OF_LEVERETCTL"
 
 

@@ -1,18 +1,6 @@
 """Publisher confirms: every publish is settled once, and returns come first."""
 import pytest
-
-
-def settled(channel, count):
-    """Read confirms until `count` publishes are settled; returns the tags in order."""
-    outstanding, order = set(range(1, count + 1)), []
-    while outstanding:
-        ack = channel.wait("basic.ack", "basic.nack")
-        assert ack.name == "basic.ack"
-        tags = {t for t in outstanding if t <= ack.delivery_tag} if ack.multiple else {ack.delivery_tag}
-        assert tags <= outstanding and ack.delivery_tag in tags, "a tag was settled twice"
-        outstanding -= tags
-        order += sorted(tags)
-    return order
+from amqp_wire import settled
 
 
 @pytest.fixture

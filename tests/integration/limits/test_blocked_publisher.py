@@ -5,7 +5,7 @@ import pytest
 from amqp_codec import FRAME_BODY, FRAME_HEARTBEAT, frame
 from amqp_wire import NoReply
 from daemon import CONFIG
-from test_disk_alarm import FULL, expect_blocked, queue_of
+from limit_tools import FULL, expect_blocked, queue_of
 
 pytestmark = pytest.mark.better
 RELOADED = "configuration reloaded"

@@ -3,9 +3,9 @@ import os
 import socket
 
 import pytest
+from auth_mocks import make_certificates
 from management import Api, address_of, eventually
 from shovel_tools import FULL_AT_THREE, STREAM, Relay, await_state, definition, fill, put_shovel, status, take, uri_of
-from test_logins import make_certificates
 
 # A single return drops a message.
 FRAGILE = {"x-queue-type": "quorum", "x-delivery-limit": 0}

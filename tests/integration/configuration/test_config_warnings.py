@@ -4,7 +4,7 @@ from pathlib import Path
 import pytest
 from conf_broker import check_config
 
-ROOT = Path(__file__).parents[2]
+ROOT = Path(__file__).parents[3]
 TRAPS = """listeners: [{address: 127.0.0.1, port: 0}]
 users: [{name: app, password: secret, tags: [admin]}]
 exchanges: [{name: events, type: topic, arguments: {alternate-exchange: lost}}]

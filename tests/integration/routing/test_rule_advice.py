@@ -8,7 +8,7 @@ import pytest
 from conf_broker import check_config
 from daemon import binary
 from management import QUICK_HASHES, Api, eventually
-from test_router import crash, recipients
+from router_tools import crash, recipients
 
 pytestmark = pytest.mark.better
 

@@ -1,27 +1,14 @@
 """Memory: the watermark blocks publishers, and consumers that do not read cost little."""
-import os
-import re
 import signal
 import time
-from pathlib import Path
 
 import pytest
 from amqp_codec import FRAME_BODY, FRAME_HEADER, FRAME_METHOD, frame, header_payload, method_payload
 from daemon import CONFIG
-from test_disk_alarm import expect_blocked, limited
+from limit_tools import expect_blocked, limited, peak_mib, resident_mib
 
 # Figures of resident memory mean nothing under a sanitizer, which takes several times as much.
 pytestmark = pytest.mark.memory
-
-
-def resident_mib(daemon):
-    with open(f"/proc/{daemon.process.pid}/statm", encoding="ascii") as statm:
-        return int(statm.read().split()[1]) * os.sysconf("SC_PAGESIZE") / 2**20
-
-
-def peak_mib(daemon):
-    status = Path(f"/proc/{daemon.process.pid}/status").read_text(encoding="ascii")
-    return int(re.search(r"VmHWM:\s+(\d+) kB", status)[1]) / 1024
 
 
 def test_a_publisher_is_blocked_at_the_watermark_and_goes_on_below_it(start_daemon, connect):

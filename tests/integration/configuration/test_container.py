@@ -58,7 +58,7 @@ def test_listeners_of_the_file_hold_however_they_are_written(tmp_path, text):
 
 
 def test_the_files_of_rabbitmqs_image_are_read_and_the_last_word_holds(tmp_path, monkeypatch):
-    subprocess.run([Path(__file__).parents[2] / "server/tools/test-certificates.sh", tmp_path], check=True)
+    subprocess.run([Path(__file__).parents[3] / "server/tools/test-certificates.sh", tmp_path], check=True)
     (tmp_path / "conf.d").mkdir()
     (tmp_path / "conf.d/10.conf").write_text("default_user = app\ndefault_pass = old\nlisteners.tcp.1 = wrong")
     (tmp_path / "conf.d/20.conf").write_text(
@@ -114,7 +114,7 @@ def test_the_entry_point_finds_the_data(tmp_path, files, chosen):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text("#!/bin/sh\n" + mocks.get(name, ""))
         (tmp_path / name).chmod(0o755)
-    script = (Path(__file__).parents[2] / "docker/entrypoint.sh").read_text().replace("/var/lib/", "./")
+    script = (Path(__file__).parents[3] / "docker/entrypoint.sh").read_text().replace("/var/lib/", "./")
     result = subprocess.run(["sh", "-c", script], env={"PATH": f"{tmp_path}/bin:/usr/bin:/bin"}, cwd=tmp_path,
                             capture_output=True, text=True, timeout=60, check=False)
     assert (result.returncode, result.stdout) == ((0, f"./{chosen}\n") if chosen else (1, ""))

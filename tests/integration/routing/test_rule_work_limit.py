@@ -1,7 +1,7 @@
 """What happens to a message whose content rules exceed the work limit."""
 import pytest
 from management import QUICK_HASHES, Api, eventually
-from test_router import crash
+from router_tools import crash
 
 pytestmark = pytest.mark.better
 

@@ -3,8 +3,7 @@ import signal
 import time
 
 import pytest
-from test_flow_control import peak_mib
-from test_memory_budget import keep, publish_many
+from limit_tools import keep, peak_mib, publish_many
 
 
 def test_publishers_that_pause_are_confirmed_without_further_traffic(start_daemon, connect):

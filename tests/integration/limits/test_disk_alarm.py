@@ -7,6 +7,7 @@ import time
 
 import pytest
 from daemon import CONFIG, Daemon
+from limit_tools import FULL, expect_blocked, limited, queue_of
 from management import Api, eventually
 
 ROOT_ONLY = pytest.mark.skipif(os.geteuid() != 0, reason="only root may mount")
@@ -14,12 +15,7 @@ MIB = 2**20
 DISK_MIB, LIMIT_MIB = 192, 64
 
 
-def limited(*limits):
-    return CONFIG.replace("limits:\n", "limits:\n" + "".join(f"  {limit}\n" for limit in limits))
-
-
 # More than any disk has.
-FULL = limited("disk_free_limit: 4000000TiB")
 
 
 @pytest.fixture
@@ -48,10 +44,6 @@ def fill_up(daemon, leave_mib):
     return filler
 
 
-def expect_blocked(channel, reason="low on disk"):
-    assert channel.connection.wait(0, "connection.blocked").reason == reason
-
-
 def publish_until_blocked(channel, queue, **properties):
     """Publish as fast as the broker confirms. Returns the number of messages, of 64 KiB each."""
     channel.call("confirm.select")
@@ -66,10 +58,6 @@ def publish_until_blocked(channel, queue, **properties):
             confirmed = ack.delivery_tag
         assert sent < 30000, "nothing blocks the publisher"
     return sent
-
-
-def queue_of(channel, durable=False):
-    return channel.queue(durable=durable, exclusive=False, auto_delete=False)
 
 
 def test_a_publisher_is_blocked_and_others_are_served(start_daemon, connect):

@@ -232,7 +232,7 @@ def test_keys_survive_a_backup_and_a_repair(daemon, confirming, tmp_path):
 
 
 def test_the_example_runs(broker):
-    example = Path(__file__).resolve().parents[2] / "exchange/examples/idempotent_receiver.py"
+    example = Path(__file__).resolve().parents[3] / "exchange/examples/idempotent_receiver.py"
     host, port = broker.address
     output = subprocess.check_output([sys.executable, example, f"amqp://{host}:{port}"], text=True, timeout=90)
     assert output.splitlines() == ["sent: p-1 p-2", "received: p-1 p-2", "sent: p-1 p-2 p-3 p-4", "received: p-3 p-4"]
