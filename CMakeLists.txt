@@ -74,36 +74,7 @@ target_compile_options(leveret_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:--param=
 add_library(leveret_fmt STATIC server/toolchain/fmt_instance.cc)
 target_link_libraries(leveret_fmt PUBLIC leveret_flags spdlog::spdlog)
 
-set(empty_source ${CMAKE_BINARY_DIR}/empty.cc)
-file(CONFIGURE OUTPUT ${empty_source} CONTENT "")
-include(server/toolchain/precompiled.cmake)
-include(server/toolchain/few_batches.cmake)
-
-# compile_in_batches(TARGET SIZE): up to SIZE sources are compiled together, which parses headers once.
-function(compile_in_batches target size)
-  if(NOT LEVERET_BATCHES STREQUAL "none")
-    set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE ${size})
-    # In a batch GCC takes the sources for headers.
-    target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
-  endif()
-endfunction()
-
-# leveret_library(NAME FOLDER...): the static library leveret_NAME, of all sources in these folders.
-function(leveret_library name)
-  list(TRANSFORM ARGN APPEND /*.cc OUTPUT_VARIABLE patterns)
-  file(GLOB sources CONFIGURE_DEPENDS ${patterns})
-  list(FILTER sources EXCLUDE REGEX "/(main|boost_json|json_body|control_message|engine/[a-z]+)\\.cc$")
-  if(LEVERET_BATCHES STREQUAL "few" AND NOT name STREQUAL "bench_parts")
-    add_to_few_batches(${sources})
-    add_library(leveret_${name} STATIC ${empty_source})
-    target_link_libraries(leveret_${name} PUBLIC leveret_all)
-    return()
-  endif()
-  add_library(leveret_${name} STATIC ${sources})
-  target_link_libraries(leveret_${name} PUBLIC leveret_flags)
-  compile_in_batches(leveret_${name} 24)
-  use_precompiled_headers(leveret_${name})
-endfunction()
+include(server/toolchain/libraries.cmake)
 
 add_subdirectory(protocol)
 add_subdirectory(config)

@@ -1,4 +1,7 @@
-leveret_library(config . metadata model rabbitmq rule yaml)
-target_link_libraries(leveret_config PUBLIC leveret_protocol Threads::Threads
-                                     PRIVATE yaml-cpp OpenSSL::Crypto PkgConfig::PCRE2 SQLite::SQLite3
-                                             Boost::headers)
+# Permissions and rules are evaluated for messages.
+leveret_library(model model rule)
+target_link_libraries(leveret_model PUBLIC leveret_config PRIVATE OpenSSL::Crypto PkgConfig::PCRE2)
+
+leveret_library(config COLD . metadata rabbitmq yaml)
+target_link_libraries(leveret_config PUBLIC leveret_model leveret_protocol Threads::Threads
+                                     PRIVATE yaml-cpp OpenSSL::Crypto SQLite::SQLite3 Boost::headers)

@@ -5,7 +5,7 @@ SHELL ["/bin/bash", "-euo", "pipefail", "-c"]
 WORKDIR /src
 # Only the list of packages at first, so that a change of the sources does not install them again.
 COPY server/packages.sh server/
-RUN . server/packages.sh && install_build_packages && install_cluster_packages
+RUN . server/packages.sh && install_build_packages && install_cluster_packages && choose_compiler
 COPY CMakeLists.txt CMakePresets.json LICENSE ./
 COPY protocol protocol
 COPY config config
@@ -15,8 +15,8 @@ COPY server server
 COPY docs/*.md docs/
 # For --version: docker build --build-arg COMMIT=$(git rev-parse --short HEAD) ...
 ARG COMMIT=
-RUN cmake --preset release -DLEVERET_TESTS=OFF -DLEVERET_CLUSTER=ON -DLEVERET_COMMIT="$COMMIT" && \
-    cmake --build build/release --target leveret leveretctl --parallel "$(nproc)" && \
+RUN . server/packages.sh && \
+    build_broker build/release "-DLEVERET_TESTS=OFF -DLEVERET_CLUSTER=ON -DLEVERET_COMMIT=$COMMIT" leveret leveretctl && \
     strip --strip-unneeded build/release/server/leveret{,ctl}
 
 FROM debian:bookworm-slim

@@ -1,39 +1,42 @@
 add_library(leveret_boost_json STATIC toolchain/boost_json.cc)
 target_link_libraries(leveret_boost_json PUBLIC leveret_flags Boost::headers)
 
-# module(GROUP/NAME MODULE...): the library leveret_NAME of one folder, and the modules that it may
+# module(GROUP/NAME [COLD] MODULE...): the library leveret_NAME of one folder, and the modules that it may
 # use. A module names only modules that stand above it here. tests/tidy.py checks the includes.
+# COLD says that no message passes through the module; see toolchain/libraries.cmake.
 function(module folder)
   cmake_path(GET folder FILENAME name)
-  leveret_library(${name} ${folder} ${folder}/*)
+  string(REGEX MATCH ^COLD cold "${ARGN}")
+  leveret_library(${name} ${cold} ${folder} ${folder}/*)
+  list(REMOVE_ITEM ARGN COLD)
   list(TRANSFORM ARGN PREPEND leveret_ OUTPUT_VARIABLE used)
   target_link_libraries(leveret_${name} PUBLIC ${used} leveret_exchange leveret_queue leveret_fmt)
 endfunction()
 
 module(runtime/json)
-module(runtime/process json)
+module(runtime/process COLD json)
 module(runtime/loop)
 module(runtime/net loop)
-module(runtime/http net loop process json)
+module(runtime/http COLD net loop process json)
 module(runtime/websocket http net)
-module(runtime/options)
+module(runtime/options COLD)
 
 module(core/counters)
-module(core/events loop process json)
+module(core/events COLD loop process json)
 module(core/auth http net loop process json)
-module(core/credentials auth net loop)
+module(core/credentials COLD auth net loop)
 module(core/rate_limits loop)
-module(core/alarms loop process)
+module(core/alarms COLD loop process)
 module(core/durability loop process counters)
 module(core/gather counters json)
 module(core/queues gather durability loop process counters)
 module(core/retained loop process)
-module(core/control events queues durability loop process counters)
+module(core/control COLD events queues durability loop process counters)
 module(core/clients gather control events queues durability rate_limits auth net loop process counters)
-module(core/routers clients control queues durability auth loop process)
+module(core/routers COLD clients control queues durability auth loop process)
 
 module(ha/replication process)
-module(ha/backup options replication durability process)
+module(ha/backup COLD options replication durability process)
 module(ha/cluster replication process)
 module(ha/network backup replication net loop process)
 
@@ -47,16 +50,16 @@ module(links/transfer link_loops amqp_client clients control auth net loop proce
 module(links/shovels transfer link_loops amqp_client clients control auth net loop process)
 module(links/federation transfer link_loops amqp_client clients control queues auth net loop process)
 
-module(management/statistics replication clients control queues durability alarms auth loop process counters)
-module(management/prometheus retained replication statistics federation clients control http loop counters)
-module(management/ui http json)
-module(management/diagnosis replication ui statistics routers transfer shovels federation queues durability net loop options)
-module(management/api retained backup replication diagnosis ui transfer shovels federation statistics routers clients control queues auth rate_limits http loop process json)
+module(management/statistics COLD replication clients control queues durability alarms auth loop process counters)
+module(management/prometheus COLD retained replication statistics federation clients control http loop counters)
+module(management/ui COLD http json)
+module(management/diagnosis COLD replication ui statistics routers transfer shovels federation queues durability net loop options)
+module(management/api COLD retained backup replication diagnosis ui transfer shovels federation statistics routers clients control queues auth rate_limits http loop process json)
 
-module(tools/ping net)
-module(tools/store_check retained replication durability loop)
-module(tools/ctl amqp_client backup durability http net process json)
-module(tools/config_check ctl api ui control json)
+module(tools/ping COLD net)
+module(tools/store_check COLD retained replication durability loop)
+module(tools/ctl COLD amqp_client backup durability http net process json)
+module(tools/config_check COLD ctl api ui control json)
 
 include(management/ui/embed.cmake)
 include(toolchain/commit.cmake)
@@ -66,7 +69,7 @@ else()
   add_library(leveret_engine STATIC ha/cluster/engine/absent.cc)
   target_link_libraries(leveret_engine PUBLIC leveret_replication)
 endif()
-use_precompiled_headers(leveret_engine)
+compile_as(leveret_engine hot)
 target_link_libraries(leveret_cluster PUBLIC leveret_engine)
 target_link_libraries(leveret_replication PRIVATE OpenSSL::Crypto SQLite::SQLite3)
 target_link_libraries(leveret_backup PRIVATE SQLite::SQLite3)
@@ -81,7 +84,7 @@ target_link_libraries(leveret_routers PRIVATE leveret_boost_json)
 target_link_libraries(leveret_amqp PRIVATE OpenSSL::Crypto)
 
 # The wiring, which may use every module. roles starts and stops the broker of a replicating node.
-leveret_library(server . reload roles)
+leveret_library(server COLD . reload roles)
 target_link_libraries(leveret_server PUBLIC leveret_api leveret_prometheus leveret_routers leveret_store_check
                                             leveret_cluster leveret_network leveret_credentials leveret_options
                                             leveret_ping leveret_ctl leveret_commit leveret_mqtt leveret_stomp
@@ -96,7 +99,7 @@ endif()
 add_executable(leveretctl tools/ctl/main.cc)
 target_link_libraries(leveretctl PRIVATE leveret_ctl)
 
-leveret_library(bench_parts tools/bench)
+leveret_library(bench_parts APART tools/bench)
 target_link_libraries(leveret_bench_parts PUBLIC leveret_protocol Threads::Threads)
 
 add_executable(leveret-bench tools/leveret_bench.cc)

@@ -32,7 +32,8 @@ def read_sources():
 
 def read_modules(cmake):
     """The modules of server/ in their order, each with those that it may use."""
-    declared = {name: used.split() for name, used in re.findall(r"^module\(\w+/(\w+)(.*)\)", cmake, re.M)}
+    found = re.findall(r"^module\(\w+/(\w+)(?: COLD)?(.*)\)", cmake, re.M)
+    declared = {name: used.split() for name, used in found}
     return {"bench": [], **declared}
 
 

@@ -12,14 +12,14 @@ add_library(leveret_sim STATIC
 )
 target_link_libraries(leveret_sim PUBLIC leveret_queues leveret_fake_disk GTest::gtest)
 compile_in_batches(leveret_sim 9)
-use_precompiled_headers(leveret_sim)
+compile_as(leveret_sim hot)
 
 # simulation(PROGRAM TEST SOURCE...)
 function(simulation program test)
   add_executable(${program} ${ARGN})
   target_link_libraries(${program} PRIVATE leveret_sim GTest::gtest_main)
   compile_in_batches(${program} 8)
-  use_precompiled_headers(${program})
+  compile_as(${program} hot)
   add_test(NAME ${test} COMMAND ${program})
   # The cost makes ctest start it first, beside the short tests.
   set_tests_properties(${test} PROPERTIES LABELS unit TIMEOUT 1800 COST 100)
