@@ -18,7 +18,7 @@ if(LEVERET_TESTS)
       target_link_libraries(test_${name} PRIVATE leveret_fmt)
       target_precompile_headers(test_${name} REUSE_FROM precompiled_tests)
     endif()
-    gtest_discover_tests(test_${name} DISCOVERY_TIMEOUT 120 PROPERTIES LABELS unit)
+    gtest_discover_tests(test_${name} DISCOVERY_TIMEOUT 120 PROPERTIES LABELS unit-${name})
   endfunction()
   # test_batch(NAME...): compiles the files NAME_test.cc together, so that templates are instantiated once.
   # These files must not define or shadow the same names. A file that no batch lists is compiled by itself.

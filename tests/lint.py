@@ -1,7 +1,11 @@
 #!/usr/bin/env python3
 """clang-tidy, ruff, shellcheck, mypy, eslint, tsc and clippy on files that are new since the first release."""
 import argparse
+import functools
+import hashlib
 import json
+import os
+import re
 import shlex
 import subprocess
 import sys
@@ -12,9 +16,11 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
 FIRST_RELEASE = "a7facba"
+# Holds an empty file for each input that has passed a slow linter. All checkouts share it.
+PASSED = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "leveret-lint"
 # Most of clang-tidy's time goes into library headers, so groups that include the same ones share a batch.
 SERVER_BATCHES = {"core": "core", "frontends": "core", "runtime": "runtime", "toolchain": "toolchain", "ha": "ha",
-                  "tools": "tools"}
+                  "tools": "tools", "roles": "ha"}
 # Without the static analyzer, these checks take a third of the time. The compiler's warnings find much of the same.
 SLOW_CHECKS = ["clang-analyzer-*", "performance-type-promotion-in-math-fn", *(f"bugprone-{name}" for name in (
     "assert-side-effect", "chained-comparison", "inc-dec-in-conditions", "infinite-loop", "misplaced-widening-cast",
@@ -36,6 +42,24 @@ def is_shell(name):
     return (ROOT / name).read_bytes().startswith((b"#!/bin/sh", b"#!/usr/bin/env bash")) or name.endswith(".sh")
 
 
+def digest(*parts):
+    return hashlib.sha256(repr(parts).encode()).hexdigest()
+
+
+@functools.cache
+def content_key(name):
+    """Changes with the file, and with every header of the project that it includes directly or indirectly."""
+    text = (ROOT / name).read_text(encoding="utf-8")
+    headers = [header if (ROOT / header).exists() else str(Path(name).parent / header)
+               for header in re.findall(r'^#include "(.*)"', text, re.M)]
+    return digest(name, text, *map(content_key, headers))
+
+
+def tool_key(*command):
+    """Changes with the linter's version and with this script, which has its options."""
+    return digest(subprocess.check_output([*command, "--version"]), content_key("tests/lint.py"))
+
+
 def batch_of(name):
     """Files with the same result are checked together, which parses their headers once."""
     parts = Path(name).parts
@@ -47,19 +71,25 @@ def batch_of(name):
 
 
 def clang_tidy_commands(names, build, folder, all_checks):
+    """Yields each command with the files to create in PASSED if it succeeds."""
     words = (word for entry in json.loads((build / "compile_commands.json").read_text())
              for word in shlex.split(entry["command"]))
     defines = sorted({word for word in words if word.startswith("-D")})
+    setup = tool_key("clang-tidy-19"), content_key(".clang-tidy"), defines, all_checks
+    marks = {name: PASSED / digest(setup, content_key(name)) for name in names}
     batches = defaultdict(list)
     for name in names:
         batches[batch_of(name)].append(name)
     for number, batch in enumerate(sorted(batches.values(), key=len, reverse=True)):
+        changed = [name for name in batch if not marks[name].exists()]
+        if not changed:
+            continue
         # Only under such a name does the analyzer look into sources that are included.
         source = folder / f"UnifiedSource{number}.cc"
-        source.write_text("".join(f'#include "{name}"\n' for name in batch))
+        source.write_text("".join(f'#include "{name}"\n' for name in changed))
         yield ["clang-tidy-19", "--quiet", "--config-file=.clang-tidy", f"--header-filter={'|'.join(batch)}",
                *([] if all_checks else ["--checks=" + ",".join(f"-{name}" for name in SLOW_CHECKS)]),
-               str(source), "--", "-std=c++20", "-I.", *defines]
+               str(source), "--", "-std=c++20", "-I.", *defines], [marks[name] for name in changed]
 
 
 def other_commands(names, folder):
@@ -74,16 +104,27 @@ def other_commands(names, folder):
     if scripts := [name for name in names if name.endswith(".js") and "/ui/" in name]:
         yield ["tests/ui/node_modules/.bin/eslint", "--config", "tests/ui/eslint.config.js", *scripts]
         yield ["tests/ui/node_modules/.bin/tsc", "--project", "server/management/ui"]
+
+
+def clippy_commands(names):
+    engine = "server/ha/cluster/engine"
     if any(name.endswith(".rs") for name in names):
-        yield ["cargo", "clippy", "--quiet", "--release", "--locked", "--target-dir", "build/cargo", "--manifest-path",
-               "server/ha/cluster/engine/Cargo.toml", "--", "--deny", "warnings"]
+        inputs = git("ls-files", "--cached", "--others", "--exclude-standard", f"{engine}/Cargo.*", f"{engine}/*.rs")
+        mark = PASSED / digest(tool_key("cargo", "clippy"), *map(content_key, inputs))
+        if not mark.exists():
+            yield ["cargo", "clippy", "--quiet", "--release", "--locked", "--target-dir", "build/cargo",
+                   "--manifest-path", f"{engine}/Cargo.toml", "--", "--deny", "warnings"], [mark]
 
 
-def passes(command):
+def passes(command, marks):
     result = subprocess.run(command, cwd=ROOT, text=True, capture_output=True, check=False)
     if result.returncode != 0:
         print(f"ERROR: {command[0]}\n{result.stdout or result.stderr}", flush=True)
-    return result.returncode == 0
+        return False
+    PASSED.mkdir(parents=True, exist_ok=True)
+    for mark in marks:
+        mark.touch()
+    return True
 
 
 def main():
@@ -100,8 +141,8 @@ def main():
     with tempfile.TemporaryDirectory(prefix="leveret-lint.") as folder, ThreadPoolExecutor(2) as pool:
         sources = [name for name in names if name.endswith((".h", ".cc"))]
         commands = [*clang_tidy_commands(sources, options.build, Path(folder), options.all_checks),
-                    *other_commands(names, Path(folder))]
-        results = list(pool.map(passes, commands))
+                    *clippy_commands(names), *((command, []) for command in other_commands(names, Path(folder)))]
+        results = list(pool.map(lambda job: passes(*job), commands))
     print(f"lint: {sum(results)} passed, {results.count(False)} failed")
     return 0 if all(results) else 1
 

@@ -17,7 +17,7 @@ cd "$root" || exit 1
 . server/packages.sh
 
 declare -A rank=([quick]=0 [default]=1 [full]=2 [long]=3)
-declare -A level_of kind_of seconds_of needs_of purpose_of outcome_of counts_of took_of selected=()
+declare -A level_of kind_of seconds_of needs_of purpose_of outcome_of counts_of took_of companion_of pid_of selected=()
 stages=()
 
 # stage NAME LEVEL KIND SECONDS NEEDS PURPOSE: declares a stage, which the function stage_NAME runs.
@@ -29,6 +29,8 @@ stage() {
   stages+=("$1")
   level_of[$1]=$2 kind_of[$1]=$3 seconds_of[$1]=$4 needs_of[$1]=$5 purpose_of[$1]=$6
 }
+# beside NAME LATER: the stage LATER starts together with NAME, and is reported in its own place. Both need the same.
+beside() { companion_of[$1]=$2; }
 stage_file=${LEVERET_STAGE_FILE:-tests/stages.sh}
 # shellcheck source=tests/stages.sh
 . "$stage_file"
@@ -82,10 +84,10 @@ trap clean_up EXIT
 unset CDPATH
 export root work mode stage_file LC_ALL=C.UTF-8
 
-# Ends the stage, with all that it has started, and then this script.
+# Ends the running stages, with all that they have started, and then this script.
 stop() {
   trap '' INT TERM
-  [ ! -s "$work/stage.pid" ] || kill "$(cat "$work/stage.pid")" 2>/dev/null
+  cat "$work"/stage.*.pid 2>/dev/null | xargs -r kill 2>/dev/null
   wait
   exit "$1"
 }
@@ -95,7 +97,7 @@ trap 'stop 143' TERM
 # Prints the first errors that a log names, without the tests that passed, and the end of the log.
 what_failed() {
   grep -vE ': ok$|  Passed  |^ +Start ' "$1" >"$work/shortened"
-  grep -E -A 4 'ERROR: |WARNING: ThreadSanitizer|runtime error:|: Failure$|VIOLATED|^E  |^ *error: |\*\*\*(Failed|Exception|Timeout)' \
+  grep -E -A 4 'ERROR: |WARNING: ThreadSanitizer|runtime error:|: Failure$|VIOLATED|WRONG|^E  |^ *error: |\*\*\*(Failed|Exception|Timeout)' \
     "$work/shortened" | head -n 40
   tail -n 15 "$work/shortened"
 }
@@ -124,23 +126,33 @@ count_tests() {
     END { print (p > 0 ? p : 0), f + 0, s + 0 }' "$1"
 }
 
-# execute NAME: runs the stage in a shell of its own, so that its time limit can end it. Returns its exit code.
-execute() {
+# start NAME: runs the stage in a shell of its own, so that its time limit can end it.
+start() {
   local limit=$((seconds_of[$1] * 10)) code
   # In the background, which a signal need not wait for; there SIGINT would be ignored.
   {
     # shellcheck disable=SC2016
     timeout -k 10 "$limit" env --default-signal=INT,QUIT bash -u -o pipefail \
-      -c 'stage() { :; }; . server/packages.sh; . "$stage_file"; "$0"' "stage_${1//-/_}" &
-    echo $! >"$work/stage.pid"
+      -c 'stage() { :; }; beside() { :; }; . server/packages.sh; . "$stage_file"; "$0"' "stage_${1//-/_}" &
+    echo $! >"$work/stage.$1.pid"
     wait $!
-    echo $? >"$work/stage.code"
-  } 2>&1 | tee "$work/stage.log" &
-  wait $!
-  code=$(cat "$work/stage.code")
-  rm "$work/stage.pid"
-  [ "$code" -ne 124 ] || echo "The stage took longer than $limit s." | tee -a "$work/stage.log"
-  return "$code"
+    code=$?
+    rm "$work/stage.$1.pid"
+    echo $code >"$work/stage.$1.code"
+    [ $code -ne 124 ] || echo "The stage took longer than $limit s."
+  } 2>&1 | tee "$work/stage.$1.log" &
+  pid_of[$1]=$!
+}
+
+# execute NAME: prints the stage's output, leaves it in stage.log, and returns its exit code.
+execute() {
+  local early=${pid_of[$1]:-} companion=${companion_of[$1]:-}
+  [[ -z $companion || -z ${selected[$companion]:-} ]] || start "$companion" >/dev/null
+  [ -n "$early" ] || start "$1"
+  wait "${pid_of[$1]}"
+  mv "$work/stage.$1.log" "$work/stage.log"
+  [ -z "$early" ] || cat "$work/stage.log"
+  return "$(cat "$work/stage.$1.code")"
 }
 
 passed=0 failed=0 skipped=0

@@ -5,7 +5,7 @@
 stage build quick build 400 "" "the broker and its tools"
 stage build-tests quick build 400 build "the unit tests and simulators"
 stage build-ahead full build 5 "" "starts the sanitizer builds, which use idle CPU time"
-stage unit quick tests 200 build-tests "unit and property tests, simulated crashes"
+stage unit quick tests 200 build-tests "unit and property tests, simulated crashes; with --full, those of storage"
 stage style default check 10 "" "includes, line lengths and thread rules"
 stage scripts default tests 20 "" "the run scripts themselves"
 stage wire default tests 150 build "AMQP frames and HTTP requests against the daemon, four event loops"
@@ -52,6 +52,10 @@ stage cluster-tsan full tests 120 build-tsan "clusters under TSan"
 stage build-fuzz full build 200 "" "the fuzzers"
 stage fuzz full tests 150 build-fuzz "every parser under libFuzzer"
 stage lint full tests 600 lint-ahead "clang-tidy, ruff, shellcheck, mypy, eslint, tsc and clippy"
+
+# These stages wait more than they work.
+beside docs python-clients
+beside other-clients ui
 
 # install_for_stages STAGE...
 install_for_stages() {
@@ -136,12 +140,15 @@ unit_tests() {
     ctest --test-dir "build/$1" --output-on-failure --no-tests=error -j 2 -L unit "${@:2}"
 }
 
-# The release build runs more seeds than the sanitizers, and each property a hundred times. The two sweeps
-# over a database's bytes spend their time in SQLite, which the sanitizers do not see.
+# The release build runs the tests of storage with more seeds and cases. The two sweeps over a database's bytes
+# spend their time in SQLite, which the sanitizers do not see.
 sanitized_unit_tests() {
+  local code=0
+  unit_tests "$1" -LE store || code=1
   LEVERET_SIM_SEEDS=$(by_length 200 2000) LEVERET_SIM_CLUSTER_SEEDS=$(by_length 50 500) \
     LEVERET_SIM_KEY_SEEDS=$(by_length 30 200) RC_PARAMS="max_success=$(by_length 15 100) ${RC_PARAMS:-}" \
-    unit_tests "$1" -E "$(by_length 'MetadataDamage.(WhateverIsInTheHeader|AFlippedBitAnywhere)' '^$')"
+    unit_tests "$1" -L store -E "$(by_length 'MetadataDamage.(WhateverIsInTheHeader|AFlippedBitAnywhere)' '^$')" || code=1
+  return $code
 }
 
 # pytest_side_by_side JOBS PARTS FOLDER FILES OPTION...: splits the test files whose names match the pattern FILES into
@@ -194,7 +201,15 @@ python_tool() {
 }
 
 stage_build() { build "$(main_build)" leveret leveretctl leveret-bench; }
-stage_build_tests() { build "$(main_build)" all; }
+
+# The full run compiles the other unit tests only once, with the sanitizers.
+stage_build_tests() {
+  if [ "$mode" = full ]; then
+    build full test_store tests/sim/all tests/bench/micro/all
+  else
+    build "$(main_build)" all
+  fi
+}
 
 # when_idle COMMANDS: runs them in the background on idle CPU time, after those of earlier calls. Most tests wait
 # more than they work.
@@ -206,6 +221,7 @@ when_idle() {
   # A new session gets a scheduler group of its own, and that group needs the low priority too.
   # shellcheck disable=SC2016
   setsid nice -n 19 ionice -c 3 flock "$work/idle.lock" bash -c 'echo 19 >/proc/self/autogroup; stage() { :; }
+    beside() { :; }
     . server/packages.sh; . "$stage_file"; eval "$0"' "$1" </dev/null >/dev/null 2>&1 &
   echo $! >>"$work/background.pid"
 }
@@ -214,8 +230,10 @@ when_idle() {
 stage_build_ahead() { when_idle 'stage_build_asan; stage_build_tsan'; }
 
 stage_unit() {
+  local only=()
+  [ "$mode" != full ] || only=(-L store)
   [ "$mode" != long ] || export LEVERET_SIM_SEEDS=10000
-  LEVERET_SIM_CLUSTER_SEEDS=$(by_length 1000 10000) unit_tests "$(main_build)"
+  LEVERET_SIM_CLUSTER_SEEDS=$(by_length 1000 10000) unit_tests "$(main_build)" "${only[@]}"
 }
 
 stage_style() { /usr/bin/python3 tests/tidy.py; }
@@ -351,24 +369,44 @@ stage_cluster_tsan() {
 
 # The preset fuzz gives the fuzzers finer feedback, at the price of another build.
 fuzz_build() { by_length asan fuzz; }
-stage_build_fuzz() { build "$(fuzz_build)" tests/fuzz/all; }
+stage_build_fuzz() { build "$(fuzz_build)" fuzz; }
 
+# fuzz_one NAME LIMIT: LIMIT is an option of libFuzzer.
 fuzz_one() {
   local code=0
   cp -r "tests/fuzz/corpus/$1" "$work/corpus-$1" || return 1
-  "build/$fuzz_folder/tests/fuzz/fuzz_$1" -max_total_time="$fuzz_seconds" -max_len=8192 -timeout=60 -rss_limit_mb=2048 \
+  LEVERET_FUZZER=$1 "build/$fuzz_folder/tests/fuzz/fuzz" "$2" -max_len=8192 -timeout=60 -rss_limit_mb=2048 \
     -verbosity=0 -print_final_stats=1 -artifact_prefix="$work/" "$work/corpus-$1" >"$work/fuzz-$1" 2>&1 || code=1
-  echo "fuzz: $((1 - code)) passed, $code failed ($1, $fuzz_seconds s, $(grep executed_units "$work/fuzz-$1"))"
+  echo "fuzz: $((1 - code)) passed, $code failed ($1, $2, $(grep executed_units "$work/fuzz-$1"))"
   [ $code = 0 ] || tail -n 80 "$work/fuzz-$1"
   return $code
 }
 
+# Prints the fuzzers that the last fifty commits concern: the harness changed, or a header that it includes, or
+# that header's source. Without a history, it prints all.
+changed_fuzzers() {
+  local file sources
+  for file in tests/fuzz/fuzz_*.cc; do
+    mapfile -t sources < <(sed -n 's/^#include "\(.*\)h"/\1*/p' "$file")
+    git diff --quiet HEAD~50 -- "$file" "${sources[@]}" 2>/dev/null || echo "$file"
+  done
+}
+
+# Every fuzzer replays its corpus, and those of changed parsers share a minute. FUZZ_SECONDS gives each that time.
 stage_fuzz() {
+  local file name changed seconds=${FUZZ_SECONDS:-$(by_length '' 60)}
   fuzz_folder=$(fuzz_build)
   use_daemon "$fuzz_folder"
-  fuzz_seconds=${FUZZ_SECONDS:-$(by_length 5 60)}
-  export fuzz_folder fuzz_seconds
+  export fuzz_folder
   export -f fuzz_one
+  changed=$(changed_fuzzers)
   # shellcheck disable=SC2016
-  find tests/fuzz -name 'fuzz_*.cc' | sed 's/.*fuzz_//; s/.cc$//' | sort | xargs -P 2 -n 1 bash -c 'fuzz_one "$1"' fuzz
+  for file in tests/fuzz/fuzz_*.cc; do
+    name=$(basename "${file#*fuzz_}" .cc)
+    if [[ -n $seconds || $changed = *"$file"* ]]; then
+      echo "$name -max_total_time=${seconds:-$((1 + 59 / $(wc -l <<<"$changed")))}"
+    else
+      echo "$name -runs=0"
+    fi
+  done | xargs -P 2 -n 2 bash -c 'fuzz_one "$@"' fuzz
 }

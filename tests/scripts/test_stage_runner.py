@@ -69,3 +69,14 @@ def test_a_failure_counts_and_the_next_stage_still_runs(run, command):
 def test_an_old_binary_is_not_tested_after_a_failed_build(run):
     code, output, last = run(COMPILE="false")
     assert (code, last) == (1, "0 passed, 1 failed, 0 skipped") and "NOT RUN" in output
+
+
+def test_a_stage_beside_another_runs_at_the_same_time_and_has_its_own_result(run, tmp_path):
+    # Each stage waits at the pipe for the other one.
+    os.mkfifo(tmp_path / "pipe")
+    (tmp_path / "stages.sh").write_text(STAGES + f"""beside small large
+        stage_large() {{ echo 3 passed in 0.1s >{tmp_path}/pipe; echo "case: WRONG"; seq 100; return 1; }}""")
+    code, output, last = run("--full", SMALL=f"cat {tmp_path}/pipe")
+    assert (code, last) == (1, "3 passed, 1 failed, 0 skipped")
+    assert "=== large: many tests\ncase: WRONG" in output and "--- large\ncase: WRONG" in output
+    assert run("small")[::2] == (0, "3 passed, 0 failed, 0 skipped")

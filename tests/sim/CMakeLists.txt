@@ -22,7 +22,7 @@ function(simulation program test)
   compile_as(${program} hot)
   add_test(NAME ${test} COMMAND ${program})
   # The cost makes ctest start it first, beside the short tests.
-  set_tests_properties(${test} PROPERTIES LABELS unit TIMEOUT 1800 COST 100)
+  set_tests_properties(${test} PROPERTIES LABELS unit-store TIMEOUT 1800 COST 100)
 endfunction()
 
 simulation(test_sim Simulation.OfTheStoreLosesNothing sim_test.cc simulation.cc stream_simulation.cc)

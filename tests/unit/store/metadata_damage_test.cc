@@ -7,7 +7,7 @@
 #include "config/metadata/metadata_database.h"
 #include "config/metadata/metadata_recovery.h"
 #include "config/metadata/metadata_salvage.h"
-#include "metadata_test_database.h"
+#include "tests/unit/config/metadata/metadata_test_database.h"
 
 namespace leveret::config {
 namespace {
