@@ -113,6 +113,20 @@ def fill_up(path, leave):
                 return
 
 
+def stay_full(case):
+    """Waits until one alarm has lasted for FULL_SECONDS, and returns when that period began. The broker ends the first
+    alarms itself when it deletes journal files, and it then confirms messages until that space is used too."""
+    cleared, since, limit = 0, time.time(), time.time() + 60
+    while time.time() < since + FULL_SECONDS and case.up():
+        assert time.time() < limit, "the disk alarm does not last"
+        time.sleep(0.05)
+        log = case.broker.life()
+        count, after = log.count("all alarms are cleared"), log.rpartition("all alarms are cleared")[2]
+        if count != cleared or "are blocked" not in after:
+            cleared, since = count, time.time()
+    return since
+
+
 def space(case, sudden):
     """The disk gets full: by the messages alone, or suddenly by someone else."""
     filler = case.disk.folder / "filler"
@@ -132,8 +146,7 @@ def space(case, sudden):
         case.facts.append(f"blocked with {free / MEBI:.0f} MiB free")
         case.check(free > 2 * MEBI, f"publishers are blocked only when {free} octets are free")
         case.check(not stream.refused, f"{len(stream.refused)} publishes were refused before the disk was full")
-    full_at = time.time()
-    time.sleep(FULL_SECONDS)
+    full_at = stay_full(case)
     if not case.check(case.up(), f"the broker ended with {case.broker.process.poll()}:\n{case.broker.life()[-1500:]}"):
         filler.unlink()
         return case.restart_and_compare()
