@@ -27,11 +27,7 @@ bool requires_all(protocol::FieldTable headers) {
 }
 
 std::string without(protocol::FieldTable table, std::string_view name) {
-  protocol::FieldTableBuilder kept;
-  for (const auto& entry : table) {
-    if (entry.name != name) kept.value(entry.name, entry.value);
-  }
-  return kept.take();
+  return protocol::FieldTableBuilder().copy_without(table, {name}).take();
 }
 
 }  // namespace leveret::exchange

@@ -135,8 +135,7 @@ CostlyRule Router::costly_rule() const {
   LEVERET_ASSERT(costliest.work > 0);
   const protocol::FieldTable arguments(costliest.recipient->arguments.view());
   return {costliest.exchange, costliest.recipient->destination_name.view(),
-          arguments.find(config::kRuleArgument).value_or(protocol::FieldValue()).payload,
-          costliest.counters};
+          arguments.get(config::kRuleArgument).payload, costliest.counters};
 }
 
 RouteOutcome Router::route(const RouteSnapshot& snapshot, const RouteRequest& request,

@@ -230,10 +230,7 @@ ConnectionStep::Kind ConnectionFsm::frame_while_closing(const Frame& frame, Buff
 }
 
 bool ConnectionFsm::client_capability(std::string_view name) const {
-  const auto capabilities = client_properties().find("capabilities");
-  const auto table = capabilities ? capabilities->table() : std::nullopt;
-  const auto value = table ? table->find(name) : std::nullopt;
-  return value && value->boolean().value_or(false);
+  return client_properties().get("capabilities").entries().get(name).boolean() == true;
 }
 
 std::string_view ConnectionFsm::state_name() const {

@@ -2,6 +2,7 @@
 
 #include <bit>
 
+#include "protocol/base/words.h"
 #include "protocol/limits.h"
 #include "protocol/utf8.h"
 
@@ -142,6 +143,11 @@ FieldTableBuilder& FieldTableBuilder::value(std::string_view name, const FieldVa
   if (has_size(v.type)) append_u32(bytes_, static_cast<std::uint32_t>(v.payload.size()));
   bytes_.append(v.payload);
   return *this;
+}
+
+FieldTableBuilder& FieldTableBuilder::copy_without(FieldTable from,
+                                                   std::initializer_list<std::string_view> names) {
+  return copy_unless(from, [names](std::string_view name) { return has_word(names, name); });
 }
 
 void append_array_value(std::string& array, const FieldValue& v) {

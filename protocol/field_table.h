@@ -3,6 +3,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -38,6 +39,11 @@ struct FieldValue {
   std::optional<FieldTable> table() const;         // F
   std::optional<FieldArray> array() const;         // A
   bool is_void() const { return type == 'V'; }
+  // Some clients send every string as a byte array. For both types, the payload is the text.
+  bool is_text() const { return type == 'S' || type == 'x'; }
+  // Like table() and array(), but a value of another type has no entries and no items.
+  FieldTable entries() const;
+  FieldArray items() const;
 
   // RabbitMQ's name of the type as in its reply texts: longstr, signedint, long, bool, ...
   std::string_view type_name() const;
@@ -92,6 +98,15 @@ class FieldTable {
   std::string_view bytes() const { return bytes_; }
   // The first entry of that name.
   std::optional<FieldValue> find(std::string_view name) const;
+  // Like find(), but a missing entry is void.
+  FieldValue get(std::string_view name) const { return find(name).value_or(FieldValue()); }
+  // These return `otherwise` if the entry is missing or has another type.
+  std::string_view string_or(std::string_view name, std::string_view otherwise = "") const {
+    return get(name).string().value_or(otherwise);
+  }
+  std::int64_t integer_or(std::string_view name, std::int64_t otherwise) const {
+    return get(name).integer().value_or(otherwise);
+  }
 
  private:
   std::string_view bytes_;
@@ -152,6 +167,15 @@ class FieldTableBuilder {
   FieldTableBuilder& array(std::string_view name, std::string_view v);
   // As read from another table, byte for byte. Also for the rarer types: {'x', bytes} and so on.
   FieldTableBuilder& value(std::string_view name, const FieldValue& v);
+  // Copies the entries of another table, except those for which omits(name) is true.
+  template <typename Predicate>
+  FieldTableBuilder& copy_unless(FieldTable from, Predicate omits) {
+    for (const auto& entry : from) {
+      if (!omits(entry.name)) value(entry.name, entry.value);
+    }
+    return *this;
+  }
+  FieldTableBuilder& copy_without(FieldTable from, std::initializer_list<std::string_view> names);
 
   std::string take() { return std::move(bytes_); }
   std::string_view bytes() const { return bytes_; }

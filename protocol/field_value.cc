@@ -160,6 +160,14 @@ std::optional<FieldArray> FieldValue::array() const {
   return FieldArray(payload);
 }
 
+FieldTable FieldValue::entries() const {
+  return table().value_or(FieldTable());
+}
+
+FieldArray FieldValue::items() const {
+  return array().value_or(FieldArray());
+}
+
 std::string_view FieldValue::type_name() const {
   switch (type) {
     case 't':

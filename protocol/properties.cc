@@ -88,7 +88,7 @@ std::string encode_properties(const BasicProperties& properties) {
   std::string out(sizeof(std::uint16_t), '\0');
   // Enough for the usual properties, so that the string does not grow in several steps.
   constexpr std::size_t kUsualBytes = 160;
-  out.reserve(kUsualBytes + properties.headers.value_or(FieldTable()).bytes().size());
+  out.reserve(kUsualBytes + properties.header_table().bytes().size());
   std::uint16_t flags = 0;
   for_each_property([&](auto member, std::uint16_t flag) {
     const auto& property = properties.*member;

@@ -31,6 +31,9 @@ struct BasicProperties {
   std::optional<std::string_view> user_id;
   std::optional<std::string_view> app_id;
   std::optional<std::string_view> cluster_id;
+
+  // Empty if there are no headers.
+  FieldTable header_table() const { return headers.value_or(FieldTable()); }
 };
 
 struct ContentHeader {
@@ -56,6 +59,12 @@ inline std::optional<ContentHeader> parse_content_header(std::string_view payloa
 // class basic uses. RabbitMQ answers all of them with a bare 541 INTERNAL_ERROR and class and
 // method 0,0.
 WireError parse_properties(std::string_view bytes, BasicProperties* out);
+// Ignores errors: malformed bytes give incomplete properties, which are safe to read.
+inline BasicProperties decode_properties(std::string_view bytes) {
+  BasicProperties properties;
+  parse_properties(bytes, &properties);
+  return properties;
+}
 
 // Flags and list for these properties; for messages that the broker changes or makes itself.
 std::string encode_properties(const BasicProperties& properties);

@@ -1,20 +1,8 @@
 #include "protocol/sasl.h"
 
-#include <utility>
-
 #include "protocol/field_table.h"
 
 namespace leveret::protocol {
-
-namespace {
-
-// RabbitMQ takes any value that is carried as bytes.
-std::optional<std::string> text_of(const std::optional<FieldValue>& value) {
-  if (!value || (value->type != 'S' && value->type != 'x')) return std::nullopt;
-  return std::string(value->payload);
-}
-
-}  // namespace
 
 std::optional<Credentials> parse_plain(std::string_view response) {
   if (response.empty() || response[0] != '\0') return std::nullopt;
@@ -29,10 +17,10 @@ std::optional<Credentials> parse_plain(std::string_view response) {
 std::optional<Credentials> parse_amqplain(std::string_view response) {
   if (validate_table(response) != TableError::kNone) return std::nullopt;
   const FieldTable table(response);
-  auto user = text_of(table.find("LOGIN"));
-  auto password = text_of(table.find("PASSWORD"));
-  if (!user || !password) return std::nullopt;
-  return Credentials{std::move(*user), std::move(*password)};
+  const FieldValue user = table.get("LOGIN");
+  const FieldValue password = table.get("PASSWORD");
+  if (!user.is_text() || !password.is_text()) return std::nullopt;
+  return Credentials{std::string(user.payload), std::string(password.payload)};
 }
 
 }  // namespace leveret::protocol

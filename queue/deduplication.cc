@@ -5,24 +5,12 @@
 #include <utility>
 
 #include "protocol/deduplication_value.h"
-#include "protocol/properties.h"
+#include "queue/message_view.h"
 
 namespace leveret::queue {
-namespace {
-
-std::optional<std::string> value_of(const Message& message) {
-  protocol::BasicProperties properties;
-  if (protocol::parse_properties(message.properties(), &properties) != protocol::WireError::kNone ||
-      !properties.headers) {
-    return std::nullopt;
-  }
-  return protocol::deduplication_value(*properties.headers);
-}
-
-}  // namespace
 
 bool Deduplication::enter(const Message& message, MessageSeq seq, bool needs_persistent) {
-  std::optional<std::string> value = value_of(message);
+  std::optional<std::string> value = protocol::deduplication_value(headers_of(message));
   if (!value) return true;
   const auto at = values_.try_emplace(std::move(*value)).first;
   const std::uint32_t& originals = needs_persistent ? at->second.persistent : at->second.all;
@@ -40,7 +28,7 @@ bool Deduplication::enter(const Message& message, MessageSeq seq, bool needs_per
 
 void Deduplication::add(const Message& message, MessageSeq seq) {
   if (by_seq_.contains(seq.value)) return;
-  std::optional<std::string> value = value_of(message);
+  std::optional<std::string> value = protocol::deduplication_value(headers_of(message));
   if (!value) return;
   hold(values_.try_emplace(std::move(*value)).first, message, seq);
 }

@@ -4,8 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "protocol/properties.h"
-
 namespace leveret::queue {
 namespace {
 
@@ -39,45 +37,10 @@ MessageRef without_history(const Message& message, protocol::FieldTable headers,
 
 }  // namespace
 
-MessageRef rebuilt(const Message& message, const Changes& changes) {
-  return Message::copy_with(
-      message, {.exchange = changes.exchange.value_or(message.exchange()),
-                .routing_key = changes.routing_key.value_or(message.routing_key()),
-                .properties = changes.properties.value_or(message.properties()),
-                .body_size = message.body_size(),
-                .persistent = message.persistent(),
-                .priority = changes.priority.value_or(message.priority()),
-                .expiration_ms = changes.expiration_ms.value_or(message.expiration_ms()),
-                .verified_sender = changes.verified_sender});
-}
-
-MessageRef with_verified_sender(const Message& message, std::string_view user) {
-  protocol::BasicProperties properties;
-  protocol::parse_properties(message.properties(), &properties);
-  properties.user_id = user;
-  const std::string encoded = protocol::encode_properties(properties);
-  return rebuilt(message, {.properties = encoded, .verified_sender = true});
-}
-
-MessageRef with_headers(const Message& message, protocol::FieldTable headers) {
-  protocol::BasicProperties properties;
-  protocol::parse_properties(message.properties(), &properties);
-  properties.headers = headers;
-  return with_properties(message, properties);
-}
-
-MessageRef with_properties(const Message& message, const protocol::BasicProperties& properties) {
-  const std::string encoded = protocol::encode_properties(properties);
-  return rebuilt(message, {.properties = encoded});
-}
-
 MessageRef with_shorter_history(const Message& message, std::uint32_t frame_max) {
   const std::size_t size = message.body_frame_at() - message.header_frame_at();
-  protocol::BasicProperties properties;
-  protocol::parse_properties(message.properties(), &properties);
-  const auto headers = properties.headers.value_or(protocol::FieldTable());
-  const auto deaths = headers.find(kDeaths);
-  const auto list = deaths ? deaths->array() : std::nullopt;
+  const protocol::FieldTable headers = headers_of(message);
+  const auto list = headers.get(kDeaths).array();
   const std::size_t too_much = size - frame_max;
   if (!list) return without_history(message, headers, too_much);
 

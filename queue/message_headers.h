@@ -1,40 +1,10 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
-#include <string_view>
 
-#include "protocol/field_table.h"
-#include "protocol/properties.h"
-#include "queue/message.h"
+#include "queue/message_editor.h"
 
 namespace leveret::queue {
-
-// What a copy of a message has in place of the original's; see Message::Parts.
-struct Changes {
-  std::optional<std::string_view> exchange = {};
-  std::optional<std::string_view> routing_key = {};
-  std::optional<std::string_view> properties = {};
-  std::optional<std::uint8_t> priority = {};
-  std::optional<std::int64_t> expiration_ms = {};
-  // Not taken from the original, so that a copy acts for no user unless its maker says so.
-  bool verified_sender = false;
-};
-// The one place that makes a message out of another: body and persistence stay.
-MessageRef rebuilt(const Message& message, const Changes& changes);
-
-// A copy of the message with this user_id, for which has_verified_sender() is true.
-MessageRef with_verified_sender(const Message& message, std::string_view user);
-// For a message that somebody else sends on: the message itself, or a copy for which
-// has_verified_sender() is false.
-inline MessageRef without_verified_sender(const MessageRef& message) {
-  return message->has_verified_sender() ? rebuilt(*message, {}) : message;
-}
-
-// A copy of the message. REQUIRES: delivery mode, priority and expiration are its own.
-MessageRef with_properties(const Message& message, const protocol::BasicProperties& properties);
-// A copy of the message with these headers in place of its own.
-MessageRef with_headers(const Message& message, protocol::FieldTable headers);
 
 // Whether the frame with the message's properties is within a receiver's frame_max: unlike a body
 // it cannot be cut.

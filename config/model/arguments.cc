@@ -27,8 +27,8 @@ std::string describe(std::string_view kind, const ObjectName& object) {
 }
 
 QueueType type_of(FieldTable arguments) {
-  const auto* known = std::find(kQueueTypes.begin(), kQueueTypes.end(),
-                                arguments.find(kQueueType).value_or(FieldValue()).string());
+  const auto* known =
+      std::find(kQueueTypes.begin(), kQueueTypes.end(), arguments.get(kQueueType).string());
   return known == kQueueTypes.end() ? QueueType::kClassic
                                     : static_cast<QueueType>(known - kQueueTypes.begin());
 }

@@ -247,8 +247,7 @@ bool publish_limits_differ(const Catalog& before, const Catalog& after) {
 std::string global_text(const Catalog& catalog, const std::string& name) {
   const auto* parameter = catalog.parameters.get({"", ParameterDefinition::kGlobal, name});
   if (parameter == nullptr) return "";
-  const auto value = protocol::FieldTable(parameter->value).find("value");
-  return std::string(value ? value->string().value_or("") : "");
+  return std::string(protocol::FieldTable(parameter->value).string_or("value"));
 }
 
 std::vector<Change> rows_between(const Catalog& made_before, const Catalog& made) {

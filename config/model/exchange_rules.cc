@@ -122,8 +122,7 @@ HashSource hash_source(FieldTable arguments) {
 }
 
 std::size_t history_length(FieldTable arguments) {
-  const std::optional<FieldValue> value = arguments.find(kHistoryLength);
-  const auto length = value ? value->integer() : std::nullopt;
+  const auto length = arguments.get(kHistoryLength).integer();
   return length && *length > 0 ? static_cast<std::size_t>(*length) : kHistoryLengthDefault;
 }
 
@@ -139,8 +138,7 @@ DeduplicationSettings deduplication_settings(FieldTable arguments) {
 }
 
 bool asks_for_disk_cache(FieldTable arguments) {
-  const std::optional<FieldValue> persistence = arguments.find(kCachePersistence);
-  return persistence && persistence->string() == "disk";
+  return arguments.get(kCachePersistence).string() == "disk";
 }
 
 std::optional<AmqpError> check_cache_durability(std::string_view type, bool durable,
@@ -190,8 +188,7 @@ std::optional<AmqpError> check_mqtt_filter(std::string_view filter) {
 
 std::string_view routing_type_name(std::string_view type, FieldTable arguments) {
   if (type != "x-delayed-message") return type;
-  const std::optional<FieldValue> delayed = arguments.find("x-delayed-type");
-  return delayed ? delayed->string().value_or("") : "";
+  return arguments.string_or("x-delayed-type");
 }
 
 }  // namespace leveret::config

@@ -52,7 +52,7 @@ UpstreamSettings read_upstream_options(LinkKeys& keys) {
 
 UpstreamSettings read_overridden_upstream(const ParameterDefinition& parameter,
                                           FieldTable overrides) {
-  const auto table = FieldTable(parameter.value).find("value").value_or(FieldValue()).table();
+  const auto table = FieldTable(parameter.value).get("value").table();
   if (!table) LinkKeys::refuse("value", "an object");
   LinkKeys keys(overrides);
   keys.add_defaults(*table);
@@ -69,27 +69,25 @@ std::vector<UpstreamSetMember> read_set_members(const ParameterDefinition& set) 
   constexpr const char* kExpected = "a list of objects that each have the key upstream";
   if (set.name == kAllUpstreams)
     throw std::invalid_argument("the upstream set 'all' is built in; choose another name");
-  const auto list = FieldTable(set.value).find("value").value_or(FieldValue()).array();
+  const auto list = FieldTable(set.value).get("value").array();
   if (!list) LinkKeys::refuse("value", kExpected);
   std::vector<UpstreamSetMember> members;
   for (const FieldValue& item : *list) {
-    const FieldTable table = item.table().value_or(FieldTable());
+    const FieldTable table = item.entries();
     LinkKeys keys(table);
     const auto name = read_upstream_name(keys, "upstream");
     if (!name) LinkKeys::refuse("value", kExpected);
     read_upstream_options(keys);
     keys.finish("a member of an upstream set");
     protocol::FieldTableBuilder overrides;
-    for (const auto& [key, value] : table) {
-      if (key != "upstream") overrides.value(key, value);
-    }
+    overrides.copy_without(table, {"upstream"});
     members.push_back({*name, overrides.take()});
   }
   return members;
 }
 
 std::optional<std::string> federation_key(const PolicyDefinition& policy, std::string_view key) {
-  const auto text = FieldTable(policy.definition).find(key).value_or(FieldValue()).string();
+  const auto text = FieldTable(policy.definition).get(key).string();
   return text ? std::optional(std::string(*text)) : std::nullopt;
 }
 

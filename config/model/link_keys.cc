@@ -95,7 +95,7 @@ std::vector<Url> LinkKeys::uris(const std::string& key) {
     result.push_back(std::move(*uri));
   };
   const protocol::FieldValue given = take(key).value_or(protocol::FieldValue());
-  for (const auto& text : given.array().value_or(protocol::FieldArray())) add(text);
+  for (const auto& text : given.items()) add(text);
   if (result.empty()) add(given);
   return result;
 }

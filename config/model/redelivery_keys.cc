@@ -33,10 +33,9 @@ std::optional<std::int64_t> read_retry_wait(const protocol::FieldValue& value) {
 }
 
 bool lacks_retry_min(protocol::FieldTable definition) {
-  const auto type =
-      read_retry_type(definition.find(kRetryTypeKey).value_or(protocol::FieldValue()));
+  const auto type = read_retry_type(definition.get(kRetryTypeKey));
   return type.value_or(RetryType::kDisabled) != RetryType::kDisabled &&
-         !read_retry_wait(definition.find(kRetryMinKey).value_or(protocol::FieldValue()));
+         !read_retry_wait(definition.get(kRetryMinKey));
 }
 
 }  // namespace leveret::config

@@ -20,18 +20,13 @@ std::string stream_in_words(const ObjectName& stream) {
   return "queue '" + std::string(stream.name) + "' in vhost '" + std::string(stream.vhost) + "'";
 }
 
-// Some clients send every string as a byte array.
-bool is_text(const protocol::FieldValue& value) {
-  return value.type == 'S' || value.type == 'x';
-}
-
 Complaint read_stream_start(const protocol::FieldValue& value, StreamReading* out) {
   using Start = StreamReading::Start;
   const std::map<std::string_view, Start> words{{"first", Start::kOffset},
                                                 {"last", Start::kLast},
                                                 {"next", Start::kNext},
                                                 {"resume", Start::kResume}};
-  const std::string_view word = is_text(value) ? value.payload : std::string_view();
+  const std::string_view word = value.is_text() ? value.payload : std::string_view();
   if (const auto number = value.integer()) {
     out->start = value.type == 'T' ? Start::kTime : Start::kOffset;
     out->at =
@@ -49,13 +44,13 @@ Complaint read_stream_start(const protocol::FieldValue& value, StreamReading* ou
 }
 
 Complaint read_stream_filter(const protocol::FieldValue& value, StreamReading* out) {
-  if (is_text(value)) out->filter.emplace(value.payload);
-  for (const protocol::FieldValue& item : value.array().value_or(protocol::FieldArray())) {
-    if (!is_text(item)) return unacceptable_type(item);
+  if (value.is_text()) out->filter.emplace(value.payload);
+  for (const protocol::FieldValue& item : value.items()) {
+    if (!item.is_text()) return unacceptable_type(item);
     out->filter.emplace(item.payload);
   }
   if (out->filter.size() > 1000) return config::quoted("expected 1000 values at most");
-  return is_text(value) || value.array() ? "" : unacceptable_type(value);
+  return value.is_text() || value.array() ? "" : unacceptable_type(value);
 }
 
 Complaint read_stream_argument(std::string_view name, const protocol::FieldValue& value,
@@ -67,7 +62,7 @@ Complaint read_stream_argument(std::string_view name, const protocol::FieldValue
     return value.boolean() ? "" : unacceptable_type(value);
   }
   if (name != kRuleArgument) return {};
-  if (!is_text(value)) return unacceptable_type(value);
+  if (!value.is_text()) return unacceptable_type(value);
   Complaint complaint;
   if (auto parsed = rule::parse(value.payload, &complaint))
     out->rule = std::make_shared<rule::Expression>(std::move(*parsed));

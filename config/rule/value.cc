@@ -5,7 +5,7 @@
 namespace leveret::config::rule {
 
 Value Value::of_header(const protocol::FieldValue& value) {
-  if (value.type == 'S' || value.type == 'x') return of_text(value.payload);
+  if (value.is_text()) return of_text(value.payload);
   if (const auto whole = value.integer()) return of_integer(*whole);
   if (const auto number = value.number()) return of_real(*number);
   if (const auto boolean = value.boolean()) return of_boolean(*boolean);

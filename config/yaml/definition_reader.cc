@@ -72,8 +72,7 @@ std::string new_name(const YamlFields& fields, const char* kind) {
 }
 
 void check_delayed(const YamlFields& fields, const ExchangeDefinition& exchange) {
-  const auto value = protocol::FieldTable(exchange.arguments).find("x-delayed-type");
-  const auto type = value ? value->string() : std::nullopt;
+  const auto type = protocol::FieldTable(exchange.arguments).get("x-delayed-type").string();
   if (type && *type != kDelayedMessage && is_exchange_type(*type)) return;
   const std::string problem =
       "x-delayed-message needs the argument x-delayed-type; expected a type "

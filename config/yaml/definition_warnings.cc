@@ -66,14 +66,10 @@ std::string router_argument_problem(const std::string& name, protocol::FieldTabl
 
 std::string headers_argument_problem(const std::string& name, protocol::FieldTable arguments) {
   if (name == kMatchArgument) return "";
-  const auto text_of_argument = [&arguments](std::string_view key) {
-    const auto value = arguments.find(key);
-    return value ? value->string().value_or("") : std::string_view();
-  };
-  const std::string_view match = text_of_argument(kMatchArgument);
+  const std::string_view match = arguments.string_or(kMatchArgument);
   // A header may have any name, so only the value shows that x-match was meant.
   if (match.empty() && nearest_name(name, kKnownBindingArguments) == kMatchArgument &&
-      has_word(std::array{"all", "any", "all-with-x", "any-with-x"}, text_of_argument(name))) {
+      has_word(std::array{"all", "any", "all-with-x", "any-with-x"}, arguments.string_or(name))) {
     return "does not set how headers are matched; did you mean x-match?";
   }
   if (!name.starts_with("x-") || match.ends_with("-with-x")) return "";

@@ -24,8 +24,7 @@ std::vector<PolicyDefinition> competing_policies(std::vector<PolicyDefinition> p
 }
 
 std::string_view text_in_table(const std::string& table, std::string_view key) {
-  const auto value = protocol::FieldTable(table).find(key);
-  return value ? value->string().value_or("") : std::string_view();
+  return protocol::FieldTable(table).string_or(key);
 }
 
 class TopologyWarnings {

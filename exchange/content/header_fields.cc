@@ -31,9 +31,9 @@ class HeaderSearch {
     for (; !path->empty(); *path = path->subspan(1)) {
       budget_.spend(kEntryWork);
       if (const auto* name = std::get_if<std::string>(&path->front())) {
-        at = member(at.table().value_or(protocol::FieldTable()), *name);
+        at = member(at.entries(), *name);
       } else if (const auto* index = std::get_if<std::size_t>(&path->front())) {
-        at = element(at.array().value_or(protocol::FieldArray()), *index);
+        at = element(at.items(), *index);
       } else {
         break;
       }

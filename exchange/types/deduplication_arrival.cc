@@ -9,9 +9,8 @@ namespace {
 
 bool has_died_once(const protocol::FieldValue& deaths) {
   int entries = 0;
-  for (const protocol::FieldValue& death : deaths.array().value_or(protocol::FieldArray())) {
-    const auto count = death.table().value_or(protocol::FieldTable()).find("count");
-    if (++entries > 1 || !count || count->integer() != 1) return false;
+  for (const protocol::FieldValue& death : deaths.items()) {
+    if (++entries > 1 || death.entries().get("count").integer() != 1) return false;
   }
   return entries == 1;
 }
@@ -28,8 +27,7 @@ Arrival::Stage arrival_stage(const RouteRequest& request) {
 }  // namespace
 
 Arrival Arrival::of(const RouteRequest& request) {
-  protocol::BasicProperties properties;
-  protocol::parse_properties(request.properties, &properties);
+  const protocol::BasicProperties properties = protocol::decode_properties(request.properties);
   return {arrival_stage(request), properties.delivery_mode == 2};
 }
 

@@ -10,8 +10,7 @@ constexpr MonotonicMs kNever = std::numeric_limits<MonotonicMs>::max();
 }  // namespace
 
 std::optional<std::int64_t> own_cache_ttl(protocol::FieldTable headers) {
-  const auto ttl = headers.find(kCacheTtlHeader);
-  return ttl ? ttl->integer() : std::nullopt;
+  return headers.get(kCacheTtlHeader).integer();
 }
 
 DeduplicationCache::DeduplicationCache(const config::DeduplicationSettings& settings,

@@ -44,15 +44,13 @@ std::int64_t delay_of(protocol::FieldTable headers) {
 
 ExchangeType routing_type(const ExchangeSpec& spec) {
   if (spec.type != ExchangeType::kDelayedMessage) return spec.type;
-  const auto value = protocol::FieldTable(spec.arguments).find(kDelayedType);
-  const auto name = value ? value->string() : std::nullopt;
+  const auto name = protocol::FieldTable(spec.arguments).get(kDelayedType).string();
   const auto type = name ? parse_exchange_type(*name) : std::nullopt;
   return type && *type != ExchangeType::kDelayedMessage ? *type : ExchangeType::kDirect;
 }
 
 std::optional<protocol::AmqpError> validate_delayed(protocol::FieldTable arguments) {
-  const auto value = arguments.find(kDelayedType);
-  const auto name = value ? value->string() : std::nullopt;
+  const auto name = arguments.get(kDelayedType).string();
   if (!name) {
     return protocol::make_error(
         protocol::ReplyCode::kPreconditionFailed,

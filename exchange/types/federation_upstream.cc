@@ -1,27 +1,16 @@
 #include "exchange/types/federation_upstream.h"
 
-#include <string_view>
-
 #include "exchange/match_context.h"
 
 namespace leveret::exchange {
-namespace {
-
-protocol::FieldValue hop_field(protocol::FieldTable table, std::string_view name) {
-  return table.find(name).value_or(protocol::FieldValue());
-}
-
-}  // namespace
 
 bool HopLimit::allows(protocol::FieldTable headers) const {
-  const auto hops = hop_field(headers, "x-received-from").array();
-  if (!hops) return true;
   std::int64_t count = 0;
-  for (const protocol::FieldValue& hop : *hops) {
+  for (const protocol::FieldValue& hop : headers.get("x-received-from").items()) {
     if (++count >= max_hops) return false;
-    const protocol::FieldTable from = hop.table().value_or(protocol::FieldTable());
-    if (downstream_name && hop_field(from, "cluster-name").string() == downstream_name &&
-        (!downstream_vhost || hop_field(from, "vhost").string() == downstream_vhost)) {
+    const protocol::FieldTable from = hop.entries();
+    if (downstream_name && from.get("cluster-name").string() == downstream_name &&
+        (!downstream_vhost || from.get("vhost").string() == downstream_vhost)) {
       return false;
     }
   }
@@ -29,9 +18,9 @@ bool HopLimit::allows(protocol::FieldTable headers) const {
 }
 
 FederationUpstreamMatcher::FederationUpstreamMatcher(protocol::FieldTable arguments) {
-  limit_.max_hops = hop_field(arguments, "x-max-hops").integer().value_or(1);
-  limit_.downstream_name = hop_field(arguments, "x-downstream-name").string();
-  limit_.downstream_vhost = hop_field(arguments, "x-downstream-vhost").string();
+  limit_.max_hops = arguments.integer_or("x-max-hops", 1);
+  limit_.downstream_name = arguments.get("x-downstream-name").string();
+  limit_.downstream_vhost = arguments.get("x-downstream-vhost").string();
 }
 
 std::unique_ptr<Matcher> FederationUpstreamMatcher::clone() const {

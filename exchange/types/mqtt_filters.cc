@@ -13,12 +13,9 @@ namespace leveret::exchange {
 void MqttFilters::count_binding(const BindingRecord& binding, int change, RouteTables* tables) {
   const SharedString& source = binding.source->name;
   if (!binding.destination->name.view().starts_with(kMqttSessionPrefix)) return;
-  const auto options = protocol::FieldTable(binding.arguments.view())
-                           .find(kMqttOptionsArgument)
-                           .value_or(protocol::FieldValue())
-                           .table();
-  const auto qos = options ? options->find("qos") : std::nullopt;
-  const bool is_qos0 = qos && qos->integer() == 0;
+  const auto options =
+      protocol::FieldTable(binding.arguments.view()).get(kMqttOptionsArgument).table();
+  const bool is_qos0 = options && options->get("qos").integer() == 0;
 
   const bool is_member = source.view().starts_with(kMqttGroupPrefix);
   const SharedString& queue = is_member ? source : binding.destination->name;

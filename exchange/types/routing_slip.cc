@@ -17,8 +17,7 @@ std::optional<std::string_view> wanted_entry(const Slip& slip, SlipStep step) {
 }
 
 std::string_view death_field(const protocol::FieldValue& death, std::string_view name) {
-  const protocol::FieldTable table = death.table().value_or(protocol::FieldTable());
-  return table.find(name).value_or(protocol::FieldValue()).payload;
+  return death.entries().get(name).payload;
 }
 
 // Returns the alternate exchange of the slip exchange through which the message had come before its
@@ -65,7 +64,7 @@ SlipStep step_to_repeat(Router& router, const RouteSnapshot& snapshot, RouteRequ
                         std::uint64_t* rule_work) {
   const Slip slip = read_slip(request.headers);
   if (!slip.last_done) return SlipStep::kNext;
-  const auto deaths = request.headers.find("x-death").value_or(protocol::FieldValue()).array();
+  const auto deaths = request.headers.get("x-death").array();
   if (!deaths) return SlipStep::kLastDone;
   request.probe = request.ignore_delay = true;
   request.require_all = false;

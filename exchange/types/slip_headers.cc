@@ -12,15 +12,13 @@ struct SlipEnds {
 };
 
 bool is_slip_key(const protocol::FieldValue& value) {
-  // Some clients send text as a byte array.
-  return (value.type == 'S' || value.type == 'x') &&
-         value.payload.size() <= protocol::kShortStringMax;
+  return value.is_text() && value.payload.size() <= protocol::kShortStringMax;
 }
 
 // Returns nothing if the header is malformed.
 std::optional<SlipEnds> ends_of_slip_header(protocol::FieldTable headers, std::string_view name) {
   SlipEnds ends;
-  const protocol::FieldValue value = headers.find(name).value_or(protocol::FieldValue());
+  const protocol::FieldValue value = headers.get(name);
   if (value.is_void()) return ends;
   if (value.type != 'A') return std::nullopt;
   for (const protocol::FieldValue& step : protocol::FieldArray(value.payload)) {
@@ -61,9 +59,7 @@ std::string_view slip_destination(protocol::FieldTable headers, std::string_view
 std::string with_slip_destination(protocol::FieldTable headers, std::string_view old_key,
                                   std::string_view new_key) {
   protocol::FieldTableBuilder changed;
-  for (const auto& [name, value] : headers) {
-    if (!is_destination_header(name)) changed.value(name, value);
-  }
+  changed.copy_unless(headers, is_destination_header);
   changed.string(kSlipDestinationHeader, slip_destination(headers, old_key));
   return changed.string(kSlipDeadLetterKeyHeader, new_key).take();
 }
@@ -82,7 +78,7 @@ std::string change_slip(protocol::FieldTable headers, SlipChange change) {
     std::string_view rest = headers.find(kSlipHeader)->payload;
     protocol::FieldValue step;
     protocol::read_value(&rest, &step);
-    std::string done(headers.find(kSlipDoneHeader).value_or(protocol::FieldValue()).payload);
+    std::string done(headers.get(kSlipDoneHeader).payload);
     protocol::append_array_value(done, step);
     changed.array(kSlipHeader, rest).array(kSlipDoneHeader, done);
   }

@@ -76,7 +76,7 @@ bool is_set_by_broker(std::string_view name, const BasicProperties& properties) 
 }
 
 void write_field(std::string_view name, const FieldValue& value, FrameWriter& frame) {
-  if (value.type == 'S' || value.type == 'x') {
+  if (value.is_text()) {
     frame.header(name, value.payload);
   } else if (!value.table() && !value.array() && !value.is_void()) {
     frame.header(name, value.to_text());
@@ -122,7 +122,7 @@ void write_properties(std::string_view properties, FrameWriter& frame) {
   if (read.delivery_mode == 2) frame.header("persistent", "true");
   if (read.priority) frame.number("priority", *read.priority);
   if (read.timestamp) frame.number("timestamp", *read.timestamp);
-  for (const auto& [name, value] : read.headers.value_or(FieldTable())) {
+  for (const auto& [name, value] : read.header_table()) {
     if (!name.empty() && !is_set_by_broker(name, read)) write_field(name, value, frame);
   }
 }

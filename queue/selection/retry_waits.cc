@@ -2,11 +2,9 @@
 
 #include <algorithm>
 #include <functional>
-#include <string>
 #include <string_view>
 
-#include "protocol/properties.h"
-#include "queue/message_headers.h"
+#include "queue/message_editor.h"
 
 namespace leveret::queue {
 namespace {
@@ -22,36 +20,23 @@ struct RetryTime {
   bool added_table = false;
 };
 
-std::optional<RetryTime> find_retry_time(const protocol::BasicProperties& properties) {
-  const auto header =
-      properties.headers ? properties.headers->find(kRetryTimeHeader) : std::nullopt;
-  const std::int64_t value = header ? header->integer().value_or(-1) : -1;
+std::optional<RetryTime> find_retry_time(protocol::FieldTable headers) {
+  const std::int64_t value = headers.integer_or(kRetryTimeHeader, -1);
   if (value < 0) return std::nullopt;
   return RetryTime{std::min(value / 2, 2 * kRetryDelayMax), value % 2 != 0};
 }
 
 // Copies the message with this retry time in place of its own.
-MessageRef replace_retry_time(const Message& message, protocol::BasicProperties properties,
-                              std::optional<MonotonicMs> since_publish) {
-  const auto before = find_retry_time(properties);
-  const bool added_table = before ? before->added_table : !properties.headers;
-  protocol::FieldTableBuilder builder;
-  for (const auto& header : properties.headers.value_or(protocol::FieldTable())) {
-    if (header.name != kRetryTimeHeader) builder.value(header.name, header.value);
-  }
-  if (since_publish) builder.int64(kRetryTimeHeader, 2 * *since_publish + (added_table ? 1 : 0));
-  const std::string table = builder.take();
-  properties.headers = protocol::FieldTable(table);
-  if (table.empty() && added_table) properties.headers.reset();
-  const std::string encoded = protocol::encode_properties(properties);
-  return rebuilt(message,
-                 {.properties = encoded, .verified_sender = message.has_verified_sender()});
-}
-
-protocol::BasicProperties parsed_properties(const Message& message) {
-  protocol::BasicProperties properties;
-  protocol::parse_properties(message.properties(), &properties);
-  return properties;
+MessageRef replace_retry_time(const Message& message, std::optional<MonotonicMs> since_publish) {
+  MessageEditor editor(message);
+  const auto before = find_retry_time(editor.header_table());
+  const bool added_table = before ? before->added_table : !editor.headers;
+  protocol::FieldTableBuilder table;
+  table.copy_without(editor.header_table(), {kRetryTimeHeader});
+  if (since_publish) table.int64(kRetryTimeHeader, 2 * *since_publish + (added_table ? 1 : 0));
+  editor.headers = protocol::FieldTable(table.bytes());
+  if (table.bytes().empty() && added_table) editor.headers.reset();
+  return editor.build({.verified_sender = message.has_verified_sender()});
 }
 
 }  // namespace
@@ -73,20 +58,19 @@ MonotonicMs retry_delay(const config::QueueSettings& settings, bool failed,
 }
 
 void write_retry_time(Entry& entry, MonotonicMs due) {
-  entry.message = replace_retry_time(*entry.message, parsed_properties(*entry.message),
-                                     std::max<MonotonicMs>(due - entry.published_at, 0));
+  entry.message =
+      replace_retry_time(*entry.message, std::max<MonotonicMs>(due - entry.published_at, 0));
 }
 
 std::optional<MonotonicMs> read_retry_time(const Entry& entry) {
-  const auto time = find_retry_time(parsed_properties(*entry.message));
+  const auto time = find_retry_time(headers_of(*entry.message));
   if (!time) return std::nullopt;
   return entry.published_at + time->since_publish;
 }
 
 MessageRef without_retry_time(const MessageRef& message) {
-  const protocol::BasicProperties properties = parsed_properties(*message);
-  if (!find_retry_time(properties)) return message;
-  return replace_retry_time(*message, properties, std::nullopt);
+  if (!find_retry_time(headers_of(*message))) return message;
+  return replace_retry_time(*message, std::nullopt);
 }
 
 void RetryWaits::add(MessagePlace place, MonotonicMs due) {

@@ -3,8 +3,7 @@
 #include <algorithm>
 
 #include "protocol/big_endian.h"
-#include "protocol/properties.h"
-#include "queue/message_headers.h"
+#include "queue/message_editor.h"
 #include "queue/store/record.h"
 
 namespace leveret::queue::stream {
@@ -26,17 +25,6 @@ std::size_t headers_at(std::string_view properties) {
   return at;
 }
 
-protocol::FieldTable headers_in(const Message& message) {
-  protocol::BasicProperties parsed;
-  protocol::parse_properties(message.properties(), &parsed);
-  return parsed.headers.value_or(protocol::FieldTable());
-}
-
-bool has_headers(const Message& message) {
-  return message.properties().size() > 2 &&
-         (protocol::load_u16(message.properties().data()) & kHasHeaders) != 0;
-}
-
 void add_item_head(std::string& items, Offset offset, std::int64_t time_ms,
                    std::size_t image_bytes) {
   std::array<char, kItemHeadBytes> head;
@@ -48,17 +36,15 @@ void add_item_head(std::string& items, Offset offset, std::int64_t time_ms,
 
 // Removes x-stream-offset from a message that was read from a stream and is published again.
 MessageRef without_offset(const Message& message) {
-  protocol::FieldTableBuilder others;
-  for (const auto& [name, value] : headers_in(message)) {
-    if (name != kOffsetHeader) others.value(name, value);
-  }
-  return with_headers(message, protocol::FieldTable(others.bytes()));
+  MessageEditor editor(message);
+  editor.replace_headers({kOffsetHeader});
+  return editor.build();
 }
 
 }  // namespace
 
 std::optional<protocol::FieldValue> header_of(const Message& message, std::string_view name) {
-  return has_headers(message) ? headers_in(message).find(name) : std::nullopt;
+  return headers_of(message).find(name);
 }
 
 FilterBits::Places FilterBits::places_of(std::optional<std::string_view> value) {
@@ -108,13 +94,12 @@ void Chunk::write_head(char* into) const {
 
 // The header is spliced in here, once, so that every delivery can send the image as it is.
 void Chunk::append(const Message& message, std::uint64_t seq, std::int64_t time_ms) {
-  const bool had_headers = has_headers(message);
-  const protocol::FieldTable headers = had_headers ? headers_in(message) : protocol::FieldTable();
+  const bool had_headers = has_property(message, Property::kHeaders);
+  const protocol::FieldTable headers = headers_of(message);
   if (had_headers && headers.find(kOffsetHeader))
     return append(*without_offset(message), seq, time_ms);
-  filter.add(FilterBits::places_of(
-      had_headers ? headers.find(kFilterHeader).value_or(protocol::FieldValue()).string()
-                  : std::nullopt));
+  filter.add(
+      FilterBits::places_of(had_headers ? headers.get(kFilterHeader).string() : std::nullopt));
 
   // These bytes are the size of the header table and its first entry.
   std::array<char, 4 + 1 + kOffsetHeader.size() + 1 + 8> start;

@@ -169,8 +169,7 @@ std::vector<SigningKey> read_keys_or_empty_set(std::string_view text) {
   const auto members = set.require("keys").array();
   if (!members) throw std::invalid_argument("keys should be a list");
   for (const protocol::FieldValue& member : *members) {
-    if (auto key = read_jwk(member.table().value_or(protocol::FieldTable())))
-      keys.push_back(std::move(*key));
+    if (auto key = read_jwk(member.entries())) keys.push_back(std::move(*key));
   }
   return keys;
 }

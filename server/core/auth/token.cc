@@ -18,10 +18,10 @@ std::string token_part(std::string_view text) {
 // The words of a text, or the texts in a list. As in RabbitMQ, values of other types are skipped:
 // the issuer may use a claim for something else.
 std::vector<std::string> claimed_words(protocol::FieldTable claims, std::string_view name) {
-  const protocol::FieldValue value = claims.find(name).value_or(protocol::FieldValue());
+  const protocol::FieldValue value = claims.get(name);
   if (value.string()) return split_words(value.payload, " ");
   std::vector<std::string> words;
-  for (const protocol::FieldValue& item : value.array().value_or(protocol::FieldArray())) {
+  for (const protocol::FieldValue& item : value.items()) {
     if (item.string() && !item.payload.empty()) words.emplace_back(item.payload);
   }
   return words;
@@ -40,9 +40,9 @@ void add_scopes(protocol::FieldTable claims, std::string_view path, const std::s
     return;
   }
   const auto [outer, inner] = split_at(path, '.');
-  const protocol::FieldValue value = claims.find(outer).value_or(protocol::FieldValue());
+  const protocol::FieldValue value = claims.get(outer);
   if (const auto object = value.table()) add_scopes(*object, inner, server, scopes);
-  for (const protocol::FieldValue& item : value.array().value_or(protocol::FieldArray())) {
+  for (const protocol::FieldValue& item : value.items()) {
     if (const auto object = item.table()) add_scopes(*object, inner, server, scopes);
   }
 }

@@ -19,8 +19,7 @@ bool wants_key_queue(const ExchangeRecord& exchange) {
   const config::EffectiveKey* key = exchange.policy.find(config::kCachePersistenceKey);
   if (key == nullptr || key->policy == nullptr)
     return config::asks_for_disk_cache(protocol::FieldTable(exchange.spec.arguments));
-  const auto value = protocol::FieldTable(key->policy->definition).find(key->name);
-  return value && value->string() == "disk";
+  return protocol::FieldTable(key->policy->definition).get(key->name).string() == "disk";
 }
 
 // `store_id`: 0 for a new queue.

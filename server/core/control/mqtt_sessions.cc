@@ -32,9 +32,7 @@ std::optional<std::int64_t> queue_expiry_ms(std::uint32_t expiry_s) {
 
 std::string with_expiry(const std::string& arguments, std::optional<std::int64_t> expiry_ms) {
   protocol::FieldTableBuilder builder;
-  for (const auto& [name, value] : protocol::FieldTable(arguments)) {
-    if (name != "x-expires") builder.value(name, value);
-  }
+  builder.copy_without(protocol::FieldTable(arguments), {"x-expires"});
   if (expiry_ms) builder.int64("x-expires", *expiry_ms);
   return builder.take();
 }

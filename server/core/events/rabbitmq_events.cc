@@ -6,7 +6,7 @@ namespace leveret::server {
 namespace {
 
 protocol::FieldValue event_field(const LifecycleEvent& event, std::string_view name) {
-  return protocol::FieldTable(event.fields).find(name).value_or(protocol::FieldValue());
+  return protocol::FieldTable(event.fields).get(name);
 }
 
 bool event_flag(const LifecycleEvent& event, std::string_view name) {

@@ -4,8 +4,7 @@
 #include <utility>
 
 #include "protocol/big_endian.h"
-#include "protocol/properties.h"
-#include "queue/message_headers.h"
+#include "queue/message_editor.h"
 #include "server/core/gather/reply_json.h"
 
 namespace leveret::server {
@@ -108,7 +107,7 @@ queue::MessageRef Gather::take_answer(std::string* headers) {
   std::string_view body;
   headers->clear();
   if (chosen_) {
-    protocol::parse_properties(chosen_->properties(), &properties);
+    properties = queue::MessageView(*chosen_);
     if (properties.headers) append_without_gather_headers(*properties.headers, headers);
     parts.persistent = chosen_->persistent();
     parts.priority = chosen_->priority();
@@ -126,9 +125,7 @@ queue::MessageRef Gather::take_answer(std::string* headers) {
   append_answer_headers(expected_, received_, headers);
   properties.headers = protocol::FieldTable(*headers);
   properties.correlation_id = request_.correlation_id;
-  const std::string encoded = protocol::encode_properties(properties);
-  parts.properties = encoded;
-  return queue::Message::create(parts, body);
+  return queue::create_message(parts, properties, body);
 }
 
 queue::MessageRef request_as_sent(const Gather& gather, const queue::Message& message) {

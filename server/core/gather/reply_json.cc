@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "protocol/base/base64.h"
-#include "protocol/properties.h"
 #include "protocol/utf8.h"
+#include "queue/message_view.h"
 #include "server/core/gather/json_syntax.h"
 #include "server/runtime/json/writer.h"
 
@@ -72,9 +72,7 @@ void append_property_value(protocol::FieldTable headers, std::string* out) {
   append_with_json_writer(headers, out);
 }
 
-void append_properties_json(std::string_view encoded, std::string* out) {
-  protocol::BasicProperties properties;
-  protocol::parse_properties(encoded, &properties);
+void append_properties_json(const queue::MessageView& properties, std::string* out) {
   const auto add = [out](std::string_view key, const auto& property) {
     if (!property) return;
     if (out->back() != '{') *out += ',';
@@ -132,7 +130,7 @@ bool append_body_json(std::string_view body, std::size_t room, std::string* out)
 bool append_reply_json(const queue::Message& reply, std::size_t size_max, std::string* out) {
   const std::size_t size_before = out->size();
   *out += R"({"properties":)";
-  append_properties_json(reply.properties(), out);
+  append_properties_json(queue::MessageView(reply), out);
   if (out->size() < size_max && append_body_json(reply.body(), size_max - out->size(), out)) {
     *out += '}';
     if (out->size() <= size_max) return true;

@@ -4,7 +4,7 @@
 
 #include "config/model/router_settings.h"
 #include "config/rule/text_functions.h"
-#include "protocol/properties.h"
+#include "queue/message_view.h"
 
 namespace leveret::server {
 
@@ -15,11 +15,7 @@ ReplyScore score_reply(const GatherRanking& ranking, const queue::Message& reply
                                  .routing_key = reply.routing_key(),
                                  .properties = reply.properties(),
                                  .body = reply.body()};
-  if (ranking.field->kind != config::rule::Field::Kind::kJson) {
-    protocol::BasicProperties properties;
-    protocol::parse_properties(reply.properties(), &properties);
-    request.headers = properties.headers.value_or(protocol::FieldTable());
-  }
+  if (ranking.field->kind != config::rule::Field::Kind::kJson) request.headers = headers_of(reply);
   fields.forget();
   fields.show(request, body_bytes_max);
   const config::rule::Value value = fields.get(*ranking.field);

@@ -3,8 +3,7 @@
 #include <functional>
 #include <string>
 
-#include "protocol/properties.h"
-#include "queue/message_headers.h"
+#include "queue/message_editor.h"
 #include "server/core/gather/gather_address.h"
 
 namespace leveret::server {
@@ -13,8 +12,7 @@ void name_responder_in_reply_to(std::string_view queue_name, queue::MessageRef* 
   const queue::Message& request = **message;
   // For an ordinary RPC request, this search costs less than parsing.
   if (request.properties().find(".gather-") == std::string_view::npos) return;
-  protocol::BasicProperties properties;
-  protocol::parse_properties(request.properties(), &properties);
+  queue::MessageEditor properties(request);
   auto address = parse_gather_address(properties.reply_to.value_or(""));
   if (!address || address->responder != kUnknownResponder) return;
   // An odd number is never kUnknownResponder.
@@ -22,9 +20,7 @@ void name_responder_in_reply_to(std::string_view queue_name, queue::MessageRef* 
   std::string reply_to;
   write_gather_address(*address, &reply_to);
   properties.reply_to = reply_to;
-  const std::string encoded = protocol::encode_properties(properties);
-  *message = queue::rebuilt(
-      request, {.properties = encoded, .verified_sender = request.has_verified_sender()});
+  *message = properties.build({.verified_sender = request.has_verified_sender()});
 }
 
 }  // namespace leveret::server

@@ -2,8 +2,7 @@
 
 #include <string_view>
 
-#include "protocol/limits.h"
-#include "queue/message.h"
+#include "queue/message_view.h"
 
 // A gather with `all` counts one reply for each queue. The queues share one stored request, so each
 // writes its identity into the reply address when the request leaves it. Any thread.
@@ -15,12 +14,7 @@ void name_responder_in_reply_to(std::string_view queue_name, queue::MessageRef* 
 // Replaces the request of such a gather by a copy of the same size. Other messages stay as they
 // are, and so does a request that has already left another queue.
 inline void name_responder(std::string_view queue_name, queue::MessageRef* message) {
-  // Every delivery comes here, so the flag is read without parsing the properties. The flags follow
-  // the frame header, the class, the weight and the body size.
-  constexpr std::size_t kFlagsAt = protocol::kFrameHeaderBytes + 12;
-  constexpr char kHasReplyTo = 0x02;
-  if (((*message)->image()[(*message)->header_frame_at() + kFlagsAt] & kHasReplyTo) != 0)
-      [[unlikely]]
+  if (has_property(**message, queue::Property::kReplyTo)) [[unlikely]]
     name_responder_in_reply_to(queue_name, message);
 }
 

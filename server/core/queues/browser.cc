@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "protocol/base/words.h"
-#include "protocol/properties.h"
 #include "queue/message_headers.h"
+#include "queue/message_view.h"
 #include "queue/store/open_record.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/home_queues.h"
@@ -29,8 +29,7 @@ void with_queue(Loop& home, const QueueId& id,
 
 // A stream keeps only the image, and a copy in a queue needs what its properties mean.
 queue::MessageRef as_published(const queue::Message& message) {
-  protocol::BasicProperties properties;
-  protocol::parse_properties(message.properties(), &properties);
+  const queue::MessageView properties(message);
   return queue::Message::restore(
       message.image(), properties.delivery_mode == 2, properties.priority.value_or(0),
       whole_number<std::int64_t>(properties.expiration.value_or("")).value_or(-1));

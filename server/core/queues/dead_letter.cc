@@ -5,8 +5,7 @@
 #include <utility>
 
 #include "exchange/types/routing_slip.h"
-#include "protocol/properties.h"
-#include "queue/message_headers.h"
+#include "queue/message_editor.h"
 #include "queue/store/open_record.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/gather/responder.h"
@@ -162,8 +161,7 @@ std::optional<DeadLetters::Route> DeadLetters::find_route(const Letter& letter, 
   const auto vhost = routes_of(loop_).find(letter.vhost);
   if (vhost == nullptr || !vhost->routes->find_exchange(letter.exchange)) return std::nullopt;
   const queue::Message& dead = *letter.effect.message;
-  protocol::BasicProperties properties;
-  protocol::parse_properties(dead.properties(), &properties);
+  queue::MessageEditor properties(dead);
   DeathHistory history = DeathHistory::after(properties, {.queue = letter.queue,
                                                           .reason = letter.effect.reason,
                                                           .exchange = dead.exchange(),
@@ -177,7 +175,7 @@ std::optional<DeadLetters::Route> DeadLetters::find_route(const Letter& letter, 
   if (slip_headers) properties.headers = protocol::FieldTable(*slip_headers);
   properties.expiration.reset();
   const std::vector<std::string_view> extra = history.cc_keys();
-  std::string encoded = protocol::encode_properties(properties);
+  std::string encoded = properties.encode();
   Routed routed = find_targets(letter, *vhost,
                                {letter.exchange, letter.key(), extra, *properties.headers, encoded,
                                 dead.body(), false, probe});

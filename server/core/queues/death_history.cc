@@ -8,47 +8,29 @@
 namespace leveret::server {
 namespace {
 
-using protocol::FieldArray;
 using protocol::FieldTable;
 using protocol::FieldTableBuilder;
 using protocol::FieldValue;
 
-std::string_view string_at(FieldTable table, std::string_view key) {
-  const auto value = table.find(key);
-  return value ? value->string().value_or("") : std::string_view();
-}
-
 std::string routing_keys(const Death& death, FieldTable headers) {
   std::string keys;
   protocol::append_array_string(keys, death.routing_key);
-  const auto cc = headers.find("CC");
-  if (const auto array = cc ? cc->array() : std::nullopt) {
-    for (const FieldValue& key : *array) {
-      if (const auto text = key.string()) protocol::append_array_string(keys, *text);
-    }
+  for (const FieldValue& key : headers.get("CC").items()) {
+    if (const auto text = key.string()) protocol::append_array_string(keys, *text);
   }
   return keys;
-}
-
-bool is_last_death(std::string_view name) {
-  return name == "x-last-death-exchange" || name == "x-last-death-queue" ||
-         name == "x-last-death-reason";
 }
 
 // The entries before this death, without the one that it replaces; that one's count in *count.
 std::string others(FieldTable headers, const Death& death, std::int64_t* count,
                    std::optional<FieldTable>* replaced) {
   std::string kept;
-  const auto value = headers.find("x-death");
-  const auto array = value ? value->array() : std::nullopt;
-  if (!array) return kept;
-  for (const FieldValue& item : *array) {
+  for (const FieldValue& item : headers.get("x-death").items()) {
     const auto entry = item.table();
     if (!entry) continue;
-    if (string_at(*entry, "queue") == death.queue &&
-        string_at(*entry, "reason") == reason_name(death.reason)) {
-      const auto before = entry->find("count");
-      *count = before ? before->integer().value_or(1) : 1;
+    if (entry->string_or("queue") == death.queue &&
+        entry->string_or("reason") == reason_name(death.reason)) {
+      *count = entry->integer_or("count", 1);
       *replaced = *entry;
     } else {
       protocol::append_array_table(kept, entry->bytes());
@@ -85,17 +67,13 @@ std::string counted_entry(FieldTable entry, std::int64_t count) {
 
 template <typename Predicate>
 bool any_cycle_queue(FieldTable headers, const Predicate& matches) {
-  const auto value = headers.find("x-death");
-  const auto array = value ? value->array() : std::nullopt;
-  if (!array) return false;
   // Newest first: a rejection on the way round means that a client decided it.
-  for (const FieldValue& item : *array) {
+  for (const FieldValue& item : headers.get("x-death").items()) {
     const auto entry = item.table();
     if (!entry) continue;
-    const std::string_view queue = string_at(*entry, "queue");
+    const std::string_view queue = entry->string_or("queue");
     // In an MQTT queue the broker rejects what it cannot send, and would do so in every round.
-    if (string_at(*entry, "reason") == "rejected" && !mqtt::is_subscriber_queue(queue))
-      return false;
+    if (entry->string_or("reason") == "rejected" && !mqtt::is_subscriber_queue(queue)) return false;
     if (matches(queue)) return true;
   }
   return false;
@@ -118,7 +96,7 @@ std::string_view reason_name(queue::DeadLetterReason reason) {
 }
 
 DeathHistory DeathHistory::after(const protocol::BasicProperties& properties, const Death& death) {
-  const FieldTable before = properties.headers.value_or(FieldTable());
+  const FieldTable before = properties.header_table();
   std::int64_t count = 0;
   std::optional<FieldTable> replaced;
   const std::string rest = others(before, death, &count, &replaced);
@@ -129,14 +107,11 @@ DeathHistory DeathHistory::after(const protocol::BasicProperties& properties, co
 
   FieldTableBuilder headers;
   bool has_first = false;
-  for (const auto& field : before) {
-    if (field.name == "x-death" || is_last_death(field.name) ||
-        (field.name == "CC" && !death.keep_cc)) {
-      continue;
-    }
-    has_first |= field.name == "x-first-death-reason";
-    headers.value(field.name, field.value);
-  }
+  headers.copy_unless(before, [&](std::string_view name) {
+    has_first |= name == "x-first-death-reason";
+    return name == "x-death" || name == "x-last-death-exchange" || name == "x-last-death-queue" ||
+           name == "x-last-death-reason" || (name == "CC" && !death.keep_cc);
+  });
   headers.array("x-death", deaths);
   if (!has_first) {
     headers.string("x-first-death-exchange", death.exchange)
@@ -153,11 +128,8 @@ DeathHistory DeathHistory::after(const protocol::BasicProperties& properties, co
 
 std::vector<std::string_view> DeathHistory::cc_keys() const {
   std::vector<std::string_view> keys;
-  const auto cc = FieldTable(headers_).find("CC");
-  if (const auto array = cc ? cc->array() : std::nullopt) {
-    for (const FieldValue& key : *array) {
-      if (const auto text = key.string()) keys.push_back(*text);
-    }
+  for (const FieldValue& key : FieldTable(headers_).get("CC").items()) {
+    if (const auto text = key.string()) keys.push_back(*text);
   }
   return keys;
 }

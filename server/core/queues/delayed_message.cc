@@ -4,9 +4,8 @@
 
 #include "exchange/extra_keys.h"
 #include "exchange/types/delayed.h"
-#include "protocol/properties.h"
 #include "queue/expiration.h"
-#include "queue/message_headers.h"
+#include "queue/message_editor.h"
 
 namespace leveret::server {
 namespace {
@@ -40,9 +39,7 @@ std::string delay_queue_name(std::string_view exchange) {
 }
 
 queue::MessageRef hold_back(const queue::Message& message, std::int64_t wall_ms) {
-  protocol::BasicProperties properties;
-  protocol::parse_properties(message.properties(), &properties);
-  const std::int64_t delay_ms = properties.headers ? exchange::delay_of(*properties.headers) : 0;
+  const std::int64_t delay_ms = exchange::delay_of(headers_of(message));
   const auto priority = static_cast<std::uint8_t>((wall_ms + delay_ms) / kTogetherMs % 256);
   return rebuilt(message, {.priority = priority,
                            .expiration_ms = delay_ms,
@@ -51,8 +48,7 @@ queue::MessageRef hold_back(const queue::Message& message, std::int64_t wall_ms)
 
 Resumed resume(const queue::Message& held) {
   Resumed resumed;
-  protocol::BasicProperties properties;
-  protocol::parse_properties(held.properties(), &properties);
+  queue::MessageEditor properties(held);
   if (properties.headers) {
     // Both headers were arrays when the message came.
     static_cast<void>(
@@ -62,16 +58,14 @@ Resumed resume(const queue::Message& held) {
     resumed.headers = headers_after(*properties.headers);
     properties.headers = protocol::FieldTable(resumed.headers);
   }
-  const std::string encoded = protocol::encode_properties(properties);
   std::int64_t expiration_ms = -1;
   // The expiration was checked when the message came, and counts from now on.
   if (properties.expiration) {
     static_cast<void>(queue::parse_expiration(*properties.expiration, &expiration_ms));
   }
-  resumed.message = rebuilt(held, {.properties = encoded,
-                                   .priority = properties.priority.value_or(0),
-                                   .expiration_ms = expiration_ms,
-                                   .verified_sender = held.has_verified_sender()});
+  resumed.message = properties.build({.priority = properties.priority.value_or(0),
+                                      .expiration_ms = expiration_ms,
+                                      .verified_sender = held.has_verified_sender()});
   return resumed;
 }
 

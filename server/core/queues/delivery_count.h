@@ -1,13 +1,13 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
+#include <string_view>
 
-#include "protocol/field_table.h"
 #include "queue/message.h"
 
 namespace leveret::server {
 
+inline constexpr std::string_view kDeliveryCountHeader = "x-delivery-count";
 // What with_delivery_count() adds to a header at most: the entry, and the size of a new table.
 inline constexpr std::uint32_t kDeliveryCountBytes = 30;
 
@@ -15,8 +15,5 @@ inline constexpr std::uint32_t kDeliveryCountBytes = 30;
 // replaces one that the publisher set: the number of returns before this delivery. Copies the
 // message; the one in the queue stays as it was published.
 queue::MessageRef with_delivery_count(const queue::Message& message, std::uint32_t count);
-
-// Returns the header entries of such a copy.
-std::string headers_with_delivery_count(protocol::FieldTable original, std::uint32_t count);
 
 }  // namespace leveret::server

@@ -6,8 +6,7 @@
 #include "exchange/extra_keys.h"
 #include "exchange/types/deduplication_claims.h"
 #include "exchange/types/routing_slip.h"
-#include "protocol/properties.h"
-#include "queue/message_headers.h"
+#include "queue/message_editor.h"
 #include "server/core/queues/death_history.h"
 #include "server/core/queues/tail.h"
 #include "server/runtime/process/log_area.h"
@@ -121,17 +120,18 @@ exchange::SlipChange slip_change_after(const VhostView& vhost, MessageSource sou
 
 }  // namespace
 
+exchange::RouteRequest route_request_of(const queue::Message& message, std::string_view exchange) {
+  return {exchange,      message.routing_key(), {}, headers_of(message), message.properties(),
+          message.body()};
+}
+
 queue::MessageRef with_changed_slip(const queue::Message& message, exchange::SlipChange change) {
-  protocol::BasicProperties properties;
-  protocol::parse_properties(message.properties(), &properties);
+  queue::MessageEditor properties(message);
   std::string_view key = message.routing_key();
   if (restores_key(change)) key = exchange::slip_destination(*properties.headers, key);
   const std::string headers = exchange::change_slip(*properties.headers, change);
   properties.headers = protocol::FieldTable(headers);
-  const std::string encoded = protocol::encode_properties(properties);
-  return queue::rebuilt(message, {.routing_key = key,
-                                  .properties = encoded,
-                                  .verified_sender = message.has_verified_sender()});
+  return properties.build({.routing_key = key, .verified_sender = message.has_verified_sender()});
 }
 
 Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,

@@ -62,6 +62,9 @@ struct Routed {
   std::shared_ptr<exchange::DeduplicationClaims> claims;
 };
 
+// What exchanges and rules see of a message, without CC keys. It points into both arguments.
+exchange::RouteRequest route_request_of(const queue::Message& message, std::string_view exchange);
+
 // Replaces *queues with the destinations of the message, by the rules for its source. Permissions
 // are the caller's concern. A rule that exceeds the full work limit is logged. Unless the request
 // is a probe, the events of the route are counted. Not for the control loop.

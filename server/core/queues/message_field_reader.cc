@@ -1,8 +1,8 @@
 #include "server/core/queues/message_field_reader.h"
 
 #include "config/model/router_settings.h"
-#include "protocol/properties.h"
 #include "server/core/queues/delivery_count.h"
+#include "server/core/queues/ingress.h"
 
 namespace leveret::server {
 namespace {
@@ -15,13 +15,7 @@ std::uint64_t rule_body_bytes_max() {
 }  // namespace
 
 config::rule::FieldSource& MessageFieldReader::open(const queue::Message& message) {
-  protocol::BasicProperties properties;
-  protocol::parse_properties(message.properties(), &properties);
-  request_.exchange = message.exchange();
-  request_.routing_key = message.routing_key();
-  request_.headers = properties.headers.value_or(protocol::FieldTable());
-  request_.properties = message.properties();
-  request_.body = message.body();
+  request_ = route_request_of(message, message.exchange());
   return open_request(request_);
 }
 
@@ -34,7 +28,9 @@ config::rule::FieldSource& MessageFieldReader::open_request(const exchange::Rout
 config::rule::FieldSource& MessageFieldReader::open_returned(const queue::Message& message,
                                                              std::uint32_t delivery_count) {
   open(message);
-  counted_headers_ = headers_with_delivery_count(request_.headers, delivery_count);
+  protocol::FieldTableBuilder headers;
+  headers.copy_without(request_.headers, {kDeliveryCountHeader});
+  counted_headers_ = headers.int64(kDeliveryCountHeader, delivery_count).take();
   spend(counted_headers_.size());
   request_.headers = protocol::FieldTable(counted_headers_);
   return fields_;

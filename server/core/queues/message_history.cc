@@ -4,8 +4,7 @@
 #include <utility>
 
 #include "exchange/extra_keys.h"
-#include "protocol/properties.h"
-#include "queue/message_headers.h"
+#include "queue/message_editor.h"
 #include "server/core/queues/ingress.h"
 #include "server/runtime/loop/loop.h"
 
@@ -15,24 +14,19 @@ namespace {
 // Replaces *replayed if the route changes its routing slip.
 std::vector<QueueId> targets_of(Loop& loop, const VhostView& vhost,
                                 const exchange::Binding& binding, queue::MessageRef* replayed) {
-  const queue::Message& message = **replayed;
   std::vector<QueueId> targets;
   if (!binding.to_exchange) {
     if (const auto queue = vhost.routes->find_queue(binding.destination)) targets.push_back(*queue);
     return targets;
   }
-  protocol::BasicProperties properties;
-  protocol::parse_properties(message.properties(), &properties);
-  const protocol::FieldTable headers = properties.headers.value_or(protocol::FieldTable());
+  exchange::RouteRequest request = route_request_of(**replayed, binding.destination);
   std::vector<std::string> keys;
   // The header was an array when the message came.
-  static_cast<void>(exchange::read_extra_keys(headers, exchange::kCc, &keys));
+  static_cast<void>(exchange::read_extra_keys(request.headers, exchange::kCc, &keys));
   const std::vector<std::string_view> extra(keys.begin(), keys.end());
-  const Routed routed = route_message(loop, vhost, MessageSource::kHistoryReplay,
-                                      {binding.destination, message.routing_key(), extra, headers,
-                                       message.properties(), message.body()},
-                                      &targets);
-  routed.update_slip(replayed);
+  request.extra_keys = extra;
+  route_message(loop, vhost, MessageSource::kHistoryReplay, request, &targets)
+      .update_slip(replayed);
   return targets;
 }
 

@@ -4,7 +4,7 @@
 
 #include "exchange/extra_keys.h"
 #include "exchange/route_tables.h"
-#include "protocol/properties.h"
+#include "queue/message_view.h"
 #include "server/core/queues/loop_routes.h"
 #include "server/core/queues/mqtt_names.h"
 
@@ -43,13 +43,9 @@ class Qos0Rule final : public queue::ExpendableRule {
   using Qos = exchange::MqttFilters::Match;
 
   Qos match_cc(const queue::Message& message, std::uint64_t* work) const {
-    protocol::BasicProperties properties;
-    protocol::parse_properties(message.properties(), &properties);
-    const auto header = properties.headers.value_or(protocol::FieldTable()).find(exchange::kCc);
     Qos best = Qos::kNone;
-    if (!header) return best;
     int tried = 0;
-    for (const protocol::FieldValue& key : header->array().value_or(protocol::FieldArray())) {
+    for (const protocol::FieldValue& key : headers_of(message).get(exchange::kCc).items()) {
       if (++tried > kCcKeysMax) break;
       best = std::max(best, filters_->match(key.payload, work));
     }

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "config/model/stream_arguments.h"
-#include "protocol/properties.h"
 #include "queue/message_headers.h"
+#include "queue/message_view.h"
 #include "server/core/queues/delivery_count.h"
 #include "server/core/queues/effects_lease.h"
 #include "server/core/queues/home_queues.h"
@@ -165,8 +165,7 @@ void QueueDispatcher::report_details(QueueState* state) {
   // A publish, a consumer or a policy can be the cause, and the message path must not log.
   if (state->selection) warn_about_groups(*state->selection);
   if (const queue::Entry* first = core_.front()) {
-    protocol::BasicProperties properties;
-    protocol::parse_properties(first->message->properties(), &properties);
+    const queue::MessageView properties(*first->message);
     state->head_is_dead_letter = properties.headers && properties.headers->find("x-death");
     state->head_timestamp = properties.timestamp;
     state->head_age_ms = loop_.now() - first->published_at;

@@ -8,7 +8,7 @@
 #include "exchange/types/deduplication_cache.h"
 #include "exchange/types/delayed.h"
 #include "protocol/deduplication_value.h"
-#include "protocol/properties.h"
+#include "queue/message_editor.h"
 #include "queue/store/store.h"
 
 namespace leveret::server {
@@ -22,12 +22,6 @@ std::optional<std::string> value_of_key(protocol::FieldTable headers) {
   if (auto value = protocol::deduplication_value(headers)) return value;
   const auto digest = headers.find(kKeyDigestHeader);
   return digest ? std::optional(std::string(digest->payload)) : std::nullopt;
-}
-
-protocol::FieldTable headers_for_key(const queue::Message& message) {
-  protocol::BasicProperties properties;
-  protocol::parse_properties(message.properties(), &properties);
-  return properties.headers.value_or(protocol::FieldTable());
 }
 
 // Empty: the value does not expire.
@@ -46,7 +40,7 @@ config::QueueSettings key_queue_settings(const exchange::DeduplicationCache& cac
 }
 
 queue::MessageRef key_of(const queue::Message& message, const exchange::DeduplicationCache& cache) {
-  const protocol::FieldTable headers = headers_for_key(message);
+  const protocol::FieldTable headers = headers_of(message);
   protocol::FieldTableBuilder builder;
   if (const auto value = value_of_key(headers);
       value && protocol::is_deduplication_digest(*value)) {
@@ -58,17 +52,14 @@ queue::MessageRef key_of(const queue::Message& message, const exchange::Deduplic
     builder.int64(exchange::kCacheTtlHeader, *ttl);
   if (const auto delay = exchange::delay_of(headers); delay > 0)
     builder.int64(exchange::kDelayHeader, delay);
-  const std::string kept = builder.take();
   protocol::BasicProperties properties;
-  properties.headers = protocol::FieldTable(kept);
-  const std::string encoded = protocol::encode_properties(properties);
+  properties.headers = protocol::FieldTable(builder.bytes());
   queue::Message::Parts parts;
-  parts.properties = encoded;
   parts.persistent = true;
   // A queue adds the expiration to the time, which a longer one could overflow.
   const std::int64_t lifetime = key_lifetime_ms(headers, cache).value_or(INT64_MAX);
   if (lifetime <= config::kExpiryMaxMs) parts.expiration_ms = lifetime;
-  return queue::Message::create(parts, "");
+  return queue::create_message(parts, properties, "");
 }
 
 void restore_keys(queue::store::Store& store, std::uint64_t store_id, std::int64_t now,
@@ -83,7 +74,7 @@ void restore_keys(queue::store::Store& store, std::uint64_t store_id, std::int64
   store.visit_restored(store_id, [&](queue::Entry& entry) {
     // The journal has the complete message, with its body and its own expiration.
     if (entry.page == 0) entry.message = key_of(*entry.message, *cache);
-    const protocol::FieldTable headers = headers_for_key(*entry.message);
+    const protocol::FieldTable headers = headers_of(*entry.message);
     std::optional<std::string> value = value_of_key(headers);
     const std::int64_t age = std::max<std::int64_t>(now - entry.published_at, 0);
     const std::int64_t lifetime = key_lifetime_ms(headers, *cache).value_or(INT64_MAX);

@@ -6,6 +6,7 @@
 #include "protocol/limits.h"
 #include "protocol/named_properties.h"
 #include "protocol/utf8.h"
+#include "queue/message_view.h"
 #include "server/core/queues/paging.h"
 #include "server/core/queues/unconfirmed_publish.h"
 #include "server/core/queues/vhost_observers.h"
@@ -27,8 +28,7 @@ struct PendingTrace {
 
 // `truncated` leaves out the parts whose size has no small limit.
 std::string trace_headers(const PendingTrace& trace, const std::string& node, bool truncated) {
-  protocol::BasicProperties original;
-  protocol::parse_properties(trace.message->properties(), &original);
+  queue::MessageView original(*trace.message);
   std::string keys;
   protocol::append_array_string(keys, trace.message->routing_key());
   protocol::FieldTableBuilder headers;
@@ -82,12 +82,8 @@ void schedule_trace(Loop& loop, PendingTrace trace) {
 }
 
 bool is_trace_message(const queue::Message& message) {
-  if (message.exchange() == config::kTraceExchange) return true;
-  protocol::BasicProperties properties;
-  protocol::parse_properties(message.properties(), &properties);
-  const auto first =
-      properties.headers.value_or(protocol::FieldTable()).find("x-first-death-exchange");
-  return first && first->payload == config::kTraceExchange;
+  return message.exchange() == config::kTraceExchange ||
+         headers_of(message).get("x-first-death-exchange").payload == config::kTraceExchange;
 }
 
 }  // namespace

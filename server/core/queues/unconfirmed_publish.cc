@@ -22,9 +22,8 @@ void publish_as_broker(Loop& loop, const VhostView& vhost, std::string_view exch
                        std::string_view routing_key, const protocol::BasicProperties& properties,
                        std::string_view body) {
   const std::string encoded = protocol::encode_properties(properties);
-  const exchange::RouteRequest request{
-      exchange, routing_key, {}, properties.headers.value_or(protocol::FieldTable()),
-      encoded,  body};
+  const exchange::RouteRequest request{exchange, routing_key, {}, properties.header_table(),
+                                       encoded,  body};
   std::vector<QueueId> queues;
   const Routed routed = route_message(loop, vhost, MessageSource::kBroker, request, &queues);
   if (queues.empty() && routed.histories.empty()) return;

@@ -2,9 +2,8 @@
 
 #include <utility>
 
-#include "protocol/properties.h"
 #include "protocol/utf8.h"
-#include "queue/message_headers.h"
+#include "queue/message_view.h"
 #include "server/core/clients/access_check.h"
 #include "server/core/routers/router_report.h"
 
@@ -13,8 +12,7 @@ namespace {
 
 std::optional<Refusal> read_into(const queue::Message& message, const RouterName& router,
                                  const config::AccessTable& users, ControlRequest* request) {
-  protocol::BasicProperties properties;
-  protocol::parse_properties(message.properties(), &properties);
+  const queue::MessageView properties(message);
   // A shovel may have published a dead letter again, under its own user.
   const bool dead_letter = properties.headers && properties.headers->find("x-death");
   if (!message.has_verified_sender() || !properties.user_id || dead_letter) {

@@ -6,8 +6,7 @@
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 
-#include "protocol/properties.h"
-#include "queue/message_headers.h"
+#include "queue/message_editor.h"
 #include "server/core/queues/ingress.h"
 #include "server/core/queues/joint_publish.h"
 #include "server/runtime/loop/loop.h"
@@ -18,11 +17,9 @@ namespace {
 
 // Returns false if no queue takes the message. then() is not called in that case.
 bool publish(Loop& loop, const VhostView& vhost, std::string_view exchange,
-             const queue::MessageRef& message, protocol::FieldTable headers,
-             const std::function<void()>& then) {
+             const queue::MessageRef& message, const std::function<void()>& then) {
   std::vector<QueueId> queues;
-  const exchange::RouteRequest request{exchange, message->routing_key(), {},
-                                       headers,  message->properties(),  message->body()};
+  const exchange::RouteRequest request = route_request_of(*message, exchange);
   const Routed routed = route_message(loop, vhost, MessageSource::kBroker, request, &queues);
   routed.remember(message);
   if (queues.empty()) return false;
@@ -38,12 +35,9 @@ bool publish(Loop& loop, const VhostView& vhost, std::string_view exchange,
 
 std::string headers_with_reason(const queue::Message& message, const RouterName& router,
                                 const Refusal& refusal) {
-  protocol::BasicProperties properties;
-  protocol::parse_properties(message.properties(), &properties);
   protocol::FieldTableBuilder headers;
-  for (const auto& [name, value] : properties.headers.value_or(protocol::FieldTable())) {
-    if (!name.starts_with("x-control-")) headers.value(name, value);
-  }
+  headers.copy_unless(headers_of(message),
+                      [](auto name) { return name.starts_with("x-control-"); });
   return headers.string("x-control-router", router.exchange)
       .string("x-control-reason", refusal.reason)
       .string("x-control-error", refusal.text)
@@ -72,10 +66,8 @@ void announce(Loop& loop, const RouterName& router, const config::RouterSettings
   protocol::BasicProperties properties;
   properties.content_type = "application/json";
   properties.timestamp = loop.wall_ms() / 1000;
-  const std::string encoded = protocol::encode_properties(properties);
-  const auto message =
-      queue::Message::create({exchange, router.exchange, encoded, body.size()}, body);
-  publish(loop, *vhost, exchange, message, {}, [] {});
+  const auto message = queue::create_message({exchange, router.exchange, {}}, properties, body);
+  publish(loop, *vhost, exchange, message, [] {});
 }
 
 void forward_refused(Loop& loop, const RouterName& router, const queue::Message& message,
@@ -86,10 +78,7 @@ void forward_refused(Loop& loop, const RouterName& router, const queue::Message&
   if (own != nullptr && !own->alternate.empty()) {
     const std::string entries = headers_with_reason(message, router, refusal);
     const protocol::FieldTable headers(entries);
-    if (publish(loop, *vhost, own->alternate.view(), with_headers(message, headers), headers,
-                then)) {
-      return;
-    }
+    if (publish(loop, *vhost, own->alternate.view(), with_headers(message, headers), then)) return;
   }
   log_of(LogArea::kDefinitions)
       .warn("router '{}' in vhost '{}' drops a malformed control message: {}", router.exchange,

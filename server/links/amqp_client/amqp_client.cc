@@ -46,8 +46,7 @@ void AmqpClient::continue_login(const Event& method) {
 }
 
 void AmqpClient::answer_start(const protocol::ConnectionStart& start, const Greeting& greeting) {
-  const auto broker = start.server_properties.find("broker");
-  peer_is_leveret_ = broker && broker->string() == "Leveret";
+  peer_is_leveret_ = start.server_properties.get("broker").string() == "Leveret";
   if (const auto name = start.server_properties.find("cluster_name"))
     peer_cluster_name_ = name->string().value_or("");
   protocol::FieldTableBuilder capabilities;

@@ -17,15 +17,12 @@ std::int64_t binding_hops_left(const BindingHop& hop, protocol::FieldArray earli
   std::int64_t hops = hop.max_hops;
   bool is_newest = true;
   for (const protocol::FieldValue& entry : earlier) {
-    const auto field = [table =
-                            entry.table().value_or(protocol::FieldTable())](std::string_view name) {
-      return table.find(name).value_or(protocol::FieldValue());
-    };
-    if (field("cluster-name").string() == hop.upstream_cluster_name &&
-        field("vhost").string() == hop.upstream_vhost)
+    const protocol::FieldTable table = entry.entries();
+    if (table.get("cluster-name").string() == hop.upstream_cluster_name &&
+        table.get("vhost").string() == hop.upstream_vhost)
       return 0;
     if (std::exchange(is_newest, false))
-      hops = std::clamp<std::int64_t>(field("hops").integer().value_or(1), 1, hops + 1) - 1;
+      hops = std::clamp<std::int64_t>(table.integer_or("hops", 1), 1, hops + 1) - 1;
   }
   return hops;
 }
@@ -51,7 +48,7 @@ LinkBindings BindingHop::propagate(const LinkBindings& local) const {
     protocol::FieldArray earlier;
     for (const auto& [name, value] : protocol::FieldTable(encoded)) {
       if (name == kBoundFrom) {
-        earlier = value.array().value_or(protocol::FieldArray());
+        earlier = value.items();
       } else {
         arguments.value(name, value);
       }

@@ -102,12 +102,10 @@ void ExchangeLinkSource::take_stage(AmqpClient& client) {
 
 void ExchangeLinkSource::declare_upstream_exchange(AmqpClient& client) const {
   protocol::FieldTableBuilder arguments;
-  for (const auto& [name, value] : protocol::FieldTable(plan_.arguments)) {
-    // A router on the upstream only has to filter.
-    if (name != "x-conflict" && name != "x-control-queue" && name != "x-declare-queues" &&
-        name != "x-announce-exchange")
-      arguments.value(name, value);
-  }
+  // A router on the upstream only has to filter.
+  arguments.copy_without(
+      protocol::FieldTable(plan_.arguments),
+      {"x-conflict", "x-control-queue", "x-declare-queues", "x-announce-exchange"});
   const std::string upstream_exchange = plan_.upstream_name();
   protocol::ExchangeDeclare declare;
   declare.exchange = upstream_exchange;

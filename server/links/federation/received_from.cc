@@ -11,22 +11,12 @@ namespace {
 
 constexpr std::string_view kReceivedFrom = "x-received-from";
 
-protocol::FieldValue trail_field(const std::optional<protocol::FieldTable>& table,
-                                 std::string_view name) {
-  return table.value_or(protocol::FieldTable()).find(name).value_or(protocol::FieldValue());
-}
-
-protocol::FieldArray trail_of(const protocol::BasicProperties& properties) {
-  return trail_field(properties.headers, kReceivedFrom).array().value_or(protocol::FieldArray());
-}
-
 // `added` replaces the headers of the same names.
 std::string encode_with_hop(protocol::BasicProperties properties, std::string_view added,
                             bool keeps_user_id) {
   protocol::FieldTableBuilder kept;
-  for (const auto& [name, value] : properties.headers.value_or(protocol::FieldTable())) {
-    if (!protocol::FieldTable(added).find(name)) kept.value(name, value);
-  }
+  kept.copy_unless(properties.header_table(),
+                   [added](auto name) { return protocol::FieldTable(added).find(name); });
   std::string headers = kept.take();
   headers += added;
   properties.headers = protocol::FieldTable(headers);
@@ -60,7 +50,7 @@ bool ExchangeHop::record(ShovelMessage& message, bool redelivered) {
     return true;
   if (properties.headers && !limit_.allows(*properties.headers)) return false;
   std::string trail = entries_[redelivered ? 1 : 0];
-  trail += trail_of(properties).bytes();
+  trail += properties.header_table().get(kReceivedFrom).items().bytes();
   std::string recorded =
       encode_with_hop(properties, protocol::FieldTableBuilder().array(kReceivedFrom, trail).bytes(),
                       keeps_user_id_);
@@ -82,13 +72,12 @@ void QueueHop::record(ShovelMessage& message, bool redelivered) {
   protocol::BasicProperties properties;
   if (protocol::parse_properties(message.properties, &properties) != protocol::WireError::kNone)
     return;
-  const protocol::FieldArray before = trail_of(properties);
+  const protocol::FieldArray before = properties.header_table().get(kReceivedFrom).items();
   std::int64_t visits = 0;
   std::string others;
   for (const protocol::FieldValue& hop : before) {
-    if (trail_field(hop.table(), "uri").string() == uri &&
-        trail_field(hop.table(), "queue").string() == queue) {
-      visits = trail_field(hop.table(), "visit-count").integer().value_or(0);
+    if (hop.entries().get("uri").string() == uri && hop.entries().get("queue").string() == queue) {
+      visits = hop.entries().integer_or("visit-count", 0);
     } else {
       protocol::append_array_value(others, hop);
     }

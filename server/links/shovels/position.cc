@@ -23,17 +23,11 @@ std::string encode_position(const StreamPosition& position) {
 }
 
 StreamPosition decode_position(protocol::FieldTable table) {
-  const auto entry = [table](std::string_view name) {
-    return table.find(name).value_or(protocol::FieldValue());
-  };
-  const std::int64_t kind = entry("kind").integer().value_or(-1);
+  const std::int64_t kind = table.integer_or("kind", -1);
   if (kind < 0 || kind > static_cast<std::int64_t>(StreamPosition::Kind::kOffset)) return {};
-  return {std::string(entry("source").string().value_or("")),
-          static_cast<StreamPosition::Kind>(kind),
-          entry("offset").integer().value_or(0),
-          entry("since").integer().value_or(0),
-          entry("delete_after").integer().value_or(-1),
-          entry("remaining").integer().value_or(-1)};
+  return {std::string(table.string_or("source")), static_cast<StreamPosition::Kind>(kind),
+          table.integer_or("offset", 0),          table.integer_or("since", 0),
+          table.integer_or("delete_after", -1),   table.integer_or("remaining", -1)};
 }
 
 }  // namespace

@@ -17,13 +17,9 @@ using config::ParameterDefinition;
 using protocol::FieldTable;
 using protocol::FieldValue;
 
-FieldValue maker_entry(FieldTable maker, std::string_view name) {
-  return maker.find(name).value_or(FieldValue());
-}
-
 std::optional<FieldTable> maker_table(const ParameterDefinition& parameter) {
   if (!parameter.configures_links()) return std::nullopt;
-  return maker_entry(FieldTable(parameter.value), "maker").table();
+  return FieldTable(parameter.value).get("maker").table();
 }
 
 std::string encode_words(const std::vector<std::string>& words) {
@@ -34,20 +30,19 @@ std::string encode_words(const std::vector<std::string>& words) {
 
 std::vector<std::string> decode_words(const FieldValue& array) {
   std::vector<std::string> words;
-  for (const FieldValue& word : array.array().value_or(protocol::FieldArray()))
-    words.emplace_back(word.string().value_or(""));
+  for (const FieldValue& word : array.items()) words.emplace_back(word.string().value_or(""));
   return words;
 }
 
 Identity decode_maker(FieldTable table) {
   Identity maker;
-  maker.name = maker_entry(table, "user").string().value_or("");
-  const auto backend = maker_entry(table, "backend").string();
+  maker.name = table.string_or("user");
+  const auto backend = table.get("backend").string();
   if (backend == "oauth2") maker.source = Identity::Source::kToken;
   if (backend == "http") maker.source = Identity::Source::kService;
-  maker.tags = decode_words(maker_entry(table, "tags"));
-  maker.scopes = decode_words(maker_entry(table, "scopes"));
-  maker.expires_at_s = maker_entry(table, "expires_at").integer().value_or(0);
+  maker.tags = decode_words(table.get("tags"));
+  maker.scopes = decode_words(table.get("scopes"));
+  maker.expires_at_s = table.integer_or("expires_at", 0);
   return maker;
 }
 
@@ -66,7 +61,7 @@ bool has_maker(const ParameterDefinition& parameter) {
 
 ParameterDefinition without_maker(ParameterDefinition parameter) {
   if (!has_maker(parameter)) return parameter;
-  const FieldValue value = maker_entry(FieldTable(parameter.value), "value");
+  const FieldValue value = FieldTable(parameter.value).get("value");
   parameter.value = protocol::FieldTableBuilder().value("value", value).take();
   return parameter;
 }
@@ -91,9 +86,9 @@ ParameterDefinition with_maker(const ParameterDefinition& parameter, const Ident
 
 ParameterDefinition with_imported_maker(const ParameterDefinition& parameter,
                                         const FieldValue& maker) {
-  const FieldTable table = maker.table().value_or(FieldTable());
-  const auto backend = maker_entry(table, "backend").string();
-  if (!maker_entry(table, "user").string() ||
+  const FieldTable table = maker.entries();
+  const auto backend = table.get("backend").string();
+  if (!table.get("user").string() ||
       (backend != "internal" && backend != "oauth2" && backend != "http")) {
     throw std::invalid_argument(
         "the field 'maker' must be an object with a user and the backend internal, oauth2 or http");
@@ -116,7 +111,7 @@ ParameterDefinition with_present_tags(const ParameterDefinition& parameter,
   const config::UserDefinition* user = users.get({maker.name});
   maker.tags = user == nullptr ? std::vector<std::string>() : user->tags;
   Peer peer;
-  peer.is_loopback = maker_entry(*table, "loopback").boolean().value_or(false);
+  peer.is_loopback = table->get("loopback").boolean().value_or(false);
   return with_maker(parameter, maker, peer);
 }
 
@@ -136,8 +131,8 @@ ShovelRights::ShovelRights(const ParameterDefinition& parameter, Users users)
     maker.tags = user == nullptr ? std::vector<std::string>() : user->tags;
   }
   maker_ = std::move(maker);
-  if (const auto host = maker_entry(*table, "host").string()) host_ = *host;
-  made_on_loopback_ = maker_entry(*table, "loopback").boolean().value_or(false);
+  if (const auto host = table->get("host").string()) host_ = *host;
+  made_on_loopback_ = table->get("loopback").boolean().value_or(false);
 }
 
 bool ShovelRights::is_unrestricted() const {

@@ -16,14 +16,14 @@ std::string forwarded_properties(const config::ShovelSettings& settings, std::st
   const std::optional<FieldTable> own = properties.headers;
   properties.headers.reset();
   protocol::set_named_properties(FieldTable(settings.publish_properties), &properties);
-  const FieldTable added = properties.headers.value_or(FieldTable());
+  const FieldTable added = properties.header_table();
 
   protocol::FieldTableBuilder headers;
   std::string trail;
   protocol::append_array_table(trail, stamp);
   const auto keep = [&](std::string_view name, const protocol::FieldValue& value) {
     if (settings.add_forward_headers && name == "x-shovelled") {
-      trail += value.array().value_or(protocol::FieldArray()).bytes();
+      trail += value.items().bytes();
     } else if (!settings.add_timestamp_header || name != "x-shovelled-timestamp") {
       headers.value(name, value);
     }
@@ -43,10 +43,8 @@ std::string without_delivery_count(std::string_view encoded) {
   if (protocol::parse_properties(encoded, &properties) != protocol::WireError::kNone)
     return std::string(encoded);
   protocol::FieldTableBuilder headers;
-  for (const auto& [name, value] : properties.headers.value_or(protocol::FieldTable())) {
-    if (name != "x-delivery-count" && name != "x-acquired-count" && name != "x-received-from")
-      headers.value(name, value);
-  }
+  headers.copy_without(properties.header_table(),
+                       {"x-delivery-count", "x-acquired-count", "x-received-from"});
   properties.headers = protocol::FieldTable(headers.bytes());
   return protocol::encode_properties(properties);
 }
@@ -55,7 +53,7 @@ std::optional<protocol::FieldValue> find_header(std::string_view encoded, std::s
   protocol::BasicProperties properties;
   if (protocol::parse_properties(encoded, &properties) != protocol::WireError::kNone)
     return std::nullopt;
-  return properties.headers.value_or(protocol::FieldTable()).find(name);
+  return properties.header_table().find(name);
 }
 
 }  // namespace leveret::server

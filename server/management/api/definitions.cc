@@ -199,8 +199,7 @@ JsonFields uploaded_definitions(const HttpRequest& request) {
   JsonFields json = JsonFields::parse(uploaded_text(request));
   std::size_t objects = 0;
   for (const auto& section : json.all()) {
-    for ([[maybe_unused]] const auto& item : section.value.array().value_or(protocol::FieldArray()))
-      ++objects;
+    for ([[maybe_unused]] const auto& item : section.value.items()) ++objects;
   }
   if (objects > import_objects_max()) {
     throw std::invalid_argument(

@@ -72,8 +72,7 @@ class FlowMapBuilder {
   // A rule can have 8 KiB, which is more than a label or a tooltip can show.
   static std::string rule_in(std::string_view arguments) {
     constexpr std::size_t kRuleBytesShown = 300;
-    const auto value = protocol::FieldTable(arguments).find(config::kRuleArgument);
-    const std::string_view rule = value ? value->string().value_or("") : "";
+    const std::string_view rule = protocol::FieldTable(arguments).string_or(config::kRuleArgument);
     const std::size_t end = protocol::utf8_cut(rule, kRuleBytesShown);
     return std::string(rule.substr(0, end)) + (end < rule.size() ? "…" : "");
   }

@@ -7,20 +7,10 @@
 #include <utility>
 
 #include "protocol/base/words.h"
-#include "protocol/properties.h"
+#include "queue/message_view.h"
 
 namespace leveret::server {
 namespace {
-
-protocol::FieldTable headers_of(const queue::Message& message) {
-  protocol::BasicProperties properties;
-  protocol::parse_properties(message.properties(), &properties);
-  return properties.headers.value_or(protocol::FieldTable());
-}
-
-protocol::FieldValue entry_of(protocol::FieldTable table, std::string_view key) {
-  return table.find(key).value_or(protocol::FieldValue());
-}
 
 // A client may have written the header, so a value may have any type and length.
 std::string_view as_name(const protocol::FieldValue& value) {
@@ -31,16 +21,13 @@ std::string_view as_name(const protocol::FieldValue& value) {
 
 std::optional<RecordedDeath> find_death(const queue::Message& message, bool first) {
   const protocol::FieldTable headers = headers_of(message);
-  for (const protocol::FieldValue& item :
-       entry_of(headers, "x-death").array().value_or(protocol::FieldArray())) {
-    const protocol::FieldTable death = item.table().value_or(protocol::FieldTable());
-    const std::string_view queue = as_name(entry_of(death, "queue"));
-    if (queue.empty() || (first && queue != as_name(entry_of(headers, "x-first-death-queue"))))
-      continue;
-    const protocol::FieldArray keys =
-        entry_of(death, "routing-keys").array().value_or(protocol::FieldArray());
-    return RecordedDeath{queue, as_name(entry_of(death, "reason")),
-                         as_name(entry_of(death, "exchange")), as_name(*keys.begin())};
+  for (const protocol::FieldValue& item : headers.get("x-death").items()) {
+    const protocol::FieldTable death = item.entries();
+    const std::string_view queue = as_name(death.get("queue"));
+    if (queue.empty() || (first && queue != as_name(headers.get("x-first-death-queue")))) continue;
+    const protocol::FieldArray keys = death.get("routing-keys").items();
+    return RecordedDeath{queue, as_name(death.get("reason")), as_name(death.get("exchange")),
+                         as_name(*keys.begin())};
   }
   return std::nullopt;
 }
@@ -73,7 +60,7 @@ bool MessageFilter::matches(const queue::Entry& entry) const {
   const protocol::FieldTable headers =
       headers_.all().empty() ? protocol::FieldTable() : headers_of(message);
   for (const auto& [key, wanted] : headers_.all()) {
-    if (!protocol::equivalent(entry_of(headers, key), wanted)) return false;
+    if (!protocol::equivalent(headers.get(key), wanted)) return false;
   }
   for (const auto& [key, value] : filter_.all()) {
     const std::string_view wanted = value.payload;

@@ -130,8 +130,7 @@ PayloadFormat::PayloadFormat(const JsonFields& request)
 
 void PayloadFormat::write(JsonWriter& out, std::string_view properties, std::string_view body,
                           std::uint64_t bytes_left_out) const {
-  protocol::BasicProperties parsed;
-  protocol::parse_properties(properties, &parsed);
+  const protocol::BasicProperties parsed = protocol::decode_properties(properties);
   out.field("properties", protocol::FieldTable(protocol::named_properties(parsed)))
       .field("payload_bytes", body.size() + bytes_left_out);
   if (always_base64_ || !protocol::valid_utf8(body) ||

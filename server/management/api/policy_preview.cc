@@ -139,8 +139,7 @@ class PolicyPreview {
   void add_effect_on(const ListedExchange& exchange) {
     constexpr auto kTarget = config::PolicyTarget::kExchange;
     const protocol::FieldTable arguments(exchange.definition.arguments);
-    const std::optional<std::string> alternate(
-        arguments.find("alternate-exchange").value_or(protocol::FieldValue()).string());
+    const std::optional<std::string> alternate(arguments.get("alternate-exchange").string());
     compare(kTarget, exchange,
             config::effective_exchange(
                 alternate, after_.match(vhost_, kTarget, exchange.definition.name),

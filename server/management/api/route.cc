@@ -148,9 +148,7 @@ HttpResponse explain_route(Call& call) {
   const std::string key = json.name_or("routing_key", json.name_or("key"));
   const std::string properties = read_properties(json);
   const std::string body = read_payload(json);
-  protocol::BasicProperties parsed;
-  protocol::parse_properties(properties, &parsed);
-  const protocol::FieldTable headers = parsed.headers.value_or(protocol::FieldTable());
+  const protocol::FieldTable headers = protocol::decode_properties(properties).header_table();
   std::vector<std::string> more_keys;
   for (const std::string_view header : {exchange::kCc, exchange::kBcc}) {
     if (const auto error = exchange::read_extra_keys(headers, header, &more_keys))

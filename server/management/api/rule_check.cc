@@ -37,9 +37,7 @@ class SampleMessage {
         key_(json.name_or("routing_key")),
         properties_(read_properties(json)),
         body_(read_payload(json)) {
-    protocol::BasicProperties parsed;
-    protocol::parse_properties(properties_, &parsed);
-    const protocol::FieldTable headers = parsed.headers.value_or(protocol::FieldTable());
+    const protocol::FieldTable headers = protocol::decode_properties(properties_).header_table();
     for (const std::string_view header : {exchange::kCc, exchange::kBcc}) {
       if (const auto error = exchange::read_extra_keys(headers, header, &extra_keys_))
         throw std::invalid_argument(error->text);

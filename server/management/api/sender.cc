@@ -7,8 +7,7 @@
 #include <utility>
 
 #include "exchange/exchange_type.h"
-#include "protocol/properties.h"
-#include "queue/message_headers.h"
+#include "queue/message_editor.h"
 #include "server/core/clients/loop_connections.h"
 #include "server/runtime/loop/call.h"
 
@@ -56,11 +55,10 @@ queue::MessageRef Sender::prepare(const queue::MessageRef& message, Origin origi
   if (origin.exchange != message->exchange() || origin.routing_key != message->routing_key())
     result = queue::rebuilt(*message, {origin.exchange, origin.routing_key});
   if (call_.has(Role::kAdministrator) || call_.user.has_tag("impersonator")) return result;
-  protocol::BasicProperties properties;
-  protocol::parse_properties(message->properties(), &properties);
+  queue::MessageEditor properties(*result);
   if (!properties.user_id || *properties.user_id == call_.user.name) return result;
   properties.user_id.reset();
-  return queue::with_properties(*result, properties);
+  return properties.build();
 }
 
 bool Sender::is_batch_full(std::size_t messages, std::size_t body_bytes) const {

@@ -81,7 +81,7 @@ std::string JsonFields::table(std::string_view key) const {
   protocol::FieldTableBuilder pairs;
   for (const protocol::FieldValue& item : protocol::FieldArray(value->payload)) {
     std::vector<protocol::FieldValue> pair;
-    for (const auto& part : item.array().value_or(protocol::FieldArray())) pair.push_back(part);
+    for (const auto& part : item.items()) pair.push_back(part);
     if (pair.size() != 2 || !pair[0].string()) refuse_field(key, "an object");
     pairs.value(pair[0].payload, pair[1]);
   }

@@ -26,6 +26,7 @@ class JsonFields {
   bool has(std::string_view key) const { return find(key).has_value(); }
   // The result is valid as long as this object.
   std::optional<protocol::FieldValue> find(std::string_view key) const;
+  protocol::FieldValue get(std::string_view key) const { return all().get(key); }
   protocol::FieldValue require(std::string_view key) const;
   protocol::FieldTable all() const { return protocol::FieldTable(table_); }
 

@@ -50,8 +50,7 @@ std::string route_test_failure(ConfiguredRoutes& routes, const config::YamlValue
   protocol::set_named_properties(protocol::FieldTable(named), &properties);
   const std::string encoded = protocol::encode_properties(properties);
 
-  const exchange::RouteRequest request{
-      name, key, {}, properties.headers.value_or(protocol::FieldTable()), encoded, body};
+  const exchange::RouteRequest request{name, key, {}, properties.header_table(), encoded, body};
   if (routes.route(vhost, request) == expected) return "";
   std::string explanation;
   const std::set<std::string> reached = routes.route(vhost, request, &explanation);

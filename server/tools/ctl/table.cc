@@ -16,8 +16,7 @@ std::string_view header_of(std::string_view column) {
 protocol::FieldValue field_at(const JsonFields& row, std::string_view column) {
   protocol::FieldValue value{'F', row.all().bytes()};
   for (const std::string& name : split_words(column.substr(column.find('=') + 1), ".")) {
-    value =
-        value.table().value_or(protocol::FieldTable()).find(name).value_or(protocol::FieldValue());
+    value = value.entries().get(name);
   }
   return value;
 }

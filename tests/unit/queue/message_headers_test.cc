@@ -88,5 +88,44 @@ TEST(MessageHeaders, OtherHeadersAreNeverLeftOut) {
   EXPECT_EQ(with_shorter_history(*message_of(FieldTable(without)), 4096), nullptr);
 }
 
+TEST(MessageView, MissingHeadersAndOtherTypesGiveTheDefault) {
+  const auto message =
+      message_of(FieldTable(FieldTableBuilder().string("s", "text").int32("n", 7).bytes()));
+  const FieldTable headers = headers_of(*message);
+  EXPECT_EQ(headers.string_or("s"), "text");
+  EXPECT_EQ(headers.string_or("n", "other"), "other");
+  EXPECT_EQ(headers.integer_or("n", -1), 7);
+  EXPECT_EQ(headers.integer_or("s", -1), -1);
+  EXPECT_TRUE(headers.get("missing").is_void());
+  EXPECT_TRUE(headers.get("s").entries().empty());
+  EXPECT_TRUE(headers.get("s").items().bytes().empty());
+}
+
+TEST(MessageEditor, KeepsEveryByteThatIsNotEdited) {
+  for (int present = 0; present < 8; ++present) {
+    protocol::BasicProperties properties;
+    if ((present & 1) != 0) properties.headers.emplace();
+    if ((present & 2) != 0) properties.priority = 0;
+    if ((present & 4) != 0) properties.reply_to = "";
+    const auto message = create_message({"ex", "key", {}}, properties, "body");
+    EXPECT_EQ(has_property(*message, Property::kHeaders), properties.headers.has_value());
+    EXPECT_EQ(has_property(*message, Property::kPriority), properties.priority.has_value());
+    EXPECT_EQ(has_property(*message, Property::kReplyTo), properties.reply_to.has_value());
+    EXPECT_EQ(MessageEditor(*message).build()->image(), message->image());
+  }
+}
+
+TEST(MessageEditor, ReplacesEveryHeaderOfANameAndDropsTheVerifiedSender) {
+  FieldTableBuilder before;
+  before.int32("a", 1).nothing("b").int32("a", 2);
+  const auto message = with_verified_sender(*message_of(FieldTable(before.bytes())), "user");
+  MessageEditor editor(*message);
+  editor.replace_headers({"a"}).int32("a", 3);
+  const auto copy = editor.build();
+  EXPECT_EQ(headers_of(*copy).bytes(), FieldTableBuilder().nothing("b").int32("a", 3).bytes());
+  EXPECT_EQ(MessageView(*copy).user_id, "user");
+  EXPECT_FALSE(copy->has_verified_sender());
+}
+
 }  // namespace
 }  // namespace leveret::queue

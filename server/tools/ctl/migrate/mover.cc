@@ -209,7 +209,7 @@ void Mover::count_clients() {
   if (!listed.empty() && !old_.overview().flag("disable_stats")) clients_ = std::ssize(listed);
   for (const JsonFields& client : listed) {
     if (names.size() == 3) break;
-    const auto host = client.find("peer_host").value_or(protocol::FieldValue()).string();
+    const auto host = client.get("peer_host").string();
     names.insert(fmt::format("user '{}' on {}", client.text_or("user"), host.value_or("a host")));
   }
   client_names_ = fmt::to_string(fmt::join(names, ", "));

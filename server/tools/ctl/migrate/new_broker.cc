@@ -106,7 +106,7 @@ std::vector<ShovelStatus> NewBroker::shovels() const {
   for (const JsonFields& row : own_rows("shovels")) {
     all.push_back({row.text("vhost"), row.text("name"), row.text_or("src_queue"), row.text("state"),
                    row.text_or("reason"), row.integer("forwarded"), row.integer("pending"),
-                   row.find("next_offset").value_or(protocol::FieldValue()).integer()});
+                   row.get("next_offset").integer()});
   }
   return all;
 }

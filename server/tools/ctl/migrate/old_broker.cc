@@ -16,9 +16,7 @@ namespace {
 constexpr std::string_view kOwnConnection = "leveretctl migrate ";
 
 std::string name_of_connection(const JsonFields& row) {
-  const JsonFields properties = row.object("client_properties");
-  const auto name = properties.find("connection_name").value_or(protocol::FieldValue());
-  return std::string(name.string().value_or(""));
+  return std::string(row.object("client_properties").all().string_or("connection_name"));
 }
 
 }  // namespace
@@ -213,7 +211,7 @@ StreamEnd OldBroker::stream_end(const QueueName& stream) {
 std::optional<std::int64_t> OldBroker::delayed_messages(const JsonFields& exchange) {
   if (is_leveret())
     return depth({exchange.text("vhost"), "amq.delayed-" + exchange.text("name")}).ready;
-  return exchange.find("messages_delayed").value_or(protocol::FieldValue()).integer();
+  return exchange.get("messages_delayed").integer();
 }
 
 void OldBroker::disconnect() {

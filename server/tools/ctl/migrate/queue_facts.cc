@@ -25,12 +25,12 @@ bool QueueFacts::is_down() const {
 }
 
 std::int64_t QueueFacts::figure(std::string_view column) const {
-  return row_.find(column).value_or(protocol::FieldValue()).integer().value_or(0);
+  return row_.get(column).integer().value_or(0);
 }
 
 std::optional<std::int64_t> QueueFacts::limit(const std::string& key) const {
   const auto number = [](const JsonFields& table, const std::string& name) {
-    return table.find(name).value_or(protocol::FieldValue()).integer().value_or(-1);
+    return table.get(name).integer().value_or(-1);
   };
   const std::int64_t argument = number(row_.object("arguments"), "x-" + key);
   const std::int64_t policy = number(row_.object("effective_policy_definition"), key);

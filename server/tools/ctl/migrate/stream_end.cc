@@ -45,10 +45,8 @@ class StreamTail {
 
   void note(const server::AmqpClient::Event& event) {
     if (!event.as<protocol::BasicDeliver>()) return;
-    protocol::BasicProperties properties;
-    protocol::parse_properties(event.properties, &properties);
-    const auto header = properties.headers.value_or(protocol::FieldTable()).find(kOffset);
-    const std::int64_t offset = header.value_or(protocol::FieldValue()).integer().value_or(-1);
+    const protocol::BasicProperties properties = protocol::decode_properties(event.properties);
+    const std::int64_t offset = properties.header_table().integer_or(kOffset, -1);
     if (offset < 0 || offset == INT64_MAX)
       throw std::runtime_error("a message of stream '" + stream_ + "' has no offset");
     end_ = std::max(end_, offset + 1);

@@ -21,11 +21,10 @@ using FlatRow = std::map<std::string, std::string>;
 std::string spaced_json(const protocol::FieldValue& value, const std::string& margin) {
   const std::string inner = margin.empty() ? "" : margin + "  ";
   std::vector<std::string> parts;
-  for (const auto& entry : value.table().value_or(protocol::FieldTable()))
+  for (const auto& entry : value.entries())
     parts.push_back(spaced_json({'S', entry.name}, "") + ": " + spaced_json(entry.value, inner));
   std::sort(parts.begin(), parts.end());
-  for (const auto& item : value.array().value_or(protocol::FieldArray()))
-    parts.push_back(spaced_json(item, inner));
+  for (const auto& item : value.items()) parts.push_back(spaced_json(item, inner));
   if (parts.empty()) {
     JsonWriter out;
     out.value(value);

@@ -18,11 +18,11 @@ std::string field_line(std::size_t indent, std::string_view name, std::string_vi
 std::string nested_lines(std::size_t indent, std::string_view name,
                          const protocol::FieldValue& value) {
   std::string lines;
-  for (const auto& entry : value.table().value_or(protocol::FieldTable()))
+  for (const auto& entry : value.entries())
     lines += nested_lines(indent + 2, entry.name, entry.value);
   std::size_t index = 0;
   bool has_table = false;
-  const protocol::FieldArray items = value.array().value_or(protocol::FieldArray());
+  const protocol::FieldArray items = value.items();
   for (const protocol::FieldValue& item : items) {
     has_table |= item.table().has_value();
     lines += nested_lines(indent + 2, fmt::format("[{}]", index++), item);

@@ -16,7 +16,7 @@ constexpr std::size_t kFindingsInReport = 3;
 
 double message_rate(const JsonFields& row, const char* details) {
   const JsonFields figures = row.object("message_stats").object(details);
-  return figures.find("rate").value_or(protocol::FieldValue()).number().value_or(0);
+  return figures.get("rate").number().value_or(0);
 }
 
 struct QueueFigures {

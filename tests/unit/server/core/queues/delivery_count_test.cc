@@ -26,7 +26,7 @@ queue::MessageRef message_of(const BasicProperties& properties) {
 }
 
 // Each header as "name=value of type".
-std::vector<std::string> headers_of(const queue::Message& message) {
+std::vector<std::string> header_texts(const queue::Message& message) {
   BasicProperties properties;
   protocol::parse_properties(message.properties(), &properties);
   std::vector<std::string> headers;
@@ -41,7 +41,7 @@ using Headers = std::vector<std::string>;
 
 TEST(DeliveryCount, IsALongAlsoWhereThereWereNoHeaders) {
   const auto counted = with_delivery_count(*message_of({}), 0);
-  EXPECT_EQ(headers_of(*counted), (Headers{"x-delivery-count=0 of long"}));
+  EXPECT_EQ(header_texts(*counted), (Headers{"x-delivery-count=0 of long"}));
 }
 
 TEST(DeliveryCount, ReplacesWhatAPublisherSetAndKeepsAllElse) {
@@ -53,7 +53,7 @@ TEST(DeliveryCount, ReplacesWhatAPublisherSetAndKeepsAllElse) {
   const auto before = message_of(properties);
   const auto counted = with_delivery_count(*before, 3);
 
-  EXPECT_EQ(headers_of(*counted), (Headers{"a=b of longstr", "x-delivery-count=3 of long"}));
+  EXPECT_EQ(header_texts(*counted), (Headers{"a=b of longstr", "x-delivery-count=3 of long"}));
   BasicProperties after;
   protocol::parse_properties(counted->properties(), &after);
   EXPECT_EQ(after.message_id, "id");
