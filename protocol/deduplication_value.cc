@@ -2,7 +2,8 @@
 
 #include <bit>
 #include <cstdint>
-#include <openssl/sha.h>
+
+#include "protocol/base/crypto.h"
 
 namespace leveret::protocol {
 namespace {
@@ -12,10 +13,7 @@ constexpr char kDigestKind = 'H';
 
 std::string value_of_bytes(std::string_view bytes) {
   if (bytes.size() <= kLiteralValueMax) return "S" + std::string(bytes);
-  std::string value(1 + SHA256_DIGEST_LENGTH, kDigestKind);
-  SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(),
-         reinterpret_cast<unsigned char*>(value.data() + 1));
-  return value;
+  return kDigestKind + sha256(bytes);
 }
 
 std::string with_bits(char kind, std::uint64_t bits) {

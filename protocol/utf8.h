@@ -26,6 +26,13 @@ inline bool valid_utf8(std::string_view text) {
   return true;
 }
 
+// The size in bytes of the first character, or 0 if that is not UTF-8. REQUIRES: text is not empty.
+inline std::size_t utf8_character_size(std::string_view text) {
+  const auto lead = static_cast<unsigned char>(text.front());
+  const std::size_t size = lead < 0x80 ? 1 : lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : 4;
+  return size <= text.size() && valid_utf8(text.substr(0, size)) ? size : 0;
+}
+
 // How many of the first `bytes_max` bytes to keep so that no UTF-8 sequence is cut in two.
 std::size_t utf8_cut(std::string_view text, std::size_t bytes_max);
 

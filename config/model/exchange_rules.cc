@@ -7,7 +7,9 @@
 #include "config/model/policy_keys.h"
 #include "config/model/refusals.h"
 #include "config/model/router_settings.h"
+#include "protocol/base/words.h"
 #include "protocol/erlang_text.h"
+#include "protocol/mqtt/topics.h"
 
 namespace leveret::config {
 namespace {
@@ -41,15 +43,8 @@ std::optional<AmqpError> check_history_length(FieldTable arguments) {
 
 // As the plugin reads numbers: integers of any width, and text.
 std::optional<std::int64_t> positive_number(const FieldValue& value) {
-  std::int64_t number = 0;
-  if (const auto text = value.string()) {
-    const char* end = text->data() + text->size();
-    const auto parsed = std::from_chars(text->data(), end, number);
-    if (parsed.ec != std::errc() || parsed.ptr != end) return std::nullopt;
-  } else {
-    number = value.integer().value_or(0);
-  }
-  return number > 0 ? std::optional(number) : std::nullopt;
+  const auto number = value.string() ? whole_number<std::int64_t>(value.payload) : value.integer();
+  return number > 0 ? number : std::nullopt;
 }
 
 std::optional<AmqpError> check_deduplication(FieldTable arguments) {
@@ -175,15 +170,9 @@ std::optional<AmqpError> parse_binding_weight(std::string_view key, std::uint32_
 }
 
 std::optional<AmqpError> check_mqtt_filter(std::string_view filter) {
-  for (std::size_t i = 0; i < filter.size(); ++i) {
-    if (filter[i] != '+' && filter[i] != '#') continue;
-    const bool begins_level = i == 0 || filter[i - 1] == '/';
-    const bool ends_well = i + 1 == filter.size() || (filter[i] == '+' && filter[i + 1] == '/');
-    if (begins_level && ends_well) continue;
-    return precondition_error(
-        "invalid topic filter: expected + as a whole level, and # as the whole last one");
-  }
-  return std::nullopt;
+  if (protocol::mqtt::has_valid_wildcards(filter)) return std::nullopt;
+  return precondition_error(
+      "invalid topic filter: expected + as a whole level, and # as the whole last one");
 }
 
 std::string_view routing_type_name(std::string_view type, FieldTable arguments) {

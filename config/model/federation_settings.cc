@@ -146,12 +146,6 @@ UpstreamSettings read_upstream(const ParameterDefinition& parameter) {
   return read_overridden_upstream(parameter, {});
 }
 
-std::vector<std::string> read_upstream_set(const ParameterDefinition& parameter) {
-  std::vector<std::string> names;
-  for (const UpstreamSetMember& member : read_set_members(parameter)) names.push_back(member.name);
-  return names;
-}
-
 void validate_link_parameter(const ParameterDefinition& parameter) {
   if (parameter.component == ParameterDefinition::kShovel) read_shovel(parameter);
   if (parameter.component == ParameterDefinition::kUpstream) read_upstream(parameter);

@@ -36,8 +36,6 @@ struct UpstreamSettings {
 
 // Throws std::invalid_argument, whose text shows no URI.
 UpstreamSettings read_upstream(const ParameterDefinition& parameter);
-// Returns the names of the members of a "federation-upstream-set". Throws std::invalid_argument.
-std::vector<std::string> read_upstream_set(const ParameterDefinition& parameter);
 // Validates a shovel, an upstream or an upstream set. Throws std::invalid_argument.
 void validate_link_parameter(const ParameterDefinition& parameter);
 

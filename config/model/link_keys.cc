@@ -1,12 +1,12 @@
 #include "config/model/link_keys.h"
 
 #include <algorithm>
-#include <cctype>
 #include <cmath>
 #include <stdexcept>
 #include <utility>
 
 #include "config/model/shovel_settings.h"
+#include "protocol/base/words.h"
 
 namespace leveret::config {
 
@@ -84,10 +84,7 @@ std::vector<Url> LinkKeys::uris(const std::string& key) {
   std::vector<Url> result;
   const auto add = [&](const protocol::FieldValue& text) {
     auto uri = parse_url(text.string().value_or(""));
-    if (uri) {
-      for (char& c : uri->scheme)
-        c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-    }
+    if (uri) uri->scheme = lower_case(uri->scheme);
     if (!uri || (uri->scheme != "amqp" && uri->scheme != "amqps") ||
         vhost_of(*uri).size() > UINT8_MAX) {
       refuse(key, "an AMQP URI, or a list of them");

@@ -4,10 +4,10 @@
 #include <cstddef>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
-#include <openssl/rand.h>
 
 #include "protocol/base/assert.h"
 #include "protocol/base/base64.h"
+#include "protocol/base/crypto.h"
 
 namespace leveret::config {
 
@@ -62,18 +62,6 @@ std::string salted_hash(std::string_view algorithm, std::string_view salt,
 }
 
 }  // namespace
-
-std::string random_bytes(std::size_t count) {
-  std::string bytes(count, '\0');
-  // Without randomness there is no safe way on.
-  LEVERET_ASSERT(
-      RAND_bytes(reinterpret_cast<unsigned char*>(bytes.data()), static_cast<int>(count)) == 1);
-  return bytes;
-}
-
-std::string sha256(std::string_view bytes) {
-  return salted_hash(kSaltedSha256, "", bytes);
-}
 
 bool same_secret(std::string_view a, std::string_view b) {
   return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;

@@ -13,9 +13,6 @@ inline constexpr std::string_view kSaltedSha512 = "rabbit_password_hashing_sha51
 // Takes a tenth of a second or more, so no loop may compute it. RabbitMQ does not know it.
 inline constexpr std::string_view kPbkdf2 = "leveret_pbkdf2_sha512";
 
-// Fit for keys.
-std::string random_bytes(std::size_t count);
-std::string sha256(std::string_view bytes);
 // Takes the same time wherever the two differ.
 bool same_secret(std::string_view a, std::string_view b);
 

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <string>
 #include <string_view>
 
 #include "protocol/base/spelling.h"
+#include "protocol/base/words.h"
 
 namespace leveret::config {
 
@@ -182,9 +182,7 @@ void report_leftover(ConfSettings& conf, const ConfSetting& setting) {
     return conf.note(setting, std::string(rule->text));
   if (const LeftoverRule* rule = rule_for(kRestrictingSwitches, setting.key))
     conf.fail(setting, std::string(rule->text));
-  std::string key = setting.key;
-  std::transform(key.begin(), key.end(), key.begin(),
-                 [](unsigned char letter) { return static_cast<char>(std::tolower(letter)); });
+  const std::string key = lower_case(setting.key);
   if (const LeftoverRule* rule = rule_for(kGuardedPrefixes, key))
     conf.fail(setting, std::string(rule->text));
   if (const std::string_view meant = nearest_name(key, kCriticalKeys); !meant.empty())

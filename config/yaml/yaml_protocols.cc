@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <cctype>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -8,6 +7,7 @@
 #include "config/yaml/config_check.h"
 #include "config/yaml/yaml_keys.h"
 #include "config/yaml/yaml_settings.h"
+#include "protocol/base/words.h"
 #include "protocol/limits.h"
 
 // The sections mqtt, stomp and websocket.
@@ -140,8 +140,7 @@ void read_url_path(const YamlFields& fields, std::string_view key, std::string* 
 std::vector<std::string> read_origins(const YamlValue& value) {
   std::vector<std::string> origins = value.names();
   for (std::string& origin : origins) {
-    std::transform(origin.begin(), origin.end(), origin.begin(),
-                   [](unsigned char letter) { return static_cast<char>(std::tolower(letter)); });
+    origin = lower_case(origin);
     if (origin == "*" || origin == "null") continue;
     if (origin.ends_with('/')) origin.pop_back();
     const std::size_t scheme_end = origin.find("://");

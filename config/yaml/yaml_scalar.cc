@@ -6,6 +6,8 @@
 #include <cmath>
 #include <limits>
 
+#include "protocol/base/words.h"
+
 namespace leveret::config {
 
 namespace {
@@ -16,16 +18,6 @@ constexpr double kExactMax = 9007199254740992.0;
 
 bool is_digit(char c) {
   return c >= '0' && c <= '9';
-}
-
-char lower(char c) {
-  return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-}
-
-std::string lower(std::string_view text) {
-  std::string result(text);
-  for (char& c : result) c = lower(c);
-  return result;
 }
 
 // Also trims non-breaking spaces, which come with numbers that are copied from a web page.
@@ -90,7 +82,7 @@ std::optional<Number> take_number(std::string_view* text) {
   }
   if (whole.empty() && fraction.empty()) return std::nullopt;
   std::string exponent;
-  if (at < text->size() && lower((*text)[at]) == 'e') {
+  if (at < text->size() && lower_case((*text)[at]) == 'e') {
     std::size_t after = at + 1;
     const bool minus = after < text->size() && (*text)[after] == '-';
     if (minus || (after < text->size() && (*text)[after] == '+')) ++after;
@@ -168,7 +160,7 @@ constexpr auto kDurationUnits = std::to_array<Unit>({
 // Returns 0 for an unknown unit.
 template <std::size_t N>
 std::uint64_t factor_of(std::string_view name, const std::array<Unit, N>& units) {
-  const std::string folded = lower(name);
+  const std::string folded = lower_case(name);
   for (const Unit& unit : units) {
     if (unit.name == folded) return unit.factor;
   }
@@ -178,7 +170,7 @@ std::uint64_t factor_of(std::string_view name, const std::array<Unit, N>& units)
 }  // namespace
 
 std::optional<bool> parse_boolean(std::string_view text) {
-  const std::string word = lower(trim(text));
+  const std::string word = lower_case(trim(text));
   for (const std::string_view known : {"true", "yes", "on", "1"}) {
     if (word == known) return true;
   }
@@ -227,7 +219,8 @@ std::optional<std::int64_t> parse_duration_ms(std::string_view text, std::int64_
     if (!number) return std::nullopt;
     text = trim(text);
     std::size_t size = 0;
-    while (size < text.size() && lower(text[size]) >= 'a' && lower(text[size]) <= 'z') ++size;
+    while (size < text.size() && lower_case(text[size]) >= 'a' && lower_case(text[size]) <= 'z')
+      ++size;
     const std::string_view unit = text.substr(0, size);
     text = trim(text.substr(size));
     std::uint64_t factor = factor_of(unit, kDurationUnits);

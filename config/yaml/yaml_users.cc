@@ -12,6 +12,7 @@
 #include "config/yaml/yaml_keys.h"
 #include "config/yaml/yaml_scalar.h"
 #include "protocol/base/base64.h"
+#include "protocol/base/crypto.h"
 
 namespace leveret::config {
 

@@ -6,6 +6,8 @@
 #include <vector>
 #include <zlib.h>
 
+#include "protocol/base/words.h"
+
 namespace leveret::exchange {
 
 class CompressedBody::Inflater {
@@ -77,9 +79,7 @@ class CompressedBody::Inflater {
 
 bool is_compressed(std::string_view content_encoding) {
   const auto is = [content_encoding](std::string_view name) {
-    return std::ranges::equal(content_encoding, name, [](char given, char wanted) {
-      return (given >= 'A' && given <= 'Z' ? given - 'A' + 'a' : given) == wanted;
-    });
+    return std::ranges::equal(content_encoding, name, {}, [](char c) { return lower_case(c); });
   };
   return is("gzip") || is("deflate") || is("x-gzip");
 }

@@ -1,9 +1,9 @@
 #include "exchange/types/delayed.h"
 
-#include <charconv>
 #include <string>
 
 #include "exchange/matcher.h"
+#include "protocol/base/words.h"
 
 namespace leveret::exchange {
 namespace {
@@ -12,10 +12,7 @@ constexpr std::string_view kDelayedType = "x-delayed-type";
 
 std::int64_t parse_integer(std::string_view text) {
   if (text.starts_with('+')) text.remove_prefix(1);
-  std::int64_t ms = 0;
-  const char* end = text.data() + text.size();
-  const auto parsed = std::from_chars(text.data(), end, ms);
-  return parsed.ec == std::errc() && parsed.ptr == end ? ms : 0;
+  return whole_number<std::int64_t>(text).value_or(0);
 }
 
 // Compared before it is converted: beyond the limits, or not a number at all, it may not fit.

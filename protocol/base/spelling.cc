@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/base/words.h"
+
 namespace leveret {
 
 namespace {
@@ -13,14 +15,10 @@ bool joins_words(char c) {
   return c == '-' || c == '_' || c == ' ';
 }
 
-char lower_letter(char c) {
-  return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-}
-
 std::string folded(std::string_view name) {
   std::string result;
   for (const char c : name) {
-    if (!joins_words(c)) result += lower_letter(c);
+    if (!joins_words(c)) result += lower_case(c);
   }
   return result;
 }
@@ -51,7 +49,7 @@ bool same_spelling(std::string_view a, std::string_view b) {
     while (i < a.size() && joins_words(a[i])) ++i;
     while (j < b.size() && joins_words(b[j])) ++j;
     if (i == a.size() || j == b.size()) return i == a.size() && j == b.size();
-    if (lower_letter(a[i++]) != lower_letter(b[j++])) return false;
+    if (lower_case(a[i++]) != lower_case(b[j++])) return false;
   }
 }
 

@@ -31,6 +31,16 @@ inline std::vector<std::string> split_words(std::string_view text, std::string_v
   return words;
 }
 
+// These change only ASCII letters, whatever the locale is.
+constexpr char lower_case(char c) {
+  return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+}
+inline std::string lower_case(std::string_view text) {
+  std::string result(text);
+  for (char& c : result) c = lower_case(c);
+  return result;
+}
+
 template <typename Words>
 bool has_word(const Words& words, std::string_view word) {
   return std::find(words.begin(), words.end(), word) != words.end();

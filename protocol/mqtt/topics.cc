@@ -24,12 +24,16 @@ bool is_valid_filter(std::string_view filter) {
     if (!is_valid_topic(shared->group)) return false;
     filter = shared->filter;
   }
+  return !filter.empty() && has_valid_wildcards(filter);
+}
+
+bool has_valid_wildcards(std::string_view filter) {
   for (std::size_t i = 0; i < filter.size(); ++i) {
     if (filter[i] != '+' && filter[i] != '#') continue;
     if (i > 0 && filter[i - 1] != '/') return false;
     if (i + 1 < filter.size() && (filter[i] == '#' || filter[i + 1] != '/')) return false;
   }
-  return !filter.empty();
+  return true;
 }
 
 bool levels_match(std::string_view filter, std::string_view topic, char separator) {

@@ -9,6 +9,8 @@ namespace leveret::protocol::mqtt {
 bool is_valid_topic(std::string_view topic);
 // Also accepts "$share/GROUP/FILTER".
 bool is_valid_filter(std::string_view filter);
+// Whether each "+" is a complete level, and "#" only the complete last level.
+bool has_valid_wildcards(std::string_view filter);
 
 struct SharedFilter {
   std::string_view group;

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <chrono>
 #include <cstddef>
 #include <fmt/format.h>
 #include <utility>
 
+#include "protocol/base/words.h"
 #include "server/runtime/net/tls_context.h"
 #include "server/runtime/process/log_area.h"
 
@@ -67,10 +67,7 @@ AuthService::Answer AuthService::request(const std::string& address, const Query
     const OutboundResponse answer = client_.fetch(sent);
     if (answer.status != 200 && answer.status != 201)
       throw std::runtime_error("status " + std::to_string(answer.status));
-    std::string text = answer.body;
-    std::transform(text.begin(), text.end(), text.begin(),
-                   [](unsigned char c) { return std::tolower(c); });
-    const std::vector<std::string> words = split_words(text, " \t\r\n");
+    const std::vector<std::string> words = split_words(lower_case(answer.body), " \t\r\n");
     if (!words.empty() && words.front() == "allow")
       return {true, std::vector(words.begin() + 1, words.end())};
     if (words.empty() || words.front() != "deny")

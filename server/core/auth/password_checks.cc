@@ -6,6 +6,7 @@
 
 #include "config/model/password.h"
 #include "protocol/base/base64.h"
+#include "protocol/base/crypto.h"
 
 namespace leveret::server {
 namespace {
@@ -32,9 +33,8 @@ std::string attempt_key(const std::string& host, const std::string& user) {
 }  // namespace
 
 std::string PasswordChecks::key_of(const config::UserDefinition& user, std::string_view password) {
-  if (pepper_.empty()) pepper_ = config::random_bytes(32);
-  return config::sha256(pepper_ + config::sha256(password) + config::sha256(user.name) +
-                        user.password_hash);
+  if (pepper_.empty()) pepper_ = random_bytes(32);
+  return sha256(pepper_ + sha256(password) + sha256(user.name) + user.password_hash);
 }
 
 bool PasswordChecks::has_attempt(const std::string& attempt) const {

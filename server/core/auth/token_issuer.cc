@@ -7,6 +7,7 @@
 #include "config/model/password.h"
 #include "config/yaml/yaml_text.h"
 #include "protocol/base/base64.h"
+#include "protocol/base/crypto.h"
 #include "server/runtime/net/tls_context.h"
 #include "server/runtime/process/log_area.h"
 
@@ -17,7 +18,7 @@ TokenIssuer::TokenIssuer(config::OAuthSettings settings, const Clock& clock)
   for (const std::string& file : settings_.key_files) {
     try {
       const std::string text = config::read_text_file(file);
-      files_digest_ += config::sha256(text);
+      files_digest_ += sha256(text);
       for (SigningKey& key : read_signing_keys(text)) from_files_.push_back(std::move(key));
     } catch (const std::invalid_argument& error) {
       throw std::runtime_error(file + ": " + error.what());
@@ -63,7 +64,7 @@ std::string TokenIssuer::sign_on_address(std::string_view verifier) const {
                        {"client_id", client.client_id},
                        {"scope", client.scopes},
                        {"code_challenge_method", "S256"},
-                       {"code_challenge", encode_base64url(config::sha256(verifier))}});
+                       {"code_challenge", encode_base64url(sha256(verifier))}});
 }
 
 std::string TokenIssuer::token_for(const Query& form) const {

@@ -11,6 +11,7 @@
 #include "server/core/clients/request_connection.h"
 #include "server/core/control/binding_replacement.h"
 #include "server/core/durability/turn_journal.h"
+#include "server/runtime/loop/call.h"
 #include "server/runtime/net/client_stream.h"
 
 namespace leveret::server {
@@ -100,11 +101,10 @@ Result BlockingClient::call(Operation<Result> operation) {
         connection->run([connection, operation, then] { operation(*connection, then); });
       });
   const auto deadline = std::chrono::steady_clock::now() + timeout_;
-  while (answer.wait_for(std::chrono::milliseconds(50)) != std::future_status::ready) {
+  Result result = await_future(answer, [&] {
     if (loop_.loops().ended()) throw std::runtime_error("the broker is shutting down");
     if (std::chrono::steady_clock::now() >= deadline) throw TimedOut("timed out");
-  }
-  Result result = answer.get();
+  });
   if constexpr (std::is_same_v<Result, ErrorResult>) {
     if (result) throw OperationRefused(*result);
   } else {

@@ -1,9 +1,7 @@
 #include "server/core/control/cluster_id.h"
 
-#include <fmt/format.h>
-
-#include "config/model/password.h"
 #include "protocol/base/base64.h"
+#include "protocol/base/crypto.h"
 #include "protocol/field_table.h"
 #include "server/runtime/process/host_name.h"
 
@@ -12,13 +10,9 @@ namespace leveret::server {
 config::ParameterDefinition new_cluster_id(bool with_name) {
   protocol::FieldTableBuilder table;
   // The prefix is RabbitMQ's, since dashboards show the value.
-  table.string("value", "rabbitmq-cluster-id-" + encode_base64url(config::random_bytes(16)));
-  if (with_name) {
-    std::string name = "rabbit@" + short_host_name() + "-";
-    for (const char byte : config::random_bytes(4))
-      name += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-    table.string("name", name);
-  }
+  table.string("value", "rabbitmq-cluster-id-" + encode_base64url(random_bytes(16)));
+  if (with_name)
+    table.string("name", "rabbit@" + short_host_name() + "-" + encode_hex(random_bytes(4)));
   return {"", config::ParameterDefinition::kGlobal, config::kClusterIdParameter, table.take()};
 }
 

@@ -15,9 +15,8 @@ void AuditLog::on_event(const LifecycleEvent& event) {
   for (const auto kind : {kLoginSucceeded, kLoginFailed, kAlarmSet, kAlarmCleared}) {
     if (event.kind == kind) return;
   }
-  JsonWriter fields;
-  fields.value(protocol::FieldTable(event.fields));
-  log_of(LogArea::kAudit).debug("audit: {} {}", event.name(), fields.take());
+  log_of(LogArea::kAudit)
+      .debug("audit: {} {}", event.name(), to_json(protocol::FieldTable(event.fields)));
 }
 
 }  // namespace leveret::server

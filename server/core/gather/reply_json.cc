@@ -52,16 +52,9 @@ void append_json_string(std::string_view text, std::size_t size, std::string* ou
   *out += '"';
 }
 
-template <typename Value>
-void append_with_json_writer(const Value& value, std::string* out) {
-  JsonWriter writer;
-  writer.value(value);
-  *out += writer.take();
-}
-
 void append_property_value(std::string_view text, std::string* out) {
-  if (!protocol::valid_utf8(text)) return append_with_json_writer(text, out);
-  append_json_string(text, size_in_json_string(text), out);
+  if (protocol::valid_utf8(text)) return append_json_string(text, size_in_json_string(text), out);
+  *out += to_json(text);
 }
 
 void append_property_value(std::uint64_t number, std::string* out) {
@@ -69,7 +62,7 @@ void append_property_value(std::uint64_t number, std::string* out) {
 }
 
 void append_property_value(protocol::FieldTable headers, std::string* out) {
-  append_with_json_writer(headers, out);
+  *out += to_json(headers);
 }
 
 void append_properties_json(const queue::MessageView& properties, std::string* out) {

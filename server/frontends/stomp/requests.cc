@@ -3,9 +3,9 @@
 #include <array>
 
 #include "config/model/argument_rules.h"
-#include "config/model/password.h"
 #include "config/model/router_binding.h"
 #include "protocol/base/base64.h"
+#include "protocol/base/crypto.h"
 #include "protocol/base/words.h"
 #include "protocol/limits.h"
 #include "server/core/clients/names.h"
@@ -71,8 +71,8 @@ wire::MaybeError read_subscription_queue(const wire::Frame& frame, SubscribeRequ
   } else if (out->has_id) {
     // Stored queues have these names, so the formula must never change.
     const std::string identity = out->id + '\0' + std::string(*frame.find("destination"));
-    wanted.name = std::string(kSubscriptionQueuePrefix) +
-                  encode_base64url(config::sha256(identity)).substr(0, 22);
+    wanted.name =
+        std::string(kSubscriptionQueuePrefix) + encode_base64url(sha256(identity)).substr(0, 22);
   } else {
     return wire::Error{"Missing Header", "A durable subscription needs the header 'id'."};
   }

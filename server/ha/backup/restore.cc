@@ -3,8 +3,8 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
-#include <ctime>
 #include <filesystem>
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <memory>
 #include <sys/stat.h>
@@ -115,11 +115,7 @@ std::string describe_messages(queue::store::Disk& disk) {
 }
 
 std::string utc_text(std::int64_t ms) {
-  const std::time_t seconds = ms / 1000;
-  std::tm time{};
-  ::gmtime_r(&seconds, &time);
-  return fmt::format("{}-{:02}-{:02} {:02}:{:02}:{:02} UTC", time.tm_year + 1900, time.tm_mon + 1,
-                     time.tm_mday, time.tm_hour, time.tm_min, time.tm_sec);
+  return fmt::format("{:%F %T} UTC", fmt::gmtime(ms / 1000));
 }
 
 std::string restore_from(std::FILE* input, const std::string& directory) {

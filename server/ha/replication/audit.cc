@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 #include <utility>
 
+#include "protocol/base/crypto.h"
 #include "queue/store/record.h"
 #include "server/runtime/process/log_area.h"
 
@@ -124,7 +125,7 @@ Audit::OwnBlock Audit::read_own(const Applier& applier, const std::string& name,
   own.exists = true;
   if (const auto bytes = read_bytes(**file, offset, env_.sizes.block)) {
     own.size = bytes->size();
-    own.digest = digest_of_block(*bytes);
+    own.digest = sha256(*bytes);
   }
   return own;
 }

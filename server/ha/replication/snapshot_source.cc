@@ -1,19 +1,12 @@
 #include "server/ha/replication/snapshot_source.h"
 
 #include <cerrno>
-#include <openssl/sha.h>
 
+#include "protocol/base/crypto.h"
 #include "queue/store/record_reader.h"
 #include "queue/stream/segment.h"
 
 namespace leveret::replication {
-
-std::string digest_of_block(std::string_view bytes) {
-  std::string digest(SHA256_DIGEST_LENGTH, '\0');
-  SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(),
-         reinterpret_cast<unsigned char*>(digest.data()));
-  return digest;
-}
 
 std::optional<bool> passes_checksums(const std::string& name, File& file) {
   auto salt = queue::store::FileName::parse(name);
@@ -68,8 +61,7 @@ Block SnapshotSource::read(const BlockRequest& request) {
   auto bytes = read_bytes(**file, request.offset, request.size);
   if (!bytes) return only(kDamaged);
   const std::uint64_t size = bytes->size();
-  if (!request.digest.empty() && request.digest == digest_of_block(*bytes))
-    return {0, kSame, size, "", 0};
+  if (!request.digest.empty() && request.digest == sha256(*bytes)) return {0, kSame, size, "", 0};
   const Checkpoint now = callbacks_.position();
   const bool is_consistent = now.log_id.index >= now.consistent_from;
   if (request.tolerance < (is_consistent ? Tolerance::kDamaged : Tolerance::kTorn) &&

@@ -12,9 +12,6 @@
 
 namespace leveret::replication {
 
-// Returns the SHA-256 hash.
-std::string digest_of_block(std::string_view bytes);
-
 // Reads the entire file. Returns nothing if files of its kind have no checksums.
 std::optional<bool> passes_checksums(const std::string& name, File& file);
 

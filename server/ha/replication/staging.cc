@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/base/crypto.h"
 #include "queue/store/record.h"
 #include "queue/stream/segment.h"
 #include "server/ha/replication/snapshot_source.h"
@@ -41,7 +42,7 @@ std::optional<BlockRequest> Staging::next() {
   // If the local block cannot be read, the request has no digest, and the block is fetched.
   if (auto own = read_bytes(*old_, offset_, block_bytes_)) {
     own_block_ = std::move(*own);
-    request.digest = digest_of_block(own_block_);
+    request.digest = sha256(own_block_);
   }
   return request;
 }

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <tuple>
 
+#include "protocol/base/crypto.h"
 #include "server/links/transfer/link_source.h"
 
 namespace leveret::server {
@@ -12,10 +13,7 @@ namespace {
 constexpr std::size_t kLinkDigestDigits = 16;
 
 std::string link_digest(const std::string& text) {
-  std::string digits;
-  for (const char byte : sha256_of(text).substr(0, kLinkDigestDigits / 2))
-    digits += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-  return digits;
+  return encode_hex(sha256(text)).substr(0, kLinkDigestDigits);
 }
 
 }  // namespace

@@ -1,11 +1,10 @@
 #include "server/links/transfer/link_source.h"
 
-#include <array>
 #include <cstddef>
-#include <openssl/sha.h>
 #include <stdexcept>
 #include <utility>
 
+#include "protocol/base/crypto.h"
 #include "server/links/transfer/properties.h"
 
 namespace leveret::server {
@@ -14,17 +13,11 @@ namespace {
 constexpr std::size_t kDigestsMax = 16'384;
 
 std::string message_digest(const ShovelMessage& message) {
-  return sha256_of(sha256_of(message.exchange) + sha256_of(message.routing_key) +
-                   sha256_of(without_delivery_count(message.properties)) + sha256_of(message.body));
+  return sha256(sha256(message.exchange) + sha256(message.routing_key) +
+                sha256(without_delivery_count(message.properties)) + sha256(message.body));
 }
 
 }  // namespace
-
-std::string sha256_of(std::string_view bytes) {
-  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
-  SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), digest.data());
-  return {digest.begin(), digest.end()};
-}
 
 void LinkSource::consume(AmqpClient& client, const std::string& queue, const std::string& tag,
                          std::string arguments, const AmqpClient::OnRefusal& on_refusal) {

@@ -98,7 +98,4 @@ class LinkSource {
   std::uint64_t ack_up_to_ = 0;
 };
 
-// The 32 bytes of the digest.
-std::string sha256_of(std::string_view bytes);
-
 }  // namespace leveret::server

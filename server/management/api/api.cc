@@ -9,6 +9,7 @@
 
 #include "config/model/password.h"
 #include "protocol/base/base64.h"
+#include "protocol/base/crypto.h"
 #include "server/core/auth/token_issuer.h"
 #include "server/runtime/process/log_area.h"
 
@@ -94,7 +95,7 @@ bool update_user(const BrokerContext& node, Identity& user) {
 // The broker makes the PKCE verifier, because browsers offer no hash function to a page that is
 // served without TLS.
 std::string sign_on_offer(const TokenIssuer& issuer) {
-  const auto secret = [] { return encode_base64url(config::random_bytes(32)); };
+  const auto secret = [] { return random_text(43); };
   return json_object([&, verifier = secret()](JsonWriter& out) {
     out.field("address", issuer.sign_on_address(verifier))
         .field("code_verifier", verifier)

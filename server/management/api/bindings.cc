@@ -6,8 +6,8 @@
 
 #include <boost/algorithm/string/replace.hpp>
 
-#include "config/model/password.h"
 #include "protocol/base/base64.h"
+#include "protocol/base/crypto.h"
 #include "server/core/control/rows.h"
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/endpoints.h"
@@ -20,7 +20,7 @@ namespace {
 std::string properties_key(const exchange::Binding& binding) {
   const std::string key = boost::replace_all_copy(percent_encode(binding.routing_key), "%20", "+");
   if (binding.arguments.empty()) return key.empty() ? "~" : key;
-  return key + "~" + encode_base64url(config::sha256(binding.arguments).substr(0, 9));
+  return key + "~" + encode_base64url(sha256(binding.arguments).substr(0, 9));
 }
 
 // The binding without arguments that the path names by its key, found without a search.

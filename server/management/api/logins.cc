@@ -12,6 +12,7 @@
 
 #include "config/model/password.h"
 #include "protocol/base/base64.h"
+#include "protocol/base/crypto.h"
 #include "server/core/auth/login_policy.h"
 #include "server/runtime/http/local_client.h"
 #include "server/runtime/process/log_area.h"
@@ -35,7 +36,7 @@ std::string session_cookie(const HttpRequest& request) {
 // Encrypts or decrypts. The broker keeps only another hash of the cookie, so it cannot read the
 // secret between two requests.
 std::string cipher_of_session(const std::string& cookie, std::string_view secret) {
-  return config::apply_cipher(config::sha256("secret of " + cookie), secret);
+  return config::apply_cipher(sha256("secret of " + cookie), secret);
 }
 
 // Returns a value that changes whenever an earlier successful login might now fail.
@@ -95,7 +96,7 @@ HttpLogins::Result HttpLogins::identify(const HttpRequest& request) {
 
 std::string HttpLogins::open_session(const HttpRequest& request, const Result& login) {
   const std::int64_t lifetime_ms = node_.settings.get()->management.session_timeout_ms;
-  const std::string cookie = cookie_prefix(request) + encode_base64url(config::random_bytes(32));
+  const std::string cookie = cookie_prefix(request) + random_text(43);
   Session session{login.user.value(),
                   login.claim.user,
                   cipher_of_session(cookie, login.claim.password.value_or("")),
@@ -107,14 +108,14 @@ std::string HttpLogins::open_session(const HttpRequest& request, const Result& l
   const Lock lock(mutex_);
   make_room(session.bytes());
   bytes_ += session.bytes();
-  sessions_[config::sha256(cookie)] = std::move(session);
+  sessions_[sha256(cookie)] = std::move(session);
   const bool secure = request.peer.tls || request.header("origin").starts_with("https:");
   return cookie + "; Path=/; HttpOnly; SameSite=Strict" + (secure ? "; Secure" : "");
 }
 
 std::string HttpLogins::close_session(const HttpRequest& request) {
   const Lock lock(mutex_);
-  end_session(config::sha256(session_cookie(request)));
+  end_session(sha256(session_cookie(request)));
   return cookie_prefix(request) + "; Path=/; Max-Age=0";
 }
 
@@ -144,7 +145,7 @@ void HttpLogins::make_room(std::size_t bytes) {
 HttpLogins::Result HttpLogins::resume_session(const HttpRequest& request) {
   const auto users = node_.users.get();
   const std::string cookie = session_cookie(request);
-  const std::string key = config::sha256(cookie);
+  const std::string key = sha256(cookie);
   Lock lock(mutex_);
   auto at = sessions_.find(key);
   if (at == sessions_.end()) return {};

@@ -7,8 +7,8 @@
 #include <stdexcept>
 #include <utility>
 
-#include "config/model/password.h"
 #include "protocol/base/base64.h"
+#include "protocol/base/crypto.h"
 #include "protocol/named_properties.h"
 #include "protocol/utf8.h"
 #include "server/management/api/endpoints.h"
@@ -91,7 +91,7 @@ HttpResponse begin_delivery(Call& call) {
   std::unique_ptr<BlockingClient> client(new BlockingClient(call.client()));
   const auto got = client->get(call["name"]);
   if (!got) return HttpResponse(204);
-  const std::string id = encode_base64url(config::random_bytes(12));
+  const std::string id = random_text(16);
   deliveries.hold(delivery_key(call, id), std::move(client));
   const auto write = [&](JsonWriter& out) {
     out.field("id", id);

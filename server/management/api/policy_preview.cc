@@ -32,9 +32,7 @@ KeyValues values_in_force(const config::EffectivePolicy& policy, const std::stri
   for (const config::EffectiveKey& key : policy.keys) {
     const protocol::FieldTable table(key.policy ? key.policy->definition : arguments);
     const auto as_argument = table.find(fmt::format("x-{}", key.name));
-    JsonWriter out;
-    out.value(as_argument ? as_argument : table.find(key.name));
-    values[key.name] = out.take();
+    values[key.name] = to_json(as_argument ? as_argument : table.find(key.name));
   }
   return values;
 }

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
-#include <ctime>
+#include <fmt/chrono.h>
 #include <stdexcept>
 #include <vector>
 
@@ -191,14 +191,8 @@ void Rates::resources(JsonWriter& out, const Trend& trend) const {
 }
 
 void write_idle(JsonWriter& out, const Trend& trend) {
-  const auto since = trend.idle_since();
-  if (!since) return;
-  const std::time_t seconds = *since / 1000;
-  std::tm parts{};
-  std::array<char, 40> text{};
-  std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%S.000+00:00",
-                ::gmtime_r(&seconds, &parts));
-  out.field("idle_since", text.data());
+  if (const auto since = trend.idle_since())
+    out.field("idle_since", fmt::format("{:%FT%T}.000+00:00", fmt::gmtime(*since / 1000)));
 }
 
 }  // namespace leveret::server

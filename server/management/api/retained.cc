@@ -13,6 +13,7 @@
 #include "server/core/retained/topic_scan.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/messages.h"
+#include "server/runtime/loop/call.h"
 
 // Lists and deletes MQTT's retained messages. Listing needs the permissions of a subscriber, and
 // deleting those of a publisher.
@@ -33,9 +34,7 @@ class Pending {
     return [promise = promise_](Result result) { promise->set_value(std::move(result)); };
   }
   Result await(const Call& call) {
-    while (future_.wait_for(std::chrono::milliseconds(50)) != std::future_status::ready)
-      call.check_time();
-    return future_.get();
+    return await_future(future_, [&call] { call.check_time(); });
   }
 
  private:

@@ -5,10 +5,10 @@
 #include <stdexcept>
 #include <vector>
 
-#include "config/model/password.h"
 #include "config/model/router_binding.h"
 #include "exchange/content/rule_advice.h"
 #include "protocol/base/base64.h"
+#include "protocol/base/crypto.h"
 #include "protocol/base/words.h"
 
 namespace leveret::server {
@@ -17,8 +17,7 @@ std::string rule_id(const exchange::Binding& binding) {
   const std::string content = fmt::format(
       "{} {} {} {}{}{}", binding.to_exchange, binding.destination.size(),
       binding.routing_key.size(), binding.destination, binding.routing_key, binding.arguments);
-  return fmt::format("{}-{}", binding.ordinal,
-                     encode_base64url(config::sha256(content).substr(0, 9)));
+  return fmt::format("{}-{}", binding.ordinal, encode_base64url(sha256(content).substr(0, 9)));
 }
 
 std::int64_t ordinal_in_rule_id(std::string_view id) {

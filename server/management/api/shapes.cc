@@ -81,9 +81,7 @@ std::string policy_table(const config::PolicyDefinition& policy) {
 }  // namespace
 
 std::string table_as_json(std::string_view table) {
-  JsonWriter out;
-  out.value(FieldTable(exchange::sort_arguments(table)));
-  return out.take();
+  return to_json(FieldTable(exchange::sort_arguments(table)));
 }
 
 void assign_table(std::string& table, const std::string& given) {

@@ -3,10 +3,9 @@
 #include <fmt/format.h>
 #include <stdexcept>
 
-#include "config/model/password.h"
 #include "config/rule/parser.h"
 #include "config/rule/warnings.h"
-#include "protocol/base/base64.h"
+#include "protocol/base/crypto.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/messages.h"
 #include "server/runtime/loop/call.h"
@@ -68,7 +67,7 @@ HttpResponse open_tail(Call& call) {
   if (const std::string refusal = tail_refusal(call); !refusal.empty())
     throw ApiError::not_authorised(refusal);
   const Tail::Filter filter = read_tail_filter(call);
-  const Tails::Key key = tail_key(call, encode_base64url(config::random_bytes(12)));
+  const Tails::Key key = tail_key(call, random_text(16));
   const auto opened = await_reply<Tails::Opened>(
       call.node.loops.control(), [&](Loop& loop, const Reply<Tails::Opened>& reply) {
         loop.part<Tails>().open(key, filter, reply);

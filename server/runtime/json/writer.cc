@@ -30,10 +30,9 @@ std::size_t append_escaped(std::string_view text, std::string& out) {
     out += fmt::format("\\u{:04x}", byte);
     return 1;
   }
-  const std::string_view sequence = text.substr(0, byte < 0xE0 ? 2 : byte < 0xF0 ? 3 : 4);
-  const bool valid = protocol::valid_utf8(sequence);
-  out += valid ? sequence : "\\ufffd";
-  return valid ? sequence.size() : 1;
+  const std::size_t size = protocol::utf8_character_size(text);
+  out += size > 0 ? text.substr(0, size) : "\\ufffd";
+  return std::max<std::size_t>(size, 1);
 }
 
 }  // namespace

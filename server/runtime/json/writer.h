@@ -112,6 +112,13 @@ class JsonWriter {
 inline constexpr JsonWriter::Raw kEmptyArray{"[]"};
 inline constexpr JsonWriter::Raw kEmptyObject{"{}"};
 
+template <typename Value>
+std::string to_json(const Value& value) {
+  JsonWriter out;
+  out.value(value);
+  return out.take();
+}
+
 // The text of the object whose fields write() writes.
 std::string json_object(const std::function<void(JsonWriter&)>& write,
                         const JsonColumns* columns = nullptr);

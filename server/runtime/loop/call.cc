@@ -1,6 +1,5 @@
 #include "server/runtime/loop/call.h"
 
-#include <chrono>
 #include <future>
 #include <memory>
 
@@ -12,10 +11,11 @@ void wait_for_loop(Loop& loop, const std::function<void(Loop&, std::function<voi
   loop.post([task, promise = std::move(promise)](Loop& there) {
     task(there, [promise] { promise->set_value(); });
   });
-  do {
+  const auto check = [&loop] {
     if (loop.loops().ended()) throw std::runtime_error("the broker is shutting down");
-  } while (answer.wait_for(std::chrono::milliseconds(50)) != std::future_status::ready);
-  answer.get();
+  };
+  check();
+  await_future(answer, check);
 }
 
 }  // namespace leveret::server

@@ -1,6 +1,8 @@
 #pragma once
 
+#include <chrono>
 #include <functional>
+#include <future>
 #include <utility>
 
 #include "server/runtime/loop/ask.h"
@@ -9,6 +11,13 @@
 // gives may refer to its stack. Both throw std::runtime_error if the loops end before the answer.
 
 namespace leveret::server {
+
+// Waits for the result, and calls check() every 50 ms. That function throws to end the wait.
+template <typename Result, typename Check>
+Result await_future(std::future<Result>& future, const Check& check) {
+  while (future.wait_for(std::chrono::milliseconds(50)) != std::future_status::ready) check();
+  return future.get();
+}
 
 // Runs task(Loop&, done) on the loop, and returns when some loop has called done().
 void wait_for_loop(Loop& loop, const std::function<void(Loop&, std::function<void()>)>& task);

@@ -69,9 +69,7 @@ class JsonMessage final : public spdlog::custom_flag_formatter {
  public:
   void format(const spdlog::details::log_msg& message, const std::tm& /*time*/,
               spdlog::memory_buf_t& out) override {
-    JsonWriter json;
-    json.value(std::string_view(message.payload.data(), message.payload.size()));
-    out.append(json.take());
+    out.append(to_json(std::string_view(message.payload.data(), message.payload.size())));
   }
   std::unique_ptr<custom_flag_formatter> clone() const override {
     return std::make_unique<JsonMessage>();

@@ -14,13 +14,6 @@ bool is_plain(char c) {
   return c >= 0x20 && c < 0x7f;
 }
 
-// Of the character in front; 0 if that is not UTF-8.
-std::size_t sequence_size(std::string_view text) {
-  const auto lead = static_cast<unsigned char>(text.front());
-  const std::size_t size = lead < 0x80 ? 1 : lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : 4;
-  return size <= text.size() && protocol::valid_utf8(text.substr(0, size)) ? size : 0;
-}
-
 // The code point if a terminal or a reader of lines would act on it, else 0. Takes a character of
 // two or three bytes.
 unsigned control_code(std::string_view character) {
@@ -46,7 +39,7 @@ void append_printable(std::string_view text, spdlog::memory_buf_t* out) {
     out->append(text.data(), text.data() + plain);
     text.remove_prefix(plain);
     if (text.empty()) return;
-    const std::size_t size = sequence_size(text);
+    const std::size_t size = protocol::utf8_character_size(text);
     const char c = text.front();
     if (c == '\n') {
       fmt::format_to(into, "\\n");

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <fmt/format.h>
 #include <openssl/evp.h>
 #include <span>
@@ -16,14 +15,8 @@ namespace {
 
 using config::ListenerProtocol;
 
-std::string in_lower_case(std::string_view given) {
-  std::string text(given);
-  for (char& c : text) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return text;
-}
-
 bool header_lists(const HttpRequest& request, std::string_view name, std::string_view token) {
-  return has_word(split_words(in_lower_case(request.header(name)), ", \t"), token);
+  return has_word(split_words(lower_case(request.header(name)), ", \t"), token);
 }
 
 // Text of the client, in a form that is safe for the log and for a response.
@@ -76,12 +69,12 @@ std::string accept_value(const std::string& key) {
 
 bool is_origin_allowed(std::string_view origin, std::string_view host,
                        const std::vector<std::string>& listed) {
-  const std::string page = in_lower_case(origin);
+  const std::string page = lower_case(origin);
   if (page.empty() || has_word(listed, "*") || has_word(listed, page)) return true;
   const std::size_t scheme_end = page.find("://");
   if (scheme_end == page.npos) return false;
   const std::string_view page_host = without_port(std::string_view(page).substr(scheme_end + 3));
-  return !page_host.empty() && page_host == in_lower_case(without_port(host));
+  return !page_host.empty() && page_host == lower_case(without_port(host));
 }
 
 UpgradeAnswer refuse_upgrade(int status, const std::string& problem) {

@@ -26,9 +26,7 @@ std::string route_test_body(const std::optional<config::YamlValue>& body) {
   if (!body || body->node().kind == Kind::kNull) return "";
   if (body->node().kind == Kind::kScalar) return body->text();
   const std::string table = body->table_entry("body");
-  JsonWriter out;
-  out.value(*protocol::FieldTable(table).find("body"));
-  return out.take();
+  return to_json(*protocol::FieldTable(table).find("body"));
 }
 
 // Returns the report of a failure, or an empty text. Throws as ConfiguredRoutes::route() does.

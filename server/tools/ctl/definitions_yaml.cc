@@ -30,9 +30,7 @@ std::string yaml_string(const std::string& text) {
       std::ranges::all_of(text, is_simple) &&
       std::ranges::none_of(kKeywords, [&](const char* word) { return same_spelling(text, word); }))
     return text;
-  JsonWriter quoted;
-  quoted.value(text);
-  return quoted.take();
+  return server::to_json(text);
 }
 
 std::string with_escaped_variables(std::string text) {
@@ -117,9 +115,7 @@ std::string definitions_as_json(const std::string& yaml, const std::string& name
   config::list_sections(&root, name);
   config::read_known_arguments(&root, name, warnings);
   add_default_vhosts(&root);
-  JsonWriter json;
-  json.value(protocol::FieldTable(config::YamlValue(name, root, "").table()));
-  return json.take();
+  return server::to_json(protocol::FieldTable(config::YamlValue(name, root, "").table()));
 }
 
 }  // namespace leveret::ctl

@@ -98,6 +98,13 @@ std::chrono::seconds Invocation::timeout() const {
   return std::chrono::seconds(*seconds);
 }
 
+std::uint64_t Invocation::count_limit() const {
+  if (!has("count")) return UINT64_MAX;
+  const auto count = whole_number<std::uint64_t>(option("count")).value_or(0);
+  if (count == 0) throw Failure(EX_USAGE, "--count must be a number above 0.");
+  return count;
+}
+
 std::string Invocation::placeholder(char letter) const {
   if (letter == 'v') return option("vhost", "/");
   if (letter == 'n') return get("process").text("node");

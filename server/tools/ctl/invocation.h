@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <stdexcept>
 #include <string>
@@ -40,6 +41,8 @@ class Invocation {
     return value_or(options_, name, otherwise);
   }
   std::chrono::seconds timeout() const;
+  // The value of --count, which must be above 0. UINT64_MAX if the option is missing.
+  std::uint64_t count_limit() const;
   bool wants_json() const { return option("formatter") == "json"; }
   bool is_verbose() const {
     return !has("quiet") && !has("silent") && option("formatter", "table").ends_with("table");

@@ -109,9 +109,7 @@ std::string plain_text(const protocol::FieldValue& value) {
     for (const protocol::FieldValue& item : *array) items.push_back(plain_text(item));
     return fmt::format("[{}]", fmt::join(items, ", "));
   }
-  JsonWriter out;
-  out.value(value);
-  return out.take();
+  return server::to_json(value);
 }
 
 std::vector<std::string> column_headers(const Columns& columns) {
@@ -126,9 +124,7 @@ std::string cell_text(const JsonFields& row, std::string_view path) {
 }
 
 std::string cell_json(const JsonFields& row, std::string_view path) {
-  JsonWriter out;
-  out.value(field_at(row, path));
-  return out.take();
+  return server::to_json(field_at(row, path));
 }
 
 Grid grid_of(const Columns& columns, const Rows& rows) {

@@ -11,6 +11,7 @@
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 
+#include "protocol/base/crypto.h"
 #include "protocol/utf8.h"
 
 namespace leveret::server {
@@ -71,30 +72,13 @@ std::vector<Damage> damages_of(const StoreReport& report) {
   return all;
 }
 
-void append_hex(std::string& out, char c) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  const auto byte = static_cast<unsigned char>(c);
-  out.append({'\\', 'x', kDigits[byte >> 4], kDigits[byte & 15]});
-}
-
 // A damaged name may be any bytes, and both reports are UTF-8: what is not becomes \xNN.
 std::string readable(std::string_view text) {
-  if (protocol::valid_utf8(text)) return std::string(text);
-  constexpr std::size_t kLongestSequence = 4;
   std::string out;
   while (!text.empty()) {
-    std::size_t size = 1;
-    while (size < std::min(kLongestSequence, text.size()) &&
-           !protocol::valid_utf8(text.substr(0, size))) {
-      ++size;
-    }
-    if (protocol::valid_utf8(text.substr(0, size))) {
-      out.append(text.substr(0, size));
-    } else {
-      size = 1;
-      append_hex(out, text.front());
-    }
-    text.remove_prefix(size);
+    const std::size_t size = protocol::utf8_character_size(text);
+    out += size > 0 ? std::string(text.substr(0, size)) : "\\x" + encode_hex(text.substr(0, 1));
+    text.remove_prefix(std::max<std::size_t>(size, 1));
   }
   return out;
 }
@@ -106,7 +90,7 @@ std::string quoted(std::string_view text) {
     if (c == '"' || c == '\\') {
       out.append({'\\', c});
     } else if (byte < 0x20 || byte == 0x7F) {
-      append_hex(out, c);
+      out += "\\x" + encode_hex({&c, 1});
     } else {
       out += c;
     }

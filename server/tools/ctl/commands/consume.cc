@@ -18,9 +18,7 @@ constexpr const char* kOutputClosedText = "Standard output was closed.";
 
 std::string consumed_text(const Invocation& call, const JsonFields& message) {
   if (call.wants_json()) {
-    JsonWriter json;
-    json.value(message.all());
-    return json.take() + '\n';
+    return server::to_json(message.all()) + '\n';
   }
   std::string body = message.text("payload");
   if (message.text("payload_encoding") == "base64") body = decode_base64(body).value();
@@ -58,13 +56,6 @@ void write_and_acknowledge(const Invocation& call, const JsonFields& delivery) {
   request("ack");
 }
 
-std::uint64_t count_to_consume(const Invocation& call) {
-  if (!call.has("count")) return UINT64_MAX;
-  const auto count = whole_number<std::uint64_t>(call.option("count")).value_or(0);
-  if (count == 0) throw Failure(EX_USAGE, "--count must be a number above 0.");
-  return count;
-}
-
 void run_consume(const Invocation& call) {
   for (const char* option : {"filter", "rule", "headers"}) {
     if (call.has(option))
@@ -72,7 +63,7 @@ void run_consume(const Invocation& call) {
   }
   if (call.has("formatter") && (!call.wants_json() || call.has("raw")))
     throw Failure(EX_USAGE, "consume prints either bodies, or JSON with --formatter json.");
-  std::uint64_t left = count_to_consume(call);
+  std::uint64_t left = call.count_limit();
   catch_interruptions();
   auto received_at = std::chrono::steady_clock::now();
   while (left > 0 && !is_interrupted()) {
@@ -92,7 +83,7 @@ void run_consume(const Invocation& call) {
   }
   if (call.has("count") && left > 0) {
     throw Failure(EX_TEMPFAIL, fmt::format("Only {} of {} messages have arrived.",
-                                           count_to_consume(call) - left, call.option("count")));
+                                           call.count_limit() - left, call.option("count")));
   }
 }
 

@@ -17,15 +17,8 @@ namespace {
 constexpr std::size_t kPageMessages = 10'000;
 constexpr std::size_t kPayloadBytesShown = 100;
 
-std::size_t count_to_list(const Invocation& call) {
-  if (!call.has("count")) return SIZE_MAX;
-  const auto count = whole_number<std::size_t>(call.option("count"));
-  if (!count || *count == 0) throw Failure(EX_USAGE, "--count must be a number above 0.");
-  return *count;
-}
-
 void list_retained(const Invocation& call) {
-  const std::size_t most = count_to_list(call);
+  const std::size_t most = call.count_limit();
   const char* filter = call.words.size() > 1 ? "/{1}" : "";
   Rows rows;
   std::string after;

@@ -1,6 +1,6 @@
 #include <chrono>
 #include <cstdio>
-#include <ctime>
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <thread>
 
@@ -17,11 +17,7 @@ namespace {
 constexpr std::chrono::milliseconds kTailPollInterval{250};
 
 std::string tail_time(std::int64_t wall_ms) {
-  const std::time_t seconds = wall_ms / 1000;
-  std::tm time{};
-  ::localtime_r(&seconds, &time);
-  return fmt::format("{:02}:{:02}:{:02}.{:03}", time.tm_hour, time.tm_min, time.tm_sec,
-                     wall_ms % 1000);
+  return fmt::format("{:%T}.{:03}", fmt::localtime(wall_ms / 1000), wall_ms % 1000);
 }
 
 std::string tail_destinations(const JsonFields& message) {
@@ -43,9 +39,7 @@ std::string tail_body(const JsonFields& message, std::size_t bytes_max) {
 
 void print_tail_line(const Invocation& call, const JsonFields& message) {
   if (call.wants_json()) {
-    JsonWriter json;
-    json.value(message.all());
-    return print_out("{}\n", json.take());
+    return print_out("{}\n", server::to_json(message.all()));
   }
   constexpr std::size_t kBodyBytesOnTerminal = 200;
   const std::string key = message.text("routing_key");

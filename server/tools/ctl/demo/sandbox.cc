@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "config/model/password.h"
+#include "protocol/base/crypto.h"
 #include "protocol/base/url.h"
 #include "protocol/base/words.h"
 #include "server/tools/ctl/demo/shop.h"
@@ -18,7 +19,7 @@ constexpr std::string_view kDemoTag = "leveret-demo";
 Sandbox::Sandbox(const Invocation& call)
     : vhost(call.option("vhost", "demo")),
       user(vhost + "-shop"),
-      password(percent_encode(config::random_bytes(24))),
+      password(percent_encode(random_bytes(24))),
       call_(call),
       vhost_path_("vhosts/" + percent_encode(vhost)),
       user_path_("users/" + percent_encode(user)) {

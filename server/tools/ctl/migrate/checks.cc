@@ -14,6 +14,7 @@
 #include "config/model/pattern.h"
 #include "config/rabbitmq/enabled_plugins.h"
 #include "protocol/base/words.h"
+#include "server/tools/ctl/interaction.h"
 
 namespace leveret::ctl::migration {
 namespace {
@@ -103,9 +104,9 @@ class Inspection {
     check_what_leveret_has();
     check_disk();
     check_amqp_address();
-    return fmt::format("To move: {} in {}, and about {} in {}.", counted(queued_, "message"),
-                       counted(plain_queues_, "queue"), counted(streamed_, "message"),
-                       counted(streams_, "stream"));
+    return fmt::format("To move: {} in {}, and about {} in {}.", count_of(queued_, "message"),
+                       count_of(plain_queues_, "queue"), count_of(streamed_, "message"),
+                       count_of(streams_, "stream"));
   }
 
  private:
@@ -206,7 +207,7 @@ class Inspection {
     findings_.problems.push_back(
         fmt::format("The {} is auto-delete or server-named, so its {} cannot be moved. Consume or "
                     "purge them.",
-                    queue.shown(), counted(depth.ready, "message")));
+                    queue.shown(), count_of(depth.ready, "message")));
   }
 
   void check_stream(const QueueFacts& stream, const QueueFacts* twin) {
@@ -244,12 +245,12 @@ class Inspection {
         findings_.problems.push_back(fmt::format(
             "RabbitMQ has {} with the protocol {}, for which Leveret has no listener. Add one to "
             "`listeners`.",
-            counted(count, "connection"), name));
+            count_of(count, "connection"), name));
         continue;
       }
       findings_.problems.push_back(
           fmt::format("RabbitMQ has {} with the protocol {}, which Leveret does not speak.",
-                      counted(count, "connection"), name));
+                      count_of(count, "connection"), name));
     }
     for (const JsonFields& exchange : old_.list("exchanges?columns=vhost,name,type")) {
       if (exchange.text("type") != "x-delayed-message") continue;

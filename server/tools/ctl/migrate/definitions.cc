@@ -13,12 +13,6 @@ constexpr std::array kPlainSections{
     "parameters", "policies", "global_parameters", "exchanges",
     "bindings"};
 
-std::string json_of_row(const JsonFields& row) {
-  JsonWriter out;
-  out.value(row.all());
-  return out.take();
-}
-
 std::string json_of_classic_queue(const JsonFields& row) {
   const JsonFields arguments = row.object("arguments");
   return server::json_object([&](JsonWriter& out) {
@@ -95,8 +89,9 @@ void Definitions::read_queues(const JsonFields& exported, Objects* objects,
     }
     const bool needs_type = with_other_default.contains(queue.id().vhost) &&
                             queue.type() == "classic" && !queue.sets("queue-type");
-    objects->push_back(
-        {"queues", needs_type ? json_of_classic_queue(row) : json_of_row(row), queue.id()});
+    objects->push_back({"queues",
+                        needs_type ? json_of_classic_queue(row) : server::to_json(row.all()),
+                        queue.id()});
   }
 }
 
@@ -111,7 +106,7 @@ Definitions::Objects Definitions::read(Findings* findings) const {
       if (section == "bindings" && row.text_or("destination_type", "queue") == "queue")
         queue = {row.text("vhost"), row.text("destination")};
       if (is_wanted(section, row, findings) && !left_out.contains(queue))
-        objects.push_back({section, json_of_row(row), std::move(queue)});
+        objects.push_back({section, server::to_json(row.all()), std::move(queue)});
     }
   }
   return objects;

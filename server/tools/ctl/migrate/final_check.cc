@@ -4,6 +4,8 @@
 #include <fmt/format.h>
 #include <thread>
 
+#include "server/tools/ctl/interaction.h"
+
 namespace leveret::ctl::migration {
 namespace {
 
@@ -28,7 +30,7 @@ void check_delayed_messages(OldBroker& old, FinalCheck* result) {
       result->left_behind.push_back(
           fmt::format("RabbitMQ does not report whether {} holds delayed messages.", shown));
     } else if (*count > 0) {
-      result->wait = fmt::format("The {} holds {}.", shown, counted(*count, "delayed message"));
+      result->wait = fmt::format("The {} holds {}.", shown, count_of(*count, "delayed message"));
     }
   }
 }

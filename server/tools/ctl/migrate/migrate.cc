@@ -47,7 +47,7 @@ class Migration {
     clean_up();
     throw Failure(EX_TEMPFAIL,
                   fmt::format("Interrupted after {}. Run the command again to continue.",
-                              counted(mover_.moved(), "message")));
+                              count_of(mover_.moved(), "message")));
   }
 
  private:
@@ -68,7 +68,7 @@ class Migration {
     if (findings.problems.empty() || settings_.force) return;
     throw Failure(EX_DATAERR, fmt::format("The check found {}, so nothing was changed. Solve them, "
                                           "or accept them with --force.",
-                                          counted(std::ssize(findings.problems), "problem")));
+                                          count_of(std::ssize(findings.problems), "problem")));
   }
 
   // Empty: interrupted. Outlasts an outage of either broker for as long as --timeout says.
@@ -126,7 +126,7 @@ class Migration {
   void conclude(const FinalCheck& result) {
     const std::string what =
         settings_.vhost ? fmt::format("RabbitMQ's vhost '{}'", *settings_.vhost) : "RabbitMQ";
-    console_.say(fmt::format("Moved {} in this run.", counted(mover_.moved(), "message")));
+    console_.say(fmt::format("Moved {} in this run.", count_of(mover_.moved(), "message")));
     for (const std::string& text : result.left_behind) console_.say("Left behind: " + text);
     if (!result.left_behind.empty() || (!reported_.empty() && !settings_.force)) {
       throw Failure(EX_SOFTWARE,

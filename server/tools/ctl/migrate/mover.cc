@@ -6,6 +6,8 @@
 #include <thread>
 #include <utility>
 
+#include "server/tools/ctl/interaction.h"
+
 namespace leveret::ctl::migration {
 namespace {
 
@@ -355,8 +357,8 @@ std::string Mover::progress() const {
     messages += job.ready;
     queues += job.ready > 0 ? 1 : 0;
   }
-  return fmt::format("Moved {}. Left: {} in {} of {}.", counted(moved(), "message"), messages,
-                     queues, counted(std::ssize(jobs_), "queue"));
+  return fmt::format("Moved {}. Left: {} in {} of {}.", count_of(moved(), "message"), messages,
+                     queues, count_of(std::ssize(jobs_), "queue"));
 }
 
 std::vector<std::string> Mover::waits() const {
@@ -364,7 +366,7 @@ std::vector<std::string> Mover::waits() const {
   if (clients_ > 0) {
     all.push_back(
         fmt::format("RabbitMQ has {}{}{}. Point the consumers at Leveret, then the publishers.",
-                    counted(clients_, "client connection"),
+                    count_of(clients_, "client connection"),
                     client_names_.empty() ? "" : ", such as ", client_names_));
   }
   for (const auto& [id, shovel] : shovels_) {
@@ -401,7 +403,7 @@ std::vector<std::string> Mover::left_behind() {
   for (const auto& [id, job] : jobs_) {
     if (job.refused && job.ready > 0) {
       all.push_back(fmt::format("The {} has {}, and could not be created in Leveret.",
-                                job.facts.shown(), counted(job.ready, "message")));
+                                job.facts.shown(), count_of(job.ready, "message")));
     } else if (job.end_offset > 0 && job.end_offset < job.next_offset) {
       all.push_back(fmt::format(
           "The {} is shorter than when it was copied, so it was deleted and declared again. To "
@@ -413,7 +415,7 @@ std::vector<std::string> Mover::left_behind() {
     if (const std::int64_t ready = queue.is_exclusive() ? 0 : old_.depth(queue.id()).ready;
         ready > 0) {
       all.push_back(fmt::format("The {} has {}, and is auto-delete or server-named.", queue.shown(),
-                                counted(ready, "message")));
+                                count_of(ready, "message")));
     }
   }
   return all;

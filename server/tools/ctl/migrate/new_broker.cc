@@ -1,21 +1,17 @@
 #include "server/tools/ctl/migrate/new_broker.h"
 
-#include <array>
 #include <cstddef>
 #include <fmt/format.h>
-#include <openssl/sha.h>
-#include <random>
 #include <utility>
 
+#include "protocol/base/crypto.h"
 #include "protocol/base/words.h"
 
 namespace leveret::ctl::migration {
 namespace {
 
 std::string short_hash(const std::string& text, std::size_t bytes) {
-  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
-  SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
-  return fmt::format("{:02x}", fmt::join(digest.begin(), digest.begin() + bytes, ""));
+  return encode_hex(sha256(text).substr(0, bytes));
 }
 
 std::string vhost_and_name(const std::string& vhost, const std::string& name) {
@@ -63,7 +59,7 @@ JsonFields NewBroker::get(const std::string& path) const {
 }
 
 Rows NewBroker::list(const std::string& path) const {
-  return rows_of(*request("GET", path, "", /*may_be_missing=*/false));
+  return parse_rows(*request("GET", path, "", /*may_be_missing=*/false));
 }
 
 JsonFields NewBroker::import(const std::string& definitions, bool dry_run) const {
@@ -142,7 +138,7 @@ void NewBroker::start_shovel(const QueueName& id, std::optional<std::int64_t> of
 
 // A shovel consumes only when its destination exists, and this one's never does.
 std::string NewBroker::start_test_shovel(const QueueName& id) const {
-  std::string name = fmt::format("{}test-{:08x}", prefix_, std::random_device()());
+  std::string name = prefix_ + "test-" + encode_hex(random_bytes(4));
   put_shovel(name, id, name, std::nullopt);
   return name;
 }

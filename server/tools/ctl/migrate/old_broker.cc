@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <chrono>
 #include <fmt/format.h>
-#include <random>
 #include <stdexcept>
 #include <thread>
 #include <utility>
 
+#include "protocol/base/crypto.h"
 #include "protocol/base/words.h"
 
 namespace leveret::ctl::migration {
@@ -30,7 +30,7 @@ std::string cluster_id_in(const Rows& global_parameters) {
 
 OldBroker::OldBroker(const Settings& settings)
     : settings_(settings),
-      connection_name_(fmt::format("{}{:08x}", kOwnConnection, std::random_device()())) {
+      connection_name_(fmt::format("{}{}", kOwnConnection, encode_hex(random_bytes(4)))) {
   if (settings.management.scheme == "https" || (settings.amqp && settings.amqp->scheme == "amqps"))
     tls_ = std::make_shared<server::TlsContext>(settings.tls);
   if (!has_word(get("whoami").words("tags"), "administrator")) {
@@ -80,7 +80,7 @@ bool OldBroker::includes(const JsonFields& row) const {
 }
 
 Rows OldBroker::list(const std::string& path) const {
-  Rows rows = rows_of(fetch_json(path));
+  Rows rows = parse_rows(fetch_json(path));
   std::erase_if(rows, [this](const JsonFields& row) { return !includes(row); });
   return rows;
 }

@@ -49,12 +49,4 @@ bool QueueFacts::only_rejects_when_full() const {
          row_.object("effective_policy_definition").text_or("overflow", kReject) == kReject;
 }
 
-Rows rows_of(const std::string& json) {
-  return JsonFields::parse("{\"rows\":" + json + "}").objects("rows");
-}
-
-std::string counted(std::int64_t count, std::string_view noun) {
-  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
-}
-
 }  // namespace leveret::ctl::migration

@@ -59,9 +59,4 @@ class QueueFacts {
   QueueName id_;
 };
 
-// The objects of a JSON array. Throws std::invalid_argument.
-Rows rows_of(const std::string& json);
-// "1 queue", "2 queues"
-std::string counted(std::int64_t count, std::string_view noun);
-
 }  // namespace leveret::ctl::migration

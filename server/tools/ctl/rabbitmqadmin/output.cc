@@ -26,9 +26,7 @@ std::string spaced_json(const protocol::FieldValue& value, const std::string& ma
   std::sort(parts.begin(), parts.end());
   for (const auto& item : value.items()) parts.push_back(spaced_json(item, inner));
   if (parts.empty()) {
-    JsonWriter out;
-    out.value(value);
-    return out.take();
+    return server::to_json(value);
   }
   const std::string_view brackets = value.table() ? "{}" : "[]";
   return fmt::format("{}{}{}{}{}", brackets[0], inner,
