@@ -326,7 +326,7 @@ int run_program(int argc, char** argv) {
     const int code = run(leveret::server::parse_options(argc, argv));
     leveret::server::flush_log();
     return code;
-  } catch (const leveret::server::OptionError& error) {
+  } catch (const OptionError& error) {
     std::fprintf(stderr, "leveret: %s\nTry 'leveret --help'.\n", error.what());
     return kUsageError;
   } catch (const std::exception& error) {

@@ -4,7 +4,7 @@
 #include <exception>
 #include <sys/resource.h>
 
-#include "server/tools/bench/error.h"
+#include "protocol/base/command_line.h"
 #include "server/tools/bench/modes.h"
 #include "server/tools/bench/options.h"
 #include "server/tools/bench/report.h"
@@ -63,7 +63,7 @@ int main(int argc, char** argv) {
   Options options;
   try {
     options = parse_options(argc, argv);
-  } catch (const BenchError& error) {
+  } catch (const leveret::OptionError& error) {
     std::fprintf(stderr, "leveret-bench: %s\nTry 'leveret-bench --help'.\n", error.what());
     return kUsageError;
   }

@@ -2,11 +2,9 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <cstdlib>
 #include <filesystem>
-#include <iterator>
-#include <sstream>
+#include <map>
 #include <string_view>
 #include <sys/stat.h>
 
@@ -14,6 +12,7 @@
 #include "config/rabbitmq/erlang_sources.h"
 #include "config/rabbitmq/rabbitmq_conf.h"
 #include "config/yaml/yaml_environment.h"
+#include "protocol/base/words.h"
 #include "server/runtime/options/environment.h"
 #include "server/runtime/options/exposure.h"
 #include "server/runtime/options/protocol_plugins.h"
@@ -23,84 +22,55 @@
 namespace leveret::server {
 namespace {
 
-std::uint16_t parse_number(std::string_view option, std::string_view text, std::uint16_t max) {
-  unsigned value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || end != text.data() + text.size() || value > max) {
-    throw OptionError(std::string(option) + ": '" + std::string(text) +
-                      "' is not a number from 0 to " + std::to_string(max));
-  }
-  return static_cast<std::uint16_t>(value);
+config::LogLevel parse_level(CommandLine& line) {
+  using enum config::LogLevel;
+  const std::map<std::string, config::LogLevel> levels{{"trace", kTrace},
+                                                       {"debug", kDebug},
+                                                       {"info", kInfo},
+                                                       {"warning", kWarning},
+                                                       {"error", kError}};
+  return levels.at(line.one_of({"trace", "debug", "info", "warning", "error"}));
 }
 
-config::LogLevel parse_level(std::string_view text) {
-  if (text == "trace") return config::LogLevel::kTrace;
-  if (text == "debug") return config::LogLevel::kDebug;
-  if (text == "info") return config::LogLevel::kInfo;
-  if (text == "warning") return config::LogLevel::kWarning;
-  if (text == "error") return config::LogLevel::kError;
-  throw OptionError("--log-level: '" + std::string(text) +
-                    "' is not one of trace, debug, info, warning, error");
-}
-
-std::vector<std::string> parse_list(const std::string& text) {
-  std::vector<std::string> list;
-  if (text == "none") return list;
-  std::istringstream in(text);
-  for (std::string item; std::getline(in, item, ',');) {
-    if (!item.empty()) list.push_back(item);
-  }
-  return list;
-}
-
-// The options that set_option() knows.
-constexpr std::string_view kValueOptions[] = {
-    "--config",       "--data-dir",   "--port",           "--bind",
-    "--log-level",    "--loops",      "--loopback-users", "--management-port",
-    "--metrics-port", "--log-format", "--follow",         "--secret-file",
-    "--restore",      "--test-routes"};
-
-bool takes_value(const std::string& name) {
-  return std::find(std::begin(kValueOptions), std::end(kValueOptions), name) !=
-         std::end(kValueOptions);
-}
-
-void set_option(Options* options, const std::string& name, const std::string& value) {
+void set_option(Options* options, CommandLine& line) {
+  const std::string name = line.name();
   if (name == "--config") {
-    options->config_file = value;
+    options->config_file = line.value();
   } else if (name == "--data-dir") {
-    options->data_dir = value;
+    options->data_dir = line.value();
   } else if (name == "--follow") {
-    options->follow = config::PeerAddress::parse(value);
-    if (!options->follow) throw OptionError(name + ": '" + value + "' is not HOST or HOST:PORT");
+    options->follow = config::PeerAddress::parse(line.value());
+    if (!options->follow)
+      throw OptionError(name + ": '" + line.value() + "' is not HOST or HOST:PORT");
   } else if (name == "--secret-file") {
-    options->secret_file = value;
+    options->secret_file = line.value();
   } else if (name == "--restore") {
-    if (value.empty()) throw OptionError(name + " needs the file that `leveretctl backup` wrote");
-    options->archive = value;
+    if (line.value().empty())
+      throw OptionError(name + " needs the file that `leveretctl backup` wrote");
+    options->archive = line.value();
   } else if (name == "--test-routes") {
-    if (value.empty()) throw OptionError(name + " needs a file of tests");
-    options->route_tests = value;
+    if (line.value().empty()) throw OptionError(name + " needs a file of tests");
+    options->route_tests = line.value();
     options->without_secrets = true;
     options->action = Options::Action::kCheckConfig;
   } else if (name == "--port") {
-    options->port = parse_number(name, value, UINT16_MAX);
+    options->port = line.number(0, UINT16_MAX);
   } else if (name == "--management-port") {
-    options->management_port = parse_number(name, value, UINT16_MAX);
+    options->management_port = line.number(0, UINT16_MAX);
   } else if (name == "--metrics-port") {
-    options->metrics_port = parse_number(name, value, UINT16_MAX);
+    options->metrics_port = line.number(0, UINT16_MAX);
   } else if (name == "--log-format") {
-    if (value != "text" && value != "json")
-      throw OptionError(name + ": '" + value + "' is neither text nor json");
-    options->log_json = value == "json";
+    if (line.value() != "text" && line.value() != "json")
+      throw OptionError(name + ": '" + line.value() + "' is neither text nor json");
+    options->log_json = line.value() == "json";
   } else if (name == "--bind") {
-    options->bind = value;
+    options->bind = line.value();
   } else if (name == "--log-level") {
-    options->log_level = parse_level(value);
+    options->log_level = parse_level(line);
   } else if (name == "--loops") {
-    options->loops = parse_number(name, value, 1024);
+    options->loops = line.number(0, 1024);
   } else if (name == "--loopback-users") {
-    options->loopback_users = parse_list(value);
+    options->loopback_users = split_words(line.value() == "none" ? "" : line.value(), ",");
   } else {
     throw OptionError("unknown option " + name);
   }
@@ -172,7 +142,7 @@ void override_http(config::HttpSettings& http, std::optional<std::uint16_t> port
   // Kubernetes sets such a variable to tcp://... for a service of that name.
   const char* text = std::getenv(variable);
   if (!http.port && text != nullptr && std::isdigit(*text) != 0)
-    http.port = parse_number(variable, text, UINT16_MAX);
+    http.port = parse_option_number(variable, text, 0, UINT16_MAX);
   if (!port) return;
   http.enabled = true;
   http.port = port;
@@ -189,7 +159,8 @@ config::Listener container_listener(std::vector<std::string>* followed) {
   }
   const char* port = std::getenv("RABBITMQ_NODE_PORT");
   if (port != nullptr && std::isdigit(*port) != 0)
-    listener.port = parse_number(followed->emplace_back("RABBITMQ_NODE_PORT"), port, UINT16_MAX);
+    listener.port =
+        parse_option_number(followed->emplace_back("RABBITMQ_NODE_PORT"), port, 0, UINT16_MAX);
   return listener;
 }
 
@@ -284,73 +255,54 @@ void choose_promotion(Options* options) {
 Options parse_options(int argc, const char* const* argv) {
   Options options;
   options.arguments.assign(argv, argv + argc);
+  using enum Options::Action;
+  const std::map<std::string, Options::Action> actions{{"--help", kHelp},
+                                                       {"-h", kHelp},
+                                                       {"--version", kVersion},
+                                                       {"--check-config", kCheckConfig},
+                                                       {"--config-schema", kConfigSchema},
+                                                       {"ping", kPing},
+                                                       {"--verify", kVerify},
+                                                       {"--repair", kRepair}};
+  const std::map<std::string, bool*> flags{
+      {"--strict", &options.strict},
+      {"--without-secrets", &options.without_secrets},
+      {"--json", &options.json},
+      {"--force-promote", &options.force_promote},
+      {"--forget-configuration", &options.forget_configuration},
+      {"--watch-config", &options.watches_config},
+      {"--container", &options.container}};
   bool recovers = false;
-  for (int i = 1; i < argc; ++i) {
-    std::string name = argv[i];
-    if (name == "cluster" && i + 1 < argc && options.arguments[i + 1] == "recover") {
+  for (CommandLine line({argv + std::min(argc, 1), argv + argc}); line.next();) {
+    const std::string& name = line.argument();
+    if (name == "cluster" && line.take_word("recover")) {
       recovers = true;
-      ++i;
     } else if (recovers && name == "--from-this-node") {
-      options.action = Options::Action::kRecover;
-    } else if (name == "--help" || name == "-h") {
-      options.action = Options::Action::kHelp;
-    } else if (name == "--version") {
-      options.action = Options::Action::kVersion;
-    } else if (name == "--check-config") {
-      options.action = Options::Action::kCheckConfig;
-    } else if (name == "--strict") {
-      options.strict = true;
-    } else if (name == "--without-secrets") {
-      options.without_secrets = true;
-    } else if (name == "--config-schema") {
-      options.action = Options::Action::kConfigSchema;
-    } else if (name == "ping") {
-      options.action = Options::Action::kPing;
-    } else if (name == "--verify") {
-      options.action = Options::Action::kVerify;
-    } else if (name == "--repair") {
-      options.action = Options::Action::kRepair;
-    } else if (name == "--json") {
-      options.json = true;
-    } else if (name == "--force-promote") {
-      options.force_promote = true;
-    } else if (name == "--forget-configuration") {
-      options.forget_configuration = true;
-    } else if (name == "--watch-config") {
-      options.watches_config = true;
-    } else if (name == "--container") {
-      options.container = true;
+      options.action = kRecover;
+    } else if (actions.contains(name)) {
+      options.action = actions.at(name);
+    } else if (flags.contains(name)) {
+      *flags.at(name) = true;
     } else if (name == "backup" || name == "--backup") {
       throw OptionError("to back up a running broker, run `leveretctl backup FILE`");
     } else if (name == "restore") {
       throw OptionError("to restore a backup, run `leveret --restore FILE`");
     } else if (name.starts_with("--")) {
-      std::string value;
-      if (const auto equals = name.find('='); equals != std::string::npos) {
-        value = name.substr(equals + 1);
-        name.resize(equals);
-      } else if (i + 1 < argc) {
-        value = argv[++i];
-      } else {
-        throw OptionError(takes_value(name) ? name + " needs a value" : "unknown option " + name);
-      }
-      set_option(&options, name, value);
+      set_option(&options, line);
     } else {
       throw OptionError("unknown argument '" + name + "'");
     }
   }
   choose_restore(&options);
   choose_promotion(&options);
-  if ((options.strict || options.without_secrets) &&
-      options.action != Options::Action::kCheckConfig && options.action != Options::Action::kHelp) {
+  if ((options.strict || options.without_secrets) && options.action != kCheckConfig &&
+      options.action != kHelp) {
     throw OptionError("--strict and --without-secrets need --check-config");
   }
-  if (options.json && options.action != Options::Action::kVerify &&
-      options.action != Options::Action::kRepair) {
+  if (options.json && options.action != kVerify && options.action != kRepair) {
     throw OptionError("--json needs --verify or --repair");
   }
-  if (recovers && options.action != Options::Action::kRecover &&
-      options.action != Options::Action::kHelp) {
+  if (recovers && options.action != kRecover && options.action != kHelp) {
     throw OptionError(
         "cluster recover removes all other nodes, and loses the data that only they have; confirm "
         "with --from-this-node");
@@ -358,7 +310,7 @@ Options parse_options(int argc, const char* const* argv) {
   if (options.secret_file && !options.follow) throw OptionError("--secret-file needs --follow");
   // The image sets this variable, and `docker exec` does not run its entry point.
   if (options.config_file.empty() && named_config_file() != nullptr &&
-      (options.action == Options::Action::kCheckConfig || options.action == Options::Action::kPing))
+      (options.action == kCheckConfig || options.action == kPing))
     options.container = true;
   if (options.container && options.config_file.empty()) {
     options.config_file = find_container_file();

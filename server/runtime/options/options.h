@@ -2,11 +2,11 @@
 
 #include <cstdint>
 #include <optional>
-#include <stdexcept>
 #include <string>
 #include <vector>
 
 #include "config/yaml/yaml_loader.h"
+#include "protocol/base/command_line.h"
 
 namespace leveret::server {
 
@@ -51,10 +51,6 @@ struct Options {
   std::optional<std::uint16_t> loops;
   std::optional<std::vector<std::string>> loopback_users;
   std::vector<std::string> arguments;  // all, with the program
-};
-
-class OptionError : public std::runtime_error {
-  using std::runtime_error::runtime_error;
 };
 
 // Throws OptionError with a sentence for the user.

@@ -1,12 +1,10 @@
 #include "server/tools/bench/options.h"
 
-#include <charconv>
-#include <functional>
+#include <algorithm>
 #include <limits>
-#include <map>
 #include <string_view>
 
-#include "server/tools/bench/error.h"
+#include "protocol/base/command_line.h"
 
 namespace leveret::bench {
 namespace {
@@ -29,97 +27,53 @@ constexpr std::pair<std::string_view, Mode> kModes[] = {
     {"fdatasync", Mode::kFdatasync},
 };
 
-std::uint64_t parse_number(std::string_view option, std::string_view text, std::uint64_t min,
-                           std::uint64_t max) {
-  std::uint64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || end != text.data() + text.size() || value < min || value > max) {
-    throw BenchError(std::string(option) + ": '" + std::string(text) + "' is not a number from " +
-                     std::to_string(min) + " to " + std::to_string(max));
-  }
-  return value;
+AckMode parse_ack(CommandLine& line) {
+  const std::string text = line.one_of({"none", "each", "multiple"});
+  return text == "none" ? AckMode::kNone : text == "each" ? AckMode::kEach : AckMode::kMultiple;
 }
 
-AckMode parse_ack(std::string_view text) {
-  if (text == "none") return AckMode::kNone;
-  if (text == "each") return AckMode::kEach;
-  if (text == "multiple") return AckMode::kMultiple;
-  throw BenchError("--ack: '" + std::string(text) + "' is not one of none, each, multiple");
-}
-
-std::string parse_exchange_type(std::string_view text) {
-  if (text == "direct" || text == "topic" || text == "fanout") return std::string(text);
-  throw BenchError("--exchange-type: '" + std::string(text) +
-                   "' is not one of direct, topic, fanout");
-}
-
-std::string parse_allocation(std::string_view text) {
-  if (text == "append" || text == "fallocate" || text == "zeros") return std::string(text);
-  throw BenchError("--allocation: '" + std::string(text) +
-                   "' is not one of append, fallocate, zeros");
-}
-
-// What an option does with its value.
-using Setter = std::function<void(Options&, std::string_view name, std::string_view value)>;
-
-template <typename T>
-Setter number(T Options::*member, std::uint64_t min, std::uint64_t max) {
-  return [=](Options& options, std::string_view name, std::string_view value) {
-    options.*member = static_cast<T>(parse_number(name, value, min, max));
-  };
-}
-
-Setter maybe_number(std::optional<std::uint64_t> Options::*member, std::uint64_t min,
-                    std::uint64_t max) {
-  return [=](Options& options, std::string_view name, std::string_view value) {
-    options.*member = parse_number(name, value, min, max);
-  };
-}
-
-Setter text(std::string Options::*member) {
-  return
-      [=](Options& options, std::string_view, std::string_view value) { options.*member = value; };
-}
-
-const std::map<std::string_view, Setter>& setters() {
+void read_option(CommandLine& line, Options& options) {
   constexpr std::uint64_t kMany = 1'000'000;
   constexpr std::uint64_t kAny = std::numeric_limits<std::int64_t>::max();
-  static const std::map<std::string_view, Setter> kSetters = {
-      {"--host", text(&Options::host)},
-      {"--port", number(&Options::port, 1, 65535)},
-      {"--user", text(&Options::user)},
-      {"--password", text(&Options::password)},
-      {"--vhost", text(&Options::vhost)},
-      {"--pid", number(&Options::pid, 1, std::numeric_limits<int>::max())},
-      {"--timeout", number(&Options::timeout_seconds, 1, kMany)},
-      {"--pairs", number(&Options::pairs, 1, kMany)},
-      {"--publishers", maybe_number(&Options::publishers, 0, kMany)},
-      {"--consumers", maybe_number(&Options::consumers, 0, kMany)},
-      {"--queues", maybe_number(&Options::queues, 1, kMany)},
-      {"--size", number(&Options::size, 0, 512u << 20)},
-      {"--confirms", maybe_number(&Options::confirms, 0, kMany)},
-      {"--prefetch", number(&Options::prefetch, 0, 65535)},
-      {"--ack", [](Options& options, auto, auto value) { options.ack = parse_ack(value); }},
-      {"--seconds", number(&Options::seconds, 1, kMany)},
-      {"--warmup", number(&Options::warmup_seconds, 0, kMany)},
-      {"--messages", maybe_number(&Options::messages, 1, kAny)},
-      {"--rate", number(&Options::rate, 1, 100 * kMany)},
-      {"--queue", text(&Options::queue)},
-      {"--offset", maybe_number(&Options::offset, 0, kAny)},
-      {"--first",
-       [](Options& options, auto name, auto value) {
-         options.first = parse_number(name, value, 0, kAny);
-         options.first_given = true;
-       }},
-      {"--connections", maybe_number(&Options::connections, 1, kMany)},
-      {"--bindings", number(&Options::bindings, 0, kMany)},
-      {"--exchange-type", [](Options& options, auto,
-                             auto value) { options.exchange_type = parse_exchange_type(value); }},
-      {"--directory", text(&Options::directory)},
-      {"--allocation",
-       [](Options& options, auto, auto value) { options.allocation = parse_allocation(value); }},
-  };
-  return kSetters;
+  const auto set = []<typename T>(T& member, const auto& value) { member = static_cast<T>(value); };
+  const std::string& flag = line.argument();
+  if (flag == "--help" || flag == "-h") return set(options.help, true);
+  if (flag == "--json") return set(options.json, true);
+  if (flag == "--write-each") return set(options.write_each, true);
+  if (flag == "--persistent") return set(options.persistent, true);
+  if (flag == "--hold") return set(options.hold, true);
+  const std::string name = line.name();
+  if (name == "--host") return set(options.host, line.value());
+  if (name == "--port") return set(options.port, line.number(1, 65535));
+  if (name == "--user") return set(options.user, line.value());
+  if (name == "--password") return set(options.password, line.value());
+  if (name == "--vhost") return set(options.vhost, line.value());
+  if (name == "--pid") return set(options.pid, line.number(1, std::numeric_limits<int>::max()));
+  if (name == "--timeout") return set(options.timeout_seconds, line.number(1, kMany));
+  if (name == "--pairs") return set(options.pairs, line.number(1, kMany));
+  if (name == "--publishers") return set(options.publishers, line.number(0, kMany));
+  if (name == "--consumers") return set(options.consumers, line.number(0, kMany));
+  if (name == "--queues") return set(options.queues, line.number(1, kMany));
+  if (name == "--size") return set(options.size, line.number(0, 512u << 20));
+  if (name == "--confirms") return set(options.confirms, line.number(0, kMany));
+  if (name == "--prefetch") return set(options.prefetch, line.number(0, 65535));
+  if (name == "--seconds") return set(options.seconds, line.number(1, kMany));
+  if (name == "--warmup") return set(options.warmup_seconds, line.number(0, kMany));
+  if (name == "--messages") return set(options.messages, line.number(1, kAny));
+  if (name == "--rate") return set(options.rate, line.number(1, 100 * kMany));
+  if (name == "--queue") return set(options.queue, line.value());
+  if (name == "--offset") return set(options.offset, line.number(0, kAny));
+  if (name == "--connections") return set(options.connections, line.number(1, kMany));
+  if (name == "--bindings") return set(options.bindings, line.number(0, kMany));
+  if (name == "--directory") return set(options.directory, line.value());
+  if (name == "--ack") return set(options.ack, parse_ack(line));
+  if (name == "--exchange-type")
+    return set(options.exchange_type, line.one_of({"direct", "topic", "fanout"}));
+  if (name == "--allocation")
+    return set(options.allocation, line.one_of({"append", "fallocate", "zeros"}));
+  if (name != "--first") throw OptionError("there is no option '" + name + "'");
+  options.first = line.number(0, kAny);
+  options.first_given = true;
 }
 
 }  // namespace
@@ -133,44 +87,14 @@ const char* mode_name(Mode mode) {
 
 Options parse_options(int argc, const char* const* argv) {
   Options options;
-  int at = 1;
-  if (at < argc && argv[at][0] != '-') {
-    const std::string_view wanted = argv[at++];
-    bool found = false;
-    for (const auto& [name, mode] : kModes) {
-      if (name != wanted) continue;
-      options.mode = mode;
-      found = true;
-    }
-    if (!found) throw BenchError("there is no mode '" + std::string(wanted) + "'");
+  CommandLine line({argv + std::min(argc, 1), argv + argc});
+  if (argc > 1 && argv[1][0] != '-' && line.next()) {
+    const auto* mode =
+        std::ranges::find_if(kModes, [&](auto& it) { return it.first == line.argument(); });
+    if (mode == std::end(kModes)) throw OptionError("there is no mode '" + line.argument() + "'");
+    options.mode = mode->second;
   }
-  while (at < argc) {
-    std::string_view name = argv[at++];
-    if (name == "--help" || name == "-h") {
-      options.help = true;
-    } else if (name == "--json") {
-      options.json = true;
-    } else if (name == "--write-each") {
-      options.write_each = true;
-    } else if (name == "--persistent") {
-      options.persistent = true;
-    } else if (name == "--hold") {
-      options.hold = true;
-    } else {
-      const auto equals = name.find('=');
-      const std::string_view key = name.substr(0, equals);
-      const auto setter = setters().find(key);
-      if (setter == setters().end()) {
-        throw BenchError("there is no option '" + std::string(key) + "'");
-      }
-      if (equals == std::string_view::npos && at == argc) {
-        throw BenchError(std::string(key) + " needs a value");
-      }
-      const std::string_view value =
-          equals == std::string_view::npos ? argv[at++] : name.substr(equals + 1);
-      setter->second(options, key, value);
-    }
-  }
+  while (line.next()) read_option(line, options);
   return options;
 }
 

@@ -67,7 +67,7 @@ struct Options {
   std::string allocation = "append";
 };
 
-// Throws BenchError.
+// Throws OptionError.
 Options parse_options(int argc, const char* const* argv);
 const char* help_text();
 const char* mode_name(Mode mode);

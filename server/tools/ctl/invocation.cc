@@ -10,6 +10,7 @@
 #include <thread>
 #include <utility>
 
+#include "protocol/base/command_line.h"
 #include "protocol/base/words.h"
 #include "server/runtime/net/local_socket.h"
 #include "server/tools/ctl/command_table.h"
@@ -62,14 +63,12 @@ Invocation::Invocation(const std::vector<std::string>& arguments) {
 }
 
 void Invocation::parse_arguments(const std::vector<std::string>& arguments) {
-  for (auto next = arguments.begin(); next != arguments.end();) {
-    const std::string& argument = *next++;
+  for (CommandLine line(arguments); line.next();) {
+    const std::string& argument = line.argument();
     const bool is_long = argument.starts_with("--");
-    const auto [name, value] = is_long
-                                   ? split_at(argument, '=')
-                                   : std::pair<std::string_view, std::string_view>(argument, "");
+    const std::string name = is_long ? line.name() : argument;
     if (name == "--") {
-      words.insert(words.end(), next, arguments.end());
+      while (line.next()) words.push_back(line.argument());
       return;
     }
     const std::optional<CommandOption> known = find_option(name);
@@ -77,10 +76,10 @@ void Invocation::parse_arguments(const std::vector<std::string>& arguments) {
     if (!known || (name == "-y" && !may_take_yes(words))) {
       if (is_long) refuse_unknown_option(name);
       words.push_back(argument);
-    } else if (known->value.empty() || name != argument) {
-      options_.emplace(known->name, value);
-    } else if (next != arguments.end()) {
-      options_.emplace(known->name, *next++);
+    } else if (known->value.empty() && name == argument) {
+      options_.emplace(known->name, "");
+    } else if (line.has_value()) {
+      options_.emplace(known->name, line.value());
     } else {
       throw Failure(EX_USAGE, fmt::format("The option {} needs a value: {}.", name, known->value));
     }

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "server/tools/bench/error.h"
+#include "protocol/base/command_line.h"
 
 namespace leveret::bench {
 namespace {
@@ -18,7 +18,7 @@ Options parse(std::vector<const char*> arguments) {
 std::string complaint(const std::vector<const char*>& arguments) {
   try {
     parse(arguments);
-  } catch (const BenchError& error) {
+  } catch (const OptionError& error) {
     return error.what();
   }
   return "";

@@ -99,10 +99,15 @@ std::size_t v1_option_length(const std::string& argument) {
   return option->has_value && name == argument ? 2 : 1;
 }
 
+std::string take_admin_value(CommandLine& line) {
+  if (!line.has_value()) throw Failure(1, "The option " + line.name() + " needs a value");
+  return line.value();
+}
+
 AdminOptions::AdminOptions(const std::vector<std::string>& arguments) {
-  for (std::size_t i = 0; i < arguments.size(); ++i) {
-    const std::string& argument = arguments[i];
-    if (argument.size() < 2 || argument[0] != '-') {
+  for (CommandLine line(arguments); line.next();) {
+    const std::string& argument = line.argument();
+    if (!line.is_option()) {
       words.push_back(argument);
       continue;
     }
@@ -112,10 +117,8 @@ AdminOptions::AdminOptions(const std::vector<std::string>& arguments) {
     if (name != argument) {
       if (!option->has_value) throw Failure(1, "The option " + name + " takes no value");
       given_.emplace(option->name, argument.substr(name.size() + (name.starts_with("--") ? 1 : 0)));
-    } else if (option->has_value && ++i == arguments.size()) {
-      throw Failure(1, "The option " + name + " needs a value");
     } else {
-      given_.emplace(option->name, arguments[i]);
+      given_.emplace(option->name, option->has_value ? take_admin_value(line) : argument);
     }
   }
   read_environment();

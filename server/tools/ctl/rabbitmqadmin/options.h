@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "protocol/base/command_line.h"
 #include "server/tools/ctl/invocation.h"
 
 namespace leveret::ctl {
@@ -12,6 +13,9 @@ namespace leveret::ctl {
 // How many command line arguments the v1 option in `argument` takes up: 2 if its value follows, and
 // otherwise 1. It is 0 if v1 has no such option.
 std::size_t v1_option_length(const std::string& argument);
+
+// Takes the value of the current option. Throws Failure if it is missing.
+std::string take_admin_value(CommandLine& line);
 
 // A command line of rabbitmqadmin v1. Options come from the arguments, else from the environment,
 // else from the configuration file. Throws Failure.

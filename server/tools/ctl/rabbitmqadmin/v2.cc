@@ -46,18 +46,14 @@ const AdminV2Command* find_v2_command(const std::string& name) {
   return nullptr;
 }
 
-bool is_option_argument(const std::string& argument) {
-  return argument.size() > 1 && argument[0] == '-';
-}
-
 class AdminV2Parser {
  public:
-  explicit AdminV2Parser(const std::vector<std::string>& arguments) : arguments_(arguments) {
+  explicit AdminV2Parser(const std::vector<std::string>& arguments) : line_(arguments) {
     const char* mode = std::getenv("RABBITMQADMIN_NON_INTERACTIVE_MODE");
     with_borders_ = mode == nullptr || std::string_view(mode) != "true";
-    while (next_ < arguments_.size()) {
-      const std::string& argument = arguments_[next_++];
-      if (!is_option_argument(argument)) {
+    while (line_.next()) {
+      const std::string& argument = line_.argument();
+      if (!line_.is_option()) {
         add_word(argument);
       } else if (!take_command_option(argument)) {
         take_global_option(argument);
@@ -102,20 +98,12 @@ class AdminV2Parser {
     }
   }
 
-  std::string take_value(const std::string& argument) {
-    const auto [name, value] = split_at(argument, '=');
-    if (name != argument) return std::string(value);
-    if (next_ == arguments_.size()) throw Failure(1, "The option " + argument + " needs a value");
-    return arguments_[next_++];
-  }
-
   // After the command, its own options win over global ones of the same name, such as --password.
   bool take_command_option(const std::string& argument) {
     if (command_ == nullptr) return false;
     for (const AdminV2Option& option : v2_options_of(*command_)) {
-      if ("--" + option.name != (option.is_flag ? argument : split_at(argument, '=').first))
-        continue;
-      given_[option.key] = option.is_flag ? "true" : take_value(argument);
+      if ("--" + option.name != (option.is_flag ? argument : line_.name())) continue;
+      given_[option.key] = option.is_flag ? "true" : take_admin_value(line_);
       return true;
     }
     return false;
@@ -130,20 +118,20 @@ class AdminV2Parser {
                          {"--tls-key-file", "--ssl-key-file"},
                          {"--timeout", "--request-timeout"},
                          {"--path-prefix", "--api-prefix"}};
-    const std::string name(split_at(argument, '=').first);
+    const std::string name = line_.name();
     if (argument == "--help" || argument == "-h") {
       wants_help_ = true;
     } else if (argument == "--non-interactive") {
       with_borders_ = false;
     } else if (name == "--table-style") {
-      with_borders_ = take_value(argument) != "borderless" && with_borders_;
+      with_borders_ = take_admin_value(line_) != "borderless" && with_borders_;
     } else if (v1_flags.contains(argument)) {
       global_arguments_.push_back(value_or(v1_flags, argument));
     } else if (v1_names.contains(name)) {
-      global_arguments_.push_back(value_or(v1_names, name) + "=" + take_value(argument));
+      global_arguments_.push_back(value_or(v1_names, name) + "=" + take_admin_value(line_));
     } else if (const std::size_t length = v1_option_length(argument); length > 0) {
       global_arguments_.push_back(argument);
-      if (length == 2) global_arguments_.push_back(take_value(argument));
+      if (length == 2) global_arguments_.push_back(take_admin_value(line_));
     } else {
       refuse_option(name);
     }
@@ -159,8 +147,7 @@ class AdminV2Parser {
     throw Failure(1, fmt::format("Unknown option {}.{}", name, did_you_mean(name, known)));
   }
 
-  const std::vector<std::string>& arguments_;
-  std::size_t next_ = 0;
+  CommandLine line_;
   std::vector<std::string> words_;
   const AdminV2Command* command_ = nullptr;
   AdminArguments given_;
@@ -174,14 +161,14 @@ class AdminV2Parser {
 
 bool is_admin_v2(const std::vector<std::string>& arguments) {
   std::vector<std::string> words;
-  for (std::size_t i = 0; i < arguments.size();) {
-    if (!is_option_argument(arguments[i])) {
-      words.push_back(arguments[i++]);
+  for (CommandLine line(arguments); line.next();) {
+    if (!line.is_option()) {
+      words.push_back(line.argument());
       continue;
     }
-    const std::size_t length = v1_option_length(arguments[i]);
+    const std::size_t length = v1_option_length(line.argument());
     if (length == 0) return true;
-    i += length;
+    if (length == 2) line.next();
   }
   if (words.empty()) return false;
   constexpr std::array kV1Verbs{"close",  "declare", "delete",  "export", "get", "help",
