@@ -30,7 +30,9 @@ class LoopGathers {
                                                   std::string_view reply_to) const;
   GatherAddress new_address() { return {loop_.index(), tokens_.next()}; }
   // See GatherTable::reserve().
-  GatherPtr reserve(GatherRequest&& request) { return table_.reserve(std::move(request)); }
+  GatherPtr reserve(GatherRequest&& request) {
+    return table_.reserve(std::move(request), routes_of(loop_).vhost_count());
+  }
   // To be called just before the request is given to its queues. Without a queue, the gather is
   // discarded.
   void open(GatherPtr gather, std::size_t queues);

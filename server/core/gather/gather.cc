@@ -45,7 +45,8 @@ std::uint64_t Gather::bytes() const {
 }
 
 bool Gather::reserve(const GatherLimits& limits) {
-  return charge_.ordinal() <= limits.gathers && charge_.set_bytes(bytes(), limits.bytes);
+  return count_charge_.set(1, limits.gathers, limits) &&
+         byte_charge_.set(bytes(), limits.bytes, limits);
 }
 
 void Gather::start(std::size_t queues, MonotonicMs now) {
@@ -54,7 +55,7 @@ void Gather::start(std::size_t queues, MonotonicMs now) {
   deadline_ = now + options.timeout_ms;
   if (request_.sent_properties.empty()) return;
   std::string().swap(request_.sent_properties);
-  charge_.set_bytes(bytes(), UINT64_MAX);
+  byte_charge_.set(bytes());
 }
 
 bool Gather::note_responder(const queue::Message& reply) {
@@ -81,7 +82,7 @@ bool Gather::add(const queue::MessageRef& reply, const GatherLimits& limits,
   }
   ++received_;
   // A reply that exceeds the memory limit is kept, because the gather then ends and frees it.
-  return !is_complete() && charge_.set_bytes(bytes(), limits.bytes);
+  return !is_complete() && byte_charge_.set(bytes(), limits.bytes, limits);
 }
 
 bool Gather::add_to_array(const queue::Message& reply, const GatherLimits& limits) {

@@ -23,6 +23,7 @@ namespace leveret::server {
 struct GatherRequester {
   std::string vhost;
   std::string reply_to;
+  std::shared_ptr<GatherAmount> vhost_usage = {};  // set by GatherTable::reserve()
 };
 
 struct GatherRequest {
@@ -42,7 +43,9 @@ struct GatherRequest {
 class Gather : public boost::intrusive::set_base_hook<>, public boost::intrusive::list_base_hook<> {
  public:
   Gather(GatherRequest&& request, GatherUsage& usage)
-      : request_(std::move(request)), charge_(usage) {}
+      : request_(std::move(request)),
+        count_charge_(usage.gathers, request_.requester->vhost_usage->gathers),
+        byte_charge_(usage.bytes, request_.requester->vhost_usage->bytes) {}
 
   const GatherRequest& request() const { return request_; }
   MonotonicMs deadline() const { return deadline_; }
@@ -66,7 +69,8 @@ class Gather : public boost::intrusive::set_base_hook<>, public boost::intrusive
   std::uint64_t bytes() const;
 
   GatherRequest request_;
-  GatherCharge charge_;
+  GatherCharge count_charge_;
+  GatherCharge byte_charge_;
   MonotonicMs deadline_ = 0;
   std::uint32_t expected_ = 0;
   std::uint32_t received_ = 0;

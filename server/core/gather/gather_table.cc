@@ -6,7 +6,15 @@
 
 namespace leveret::server {
 
-GatherPtr GatherTable::reserve(GatherRequest&& request) {
+GatherPtr GatherTable::reserve(GatherRequest&& request, std::size_t vhosts) {
+  limits_.vhosts = std::max<std::size_t>(vhosts, 1);
+  if (GatherRequester& requester = *request.requester; !requester.vhost_usage) {
+    // Forget deleted vhosts. Open gathers keep their counters alive.
+    if (vhost_usages_.size() > 2 * vhosts) vhost_usages_.clear();
+    std::shared_ptr<GatherAmount>& known = vhost_usages_[requester.vhost];
+    if (!known) known = usage_->of_vhost(requester.vhost);
+    requester.vhost_usage = known;
+  }
   auto gather = std::make_unique<Gather>(std::move(request), *usage_);
   if (gather->reserve(limits_)) return gather;
   ++counts_.refused;

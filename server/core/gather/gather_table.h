@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <cstring>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -36,11 +37,13 @@ class GatherTable {
   explicit GatherTable(std::shared_ptr<GatherUsage> usage) : usage_(std::move(usage)) {}
 
   // Open gathers stay open if the limits become lower.
-  void set_limits(const GatherLimits& limits) { limits_ = limits; }
+  void set_limits(const GatherLimits& limits) {
+    limits_ = {limits.gathers, limits.bytes, limits.answer_bytes, limits_.vhosts};
+  }
 
   // Returns a gather that counts against the limits until it is destroyed, but takes no replies
-  // yet. Returns null if a limit is reached.
-  GatherPtr reserve(GatherRequest&& request);
+  // yet. Returns null if a limit is reached. `vhosts` is the number of vhosts of the broker.
+  GatherPtr reserve(GatherRequest&& request, std::size_t vhosts = 1);
   // Starts the timeout. REQUIRES: `queues`, the number of queues that get the request, is not 0,
   // and no open gather has the same token.
   void open(GatherPtr gather, std::size_t queues, MonotonicMs now);
@@ -81,6 +84,7 @@ class GatherTable {
   void erase(ByToken::iterator at);
 
   const std::shared_ptr<GatherUsage> usage_;
+  std::map<std::string, std::shared_ptr<GatherAmount>> vhost_usages_;
   GatherLimits limits_;
   GatherCounts counts_;
   // The owner is declared first, so that the two indexes are destroyed before the gathers.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <map>
 #include <memory>
@@ -35,6 +36,7 @@ class LoopRoutes {
   explicit LoopRoutes(Loop& loop, std::string node = "") : loop_(loop), node_(std::move(node)) {}
 
   const std::string& node() const { return node_; }
+  std::size_t vhost_count() const { return vhosts_.size(); }
   // Null: there is no such vhost.
   std::shared_ptr<const VhostView> find(std::string_view name) const;
   // Null routes remove the vhost.

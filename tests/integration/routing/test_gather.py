@@ -5,7 +5,7 @@ import time
 import pytest
 from amqp_codec import Typed
 from daemon import CONFIG
-from management import QUICK_HASHES, Api, eventually
+from management import EVERYTHING, QUICK_HASHES, Api, eventually
 
 DIRECT = "amq.rabbitmq.reply-to"
 LONG = 600000  # a timeout that no test reaches
@@ -339,6 +339,21 @@ def test_requesters_on_several_loops_may_go_away(own_broker, connect):
         "gathers_open": 0, "gather_memory_bytes": 0, "gathers_started_total": 6, "gathers_completed_total": 3,
         "gathers_timed_out_total": 1, "gathers_truncated_total": 0, "gathers_abandoned_total": 2,
         "gathers_refused_total": 0, "gather_late_replies_total": 2, "gather_dropped_answers_total": 1}
+
+
+def test_one_vhost_cannot_use_up_the_gathers_of_another(own_broker, connect):
+    _, api = own_broker("  gather_max: 40\n")
+    api("PUT", "vhosts/tenant", {})
+    api("PUT", "permissions/tenant/guest", EVERYTHING)
+    for vhost in ("/", "tenant"):
+        channel = connect(api.daemon.address, vhost=vhost).channel()
+        channel.queue("requests")
+        channel.call("confirm.select")
+        outcomes = set()
+        for _ in range(40):
+            channel.publish("", "requests", reply_to="answers", headers={"x-gather": "all", "x-gather-timeout": LONG})
+            outcomes.add(channel.next().name)
+        assert outcomes == {"basic.ack", "basic.nack"}
 
 
 def test_the_limits_hold_for_all_loops_together(own_broker, connect):

@@ -237,6 +237,31 @@ TEST(GatherTable, TablesShareTheirLimits) {
   EXPECT_NE(other.reserve(request()), nullptr);
 }
 
+TEST(GatherTable, EachVhostKeepsItsShareOfBothLimitsOnAllLoops) {
+  for (const GatherLimits limits : {GatherLimits{120, 1 << 20}, GatherLimits{1000, 120'000}}) {
+    GatherRig rig(limits);
+    GatherTable other(rig.usage);
+    other.set_limits(limits);
+    std::vector<GatherPtr> held;
+    const auto fill = [&held](GatherTable& table, const char* vhost) {
+      for (int count = 0;; ++count) {
+        GatherRequest request;
+        request.requester = std::make_shared<GatherRequester>(GatherRequester{vhost, ""});
+        if (!held.emplace_back(table.reserve(std::move(request), 3))) return count;
+      }
+    };
+    EXPECT_GE(fill(rig.table, "a"), 100);
+    EXPECT_EQ(fill(other, "a"), 0);
+    EXPECT_GE(fill(other, "b"), 10);
+    EXPECT_GE(fill(rig.table, "c"), 10);
+    EXPECT_LE(rig.usage->gathers.load(), limits.gathers);
+    EXPECT_LE(rig.usage->bytes.load(), limits.bytes);
+    held.clear();
+    EXPECT_GE(fill(other, "c"), 100);
+    EXPECT_GE(fill(other, "a"), 10);
+  }
+}
+
 TEST(GatherTable, AReplyFromAnotherVhostDoesNotCount) {
   GatherRig rig;
   rig.table.open(rig.reserve("a", "first"), 1, 0);

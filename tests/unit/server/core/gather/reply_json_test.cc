@@ -28,6 +28,10 @@ TEST(JsonSyntax, AcceptsExactlyOneStrictValue) {
   EXPECT_FALSE(is_embeddable_json(std::string_view("1\0", 2)));
 }
 
+TEST(JsonSyntax, AcceptsNumbersOfAnySize) {
+  EXPECT_TRUE(is_embeddable_json("[18446744073709551616, 1e999]"));
+}
+
 TEST(JsonSyntax, LimitsTheDepth) {
   const auto nested = [](std::size_t n) { return std::string(n, '[') + std::string(n, ']'); };
   EXPECT_TRUE(is_embeddable_json(nested(128)));
