@@ -42,7 +42,12 @@ bool QueueDemand::has_demand(const QueueId& queue) const {
   if (host == nullptr) return false;
   // Links consume with a negative priority. If they counted, messages would bounce between brokers.
   const queue::QueueConsumer* next = host->core().consumers().front();
-  return next != nullptr && next->priority >= 0 && !host->core().has_backlog();
+  if (next == nullptr || next->priority < 0 || host->core().has_backlog()) return false;
+  // A consumer with a rule stays idle however many messages arrive that it does not select.
+  constexpr std::size_t kUnmatchedMax = 500;
+  if (host->core().counts().ready < kUnmatchedMax) return true;
+  const auto selection = host->core().selection_counts();
+  return !selection || selection->unmatched < kUnmatchedMax;
 }
 
 }  // namespace leveret::server

@@ -96,6 +96,23 @@ def test_renaming_the_upstream_leaves_no_gap(site):
     eventually(lambda: [link["upstream"] for link in down.links()] == ["renamed"])
 
 
+@pytest.mark.parametrize("rules", [["region = 'us'"], ["region = 'us'", "weight > 5"]], ids=["one", "two"])
+def test_a_queue_link_pauses_while_many_messages_match_no_consumer(site, rules):
+    up, down = site(), site()
+    for _ in range(1000):
+        up.channel.publish("", "q", b"job", headers={"region": "eu"})
+    eventually(lambda: up.channel.ready("q") == 1000)
+    for rule in rules:
+        down.channel.consume("q", arguments={"x-rule": rule})
+    down.follow(up, "q", prefetch_count=50)
+    eventually(lambda: down.channel.ready("q") >= 500)
+    eventually(lambda: up.channel.call("queue.declare", queue="q", passive=True).consumer_count == 0)
+    assert up.channel.ready("q") > 0
+    down.channel.consume("q", no_ack=True)
+    for _ in range(1000):
+        down.channel.delivery()
+
+
 def test_a_server_named_queue_gets_no_link(site):
     up, down = site(), site()
     down.channel.call("queue.declare", queue="")
