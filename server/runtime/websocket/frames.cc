@@ -1,20 +1,15 @@
 #include "server/runtime/websocket/frames.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
-
-#include <boost/beast/websocket/detail/mask.hpp>
-#include <boost/beast/websocket/detail/utf8_checker.hpp>
 
 #include "protocol/utf8.h"
 
-// Only Beast's masking and UTF-8 check are used. Its websocket::stream takes several times as long
-// to compile, keeps buffers for idle connections, and needs Asio's sockets.
+// Beast's websocket::stream is not used, because it keeps buffers for idle connections.
 
 namespace leveret::server::websocket {
 namespace {
-
-namespace beast_detail = boost::beast::websocket::detail;
 
 constexpr unsigned kFinalBit = 0x80;
 constexpr unsigned kReservedBits = 0x70;
@@ -35,6 +30,19 @@ void append_big_endian(std::uint64_t number, int bytes, std::string* out) {
 bool is_close_code(unsigned code) {
   return (code >= 1000 && code <= 1003) || (code >= 1007 && code <= 1014) ||
          (code >= 3000 && code <= 4999);
+}
+
+// Leaves `mask` rotated for the bytes that follow.
+void unmask(char* bytes, std::size_t size, std::array<unsigned char, 4>& mask) {
+  const std::uint64_t half = std::bit_cast<std::uint32_t>(mask);
+  std::size_t at = 0;
+  for (std::uint64_t word = 0; at + sizeof word <= size; at += sizeof word) {
+    std::memcpy(&word, bytes + at, sizeof word);
+    word ^= half << 32 | half;
+    std::memcpy(bytes + at, &word, sizeof word);
+  }
+  for (; at < size; ++at) bytes[at] = static_cast<char>(bytes[at] ^ mask[at % 4]);
+  std::rotate(mask.begin(), mask.begin() + size % 4, mask.end());
 }
 
 }  // namespace
@@ -58,12 +66,27 @@ std::string close_frame(CloseCode code, std::string_view reason) {
   return frame;
 }
 
-class FrameDecoder::TextCheck : public beast_detail::utf8_checker {};
-
-FrameDecoder::FrameDecoder(bool accepts_text)
-    : text_(accepts_text ? std::make_unique<TextCheck>() : nullptr) {}
-
-FrameDecoder::~FrameDecoder() = default;
+bool TextCheck::add(std::string_view piece) {
+  while (!piece.empty()) {
+    if (partial_.empty()) {
+      // Only the last character can be incomplete.
+      const std::size_t last = protocol::utf8_cut(piece, piece.size() - 1);
+      if (!protocol::valid_utf8(piece.substr(0, last))) return false;
+      piece.remove_prefix(last);
+    }
+    partial_ += piece.front();
+    piece.remove_prefix(1);
+    const auto length = static_cast<std::size_t>(
+        std::max(1, std::countl_one(static_cast<unsigned char>(partial_[0]))));
+    // A valid start can be completed with the lowest or with the highest continuation byte.
+    const auto completes = [&](char filler) {
+      return protocol::valid_utf8(partial_ + std::string(length - partial_.size(), filler));
+    };
+    if (!completes('\x80') && !completes('\xBF')) return false;
+    if (partial_.size() == length) partial_.clear();
+  }
+  return true;
+}
 
 std::size_t FrameDecoder::decode(char* bytes, std::size_t size) {
   std::size_t kept = 0;
@@ -111,7 +134,7 @@ void FrameDecoder::check_first_bytes() {
     return refuse(continues ? "a continuation frame belongs to no message"
                             : "a message begins before the previous one has ended");
   }
-  if (opcode_ == Opcode::kText && !text_)
+  if (opcode_ == Opcode::kText && !accepts_text_)
     return fail(CloseCode::kUnsupportedData, "this protocol needs binary messages, not text");
   if (!continues) message_ = opcode_;
 }
@@ -128,14 +151,12 @@ void FrameDecoder::begin_payload() {
 }
 
 bool FrameDecoder::take_payload(char* bytes, std::size_t size) {
-  const boost::asio::mutable_buffer payload(bytes, size);
-  beast_detail::mask_inplace(payload, mask_);
+  unmask(bytes, size, mask_);
   if (is_control()) {
     control_.append(bytes, size);
     return false;
   }
-  if (message_ == Opcode::kText &&
-      !text_->write(static_cast<const std::uint8_t*>(payload.data()), size)) {
+  if (message_ == Opcode::kText && !text_.add({bytes, size})) {
     fail(CloseCode::kInvalidText, "a text message is not UTF-8");
   }
   return !end_;
@@ -149,7 +170,7 @@ void FrameDecoder::end_frame() {
   }
   control_.clear();
   if (is_control() || !is_final_) return;
-  if (message_ == Opcode::kText && !text_->finish())
+  if (message_ == Opcode::kText && !text_.is_complete())
     fail(CloseCode::kInvalidText, "a text message ends within a character");
   message_ = Opcode::kContinuation;
 }
@@ -168,12 +189,11 @@ void FrameDecoder::take_close() {
 }
 
 bool is_text(std::span<const std::string_view> pieces) {
-  beast_detail::utf8_checker check;
+  TextCheck check;
   for (const std::string_view piece : pieces) {
-    const void* bytes = piece.data();
-    if (!check.write(static_cast<const std::uint8_t*>(bytes), piece.size())) return false;
+    if (!check.add(piece)) return false;
   }
-  return check.finish();
+  return check.is_complete();
 }
 
 }  // namespace leveret::server::websocket

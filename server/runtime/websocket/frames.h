@@ -3,7 +3,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -33,6 +32,18 @@ enum class CloseCode : std::uint16_t {
 std::string frame_header(Opcode opcode, std::uint64_t size);
 // A complete close frame. `reason` must be ASCII of at most 123 bytes.
 std::string close_frame(CloseCode code, std::string_view reason);
+
+// Validates UTF-8 that arrives in pieces, which may end within a character.
+class TextCheck {
+ public:
+  // Returns false if the text is invalid, whatever follows. No call may follow then.
+  bool add(std::string_view piece);
+  bool is_complete() const { return partial_.empty(); }
+
+ private:
+  std::string partial_;  // the first bytes of a character
+};
+
 // True if the pieces, one after the other, are valid UTF-8.
 bool is_text(std::span<const std::string_view> pieces);
 
@@ -45,10 +56,7 @@ class FrameDecoder {
     std::string_view problem;  // static text; empty if the client has sent a valid close frame
   };
 
-  explicit FrameDecoder(bool accepts_text);
-  FrameDecoder(const FrameDecoder&) = delete;
-  FrameDecoder& operator=(const FrameDecoder&) = delete;
-  ~FrameDecoder();
+  explicit FrameDecoder(bool accepts_text) : accepts_text_(accepts_text) {}
 
   // Replaces the next `size` received bytes by the payload in them, and returns its size. Whatever
   // follows a close frame or an error is dropped.
@@ -60,8 +68,6 @@ class FrameDecoder {
   std::string& pongs() { return pongs_; }
 
  private:
-  class TextCheck;
-
   bool is_control() const { return opcode_ >= Opcode::kClose; }
   // The size of the current header, as far as its first bytes tell.
   std::size_t header_size() const;
@@ -79,10 +85,11 @@ class FrameDecoder {
   Opcode opcode_ = Opcode::kContinuation;   // of the current frame
   Opcode message_ = Opcode::kContinuation;  // of the unfinished message, if there is one
   bool is_final_ = false;
+  const bool accepts_text_;
   std::uint64_t payload_left_ = 0;
   std::string control_;  // the payload of the current control frame, at most 125 bytes
   std::string pongs_;
-  std::unique_ptr<TextCheck> text_;  // null: text messages are refused
+  TextCheck text_;
   std::optional<End> end_;
 };
 
