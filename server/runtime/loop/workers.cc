@@ -1,6 +1,7 @@
 #include "server/runtime/loop/workers.h"
 
 #include <algorithm>
+#include <exception>
 #include <spdlog/spdlog.h>
 #include <sys/resource.h>
 #include <system_error>
@@ -77,7 +78,11 @@ void Workers::run() {
     jobs_.pop_front();
     ++busy_;
     lock.unlock();
-    std::exchange(job, nullptr)();
+    try {
+      std::exchange(job, nullptr)();
+    } catch (const std::exception& error) {
+      spdlog::error("internal error: a job of the thread '{}' has failed: {}", name_, error.what());
+    }
     lock.lock();
     --busy_;
   }

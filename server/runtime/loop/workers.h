@@ -37,7 +37,7 @@ class Workers {
   Workers(std::string name, std::size_t most) : name_(std::move(name)), most_(most) {}
   ~Workers() { stop(); }
 
-  // Jobs begin in order, and must not throw.
+  // Jobs begin in order. An exception ends only its job, and is logged.
   void post(std::function<void()> job);
   // Waits for the jobs that have begun, and drops all others, later ones included.
   void stop();

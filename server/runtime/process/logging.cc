@@ -3,11 +3,15 @@
 #include <array>
 #include <chrono>
 #include <csignal>
+#include <cstdlib>
 #include <ctime>
+#include <exception>
 #include <memory>
+#include <pthread.h>
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/dist_sink.h>
 #include <spdlog/spdlog.h>
+#include <string>
 
 #include "server/runtime/json/writer.h"
 #include "server/runtime/process/log_area.h"
@@ -84,6 +88,22 @@ std::unique_ptr<spdlog::formatter> line_format(bool json) {
   return format;
 }
 
+[[noreturn]] void log_and_abort() {
+  std::string reason = "std::terminate was called";
+  try {
+    if (const auto escaped = std::current_exception()) std::rethrow_exception(escaped);
+  } catch (const std::exception& error) {
+    reason = error.what();
+  } catch (...) {
+    reason = "an exception of an unknown type";
+  }
+  std::array<char, 16> thread{};
+  ::pthread_getname_np(::pthread_self(), thread.data(), thread.size());
+  spdlog::critical("internal error in the thread '{}', aborting: {}", thread.data(), reason);
+  flush_log();
+  std::abort();
+}
+
 // Why the process aborts may be in the last lines. Then the signal does what it always does.
 void write_last_lines(int /*signal*/) {
   constexpr timespec kPause{0, 1'000'000};
@@ -106,6 +126,7 @@ void start_logging() {
   action.sa_handler = write_last_lines;
   action.sa_flags = static_cast<int>(SA_RESETHAND);
   ::sigaction(SIGABRT, &action, nullptr);
+  std::set_terminate(log_and_abort);
 }
 
 void set_up_logging(const config::LogSettings& settings) {

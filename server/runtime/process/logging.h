@@ -6,7 +6,7 @@
 namespace leveret::server {
 
 // From now on the log goes to standard output, from level info on. Once, before any other thread
-// logs.
+// logs. An exception that escapes on any thread is then logged before the process aborts.
 void start_logging();
 // Throws std::runtime_error when the file cannot be opened.
 void set_up_logging(const config::LogSettings& settings);
