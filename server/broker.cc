@@ -39,7 +39,6 @@
 #include "server/links/federation/federation_links.h"
 #include "server/management/statistics/low_disks.h"
 #include "server/reload/reloader.h"
-#include "server/runtime/loop/asio_events.h"
 #include "server/runtime/process/memory.h"
 #include "server/runtime/process/memory_plan.h"
 #include "server/runtime/process/processors.h"
@@ -108,7 +107,6 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
   const config::Settings& settings = configuration_.settings;
   const MemoryPlan memory = plan_memory(settings.limits, available_memory());
   fit_allocator(memory.watermark);
-  control_loop().add_part<AsioEvents>(control_loop());
   control_loop().add_part<LifecycleEvents>().subscribe(std::make_unique<AuditLog>());
   const RunningStore::Events events{
       .space_changed = [this] { control_loop().post([this](Loop&) { on_store_space_changed(); }); },
@@ -426,8 +424,9 @@ void Broker::request_stop() {
 
 void Broker::wait_for_links(int polls_left) {
   if ((shovels_->any_ending() || federation_->any_ending()) && polls_left > 0) {
-    return control_loop().call_at(control_loop().now() + kStopPollMs,
-                                  [this, polls_left](Loop&) { wait_for_links(polls_left - 1); });
+    control_loop().call_at(control_loop().now() + kStopPollMs,
+                           [this, polls_left](Loop&) { wait_for_links(polls_left - 1); });
+    return;
   }
   loops_.send_to_all(control_loop(),
                      [](Loop& loop) { connections_of(loop).interrupt_all(shutdown_error()); });

@@ -15,7 +15,7 @@ namespace leveret::server {
 
 class Listener;
 
-// Every socket that clients and operators connect to. Used on the loop given, which has AsioEvents,
+// Every socket that clients and operators connect to. Used on the loop given,
 // and destroyed when that has ended.
 class Sockets {
  public:

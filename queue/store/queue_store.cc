@@ -261,7 +261,6 @@ std::optional<JournalPosition> QueueStore::write_turn() {
   }
   for (auto& then : waits_of_turn_) waits_.push_back({position_, std::move(then)});
   waits_of_turn_.clear();
-  patient_waits_ = 0;
   if (pages_.has_pending()) {
     pages_.write_pages(wall_minus_monotonic_, [this] { continue_collecting(); });
   }
@@ -270,11 +269,6 @@ std::optional<JournalPosition> QueueStore::write_turn() {
 
 void QueueStore::when_durable(std::function<void(bool)> then) {
   waits_of_turn_.push_back(std::move(then));
-}
-
-void QueueStore::when_confirmed(std::function<void(bool)> then) {
-  ++patient_waits_;
-  when_durable(std::move(then));
 }
 
 void QueueStore::run_durable(JournalPosition durable) {

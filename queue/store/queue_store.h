@@ -110,9 +110,6 @@ class QueueStore {
   std::optional<JournalPosition> write_turn();
   // Runs when all that was said up to now is durable, or never will be.
   void when_durable(std::function<void(bool durable)> then);
-  // The same, for a caller that needs the sync no sooner than this turn's confirms do.
-  void when_confirmed(std::function<void(bool durable)> then);
-  bool turn_waits_urgently() const { return waits_of_turn_.size() > patient_waits_; }
   // Anything that when_durable() was told since the last write_turn(), or at all.
   bool turn_waits() const { return !waits_of_turn_.empty(); }
   bool waits() const { return !waits_.empty() || !waits_of_turn_.empty(); }
@@ -182,7 +179,6 @@ class QueueStore {
 
   JournalPosition position_ = 0;  // behind what was written last
   std::vector<std::function<void(bool)>> waits_of_turn_;
-  std::size_t patient_waits_ = 0;  // those of them from when_confirmed()
   std::deque<Wait> waits_;
   bool failed_ = false;
 };

@@ -65,8 +65,6 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // What LoopConnections and the management code call.
 
   virtual void start() = 0;
-  virtual void on_event(const SocketEvents::Event& /*event*/) {}
-  virtual bool waits_to_write() const { return false; }
   // Whatever has kept the socket from being read may be gone.
   virtual void resume_reading() {}
   // At the end of a loop iteration, after LoopConnections::flush_later().
@@ -222,12 +220,22 @@ void Connection::ask(std::uint16_t to, Question question, Then then, Orphan orph
 template <typename Result>
 void Connection::ask_worker(Workers& workers, std::function<Result()> job, Callback<Result> then) {
   loop_->assert_home();
-  const auto question = [&workers, job = std::move(job), self = weak_from_this()](
+  const auto question = [&workers, job = std::move(job), id = id_, self = weak_from_this()](
                             Loop& here, const Reply<Result>& reply) {
-    workers.post([job, self, &here, reply] {
+    workers.post([job, id, self, &here, reply] {
       // Work for clients that have given up would keep the others waiting.
       if (self.expired()) return;
-      here.post([reply, result = job()](Loop& back) { reply(back, result); });
+      try {
+        here.post([reply, result = job()](Loop& back) { reply(back, result); });
+      } catch (...) {
+        // The client would wait forever. The worker logs the exception.
+        here.post([id](Loop& back) {
+          if (Connection* waiting = connections_of(back).find(id))
+            waiting->interrupt(
+                protocol::make_error(protocol::ReplyCode::kInternalError, "see the broker's log"));
+        });
+        throw;
+      }
     });
   };
   ask<Result>(loop_->index(), question, std::move(then));

@@ -6,7 +6,6 @@
 
 #include "server/core/auth/login_policy.h"
 #include "server/core/clients/connection.h"
-#include "server/core/durability/turn_journal.h"
 #include "server/core/queues/discards.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/loop_routes.h"
@@ -15,11 +14,6 @@
 namespace leveret::server {
 namespace {
 
-// Sockets served before their output is written. Without a bound a publisher whose socket is always
-// readable would keep the turn from ending.
-constexpr int kHandledPerTurn = 4;
-// Many clients that send little share a turn: its journal write, and its look at the mailbox.
-constexpr int kSmallHandledPerTurn = 64;
 // How often connections look at their heartbeats and time-outs: a quarter of the shortest heartbeat
 // would be exact enough; half a second costs nothing.
 constexpr MonotonicMs kTick = 500;
@@ -48,8 +42,6 @@ LoopConnections::LoopConnections(Loop& loop)
       accounts_(loop, [this](ConnectionId id) {
         if (Connection* connection = find(id)) connection->tokens_back();
       }) {
-  loop.sleep_in(events_);
-  loop.at(Step::kRead, [this] { read(); });
   loop.at(Step::kAnswer, [this] { flush(); });
   loop.at(Step::kEnd, [this] { gone_.clear(); });
   loop.busy_while([this] { return !dirty_.empty(); });
@@ -140,33 +132,6 @@ std::vector<std::shared_ptr<Connection>> LoopConnections::all() const {
   all.reserve(connections_.size());
   for (const auto& [id, connection] : connections_) all.push_back(connection);
   return all;
-}
-
-void LoopConnections::read() {
-  Traffic& traffic = loop_.traffic();
-  const TurnJournal& journal = journal_of(loop_);
-  HomeQueues& queues = queues_of(loop_);
-  while (traffic.sockets < kHandledPerTurn ||
-         (traffic.sockets < kSmallHandledPerTurn && traffic.is_small())) {
-    const SocketEvents::Event* event = events_.next();
-    if (event == nullptr) {
-      // What has come meanwhile shares the turn, and its sync. A single message is not held up.
-      if (traffic.sockets <= 1 && journal.confirms_of_turn() == 0) break;
-      if (!events_.look()) break;
-      continue;
-    }
-    ++traffic.sockets;
-    Connection* connection = find(event->id);
-    if (connection == nullptr) continue;
-    const std::size_t waiting = journal.confirms_of_turn();
-    const std::size_t read = traffic.bytes;
-    const bool writes = connection->waits_to_write();
-    queues.check_lease();
-    connection->on_event(*event);
-    // The kernel also reports input that the connection has read already.
-    const bool nothing_new = traffic.bytes == read && !writes;
-    traffic.only_confirms &= nothing_new || journal.confirms_of_turn() > waiting;
-  }
 }
 
 void LoopConnections::tick() {

@@ -18,15 +18,13 @@
 #include "server/core/clients/runtime_settings.h"
 #include "server/core/clients/socket_input.h"
 #include "server/core/rate_limits/publish_account.h"
-#include "server/runtime/loop/socket_events.h"
 
 namespace leveret::server {
 
 class Connection;
 
-// The part of a loop that owns its client connections, of all protocols. It passes socket events
-// and the messages of other loops to them, flushes their output, and has the settings and the alarm
-// that they share.
+// The part of a loop that owns its client connections, of all protocols. It passes the messages
+// of other loops to them, flushes their output, and has the settings and the alarm that they share.
 //
 // Home loop: the one given, which also needs Users and the parts of core/queues.
 class LoopConnections {
@@ -67,7 +65,6 @@ class LoopConnections {
   MonotonicMs memory_alarm_ms() const { return memory_alarm_ms_; }
   const std::shared_ptr<const RuntimeSettings>& settings() const { return settings_; }
   const PublishAccounts& accounts() const { return accounts_; }
-  SocketEvents& events() { return events_; }
   // See SocketInput::read().
   char* read_buffer() { return read_buffer_->data(); }
   // Connection::flush() is called before the loop iteration ends.
@@ -88,12 +85,10 @@ class LoopConnections {
   std::vector<std::shared_ptr<Connection>> all() const;
   void take_mail();
   void on_delivery(const DeliverMail& mail);
-  void read();
   void flush();
   void tick();
 
   Loop& loop_;
-  SocketEvents events_;
   const std::unique_ptr<ReadBuffer> read_buffer_;
   std::shared_ptr<const RuntimeSettings> settings_;
   PublishAccounts accounts_;

@@ -8,8 +8,8 @@
 
 #include "server/core/auth/identity.h"
 #include "server/core/gather/gather_table.h"
-#include "server/core/queues/deadline_timer.h"
 #include "server/core/queues/loop_routes.h"
+#include "server/runtime/loop/deadline_timer.h"
 
 namespace leveret::server {
 

@@ -5,8 +5,17 @@
 
 namespace leveret::server {
 
+std::size_t ReadPace::next_read_size(std::size_t most) {
+  const Lag lag = std::exchange(lag_, Lag::kNone);
+  const std::size_t least = lag == Lag::kQuick ? kQuickLagReadMin : kLagReadMin;
+  // The size grows slowly, or consumers that have just caught up would fall behind again.
+  read_size_ = lag == Lag::kNone ? std::min(read_size_ * 2, most)
+                                 : std::clamp(read_size_ / 2, least, kLagReadMax);
+  return read_size_;
+}
+
 bool ReadPace::note_read(MonotonicMs now, std::size_t bytes, bool drained) {
-  if (gathers_) return false;
+  if (batches_) return false;
   const std::int64_t messages = std::exchange(messages_, 0);
   if (drained) ++watch_.reads;
   watch_.messages += messages;
@@ -16,12 +25,12 @@ bool ReadPace::note_read(MonotonicMs now, std::size_t bytes, bool drained) {
   if (watched < watch_ms_) return false;
   // A steady client is not to fail by the error of this measurement.
   constexpr double kShareToKeep = 0.9;
-  gathers_ = is_stream(watched);
+  batches_ = is_stream(watched);
   rate_ = kShareToKeep * static_cast<double>(watch_.messages) / static_cast<double>(watched);
   paid_until_ = static_cast<double>(now + interval_ + kFirstSlackMs);
   since_ = now;
   watch_ = {};
-  return gathers_;
+  return batches_;
 }
 
 bool ReadPace::is_stream(MonotonicMs watched) const {
@@ -41,13 +50,14 @@ bool ReadPace::goes_on(MonotonicMs now) {
   early_reads_ = 0;
   if (messages_ > 0 || watch_.answered) {
     long_interval_ = !watch_.answered && watch_.with_spare == messages_ &&
-                     lasts(watch_.least_spare, kLongIntervals * interval_);
+                     static_cast<double>(watch_.least_spare) >=
+                         rate_ * static_cast<double>(kLongIntervals * interval_);
   }
   watch_ = {};
   paid_until_ += static_cast<double>(std::exchange(messages_, 0)) / rate_;
   paid_until_ = std::min(paid_until_, static_cast<double>(now + kSlackMostMs));
   const MonotonicMs lasted = now - since_;
-  if (paid_until_ >= static_cast<double>(now) && lasted < kGatherMostMs) return true;
+  if (paid_until_ >= static_cast<double>(now) && lasted < kBatchMostMs) return true;
   // A stream that has kept up for a while has only paused. A small window fails at once.
   constexpr MonotonicMs kProvenMs = 100;
   watch_ms_ = lasted >= kProvenMs ? kWatchMs : std::min(2 * watch_ms_, kWatchMostMs);
@@ -56,7 +66,7 @@ bool ReadPace::goes_on(MonotonicMs now) {
 }
 
 void ReadPace::stop(MonotonicMs now) {
-  gathers_ = long_interval_ = false;
+  batches_ = long_interval_ = false;
   watch_ = {};
   since_ = now;
 }

@@ -5,10 +5,11 @@
 #include <cstdint>
 
 #include "protocol/base/clock.h"
+#include "server/core/queues/publishing.h"
 
 namespace leveret::server {
 
-// The one rule for when a connection's bytes wait for company.
+// Decides when a connection is read, and how much. No other rule delays a client to save work.
 //
 // Stock clients write each message by itself. A broker that wakes for each spends nine tenths of
 // its time in the kernel, and makes the client pay for the waking. So a connection that streams is
@@ -18,7 +19,7 @@ namespace leveret::server {
 // A connection streams if, over kWatchMs, it has published or settled kStreamRate messages a
 // millisecond in many small reads, at least one of them with kInARow messages. A slow client, and
 // one that waits for each answer, never does. A client with a small window can look like a stream,
-// but slows down when it is gathered: so gathering ends when the connection falls behind the rate
+// but slows down when it is batched: so batching ends when the connection falls behind the rate
 // that it had before, and is tried ever more rarely.
 //
 // Three kinds of traffic count as a stream at a lower rate, because the client does not wait for
@@ -28,8 +29,20 @@ namespace leveret::server {
 // The price: bytes of a stream wait for up to interval(), and by the rounding of timers up to a
 // millisecond more. A client may lose a tenth of its rate unnoticed; beyond that each try costs it
 // kFirstSlackMs, and tries come down to one in kWatchMostMs.
+//
+// A publisher whose consumers lag is read in small pieces, so that their acks get a share of the
+// loop.
 class ReadPace {
  public:
+  // The size of a read while consumers lag: at first, and after a few reads.
+  static constexpr std::size_t kLagReadMax = std::size_t{16} * 1024;
+  static constexpr std::size_t kLagReadMin = 4096;
+  // Consumers with a small prefetch limit need the loop every few microseconds.
+  static constexpr std::size_t kQuickLagReadMin = 512;
+  // A publisher that has had so many confirms in flight does not wait for each one. That is
+  // forgotten after kAloneMax publishes in a row that were alone in flight.
+  static constexpr std::uint32_t kPipelined = 32;
+  static constexpr int kAloneMax = 64;
   static constexpr std::size_t kSmallReadBytes = std::size_t{32} * 1024;
   static constexpr std::int64_t kSmallReadMessages = 64;
   static constexpr MonotonicMs kWatchMs = 40;
@@ -45,22 +58,21 @@ class ReadPace {
   // If its spare prefetch lasts long enough, it is read only once in so many intervals.
   static constexpr MonotonicMs kLongIntervals = 4;
   static constexpr int kEarlyReads = 12;
-  // How far a gathered connection may fall behind: at first, and after it was ahead.
+  // How far a batched connection may fall behind: at first, and after it was ahead.
   static constexpr MonotonicMs kFirstSlackMs = 12;
   static constexpr MonotonicMs kSlackMostMs = 60;
   // After so long the connection's own rate is measured anew.
-  static constexpr MonotonicMs kGatherMostMs = 2000;
+  static constexpr MonotonicMs kBatchMostMs = 2000;
   static constexpr MonotonicMs kWatchMostMs = 2560;
 
-  // `interval`: 0 never gathers.
+  // `interval`: 0 never batches.
   explicit ReadPace(MonotonicMs interval) : interval_(interval) {}
 
-  bool gathers() const { return gathers_; }
+  bool batches() const { return batches_; }
   MonotonicMs interval() const { return long_interval_ ? kLongIntervals * interval_ : interval_; }
-  // While it gathers: whether the connection needs at least `time` to send so many messages.
-  bool lasts(std::size_t messages, MonotonicMs time) const {
-    return static_cast<double>(messages) >= rate_ * static_cast<double>(time);
-  }
+  // The size of the next read, in bytes.
+  std::size_t next_read_size(std::size_t most);
+  void note_lag(Lag lag) { lag_ = lag; }
   // The connection has published a message.
   void count() { ++messages_; }
   // As count(), for a settlement after which its channel has so many more to settle, and may get
@@ -72,14 +84,25 @@ class ReadPace {
     ++watch_.with_spare;
     watch_.least_spare = std::min(watch_.least_spare, spare);
   }
-  // Whether a message has come in this interval.
-  bool has_counted() const { return messages_ > 0; }
-  // In addition to count(): the publisher has many confirms in flight, or reaches many queues.
+  // In addition to count(): the publish will get so many outcomes.
+  void await_outcomes(std::uint32_t outcomes, Lag lag) {
+    if (unconfirmed_ == 0 && pipelined_for_ > 0) --pipelined_for_;
+    const bool stays_pipelined = unconfirmed_ > 0 && pipelined_for_ > 0;
+    unconfirmed_ += outcomes;
+    if (stays_pipelined || unconfirmed_ >= kPipelined) pipelined_for_ = kAloneMax;
+    // Batched reads would let the publisher run further ahead of lagging consumers.
+    if (pipelined_for_ > 0 && lag == Lag::kNone) note_unhurried();
+  }
+  void note_outcome() {
+    // The settlements of a transaction have outcomes too.
+    if (unconfirmed_ > 0) --unconfirmed_;
+  }
+  // In addition to count(): the publish is worth batching at a lower rate.
   void note_unhurried() { ++watch_.unhurried; }
   // The input was answered, so the client may have waited for it to be read.
   void note_answer() { watch_.answered = true; }
   // After the messages of a read were counted. Reads count as one until the socket is `drained`,
-  // since the broker may have cut them short itself. True: gathering begins.
+  // since the broker may have cut them short itself. True: batching begins.
   bool note_read(MonotonicMs now, std::size_t bytes, bool drained);
   // In each interval the first packets are still taken as they come, and kept. A sender whose
   // packets are all acknowledged late widens its congestion window (BBR does), and then pays for a
@@ -88,7 +111,7 @@ class ReadPace {
   bool note_early_read() { return ++early_reads_ < kEarlyReads; }
   // False: early reads would cost more than they save, at fewer than five messages for each.
   bool takes_early_reads() const { return rate_ >= 5 * kEarlyReads; }
-  // Once an interval while it gathers. False: gathering ends.
+  // Once an interval while it batches. False: batching ends.
   bool goes_on(MonotonicMs now);
   void stop(MonotonicMs now);
 
@@ -106,11 +129,15 @@ class ReadPace {
   bool is_stream(MonotonicMs watched) const;
 
   const MonotonicMs interval_;
-  bool gathers_ = false;
+  bool batches_ = false;
   bool long_interval_ = false;
+  Lag lag_ = Lag::kNone;  // since the last read
+  std::size_t read_size_ = SIZE_MAX / 2;
+  std::uint32_t unconfirmed_ = 0;
+  int pipelined_for_ = 0;      // publishes; see kAloneMax
   std::int64_t messages_ = 0;  // since the last look at them
-  MonotonicMs since_ = 0;      // the watch began, or the gathering did
-  Watch watch_;                // while it gathers: of this interval
+  MonotonicMs since_ = 0;      // the watch began, or the batching did
+  Watch watch_;                // while it batches: of this interval
   int early_reads_ = 0;        // in this interval
   double rate_ = 0;            // messages a millisecond that it has to keep up
   double paid_until_ = 0;      // the time up to which it has

@@ -8,16 +8,16 @@
 #include <vector>
 
 #include "server/core/clients/client_output.h"
-#include "server/core/clients/confirm_window.h"
 #include "server/core/clients/connection.h"
-#include "server/core/clients/read_pace.h"
-#include "server/core/clients/socket_input.h"
+#include "server/core/clients/socket_reader.h"
+#include "server/core/clients/socket_watchdog.h"
 
 namespace leveret::server {
 
-// A connection over a byte stream. It decides when to read and write, applies backpressure in both
-// directions, and moves to the loop of the queues that it uses. A protocol derives from it, parses
-// the input in handle_input() and adds its answers to output().
+// A connection over a byte stream. It writes the output, applies backpressure in both directions,
+// and moves to the loop of the queues that it uses. Its SocketReader reads, and its SocketWatchdog
+// enforces the timeouts. A protocol derives from it, parses the input in handle_input() and adds
+// its answers to output().
 //
 // Home loop: see Connection.
 class SocketConnection : public Connection {
@@ -31,12 +31,11 @@ class SocketConnection : public Connection {
   }
   // Begins to read. The handshake timeout runs from the construction.
   void start() final;
-  void on_event(const SocketEvents::Event& event) final;
-  bool waits_to_write() const final { return output_.waits_for_socket(); }
-  void resume_reading() final;
+  bool waits_to_write() const { return output_.waits_for_socket(); }
+  void resume_reading() final { reader_.resume(); }
   void flush() final;
   void on_tick() final;
-  void extend_deadlines(MonotonicMs time) final;
+  void extend_deadlines(MonotonicMs time) final { watchdog_.extend_deadlines(time); }
   void on_alarm_changed() final;
   void on_published(const PublishedMail& mail) final;
 
@@ -80,7 +79,7 @@ class SocketConnection : public Connection {
 
   // A complete message has come. As a call, this would cost the fast path two percent.
   [[gnu::always_inline]] void note_publish(std::uint64_t body_bytes) {
-    pace_.count();
+    reader_.pace().count();
     ConnectionCounters& counters = connections_of(*loop_).counters();
     counters.totals.sizes.add(body_bytes);
     if (!published_since_report_) [[unlikely]] {
@@ -92,16 +91,12 @@ class SocketConnection : public Connection {
   // An ack, nack or reject has come, and leaves so many deliveries unsettled. `spare`: how many
   // more the prefetch limit allowed even without it.
   void note_settlement(std::size_t unacked, std::size_t spare = 0) {
-    pace_.count_settlement(unacked, spare);
+    reader_.pace().count_settlement(unacked, spare);
   }
   // A message was given to its queues.
   void note_published(const Published& published) {
     in_flight_bytes_ += published.bytes_under_way;
-    if (published.outcomes > 0) {
-      window_.note_publish(published.outcomes);
-      // Batched reads would let the publisher run further ahead of lagging consumers.
-      if (window_.is_pipelined() && published.lag == Lag::kNone) pace_.note_unhurried();
-    }
+    if (published.outcomes > 0) reader_.pace().await_outcomes(published.outcomes, published.lag);
     if (published.lag != Lag::kNone) note_lag(published.lag);
   }
   // A publish goes to so many queues. One read may bring thousands of such messages, whose entries
@@ -156,24 +151,25 @@ class SocketConnection : public Connection {
   ClientOutput output_;
 
  private:
+  friend class SocketReader;
+  friend class SocketWatchdog;
+
   struct Transferred {
     std::uint64_t bytes = 0;
     std::uint64_t times = 0;
   };
 
+  void watch_socket();
+  void on_ready(Socket::Ready what);
+  // The client has closed its side, perhaps behind unread input. This costs a system call.
+  bool has_hung_up() const { return transport_->socket().state() >= Socket::State::kClosedByPeer; }
   void end_if_hung_up() final;
+  void end_if_blocked_and_hung_up();
   bool may_read() const;
   // Input cannot be handled now, and not because of the client.
   bool input_waits() const;
-  // With `may_wait`, a few bytes are only kept for read_batch(). False: none came.
-  bool read_once(bool may_wait);
-  // Handles what has come, once an interval, for as long as pace_ gathers.
-  void read_batch();
-  void read_batch_later();
-  void enable_read_events(bool enable);
+  void count_received(std::size_t bytes);
   void process(std::string_view input);
-  // Whether the confirms of the next input may wait for a shared sync; see GroupCommit.
-  bool is_patient() const;
   void note_lag(Lag lag);
   void report_alarm();
   static void resume_fan_out(Loop& loop, ConnectionId id);
@@ -182,40 +178,26 @@ class SocketConnection : public Connection {
   bool try_write();
   void write_early();
   void write_output();
-  void check_heartbeats();
-
-  // In socket_connection_memory.cc.
   bool replies_exceed_budget() const;
   void account_output();
-  // Closes the connection if it holds memory that the broker needs, and does nothing to free it.
-  void review_memory();
-  void close_for_unread_output(MonotonicMs unread_ms);
-  void discard_unsent();
 
   bool is_moving() const { return pause_ == Pause::kMove || pause_ == Pause::kMoveAndRepeat; }
   bool is_idle() const { return is_open() && !client().throttle().is_blocked() && can_move(); }
   void try_move();
   void arrive(Loop& loop);
-  // False: the connection has ended.
-  bool watch_socket();
 
   const std::unique_ptr<Transport> transport_;
-  ReadPace pace_;
-  ConfirmWindow window_;
-  SocketInput input_;
+  SocketReader reader_;
+  SocketWatchdog watchdog_{*this};
   Transferred received_, sent_;
   bool dirty_ = false;                   // flush() is to come
   bool published_since_report_ = false;  // then it is among ConnectionCounters::publishers
   bool fills_backlog_ = false;           // its last input has met Lag::kUnconsumed
-  bool was_silent_ = false;              // at the last tick of a long memory alarm
   bool adds_replies_ = false;            // its last input has led to note_adds_replies()
   std::size_t fanned_out_ = 0;           // queue entries since input last paused for them
   std::uint64_t in_flight_bytes_ = 0;    // published, and not yet taken by another loop
   int moves_ = 0;
   std::uint16_t move_to_ = 0;
-  MonotonicMs deadline_;  // of the handshake, or of lingering
-  MonotonicMs last_read_;
-  MonotonicMs last_write_;
 };
 
 }  // namespace leveret::server

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstring>
-#include <utility>
 
 namespace leveret::server {
 namespace {
@@ -16,31 +15,10 @@ constexpr std::size_t kIdleInput = std::size_t{16} * 1024;
 
 }  // namespace
 
-bool SocketInput::want() {
-  wanted_ = true;
-  return socket_ != Socket::kDrained && !std::exchange(asked_again_, true);
-}
-
-bool SocketInput::take_event(const SocketEvents::Event& event) {
-  if (event.readable && socket_ == Socket::kDrained) socket_ = Socket::kReadable;
-  if (event.hung_up) socket_ = Socket::kHungUp;
-  if (event.again) asked_again_ = false;
-  // A socket that waits for the event it has asked for is not read on the kernel's, too: it would
-  // get two reads where other connections get one.
-  return !asked_again_ && socket_ != Socket::kDrained && std::exchange(wanted_, false);
-}
-
 SocketInput::Read SocketInput::read(Transport& transport, char* shared, std::size_t most) {
-  if (const Lag lag = std::exchange(lag_, Lag::kNone); lag != Lag::kNone) {
-    const std::size_t least = lag == Lag::kQuick ? kQuickLagReadMin : kLagReadMin;
-    read_size_ = std::clamp(read_size_ / 2, least, kLagReadMax);
-  } else {
-    // Consumers that have just caught up are not buried again at once.
-    read_size_ = std::min(read_size_ * 2, most);
-  }
   const std::size_t kept = kept_.size();
   const bool in_place = kept > kMoveMax;
-  std::size_t size = read_size_;
+  std::size_t size = most;
   // The read ends just behind a very large frame, so that little of the next one has to be moved.
   const auto missing = static_cast<std::size_t>(wake_at_);
   if (missing > 1 && kept + missing > kReadMost / 3)
@@ -48,7 +26,6 @@ SocketInput::Read SocketInput::read(Transport& transport, char* shared, std::siz
   const Transport::Result result =
       in_place ? transport.read(kept_.prepare(size), size)
                : transport.read(shared + kept, std::min(size, kReadMost - kept));
-  if (result.status != Transport::Status::kMore && !hung_up()) socket_ = Socket::kDrained;
   if (result.bytes == 0) return {result, {}};
   if (in_place) {
     kept_.commit(result.bytes);

@@ -91,8 +91,10 @@ void Tails::close_when_idle(const Key& key) {
   const Entry* entry = find(key);
   if (entry == nullptr) return;
   const MonotonicMs ends_at = entry->renewed_at + kIdleMs;
-  if (loop_.now() < ends_at)
-    return loop_.call_at(ends_at, [this, key](Loop&) { close_when_idle(key); });
+  if (loop_.now() < ends_at) {
+    loop_.call_at(ends_at, [this, key](Loop&) { close_when_idle(key); });
+    return;
+  }
   close(key);
 }
 

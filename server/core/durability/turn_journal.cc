@@ -61,8 +61,6 @@ bool TurnJournal::write() {
   if (store_->has_open_record()) return false;
   if (!store_->needs_turn() && confirms_of_turn_.empty()) return !store_->failed();
   const bool waited_for = !confirms_of_turn_.empty() || store_->turn_waits();
-  const bool patient = std::exchange(patient_confirms_, 0) == confirms_of_turn_.size() &&
-                       !store_->turn_waits_urgently();
   const auto position = store_->write_turn();
   const bool was_full = std::exchange(stuck_, !position);
   if (was_full != stuck_) commit_point_.note_full(stuck_);
@@ -78,7 +76,7 @@ bool TurnJournal::write() {
   }
   confirms_of_turn_.clear();
   if (waited_for && commit_point_.syncs_for_confirms()) {
-    group_commit_.add(patient, confirms_.size(), loop_.now());
+    needs_sync_ = true;
   } else {
     commit_point_.written(false);
   }
@@ -87,13 +85,7 @@ bool TurnJournal::write() {
 }
 
 bool TurnJournal::request_sync(bool quiet) {
-  if (!group_commit_.has_pending()) return true;
-  if (!group_commit_.is_due(loop_.now())) {
-    const MonotonicMs due = group_commit_.due_at();
-    // The timer only has to cause a turn.
-    if (std::exchange(timer_at_, due) != due) loop_.call_at(due, [](Loop&) {});
-    return true;
-  }
+  if (!needs_sync_) return true;
   solo_sync_.note_turn(quiet);
   // Another thread's sync may have covered everything.
   if (waits()) {
@@ -104,7 +96,7 @@ bool TurnJournal::request_sync(bool quiet) {
       return false;
     }
   }
-  group_commit_.note_requested(loop_.now());
+  needs_sync_ = false;
   return true;
 }
 
@@ -166,7 +158,7 @@ bool TurnJournal::is_busy() {
   const bool something_to_write = store_->needs_turn() || !confirms_of_turn_.empty();
   if (!stuck_ && something_to_write) return true;
   // Mail, and what becomes durable from now on, wakes the loop.
-  const bool waits = group_commit_.has_pending() || !confirms_.empty() || store_->waits();
+  const bool waits = needs_sync_ || !confirms_.empty() || store_->waits();
   waits_for_journal_.store(waits, std::memory_order_seq_cst);
   const bool due = !confirms_.empty() && confirms_.front().first <= durable_seen_;
   return due || (waits && commit_point_.confirmed() != durable_seen_);

@@ -10,7 +10,6 @@
 #include "queue/store/queue_store.h"
 #include "server/core/counters/histogram.h"
 #include "server/core/durability/commit_point.h"
-#include "server/core/durability/group_commit.h"
 #include "server/core/durability/solo_sync.h"
 #include "server/runtime/loop/loop.h"
 
@@ -40,12 +39,6 @@ class TurnJournal {
   void send_when_durable(PublishedMail mail);
   // How many such mails this turn has brought.
   std::size_t confirms_of_turn() const { return confirms_of_turn_.size(); }
-  // The mails that this turn has brought after the first `earlier` are patient; see GroupCommit.
-  void note_patient(std::size_t earlier) {
-    if (confirms_of_turn() > earlier) patient_confirms_ += confirms_of_turn() - earlier;
-  }
-  // Syncs patient confirms in this turn.
-  void hurry() { group_commit_.hurry(); }
   // From the first of a turn's calls of send_when_durable() to the sending, for each of them.
   const TimeHistogram& confirm_times() const { return confirm_times_; }
   // The store has failed: nothing is confirmed any more.
@@ -80,7 +73,6 @@ class TurnJournal {
   CommitPoint& commit_point_;
   const std::unique_ptr<queue::store::QueueStore> store_;
   std::vector<PublishedMail> confirms_of_turn_;
-  std::size_t patient_confirms_ = 0;   // of this turn
   std::int64_t first_confirm_us_ = 0;  // of this turn
   std::deque<std::pair<CommitPoint::Position, PublishedMail>> confirms_;
   std::deque<WrittenTurn> written_turns_;
@@ -89,8 +81,7 @@ class TurnJournal {
   std::vector<Task> after_write_;
   std::atomic<bool> waits_for_journal_{false};
   bool stuck_ = false;
-  GroupCommit group_commit_;
-  MonotonicMs timer_at_ = 0;   // of the last timer for group_commit_
+  bool needs_sync_ = false;    // somebody waits for written records, and no sync is requested yet
   bool quiet_turn_ = false;    // see SoloSync::note_turn()
   bool sync_put_off_ = false;  // in this turn
   SoloSync solo_sync_;

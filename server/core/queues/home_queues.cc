@@ -98,8 +98,10 @@ void HomeQueues::hold_for_lease() {
 void HomeQueues::await_lease() {
   // During shutdown the clients are gone, so answering a no-ack basic.get would lose a message.
   if (loop_.loops().stopping()) return;
-  if (!has_lease())
-    return loop_.call_at(loop_.now() + kLeasePollMs, [this](Loop&) { await_lease(); });
+  if (!has_lease()) {
+    loop_.call_at(loop_.now() + kLeasePollMs, [this](Loop&) { await_lease(); });
+    return;
+  }
   lease_expired_ = false;
   for_each([](QueueHost& host) { host.on_lease_changed(); });
   for_each([](QueueHost& host) { host.resume_deliveries(); });

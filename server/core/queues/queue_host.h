@@ -16,12 +16,12 @@
 #include "queue/store/queue_store.h"
 #include "server/core/queues/consumer.h"
 #include "server/core/queues/consumer_dispatcher.h"
-#include "server/core/queues/deadline_timer.h"
 #include "server/core/queues/get_requests.h"
 #include "server/core/queues/queue_identity.h"
 #include "server/core/queues/queue_state.h"
 #include "server/core/queues/queue_statistics.h"
 #include "server/core/queues/receiver.h"
+#include "server/runtime/loop/deadline_timer.h"
 #include "server/runtime/loop/mail.h"
 
 namespace leveret::server {

@@ -75,7 +75,6 @@ void StreamHost::commit_when_durable() {
     host->stream()->log_->commit(end);
     host->stream()->readers_.wake();
   };
-  if (journal_of(loop_).confirms_of_turn() > 0) return store_of(loop_).when_confirmed(commit);
   store_of(loop_).when_durable(commit);
 }
 

@@ -67,8 +67,10 @@ void ControlQueueReader::begin_step() {
 }
 
 void ControlQueueReader::on_answer(const std::optional<ControlRequests>& answer) {
-  if (!answer)
-    return loop_.call_at(loop_.now() + kRetryMs, weak_callback(&ControlQueueReader::begin_step));
+  if (!answer) {
+    loop_.call_at(loop_.now() + kRetryMs, weak_callback(&ControlQueueReader::begin_step));
+    return;
+  }
   parts_left_ = 1;
   for (std::size_t i = 0; i < in_step_; ++i) {
     const std::optional<Refusal>& refusal = (*answer)[i].refusal;

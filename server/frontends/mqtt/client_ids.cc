@@ -17,8 +17,8 @@ void ClientIds::delay_will(WillOwner owner, Will will, std::uint32_t delay_s) {
   loop_.assert_home();
   const Key key{owner.vhost, owner.client_id};
   const TimerId timer =
-      loop_.start_timer(loop_.now() + MonotonicMs{delay_s} * 1000,
-                        [this, key](Loop&) { decide_will(key, /*session_resumed=*/false); });
+      loop_.call_at(loop_.now() + MonotonicMs{delay_s} * 1000,
+                    [this, key](Loop&) { decide_will(key, /*session_resumed=*/false); });
   wills_.emplace(key, DelayedWill{std::move(owner), std::move(will), timer});
 }
 

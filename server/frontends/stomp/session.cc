@@ -193,6 +193,7 @@ bool StompSession::open_channel() {
 }
 
 void StompSession::release_messages(LoopSet* loops) {
+  loop().cancel_timer(heart_beat_timer_);
   if (!has_channel_) return;
   transactions_.discard_all();
   sender_.pass_on_counts();
@@ -269,18 +270,16 @@ void StompSession::linger_briefly(Phase next) {
 
 void StompSession::schedule_heart_beat() {
   const MonotonicMs interval = handshake_.agreement().send_interval_ms;
-  if (interval == 0) return;
-  const auto beat = [connection = id(), timer = ++heart_beat_timer_](Loop& home) {
-    auto* self = connections_of(home).find_as<StompSession>(connection);
-    if (self == nullptr || !self->is_open() || self->heart_beat_timer_ != timer) return;
-    if (!std::exchange(self->wrote_since_heart_beat_, false) && self->output_.empty()) {
-      self->output_.buffer().append("\n");
-      self->touch_output();
+  if (interval == 0 || !is_open()) return;
+  const auto beat = [this](Loop&) {
+    if (!std::exchange(wrote_since_heart_beat_, false) && output_.empty()) {
+      output_.buffer().append("\n");
+      touch_output();
     }
-    self->schedule_heart_beat();
+    schedule_heart_beat();
   };
   // A frame may leave just after one look, so the silence lasts up to two of these periods.
-  loop().call_at(loop().now() + interval * 9 / 20, beat);
+  heart_beat_timer_ = loop().call_at(loop().now() + interval * 9 / 20, beat);
 }
 
 // A blocked publisher is not read. If it has died, this write finds that out.
@@ -297,6 +296,7 @@ bool StompSession::can_move() const {
 }
 
 void StompSession::on_leaving_loop() {
+  loop().cancel_timer(std::exchange(heart_beat_timer_, {}));
   sender_.pass_on_counts();
   deliveries_.forget_timer();
 }

@@ -104,7 +104,7 @@ class StompSession final : public SocketConnection {
   std::optional<std::string> wanted_receipt_;
   // The input waits until no more than so many receipts are pending.
   std::optional<std::size_t> resume_at_receipts_;
-  std::uint32_t heart_beat_timer_ = 0;  // counts the timers; only the last one acts
+  TimerId heart_beat_timer_;
   bool wrote_since_heart_beat_ = false;
   bool has_channel_ = false;
   Counts counts_;

@@ -32,6 +32,7 @@ std::unique_ptr<TlsTransport> Dialer::dial(const config::PeerAddress& to, std::s
     return nullptr;
   }
   probe_when_idle(descriptor);
+  socket->socket().await_output();
   return std::make_unique<TlsTransport>(std::move(socket), tls_, to.host);
 }
 

@@ -24,16 +24,13 @@ constexpr MonotonicMs kSecondAttemptMs = 100;
 
 Handshakes::Handshakes(Loop& loop, const std::shared_ptr<const TlsContext>& tls,
                        Callbacks callbacks)
-    : loop_(loop), tls_(tls), callbacks_(std::move(callbacks)), dialer_(loop, tls) {
-  loop.sleep_in(events_);
-  loop.at(Step::kRead, [this] {
-    while (const SocketEvents::Event* event = events_.next()) {
-      if (const auto in = incoming_.find(event->id); in != incoming_.end()) {
-        serve_incoming(in->first, in->second);
-      } else if (const auto out = outgoing_.find(event->id); out != outgoing_.end()) {
-        serve_outgoing(out->first, out->second);
-      }
-    }
+    : loop_(loop), tls_(tls), callbacks_(std::move(callbacks)), dialer_(loop, tls) {}
+
+void Handshakes::watch(ConnectionId id, Transport& transport) {
+  transport.socket().watch(loop_, [this, id](Socket::Ready) {
+    if (const auto in = incoming_.find(id); in != incoming_.end())
+      return serve_incoming(id, in->second);
+    serve_outgoing(id, outgoing_.at(id));
   });
 }
 
@@ -52,7 +49,7 @@ void Handshakes::add_incoming(int descriptor) {
   probe_when_idle(descriptor);
   auto transport = std::make_unique<TlsTransport>(std::make_unique<TcpTransport>(descriptor), tls_);
   const ConnectionId id(++last_id_);
-  if (!events_.watch(descriptor, id)) return;
+  watch(id, *transport);
   incoming_by_host_[transport->peer().host].insert(id);
   incoming_.emplace(id, Incoming{std::move(transport)});
   loop_.call_at(loop_.now() + kFirstMessageMs, [this, id](Loop&) {
@@ -66,7 +63,7 @@ void Handshakes::serve_incoming(ConnectionId id, Incoming& incoming) {
   const Transport::Result read = incoming.transport->read(input.prepare(kReadBytes), kReadBytes);
   input.commit(read.bytes);
   if (read.status > Transport::Status::kWait) return report_refusal(*take_incoming(id).transport);
-  if (read.status == Transport::Status::kMore) events_.again(id);
+  if (read.status == Transport::Status::kMore) incoming.transport->socket().read_again();
   if (input.size() <= 4) return;
   if (input.view()[4] != static_cast<char>(TunnelRequest::kKind)) {
     Incoming link = take_incoming(id);
@@ -103,7 +100,7 @@ Handshakes::Incoming Handshakes::take_incoming(ConnectionId id) {
   const auto of_host = incoming_by_host_.find(incoming.transport->peer().host);
   of_host->second.erase(id);
   if (of_host->second.empty()) incoming_by_host_.erase(of_host);
-  events_.forget(incoming.transport->descriptor());
+  incoming.transport->socket().unwatch();
   return incoming;
 }
 
@@ -118,8 +115,7 @@ void Handshakes::add_outgoing(Outgoing outgoing) {
   added.transport = dialer_.dial(added.to, &problem);
   if (!added.transport) return fail_outgoing(id, problem);
   added.until = loop_.now() + kLinkConnectMs;
-  // If epoll cannot watch the socket, the deadline ends the attempt.
-  events_.watch(added.transport->descriptor(), id);
+  watch(id, *added.transport);
   check_later(id);
 }
 
@@ -134,7 +130,7 @@ void Handshakes::check_later(ConnectionId id) {
     if (!outgoing.is_connected) {
       std::string ignored;
       outgoing.second_attempt = dialer_.dial(outgoing.to, &ignored);
-      if (outgoing.second_attempt) events_.watch(outgoing.second_attempt->descriptor(), id);
+      if (outgoing.second_attempt) watch(id, *outgoing.second_attempt);
     }
     check_later(id);
   });
@@ -143,6 +139,7 @@ void Handshakes::check_later(ConnectionId id) {
 void Handshakes::serve_outgoing(ConnectionId id, Outgoing& outgoing) {
   if (!outgoing.is_connected) {
     if (is_connecting(outgoing.transport->descriptor())) {
+      outgoing.transport->socket().await_output();
       if (!outgoing.second_attempt || is_connecting(outgoing.second_attempt->descriptor())) return;
       std::swap(outgoing.transport, outgoing.second_attempt);
     }
@@ -160,7 +157,7 @@ void Handshakes::serve_outgoing(ConnectionId id, Outgoing& outgoing) {
                                        outgoing.transport->problem() + ")"
                                  : "it closed the connection during the TLS handshake");
   }
-  events_.forget(outgoing.transport->descriptor());
+  outgoing.transport->socket().unwatch();
   Outgoing opened = std::move(outgoing_.extract(id).mapped());
   opened.done(std::make_shared<OpenedLink>(OpenedLink{std::move(opened.transport)}));
 }

@@ -9,7 +9,6 @@
 
 #include "server/ha/network/dialer.h"
 #include "server/ha/network/tunnel.h"
-#include "server/runtime/loop/socket_events.h"
 
 namespace leveret::server {
 
@@ -24,7 +23,7 @@ struct OpenedLink {
 // heartbeat. The first message of an incoming connection decides whether it becomes a link or a
 // tunnel. Nothing is read from a peer that does not know the secret.
 //
-// Home loop: the one given, which waits on this object's sockets. All callbacks run there.
+// Home loop: the one given. All callbacks run there.
 class Handshakes {
  public:
   using OnLink = std::function<void(std::shared_ptr<OpenedLink>)>;
@@ -57,6 +56,7 @@ class Handshakes {
     bool is_connected = false;
   };
 
+  void watch(ConnectionId id, Transport& transport);
   void add_incoming(int descriptor);
   void serve_incoming(ConnectionId id, Incoming& incoming);
   void report_refusal(const TlsTransport& transport);
@@ -72,7 +72,6 @@ class Handshakes {
   Loop& loop_;
   const std::shared_ptr<const TlsContext> tls_;
   const Callbacks callbacks_;
-  SocketEvents events_;
   Dialer dialer_;
   std::uint64_t last_id_ = 0;
   std::map<ConnectionId, Incoming> incoming_;

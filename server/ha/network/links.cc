@@ -40,10 +40,6 @@ void Links::Outbox::add(std::string_view message, std::string_view tail, std::si
 
 Links::Links(Loop& loop, Handshakes& handshakes, std::size_t output_max, Receive receive)
     : loop_(loop), handshakes_(handshakes), output_max_(output_max), receive_(std::move(receive)) {
-  loop.sleep_in(events_);
-  loop.at(Step::kRead, [this] {
-    while (const SocketEvents::Event* event = events_.next()) serve(event->id);
-  });
   loop.at(Step::kAnswer, [this] {
     for (const ConnectionId id : std::exchange(write_first_, {})) write(id);
     for (const ConnectionId id : std::exchange(write_next_, {})) write(id);
@@ -55,18 +51,18 @@ void Links::accept(std::shared_ptr<OpenedLink> opened) {
     const Peer& peer = opened->transport->peer();
     // The parentheses tell a route from an address, so that it is never dialed.
     const std::string route = "(" + config::PeerAddress{peer.host, peer.port}.text() + ")";
-    const ConnectionId id = add(route, *opened);
-    if (links_.contains(id)) incoming_[route] = id;
+    incoming_[route] = add(route, *opened);
   });
 }
 
 ConnectionId Links::add(std::string route, OpenedLink& opened) {
   const ConnectionId id(++last_id_);
-  if (!events_.watch(opened.transport->descriptor(), id)) return id;
+  Socket& socket = opened.transport->socket();
+  socket.watch(loop_, [this, id](Socket::Ready) { serve(id); });
   limit_stalls(opened.transport->descriptor());
   links_.emplace(id, Link{std::move(route), std::move(opened.transport), std::move(opened.input)});
   // The kernel does not report the bytes that were read with the handshake.
-  events_.again(id);
+  socket.read_again();
   return id;
 }
 
@@ -184,7 +180,6 @@ void Links::on_dialed(const std::string& address, Lane lane, OpenedLink& opened)
     links_.erase(stalled);
   }
   outlet.link = add(address, opened);
-  if (!links_.contains(outlet.link)) return;
   enqueue(outlet.link, lane, {&kLinkHello, 1});
   links_.at(outlet.link).output.bytes.buffer().append(waiting.bytes.buffer().view());
   if (!std::exchange(destination.last_error, "").empty())
@@ -200,7 +195,7 @@ void Links::serve(ConnectionId id) {
       link.transport->read(link.input.prepare(kLinkReadBytes), kLinkReadBytes);
   link.input.commit(read.bytes);
   if (!take_messages(id, link)) return;
-  if (read.status == Transport::Status::kMore) events_.again(id);
+  if (read.status == Transport::Status::kMore) link.transport->socket().read_again();
   if (read.status > Transport::Status::kWait) close(id, "the connection is lost");
 }
 

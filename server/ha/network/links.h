@@ -11,7 +11,6 @@
 #include <string_view>
 
 #include "server/ha/network/handshakes.h"
-#include "server/runtime/loop/socket_events.h"
 
 namespace leveret::server {
 
@@ -19,7 +18,7 @@ namespace leveret::server {
 // connection is opened when there is something to send. A message that does not fit into the output
 // buffer is dropped, so a hung node costs the others a bounded amount of memory and no time.
 //
-// Home loop: the one given, which waits on this object's sockets.
+// Home loop: the one given.
 class Links {
  public:
   // Each lane to an address has its own connection, so heartbeats do not wait behind log entries.
@@ -93,7 +92,6 @@ class Links {
   Handshakes& handshakes_;
   const std::size_t output_max_;
   const Receive receive_;
-  SocketEvents events_;
   std::uint64_t last_id_ = 0;
   std::map<ConnectionId, Link> links_;
   std::map<std::string, ConnectionId> incoming_;     // by route

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "queue/store/posix_disk.h"
-#include "server/runtime/loop/asio_events.h"
 #include "server/runtime/loop/call.h"
 #include "server/runtime/net/listener.h"
 #include "server/runtime/process/log_area.h"
@@ -67,9 +66,7 @@ PeerLoops::PeerLoops(const Clock& clock, const std::string& data_dir, const std:
            },
            [this](const std::string& to, std::string_view head, std::string_view tail) {
              links_.send(to, Links::Lane::kBulk, head, tail);
-           }} {
-  ports_loop().add_part<AsioEvents>(ports_loop());
-}
+           }} {}
 
 PeerLoops::~PeerLoops() {
   stop();

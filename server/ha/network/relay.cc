@@ -35,17 +35,13 @@ Transport::Result read_for_relay(OutputQueue& queue, Transport& from) {
 
 Relay::Relay(Loop& loop, const std::shared_ptr<const TlsContext>& tls)
     : loop_(loop), dialer_(loop, tls) {
-  loop.sleep_in(events_);
-  loop.at(Step::kRead, [this] {
-    while (const SocketEvents::Event* event = events_.next()) serve(event->id);
-  });
   loop.at(Step::kAnswer, [this] { dial_waiting(); });
 }
 
 void Relay::accept(Service service, std::shared_ptr<Transport> client) {
   loop_.assert_home();
   const ConnectionId id(++last_id_);
-  if (!events_.watch(client->descriptor(), id)) return;
+  client->socket().watch(loop_, [this, id](Socket::Ready) { serve(id); });
   Pair& pair = pairs_.emplace(id, Pair{service, std::move(client)}).first->second;
   set_deadline(id, pair, loop_.now() + kGreetingMs);
 }
@@ -72,7 +68,7 @@ void Relay::serve(ConnectionId id) {
   if (pair.phase == Pair::Phase::kGreeting) is_open = greet(id, pair);
   if (pair.phase == Pair::Phase::kDialing) await_tunnel(id, pair);
   if (pair.phase == Pair::Phase::kSplicing) is_open = splice(id, pair);
-  if (pair.phase == Pair::Phase::kClosing) is_open = close_tunnel(id, pair);
+  if (pair.phase == Pair::Phase::kClosing) is_open = close_tunnel(pair);
   if (!is_open) remove(id);
 }
 
@@ -99,11 +95,11 @@ void Relay::dial_waiting() {
     Pair& pair = pairs_.at(id);
     std::string problem;
     pair.leader = dialer_.dial(*address, &problem);
-    if (!pair.leader || !events_.watch(pair.leader->descriptor(), id)) {
-      pair.leader.reset();
+    if (!pair.leader) {
       dial_at_ = loop_.now() + kRelayPollMs;
       return;
     }
+    pair.leader->socket().watch(loop_, [this, id](Socket::Ready) { serve(id); });
     waiting_.erase(id);
     dialing_.insert(id);
     pair.phase = Pair::Phase::kDialing;
@@ -137,10 +133,10 @@ void Relay::await_tunnel(ConnectionId id, Pair& pair) {
 }
 
 bool Relay::splice(ConnectionId id, Pair& pair) {
-  const CopyResult down = copy_bytes(id, *pair.leader, pair.to_client, *pair.client);
+  const CopyResult down = copy_bytes(*pair.leader, pair.to_client, *pair.client);
   if (down == CopyResult::kSourceEnded) return false;
   if (down == CopyResult::kOpen) {
-    const CopyResult up = copy_bytes(id, *pair.client, pair.to_leader, *pair.leader);
+    const CopyResult up = copy_bytes(*pair.client, pair.to_leader, *pair.leader);
     if (up != CopyResult::kSourceEnded) return up == CopyResult::kOpen;
   }
   pair.phase = Pair::Phase::kClosing;
@@ -149,8 +145,7 @@ bool Relay::splice(ConnectionId id, Pair& pair) {
   return true;
 }
 
-Relay::CopyResult Relay::copy_bytes(ConnectionId id, Transport& from, OutputQueue& queue,
-                                    Transport& to) {
+Relay::CopyResult Relay::copy_bytes(Transport& from, OutputQueue& queue, Transport& to) {
   for (int i = 0; i < kRelayReadsMax; ++i) {
     const Transport::Status written =
         queue.empty() ? Transport::Status::kMore : to.write(queue).status;
@@ -160,13 +155,13 @@ Relay::CopyResult Relay::copy_bytes(ConnectionId id, Transport& from, OutputQueu
     if (read.bytes == 0)
       return read.status == Transport::Status::kWait ? CopyResult::kOpen : CopyResult::kSourceEnded;
   }
-  events_.again(id);
+  from.socket().read_again();
   return CopyResult::kOpen;
 }
 
 // Closing the socket while deliveries still arrive would reset the connection, and the leader would
 // take that for the loss of this node. So the relay discards them until the leader closes.
-bool Relay::close_tunnel(ConnectionId id, Pair& pair) {
+bool Relay::close_tunnel(Pair& pair) {
   Transport::Status written = pair.leader->write(pair.to_leader).status;
   if (written == Transport::Status::kMore) written = pair.leader->end_output();
   if (written == Transport::Status::kLost) return false;
@@ -175,7 +170,7 @@ bool Relay::close_tunnel(ConnectionId id, Pair& pair) {
     const Transport::Result read = read_for_relay(pair.to_client, *pair.leader);
     if (read.bytes == 0) return read.status == Transport::Status::kWait;
   }
-  events_.again(id);
+  pair.leader->socket().read_again();
   return true;
 }
 

@@ -9,7 +9,6 @@
 
 #include "server/ha/network/dialer.h"
 #include "server/ha/network/tunnel.h"
-#include "server/runtime/loop/socket_events.h"
 
 namespace leveret::server {
 
@@ -19,7 +18,7 @@ namespace leveret::server {
 // when that leader is replaced. Only a few tunnels are opened at a time, and the other clients wait
 // in order.
 //
-// Home loop: the one given, which waits on this object's sockets.
+// Home loop: the one given.
 class Relay {
  public:
   Relay(Loop& loop, const std::shared_ptr<const TlsContext>& tls);
@@ -57,8 +56,8 @@ class Relay {
   // These return false if the pair must be removed.
   bool greet(ConnectionId id, Pair& pair);
   bool splice(ConnectionId id, Pair& pair);
-  bool close_tunnel(ConnectionId id, Pair& pair);
-  CopyResult copy_bytes(ConnectionId id, Transport& from, OutputQueue& queue, Transport& to);
+  bool close_tunnel(Pair& pair);
+  CopyResult copy_bytes(Transport& from, OutputQueue& queue, Transport& to);
 
   void wait_for_turn(ConnectionId id, Pair& pair);
   void dial_waiting();
@@ -70,7 +69,6 @@ class Relay {
   void check_deadlines();
 
   Loop& loop_;
-  SocketEvents events_;
   Dialer dialer_;
   std::string node_name_;
   std::string leader_;

@@ -26,7 +26,7 @@ class TunnelEnds::End final : public Transport {
     leave();
     link_->close();
   }
-  int descriptor() const override { return link_->descriptor(); }
+  Socket& socket() override { return link_->socket(); }
   const Peer& peer() const override { return client_; }
   bool buffers_input() const override { return link_->buffers_input(); }
   // A follower of version 0.1.0 may also reset the tunnel when only the client has gone.

@@ -173,7 +173,7 @@ FederationLinks::Link FederationLinks::start_link(const LinkPlan& link, const Vh
   } else {
     started->set_bindings(plan.bindings.at(link.name));
   }
-  started->waker().loop->start(started);
+  started->waker().tasks->start(started);
   ++link_count_;
   return started;
 }

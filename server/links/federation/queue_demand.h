@@ -5,7 +5,7 @@
 
 #include "protocol/base/ids.h"
 #include "server/links/federation/link_inputs.h"
-#include "server/links/link_loops/link_loop.h"
+#include "server/links/link_loops/link_task.h"
 #include "server/runtime/loop/loop.h"
 
 namespace leveret::server {

@@ -4,8 +4,8 @@ namespace leveret::server {
 
 LinkWaker LinkLoops::place() {
   const Lock lock(mutex_);
-  std::unique_ptr<LinkLoop>& loop = loops_[++last_id_ % loops_.size()];
-  if (!loop) loop = std::make_unique<LinkLoop>();
+  std::unique_ptr<LinkTasks>& loop = loops_[++last_id_ % loops_.size()];
+  if (!loop) loop = std::make_unique<LinkTasks>();
   return {loop.get(), last_id_};
 }
 

@@ -4,7 +4,7 @@
 #include <memory>
 #include <vector>
 
-#include "server/links/link_loops/link_loop.h"
+#include "server/links/link_loops/link_task.h"
 #include "server/links/link_loops/target_lookups.h"
 
 namespace leveret::server {
@@ -16,7 +16,7 @@ class LinkLoops {
   explicit LinkLoops(std::size_t count) : loops_(count) {}
   ~LinkLoops() { stop(); }
 
-  // Chooses the loop of a new task. Throws std::system_error.
+  // Chooses the loop of a new task. Throws std::runtime_error.
   LinkWaker place();
   TargetLookups& lookups() { return lookups_; }
   // For requests to the auth service and changes of the registry.
@@ -26,7 +26,7 @@ class LinkLoops {
 
  private:
   Mutex mutex_;
-  std::vector<std::unique_ptr<LinkLoop>> loops_ LV_GUARDED_BY(mutex_);
+  std::vector<std::unique_ptr<LinkTasks>> loops_ LV_GUARDED_BY(mutex_);
   std::uint64_t last_id_ LV_GUARDED_BY(mutex_) = 0;
   TargetLookups lookups_;
   Workers workers_{"link-work", 8};

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "protocol/base/url.h"
-#include "server/links/link_loops/link_loop.h"
+#include "server/links/link_loops/link_task.h"
 #include "server/runtime/loop/workers.h"
 #include "server/runtime/net/connector.h"
 

@@ -52,7 +52,7 @@ void Shovels::start_missing(const config::Catalog& catalog) {
       const auto shovel = std::make_shared<Shovel>(
           services_, parameter, position, std::bind_front(&Shovels::forget, this, parameter));
       shovels_.emplace(key, shovel);
-      shovel->waker().loop->start(shovel);
+      shovel->waker().tasks->start(shovel);
     } catch (const std::exception& error) {
       log_of(LogArea::kShovel).error("shovel '{}' cannot start: {}", parameter.name, error.what());
     }

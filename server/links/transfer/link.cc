@@ -70,7 +70,7 @@ void LinkEnd::continue_lookup() {
 
 void LinkEnd::continue_connect() {
   std::unique_ptr<Transport> transport = connector_->advance();
-  if (!transport) return context_.waker.watch(connector_->descriptor());
+  if (!transport) return context_.waker.watch(connector_->socket());
   connector_.reset();
   ClientStream stream(std::move(transport), {connection_timeout()});
   if (stream.peer_is_loopback()) context_.rights().check_loopback_login(uri());
@@ -90,7 +90,7 @@ void LinkEnd::log_in(ClientStream stream) {
           '\0' + to.user.value_or("guest") + '\0' + (to.user ? to.password : "guest");
     }
   }
-  context_.waker.watch(stream.descriptor());
+  context_.waker.watch(stream.socket());
   client_ = std::make_unique<AmqpClient>(std::move(stream), std::move(greeting),
                                          AmqpClient::Login::kRequest);
   phase_ = Phase::kLogin;
@@ -179,7 +179,12 @@ void LinkEnd::continue_close() {
 
 LinkTime LinkEnd::finish_step(bool is_idle) {
   if (phase_ == Phase::kClosing) continue_close();
-  if (client_) client_->stream().flush();
+  if (client_) {
+    // The outbox pauses at a large output, and no event follows if the socket takes all of it.
+    const bool was_large = client_->stream().output().size() >= std::size_t{64} * 1024;
+    client_->stream().flush();
+    has_more_ |= was_large && client_->stream().output().empty();
+  }
   if (client_ && is_idle) client_->stream().release_empty_buffers();
   if (std::exchange(has_more_, false)) return LinkTask::kAtOnce;
   if (phase_ == Phase::kLookup || phase_ == Phase::kClosing) return deadline_;

@@ -3,14 +3,12 @@
 #include <algorithm>
 #include <array>
 #include <fmt/format.h>
-#include <poll.h>
 #include <string_view>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <type_traits>
 #include <vector>
 
-#include "protocol/base/thread.h"
 #include "protocol/base/words.h"
 #include "server/runtime/http/local_client.h"
 #include "server/runtime/json/writer.h"
@@ -76,26 +74,16 @@ HttpServer::HttpServer(const Clock& clock, std::uint64_t memory)
       budget_(std::min<std::uint64_t>(128U << 20, memory / 16)),
       medium_bodies_(body_slots(std::clamp<std::uint64_t>(memory >> 26, 4, 16))),
       large_bodies_(body_slots(std::clamp<std::uint64_t>(memory >> 29, 1, 2))) {
-  loop_.sleep_in(events_);
-  loop_.at(Step::kRead, [this] {
-    while (const SocketEvents::Event* event = events_.next()) {
-      Connection* connection = find(event->id);
-      if (connection == nullptr) continue;
-      connection->hung_up |= event->hung_up;
-      if (event->again) connection->served_again = false;
-      serve(event->id);
-    }
-  });
   loop_.post([this](Loop&) { close_overdue(); });
 }
 
 HttpServer::~HttpServer() {
   loop_.stop();
-  if (thread_.joinable()) thread_.join();
+  loop_.join();
 }
 
 void HttpServer::accept(std::unique_ptr<Transport> transport, HttpService& service) {
-  if (!thread_.joinable()) thread_ = start_thread("http", [this] { loop_.run(); });
+  if (!std::exchange(has_started_, true)) loop_.start("http");
   loop_.post([this, shared = std::shared_ptr(std::move(transport)), &service](Loop&) {
     add(shared, service);
   });
@@ -104,11 +92,12 @@ void HttpServer::accept(std::unique_ptr<Transport> transport, HttpService& servi
 void HttpServer::add(const std::shared_ptr<Transport>& transport, HttpService& service) {
   if (connections_.size() >= http_connections_max()) close(by_deadline_.begin()->second);
   const ConnectionId id(++last_id_);
-  if (!events_.watch(transport->descriptor(), id)) return;
+  transport->socket().watch(loop_, [this, id](Socket::Ready) { serve(id); });
   Connection& connection = connections_[id];
   connection.id = id;
   connection.transport = transport;
   connection.service = &service;
+  connection.probe_timer.emplace(loop_, [&socket = transport->socket()] { socket.read_again(); });
   enter(connection, Connection::Phase::kReading);
 }
 
@@ -141,12 +130,6 @@ void HttpServer::serve(ConnectionId id) {
   close(id);
 }
 
-// A connection is scheduled at most once. Otherwise fast senders would get more and more reads in
-// one loop iteration, and every other client would wait for all of them.
-void HttpServer::serve_again(Connection& connection) {
-  if (!std::exchange(connection.served_again, true)) events_.again(connection.id);
-}
-
 bool HttpServer::read(Connection& connection) {
   using Phase = Connection::Phase;
   // The next request may have come with the last one.
@@ -157,7 +140,7 @@ bool HttpServer::read(Connection& connection) {
   std::array<char, std::size_t{64} * 1024> bytes;
   const Transport::Result result = connection.transport->read(bytes.data(), bytes.size());
   if (result.bytes == 0) return result.status == Transport::Status::kWait;
-  serve_again(connection);
+  connection.transport->socket().read_again();
   if (connection.phase == Phase::kDraining) {
     // Many clients send all of a refused body before they read the refusal.
     if (loop_.now() < connection.written_at + connection.service->timeout_ms)
@@ -176,22 +159,27 @@ bool HttpServer::probe(Connection& connection) {
   using Phase = Connection::Phase;
   // Some scripts send a change and close at once. A quick change is still carried out.
   constexpr MonotonicMs kGraceMs = 1000;
-  if (!connection.hung_up ||
-      (connection.phase != Phase::kQueued && connection.phase != Phase::kWorking))
+  constexpr MonotonicMs kRecheckMs = 100;
+  if (connection.phase != Phase::kQueued && connection.phase != Phase::kWorking) return true;
+  Socket& socket = connection.transport->socket();
+  const Socket::State state = socket.state();
+  if (state == Socket::State::kQuiet) {
+    socket.await_input();
     return true;
+  }
+  // The socket stays readable from now on, so no event would report a change.
+  connection.probe_timer->run_by(loop_.now() + kRecheckMs);
+  if (state == Socket::State::kHasInput) return true;
   if (!connection.probe_at) {
     const MonotonicMs grace = only_reads(connection.exchange.reader->message()) ? 0 : kGraceMs;
     connection.probe_at = loop_.now() + grace;
-    if (grace > 0)
-      loop_.call_at(loop_.now() + grace, [this, id = connection.id](Loop&) { serve(id); });
   }
   if (loop_.now() < *connection.probe_at) return true;
   if (!std::exchange(connection.probed, true)) {
     connection.output.buffer().append(kStartOfEveryAnswer);
     if (!write(connection)) return false;
   }
-  pollfd failed{connection.transport->descriptor(), 0, 0};
-  return ::poll(&failed, 1, 0) <= 0;
+  return socket.state() != Socket::State::kBroken;
 }
 
 void HttpServer::parse(Connection& connection) {
@@ -258,7 +246,7 @@ void HttpServer::advance(Connection& connection) {
   }
   if (request.headers.erase("expect") > 0) {
     write_start(connection, "HTTP/1.1 100 Continue\r\n\r\n");
-    serve_again(connection);
+    connection.transport->socket().read_again();
   }
 }
 
@@ -297,7 +285,7 @@ void HttpServer::start_waiting(FairQueue& queue) {
     exchange.may_be_large = true;
     enter(connection, Connection::Phase::kReading);
     advance(connection);
-    serve_again(connection);
+    connection.transport->socket().read_again();
   }
 }
 
@@ -380,7 +368,7 @@ void HttpServer::respond(Connection& connection, HttpResponse response) {
   connection.written_at = loop_.now();
   enter(connection, Connection::Phase::kWriting);
   end_exchange(connection);
-  serve_again(connection);
+  connection.transport->socket().read_again();
 }
 
 void HttpServer::end_exchange(Connection& connection) {

@@ -6,14 +6,13 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <thread>
 #include <unordered_map>
 #include <utility>
 
 #include "server/runtime/http/codec.h"
 #include "server/runtime/http/service.h"
+#include "server/runtime/loop/deadline_timer.h"
 #include "server/runtime/loop/loop.h"
-#include "server/runtime/loop/socket_events.h"
 #include "server/runtime/net/transport.h"
 
 namespace leveret::server {
@@ -63,8 +62,7 @@ class HttpServer {
     Exchange exchange;
     bool keeps_alive = false;
     bool carries_messages = false;  // the current response contains messages from a queue
-    bool served_again = false;      // scheduled for the next loop iteration
-    bool hung_up = false;
+    std::optional<DeadlineTimer> probe_timer;
     std::optional<MonotonicMs> probe_at;
     bool probed = false;  // the first bytes of the next answer have been sent
     OutputQueue output;
@@ -74,7 +72,6 @@ class HttpServer {
   void add(const std::shared_ptr<Transport>& transport, HttpService& service);
   Connection* find(ConnectionId id);
   void serve(ConnectionId id);
-  void serve_again(Connection& connection);
   // These return false if the connection has ended.
   bool read(Connection& connection);
   bool write(Connection& connection);
@@ -98,12 +95,11 @@ class HttpServer {
 
   Loops loops_;
   Loop& loop_ = loops_.control();
-  SocketEvents events_;
   // The limit for the bytes of all requests without a slot and all responses being sent. A single
   // connection may exceed it.
   const std::size_t budget_;
   FairQueue medium_bodies_, large_bodies_;
-  std::thread thread_;  // runs loop_
+  bool has_started_ = false;  // used by the thread that calls accept()
   std::uint64_t last_id_ = 0;
   std::size_t held_ = 0;
   std::unordered_map<ConnectionId, Connection> connections_;

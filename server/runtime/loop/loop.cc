@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "protocol/base/thread.h"
+#include "server/runtime/loop/reactor.h"
 
 namespace leveret::server {
 
@@ -11,11 +12,13 @@ Loop::Loop(Loops& loops, std::uint16_t index, const Clock& clock)
     : loops_(loops),
       index_(index),
       clock_(clock),
+      reactor_(std::make_unique<Reactor>()),
       now_(clock.now_ms()),
       outboxes_(loops.control_index()) {
   on_mail<Task>([this](const Task& task) { task(*this); });
-  at(Step::kMail, [this] { take_mail(); });
-  at(Step::kSend, [this] { flush_outboxes(); });
+  // Not through at(), because another loop may construct this one.
+  steps_[static_cast<std::size_t>(Step::kMail)].emplace_back([this] { take_mail(); });
+  steps_[static_cast<std::size_t>(Step::kSend)].emplace_back([this] { flush_outboxes(); });
 }
 
 Loop::~Loop() {
@@ -39,7 +42,6 @@ void Loop::busy_while(std::function<bool()> busy) {
 }
 
 void Loop::start(const std::string& thread_name) {
-  assert_home();
   thread_ = start_thread(thread_name, [this] { run(); });
 }
 
@@ -55,8 +57,8 @@ void Loop::join() {
 void Loop::run() {
   assert_home();
   const LoopAffinity::Running running(affinity_);
-  for (bool busy = true; !stop_.load(std::memory_order_acquire); busy = turn()) {
-    sleep_->wait(busy ? 0 : sleep_ms());
+  for (bool busy = true; !stop_.load(std::memory_order_acquire); busy = finish_turn()) {
+    serve_sockets(busy || has_more_events_);
   }
   take(Step::kCloseQueues);
   take(Step::kCloseJournal);
@@ -66,15 +68,60 @@ void Loop::run() {
 bool Loop::run_turn() {
   assert_home();
   const LoopAffinity::Running running(affinity_);
-  return turn();
+  begin_turn();
+  return finish_turn();
 }
 
-bool Loop::turn() {
+// The steps run between the calls of the io_context. As a posted handler, they would cost another
+// epoll_wait in each turn.
+void Loop::serve_sockets(bool busy) {
+  // Output is written after so many sockets. More of them share a turn if they send little.
+  constexpr int kSocketsPerTurn = 4;
+  constexpr int kHandlersPerTurn = 64;
+  // Only a system call shows that no further socket is ready. While sockets become ready one at a
+  // time, most turns save that call. A socket that is missed gets the next turn.
+  constexpr int kPollsSkipped = 6;
+
+  has_more_events_ = reactor_->wait(busy ? 0 : sleep_ms());
+  begin_turn();
+  if (!has_more_events_) return;
+  if (polls_to_skip_ > 0 && !busy && !traffic_.awaits_sync) {
+    --polls_to_skip_;
+    has_more_events_ = false;
+    return;
+  }
+  int handlers = 1;
+  while (handlers < kHandlersPerTurn &&
+         (traffic_.sockets < kSocketsPerTurn || traffic_.is_small()) &&
+         (has_more_events_ = reactor_->poll()))
+    ++handlers;
+  polls_to_skip_ = handlers == 1 ? kPollsSkipped : 0;
+}
+
+bool Loop::sockets_ready() const {
+  assert_home();
+  return has_more_events_ || reactor_->has_deferred();
+}
+
+void Loop::begin_socket_event() {
+  assert_home();
+  begin_turn();
+  ++traffic_.sockets;
+}
+
+void Loop::begin_turn() {
+  if (std::exchange(in_turn_, true)) return;
   now_ = clock_.now_ms();
   traffic_ = {};
-  for (std::size_t step = 0; step <= static_cast<std::size_t>(Step::kEnd); ++step) {
+  take(Step::kBegin);
+}
+
+bool Loop::finish_turn() {
+  for (auto step = static_cast<std::size_t>(Step::kRead);
+       step <= static_cast<std::size_t>(Step::kEnd); ++step) {
     for (const auto& work : steps_[step]) work();
   }
+  in_turn_ = false;
   return std::any_of(busy_.begin(), busy_.end(), [](const auto& busy) { return busy(); });
 }
 
@@ -90,12 +137,7 @@ void Loop::take_mail() {
   timers_.run_due(now_, *this);
 }
 
-void Loop::call_at(MonotonicMs at, Task task) {
-  assert_home();
-  timers_.add(at, std::move(task));
-}
-
-TimerId Loop::start_timer(MonotonicMs at, Task task) {
+TimerId Loop::call_at(MonotonicMs at, Task task) {
   assert_home();
   return timers_.add(at, std::move(task));
 }
@@ -151,7 +193,7 @@ void Loop::post(Task task) {
 }
 
 void Loop::wake() {
-  if (sleep_ != nullptr) sleep_->wake();
+  reactor_->wake();
 }
 
 Loops::Loops(std::uint16_t count, const Clock& clock) : count_(count) {

@@ -16,17 +16,17 @@
 #include "server/runtime/loop/mail.h"
 #include "server/runtime/loop/mailbox.h"
 #include "server/runtime/loop/outboxes.h"
-#include "server/runtime/loop/sleep.h"
 #include "server/runtime/loop/step.h"
 #include "server/runtime/loop/timers.h"
 
 namespace leveret::server {
 
 class Loops;
+class Reactor;
 
-// One thread with its turn, its mail and its timers. The work is done by parts that live on it,
-// each in its Step; the loop knows none of them. Other threads reach a part only by mail. Turns
-// repeat until no part has anything left to do, and only then the loop sleeps.
+// An event loop: one thread with an Asio io_context, a mailbox and timers. Each iteration (a turn)
+// runs the handlers of some ready Sockets, and then the Steps of the parts that live on the loop.
+// Other threads reach a part only by mail. The loop sleeps only when no part has work left.
 //
 // Home loop: itself.
 class Loop {
@@ -77,12 +77,13 @@ class Loop {
   void guard_mail(std::function<Clearance()> guard) {
     guard_ = std::move(guard);
   }
-  void sleep_in(Sleep& sleep) {
-    sleep_ = &sleep;
+  Reactor& reactor() const {
+    return *reactor_;
   }
 
-  // Running. start() and run() need sleep_in().
+  // Running.
 
+  // Any thread.
   void start(const std::string& thread_name);
   // Runs turns on the calling thread until stop().
   void run();
@@ -97,9 +98,10 @@ class Loop {
   Traffic& traffic() {
     return traffic_;
   }
-  bool sockets_ready() {
-    return sleep_ != nullptr && sleep_->more();
-  }
+  // This turn has left input for the next one, which follows without a sleep.
+  bool sockets_ready() const;
+  // A Socket calls this before its handler.
+  void begin_socket_event();
 
   // Time.
 
@@ -110,11 +112,9 @@ class Loop {
   std::int64_t wall_ms() const {
     return clock_.wall_ms();
   }
-  // Runs the task at that time or soon after. It cannot be taken back.
-  void call_at(MonotonicMs at, Task task);
-  // As call_at(), for a time that may be far ahead. The owner cancels the timer when it is
-  // destroyed, or the task would take memory until then.
-  [[nodiscard]] TimerId start_timer(MonotonicMs at, Task task);
+  // Runs the task at that time or soon after. If that may be far ahead, the owner must cancel the
+  // timer when it ends, or the task takes memory until then. DeadlineTimer does that.
+  TimerId call_at(MonotonicMs at, Task task);
   // Frees the task. Does nothing if the timer has run or was cancelled.
   void cancel_timer(const TimerId& id);
 
@@ -140,7 +140,10 @@ class Loop {
   template <typename Part>
   static inline const std::size_t kSlot = take_slot();
 
-  bool turn();
+  void serve_sockets(bool busy);
+  // Does nothing if the turn has begun.
+  void begin_turn();
+  bool finish_turn();
   void take_mail();
   void deliver(std::vector<Mail>&& mails);
   // Until the next timer; -1: there is none.
@@ -151,13 +154,13 @@ class Loop {
   Loops& loops_;
   const std::uint16_t index_;
   const Clock& clock_;
+  const std::unique_ptr<Reactor> reactor_;  // outlives the sockets in parts, mail and timers
   std::array<void*, kPartTypesMax> parts_{};
   std::vector<std::shared_ptr<void>> owned_;
   std::array<std::vector<std::function<void()>>, kSteps> steps_;
   std::vector<std::function<bool()>> busy_;
   std::array<std::function<void(Mail&)>, std::variant_size_v<Mail>> handlers_;
   std::function<Clearance()> guard_;
-  Sleep* sleep_ = nullptr;
   std::thread thread_;
 
   // Shared with other threads.
@@ -165,6 +168,9 @@ class Loop {
   Mailbox<Mail> mailbox_;
 
   MonotonicMs now_;
+  bool in_turn_ = false;
+  bool has_more_events_ = false;  // serve_sockets() has stopped at its limit
+  int polls_to_skip_ = 0;
   Traffic traffic_;
   Timers timers_;
   Outboxes<Mail> outboxes_;

@@ -8,7 +8,7 @@ namespace leveret::server {
 // The steps of a loop's turn, in their order. Parts say with Loop::at() what they do in each.
 enum class Step : std::uint8_t {
   kBegin,    // the journal notes which file it writes to
-  kRead,     // sessions read the sockets that are ready
+  kRead,     // follows the handlers of the sockets that are ready
   kMail,     // the loop hands out its mail and runs the timers that are due
   kConfirm,  // the journal answers for what has become durable
   kPageOut,  // queues move to the disk what memory cannot hold
@@ -29,6 +29,7 @@ struct Traffic {
   int sockets = 0;
   std::size_t bytes = 0;
   bool mail = false;
+  bool awaits_sync = false;   // some socket has brought a publish that waits for the disk
   bool only_confirms = true;  // each socket has brought a publish that waits for the disk
 
   // The turn serves clients that send little.

@@ -22,7 +22,7 @@ ClientStream::ClientStream(const std::string& host, std::uint16_t port,
   Connector connector(std::move(target), until);
   for (transport_ = connector.advance(); !transport_; transport_ = connector.advance()) {
     check_deadline(until);
-    pollfd ready{connector.descriptor(),
+    pollfd ready{connector.socket().descriptor(),
                  static_cast<short>(connector.waits_for_input() ? POLLIN : POLLOUT), 0};
     ::poll(&ready, 1, static_cast<int>(kWaitSlice.count()));
   }

@@ -39,7 +39,7 @@ class ClientStream {
   ClientStream(int descriptor, WaitTimeout timeout);
   ClientStream(std::unique_ptr<Transport> transport, WaitTimeout timeout);
 
-  int descriptor() const { return transport_->descriptor(); }
+  Socket& socket() { return transport_->socket(); }
   Buffer& input() { return input_; }
   Buffer& output() { return output_.buffer(); }
   void set_timeout(WaitTimeout timeout) { timeout_ = timeout; }

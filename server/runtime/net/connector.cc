@@ -3,7 +3,6 @@
 #include <cerrno>
 #include <poll.h>
 #include <system_error>
-#include <unistd.h>
 #include <utility>
 
 #include "server/runtime/net/client_stream.h"
@@ -23,15 +22,11 @@ void ConnectTarget::resolve() {
 Connector::Connector(ConnectTarget target, Time deadline)
     : target_(std::move(target)), deadline_(deadline), address_(target_.addresses.get()) {}
 
-Connector::~Connector() {
-  if (descriptor_ >= 0) ::close(descriptor_);
-}
-
 std::unique_ptr<Transport> Connector::advance() {
   if (std::chrono::steady_clock::now() >= deadline_) throw TimedOut("no answer in time");
   if (!handshake_) {
     if (!connect_socket()) return nullptr;
-    auto plain = std::make_unique<TcpTransport>(std::exchange(descriptor_, -1));
+    auto plain = std::make_unique<TcpTransport>(socket_.release());
     if (!target_.tls) return plain;
     handshake_ = std::make_unique<TlsTransport>(
         std::move(plain), target_.tls,
@@ -45,9 +40,10 @@ std::unique_ptr<Transport> Connector::advance() {
 bool Connector::connect_socket() {
   int error = 0;
   for (; address_ != nullptr; address_ = address_->ai_next) {
-    error = descriptor_ < 0 ? begin_attempt() : attempt_result();
+    error = socket_.descriptor() < 0 ? begin_attempt() : attempt_result();
+    if (error == EINPROGRESS) socket_.await_output();
     if (error == 0 || error == EINPROGRESS) return error == 0;
-    if (descriptor_ >= 0) ::close(std::exchange(descriptor_, -1));
+    socket_.reset();
   }
   throw std::system_error(error, std::generic_category(),
                           "cannot connect to " + target_.host + ":" + std::to_string(target_.port));
@@ -60,17 +56,17 @@ int Connector::begin_attempt() {
   const Time now = std::chrono::steady_clock::now();
   address_deadline_ = now + (deadline_ - now) / untried;
   const ConnectAttempt attempt = begin_connect(address_->ai_addr, address_->ai_addrlen);
-  descriptor_ = attempt.descriptor;
+  socket_.reset(attempt.descriptor);
   return attempt.error;
 }
 
 int Connector::attempt_result() const {
-  pollfd connected{descriptor_, POLLOUT, 0};
+  pollfd connected{socket_.descriptor(), POLLOUT, 0};
   if (::poll(&connected, 1, 0) <= 0)
     return std::chrono::steady_clock::now() < address_deadline_ ? EINPROGRESS : ETIMEDOUT;
   int error = 0;
   socklen_t size = sizeof error;
-  ::getsockopt(descriptor_, SOL_SOCKET, SO_ERROR, &error, &size);
+  ::getsockopt(socket_.descriptor(), SOL_SOCKET, SO_ERROR, &error, &size);
   return error;
 }
 

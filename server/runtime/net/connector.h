@@ -29,20 +29,17 @@ class Connector {
 
   // The addresses of the resolved `target` share the time until `deadline`.
   Connector(ConnectTarget target, Time deadline);
-  Connector(const Connector&) = delete;
-  Connector& operator=(const Connector&) = delete;
-  ~Connector();
 
-  // Returns the connection once it is open. After null, call it again when descriptor() is ready,
+  // Returns the connection once it is open. After null, call it again when socket() is ready,
   // or at due_at(). Throws TimedOut or another std::runtime_error.
   std::unique_ptr<Transport> advance();
-  int descriptor() const { return handshake_ ? handshake_->descriptor() : descriptor_; }
+  Socket& socket() { return handshake_ ? handshake_->socket() : socket_; }
   // False: it waits until the socket is writable.
   bool waits_for_input() const { return handshake_ != nullptr; }
   Time due_at() const { return handshake_ ? deadline_ : address_deadline_; }
 
  private:
-  // True: descriptor_ is connected.
+  // True: socket_ is connected.
   bool connect_socket();
   // These two return 0, EINPROGRESS or the errno value of the failure.
   int begin_attempt();
@@ -52,7 +49,7 @@ class Connector {
   const Time deadline_;
   const addrinfo* address_;
   Time address_deadline_;
-  int descriptor_ = -1;
+  Socket socket_;
   std::unique_ptr<TlsTransport> handshake_;
 };
 

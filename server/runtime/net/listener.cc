@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <chrono>
 #include <memory>
 #include <spdlog/spdlog.h>
 #include <sys/resource.h>
@@ -13,8 +12,8 @@
 
 #include <boost/asio/ip/v6_only.hpp>
 
-#include "server/runtime/loop/asio_events.h"
 #include "server/runtime/loop/loop.h"
+#include "server/runtime/loop/reactor.h"
 #include "server/runtime/net/listen_address.h"
 
 namespace leveret::server {
@@ -28,7 +27,7 @@ constexpr int kBacklog = 1024;
 // Accepted at a time, before the control loop does its other work.
 constexpr int kAcceptMost = 64;
 // Out of descriptors: trying again at once would only spin.
-constexpr std::chrono::milliseconds kRetry{100};
+constexpr MonotonicMs kAcceptRetryMs = 100;
 // Descriptors that connections must leave to the store.
 constexpr int kReservedDescriptors = 48;
 
@@ -112,10 +111,7 @@ bool can_do_without(Need need, const boost::system::error_code& error) {
 
 Listener::Listener(Loop& loop, const OnAccept& on_accept, const config::Listener& wanted,
                    const tcp::endpoint& endpoint, Families families)
-    : on_accept_(on_accept),
-      loop_(loop),
-      acceptor_(loop.part<AsioEvents>().io()),
-      retry_(loop.part<AsioEvents>().io()) {
+    : on_accept_(on_accept), loop_(loop), acceptor_(loop.reactor().io()) {
   try {
     acceptor_.open(endpoint.protocol());
     acceptor_.set_option(tcp::acceptor::reuse_address(true));
@@ -138,8 +134,7 @@ Listener::Listener(Loop& loop, const OnAccept& on_accept, const config::Listener
 Listener::Listener(Loop& loop, const OnAccept& on_accept, int descriptor)
     : on_accept_(on_accept),
       loop_(loop),
-      acceptor_(loop.part<AsioEvents>().io(), tcp::v4(), descriptor),
-      retry_(loop.part<AsioEvents>().io()),
+      acceptor_(loop.reactor().io(), tcp::v4(), descriptor),
       address_("the local socket") {}
 
 void Listener::start() {
@@ -181,10 +176,7 @@ void Listener::accept() {
 
 void Listener::retry_later(const std::string& why) {
   spdlog::error("{}: cannot accept: {}", address_, why);
-  retry_.expires_after(kRetry);
-  retry_.async_wait([this](const boost::system::error_code& cancelled) {
-    if (!cancelled) wait();
-  });
+  retry_.run_by(loop_.clock().now_ms() + kAcceptRetryMs);
 }
 
 std::vector<std::unique_ptr<Listener>> open_listeners(Loop& loop, const OnAccept& on_accept,

@@ -8,13 +8,11 @@
 #include <vector>
 
 #include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/steady_timer.hpp>
 
 #include "config/settings.h"
+#include "server/runtime/loop/deadline_timer.h"
 
 namespace leveret::server {
-
-class Loop;
 
 // Takes the descriptor of a new connection, which does not block.
 using OnAccept = std::function<void(int descriptor, const config::Listener& where)>;
@@ -56,7 +54,7 @@ class Listener {
   const OnAccept on_accept_;
   Loop& loop_;
   boost::asio::ip::tcp::acceptor acceptor_;
-  boost::asio::steady_timer retry_;
+  DeadlineTimer retry_{loop_, [this] { wait(); }};
   std::string address_;
   config::Listener where_;
 };

@@ -6,8 +6,6 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
-#include <unistd.h>
-#include <utility>
 
 #include <boost/asio/error.hpp>
 #include <boost/asio/ip/tcp.hpp>
@@ -42,12 +40,12 @@ Transport::Status status_of(int error) {
 
 }  // namespace
 
-TcpTransport::TcpTransport(int descriptor) : descriptor_(descriptor) {
+TcpTransport::TcpTransport(int descriptor) : socket_(descriptor) {
   // Replies are gathered per turn, so waiting for more would only add delay.
   const int on = 1;
-  ::setsockopt(descriptor_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  const tcp::endpoint peer = endpoint_of(descriptor_, ::getpeername);
-  const tcp::endpoint own = endpoint_of(descriptor_, ::getsockname);
+  ::setsockopt(socket_.descriptor(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+  const tcp::endpoint peer = endpoint_of(socket_.descriptor(), ::getpeername);
+  const tcp::endpoint own = endpoint_of(socket_.descriptor(), ::getsockname);
   peer_ = {plain(peer.address()).to_string(),   peer.port(),
            plain(own.address()).to_string(),    own.port(),
            plain(peer.address()).is_loopback(), nullptr};
@@ -79,14 +77,16 @@ Transport::Result TcpTransport::read(char* into, std::size_t room) {
   return status == Status::kMore ? receive(into, room, 0) : Result{0, status};
 }
 
-Transport::Result TcpTransport::receive(char* into, std::size_t room, int flags) const {
+Transport::Result TcpTransport::receive(char* into, std::size_t room, int flags) {
   for (;;) {
-    const ssize_t n = ::recv(descriptor_, into, room, flags);
+    const ssize_t n = ::recv(socket_.descriptor(), into, room, flags);
     const auto bytes = static_cast<std::size_t>(n);
-    // TCP gives all that it has, so a short read saves the call that would find nothing.
-    if (n > 0) return {bytes, bytes < room ? Status::kWait : Status::kMore};
     if (n < 0 && errno == EINTR) continue;
-    return {0, n == 0 ? Status::kClosed : status_of(errno)};
+    Result result{0, n == 0 ? Status::kClosed : status_of(errno)};
+    // TCP gives all that it has, so a short read saves the call that would find nothing.
+    if (n > 0) result = {bytes, bytes < room ? Status::kWait : Status::kMore};
+    if (result.status == Status::kWait) socket_.await_input();
+    return result;
   }
 }
 
@@ -97,10 +97,12 @@ Transport::Result TcpTransport::write(OutputQueue& output) {
     msghdr message{};
     message.msg_iov = vectors.data();
     message.msg_iovlen = output.gather(&vectors);
-    const ssize_t n = ::sendmsg(descriptor_, &message, MSG_NOSIGNAL);
+    const ssize_t n = ::sendmsg(socket_.descriptor(), &message, MSG_NOSIGNAL);
     if (n < 0) {
       if (errno == EINTR) continue;
-      return {total, status_of(errno)};
+      const Status status = status_of(errno);
+      if (status == Status::kWait) socket_.await_output();
+      return {total, status};
     }
     output.consume(static_cast<std::size_t>(n));
     total += static_cast<std::size_t>(n);
@@ -110,15 +112,11 @@ Transport::Result TcpTransport::write(OutputQueue& output) {
 
 void TcpTransport::acknowledge() {
   const int on = 1;
-  ::setsockopt(descriptor_, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof on);
+  ::setsockopt(socket_.descriptor(), IPPROTO_TCP, TCP_QUICKACK, &on, sizeof on);
 }
 
 void TcpTransport::wake_at(int bytes) {
-  ::setsockopt(descriptor_, SOL_SOCKET, SO_RCVLOWAT, &bytes, sizeof bytes);
-}
-
-void TcpTransport::close() {
-  if (descriptor_ >= 0) ::close(std::exchange(descriptor_, -1));
+  ::setsockopt(socket_.descriptor(), SOL_SOCKET, SO_RCVLOWAT, &bytes, sizeof bytes);
 }
 
 }  // namespace leveret::server

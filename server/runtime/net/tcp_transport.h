@@ -12,16 +12,13 @@ class TcpTransport final : public Transport {
  public:
   // Takes a connected socket that does not block, and closes it in the end.
   explicit TcpTransport(int descriptor);
-  TcpTransport(const TcpTransport&) = delete;
-  TcpTransport& operator=(const TcpTransport&) = delete;
-  ~TcpTransport() override { close(); }
 
   Result read(char* into, std::size_t room) override;
   Result write(OutputQueue& output) override;
   void acknowledge() override;
   void wake_at(int bytes) override;
-  void close() override;
-  int descriptor() const override { return descriptor_; }
+  void close() override { socket_.reset(); }
+  Socket& socket() override { return socket_; }
   const Peer& peer() const override { return peer_; }
   std::string problem() const override { return bad_proxy_header_ ? "no valid PROXY header" : ""; }
 
@@ -33,9 +30,9 @@ class TcpTransport final : public Transport {
   void set_tls(TlsInfo facts) { peer_.tls = std::make_shared<TlsInfo>(std::move(facts)); }
 
  private:
-  Result receive(char* into, std::size_t room, int flags) const;
+  Result receive(char* into, std::size_t room, int flags);
 
-  int descriptor_;
+  Socket socket_;
   bool bad_proxy_header_ = false;
   Peer peer_;
   std::optional<std::string> proxy_header_;  // as far as it has come

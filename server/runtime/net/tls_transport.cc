@@ -59,6 +59,8 @@ TlsTransport::~TlsTransport() {
 
 Transport::Status TlsTransport::status_after(int result) {
   const int error = SSL_get_error(ssl_, result);
+  if (error == SSL_ERROR_WANT_READ) socket().await_input();
+  if (error == SSL_ERROR_WANT_WRITE) socket().await_output();
   if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) return Status::kWait;
   const unsigned long code = ERR_peek_error();
   is_protocol_error_ = error == SSL_ERROR_SSL && !ERR_SYSTEM_ERROR(code) &&

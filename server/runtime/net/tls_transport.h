@@ -35,7 +35,7 @@ class TlsTransport final : public Transport {
   Status end_output();
   // The handshake has failed because of what one side sent, and not because the connection ended.
   bool handshake_was_refused() const { return !peer().tls && is_protocol_error_; }
-  int descriptor() const override { return socket_->descriptor(); }
+  Socket& socket() override { return socket_->socket(); }
   const Peer& peer() const override { return socket_->peer(); }
   std::string problem() const override { return problem_.empty() ? socket_->problem() : problem_; }
 

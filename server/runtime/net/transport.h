@@ -4,13 +4,14 @@
 #include <cstdint>
 #include <string>
 
+#include "server/runtime/loop/socket.h"
 #include "server/runtime/net/output_queue.h"
 #include "server/runtime/net/peer.h"
 
 namespace leveret::server {
 
-// The byte stream under a session. Reads and writes never block; the loop's SocketEvents tell when
-// to try again.
+// The byte stream under a session. Reads and writes never block. After kWait, the handler of
+// socket() is called when it is time to try again.
 class Transport {
  public:
   enum class Status : std::uint8_t {
@@ -39,8 +40,8 @@ class Transport {
   virtual void wake_at(int /*bytes*/) {}
   virtual void close() = 0;
 
-  // -1 once it is closed.
-  virtual int descriptor() const = 0;
+  virtual Socket& socket() = 0;
+  int descriptor() { return socket().descriptor(); }
   virtual const Peer& peer() const = 0;
   // True if read() may have bytes that the socket no longer reports, as TLS does. The owner must
   // then read once more before it waits for an event. A transport that wraps another one overrides

@@ -39,7 +39,7 @@ class WebSocketTransport final : public Transport {
   Result write(OutputQueue& output) override;
   void acknowledge() override { socket_->acknowledge(); }
   void close() override;
-  int descriptor() const override { return socket_->descriptor(); }
+  Socket& socket() override { return socket_->socket(); }
   const Peer& peer() const override { return peer_; }
   // The end of the stream may have come with the last bytes, and then no event reports it.
   bool buffers_input() const override { return end_.has_value() || socket_->buffers_input(); }

@@ -1,4 +1,4 @@
-"""Confirms that wait for a shared sync, and backlogs that go to the disk early."""
+"""Confirms that share a sync, and backlogs that go to the disk early."""
 import signal
 import time
 

@@ -6,8 +6,8 @@ test_batch(core/clients/route_cache frontends/amqp/server_properties core/client
            core/clients/socket_input core/clients/unacked_deliveries core/auth/login broker
            tools/store_check/check_store core/counters/series management/diagnosis/flow_map)
 test_batch(management/diagnosis/queue_diagnosis core/durability/data_directory core/durability/solo_sync
-           core/durability/async_sync core/durability/group_commit core/clients/confirm_window
-           runtime/loop/loop runtime/loop/mailbox runtime/loop/outboxes runtime/loop/socket_events runtime/loop/timers
+           core/durability/async_sync
+           runtime/loop/loop runtime/loop/mailbox runtime/loop/outboxes runtime/loop/socket runtime/loop/timers
            runtime/net/listen_address runtime/net/output_queue runtime/net/tls_transport runtime/http/codec
            runtime/http/fair_queue runtime/http/gzip)
 test_batch(runtime/options/options ha/network/tunnel runtime/process/cgroup runtime/process/memory_plan

@@ -25,7 +25,7 @@ struct FakeTransport final : Transport {
   void acknowledge() override {}
   void wake_at(int bytes) override { wake_ups_at.push_back(bytes); }
   void close() override {}
-  int descriptor() const override { return -1; }
+  Socket& socket() override { return closed; }
   const Peer& peer() const override { return nobody; }
 
   std::string input;
@@ -33,6 +33,7 @@ struct FakeTransport final : Transport {
   std::size_t takes = 0;  // bytes, with the next write
   std::vector<int> wake_ups_at;
   Peer nobody;
+  Socket closed;
 };
 
 }  // namespace leveret::server

@@ -29,7 +29,7 @@ class RecordTransport final : public Transport {
   Result write(OutputQueue& output) override { return socket_.write(output); }
   void acknowledge() override {}
   void close() override { socket_.close(); }
-  int descriptor() const override { return socket_.descriptor(); }
+  Socket& socket() override { return socket_.socket(); }
   const Peer& peer() const override { return socket_.peer(); }
 
  private:

@@ -5,6 +5,7 @@
 #include <cstring>
 #include <string>
 #include <string_view>
+#include <sys/socket.h>
 
 #include "server/runtime/net/transport.h"
 
@@ -40,9 +41,10 @@ struct ScriptedSocket final : Transport {
   }
   void acknowledge() override {}
   void close() override {}
-  int descriptor() const override { return 0; }
+  Socket& socket() override { return unconnected; }
   const Peer& peer() const override { return client; }
 
+  Socket unconnected{::socket(AF_UNIX, SOCK_STREAM, 0)};
   Peer client;
   std::string input, output;
   std::size_t space = SIZE_MAX;

@@ -6,29 +6,27 @@
 #include <map>
 #include <memory>
 #include <set>
-#include <thread>
-#include <utility>
-#include <vector>
 
-#include "protocol/base/mutex.h"
-#include "server/runtime/loop/socket_events.h"
+#include "server/runtime/loop/deadline_timer.h"
+#include "server/runtime/loop/socket.h"
+#include "server/runtime/loop/system_clock.h"
 
 namespace leveret::server {
 
 using LinkClock = std::chrono::steady_clock;
 using LinkTime = LinkClock::time_point;
 
-class LinkLoop;
+class LinkTasks;
 
 // Schedules the steps of one LinkTask. It does nothing once the task has ended. Any thread.
 struct LinkWaker {
   // The task takes a step within `delay`.
   void wake(std::chrono::milliseconds delay = {}) const;
-  // The task takes a step whenever the socket becomes readable or writable (edge-triggered), until
-  // the socket is closed. Throws std::system_error.
-  void watch(int descriptor) const;
+  // The task takes a step whenever the socket is ready. Only a step may call this, and the task
+  // must close the socket before it ends.
+  void watch(Socket& socket) const;
 
-  LinkLoop* loop = nullptr;
+  LinkTasks* tasks = nullptr;
   std::uint64_t id = 0;
 };
 
@@ -56,12 +54,12 @@ class LinkTask {
   std::atomic<bool> ended_{false};
 };
 
-// One thread that runs the steps of many tasks in turn. Any thread.
-class LinkLoop {
+// The tasks that share one Loop. A task takes at most one step in each iteration. Any thread.
+class LinkTasks {
  public:
-  // Throws std::system_error.
-  LinkLoop();
-  ~LinkLoop() { stop(); }
+  // Starts the loop. Throws std::runtime_error.
+  LinkTasks();
+  ~LinkTasks() { stop(); }
 
   // Keeps the task until it has ended.
   void start(std::shared_ptr<LinkTask> task);
@@ -70,29 +68,21 @@ class LinkLoop {
 
  private:
   friend struct LinkWaker;
-  using Due = std::pair<LinkTime, std::uint64_t>;
   struct Entry {
     std::shared_ptr<LinkTask> task;
-    LinkTime due_at = LinkTime::max();
+    std::unique_ptr<DeadlineTimer> timer;
   };
 
-  void run();
-  void take_inbox();
-  // Moves the task's next step forward to `at`.
+  // The task takes a step at `at` or earlier.
   void schedule(std::uint64_t id, LinkTime at);
   void run_due();
-  int sleep_ms() const;
 
-  SocketEvents events_;
-  std::atomic<bool> stop_{false};
-  std::atomic<bool> has_inbox_{false};
-  Mutex mutex_;
-  std::vector<std::shared_ptr<LinkTask>> started_ LV_GUARDED_BY(mutex_);
-  std::vector<Due> woken_ LV_GUARDED_BY(mutex_);
-  // Only the loop's thread uses these two.
+  SystemClock clock_;
+  Loops loops_{0, clock_};
+  Loop& loop_ = loops_.control();
+  // Only the loop uses these two.
   std::map<std::uint64_t, Entry> tasks_;
-  std::set<Due> due_;
-  std::thread thread_;
+  std::set<std::uint64_t> due_;
 };
 
 }  // namespace leveret::server

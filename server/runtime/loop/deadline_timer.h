@@ -20,16 +20,19 @@ class DeadlineTimer {
       : loop_(loop), on_due_(std::move(on_due)) {}
   DeadlineTimer(const DeadlineTimer&) = delete;
   DeadlineTimer& operator=(const DeadlineTimer&) = delete;
-  ~DeadlineTimer() { loop_.cancel_timer(timer_); }
+  ~DeadlineTimer() { cancel(); }
 
   // Makes sure that the callback is due at `deadline` or earlier.
   void run_by(MonotonicMs deadline) {
     if (timer_ && timer_.at <= deadline) return;
-    loop_.cancel_timer(timer_);
-    timer_ = loop_.start_timer(deadline, [this](Loop&) {
+    cancel();
+    timer_ = loop_.call_at(deadline, [this](Loop&) {
       timer_ = {};
       on_due_();
     });
+  }
+  void cancel() {
+    if (timer_) loop_.cancel_timer(std::exchange(timer_, {}));
   }
 
  private:
