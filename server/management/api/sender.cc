@@ -34,10 +34,11 @@ bool Sender::may_publish_with(const Origin& origin) {
   if (at == exchanges_.end()) {
     std::string name(origin.exchange);
     const std::vector<ListedExchange> rows = exchange_rows(call_.node, {vhost, name});
-    // An exchange that is gone may have been a topic exchange.
+    // An exchange that is gone may have been a topic exchange. Reserved names without an exchange
+    // mark messages that the broker has made, and MQTT trusts them.
     const auto publish = [&name](const AccessCheck& check) { return check.publish(name); };
     const ExchangeFacts facts{call_.passes(vhost, publish),
-                              !rows.empty() && rows.front().spec.internal,
+                              rows.empty() ? name.starts_with("amq.") : rows.front().spec.internal,
                               rows.empty() || exchange::has_topics(rows.front().spec.type)};
     at = exchanges_.emplace(std::move(name), facts).first;
   }

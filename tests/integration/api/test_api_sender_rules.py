@@ -55,14 +55,14 @@ def test_a_message_keeps_only_what_its_sender_could_publish(start_daemon, connec
 
 def test_redrive_does_not_trust_a_forged_death(start_daemon):
     api = Api(start_daemon(CONFIG))
-    user = api.add_user("ann", "management", EVERYTHING | {"write": r"^(amq\.default|amq\.direct|inner)$"})
-    for exchange in ("events", "inner", "amq.direct"):
+    user = api.add_user("ann", "management", EVERYTHING | {"write": r"^(amq\.default|amq\.direct|amq\.mqtt.*|inner)$"})
+    for exchange in ("events", "inner", "amq.mqtt.addressed:2r7", "amq.direct"):
         death = {"queue": "to", "exchange": exchange, "routing-keys": ["billing.a"]}
         user("POST", "exchanges/%2F/amq.default/publish", {
             "routing_key": "from", "payload": "", "payload_encoding": "string",
             "properties": {"headers": {"x-death": [death]}}})
-    assert user("POST", "queues/%2F/from/redrive", {})["done"] == 3
-    assert arrived(api) == [("", "to", None), ("", "to", None), ("amq.direct", "billing.a", None)]
+    assert user("POST", "queues/%2F/from/redrive", {})["done"] == 4
+    assert arrived(api) == [("", "to", None)] * 3 + [("amq.direct", "billing.a", None)]
 
 
 def test_copies_count_against_the_rate_limit(start_daemon, connect):
