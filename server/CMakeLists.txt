@@ -40,9 +40,9 @@ module(ha/backup COLD options replication durability process)
 module(ha/cluster replication process)
 module(ha/network backup replication net loop process)
 
-module(frontends/amqp clients events queues durability auth net loop process)
-module(frontends/mqtt clients retained gather control queues durability auth net loop process)
-module(frontends/stomp clients control events queues durability auth net loop process)
+module(frontends/amqp clients queues durability auth net loop process)
+module(frontends/mqtt clients retained gather auth net loop process)
+module(frontends/stomp clients auth net loop process)
 
 module(links/amqp_client amqp clients auth net loop)
 module(links/link_loops net loop)

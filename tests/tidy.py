@@ -16,6 +16,8 @@ MAY_INCLUDE = {
 COLUMNS_MAX = 100
 LINES_MAX = 600
 BANNED = re.compile(r"\b(TO" r"DO|FIX" r"ME|X" r"XX)\b")
+# The headers of the client layer make these names visible. Only AMQP, for its fast path, may use them.
+BELOW_CLIENTS = re.compile(r"\b(QueueHost|queues_of|tell_queue|store_of|journal_of|Control&|route_message)")
 INCLUDE = re.compile(r'^#include "(.*)"', re.M)
 HOME_CLASS = re.compile(r"^// Home loop:.*\n(?://.*\n)*class (\w+).*\n((?:.*\n)*?)(?: private:| protected:|};)", re.M)
 DECLARATION = re.compile(r"^((?:  //.*\n)*)  (?!static|using|explicit)\w[^\n(=]*[ &*](\w+)\(", re.M)
@@ -52,6 +54,8 @@ def text_problems(name, text):
     for number, line in enumerate(lines, 1):
         if len(line) > COLUMNS_MAX:
             yield f"{name}:{number}: {len(line)} columns, more than {COLUMNS_MAX}"
+        if re.match("server/frontends/(?!amqp/)", name) and BELOW_CLIENTS.search(line):
+            yield f"{name}:{number}: a front end reaches the broker only through server/core/clients"
         if BANNED.search(line):
             yield f"{name}:{number}: unfinished work is not noted in the code"
 

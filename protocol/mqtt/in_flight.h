@@ -25,7 +25,7 @@ class InFlight {
   };
   struct Entry {
     Step step = Step::kUnsent;
-    QueueId queue = {};
+    std::uint64_t tag = 0;  // of the delivery, once it is sent
     MessageSeq seq = {};
     MessageSeq marker = {};  // the entry's stored copy; 0: none
   };
@@ -52,10 +52,11 @@ class InFlight {
     return at == entries_.end() ? nullptr : &at->second;
   }
   // These three require an id that is in use. No entry returns to kReserved.
-  void advance(std::uint16_t id, Step step) {
+  Entry& advance(std::uint16_t id, Step step) {
     Entry& entry = entries_.at(id);
     if (entry.step == Step::kReserved) --reserved_;
     entry.step = step;
+    return entry;
   }
   void set_marker(std::uint16_t id, MessageSeq marker) { entries_.at(id).marker = marker; }
   void remove(std::uint16_t id) {

@@ -18,9 +18,9 @@ const char* permission_name(config::Access access) {
   return std::array{"configure", "write", "read"}[static_cast<std::size_t>(access)];
 }
 
-bool is_allowed(const PermissionUnknown& unknown) {
+bool is_allowed(const PermissionUnknown& unknown, const Requester& requester) {
   try {
-    if (const std::optional<bool> allowed = unknown.ask({})) return *allowed;
+    if (const std::optional<bool> allowed = unknown.ask(requester)) return *allowed;
   } catch (const LoginBusy& busy) {
     throw AuthUnavailable(busy.what());
   }
@@ -80,11 +80,13 @@ AuthService::Answer AuthService::request(const std::string& address, const Query
 }
 
 ServiceRights::ServiceRights(std::shared_ptr<const AuthService> service, const Identity& user,
-                             const std::string& vhost)
+                             const std::string& vhost, const std::string& client_id)
     : service_(std::move(service)),
       who_{{"username", user.name},
            {"vhost", vhost},
-           {"tags", fmt::to_string(fmt::join(user.tags, " "))}} {}
+           {"tags", fmt::to_string(fmt::join(user.tags, " "))}} {
+  if (!client_id.empty()) who_.emplace("client_id", client_id);
+}
 
 bool ServiceRights::answer(const std::string& address, Query question) const {
   const std::string key = encode_query(question);
@@ -112,21 +114,23 @@ bool ServiceRights::allows_resource(config::Access access, std::string_view kind
 
 bool ServiceRights::allows_topic(config::Access access, std::string_view exchange,
                                  std::string_view routing_key) const {
-  return !has_topic_permissions() || answer(service_->settings().topic_url,
-                                            {{"resource", "topic"},
-                                             {"name", std::string(exchange)},
-                                             {"permission", permission_name(access)},
-                                             {"routing_key", std::string(routing_key)},
-                                             {"variable_map.username", value_or(who_, "username")},
-                                             {"variable_map.vhost", value_or(who_, "vhost")}});
+  if (!has_topic_permissions()) return true;
+  Query question{{"resource", "topic"},
+                 {"name", std::string(exchange)},
+                 {"permission", permission_name(access)},
+                 {"routing_key", std::string(routing_key)}};
+  for (const auto& [name, value] : who_) {
+    if (name != "tags") question.emplace("variable_map." + name, value);
+  }
+  return answer(service_->settings().topic_url, std::move(question));
 }
 
-bool ask_until_known(const std::function<bool()>& check) {
+bool ask_until_known(const std::function<bool()>& check, const Requester& requester) {
   while (true) {
     try {
       return check();
     } catch (const PermissionUnknown& unknown) {
-      unknown.learn(is_allowed(unknown));
+      unknown.learn(is_allowed(unknown, requester));
     }
   }
 }

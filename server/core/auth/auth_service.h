@@ -71,7 +71,7 @@ struct AuthUnavailable : std::runtime_error {
 class ServiceRights final : public config::Rights {
  public:
   ServiceRights(std::shared_ptr<const AuthService> service, const Identity& user,
-                const std::string& vhost);
+                const std::string& vhost, const std::string& client_id = "");
 
   // From now on nothing is allowed unless the service also allows the vhost to this host.
   void require_vhost_access(const std::string& client_host) const { client_host_ = client_host; }
@@ -91,7 +91,7 @@ class ServiceRights final : public config::Rights {
   bool answer(const std::string& address, Query question) const;
 
   const std::shared_ptr<const AuthService> service_;
-  const Query who_;
+  Query who_;
   mutable std::optional<std::string> client_host_;
   const std::shared_ptr<Answers> answers_ = std::make_shared<Answers>();
 };
@@ -99,6 +99,6 @@ class ServiceRights final : public config::Rights {
 // Runs check() and asks the auth service whenever it throws PermissionUnknown, so the calling
 // thread may block. Throws AuthUnavailable if a request gets no answer, or exceeds the limit of
 // waiting requests.
-bool ask_until_known(const std::function<bool()>& check);
+bool ask_until_known(const std::function<bool()>& check, const Requester& requester = {});
 
 }  // namespace leveret::server

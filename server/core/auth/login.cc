@@ -51,7 +51,8 @@ Login by_any_source(const Users& users, const Claim& claim) {
     }
     if (backend == config::AuthBackend::kHttp && users.service && claim.password != "" &&
         !claim.user.empty()) {
-      Query question{{"username", claim.user}};
+      Query question = claim.details;
+      question.emplace("username", claim.user);
       if (claim.password) question.emplace("password", *claim.password);
       AuthService::Answer answer =
           users.service->request(users.service->settings().user_url, question, claim.requester);
@@ -110,11 +111,17 @@ bool login_blocks(const Users& users, const Claim& claim) {
 }
 
 std::shared_ptr<const config::Rights> rights_of(const Users& users, const Identity& user,
-                                                const std::string& vhost) {
+                                                const std::string& vhost,
+                                                const std::string& client_id) {
   if (!users.admits(user.source)) return nullptr;
-  if (user.source == Identity::Source::kOwn) return users.table->find(user.name, vhost);
+  if (user.source == Identity::Source::kOwn) {
+    const std::shared_ptr<const config::Rights> of_user = users.table->find(user.name, vhost);
+    const auto of_client = of_user && !client_id.empty() ? of_user->for_client(client_id) : nullptr;
+    return of_client ? of_client : of_user;
+  }
   if (user.source == Identity::Source::kService) {
-    return users.service ? std::make_shared<ServiceRights>(users.service, user, vhost) : nullptr;
+    return users.service ? std::make_shared<ServiceRights>(users.service, user, vhost, client_id)
+                         : nullptr;
   }
   const auto rights = std::make_shared<ScopeRights>(user.scopes, vhost);
   return rights->empty() ? nullptr : rights;

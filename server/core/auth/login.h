@@ -48,6 +48,7 @@ struct Claim {
   std::string user;
   std::optional<std::string> password;  // or a token; empty for a login by certificate
   Requester requester = {};
+  Query details = {};  // further parameters for the auth service
 };
 
 struct Login {
@@ -64,9 +65,10 @@ Login log_in(const Users& users, const Claim& claim, const Peer& peer);
 bool login_blocks(const Users& users, const Claim& claim);
 
 // Returns the user's permissions in a vhost, or null if there are none. For a user of the auth
-// service, the checks of the result throw PermissionUnknown.
+// service, the checks of the result throw PermissionUnknown. `client_id` is that of MQTT.
 std::shared_ptr<const config::Rights> rights_of(const Users& users, const Identity& user,
-                                                const std::string& vhost);
+                                                const std::string& vhost,
+                                                const std::string& client_id = "");
 // Whether a client may open the vhost for which rights_of() gave `rights`. Throws
 // PermissionUnknown.
 bool may_enter(const config::Rights* rights, const Peer& peer);

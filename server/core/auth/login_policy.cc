@@ -1,27 +1,8 @@
 #include "server/core/auth/login_policy.h"
 
-#include <functional>
-#include <optional>
-
 #include "server/core/auth/token_issuer.h"
 
 namespace leveret::server {
-namespace {
-
-// Empty: the auth service has not answered.
-std::optional<bool> answer_to(const std::function<bool()>& check) {
-  while (true) {
-    try {
-      return check();
-    } catch (const PermissionUnknown& unknown) {
-      const std::optional<bool> allowed = unknown.ask({.thread = Requester::Thread::kService});
-      if (!allowed) return std::nullopt;
-      unknown.learn(*allowed);
-    }
-  }
-}
-
-}  // namespace
 
 LoginResult try_log_in(const Users& users, const Claim& claim, const Peer& peer) {
   try {
@@ -62,16 +43,17 @@ bool ConsumedQueue::is_readable(const config::Rights& rights) const {
           rights.allows_topic(config::Access::kRead, topic_exchange, topic_key));
 }
 
-std::vector<std::string> unreadable_queues(const Users& users, const Identity& user,
-                                           const std::string& vhost, const Peer& peer,
+std::vector<std::string> unreadable_queues(const config::Rights* rights, const Peer& peer,
                                            const std::set<ConsumedQueue>& queues) {
-  const auto rights = rights_of(users, user, vhost);
   std::vector<std::string> unreadable;
-  for (const ConsumedQueue& queue : queues) {
-    const std::optional<bool> allowed =
-        answer_to([&] { return may_enter(rights.get(), peer) && queue.is_readable(*rights); });
-    if (!allowed) break;
-    if (!*allowed) unreadable.push_back(queue.name);
+  try {
+    for (const ConsumedQueue& queue : queues) {
+      const auto check = [&] { return may_enter(rights, peer) && queue.is_readable(*rights); };
+      if (!ask_until_known(check, {.thread = Requester::Thread::kService}))
+        unreadable.push_back(queue.name);
+    }
+  } catch (const AuthUnavailable&) {
+    // The next recheck asks about the other queues.
   }
   return unreadable;
 }

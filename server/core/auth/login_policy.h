@@ -53,8 +53,7 @@ struct ConsumedQueue {
 // Returns the sorted names of those `queues` that the user may no longer read. Blocks while the
 // auth service is asked. It stops at the first request without an answer, so that an outage cancels
 // no consumer.
-std::vector<std::string> unreadable_queues(const Users& users, const Identity& user,
-                                           const std::string& vhost, const Peer& peer,
+std::vector<std::string> unreadable_queues(const config::Rights* rights, const Peer& peer,
                                            const std::set<ConsumedQueue>& queues);
 
 }  // namespace leveret::server

@@ -29,7 +29,7 @@ ClientContext& AccessMonitor::client() {
 
 void AccessMonitor::load_rights(const std::string& vhost) {
   const Users& users = connection_.loop().part<Users>();
-  client().rights_ = client_rights(users, client().identity(), vhost, client().client_id());
+  client().rights_ = rights_of(users, client().identity(), vhost, client().client_id());
   rights_since_ = connection_.loop().now();
   if (client().identity().source == Identity::Source::kService)
     backend_generation_ = backend_generation(users, Identity::Source::kService);
@@ -97,8 +97,8 @@ void AccessMonitor::follow_backend() {
 
 void AccessMonitor::renew_rights() {
   const Loop& loop = connection_.loop();
-  auto rights = client_rights(loop.part<Users>(), client().identity(), client().vhost_name(),
-                              client().client_id());
+  auto rights = rights_of(loop.part<Users>(), client().identity(), client().vhost_name(),
+                          client().client_id());
   rights_since_ = loop.now();
   if (rights && rights == client().rights_) return;
   if (const auto* of_service = dynamic_cast<const ServiceRights*>(rights.get()))
@@ -176,9 +176,8 @@ void AccessMonitor::review_consumers() {
   const Users& users = connection_.loop().part<Users>();
   recheck<std::vector<std::string>>(
       users.services->recheck_workers,
-      [users, identity = client().identity(), vhost = client().vhost_name(),
-       peer = connection_.peer(),
-       queues] { return unreadable_queues(users, identity, vhost, peer, queues); },
+      [rights = rights_of(users, client().identity(), client().vhost_name(), client().client_id()),
+       peer = connection_.peer(), queues] { return unreadable_queues(rights.get(), peer, queues); },
       [](Connection& connection, const std::vector<std::string>& unreadable) {
         connection.access_monitor().cancel_consumers_of(unreadable);
       });

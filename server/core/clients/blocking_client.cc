@@ -183,20 +183,19 @@ void BlockingClient::pause_queue(const std::string& name, bool paused) {
   });
 }
 
-ClientContext::PublishResult BlockingClient::publish(ClientContext::PublishRequest request) {
+PublishResult BlockingClient::publish(PublishRequest request) {
   // The body may be large, and tasks are copied.
-  const auto shared = std::make_shared<ClientContext::PublishRequest>(std::move(request));
-  return call<ClientContext::PublishResult>(
-      [shared](RequestConnection& connection, const auto& then) {
-        connection.publish(std::move(*shared), then);
-      });
+  const auto shared = std::make_shared<PublishRequest>(std::move(request));
+  return call<PublishResult>([shared](RequestConnection& connection, const auto& then) {
+    connection.publish(std::move(*shared), then);
+  });
 }
 
 std::optional<queue::MessageQueue::Got> BlockingClient::get(const std::string& queue) {
   const auto operation = [queue](RequestConnection& connection, const auto& then) {
     connection.get(queue, then);
   };
-  return call<ClientContext::GetResult>(operation).got;
+  return call<GetResult>(operation).got;
 }
 
 void BlockingClient::settle_and_close(SettleMail::Kind kind) {

@@ -15,6 +15,20 @@ namespace leveret::server {
 
 class RequestConnection;
 
+struct PublishRequest {
+  std::string exchange;
+  std::string routing_key;
+  std::string properties;  // encoded as in AMQP 0-9-1
+  std::string body;
+  bool mandatory = false;
+};
+
+struct PublishResult {
+  ErrorResult error;
+  bool routed = true;
+  bool refused = false;  // by a queue
+};
+
 // The broker has refused an operation. what() is the reply text that an AMQP client would get.
 struct OperationRefused : std::runtime_error {
   explicit OperationRefused(const protocol::AmqpError& error)
@@ -49,9 +63,8 @@ class BlockingClient {
   std::uint64_t delete_queue(const DeleteQueue& wanted);
   std::uint64_t purge_queue(const std::string& name);
   void pause_queue(const std::string& name, bool paused);
-  // Returns when the message is confirmed or refused. Throws std::invalid_argument if no AMQP
-  // client could receive its properties.
-  ClientContext::PublishResult publish(ClientContext::PublishRequest request);
+  // Returns when the message is confirmed or refused.
+  PublishResult publish(PublishRequest request);
   // Empty: the queue has no message. All calls must name the same queue.
   std::optional<queue::MessageQueue::Got> get(const std::string& queue);
   // Settles all messages of get(). Nothing else can be called afterwards.

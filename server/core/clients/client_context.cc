@@ -69,8 +69,8 @@ void ClientContext::open_vhost(const std::string& vhost, std::string client_name
       });
 }
 
-bool ClientContext::find_vhost_again() {
-  auto view = routes_of(connection_.loop()).find(vhost_->name);
+bool ClientContext::find_vhost(const std::string& vhost) {
+  auto view = routes_of(connection_.loop()).find(vhost);
   if (view == nullptr) return false;
   vhost_ = std::move(view);
   return true;
@@ -244,53 +244,35 @@ void ClientContext::purge_queue(std::string_view name, Callback<Purged> then) {
       std::move(then));
 }
 
-void ClientContext::consume(const ReadableQueue& queue, const Consumer& consumer, Receiver* local,
-                            std::uint16_t global_prefetch,
-                            Callback<QueueHost::ConsumeResult> then) {
-  // Empty: the queue was about to be deleted, and may still be there.
-  using Result = std::optional<QueueHost::ConsumeResult>;
-  Receiver* receiver = queue.id().loop == connection_.loop().index() ? local : nullptr;
-  Consumer named = consumer;
-  named.client = std::make_shared<const TracedClient>(traced_as(consumer.to.channel.value));
-  ask_queue<Result>(
-      connection_, queue.id(),
-      [named, receiver, global_prefetch,
-       no_queue = config::no_queue_error(queue.name(), vhost_name())](QueueHost* host,
-                                                                      const auto& reply) {
-        if (host == nullptr) return reply(QueueHost::ConsumeResult{no_queue, {}, 0});
-        if (host->is_leaving()) return host->when_decided([reply] { reply(std::nullopt); });
-        reply(host->consume(named, receiver, global_prefetch));
-      },
-      // The consumer still exists here, because its queue can cancel it only after this answer.
-      [this, queue, &consumer, local, global_prefetch,
-       then = std::move(then)](const Result& result) {
-        if (!result) return consume(queue, consumer, local, global_prefetch, then);
-        then(*result);
-        if (!result->error && rights_->version() != queue.rights_version_)
-          connection_.access_monitor().review_consumers();
-      },
-      [id = queue.id()](Loop& loop, const Result& result) {
-        if (!result || result->error) return;
-        tell_queue(loop, id, [orphan = result->id](QueueHost& host) { host.cancel(orphan); });
-      });
+std::optional<ReadableQueue> ClientContext::find_readable_queue(std::string_view name,
+                                                                ErrorResult* error) const {
+  std::string stripped = strip_line_ends(name);
+  *error = access().read_queue(stripped);
+  if (*error) return std::nullopt;
+  if (const auto id = vhost_->routes->find_queue(stripped))
+    return ReadableQueue(*id, std::move(stripped), rights_->version());
+  *error = config::no_queue_error(stripped, vhost_name());
+  return std::nullopt;
 }
 
-void ClientContext::cancel(const ConsumerState& consumer, std::function<void()> then) {
-  ask_queue<Done>(
-      connection_, consumer.queue,
-      [id = consumer.id](QueueHost* host, const auto& reply) {
-        if (host != nullptr) host->cancel(id);
-        reply({});
-      },
-      [then = std::move(then)](Done) { then(); });
+void ClientContext::list_bindings(const ReadableQueue& queue,
+                                  Callback<std::vector<exchange::Binding>> then) {
+  using Found = std::vector<exchange::Binding>;
+  const auto search = [name = vhost_name(), queue](Control& control, const Reply<Found>& reply) {
+    const Vhost* vhost = control.vhosts.find(name);
+    reply(control.loop, vhost == nullptr
+                            ? Found()
+                            : vhost->routes.bindings_to(queue.name(), /*to_exchange=*/false));
+  };
+  ask_control<Found>(connection_, search, std::move(then));
 }
 
-std::shared_ptr<const config::Rights> client_rights(const Users& users, const Identity& user,
-                                                    const std::string& vhost,
-                                                    std::string_view client_id) {
-  auto rights = rights_of(users, user, vhost);
-  auto own = rights && !client_id.empty() ? rights->for_client(client_id) : nullptr;
-  return own ? own : rights;
+protocol::AmqpError header_too_large_error(const queue::Message& message, std::uint32_t frame_max) {
+  return make_error(ReplyCode::kContentTooLarge,
+                    "message from exchange '" + std::string(message.exchange()) +
+                        "', routing key '" + std::string(message.routing_key()) +
+                        "': its headers take more than frame_max, " + std::to_string(frame_max) +
+                        " bytes on this connection");
 }
 
 }  // namespace leveret::server

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "server/core/auth/identity.h"
 #include "server/core/clients/access_check.h"
@@ -18,7 +19,6 @@
 namespace leveret::server {
 
 class Connection;
-struct Users;
 
 template <typename Result>
 using Callback = std::function<void(const Result&)>;
@@ -31,6 +31,7 @@ class ReadableQueue {
   const std::string& name() const { return name_; }
 
  private:
+  friend class ClientConsumers;
   friend class ClientContext;
   ReadableQueue(const QueueId& id, std::string name, std::uint64_t rights_version)
       : id_(id), name_(std::move(name)), rights_version_(rights_version) {}
@@ -42,12 +43,13 @@ class ReadableQueue {
 
 // Who a client is, which vhost it uses, what it may do there and how fast; and the operations that
 // it can ask of the broker, whatever its protocol. A front end decodes a request, calls one of
-// these functions, and encodes the result.
+// these functions, and encodes the result. Messages pass through IncomingPublish and
+// ClientConsumers.
 //
 // Each operation calls `then` once, on the connection's loop, at once or later. The connection
 // handles no other request meanwhile. If the connection ends first, `then` is not called. For a
 // user of the auth service, an operation may throw PermissionUnknown before it has any effect; see
-// Connection::ask_auth_service(). Errors carry AMQP's codes, which other protocols map to their
+// Connection::with_permissions(). Errors carry AMQP's codes, which other protocols map to their
 // own.
 //
 // Lifetime: a member of its connection, and used on that connection's loop.
@@ -87,14 +89,17 @@ class ClientContext {
   void set_client_id(std::string id) { client_id_ = std::move(id); }
   // Checks the user's access and the connection limits. On success, the connection is open.
   void open_vhost(const std::string& vhost, std::string client_name, Callback<ErrorResult> then);
-  // After a move to another loop. False: the vhost has been deleted.
-  bool find_vhost_again();
+  // Finds the vhost on this loop, for a client that has been admitted to it before. False: it has
+  // been deleted.
+  bool find_vhost(const std::string& vhost);
+  bool find_vhost_again() { return find_vhost(vhost_->name); }
 
   // The context fills in the vhost, the connection and the loop of each request.
 
   void declare_exchange(ExchangeDeclaration wanted, Callback<ErrorResult> then);
   void delete_exchange(std::string_view name, bool if_unused, Callback<ErrorResult> then);
   void change_binding(exchange::Binding binding, bool add, Callback<ErrorResult> then);
+  void list_bindings(const ReadableQueue& queue, Callback<std::vector<exchange::Binding>> then);
 
   struct DeclaredQueue {
     ErrorResult error;
@@ -116,41 +121,6 @@ class ClientContext {
 
   // Empty: *error says why.
   std::optional<ReadableQueue> find_readable_queue(std::string_view name, ErrorResult* error) const;
-  // `local` receives the deliveries if the queue is on this loop. Otherwise they come through
-  // Connection::on_delivery(). `consumer` and `local` must live until the consumer is cancelled.
-  void consume(const ReadableQueue& queue, const Consumer& consumer, Receiver* local,
-               std::uint16_t global_prefetch, Callback<QueueHost::ConsumeResult> then);
-  // When `then` runs, all deliveries that were under way have arrived.
-  void cancel(const ConsumerState& consumer, std::function<void()> then);
-  struct GetResult {
-    ErrorResult error;
-    std::optional<queue::MessageQueue::Got> got = {};  // empty: the queue has no message
-    std::uint64_t store_key = 0;                       // of the queue
-    std::int64_t ack_timeout_ms = 0;                   // see QueueHost::ack_timeout_ms()
-  };
-  // `frame_max`: the bytes that the client can take as a message's properties.
-  void get(const ReadableQueue& queue, bool no_ack, std::uint32_t frame_max, std::uint16_t channel,
-           Callback<GetResult> then);
-
-  struct PublishRequest {
-    std::string exchange;
-    std::string routing_key;
-    std::string properties;  // encoded as in AMQP 0-9-1
-    std::string body;
-    bool mandatory = false;
-  };
-  struct PublishResult {
-    ErrorResult error;
-    bool routed = true;
-    bool refused = false;
-    // Calls of Connection::on_published() with this publish's number that are still to come. The
-    // message is confirmed when all of them have accepted it.
-    std::uint32_t outcomes = 0;
-  };
-  // Publishes a complete message. A protocol that streams bodies, or publishes at a high rate,
-  // keeps an IncomingPublish and takes its steps itself. `seq`: the publish's number; 0 if nobody
-  // waits for its outcome. REQUIRES: throttle().admit_message() has let it pass.
-  void publish(const PublishRequest& request, std::uint64_t seq, Callback<PublishResult> then);
 
  private:
   friend class AccessMonitor;
@@ -173,11 +143,6 @@ class ClientContext {
   // The name for the next server-named queue. It is kept while the auth service is asked about it.
   std::string drawn_queue_name_;
 };
-
-// As rights_of(), for a client that may have an MQTT client id.
-std::shared_ptr<const config::Rights> client_rights(const Users& users, const Identity& user,
-                                                    const std::string& vhost,
-                                                    std::string_view client_id);
 
 // The refusal for a receiver whose frame_max is too small for the properties of the message.
 protocol::AmqpError header_too_large_error(const queue::Message& message, std::uint32_t frame_max);

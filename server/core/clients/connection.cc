@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "config/model/refusals.h"
+#include "server/core/clients/ack_timeouts.h"
 #include "server/core/clients/questions.h"
 #include "server/core/control/queue_deletion.h"
 #include "server/core/durability/turn_journal.h"
@@ -13,10 +15,24 @@ namespace leveret::server {
 Connection::Connection(Loop& loop, ConnectionId id, ConnectionKind kind)
     : loop_(&loop), id_(id), kind_(kind), settings_(connections_of(loop).settings()) {}
 
-void Connection::count(NodeCount which, std::size_t times) const {
+void Connection::count(NodeCount which) const {
+  if (kind_ != ConnectionKind::kRequest) ++connections_of(*loop_).counters().totals.churn[which];
+}
+
+void Connection::note_channel(ChannelId channel, bool opened) {
   loop_->assert_home();
-  if (kind_ != ConnectionKind::kRequest)
-    connections_of(*loop_).counters().totals.churn[which] += times;
+  client_.count_channels(opened ? 1 : -1);
+  count(opened ? NodeCount::kChannelCreated : NodeCount::kChannelClosed);
+  emit(opened ? LifecycleEvent::Kind::kChannelCreated : LifecycleEvent::Kind::kChannelClosed,
+       [channel](protocol::FieldTableBuilder& fields) { fields.int32("channel", channel.value); });
+}
+
+void Connection::on_ack_timeout(ChannelId /*channel*/, const OverdueDelivery& overdue) {
+  loop_->assert_home();
+  close_by_server(config::precondition_error(
+      fmt::format("delivery acknowledgement timed out after {} ms for consumer '{}' of queue '{}'; "
+                  "acknowledge sooner, or raise the consumer timeout",
+                  overdue.watch.timeout_ms, overdue.watch.consumer_tag, overdue.watch.queue)));
 }
 
 void Connection::add_identifying_fields(protocol::FieldTableBuilder& fields) const {
@@ -101,12 +117,20 @@ void Connection::tokens_back() {
   go_on();
 }
 
-bool Connection::take_answer(Loop& loop, ConnectionId id, const std::function<void()>& then) {
+bool Connection::take_answer(Loop& loop, ConnectionId id, const std::function<void()>& then,
+                             Pause ended) {
   Connection* connection = connections_of(loop).find(id);
   if (connection == nullptr || connection->lingers()) return false;
-  connection->pause_ = Pause::kNone;
-  then();
-  connection->go_on();
+  connection->end_pause(ended);
+  try {
+    then();
+    connection->go_on();
+  } catch (const PermissionUnknown&) {
+    // The callback may have had effects, so it cannot run again. Only this client pays for the bug.
+    connection->interrupt(
+        protocol::make_error(protocol::ReplyCode::kInternalError,
+                             "a permission check could not wait for the auth service"));
+  }
   return true;
 }
 
@@ -117,28 +141,35 @@ void Connection::go_on_later() {
               }));
 }
 
-void Connection::release_input() {
+void Connection::release_input(Pause reason) {
   loop_->assert_home();
-  if (std::exchange(pause_, Pause::kNone) != Pause::kNone) go_on_later();
+  if (!is_paused(reason)) return;
+  end_pause(reason);
+  go_on_later();
 }
 
-void Connection::pause_for(MonotonicMs time, const std::function<void()>& then) {
+void Connection::pause_for(MonotonicMs time, const std::function<void()>& then, Pause reason) {
   loop_->assert_home();
-  hold_input();
+  hold_input(reason);
   loop_->call_at(loop_->now() + time,
-                 [id = id_, then](Loop& loop) { take_answer(loop, id, then); });
+                 [id = id_, then, reason](Loop& loop) { take_answer(loop, id, then, reason); });
 }
 
-void Connection::ask_auth_service(const PermissionUnknown& unknown, std::function<void()> again,
-                                  std::function<void()> give_up) {
+void Connection::with_permissions(const std::function<void()>& step,
+                                  const std::function<void()>& give_up) {
   loop_->assert_home();
-  constexpr MonotonicMs kGiveUpMs = 1000;
+  try_with_permissions(std::cref(step), [&] {
+    return PermissionRetry{[this, step, give_up] { with_permissions(step, give_up); }, give_up};
+  });
+}
+
+void Connection::ask_auth_service(const PermissionUnknown& unknown, PermissionRetry retry) {
   // A client may publish and leave at once. Its messages outlast an outage of this length.
   constexpr MonotonicMs kHungUpWaitMs = 30'000;
   // A shovel's source keeps the message.
-  if (unknown.publishes_to && !give_up && kind_ != ConnectionKind::kShovel) {
+  if (unknown.publishes_to && !retry.give_up && kind_ != ConnectionKind::kShovel) {
     unchecked_publish_ = std::make_unique<std::string>(*unknown.publishes_to);
-    again = [this, repeat = std::move(again)] {
+    retry.again = [this, repeat = std::move(retry.again)] {
       unchecked_publish_.reset();
       repeat();
     };
@@ -146,31 +177,31 @@ void Connection::ask_auth_service(const PermissionUnknown& unknown, std::functio
   const auto job = [question = unknown.ask] {
     return question({.thread = Requester::Thread::kService});
   };
-  const auto answered = [this, learn = unknown.learn, again = std::move(again),
-                         give_up = std::move(give_up),
+  const auto answered = [this, learn = unknown.learn, retry,
                          asked_at = loop_->now()](std::optional<bool> allowed) {
     if (allowed.has_value()) {
       auth_outage_.reset();
       learn(*allowed);
-      return again();
+      return retry.again();
     }
     auth_outage_.note_failure(asked_at);
     const MonotonicMs waited = auth_outage_.duration_ms(loop_->now());
-    if (give_up && waited >= kGiveUpMs) {
+    if (retry.give_up && waited >= retry.patience_ms) {
       auth_outage_.reset();
-      return give_up();
+      return retry.give_up();
     }
     // The request is repeated, and not only its question, because a reload may replace the service.
-    pause_for(auth_outage_.retry_delay_ms(loop_->now()), again);
-    if (waited >= kHungUpWaitMs) end_if_hung_up();
+    pause_for(auth_outage_.retry_delay_ms(loop_->now()), retry.again, retry.pause);
+    if (waited >= kHungUpWaitMs && is_paused(Pause::kPermission)) end_if_hung_up();
   };
-  ask_worker<std::optional<bool>>(loop_->part<Users>().services->service_workers, job, answered);
+  ask_worker<std::optional<bool>>(loop_->part<Users>().services->service_workers, job, answered,
+                                  retry.pause);
 }
 
 void Connection::fence(const LoopSet& loops, const std::function<void()>& then) {
   loop_->assert_home();
   if (loops.empty()) return then();
-  hold_input();
+  hold_input(Pause::kAnswer);
   const auto question = [](Loop& other, const Reply<Done>& reply) {
     queues_of(other).dead_letters().when_moved([&other, reply] { reply(other, {}); });
   };

@@ -17,11 +17,38 @@
 #include "server/core/clients/client_context.h"
 #include "server/core/clients/client_memory.h"
 #include "server/core/clients/loop_connections.h"
-#include "server/core/clients/unacked_deliveries.h"
 #include "server/core/events/lifecycle_events.h"
 #include "server/runtime/loop/ask.h"
 
 namespace leveret::server {
+
+class ClientConsumers;
+struct OverdueDelivery;
+
+// Why a connection handles no further request. Several reasons can apply, and each ends by itself.
+enum class Pause : std::uint8_t {
+  kNone = 0,
+  kAnswer = 1,      // of another loop, a worker or a timer
+  kPermission = 2,  // the auth service is being asked
+  kOutcomes = 4,    // of earlier publishes, or of a commit
+  kFanOut = 8,      // the loop serves other clients first
+  kRetained = 16,   // the store of retained messages is congested
+  kRefused = 32,    // the socket only waits to be closed
+  kMove = 64,       // to another loop
+  kRepeat = 128,    // with kMove: the current request is handled again there
+};
+
+// What follows a step that has to wait for the auth service.
+struct PermissionRetry {
+  // Runs after the answer, and at growing intervals while there is none. A request that stays in
+  // the input needs nothing here.
+  std::function<void()> again = [] {};
+  // For a step that can be refused without losing a message. It runs in place of again() once the
+  // service has not answered for `patience_ms`.
+  std::function<void()> give_up = {};
+  MonotonicMs patience_ms = 1000;
+  Pause pause = Pause::kPermission;  // kNone: requests are handled meanwhile
+};
 
 // One client of the broker, whatever its protocol. Its requests are handled in order: while it
 // waits for the answer of another loop or a worker, it handles no further one. A protocol that has
@@ -49,7 +76,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   ClientContext& client() { return client_; }
   const ClientContext& client() const { return client_; }
   AccessMonitor& access_monitor() { return access_monitor_; }
-  // The sum of its TransactionCharges.
+  // The sum of its PublishTransactions.
   TransactionShare& transaction_memory() { return transaction_memory_; }
   // The client's request causes a direct reply or a return, which no queue can hold back.
   virtual void note_adds_replies() {}
@@ -87,9 +114,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   virtual std::optional<ConnectionState> report() { return std::nullopt; }
   virtual std::vector<ConsumerState> consumers() const { return {}; }
   // Null: there is no such channel.
-  virtual const UnackedDeliveries* unacked_of(const ChannelAddress& /*channel*/) const {
-    return nullptr;
-  }
+  virtual ClientConsumers* consumers_of(const ChannelAddress& /*channel*/) { return nullptr; }
 
   // What queues and other connections send.
 
@@ -99,7 +124,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // A delivery is on its way back to that loop.
   void note_returned(std::uint16_t loop) { returned_to_.insert(loop); }
   virtual void on_consumer_cancelled(const CancelMail& /*mail*/) {}
-  virtual void on_ack_timeout_changed(const AckTimeoutMail& /*mail*/) {}
+  // Must close the channel or the connection. By default it calls close_by_server().
+  virtual void on_ack_timeout(ChannelId channel, const OverdueDelivery& overdue);
   // See direct_reply.h. False: the channel does not have that address, or not any more.
   virtual bool has_reply_address(const ChannelAddress& /*channel*/,
                                  std::string_view /*name*/) const {
@@ -122,23 +148,34 @@ class Connection : public std::enable_shared_from_this<Connection> {
     ask<Result>(to, question, then, [](Loop&, const Result&) {});
   }
   template <typename Result>
-  void ask_worker(Workers& workers, std::function<Result()> job, Callback<Result> then);
-  // For the handler of a request that has thrown `unknown`. again() handles the request once more.
-  // While the service does not answer, that is repeated at growing intervals. A caller that can
-  // refuse the request without losing a message passes give_up(), which runs after a second of
-  // that.
-  void ask_auth_service(const PermissionUnknown& unknown, std::function<void()> again,
-                        std::function<void()> give_up = {});
-  void pause_for(MonotonicMs time, const std::function<void()>& then);
+  void ask_worker(Workers& workers, std::function<Result()> job, Callback<Result> then,
+                  Pause reason = Pause::kAnswer);
+  // Every permission check on a loop runs in a step of one of these two functions. A step must make
+  // its checks before it has any effect. If the auth service has to be asked, the step is left, and
+  // the result is false. plan() then returns the PermissionRetry.
+  template <typename Step, typename Plan>
+  bool try_with_permissions(Step step, Plan plan) try {
+    step();
+    return true;
+  } catch (const PermissionUnknown& unknown) {
+    ask_auth_service(unknown, plan());
+    return false;
+  }
+  // For a step that owns its data, and so can simply run again.
+  void with_permissions(const std::function<void()>& step,
+                        const std::function<void()>& give_up = {});
+  void pause_for(MonotonicMs time, const std::function<void()>& then,
+                 Pause reason = Pause::kAnswer);
   // Waits until these loops have handled everything that was sent to them so far, including the
   // dead letters that it has caused.
   void fence(const LoopSet& loops, const std::function<void()>& then);
   // As fence(), and also waits for deliveries that are on their way back to their queues.
   void fence_returned(const LoopSet& loops, std::function<void()> then);
   // For a wait whose end only the protocol knows.
-  void hold_input() { pause_ = Pause::kAnswer; }
-  void release_input();
-  bool is_paused() const { return pause_ != Pause::kNone; }
+  void hold_input(Pause reason) { pauses_ |= static_cast<std::uint8_t>(reason); }
+  void release_input(Pause reason);
+  bool is_paused() const { return pauses_ != 0; }
+  bool is_paused(Pause reason) const { return (pauses_ & static_cast<std::uint8_t>(reason)) != 0; }
   // Calls go_on() from the loop, for a caller that is in the middle of something.
   void go_on_later();
 
@@ -149,16 +186,15 @@ class Connection : public std::enable_shared_from_this<Connection> {
   template <typename AddFields>
   void emit(LifecycleEvent::Kind kind, AddFields add_fields) const;
   void add_address_fields(protocol::FieldTableBuilder& fields) const;
-  void count(NodeCount which, std::size_t times = 1) const;
+  // Counts a channel that was opened or closed, also for the user's limit, and emits its event.
+  void note_channel(ChannelId channel, bool opened);
 
  protected:
-  // Why the next request is not handled.
-  enum class Pause : std::uint8_t {
-    kNone,
-    kAnswer,
-    kMove,           // to another loop
-    kMoveAndRepeat,  // and the request that has caused the move is handled there
-  };
+  // Unlike release_input(), these two leave it to the caller to go on.
+  void end_pause(Pause reason) {
+    pauses_ &= static_cast<std::uint8_t>(~static_cast<unsigned>(reason));
+  }
+  void end_all_pauses() { pauses_ = 0; }
 
   // Handles the requests that have waited.
   virtual void go_on() = 0;
@@ -177,17 +213,20 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void finish();
 
   Loop* loop_;
-  Pause pause_ = Pause::kNone;
   const MonotonicMs created_at_ = loop_->now();
 
  private:
   // Runs then() and goes on with the input. False: that connection waits for no answer any more.
-  static bool take_answer(Loop& loop, ConnectionId id, const std::function<void()>& then);
+  static bool take_answer(Loop& loop, ConnectionId id, const std::function<void()>& then,
+                          Pause ended = Pause::kAnswer);
+  void ask_auth_service(const PermissionUnknown& unknown, PermissionRetry retry);
+  void count(NodeCount which) const;
   void add_identifying_fields(protocol::FieldTableBuilder& fields) const;
 
   const ConnectionId id_;
   const ConnectionKind kind_;
   Phase phase_ = Phase::kHandshake;
+  std::uint8_t pauses_ = 0;
   bool interrupted_ = false;
   const std::shared_ptr<const RuntimeSettings> settings_;
   ClientContext client_{*this, id_};
@@ -202,7 +241,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
 template <typename Result, typename Question, typename Then, typename Orphan>
 void Connection::ask(std::uint16_t to, Question question, Then then, Orphan orphan) {
   loop_->assert_home();
-  hold_input();
+  hold_input(Pause::kAnswer);
   const auto back = [id = id_, then, orphan](Loop& here, const Result& result) {
     if (!take_answer(here, id, [&] { then(result); })) orphan(here, result);
   };
@@ -211,34 +250,35 @@ void Connection::ask(std::uint16_t to, Question question, Then then, Orphan orph
   const auto at_once = std::make_shared<bool>(true);
   question(*loop_, [this, at_once, to, then, back](Loop& from, Result result) {
     if (!*at_once) return reply_to<Result>(to, back)(from, std::move(result));
-    pause_ = Pause::kNone;
+    end_pause(Pause::kAnswer);
     then(result);
   });
   *at_once = false;
 }
 
 template <typename Result>
-void Connection::ask_worker(Workers& workers, std::function<Result()> job, Callback<Result> then) {
+void Connection::ask_worker(Workers& workers, std::function<Result()> job, Callback<Result> then,
+                            Pause reason) {
   loop_->assert_home();
-  const auto question = [&workers, job = std::move(job), id = id_, self = weak_from_this()](
-                            Loop& here, const Reply<Result>& reply) {
-    workers.post([job, id, self, &here, reply] {
-      // Work for clients that have given up would keep the others waiting.
-      if (self.expired()) return;
-      try {
-        here.post([reply, result = job()](Loop& back) { reply(back, result); });
-      } catch (...) {
-        // The client would wait forever. The worker logs the exception.
-        here.post([id](Loop& back) {
-          if (Connection* waiting = connections_of(back).find(id))
-            waiting->interrupt(
-                protocol::make_error(protocol::ReplyCode::kInternalError, "see the broker's log"));
-        });
-        throw;
-      }
-    });
-  };
-  ask<Result>(loop_->index(), question, std::move(then));
+  hold_input(reason);
+  workers.post([job = std::move(job), then = std::move(then), reason, id = id_,
+                self = weak_from_this(), &here = *loop_] {
+    // Work for clients that have given up would keep the others waiting.
+    if (self.expired()) return;
+    try {
+      here.post([then, reason, id, result = job()](Loop& back) {
+        take_answer(back, id, std::bind_front(then, result), reason);
+      });
+    } catch (...) {
+      // The client would wait forever. The worker logs the exception.
+      here.post([id](Loop& back) {
+        if (Connection* waiting = connections_of(back).find(id))
+          waiting->interrupt(
+              protocol::make_error(protocol::ReplyCode::kInternalError, "see the broker's log"));
+      });
+      throw;
+    }
+  });
 }
 
 template <typename AddFields>

@@ -35,7 +35,7 @@ enum class ConnectionPhase : std::uint8_t {
 enum class ConnectionKind : std::uint8_t {
   kClient,
   kShovel,
-  kRequest,  // of the management API; it is neither listed nor counted
+  kRequest,  // of the management API, or for an MQTT will; it is neither listed nor counted
 };
 
 // The following structs are snapshots, for another thread. They describe a client of any protocol.

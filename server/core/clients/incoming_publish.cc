@@ -13,6 +13,20 @@
 #include "server/core/queues/tracing.h"
 
 namespace leveret::server {
+namespace {
+
+protocol::AmqpError disk_full_error(std::uint64_t body_size) {
+  return protocol::make_error(
+      protocol::ReplyCode::kContentTooLarge,
+      "message size " + std::to_string(body_size) + " is larger than the free disk space");
+}
+
+bool give_to_requester(const Loop& home, const ChannelAddress& to, const queue::MessageRef& reply) {
+  Connection* requester = connections_of(home).find(to.connection);
+  return requester != nullptr && requester->on_direct_reply(to, reply);
+}
+
+}  // namespace
 
 using protocol::FieldTable;
 
@@ -166,6 +180,8 @@ ErrorResult IncomingPublish::read_properties(std::string_view raw, std::string_v
     properties_ = protocol::encode_properties(properties);
     parts->properties = properties_;
   }
+  if (parts->persistent && !has_disk_room(parts->body_size))
+    return disk_full_error(parts->body_size);
   return std::nullopt;
 }
 
@@ -211,38 +227,112 @@ ErrorResult IncomingPublish::read_header_keys(FieldTable headers, std::string* w
   return std::nullopt;
 }
 
-void IncomingPublish::deliver_reply(queue::MessageRef message,
-                                    std::function<void(queue::MessageRef, bool)> then) {
+bool IncomingPublish::send_reply(const queue::MessageRef& message) {
   Loop& loop = connection_.loop();
+  const std::string& vhost = connection_.client().vhost_name();
   connection_.note_adds_replies();
-  if (gathers_of(loop).take_reply(connection_.client().vhost_name(), message))
-    return then(std::move(message), true);
-  const auto address = parse_direct_reply_name(message->routing_key());
-  if (!address || address->loop >= loop.loops().count()) return then(std::move(message), false);
-  const auto deliver = [message, to = *address](Loop& home) {
-    Connection* requester = connections_of(home).find(to.connection);
-    return requester != nullptr && requester->on_direct_reply(to, message);
+  if (gathers_of(loop).take_reply(vhost, message)) return true;
+  const auto to = parse_direct_reply_name(message->routing_key());
+  if (!to || to->loop >= loop.loops().count()) return false;
+  if (to->loop == loop.index()) return give_to_requester(loop, *to, message);
+  const auto deliver = [message, to, vhost](Loop& home) {
+    if (give_to_requester(home, *to, message)) return;
+    if (const auto view = routes_of(home).find(vhost)) {
+      discard(*view, "",
+              {.reason = DiscardReason::kUnroutable,
+               .because = "the requester of a direct reply has left, or cannot receive it"});
+    }
   };
-  if (address->loop == loop.index()) return then(message, deliver(loop));
-  if (mandatory_) {
-    // A replier that wants to know whether the requester is still there waits for the answer.
-    return connection_.ask<bool>(
-        address->loop, [deliver](Loop& home, const auto& reply) { reply(home, deliver(home)); },
-        [message, then = std::move(then)](bool delivered) { then(message, delivered); });
-  }
-  loop.send(address->loop, Task([deliver, vhost = connection_.client().vhost_name()](Loop& home) {
-              if (deliver(home)) return;
-              if (const auto view = routes_of(home).find(vhost))
-                discard(
-                    *view, "",
-                    {.reason = DiscardReason::kUnroutable,
-                     .because = "the requester of a direct reply has left, or cannot receive it"});
-            }));
-  then(std::move(message), true);
+  loop.send(to->loop, Task(deliver));
+  return true;
 }
 
-const std::vector<QueueId>& IncomingPublish::route(queue::MessageRef* message,
-                                                   bool deduplicate_later) {
+void IncomingPublish::deliver_reply(queue::MessageRef message,
+                                    std::function<void(queue::MessageRef, bool)> then) {
+  const auto to =
+      mandatory_ && !is_gather_reply() ? parse_direct_reply_name(routing_key_) : std::nullopt;
+  if (!to || to->loop >= connection_.loop().loops().count())
+    return then(message, send_reply(message));
+  connection_.note_adds_replies();
+  connection_.ask<bool>(
+      to->loop,
+      [message, to](Loop& home, const auto& reply) {
+        reply(home, give_to_requester(home, *to, message));
+      },
+      [message, then = std::move(then)](bool delivered) { then(message, delivered); });
+}
+
+ErrorResult IncomingPublish::route(RoutedPublish* publish, bool in_transaction) {
+  // This comes first, so that no exchange remembers a refused request.
+  if (starts_gather_) [[unlikely]] {
+    publish->gather = gather_->reserve();
+    if (publish->gather == nullptr) return gather_limit_error();
+  }
+  const std::vector<QueueId>& queues = find_queues(&publish->message, in_transaction);
+  publish->queues = &queues;
+  publish->mandatory = mandatory_;
+  // A claim blocks its value for other messages, so it must not stay here.
+  if (routed_.claims) [[unlikely]]
+    publish->claims = std::move(routed_.claims);
+  // One read may bring thousands of messages. Rule work counts like fan-out, so that the loop
+  // serves other clients between costly ones.
+  constexpr std::uint64_t kWorkPerQueueEntry = 128;
+  if (routed_.rule_work >= kWorkPerQueueEntry && socket_ != nullptr)
+    socket_->note_fan_out(routed_.rule_work / kWorkPerQueueEntry);
+  if (routed_.too_costly) [[unlikely]] {
+    return config::precondition_error("the content rules for a message to exchange '" + exchange_ +
+                                      "' exceed the work limit; send a smaller message, or "
+                                      "simplify the rule that the broker's log names");
+  }
+  // Some queues store transient messages, too.
+  const VhostView& vhost = *connection_.client().vhost();
+  const queue::Message& message = *publish->message;
+  if (!message.persistent() && !has_disk_room(message.body_size()) &&
+      (routed_.delayed || vhost.routes->tables().any_stores_all(queues))) {
+    return disk_full_error(message.body_size());
+  }
+  if (exchange_ != counted_exchange_) {
+    pass_on_counts();
+    counted_exchange_ = exchange_;
+    publish->changes_exchange = true;
+  }
+  count(queues.size());
+  if (queues.empty() && !publish->replied) [[unlikely]] {
+    publish->mandatory &= terms_.returns_duplicates || !routed_.duplicate;
+    ++counts_[publish->mandatory ? Count::kReturned : Count::kDropped];
+    // The default exchange has no events.
+    if (exchange_.empty()) vhost.tallies->count("", FlowCount::kUnmatched);
+  }
+  return std::nullopt;
+}
+
+Submitted IncomingPublish::enqueue(RoutedPublish& publish, const Routed& routed,
+                                   std::uint64_t seq) {
+  queue::MessageRef& message = publish.message;
+  const std::vector<QueueId>* queues = publish.queues;
+  const bool is_routed = !queues->empty() || publish.replied;
+  queue::MessageRef returned;
+  if (!is_routed && publish.mandatory) {
+    returned = publish.gather ? request_as_sent(*publish.gather, *message) : message;
+  } else if (!is_routed && !routed.too_costly) {
+    discard_unroutable(*message, routed);
+  }
+  routed.update_slip(&message);
+  routed.remember(message);
+  if (publish.gather != nullptr) [[unlikely]]
+    gathers_of(connection_.loop()).open(std::move(publish.gather), queues->size());
+  std::vector<QueueId> with_ledger;
+  // A deduplicating exchange would take the ledger for a queue that has accepted the message.
+  if (publish.ledger != nullptr && (is_routed || !publish.claims)) [[unlikely]] {
+    with_ledger = *queues;
+    with_ledger.push_back(*publish.ledger);
+    queues = &with_ledger;
+  }
+  return {hand_out(message, *queues, seq, publish.claims), is_routed, std::move(returned)};
+}
+
+const std::vector<QueueId>& IncomingPublish::find_queues(queue::MessageRef* message,
+                                                         bool deduplicate_later) {
   const bool plain = extra_keys_.empty() && !require_all_;
   cached_ = plain ? cached_route() : nullptr;
   if (cached_ != nullptr) {
@@ -282,27 +372,12 @@ const std::vector<QueueId>& IncomingPublish::route(queue::MessageRef* message,
   return queues;
 }
 
-std::size_t IncomingPublish::count_queues(std::string_view properties,
-                                          std::string_view body) const {
-  if (const RouteCache::Entry* cached = extra_keys_.empty() ? cached_route() : nullptr)
-    return cached->queues.size();
-  const std::vector<std::string_view> extra(extra_keys_.begin(), extra_keys_.end());
-  exchange::RouteRequest request{exchange_,  routing_key_, extra, FieldTable(headers_),
-                                 properties, body};
-  request.require_all = require_all_;
-  request.probe = request.deduplicate_later = true;
-  Loop& loop = connection_.loop();
-  std::vector<QueueId>& queues = routes_of(loop).scratch();
-  route_message(loop, *connection_.client().vhost(), MessageSource::kClientAgain, request, &queues);
-  return queues.size();
-}
-
 void IncomingPublish::trace(const queue::MessageRef& message,
                             const std::vector<QueueId>& queues) const {
   const ClientContext& client = connection_.client();
   if (!client.vhost()->routes->tables().tracing) return;
-  trace_publish(connection_.loop(), *client.vhost(), client.traced_as(channel_), message,
-                extra_keys_, queues);
+  trace_publish(connection_.loop(), *client.vhost(), client.traced_as(terms_.channel.value),
+                message, extra_keys_, queues);
 }
 
 void IncomingPublish::count_events(const exchange::RouteEvents& events) const {
@@ -310,17 +385,16 @@ void IncomingPublish::count_events(const exchange::RouteEvents& events) const {
   vhost.tallies->count(*vhost.routes, events);
 }
 
-void IncomingPublish::count_unroutable(Counts* counts, bool in_transaction) const {
-  ++(*counts)[mandatory_ ? Count::kReturned : Count::kDropped];
-  // The default exchange has no events.
-  if (exchange_.empty()) connection_.client().vhost()->tallies->count("", FlowCount::kUnmatched);
-  if (!mandatory_ && !in_transaction) discard_unroutable(exchange_, routing_key_, routed_);
+void IncomingPublish::count_lost(std::string_view because) const {
+  discard(*connection_.client().vhost(), exchange_, {.because = because});
 }
 
-void IncomingPublish::discard_unroutable(std::string_view exchange, std::string_view routing_key,
+void IncomingPublish::discard_unroutable(const queue::Message& message,
                                          const Routed& routed) const {
   const ClientContext& client = connection_.client();
-  if (routed.filtered) {
+  const std::string_view exchange = has_fixed_queue() ? exchange_ : message.exchange();
+  const std::string_view routing_key = has_fixed_queue() ? routing_key_ : message.routing_key();
+  if (routed.filtered || terms_.expects_unroutable) {
     const auto reason = routed.duplicate ? DiscardReason::kDuplicate : DiscardReason::kUnroutable;
     return discard(*client.vhost(), exchange, {.reason = reason, .intended = true});
   }
@@ -347,16 +421,27 @@ IncomingPublish::RouteAgain IncomingPublish::route_again() const {
       };
 }
 
-bool IncomingPublish::fits_on_disk(const queue::Message& message,
-                                   const std::vector<QueueId>& queues) const {
-  if (message.persistent() || has_disk_room(message.body_size())) return true;
-  return !routed_.delayed && !connection_.client().vhost()->routes->tables().any_stores_all(queues);
+void IncomingPublish::pass_on_counts() {
+  if (counts_[Count::kPublish] + counts_[Count::kConfirm] == 0) return;
+  totals_ += counts_;
+  Loop& loop = connection_.loop();
+  if (terms_.protocol != nullptr)
+    protocol_totals_of(loop, *terms_.protocol).add_published(counts_, confirming_);
+  connections_of(loop).counters().add_published(connection_.client().vhost_name(),
+                                                counted_exchange_, counts_, confirming_);
+  counts_ = {};
 }
 
-protocol::AmqpError disk_full_error(std::uint64_t body_size) {
-  return protocol::make_error(
-      protocol::ReplyCode::kContentTooLarge,
-      "message size " + std::to_string(body_size) + " is larger than the free disk space");
+void IncomingPublish::report(ChannelState* state) {
+  constexpr std::size_t kQueuesShownMax = 128;
+  pass_on_counts();
+  state->confirms = confirming_;
+  if (totals_[Count::kPublish] > 0) state->exchanges.insert(counted_exchange_);
+  for (const RouteCache::Entry& cached : route_cache_.entries()) {
+    if (cached.used) state->exchanges.insert(cached.exchange);
+    if (cached.queues.size() <= kQueuesShownMax)
+      state->queues.insert(cached.queues.begin(), cached.queues.end());
+  }
 }
 
 }  // namespace leveret::server

@@ -10,10 +10,11 @@
 #include <vector>
 
 #include "protocol/properties.h"
-#include "server/core/clients/connection.h"
 #include "server/core/clients/direct_reply.h"
 #include "server/core/clients/incoming_gather.h"
+#include "server/core/clients/protocol_totals.h"
 #include "server/core/clients/route_cache.h"
+#include "server/core/clients/socket_connection.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/deduplicated_publish.h"
 #include "server/core/queues/ingress.h"
@@ -23,16 +24,48 @@ namespace leveret::server {
 
 using Claims = std::shared_ptr<exchange::DeduplicationClaims>;
 
-// The steps of a client's publish, in their order, for every protocol. A publisher keeps one object
-// for all its messages, because it caches routes and reuses its strings. ClientContext::publish()
-// shows how the steps fit together.
+// How a publisher's protocol differs from others.
+struct PublisherTerms {
+  ChannelId channel = {};  // with `generation`: where outcomes are sent
+  std::uint32_t generation = 0;
+  const ClientProtocol* protocol = nullptr;  // for the metrics; null: AMQP 0-9-1
+  bool expects_unroutable = false;           // such a message is not reported as lost
+  bool returns_duplicates = true;            // of a deduplicating exchange, if they are mandatory
+};
+
+// A message between routing and its queues.
+struct RoutedPublish {
+  queue::MessageRef message;
+  bool replied = false;  // it is a direct reply, which its requester has
+  bool mandatory = false;
+  bool changes_exchange = false;  // the previous message had another one
+  const std::vector<QueueId>* queues = nullptr;
+  // A hidden queue that stores the message in the same journal record, but is no destination.
+  const QueueId* ledger = nullptr;
+  GatherPtr gather = {};
+  Claims claims = {};
+};
+
+// What is known at once of a submitted message. It is confirmed if it is not refused, and all of
+// its outcomes accept it.
+struct Submitted : Published {
+  bool is_routed = true;
+  queue::MessageRef returned = {};  // a mandatory message without a route
+};
+
+// Publishes a client's messages, for every protocol: begin(), check(), and submit() or
+// PublishTransaction::add(). Before these, the connection's PublishThrottle must have admitted the
+// message. A publisher keeps one object, because it caches routes and reuses its strings.
 //
 // Used on the connection's loop.
 class IncomingPublish {
  public:
-  // `channel` is for trace messages; 0: the protocol has no channels.
-  explicit IncomingPublish(Connection& connection, std::uint16_t channel = 0)
-      : connection_(connection), channel_(channel) {}
+  // `totals` gets the counts, and must outlive this object.
+  IncomingPublish(Connection& connection, Counts& totals, const PublisherTerms& terms = {})
+      : connection_(connection),
+        socket_(dynamic_cast<SocketConnection*>(&connection)),
+        totals_(totals),
+        terms_(terms) {}
 
   void begin(std::string_view exchange, std::string_view routing_key, bool mandatory) {
     exchange_.assign(exchange);
@@ -44,74 +77,73 @@ class IncomingPublish {
   // Checks the size, the permissions and the properties, before the body is needed. Fills *parts
   // with views into this object and into `properties`. `reply_address` replaces kReplyTo in the
   // property reply_to; empty: the client has no such address. May throw PermissionUnknown.
+  // Here and in submit(), the code kContentTooLarge means that the disk is full.
   ErrorResult check(std::string_view properties, std::uint64_t body_size,
                     std::string_view reply_address, queue::Message::Parts* parts);
-  // False: the message is persistent, and must be refused with disk_full_error().
-  bool fits_on_disk(const queue::Message::Parts& parts) const {
-    return !parts.persistent || has_disk_room(parts.body_size);
-  }
-  // Delivers the complete message if it is a direct reply. Then calls then(message, delivered),
-  // which goes on with route(). That happens later if another loop has to be asked.
-  template <typename Then>
-  void deliver_if_reply(queue::MessageRef message, Then then);
-  // The message is addressed to a gather, which may have ended.
-  bool is_gather_reply() const {
-    return exchange_.empty() && routing_key_.starts_with(kGatherAddressPrefix);
-  }
-  // The message has the header x-gather. The caller then needs reserve_gather() before route(), so
-  // that no exchange remembers a refused request, and LoopGathers::open() before enqueue_publish().
-  bool starts_gather() const { return starts_gather_; }
-  // Returns null if the request must be refused with gather_limit_error().
-  GatherPtr reserve_gather() { return gather_->reserve(); }
-  // Returns the queues, valid until the next message is routed on this loop. May replace *message
-  // by a copy that names its sender.
-  // `deduplicate_later`: see exchange::RouteRequest.
-  const std::vector<QueueId>& route(queue::MessageRef* message, bool deduplicate_later = false);
-  // After check(): the number of queues that route() would find now. This has no effect.
-  std::size_t count_queues(std::string_view properties, std::string_view body) const;
-  const Routed& routed() const { return routed_; }
-  // Routed::claims. They must not stay here, because a claim blocks its value for other messages.
-  Claims take_claims() { return std::move(routed_.claims); }
-  // Returns a function that routes the current message once more, by the present routes. It may be
-  // called after other messages have been routed.
-  using RouteAgain = std::function<Routed(Loop&, const queue::Message&, std::vector<QueueId>*)>;
-  RouteAgain route_again() const;
-  // As the other fits_on_disk(), for a transient message that its queues store.
-  bool fits_on_disk(const queue::Message& message, const std::vector<QueueId>& queues) const;
-  // A transaction may be rolled back, so its commit calls discard_unroutable() itself.
-  void count(std::size_t queues, bool is_routed, Counts* counts,
-             bool in_transaction = false) const {
-    ++(*counts)[Count::kPublish];
-    (*counts)[Count::kRouted] += queues;
-    if (!is_routed) [[unlikely]]
-      count_unroutable(counts, in_transaction);
-  }
-  void discard_unroutable(std::string_view exchange, std::string_view routing_key,
-                          const Routed& routed) const;
-  // The last steps are routed().update_slip(), routed().remember() and enqueue_publish(). A
-  // transaction delays them.
+  // Charges, routes, counts and enqueues the message, and slows a client down that causes much
+  // work. Calls either refuse(AmqpError), or number(RoutedPublish&) and then done(Submitted).
+  // number() returns the publish_seq of the outcomes, or 0 if nobody waits for them. The calls
+  // happen at once, unless a mandatory direct reply has to wait for another loop.
+  template <typename Refuse, typename Number, typename Then>
+  void submit(queue::MessageRef message, Refuse refuse, Number number, Then done);
+  // Charges the rate limits for a message that is not submitted now.
+  void charge(std::uint64_t body_bytes);
+  // Counts a refused message whose client cannot be told. See Discard::because.
+  void count_lost(std::string_view because) const;
 
-  const std::string& exchange() const { return exchange_; }
-  const std::string& routing_key() const { return routing_key_; }
-  bool is_mandatory() const { return mandatory_; }
-  void clear_mandatory() { mandatory_ = false; }
-  // From the headers CC and BCC.
-  const std::vector<std::string>& extra_keys() const { return extra_keys_; }
+  // Whether the client wants confirms for the next messages.
+  void set_confirming(bool confirming) {
+    if (confirming != confirming_) pass_on_counts();
+    confirming_ = confirming;
+  }
+  void count_confirmed(std::uint64_t messages) { counts_[Count::kConfirm] += messages; }
+  // Adds what was counted to `totals`, the exchange and the loop. It is due before the channel
+  // ends.
+  void pass_on_counts();
+  // Also passes on the counts.
+  void report(ChannelState* state);
+
+  // For a fast path, which repeats the last publish with another body.
+
   RouteVersions route_versions() const {
     const ClientContext& client = connection_.client();
     return {client.vhost()->routes->version(), client.rights()->version()};
   }
-  // After route(): while route_versions() stay the same, a message with the same exchange, key and
+  // After routing: while route_versions() stay the same, a message with the same exchange, key and
   // properties would pass check() unchanged and reach the same queues.
   bool is_repeatable() const { return repeatable_ && cached_ != nullptr; }
-  // A caller that repeats the publish without route() must pass these to count_events() each time.
+  // A caller that repeats the publish without submit() must pass these to count_events() each time.
   // REQUIRES: is_repeatable().
   const exchange::RouteEvents& route_events() const { return cached_->events; }
   // REQUIRES: route_versions() are the same as when the events happened.
   void count_events(const exchange::RouteEvents& events) const;
-  const RouteCache& route_cache() const { return route_cache_; }
+  // REQUIRES: no message since has had RoutedPublish::changes_exchange.
+  void count(std::size_t queues) {
+    ++counts_[Count::kPublish];
+    counts_[Count::kRouted] += queues;
+  }
+  // See publish_to_queues().
+  Published hand_out(const queue::MessageRef& message, const std::vector<QueueId>& queues,
+                     std::uint64_t seq, const Claims& claims = {});
 
  private:
+  friend class PublishTransaction;
+
+  bool is_reply() const { return exchange_.empty() && routing_key_.starts_with(kReplyTo); }
+  // The message is addressed to a gather, which may have ended.
+  bool is_gather_reply() const {
+    return exchange_.empty() && routing_key_.starts_with(kGatherAddressPrefix);
+  }
+  // The two halves of submit(). A transaction delays the second. The queues are valid until the
+  // next message is routed on this loop.
+  ErrorResult route(RoutedPublish* publish, bool in_transaction);
+  Submitted enqueue(RoutedPublish& publish, const Routed& routed, std::uint64_t seq);
+  // May replace *message by a copy that names its sender.
+  const std::vector<QueueId>& find_queues(queue::MessageRef* message, bool deduplicate_later);
+  // Returns a function that routes the current message once more, by the present routes. It may be
+  // called after other messages have been routed.
+  using RouteAgain = std::function<Routed(Loop&, const queue::Message&, std::vector<QueueId>*)>;
+  RouteAgain route_again() const;
   bool has_disk_room(std::uint64_t bytes) const {
     return journal_of(connection_.loop()).commit_point().has_room(bytes);
   }
@@ -125,7 +157,7 @@ class IncomingPublish {
                                               queue::Message::Parts* parts);
   [[gnu::noinline]] void trace(const queue::MessageRef& message,
                                const std::vector<QueueId>& queues) const;
-  void count_unroutable(Counts* counts, bool in_transaction) const;
+  void discard_unroutable(const queue::Message& message, const Routed& routed) const;
   ErrorResult authorize();
   ErrorResult authorize_default_exchange();
   ErrorResult read_gather(std::string_view raw, protocol::BasicProperties* properties);
@@ -133,9 +165,18 @@ class IncomingPublish {
                               queue::Message::Parts* parts);
   ErrorResult read_header_keys(protocol::FieldTable headers, std::string* without_bcc,
                                bool* rewrite);
+  // False: the requester is known to be gone. deliver_reply() finds that out for a mandatory
+  // message.
+  bool send_reply(const queue::MessageRef& message);
   void deliver_reply(queue::MessageRef message, std::function<void(queue::MessageRef, bool)> then);
 
   Connection& connection_;
+  SocketConnection* const socket_;  // the same, or null if it has no input to slow down
+  Counts& totals_;
+  const PublisherTerms terms_;
+  // Since the last pass_on_counts(), so that a message costs no look-up.
+  Counts counts_;
+  std::string counted_exchange_;
   RouteCache route_cache_;
   const RouteCache::Entry* cached_ = nullptr;  // the result of the last route(), if it is cached
   std::string exchange_;
@@ -153,31 +194,49 @@ class IncomingPublish {
   bool starts_gather_ = false;
   // One flag for both rare cases, so that other publishers make one test.
   const bool changes_messages_ = has_fixed_queue() || connection_.settings().stamps.any();
-  const std::uint16_t channel_;
+  bool confirming_ = false;
   Routed routed_;
   std::unique_ptr<IncomingGather> gather_;  // null before the first gather
   // The version of the rights that last allowed a publish to the default exchange.
   std::uint64_t default_exchange_rights_ = 0;
 };
 
-template <typename Then>
-void IncomingPublish::deliver_if_reply(queue::MessageRef message, Then then) {
-  if (exchange_.empty() && routing_key_.starts_with(kReplyTo)) [[unlikely]]
-    return deliver_reply(std::move(message), std::move(then));
-  then(std::move(message), false);
+template <typename Refuse, typename Number, typename Then>
+void IncomingPublish::submit(queue::MessageRef message, Refuse refuse, Number number, Then done) {
+  charge(message->body_size());
+  const auto go_on = [this, refuse, number, done](queue::MessageRef same, bool replied) {
+    RoutedPublish publish{std::move(same), replied};
+    if (const ErrorResult error = route(&publish, /*in_transaction=*/false)) [[unlikely]] {
+      refuse(*error);
+    } else {
+      done(enqueue(publish, routed_, number(publish)));
+    }
+  };
+  if (is_reply()) [[unlikely]]
+    return deliver_reply(std::move(message), go_on);
+  go_on(std::move(message), false);
 }
 
-// Gives a client's routed message to its queues; see publish_to_queues(). `claims` is
-// Routed::claims.
-inline Published enqueue_publish(Connection& connection, const ChannelAddress& from,
-                                 std::uint64_t seq, const queue::MessageRef& message,
-                                 const std::vector<QueueId>& queues, const Claims& claims) {
-  const exchange::RouteTables* routes = &connection.client().vhost()->routes->tables();
-  if (claims) [[unlikely]]
-    return publish_deduplicated(connection.loop(), from, seq, message, queues, routes, claims);
-  return publish_to_queues(connection.loop(), from, seq, message, queues, routes);
+inline void IncomingPublish::charge(std::uint64_t body_bytes) {
+  if (terms_.protocol != nullptr)
+    protocol_totals_of(connection_.loop(), *terms_.protocol).sizes.add(body_bytes);
+  if (socket_ != nullptr) return socket_->note_publish(body_bytes);
+  connections_of(connection_.loop()).counters().totals.sizes.add(body_bytes);
+  connection_.client().throttle().count(body_bytes);
 }
 
-protocol::AmqpError disk_full_error(std::uint64_t body_size);
+[[gnu::always_inline]] inline Published IncomingPublish::hand_out(
+    const queue::MessageRef& message, const std::vector<QueueId>& queues, std::uint64_t seq,
+    const Claims& claims) {
+  if (queues.size() > 1 && socket_ != nullptr) socket_->note_fan_out(queues.size());
+  Loop& loop = connection_.loop();
+  const ChannelAddress from{connection_.id(), loop.index(), terms_.channel, terms_.generation};
+  const exchange::RouteTables* routes = &connection_.client().vhost()->routes->tables();
+  const Published published =
+      claims ? publish_deduplicated(loop, from, seq, message, queues, routes, claims)
+             : publish_to_queues(loop, from, seq, message, queues, routes);
+  if (socket_ != nullptr) socket_->note_published(published);
+  return published;
+}
 
 }  // namespace leveret::server

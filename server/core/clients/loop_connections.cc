@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/core/auth/login_policy.h"
+#include "server/core/clients/client_consumers.h"
 #include "server/core/clients/connection.h"
 #include "server/core/queues/discards.h"
 #include "server/core/queues/home_queues.h"
@@ -67,7 +68,8 @@ void LoopConnections::take_mail() {
     if (Connection* connection = find(mail.to.connection)) connection->on_consumer_cancelled(mail);
   });
   loop_.on_mail<AckTimeoutMail>([this](const AckTimeoutMail& mail) {
-    if (Connection* connection = find(mail.to.connection)) connection->on_ack_timeout_changed(mail);
+    if (ClientConsumers* consumers = find_consumers(loop_, mail.to))
+      consumers->set_ack_timeout(mail.consumer, mail.timeout_ms);
   });
 }
 

@@ -10,7 +10,7 @@
 
 namespace leveret::server {
 
-// One protocol's share of a loop's ConnectionTotals. A front end adds to both at the same time.
+// One protocol's share of a loop's ConnectionTotals. IncomingPublish adds to both.
 // AMQP adds nothing here, which keeps its message path short: its share is the remainder.
 struct ProtocolTotals {
   // `counts` and `for_confirm` are those given to ConnectionCounters::add_published().

@@ -3,8 +3,6 @@
 #include <utility>
 
 #include "server/core/durability/turn_journal.h"
-#include "server/core/queues/home_queues.h"
-#include "server/core/queues/paging.h"
 
 namespace leveret::server {
 
@@ -14,34 +12,19 @@ RequestConnection::RequestConnection(Loop& loop, ConnectionId id, Peer peer, con
       peer_(std::move(peer)),
       on_closed_(std::move(on_closed)) {
   client().set_identity(user);
+  incoming_.set_confirming(true);
 }
 
 void RequestConnection::run(const std::function<void()>& operation) {
   loop_->assert_home();
-  try {
-    operation();
-  } catch (const PermissionUnknown& unknown) {
-    ask_auth_service(
-        unknown, [this, operation] { run(operation); },
-        [this] {
-          interrupt(
-              protocol::make_error(protocol::ReplyCode::kResourceError, kAuthUnavailableText));
-        });
-  }
+  with_permissions(operation, [this] {
+    interrupt(protocol::make_error(protocol::ReplyCode::kResourceError, kAuthUnavailableText));
+  });
 }
 
-void RequestConnection::publish(ClientContext::PublishRequest request,
-                                Callback<ClientContext::PublishResult> then) {
+void RequestConnection::publish(PublishRequest request, Callback<PublishResult> then) {
   loop_->assert_home();
-  on_confirmed_ = [this, exchange = request.exchange, then = std::move(then)](const auto& result) {
-    if (!result.error && !result.refused) {
-      Counts counts;
-      counts[Count::kConfirm] = 1;
-      connections_of(*loop_).counters().add_published(client().vhost_name(), exchange, counts,
-                                                      /*for_confirm=*/true);
-    }
-    then(result);
-  };
+  on_confirmed_ = std::move(then);
   throttled_publish_ = std::move(request);
   go_on();
 }
@@ -50,25 +33,35 @@ void RequestConnection::go_on() {
   if (!throttled_publish_ || !is_open()) return;
   if (client().throttle().admit_message() != PublishThrottle::Verdict::kPass) return;
   const auto request =
-      std::make_shared<const ClientContext::PublishRequest>(*std::exchange(throttled_publish_, {}));
-  run([this, request] {
-    client().publish(*request, /*seq=*/1, [this, request](const auto& result) {
-      publish_result_ = result;
-      answer_publish_if_settled();
-    });
-  });
+      std::make_shared<const PublishRequest>(*std::exchange(throttled_publish_, {}));
+  run([this, request] { submit(*request); });
+}
+
+void RequestConnection::submit(const PublishRequest& request) {
+  const auto refuse = [this](const protocol::AmqpError& error) { on_confirmed_({error}); };
+  incoming_.begin(request.exchange, request.routing_key, request.mandatory);
+  queue::Message::Parts parts;
+  if (auto error = incoming_.check(request.properties, request.body.size(), "", &parts))
+    return refuse(*error);
+  incoming_.submit(
+      queue::Message::create(parts, request.body), refuse, [](const RoutedPublish&) { return 1U; },
+      [this](const Submitted& result) {
+        publish_result_.routed = result.is_routed;
+        add_outcomes(result.outcomes, result.refused);
+      });
 }
 
 void RequestConnection::on_published(const PublishedMail& mail) {
   loop_->assert_home();
-  if (mail.publish_seq == 0 || publish_result_.outcomes == 0) return;
-  publish_result_.refused |= !mail.accepted;
-  --publish_result_.outcomes;
-  answer_publish_if_settled();
+  if (mail.publish_seq != 0) add_outcomes(-1, !mail.accepted);
 }
 
-void RequestConnection::answer_publish_if_settled() {
-  if (publish_result_.outcomes == 0) std::exchange(on_confirmed_, nullptr)(publish_result_);
+void RequestConnection::add_outcomes(std::int64_t change, bool refused) {
+  outcomes_ += change;
+  publish_result_.refused |= refused;
+  if (outcomes_ == 0 && !publish_result_.refused) incoming_.count_confirmed(1);
+  incoming_.pass_on_counts();
+  if (outcomes_ == 0) on_confirmed_(std::exchange(publish_result_, {}));
 }
 
 void RequestConnection::on_alarm_changed() {
@@ -77,39 +70,32 @@ void RequestConnection::on_alarm_changed() {
   if (throttled_publish_) go_on_later();
 }
 
-void RequestConnection::get(const std::string& queue, Callback<ClientContext::GetResult> then) {
+void RequestConnection::get(const std::string& queue, Callback<GetResult> then) {
   loop_->assert_home();
   ErrorResult error;
   const auto readable = client().find_readable_queue(queue, &error);
   if (!readable) return then({error});
-  // The queue was deleted and declared again, and the messages of the old one are gone.
-  if (std::exchange(queue_, readable->id()) != readable->id()) unacked_.clear();
-  if (paging_of(*loop_).holds_deliveries() &&
-      unacked_.size() * last_message_bytes_ >= kUnackedAlways) {
-    return then({});
-  }
-  client().get(*readable, /*no_ack=*/false, /*frame_max=*/UINT32_MAX, /*channel=*/0,
-               [this, then = std::move(then)](const ClientContext::GetResult& result) {
-                 if (!result.got) return then(result);
-                 unacked_.push_back(result.got->seq);
-                 last_message_bytes_ = queue::memory_of(*result.got->message);
-                 // After a crash, a stored message that anybody has seen must count as redelivered.
-                 TurnJournal& journal = journal_of(*loop_);
-                 if (!result.got->appended || journal.write()) return then(result);
-                 journal.when_written([then, result](Loop&) { then(result); });
-               });
+  gets_.get(*readable, {.held = gets_.unacked().size()},
+            [this, home = readable->id().loop, then = std::move(then)](const GetResult& result) {
+              if (!result.got) return then(result);
+              queue_loops_.insert(home);
+              // After a crash, a stored message that anybody has seen must count as redelivered.
+              TurnJournal& journal = journal_of(*loop_);
+              if (!result.got->appended || journal.write()) return then(result);
+              journal.when_written([then, result](Loop&) { then(result); });
+            });
 }
 
 void RequestConnection::settle(SettleMail::Kind kind) {
   loop_->assert_home();
-  if (unacked_.empty()) return;
-  settled_on_.insert(queue_.loop);
-  loop_->tell(queue_.loop, SettleMail{kind, queue_, std::exchange(unacked_, {})});
+  ClientConsumers::Entries entries;
+  gets_.unacked().take_all(&entries);
+  gets_.settle(kind, entries);
 }
 
 void RequestConnection::release_messages(LoopSet* loops) {
-  settle(is_interrupted() ? SettleMail::Kind::kRelease : SettleMail::Kind::kRequeue);
-  loops->merge(settled_on_);
+  gets_.return_all(loops);
+  loops->merge(queue_loops_);
 }
 
 void RequestConnection::close(const std::function<void()>& then) {

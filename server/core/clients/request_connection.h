@@ -3,9 +3,10 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
-#include <vector>
 
-#include "server/core/clients/connection.h"
+#include "server/core/clients/blocking_client.h"
+#include "server/core/clients/client_consumers.h"
+#include "server/core/clients/incoming_publish.h"
 
 namespace leveret::server {
 
@@ -23,11 +24,10 @@ class RequestConnection final : public Connection {
 
   // Runs an operation of client(), and again whenever the auth service had to be asked.
   void run(const std::function<void()>& operation);
-  // Waits for alarms and rate limits, publishes, and waits until the message is confirmed. So the
-  // result has no outcomes left.
-  void publish(ClientContext::PublishRequest request, Callback<ClientContext::PublishResult> then);
-  // The message stays unacknowledged until settle(). All calls must name the same queue.
-  void get(const std::string& queue, Callback<ClientContext::GetResult> then);
+  // Waits for alarms and rate limits, publishes, and waits until the message is confirmed.
+  void publish(PublishRequest request, Callback<PublishResult> then);
+  // The message stays unacknowledged until settle().
+  void get(const std::string& queue, Callback<GetResult> then);
   // Settles all messages of get().
   void settle(SettleMail::Kind kind);
   // Requeues what is not settled, and ends. then() runs when all of that has taken effect.
@@ -45,19 +45,20 @@ class RequestConnection final : public Connection {
  private:
   void go_on() override;
   void release_messages(LoopSet* loops) override;
-  void answer_publish_if_settled();
+  void submit(const PublishRequest& request);
+  void add_outcomes(std::int64_t change, bool refused);
 
   const Peer peer_;
   const OnClosed on_closed_;
 
-  std::optional<ClientContext::PublishRequest> throttled_publish_;
-  Callback<ClientContext::PublishResult> on_confirmed_;
-  ClientContext::PublishResult publish_result_;
+  std::optional<PublishRequest> throttled_publish_;
+  Callback<PublishResult> on_confirmed_;
+  PublishResult publish_result_;
+  std::int64_t outcomes_ = 0;  // that are still to come
 
-  QueueId queue_;
-  std::vector<MessageSeq> unacked_;
-  std::uint64_t last_message_bytes_ = 0;
-  LoopSet settled_on_;
+  ClientConsumers gets_{*this, ChannelId()};
+  IncomingPublish incoming_{*this, gets_.counts()};
+  LoopSet queue_loops_;  // of the messages of get()
 };
 
 }  // namespace leveret::server

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "server/core/clients/client_consumers.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/paging.h"
@@ -45,7 +46,7 @@ void SocketConnection::log_event(std::string_view text) const {
 void SocketConnection::linger(Phase phase, MonotonicMs time) {
   loop_->assert_home();
   enter_phase(phase);
-  pause_ = Pause::kNone;
+  end_all_pauses();
   watchdog_.linger_until(loop_->now() + time);
   touch_output();
 }
@@ -106,7 +107,7 @@ bool SocketConnection::may_read() const {
 
 bool SocketConnection::input_waits() const {
   const PublishThrottle& throttle = client().throttle();
-  return pause_ != Pause::kNone || (throttle.holds() && !lingers()) ||
+  return is_paused() || (throttle.holds() && !lingers()) ||
          (throttle.has_published() && paging_of(*loop_).holds_publishers()) ||
          (fills_backlog_ && paging_of(*loop_).writes_backlog()) ||
          (adds_replies_ && is_open() && replies_exceed_budget()) ||
@@ -150,7 +151,7 @@ void SocketConnection::process(std::string_view input) {
   fills_backlog_ = adds_replies_ = false;
   input = handle_input(input);
   if (has_ended()) return;
-  if (pause_ != Pause::kNone || output_.size() != earlier_output) reader_.pace().note_answer();
+  if (is_paused() || output_.size() != earlier_output) reader_.pace().note_answer();
   reader_.input().expect(*transport_, input.empty() || !is_open() ? 0 : missing_bytes(input));
   reader_.input().keep(input);
   touch_output();
@@ -214,18 +215,18 @@ void SocketConnection::note_fan_out(std::size_t queues) {
   constexpr std::size_t kManyQueues = 8;
   if (queues >= kManyQueues) reader_.pace().note_unhurried();
   fanned_out_ += queues;
-  if (fanned_out_ < kEntriesAtOnce || pause_ != Pause::kNone) return;
+  if (fanned_out_ < kEntriesAtOnce || is_paused()) return;
   fanned_out_ = 0;
-  hold_input();
+  hold_input(Pause::kFanOut);
   loop_->send(loop_->index(), Task([id = id()](Loop& loop) { resume_fan_out(loop, id); }));
 }
 
 void SocketConnection::resume_fan_out(Loop& loop, ConnectionId id) {
   auto* self = connections_of(loop).find_as<SocketConnection>(id);
   if (self == nullptr || !self->is_open()) return;
-  self->pause_ = Pause::kNone;
+  self->end_pause(Pause::kFanOut);
   if (!self->input_waits()) return self->go_on();
-  self->hold_input();
+  self->hold_input(Pause::kFanOut);
   loop.call_at(loop.now() + 1, [id](Loop& later) { resume_fan_out(later, id); });
 }
 
@@ -242,6 +243,16 @@ void SocketConnection::on_published(const PublishedMail& mail) {
 }
 
 // Writing.
+
+bool SocketConnection::on_delivery(const DeliverMail& mail) {
+  loop_->assert_home();
+  ClientConsumers* channel = consumers_of(mail.to);
+  ClientConsumer* consumer = channel == nullptr ? nullptr : channel->find(mail.consumer);
+  if (consumer == nullptr || !consumer->take(mail)) return false;
+  output_.defer_credit({mail.queue, mail.queue_consumer, mail.message->footprint()});
+  touch_output();
+  return true;
+}
 
 void SocketConnection::flush() {
   loop_->assert_home();
@@ -341,10 +352,11 @@ void SocketConnection::on_heartbeats_missed() {
 
 bool SocketConnection::move_towards(std::uint16_t loop, bool repeat_request) {
   loop_->assert_home();
-  if (loop == loop_->index() || moves_ >= kMovesMax || is_moving() || !is_idle()) return false;
+  if (loop == loop_->index() || moves_ >= kMovesMax || is_paused() || !is_idle()) return false;
   // A request that has waited for the auth service is no longer in the input, so it cannot repeat.
   if (repeat_request && client().identity().source == Identity::Source::kService) return false;
-  pause_ = repeat_request ? Pause::kMoveAndRepeat : Pause::kMove;
+  hold_input(Pause::kMove);
+  if (repeat_request) hold_input(Pause::kRepeat);
   move_to_ = loop;
   // The request may have been held back while a read was already wanted.
   reader_.suspend();
@@ -357,7 +369,8 @@ void SocketConnection::try_move() {
   if (in_flight_bytes_ > 0 || !output_.empty() || waits_to_write() || reader_.is_reading() ||
       dirty_ || has_ended())
     return;
-  if (!is_idle()) return release_input();
+  end_pause(Pause::kRepeat);
+  if (!is_idle()) return release_input(Pause::kMove);
   ++moves_;
   reader_.stop_batching();
   on_leaving_loop();
@@ -380,7 +393,7 @@ void SocketConnection::arrive(Loop& loop) {
   // An alarm or a shutdown may have been announced while this connection was between two loops.
   on_alarm_changed();
   if (loop.loops().stopping()) return close_by_server(shutdown_error());
-  pause_ = Pause::kNone;
+  end_all_pauses();
   go_on();
 }
 

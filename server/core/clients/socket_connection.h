@@ -38,6 +38,7 @@ class SocketConnection : public Connection {
   void extend_deadlines(MonotonicMs time) final { watchdog_.extend_deadlines(time); }
   void on_alarm_changed() final;
   void on_published(const PublishedMail& mail) final;
+  bool on_delivery(const DeliverMail& mail) final;
 
   // Closes the socket and ends the connection. `reason` is for the log.
   void end(const char* reason);
@@ -140,9 +141,7 @@ class SocketConnection : public Connection {
   virtual void on_joined_loop() = 0;
 
   void go_on() final;
-  bool accepts_requests() {
-    return pause_ == Pause::kNone && !has_ended() && !output_.holds_request();
-  }
+  bool accepts_requests() { return !is_paused() && !has_ended() && !output_.holds_request(); }
   // Acts on the throttle's verdict about the next request. False: the request has to wait.
   bool passes_throttle(PublishThrottle::Verdict verdict);
   // The fields that do not depend on the protocol.
@@ -181,7 +180,7 @@ class SocketConnection : public Connection {
   bool replies_exceed_budget() const;
   void account_output();
 
-  bool is_moving() const { return pause_ == Pause::kMove || pause_ == Pause::kMoveAndRepeat; }
+  bool is_moving() const { return is_paused(Pause::kMove); }
   bool is_idle() const { return is_open() && !client().throttle().is_blocked() && can_move(); }
   void try_move();
   void arrive(Loop& loop);

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <vector>
 
 #include "protocol/base/ids.h"
@@ -28,7 +29,9 @@ class UnackedDeliveries {
   };
 
   void add(const Entry& entry) {
-    entries_.push_back(entry);
+    if (!entries_) [[unlikely]]
+      entries_.emplace();
+    entries_->push_back(entry);
     ++alive_;
   }
 
@@ -44,7 +47,8 @@ class UnackedDeliveries {
   // The oldest unsettled entry for which found(entry) is true, or null.
   template <typename Found>
   const Entry* find_oldest(Found found) const {
-    for (const Entry& entry : entries_) {
+    if (empty()) return nullptr;
+    for (const Entry& entry : *entries_) {
       if (!entry.settled && found(entry)) return &entry;
     }
     return nullptr;
@@ -56,7 +60,8 @@ class UnackedDeliveries {
  private:
   void drop_settled();
 
-  std::deque<Entry, queue::CountedAllocator<Entry>> entries_;
+  // Made for the first entry, because even an empty deque allocates a block.
+  std::optional<std::deque<Entry, queue::CountedAllocator<Entry>>> entries_;
   std::size_t alive_ = 0;
 };
 

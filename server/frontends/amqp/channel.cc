@@ -9,14 +9,11 @@
 #include "protocol/frame_encoder.h"
 #include "protocol/methods.h"
 #include "queue/message_headers.h"
-#include "server/core/clients/delivery_settlement.h"
 #include "server/core/clients/direct_reply.h"
 #include "server/core/clients/names.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/dead_letter.h"
 #include "server/core/queues/home_queues.h"
-#include "server/core/queues/paging.h"
-#include "server/frontends/amqp/ack_timeouts.h"
 #include "server/frontends/amqp/message_frames.h"
 #include "server/frontends/amqp/methods/dispatch.h"
 #include "server/frontends/amqp/methods/reply.h"
@@ -27,32 +24,22 @@ namespace leveret::server {
 using protocol::AmqpError;
 
 Channel::Channel(Session& session, ChannelId id, std::uint32_t generation)
-    : session_(session), id_(id), generation_(generation), created_at_(session.loop().now()) {}
+    : session_(session),
+      id_(id),
+      generation_(generation),
+      consumers_(session, id, generation),
+      created_at_(session.loop().now()) {}
 
 Channel::~Channel() = default;
-
-ChannelAddress Channel::address() const {
-  session_.loop().assert_home();
-  return {session_.id(), session_.loop().index(), id_, generation_};
-}
 
 ChannelState Channel::report() {
   session_.loop().assert_home();
   ChannelState state;
   publisher_.report(&state);
-  state.number = id_.value;
-  state.generation = generation_;
+  consumers_.report(&state);
   state.created_at = created_at_;
-  state.counts = counts_;
-  state.counts[Count::kUnacked] = unacked_.size();
   state.prefetch = prefetch_;
   state.global_prefetch = global_prefetch_;
-  for (const PendingSettle& pending : tx_settles_) state.acks_uncommitted += pending.entries.size();
-  if (const auto* oldest = unacked_.find_oldest([](const auto&) { return true; })) {
-    state.oldest_unacked_ms =
-        static_cast<std::uint32_t>(session_.loop().now()) - oldest->delivered_at;
-  }
-  for (const auto& [key, consumer] : consumers_) state.consumers.push_back(*consumer);
   return state;
 }
 
@@ -84,59 +71,6 @@ std::optional<std::string> Channel::resolve_queue_name(std::string_view name) {
   return std::nullopt;
 }
 
-ChannelConsumer* Channel::find_consumer(std::string_view tag) {
-  session_.loop().assert_home();
-  const auto at = consumers_by_tag_.find(tag);
-  return at == consumers_by_tag_.end() ? nullptr : at->second;
-}
-
-ChannelConsumer& Channel::add_consumer(std::string tag, const QueueId& queue,
-                                       const queue::ConsumerSpec& terms) {
-  session_.loop().assert_home();
-  auto consumer = std::make_unique<ChannelConsumer>();
-  consumer->channel = this;
-  consumer->key = ++last_consumer_key_;
-  consumer->tag = std::move(tag);
-  consumer->queue = queue;
-  consumer->terms = terms;
-  consumer->to = address();
-  ChannelConsumer& added = *consumer;
-  consumers_by_tag_.emplace(added.tag, &added);
-  consumers_.emplace(added.key, std::move(consumer));
-  return added;
-}
-
-void Channel::remove_consumer(ConsumerKey key) {
-  session_.loop().assert_home();
-  if (ack_timeouts_) ack_timeouts_->consumer_gone(key);
-  const auto at = consumers_.find(key);
-  if (at == consumers_.end()) return;
-  emit(LifecycleEvent::Kind::kConsumerDeleted, *at->second);
-  consumers_by_tag_.erase(at->second->tag);
-  consumers_.erase(at);
-}
-
-void Channel::consumer_started(ConsumerKey key, ConsumerId id, const std::string& queue,
-                               std::int64_t queue_ack_timeout_ms) {
-  session_.loop().assert_home();
-  const auto at = consumers_.find(key);
-  if (at == consumers_.end()) return;
-  ChannelConsumer& consumer = *at->second;
-  consumer.id = id;
-  emit(LifecycleEvent::Kind::kConsumerCreated, consumer);
-  set_ack_timeout(consumer, queue, consumer.own_ack_timeout_ms.value_or(queue_ack_timeout_ms));
-  // The consumer may begin on a channel that is at its global prefetch.
-  if (global_paused_) hold_back(consumer, true);
-}
-
-void Channel::emit(LifecycleEvent::Kind kind, const ChannelConsumer& consumer) const {
-  if (consumer.id == ConsumerId()) return;
-  session_.emit(kind, [&](protocol::FieldTableBuilder& fields) {
-    fields.int32("channel", id_.value);
-    consumer.add_event_fields(fields);
-  });
-}
-
 std::string Channel::new_consumer_tag() {
   session_.loop().assert_home();
   return random_name("amq.ctag-");
@@ -153,95 +87,78 @@ Receiver::Taken ChannelConsumer::relay(const protocol::WholePublish& publish) {
   Session& session = channel->session();
   if (!may_relay_frames(publish, session.frame_max())) return Taken::kNo;
   const std::size_t size_before = session.output().size();
-  write_relayed_frames(session.output(), channel->id(), publish,
-                       DeliverStart{tag, channel->next_delivery_tag(), false});
+  write_relayed_frames(
+      session.output(), channel->id(), publish,
+      DeliverStart{tag, channel->consumers().record({}, /*no_ack=*/true, false), false});
   session.note_delivery(size_before);
-  ++channel->counts()[Count::kDeliverNoAck];
   return session.after_delivery(queue, id);
 }
 
 void Channel::deliver(const ChannelConsumer& consumer, const queue::MessageRef& message,
                       MessageSeq seq, bool redelivered, std::uint64_t store_key) {
   session_.loop().assert_home();
-  const std::uint64_t tag = ++last_delivery_tag_;
+  const std::uint64_t tag = consumers_.record({0, consumer.queue, seq, consumer.key, store_key},
+                                              consumer.terms.no_ack, redelivered);
   const std::size_t size_before = session_.output().size();
   write_message_frames(session_.output(), session_.frame_max(), id_, message,
                        DeliverStart{consumer.tag, tag, redelivered});
-  counts_.add_delivery(consumer.terms.no_ack ? Count::kDeliverNoAck : Count::kDeliver, redelivered);
   if (!consumer.terms.no_ack) {
     last_served_ = consumer.key;
-    unacked_.add({tag, consumer.queue, seq, consumer.key, store_key, false,
-                  static_cast<std::uint32_t>(session_.loop().now())});
     ++consumer_unacked_;
-    if (consumer.ack_timeout_ms != 0) watch_acks();
     if (global_prefetch_ != 0) update_global_pause();
   }
   session_.note_delivery(size_before);
 }
 
-bool Channel::on_remote_delivery(const DeliverMail& mail) {
+bool ChannelConsumer::take(const DeliverMail& mail) {
+  return channel->on_remote_delivery(*this, mail);
+}
+
+bool Channel::on_remote_delivery(ChannelConsumer& consumer, const DeliverMail& mail) {
   session_.loop().assert_home();
-  const auto at = consumers_.find(mail.consumer);
-  if (at == consumers_.end()) return false;
-  if (!mail.no_ack && (global_prefetch_ != 0 || at->second->returning)) {
-    at->second->brings_messages = true;
-    if (at->second->returning || global_full()) {
-      return_deliveries(*at->second);
+  if (!mail.no_ack && (global_prefetch_ != 0 || consumer.returning)) {
+    consumer.brings_messages = true;
+    if (consumer.returning || global_full()) {
+      return_deliveries(consumer);
       return false;
     }
   }
-  deliver(*at->second, mail.message, mail.seq, mail.redelivered, mail.store_key);
+  deliver(consumer, mail.message, mail.seq, mail.redelivered, mail.store_key);
   return true;
 }
 
 void Channel::on_consumer_cancelled(ConsumerKey key) {
   session_.loop().assert_home();
-  const auto at = consumers_.find(key);
-  if (at == consumers_.end()) return;
+  const ClientConsumer* consumer = consumers_.find(key);
+  if (consumer == nullptr) return;
   if (session_.client_capability("consumer_cancel_notify")) {
-    session_.write(id_, protocol::BasicCancel{.consumer_tag = at->second->tag, .nowait = true});
+    session_.write(id_, protocol::BasicCancel{.consumer_tag = consumer->tag, .nowait = true});
   }
-  remove_consumer(key);
+  consumers_.remove(key);
 }
 
-void Channel::add_got(UnackedDeliveries::Entry entry, const queue::Message& message) {
+std::size_t Channel::unacked_gets() {
   session_.loop().assert_home();
-  entry.delivered_at = static_cast<std::uint32_t>(session_.loop().now());
-  unacked_.add(entry);
-  got_bytes_ = queue::memory_of(message);
-}
-
-bool Channel::may_get() {
-  session_.loop().assert_home();
-  if (!paging_of(session_.loop()).holds_deliveries()) return true;
-  const std::size_t got = unacked_.size() - std::min(unacked_.size(), consumer_unacked_);
-  if (got * got_bytes_ < kUnackedAlways) return true;
-  if (!std::exchange(get_refusal_logged_, true)) {
-    log_of(LogArea::kConnection)
-        .warn(
-            "connection {}, channel {}: memory is short, and {} messages of basic.get are "
-            "unacknowledged: it gets no more until it acknowledges",
-            session_.name(), id_.value, got);
-  }
-  return false;
+  return std::max(consumers_.unacked().size(), consumer_unacked_) - consumer_unacked_;
 }
 
 bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {
   session_.loop().assert_home();
   std::vector<UnackedDeliveries::Entry>& entries = settle_scratch_;
   entries.clear();
-  const bool known = multiple ? unacked_.take_up_to(tag, &entries) : unacked_.take(tag, &entries);
+  UnackedDeliveries& unacked = consumers_.unacked();
+  const bool known = multiple ? unacked.take_up_to(tag, &entries) : unacked.take(tag, &entries);
   // A client of basic.get waits for each message, whatever its prefetch limit is.
   const bool is_pushed = !entries.empty() && entries.back().consumer != 0 && global_prefetch_ == 0;
   const std::size_t limit = prefetch_ == 0 ? SIZE_MAX : prefetch_;
   session_.note_settlement(
-      unacked_.size(), is_pushed ? limit - std::min(limit, unacked_.size() + entries.size()) : 0);
+      unacked.size(), is_pushed ? limit - std::min(limit, unacked.size() + entries.size()) : 0);
   if (!known) {
     fail(config::precondition_error("unknown delivery tag " + std::to_string(tag)));
     return false;
   }
   if (publisher_.mode() == Publisher::Mode::kTransaction) {
-    if (!entries.empty()) tx_settles_.push_back({kind, entries});
+    if (!entries.empty()) consumers_.defer(kind, entries);
     return true;
   }
   note_settled(entries);
@@ -261,7 +178,7 @@ bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {
   const bool queue_first = kind == SettleMail::Kind::kNack || kind == SettleMail::Kind::kFail ||
                            (!entries.empty() && entries.front().queue.loop != loop.index());
   if (!queue_first) update_global_pause();
-  apply_settle(kind, entries);
+  consumers_.settle(kind, entries);
   if (queue_first) update_global_pause();
   if (kind != SettleMail::Kind::kAck && queues_of(loop).dead_letters().any_moving() &&
       !store_is_full(loop)) {
@@ -277,66 +194,26 @@ void Channel::note_settled(const std::vector<UnackedDeliveries::Entry>& entries)
   }
 }
 
-void Channel::apply_settle(SettleMail::Kind kind, std::vector<UnackedDeliveries::Entry>& entries) {
-  if (kind == SettleMail::Kind::kAck) counts_[Count::kAck] += entries.size();
-  settle_deliveries(session_.loop(), kind, entries);
-}
-
 void Channel::recover() {
   session_.loop().assert_home();
   std::vector<UnackedDeliveries::Entry> entries;
-  unacked_.take_all(&entries);
+  consumers_.unacked().take_all(&entries);
   note_settled(entries);
-  apply_settle(SettleMail::Kind::kRecover, entries);
+  consumers_.settle(SettleMail::Kind::kRecover, entries);
   update_global_pause();
-}
-
-void Channel::on_published(const PublishedMail& mail) {
-  session_.loop().assert_home();
-  if (publisher_.mode() == Publisher::Mode::kTransaction) {
-    commit_refused_ |= !mail.accepted;
-    if (commit_outcomes_ > 0 && --commit_outcomes_ == 0) finish_commit();
-    return;
-  }
-  publisher_.settle_publish(mail.publish_seq, mail.accepted);
 }
 
 void Channel::cancel_consumers(std::set<std::uint16_t>* loops) {
   session_.loop().assert_home();
-  Loop& loop = session_.loop();
   clear_reply_consumer();
-  consumers_by_tag_.clear();
-  auto consumers = std::exchange(consumers_, {});
-  for (auto& [key, consumer] : consumers) {
-    emit(LifecycleEvent::Kind::kConsumerDeleted, *consumer);
-    if (consumer->queue.loop != loop.index()) loops->insert(consumer->queue.loop);
-    tell_queue(loop, consumer->queue, [id = consumer->id](QueueHost& host) { host.cancel(id); });
-  }
+  consumers_.cancel_all(loops);
 }
 
 void Channel::return_messages(std::set<std::uint16_t>* loops) {
   session_.loop().assert_home();
-  // Settlements of a transaction that never committed go back, too.
-  std::vector<UnackedDeliveries::Entry> entries;
-  for (PendingSettle& pending : tx_settles_) {
-    entries.insert(entries.end(), pending.entries.begin(), pending.entries.end());
-  }
-  tx_settles_.clear();
   publisher_.discard();
-  unacked_.take_all(&entries);
   consumer_unacked_ = 0;
-  const std::uint16_t here = session_.loop().index();
-  for (const auto& entry : entries) {
-    if (entry.queue.loop != here) loops->insert(entry.queue.loop);
-  }
-  // Stopping a shovel is not a failed delivery, so it does not count toward a delivery limit.
-  if (session_.kind() == ConnectionKind::kShovel)
-    return apply_settle(SettleMail::Kind::kUndeliver, entries);
-  // Neither is the end of a federation link. RabbitMQ's links have the same connection name.
-  const bool is_link = session_.client().client_name().starts_with("Federation link (");
-  apply_settle(session_.is_interrupted() || is_link ? SettleMail::Kind::kRelease
-                                                    : SettleMail::Kind::kRequeue,
-               entries);
+  consumers_.return_all(loops, /*blameless=*/session_.is_federation_link());
 }
 
 bool Channel::on_direct_reply(const queue::MessageRef& message) {
@@ -351,7 +228,7 @@ bool Channel::on_direct_reply(const queue::MessageRef& message) {
   }
   const std::size_t size_before = session_.output().size();
   write_message_frames(session_.output(), session_.frame_max(), id_, fitted,
-                       DeliverStart{reply_tag_, next_delivery_tag(), false});
+                       DeliverStart{reply_tag_, consumers_.next_tag(), false});
   session_.note_reply(size_before);
   return true;
 }

@@ -9,33 +9,28 @@
 #include <string_view>
 #include <vector>
 
-#include <boost/unordered/unordered_flat_map.hpp>
-
 #include "protocol/amqp_error.h"
 #include "protocol/base/clock.h"
 #include "protocol/base/ids.h"
 #include "protocol/whole_publish.h"
 #include "queue/effects.h"
 #include "queue/message.h"
-#include "server/core/clients/unacked_deliveries.h"
-#include "server/core/queues/queue_host.h"
+#include "server/core/clients/client_consumers.h"
 #include "server/frontends/amqp/publisher.h"
 #include "server/runtime/loop/mail.h"
 
 namespace leveret::server {
 
-class AckTimeouts;
 class Channel;
 class Session;
 
 // A consumer with what its channel keeps of it.
-struct ChannelConsumer final : ConsumerState, Receiver {
+struct ChannelConsumer final : ClientConsumer {
   Taken deliver(const queue::Effect& delivery) override;
   Taken relay(const protocol::WholePublish& publish) override;
+  bool take(const DeliverMail& mail) override;
 
   Channel* channel = nullptr;
-  // What the consumer asked for itself; empty: the queue's timeout counts.
-  std::optional<std::int64_t> own_ack_timeout_ms;
   // The consumer's queue is on another loop, and had a message for it when there was last room
   // under the global prefetch.
   bool brings_messages = false;
@@ -57,10 +52,9 @@ class Channel {
   Session& session() { return session_; }
   Publisher& publisher() { return publisher_; }
   std::uint32_t generation() const { return generation_; }
-  ChannelAddress address() const;
-  Counts& counts() { return counts_; }
+  ChannelAddress address() const { return consumers_.address(); }
+  ClientConsumers& consumers() { return consumers_; }
   ChannelState report();
-  const UnackedDeliveries& unacked() const { return unacked_; }
 
   void on_method(std::uint16_t class_id, std::uint16_t method_id, std::string_view args);
 
@@ -68,7 +62,7 @@ class Channel {
   void deliver(const ChannelConsumer& consumer, const queue::MessageRef& message, MessageSeq seq,
                bool redelivered, std::uint64_t store_key);
   // A delivery from another loop. False: it has to go back.
-  bool on_remote_delivery(const DeliverMail& mail);
+  bool on_remote_delivery(ChannelConsumer& consumer, const DeliverMail& mail);
   void on_consumer_cancelled(ConsumerKey key);
   void on_published(const PublishedMail& mail);
   // False: the reply is not for this channel, or no longer.
@@ -92,42 +86,21 @@ class Channel {
   bool decode(std::string_view args, Method* method);
 
   // Consumers.
-  ChannelConsumer* find_consumer(std::string_view tag);
-  ChannelConsumer& add_consumer(std::string tag, const QueueId& queue,
-                                const queue::ConsumerSpec& terms);
-  void remove_consumer(ConsumerKey key);
-  // The queue has accepted the consumer under this id, and has that acknowledgement timeout.
-  void consumer_started(ConsumerKey key, ConsumerId id, const std::string& queue,
-                        std::int64_t queue_ack_timeout_ms);
-  const boost::unordered_flat_map<ConsumerKey, std::unique_ptr<ChannelConsumer>>& consumers()
-      const {
-    return consumers_;
+  // The consumer may begin on a channel that is at its global prefetch.
+  void consumer_started(const ChannelConsumer& consumer) {
+    if (global_paused_) hold_back(consumer, true);
   }
-  std::size_t consumer_count() const { return consumers_.size(); }
   std::string new_consumer_tag();
 
   // Settlements by the client; false: 406 was sent.
   bool settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple);
   // Nothing of this channel is known to another loop, or on its way.
   bool is_quiet() const {
-    return consumers_.empty() && unacked_.empty() && publisher_.is_quiet() && reply_tag_.empty() &&
-           !offering_room_;
+    return consumers_.is_quiet() && publisher_.is_quiet() && reply_tag_.empty() && !offering_room_;
   }
   void recover();
-  // A basic.get answer was written with the tag this returns.
-  std::uint64_t next_delivery_tag() { return ++last_delivery_tag_; }
-  void add_got(UnackedDeliveries::Entry entry, const queue::Message& message);
-  // False: memory is short, and much of what basic.get gave this channel is not acknowledged.
-  bool may_get();
-
-  // Acknowledgement timeouts: channel_ack_timeouts.cc. ms: 0 is none.
-  void set_ack_timeout(ChannelConsumer& consumer, const std::string& queue, std::int64_t ms);
-  void queue_ack_timeout_changed(ConsumerKey key, const std::string& queue, std::int64_t ms);
-  // The timeout of deliveries by basic.get from this queue.
-  void set_get_ack_timeout(const QueueId& id, const std::string& queue, std::int64_t ms);
-  // Closes the channel if a delivery was not acknowledged in time. When to look again; empty: there
-  // is nothing to watch.
-  std::optional<MonotonicMs> check_ack_timeouts();
+  // Unacknowledged messages of basic.get.
+  std::size_t unacked_gets();
 
   void set_prefetch(std::uint16_t count) { prefetch_ = count; }
   // channel_global_prefetch.cc
@@ -150,19 +123,7 @@ class Channel {
   void clear_reply_consumer();
 
  private:
-  struct PendingSettle {
-    SettleMail::Kind kind;
-    std::vector<UnackedDeliveries::Entry> entries;
-  };
-  void apply_settle(SettleMail::Kind kind, std::vector<UnackedDeliveries::Entry>& entries);
-  // Does nothing for a consumer that its queue has not accepted.
-  void emit(LifecycleEvent::Kind kind, const ChannelConsumer& consumer) const;
   void note_settled(const std::vector<UnackedDeliveries::Entry>& entries);
-  // There are deliveries to watch.
-  void watch_acks() {
-    if (!watching_acks_) start_watching_acks();
-  }
-  void start_watching_acks();
 
   // channel_global_prefetch.cc
   void update_global_pause();
@@ -175,7 +136,8 @@ class Channel {
   }
 
   // channel_transaction.cc
-  void finish_commit();
+  void commit_settlements();
+  void continue_commit();
 
   void session_fail(protocol::AmqpError error);
 
@@ -185,34 +147,22 @@ class Channel {
   std::uint16_t class_id_ = 0;  // of the method that is being handled
   std::uint16_t method_id_ = 0;
 
+  ClientConsumers consumers_;
   Publisher publisher_{session_, *this};
 
-  Counts counts_;
   const MonotonicMs created_at_;
-  std::uint64_t last_delivery_tag_ = 0;
-  UnackedDeliveries unacked_;
   std::size_t consumer_unacked_ = 0;  // without those of basic.get
-  std::uint64_t got_bytes_ = 0;       // of the last message of basic.get
-  bool get_refusal_logged_ = false;
-  std::unique_ptr<AckTimeouts> ack_timeouts_;  // null: none was ever asked for
-  bool watching_acks_ = false;
-  MonotonicMs next_ack_look_ = 0;  // not before
   std::uint16_t prefetch_ = 0;
   std::uint16_t global_prefetch_ = 0;
   bool global_paused_ = false;
   bool offering_room_ = false;  // to a consumer of another loop, while the others are paused
   ConsumerKey last_served_ = 0;
 
-  ConsumerKey last_consumer_key_ = 0;
-  boost::unordered_flat_map<ConsumerKey, std::unique_ptr<ChannelConsumer>> consumers_;
-  boost::unordered_flat_map<std::string_view, ChannelConsumer*> consumers_by_tag_;
-
   std::string last_queue_;
   std::string reply_tag_;
   std::string reply_name_;
 
-  std::vector<PendingSettle> tx_settles_;
-  std::uint32_t commit_outcomes_ = 0;
+  std::int64_t commit_outcomes_ = 0;  // negative if one has come before it was counted
   bool commit_refused_ = false;
   std::vector<UnackedDeliveries::Entry> settle_scratch_;
 };

@@ -18,7 +18,7 @@ void Channel::set_global_prefetch(std::uint16_t count) {
   session_.loop().assert_home();
   if (count != global_prefetch_) {
     global_prefetch_ = count;
-    for (const auto& [key, consumer] : consumers_) {
+    for (const auto& [key, consumer] : consumers_.all()) {
       tell_queue(session_.loop(), consumer->queue, [count, id = consumer->id](QueueHost& host) {
         host.set_global_prefetch(id, count);
       });
@@ -37,7 +37,8 @@ void Channel::set_global_pause(bool pause) {
   // RabbitMQ holds no-ack consumers back, too. Whoever was served last is resumed last, so that one
   // queue does not take all the room.
   std::vector<ChannelConsumer*> in_turn;
-  for (auto& [key, consumer] : consumers_) in_turn.push_back(consumer.get());
+  for (auto& [key, consumer] : consumers_.all())
+    in_turn.push_back(static_cast<ChannelConsumer*>(consumer.get()));
   std::sort(in_turn.begin(), in_turn.end(),
             [this](const ChannelConsumer* a, const ChannelConsumer* b) {
               const bool a_waited = a->key > last_served_;
@@ -63,10 +64,7 @@ void Channel::set_global_pause(bool pause) {
 }
 
 void Channel::hold_back(const ChannelConsumer& consumer, bool hold) {
-  if (consumer.returning && !hold) return;
-  tell_queue(session_.loop(), consumer.queue, [hold, id = consumer.id](QueueHost& host) {
-    hold ? host.pause(id, kPausedByPrefetch) : host.resume(id, kPausedByPrefetch);
-  });
+  if (hold || !consumer.returning) consumers_.set_paused(consumer, hold);
 }
 
 // A message by mail would always find that the queues of this loop have taken the room. So they
@@ -95,10 +93,10 @@ void Channel::return_deliveries(ChannelConsumer& consumer) {
   const auto returned = [to = address(), key = consumer.key](Loop& loop) {
     Channel* channel = find_channel(loop, to);
     if (channel == nullptr) return;
-    const auto at = channel->consumers_.find(key);
-    if (at == channel->consumers_.end()) return;
-    at->second->returning = false;
-    if (!channel->global_paused_) channel->hold_back(*at->second, false);
+    auto* same = static_cast<ChannelConsumer*>(channel->consumers_.find(key));
+    if (same == nullptr) return;
+    same->returning = false;
+    if (!channel->global_paused_) channel->hold_back(*same, false);
   };
   round_trip(session_.loop(), consumer.queue.loop, returned);
 }

@@ -7,19 +7,10 @@
 
 namespace leveret::server {
 
-void ChannelTable::emit(LifecycleEvent::Kind kind, ChannelId id) const {
-  session_.emit(kind,
-                [id](protocol::FieldTableBuilder& fields) { fields.int32("channel", id.value); });
-}
-
 Channel& ChannelTable::open(ChannelId id) {
   auto& slot = channels_[id.value];
   slot = std::make_unique<Channel>(session_, id, ++last_generation_);
-  if (session_.is_open()) {
-    session_.client().count_channels(1);
-    session_.count(NodeCount::kChannelCreated);
-    emit(LifecycleEvent::Kind::kChannelCreated, id);
-  }
+  if (session_.is_open()) session_.note_channel(id, /*opened=*/true);
   return *slot;
 }
 
@@ -27,25 +18,19 @@ void ChannelTable::remove(ChannelId id) {
   const auto at = channels_.find(id.value);
   if (at == channels_.end()) return;
   // Otherwise release_all() has counted it.
-  if (session_.is_open()) {
-    session_.client().count_channels(-1);
-    session_.count(NodeCount::kChannelClosed);
-    emit(LifecycleEvent::Kind::kChannelClosed, id);
-  }
+  if (session_.is_open()) session_.note_channel(id, /*opened=*/false);
   Loop& loop = session_.loop();
   loop.send(loop.index(), Task([dead = std::shared_ptr<Channel>(std::move(at->second))](Loop&) {}));
   channels_.erase(at);
 }
 
 void ChannelTable::release_all(std::set<std::uint16_t>* loops) {
-  session_.count(NodeCount::kChannelClosed, channels_.size());
-  session_.client().count_channels(-static_cast<std::int64_t>(channels_.size()));
   // What one channel requeues must not be delivered to the next one, which is about to close too.
   // Each such delivery would count toward the delivery limit.
   for (auto& [number, channel] : channels_) channel->cancel_consumers(loops);
   for (auto& [number, channel] : channels_) {
     channel->return_messages(loops);
-    emit(LifecycleEvent::Kind::kChannelClosed, channel->id());
+    session_.note_channel(channel->id(), /*opened=*/false);
   }
 }
 
@@ -59,7 +44,7 @@ std::vector<ChannelState> ChannelTable::report() {
 std::vector<ConsumerState> ChannelTable::consumers() const {
   std::vector<ConsumerState> all;
   for (const auto& [number, channel] : channels_) {
-    for (const auto& [key, consumer] : channel->consumers()) all.push_back(*consumer);
+    for (const auto& [key, consumer] : channel->consumers().all()) all.push_back(*consumer);
   }
   return all;
 }
@@ -87,35 +72,6 @@ void ChannelTable::release_cancel_notices() {
   }
 }
 
-void ChannelTable::watch_acks(MonotonicMs interval_ms) {
-  const MonotonicMs at = session_.loop().now() + interval_ms;
-  if (ack_timer_at_ != 0 && ack_timer_at_ <= at) return;
-  ack_timer_at_ = at;
-  session_.loop().call_at(at, [id = session_.id(), at](Loop& loop) {
-    auto* session = connections_of(loop).find_as<Session>(id);
-    // A timer for an earlier time may have replaced this one.
-    if (session == nullptr || session->channels().ack_timer_at_ != at) return;
-    session->channels().ack_timer_at_ = 0;
-    session->channels().check_ack_timeouts();
-  });
-}
-
-void ChannelTable::check_ack_timeouts() {
-  if (!session_.is_open()) return;
-  // An answer that is under way may need its channel.
-  constexpr MonotonicMs kSoonMs = 20;
-  if (session_.is_paused()) return watch_acks(kSoonMs);
-  // A timeout removes its channel from the map.
-  std::vector<ChannelId> numbers;
-  numbers.reserve(channels_.size());
-  for (const auto& [number, channel] : channels_) numbers.push_back(channel->id());
-  for (const ChannelId number : numbers) {
-    Channel* channel = find(number);
-    if (channel == nullptr) continue;
-    if (const auto again = channel->check_ack_timeouts()) watch_acks(*again);
-  }
-}
-
 std::uint64_t ChannelTable::incomplete_bytes() const {
   std::uint64_t bytes = 0;
   for (const auto& [id, channel] : channels_) bytes += channel->publisher().incomplete_bytes();
@@ -128,9 +84,7 @@ bool ChannelTable::are_quiet() const {
 }
 
 void ChannelTable::leave_loop() {
-  // The timer belongs to the old loop. Nothing is unacknowledged, so each channel stops watching.
-  ack_timer_at_ = 0;
-  for (const auto& [number, channel] : channels_) channel->check_ack_timeouts();
+  for (const auto& [number, channel] : channels_) channel->consumers().leave_loop();
 }
 
 void ChannelTable::join_loop() {

@@ -13,8 +13,8 @@
 
 namespace leveret::server {
 
-// Owns the channels of one session, and does what concerns all of them: pending confirms, cancel
-// notices and the timer for acknowledgement timeouts.
+// Owns the channels of one session, and does what concerns all of them: pending confirms and cancel
+// notices.
 //
 // Lifetime: a member of its session, and used on that session's loop.
 class ChannelTable {
@@ -54,9 +54,6 @@ class ChannelTable {
   void hold_cancel_notices() { held_notices_.emplace(); }
   void release_cancel_notices();
 
-  // The channels check for overdue acknowledgements after that time, or earlier.
-  void watch_acks(MonotonicMs interval_ms);
-
   // See Channel::is_quiet().
   bool are_quiet() const;
   std::uint64_t incomplete_bytes() const;
@@ -65,15 +62,11 @@ class ChannelTable {
   void join_loop();
 
  private:
-  void check_ack_timeouts();
-  void emit(LifecycleEvent::Kind kind, ChannelId id) const;
-
   Session& session_;
   boost::unordered_flat_map<std::uint16_t, std::unique_ptr<Channel>> channels_;
   std::uint32_t last_generation_ = 0;
   std::vector<ChannelAddress> confirming_;
   std::optional<std::vector<CancelMail>> held_notices_;
-  MonotonicMs ack_timer_at_ = 0;  // 0: the timer does not run
 };
 
 }  // namespace leveret::server

@@ -1,11 +1,7 @@
-#include <algorithm>
-#include <map>
-#include <set>
 #include <utility>
 
 #include "config/model/refusals.h"
 #include "protocol/methods.h"
-#include "server/core/clients/delivery_settlement.h"
 #include "server/frontends/amqp/channel.h"
 #include "server/frontends/amqp/methods/reply.h"
 #include "server/frontends/amqp/session.h"
@@ -16,51 +12,46 @@ namespace leveret::server {
 void Channel::rollback() {
   session_.loop().assert_home();
   publisher_.discard();
-  std::vector<UnackedDeliveries::Entry> entries;
-  for (PendingSettle& pending : tx_settles_) {
-    entries.insert(entries.end(), pending.entries.begin(), pending.entries.end());
-  }
-  tx_settles_.clear();
-  unacked_.put_back(std::move(entries));
-  if (ack_timeouts_) watch_acks();
+  consumers_.rollback();
 }
 
 void Channel::commit() {
   session_.loop().assert_home();
   commit_refused_ = false;
-  if (publisher_.uncommitted() > 0) {
-    for (const PendingSettle& pending : tx_settles_)
-      release_deduplication_values(session_.loop(), pending.kind, pending.entries);
-  }
-  commit_outcomes_ = publisher_.commit(&commit_refused_);
-  std::set<std::uint16_t> settled_on;
-  for (PendingSettle& pending : std::exchange(tx_settles_, {})) {
-    note_settled(pending.entries);
-    std::set<std::uint16_t> loops;
-    for (const auto& entry : pending.entries) loops.insert(entry.queue.loop);
-    settled_on.merge(loops);
-    apply_settle(pending.kind, pending.entries);
-  }
-  // The settlements must be durable, too.
-  for (std::uint16_t index : settled_on) {
-    ++commit_outcomes_;
-    confirm_settlements(session_.loop(), index, {address(), 1, true, 0});
-  }
-  update_global_pause();
-  if (commit_outcomes_ == 0) {
-    finish_commit();
-  } else {
-    session_.hold_input();
-  }
+  const Published published = publisher_.commit();
+  commit_refused_ |= published.refused;
+  commit_outcomes_ += published.outcomes;
+  // The journal has the messages of this loop before the settlements, so they can share a sync.
+  if (published.bytes_under_way == 0) commit_settlements();
+  continue_commit();
 }
 
-void Channel::finish_commit() {
+void Channel::commit_settlements() {
+  for (const auto& pending : consumers_.deferred()) note_settled(pending.entries);
+  // An outcome that comes during the call must not end the commit.
+  const std::int64_t earlier = std::exchange(commit_outcomes_, 0);
+  const std::uint32_t added = consumers_.commit(1);
+  commit_outcomes_ += earlier + added;
+  update_global_pause();
+}
+
+void Channel::on_published(const PublishedMail& mail) {
+  session_.loop().assert_home();
+  if (publisher_.mode() != Publisher::Mode::kTransaction)
+    return publisher_.settle_publish(mail.publish_seq, mail.accepted);
+  commit_refused_ |= !mail.accepted;
+  if (--commit_outcomes_ == 0) continue_commit();
+}
+
+void Channel::continue_commit() {
+  if (commit_outcomes_ == 0 && !consumers_.deferred().empty()) commit_settlements();
+  if (commit_outcomes_ > 0) return session_.hold_input(Pause::kOutcomes);
   if (commit_refused_) {
     fail(config::precondition_error("partial tx completion"));
   } else {
     reply(protocol::TxCommitOk{});
   }
-  session_.release_input();
+  session_.release_input(Pause::kOutcomes);
 }
 
 }  // namespace leveret::server

@@ -32,6 +32,14 @@ bool drops_early_confirms(protocol::FieldTable client) {
 
 }  // namespace
 
+bool Handshake::is_federation_link() const {
+  // An application chooses its connection name, so the client must also be a broker.
+  const protocol::FieldTable client = fsm_.client_properties();
+  return session_.client().client_name().starts_with("Federation link (") &&
+         (client_text(client, "product") == "Leveret" ||
+          client_text(client, "platform") == "Erlang");
+}
+
 void Handshake::on_input() {
   if (std::exchange(has_seen_input_, true)) return;
   const TlsInfo* tls = session_.peer().tls.get();
@@ -90,7 +98,7 @@ void Handshake::refuse_login(const std::string& reason) {
   if (fsm_.fail_connection(close, session_.output().buffer())) return;
   // Without the capability the client only understands a closed socket. It gets that late, as from
   // RabbitMQ, so that passwords are guessed slowly.
-  session_.hold_input();
+  session_.hold_input(Pause::kRefused);
 }
 
 void Handshake::open_vhost(std::string_view vhost) {

@@ -28,6 +28,8 @@ class Handshake {
   const std::string& mechanism() const { return mechanism_; }
   // The client loses a confirm that arrives right after its publish.
   bool client_drops_early_confirms() const { return drops_early_confirms_; }
+  // Whether the client is a federation link of Leveret or RabbitMQ.
+  bool is_federation_link() const;
 
  private:
   void check_claim(const Claim& claim);

@@ -2,11 +2,9 @@
 
 #include <utility>
 
-#include "config/model/refusals.h"
 #include "protocol/methods.h"
 #include "protocol/properties.h"
 #include "queue/message_headers.h"
-#include "server/core/clients/loop_gathers.h"
 #include "server/core/queues/home_queues.h"
 #include "server/frontends/amqp/channel.h"
 #include "server/frontends/amqp/message_frames.h"
@@ -20,8 +18,12 @@ using protocol::AmqpError;
 Publisher::Publisher(Session& session, Channel& channel)
     : session_(session),
       channel_(channel),
-      incoming_(session, channel.id().value),
-      tx_charge_(session) {}
+      incoming_(
+          session, channel.consumers().counts(),
+          {.channel = channel.id(),
+           .generation = channel.generation(),
+           // A shovel retries whatever is returned, and a duplicate would be returned every time.
+           .returns_duplicates = !session.client_capability("leveret.confirm_duplicates")}) {}
 
 void Publisher::begin_publish(std::string_view exchange, std::string_view routing_key,
                               bool mandatory) {
@@ -42,8 +44,7 @@ bool Publisher::on_whole_publish(const protocol::WholePublish& publish) {
     incoming_.count_events(memo_.events());
   }
   session_.note_publish(publish.body.size());
-  ++counts_[Count::kPublish];
-  counts_[Count::kRouted] += memo_.queues().size();
+  incoming_.count(memo_.queues().size());
   const Loop& loop = session_.loop();
   const QueueId& first = memo_.queues().front();
   QueueHost* only = memo_.queues().size() == 1 && first.loop == loop.index()
@@ -61,9 +62,11 @@ bool Publisher::on_whole_publish(const protocol::WholePublish& publish) {
   }
   queue::Message::Parts parts = memo_.parts();
   parts.body_size = publish.body.size();
-  hand_out(
-      queue::Message::from_frames({publish.names(), publish.content, publish.header_size}, parts),
-      queues);
+  const queue::MessageRef message =
+      queue::Message::from_frames({publish.names(), publish.content, publish.header_size}, parts);
+  const std::uint64_t tag = number_publish(queues);
+  const Published published = incoming_.hand_out(message, queues, tag);
+  if (tag != 0) await_outcomes(tag, published);
   return true;
 }
 
@@ -88,10 +91,10 @@ void Publisher::on_content_header(const protocol::ContentHeader& header, bool co
   queue::Message::Parts parts;
   if (auto error =
           incoming_.check(header.properties, header.body_size, channel_.reply_name(), &parts)) {
+    // A full disk may keep the rest from being read.
+    if (error->code == protocol::ReplyCode::kContentTooLarge) return fail(std::move(*error));
     return refuse_publish(std::move(*error), complete);
   }
-  // At once: a full disk may keep the rest from being read.
-  if (!incoming_.fits_on_disk(parts)) return fail(disk_full_error(header.body_size));
   message_ = queue::Message::create(parts);
   if (complete) finish_publish();
 }
@@ -117,141 +120,62 @@ void Publisher::refuse_publish(AmqpError error, bool complete) {
   refusal_ = std::move(error);
 }
 
-void Publisher::refuse_too_costly() {
-  if (mode_ == Mode::kConfirm) return settle_publish(confirms_.add(1), false);
-  fail(config::precondition_error(
-      "the content rules for a message to exchange '" + incoming_.exchange() +
-      "' exceed the work limit; send a smaller message, or simplify the rule that the broker's log "
-      "names"));
-}
-
-void Publisher::refuse_gather() {
-  if (mode_ == Mode::kConfirm) return settle_publish(confirms_.add(1), false);
-  fail(gather_limit_error());
-}
-
 void Publisher::finish_publish() {
-  queue::MessageRef message = std::move(message_);
-  session_.note_publish(message->body_size());
-  // A gather gets this reply at the commit, so that a reply which is rolled back does not count.
-  if (mode_ == Mode::kTransaction && incoming_.is_gather_reply()) [[unlikely]] {
-    const bool replied = parse_gather_address(incoming_.routing_key()).has_value();
-    return route_publish(std::move(message), replied);
-  }
-  incoming_.deliver_if_reply(std::move(message), [this](queue::MessageRef same, bool replied) {
-    route_publish(std::move(same), replied);
-  });
-}
-
-void Publisher::route_publish(queue::MessageRef message, bool replied) {
-  GatherPtr gather;
-  if (incoming_.starts_gather()) [[unlikely]] {
-    gather = incoming_.reserve_gather();
-    if (gather == nullptr) return refuse_gather();
-  }
-  const std::vector<QueueId>& queues = incoming_.route(&message, mode_ == Mode::kTransaction);
-  const Claims claims = incoming_.take_claims();
-  // A refusal may destroy the channel, and this object with it.
-  Session& session = session_;
-  const std::uint64_t rule_work = incoming_.routed().rule_work;
-  if (incoming_.routed().too_costly) {
-    refuse_too_costly();
-  } else if (!incoming_.fits_on_disk(*message, queues)) {
-    fail(disk_full_error(message->body_size()));
-  } else {
-    accept_publish(std::move(message), queues, replied, gather, claims);
-  }
-  // One read may bring thousands of messages. Rule work counts like fan-out, so that the loop
-  // serves other clients between costly ones.
-  constexpr std::uint64_t kWorkPerQueueEntry = 128;
-  if (rule_work >= kWorkPerQueueEntry) session.note_fan_out(rule_work / kWorkPerQueueEntry);
-}
-
-void Publisher::accept_publish(queue::MessageRef message, const std::vector<QueueId>& queues,
-                               bool replied, GatherPtr& gather, const Claims& claims) {
-  const bool unroutable = queues.empty() && !replied;
-  // A shovel retries whatever is returned, and a duplicate would be returned every time.
-  if (unroutable && incoming_.routed().duplicate &&
-      session_.client_capability("leveret.confirm_duplicates"))
-    incoming_.clear_mandatory();
-  if (incoming_.exchange() != counted_exchange_) {
-    pass_on_counts();
-    counted_exchange_ = incoming_.exchange();
-    memo_.forget();
-  }
-  incoming_.count(queues.size(), !unroutable, &counts_, mode_ == Mode::kTransaction);
-  const Routed& routed = incoming_.routed();
   if (mode_ == Mode::kTransaction) {
-    if (!charge_transaction(*message, queues.size())) return;
-    tx_publishes_.push_back({std::move(message),
-                             queues,
-                             incoming_.is_mandatory(),
-                             replied,
-                             routed,
-                             session_.client().vhost()->routes,
-                             {},
-                             std::move(gather)});
-    if (incoming_.exchange().empty() && !replied) note_missing(&tx_publishes_.back().missing);
-    if (claims) tx_publishes_.back().route_again = incoming_.route_again();
-    return;
+    return transaction_.add(std::move(message_), [this](const ErrorResult& error) {
+      if (error) fail(*error);
+    });
   }
-  routed.update_slip(&message);
-  routed.remember(message);
-  if (unroutable && incoming_.is_mandatory()) return_unroutable(message, gather.get());
-  if (gather != nullptr) [[unlikely]]
-    gathers_of(session_.loop()).open(std::move(gather), queues.size());
-  if (!replied) remember_publish(*message, queues);
-  hand_out(message, queues, claims);
+  incoming_.submit(
+      std::move(message_),
+      [this](const AmqpError& error) {
+        if (mode_ == Mode::kPlain || error.code == protocol::ReplyCode::kContentTooLarge)
+          return fail(error);
+        settle_publish(confirms_.add(1), false);
+      },
+      [this](const RoutedPublish& publish) {
+        remember_publish(publish);
+        return number_publish(*publish.queues);
+      },
+      [this](const Submitted& result) {
+        if (result.returned) return_unroutable(result.returned);
+        if (mode_ == Mode::kConfirm) await_outcomes(confirms_.last(), result);
+      });
 }
 
-void Publisher::remember_publish(const queue::Message& message,
-                                 const std::vector<QueueId>& queues) {
-  if (queues.empty() || queues.size() > PublishMemo::kQueuesMax || !incoming_.is_repeatable())
+void Publisher::remember_publish(const RoutedPublish& publish) {
+  if (publish.changes_exchange) memo_.forget();
+  const std::vector<QueueId>& queues = *publish.queues;
+  if (publish.replied || queues.empty() || queues.size() > PublishMemo::kQueuesMax ||
+      !incoming_.is_repeatable())
     return;
-  memo_.put(message, incoming_.is_mandatory(), incoming_.route_versions(), queues,
+  memo_.put(*publish.message, publish.mandatory, incoming_.route_versions(), queues,
             incoming_.route_events());
 }
 
-void Publisher::hand_out(const queue::MessageRef& message, const std::vector<QueueId>& queues,
-                         const Claims& claims) {
+std::uint64_t Publisher::number_publish(const std::vector<QueueId>& queues) {
   follow_route(queues);
-  if (queues.size() > 1) session_.note_fan_out(queues.size());
-  if (mode_ == Mode::kPlain) {
-    bool refused = false;
-    publish_to(message, 0, queues, claims, &refused);
-    return;
-  }
   // One more outcome than the queues give, settled last: whatever they answer in between, the tag
   // is not told before all of them were asked.
-  const std::uint64_t tag = confirms_.add(1);
-  bool refused = false;
-  const std::uint32_t pending = publish_to(message, tag, queues, claims, &refused);
-  if (pending > 0) confirms_.expect_more(tag, pending);
-  settle_publish(tag, !refused);
+  return mode_ == Mode::kConfirm ? confirms_.add(1) : 0;
+}
+
+void Publisher::await_outcomes(std::uint64_t tag, const Published& published) {
+  if (published.outcomes > 0) confirms_.expect_more(tag, published.outcomes);
+  settle_publish(tag, !published.refused);
 }
 
 // A publisher whose messages all go to one other loop had better live there.
 void Publisher::follow_route(const std::vector<QueueId>& queues) {
   const std::uint16_t here = session_.loop().index();
-  if (queues.empty() || queues.front().loop == here || mode_ == Mode::kTransaction) return;
+  if (queues.empty() || queues.front().loop == here) return;
   for (const QueueId& id : queues) {
     if (id.loop != queues.front().loop) return;
   }
   session_.move_towards(queues.front().loop, false);
 }
 
-std::uint32_t Publisher::publish_to(const queue::MessageRef& message, std::uint64_t publish_seq,
-                                    const std::vector<QueueId>& queues, const Claims& claims,
-                                    bool* refused) {
-  const Published published =
-      enqueue_publish(session_, channel_.address(), publish_seq, message, queues, claims);
-  session_.note_published(published);
-  *refused |= published.refused;
-  return published.outcomes;
-}
-
-void Publisher::return_unroutable(queue::MessageRef message, const Gather* gather) {
-  if (gather != nullptr) message = request_as_sent(*gather, *message);
+void Publisher::return_unroutable(const queue::MessageRef& message) {
   const std::size_t size_before = session_.output().size();
   // Confirms of earlier publishes keep their place before it.
   write_confirms();

@@ -3,18 +3,16 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <string>
 #include <string_view>
 #include <vector>
 
-#include "exchange/route_snapshot.h"
 #include "protocol/amqp_error.h"
 #include "protocol/properties.h"
 #include "protocol/whole_publish.h"
 #include "server/core/clients/confirms.h"
 #include "server/core/clients/connection_state.h"
 #include "server/core/clients/incoming_publish.h"
-#include "server/core/clients/transaction_charge.h"
+#include "server/core/clients/publish_transaction.h"
 #include "server/frontends/amqp/publish_memo.h"
 
 namespace leveret::server {
@@ -33,7 +31,7 @@ class Publisher {
   enum class Mode : std::uint8_t { kPlain, kConfirm, kTransaction };
   Mode mode() const { return mode_; }
   void set_mode(Mode mode) {
-    pass_on_counts();
+    incoming_.set_confirming(mode == Mode::kConfirm);
     mode_ = mode;
   }
   // Fills in its part, and passes its counts on.
@@ -62,56 +60,26 @@ class Publisher {
   // False: not that of the last publish, unless the client has had time to note that it has sent
   // it.
   void write_confirms(bool all = true);
-  // Publishes what the transaction has collected; returns how many outcomes are still to come.
-  std::uint32_t commit(bool* refused);
-  std::size_t uncommitted() const { return tx_publishes_.size(); }
+  // See PublishTransaction::commit().
+  Published commit();
   // Drops what is collected, and a message that is half here.
   void discard();
 
  private:
-  struct PendingPublish {
-    queue::MessageRef message;
-    std::vector<QueueId> queues;
-    bool mandatory = false;
-    bool replied = false;  // a direct reply, which has been handed out, or one for a gather
-    Routed routed;
-    exchange::RouteSnapshotRef routes;
-    // Names that the default exchange was given and that no queue had.
-    std::vector<std::string> missing;
-    GatherPtr gather;  // which the commit opens; usually null
-    // Set if a deduplicating exchange is on its route. That exchange decides at the commit.
-    IncomingPublish::RouteAgain route_again = {};
-  };
   // Closes the channel or the connection for basic.publish.
   void fail(protocol::AmqpError error);
   void finish_publish();
-  void refuse_too_costly();
-  void refuse_gather();
-  // `replied`: a requester has it.
-  void route_publish(queue::MessageRef message, bool replied);
-  void accept_publish(queue::MessageRef message, const std::vector<QueueId>& queues, bool replied,
-                      GatherPtr& gather, const Claims& claims);
   // Passes a repeated publish directly to the consumers of its queues, if all of these have an idle
   // no-ack consumer. Returns the queues that still need the message; valid until the next publish.
   const std::vector<QueueId>& relay_fan_out(const protocol::WholePublish& publish);
-  void hand_out(const queue::MessageRef& message, const std::vector<QueueId>& queues,
-                const Claims& claims = {});
-  void remember_publish(const queue::Message& message, const std::vector<QueueId>& queues);
-  // `gather`: that of the message, or null.
-  void return_unroutable(queue::MessageRef message, const Gather* gather);
+  void remember_publish(const RoutedPublish& publish);
+  // Before and after a message is given to its queues. The number is 0 without confirms.
+  std::uint64_t number_publish(const std::vector<QueueId>& queues);
+  void await_outcomes(std::uint64_t tag, const Published& published);
+  void return_unroutable(const queue::MessageRef& message);
   void follow_route(const std::vector<QueueId>& queues);
-  // Gives the message to its queues; returns how many outcomes are still to come.
-  std::uint32_t publish_to(const queue::MessageRef& message, std::uint64_t publish_seq,
-                           const std::vector<QueueId>& queues, const Claims& claims, bool* refused);
-
-  // Adds counts_ to those of the channel, the exchange and the loop.
-  void pass_on_counts();
   // False: it is looked at again in a moment.
   bool last_publish_is_noted();
-  // False: the transaction would take too much memory with this message, and 406 was sent.
-  bool charge_transaction(const queue::Message& message, std::size_t queues);
-  void note_missing(std::vector<std::string>* names) const;
-  void find_queues_again(std::vector<PendingPublish>* publishes) const;
 
   Session& session_;
   Channel& channel_;
@@ -120,16 +88,12 @@ class Publisher {
   ErrorResult refusal_;               // to be sent when all of the content has come
   std::vector<QueueId> not_relayed_;  // only reused, so that a publish does not allocate
   PublishMemo memo_;
-  // Since the exchange last changed or somebody asked, so that a message costs no look-up.
-  Counts counts_;
-  std::string counted_exchange_;
   Mode mode_ = Mode::kPlain;
   Confirms confirms_;
   bool confirms_marked_ = false;
   std::uint64_t last_publish_seen_ = 0;  // by write_confirms(false), since:
   std::int64_t last_publish_seen_us_ = 0;
-  std::vector<PendingPublish> tx_publishes_;
-  TransactionCharge tx_charge_;
+  PublishTransaction transaction_{incoming_};
 };
 
 }  // namespace leveret::server

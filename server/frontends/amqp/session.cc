@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "config/model/refusals.h"
 #include "protocol/frame_encoder.h"
 #include "protocol/whole_publish.h"
 #include "server/core/auth/token.h"
@@ -58,7 +59,7 @@ std::string_view Session::handle_input(std::string_view input) {
     fsm_.resume(&input, output_.buffer(), &step_);
     if (!handle_step(step_)) break;
     // The state machine keeps nothing of a method without content, so that can be read again.
-    if (pause_ == Pause::kMoveAndRepeat) input = before;
+    if (is_paused(Pause::kRepeat)) input = before;
   }
   return input;
 }
@@ -100,7 +101,13 @@ bool Session::take_whole_publish(std::string_view* input) {
   return true;
 }
 
-bool Session::handle_step(protocol::ConnectionStep& step) try {
+bool Session::handle_step(protocol::ConnectionStep& step) {
+  bool goes_on = true;
+  try_with_permissions([&] { goes_on = dispatch_step(step); }, [&] { return plan_retry(step); });
+  return goes_on;
+}
+
+[[gnu::always_inline]] inline bool Session::dispatch_step(protocol::ConnectionStep& step) {
   using Kind = protocol::ConnectionStep::Kind;
   switch (step.kind) {
     case Kind::kNeedMore:
@@ -155,12 +162,9 @@ bool Session::handle_step(protocol::ConnectionStep& step) try {
       return false;
   }
   return false;
-} catch (const PermissionUnknown& unknown) {
-  retry_step(unknown, step);
-  return true;
 }
 
-void Session::retry_step(const PermissionUnknown& unknown, const protocol::ConnectionStep& step) {
+PermissionRetry Session::plan_retry(const protocol::ConnectionStep& step) {
   // The step has one view that counts, into input which is gone by then.
   const auto view_of = [](auto& of) -> auto& {
     using Kind = protocol::ConnectionStep::Kind;
@@ -173,16 +177,17 @@ void Session::retry_step(const PermissionUnknown& unknown, const protocol::Conne
     view_of(again) = bytes;
     if (!is_open() || channels_.find(step.channel) != nullptr) handle_step(again);
   };
-  if (!may_refuse_unchecked(step)) return ask_auth_service(unknown, repeat);
-  ask_auth_service(unknown, repeat, [this, step] { refuse_unchecked(step); });
+  if (!may_refuse_unchecked(step)) return {repeat};
+  return {repeat, [this, step] { refuse_unchecked(step); }};
 }
 
 bool Session::may_refuse_unchecked(const protocol::ConnectionStep& step) {
   if (!is_open()) return true;
   Channel* channel = channels_.find(step.channel);
   // Closing the channel could delete an auto-delete queue, or use up a delivery limit.
-  if (kind() != ConnectionKind::kClient || channel == nullptr || channel->consumer_count() > 0 ||
-      channel->has_reply_consumer() || !channel->unacked().empty()) {
+  if (kind() != ConnectionKind::kClient || channel == nullptr ||
+      !channel->consumers().all().empty() || channel->has_reply_consumer() ||
+      !channel->consumers().unacked().empty()) {
     return false;
   }
   // Without confirms, a publisher would not know which messages to send again.
@@ -293,24 +298,24 @@ void Session::on_publish_outcome(const PublishedMail& mail) {
   if (Channel* channel = channels_.find(mail.to)) channel->on_published(mail);
 }
 
-bool Session::on_delivery(const DeliverMail& mail) {
+// RabbitMQ's text, with the delivery named inside it: a reply text that is too long is cut at the
+// end.
+void Session::on_ack_timeout(ChannelId channel, const OverdueDelivery& overdue) {
   loop_->assert_home();
-  Channel* channel = channels_.find(mail.to);
-  if (channel == nullptr || !channel->on_remote_delivery(mail)) return false;
-  output_.defer_credit({mail.queue, mail.queue_consumer, mail.message->footprint()});
-  return true;
+  const auto& [timeout_ms, tag, queue] = overdue.watch;
+  const std::string text = fmt::format(
+      "delivery acknowledgement on channel {} timed out. Timeout value used: {} ms. Delivery tag "
+      "{}, {}, queue '{}'. This timeout value can be configured, see consumers doc guide to learn "
+      "more",
+      channel.value, timeout_ms, overdue.delivery_tag,
+      tag.empty() ? "basic.get" : "consumer '" + tag + "'", queue);
+  fail(channel, config::precondition_error(text));
 }
 
-void Session::on_ack_timeout_changed(const AckTimeoutMail& mail) {
+ClientConsumers* Session::consumers_of(const ChannelAddress& address) {
   loop_->assert_home();
-  if (Channel* channel = channels_.find(mail.to))
-    channel->queue_ack_timeout_changed(mail.consumer, mail.queue, mail.timeout_ms);
-}
-
-const UnackedDeliveries* Session::unacked_of(const ChannelAddress& address) const {
-  loop_->assert_home();
-  const Channel* channel = channels_.find(address);
-  return channel == nullptr ? nullptr : &channel->unacked();
+  Channel* channel = channels_.find(address);
+  return channel == nullptr ? nullptr : &channel->consumers();
 }
 
 bool Session::has_reply_address(const ChannelAddress& address, std::string_view name) const {
@@ -346,7 +351,7 @@ Session::Unsent Session::find_unsent(std::string_view output) {
         channels_.find(ChannelId(static_cast<std::uint16_t>(byte(1) << 8 | byte(2))));
     if (channel == nullptr) continue;
     const std::string_view tag = frame.substr(kTag, byte(kTag - 1));
-    if (const ChannelConsumer* consumer = channel->find_consumer(tag)) {
+    if (const ClientConsumer* consumer = channel->consumers().find(tag)) {
       if (consumer->terms.no_ack) unsent.deliveries.push_back(consumer->queue);
     } else if (channel->has_reply_consumer() && tag == channel->reply_consumer_tag()) {
       ++unsent.replies;

@@ -28,10 +28,7 @@ class Session final : public SocketConnection {
 
   std::uint32_t frame_max() const { return fsm_.frame_max(); }
   bool client_capability(std::string_view name) const { return fsm_.client_capability(name); }
-  // Shovels have none: a timeout would count against the delivery limit.
-  std::int64_t default_ack_timeout_ms() const {
-    return kind() == ConnectionKind::kClient ? settings().limits.consumer_timeout_ms : 0;
-  }
+  bool is_federation_link() const { return handshake_.is_federation_link(); }
   ChannelTable& channels() { return channels_; }
 
   template <typename Method>
@@ -45,10 +42,9 @@ class Session final : public SocketConnection {
   void close_by_server(const protocol::AmqpError& error) override;
   std::optional<ConnectionState> report() override;
   std::vector<ConsumerState> consumers() const override { return channels_.consumers(); }
-  const UnackedDeliveries* unacked_of(const ChannelAddress& address) const override;
-  bool on_delivery(const DeliverMail& mail) override;
+  ClientConsumers* consumers_of(const ChannelAddress& address) override;
   void on_consumer_cancelled(const CancelMail& mail) override { channels_.notify_cancelled(mail); }
-  void on_ack_timeout_changed(const AckTimeoutMail& mail) override;
+  void on_ack_timeout(ChannelId channel, const OverdueDelivery& overdue) override;
   bool has_reply_address(const ChannelAddress& address, std::string_view name) const override;
   bool on_direct_reply(const ChannelAddress& address, const queue::MessageRef& message) override;
 
@@ -76,8 +72,8 @@ class Session final : public SocketConnection {
   bool take_whole_publish(std::string_view* input);
   // False: no more input is to be handled.
   bool handle_step(protocol::ConnectionStep& step);
-  // Asks the auth service, and handles the step again.
-  void retry_step(const PermissionUnknown& unknown, const protocol::ConnectionStep& step);
+  bool dispatch_step(protocol::ConnectionStep& step);
+  PermissionRetry plan_retry(const protocol::ConnectionStep& step);
   // For a step about which the auth service gives no answer. False: a refusal could lose messages.
   bool may_refuse_unchecked(const protocol::ConnectionStep& step);
   void refuse_unchecked(const protocol::ConnectionStep& step);

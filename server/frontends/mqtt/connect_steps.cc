@@ -8,9 +8,8 @@
 #include "protocol/mqtt/encoder.h"
 #include "server/core/clients/authentication.h"
 #include "server/core/clients/incoming_publish.h"
+#include "server/core/clients/mqtt_session.h"
 #include "server/core/clients/names.h"
-#include "server/core/clients/questions.h"
-#include "server/core/queues/mqtt_names.h"
 #include "server/frontends/mqtt/client_ids.h"
 #include "server/frontends/mqtt/inbound.h"
 #include "server/frontends/mqtt/ledger.h"
@@ -94,11 +93,12 @@ void ConnectSteps::log_in() {
     return connection_.fail(Reason::kNotAuthorized,
                             "CONNECT has no user name, and anonymous logins are not allowed");
   }
+  claim.details = {{"vhost", terms_.vhost}, {"client_id", connection_.client_id()}};
   authenticate(
       connection_, LoginAttempts::Protocol::kMqtt, claim, [this](const LoginResult& login) {
         if (login.busy)
           return connection_.fail(Reason::kServerUnavailable, "too many logins are waiting");
-        if (login.identity) return connection_.with_permissions([this] { open_vhost(); });
+        if (login.identity) return attempt(&ConnectSteps::open_vhost);
         log_of(LogArea::kAuth)
             .error("connection {}: MQTT login refused: {}", connection_.name(), login.reason);
         // Many clients stop reconnecting when they are told that their password is wrong.
@@ -108,10 +108,14 @@ void ConnectSteps::log_in() {
       });
 }
 
+void ConnectSteps::attempt(void (ConnectSteps::*step)()) {
+  connection_.with_permissions([this, step] { (this->*step)(); }, connection_.refusal_for_outage());
+}
+
 void ConnectSteps::open_vhost() {
   connection_.client().open_vhost(
       terms_.vhost, connection_.client_id(), [this](const ErrorResult& error) {
-        if (!error) return connection_.with_permissions([this] { check_access(); });
+        if (!error) return attempt(&ConnectSteps::check_access);
         // The context has the vhost once the user's access has been checked. What remains are the
         // connection limits.
         const bool is_limit = connection_.client().vhost() != nullptr;
@@ -142,11 +146,13 @@ void ConnectSteps::check_access() {
   if (const auto& will = packet_.will) {
     std::string key;
     std::string properties;
-    IncomingPublish probe(connection_);
+    IncomingPublish probe(connection_, connection_.channel().counts());
     probe.begin(options.exchange, style.to_key(will->topic, &key), false);
     queue::Message::Parts parts;
-    if (const auto error = probe.check(to_amqp_properties(*will, style, {}, &properties),
-                                       will->payload.size(), "", &parts)) {
+    const auto error = probe.check(to_amqp_properties(*will, style, {}, &properties),
+                                   will->payload.size(), "", &parts);
+    // The disk may have space again when the will is due.
+    if (error && error->code != protocol::ReplyCode::kContentTooLarge) {
       return connection_.fail(Reason::kNotAuthorized, "the will is refused: " + error->text);
     }
   }
@@ -187,12 +193,8 @@ void ConnectSteps::take_over() {
 }
 
 void ConnectSteps::open_stored_session() {
-  ask_control<SessionQueues>(
-      connection_,
-      [terms = terms_](Control& control, const Reply<SessionQueues>& reply) {
-        open_session(control, terms, reply);
-      },
-      [this](const SessionQueues& queues) { on_session_opened(queues); });
+  open_session(connection_, terms_,
+               [this](const SessionQueues& queues) { on_session_opened(queues); });
 }
 
 void ConnectSteps::on_session_opened(const SessionQueues& queues) {
@@ -200,8 +202,8 @@ void ConnectSteps::on_session_opened(const SessionQueues& queues) {
   session_present_ = queues.resumed;
   if (!queues.queue) return accept();
   // A session with a short expiry may have ended while the answer was on its way.
-  const QueueHost* host = queues_of(connection_.loop()).find(*queues.queue);
-  if (host == nullptr || host->is_leaving()) {
+  const SessionQueue session(connection_.loop(), *queues.queue);
+  if (!session || session.is_leaving()) {
     constexpr int kOpenAttempts = 5;
     if (++attempts_ < kOpenAttempts) return open_stored_session();
     return connection_.fail(Reason::kServerUnavailable, "the session's queue has been deleted");

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "protocol/mqtt/decoder.h"
-#include "server/core/control/mqtt_sessions.h"
+#include "server/core/clients/mqtt_session.h"
 
 namespace leveret::server::mqtt {
 
@@ -26,6 +26,8 @@ class ConnectSteps {
  private:
   bool choose_client_id();
   void log_in();
+  // Runs a step that checks permissions.
+  void attempt(void (ConnectSteps::*step)());
   void open_vhost();
   void check_access();
   void take_over();

@@ -4,9 +4,10 @@
 
 #include "exchange/extra_keys.h"
 #include "protocol/limits.h"
+#include "protocol/mqtt/filter_search.h"
 #include "protocol/mqtt/topics.h"
 #include "protocol/properties.h"
-#include "server/core/queues/mqtt_names.h"
+#include "server/core/clients/mqtt_session.h"
 #include "server/frontends/mqtt/mqtt_connection.h"
 
 namespace leveret::server::mqtt {
@@ -36,7 +37,7 @@ void add_terms(const Subscription& subscription, const Envelope& envelope, Deliv
 
 Match match_shared(MqttConnection& connection, const Envelope& envelope, Delivery* delivery) {
   const std::string_view key = delivery->key;
-  Subscription& subscription = *connection.subscriptions().find_shared(delivery->group);
+  Subscription& subscription = connection.subscriptions().of_group(delivery->group);
   if (delivery->message->exchange() == connection.options().exchange &&
       !wire::levels_match(subscription.levels, key, connection.agreed().style.separator())) {
     return Match::kUnmatched;
@@ -53,9 +54,8 @@ Match match_own(MqttConnection& connection, const Envelope& envelope, Delivery* 
   bool is_wanted = false;
   bool is_excluded = false;
   bool is_forbidden = false;
-  for (Subscription& subscription : connection.subscriptions().all()) {
-    if (!wire::levels_match(subscription.levels, key, separator) || subscription.is_shared())
-      continue;
+  const auto visit = [&](Subscription& subscription) {
+    if (subscription.is_shared()) return;
     if (wire::hides_topic(subscription.levels, key) ||
         (subscription.options.no_local && envelope.origin == connection.client_id())) {
       is_excluded = true;
@@ -65,7 +65,9 @@ Match match_own(MqttConnection& connection, const Envelope& envelope, Delivery* 
       is_wanted = true;
       add_terms(subscription, envelope, delivery);
     }
-  }
+  };
+  wire::visit_matching(std::span(connection.subscriptions().all()), key, separator, visit);
+  if (delivery->subscription_ids.size() > 1) std::ranges::sort(delivery->subscription_ids);
   if (is_wanted) return Match::kWanted;
   if (is_forbidden) return Match::kForbidden;
   return is_excluded ? Match::kUnwanted : Match::kUnmatched;

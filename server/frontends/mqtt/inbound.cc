@@ -4,8 +4,6 @@
 
 #include "protocol/limits.h"
 #include "protocol/mqtt/encoder.h"
-#include "server/core/clients/protocol_totals.h"
-#include "server/core/queues/discards.h"
 #include "server/core/retained/retained_messages.h"
 #include "server/frontends/mqtt/ledger.h"
 #include "server/frontends/mqtt/mqtt_connection.h"
@@ -25,7 +23,8 @@ Reason reason_for(const protocol::AmqpError& error) {
 }
 
 Inbound::Inbound(MqttConnection& connection)
-    : connection_(connection), incoming_(connection, connection.address().channel.value) {}
+    : connection_(connection),
+      incoming_(connection, connection.channel().counts(), connection.publisher_terms()) {}
 
 bool Inbound::on_publish(wire::Publish publish) {
   if (!resolve_alias(&publish) || must_wait(publish)) return false;
@@ -39,9 +38,7 @@ bool Inbound::on_publish(wire::Publish publish) {
       to_amqp_properties(publish, agreed.style, provenance, &properties_);
   incoming_.begin(options.exchange, agreed.style.to_key(publish.topic, &key_), false);
   queue::Message::Parts parts;
-  ErrorResult error = incoming_.check(properties, publish.payload.size(), "", &parts);
-  if (!error && !incoming_.fits_on_disk(parts)) error = disk_full_error(parts.body_size);
-  if (error) {
+  if (const auto error = incoming_.check(properties, publish.payload.size(), "", &parts)) {
     refuse(publish, *error);
     return true;
   }
@@ -54,21 +51,23 @@ bool Inbound::on_publish(wire::Publish publish) {
                      "more QoS 2 messages await their PUBREL than Receive Maximum allows");
     return true;
   }
-  connection_.note_publish(parts.body_size);
-  protocol_totals_of(connection_.loop(), connection_.client_protocol()).sizes.add(parts.body_size);
   queue::MessageRef message = queue::Message::create(parts, publish.payload);
   std::uint64_t number = 0;
   if (publish.qos > 0) {
-    wants_acks_ = true;
-    number = acks_.add(publish.qos == 1 ? wire::PacketType::kPuback : wire::PacketType::kPubrec,
-                       publish.id);
+    incoming_.set_confirming(true);
+    const auto type = publish.qos == 1 ? wire::PacketType::kPuback : wire::PacketType::kPubrec;
+    number = acks_.add({type, {publish.id}});
   }
   // A crash may have kept the packet id and lost the retained message, which has another store.
   if (publish.retain && (!is_repeated || earlier->second.is_restored))
     retain(publish, message, number);
-  if (is_repeated) wait_for_ledger(number);
-  const Reason reason = is_repeated ? Reason::kSuccess : route(publish, std::move(message), number);
-  if (number != 0) acks_.settle(number, reason);
+  if (is_repeated) {
+    incoming_.charge(parts.body_size);
+    wait_for_ledger(number);
+  }
+  const Reason reason =
+      is_repeated ? Reason::kSuccess : submit(publish, std::move(message), number);
+  if (number != 0) settle(number, reason);
   return true;
 }
 
@@ -94,8 +93,7 @@ bool Inbound::resolve_alias(wire::Publish* publish) {
 
 bool Inbound::holds_for_acks() {
   if (acks_.size() < connection_.options().receive_max) return false;
-  holds_input_ = true;
-  connection_.hold_input();
+  connection_.hold_input(Pause::kOutcomes);
   return true;
 }
 
@@ -110,9 +108,9 @@ bool Inbound::must_wait(const wire::Publish& publish) {
     return true;
   }
   if (!publish.retain || !retained_of(connection_.loop()).is_congested()) return false;
-  connection_.hold_input();
+  connection_.hold_input(Pause::kRetained);
   retained_of(connection_.loop()).when_ready(connection_.if_open([this] {
-    connection_.release_input();
+    connection_.release_input(Pause::kRetained);
   }));
   return true;
 }
@@ -134,14 +132,10 @@ void Inbound::refuse(const wire::Publish& publish, const protocol::AmqpError& er
             connection_.name(), connection_.client_id(), error.text);
   }
   if (publish.qos == 0 || connection_.agreed().version != wire::Version::k5)
-    drop("the MQTT client may not publish to the topic");
+    incoming_.count_lost("the MQTT client may not publish to the topic");
   if (publish.qos == 0) return;
   const auto type = publish.qos == 1 ? wire::PacketType::kPuback : wire::PacketType::kPubrec;
-  acks_.settle(acks_.add(type, publish.id), reason);
-}
-
-void Inbound::drop(std::string_view because) {
-  discard(*connection_.client().vhost(), incoming_.exchange(), {.because = because});
+  acks_.add({type, {publish.id, reason}}, /*outcomes=*/0);
 }
 
 void Inbound::retain(const wire::Publish& publish, const queue::MessageRef& message,
@@ -160,62 +154,46 @@ void Inbound::retain(const wire::Publish& publish, const queue::MessageRef& mess
            message, publish.qos, std::move(done));
 }
 
-Reason Inbound::route(const wire::Publish& publish, queue::MessageRef message,
-                      std::uint64_t number) {
-  const std::vector<QueueId>* queues = &incoming_.route(&message);
-  const Claims claims = incoming_.take_claims();
-  if (incoming_.routed().too_costly) {
-    if (publish.qos == 0) drop("the content rules exceed the work limit");
-    return Reason::kImplementationError;
-  }
-  if (!incoming_.fits_on_disk(*message, *queues)) {
-    if (publish.qos == 0) drop("the disk is full");
-    return Reason::kQuotaExceeded;
-  }
-  const std::size_t matches = queues->size();
-  // A topic without subscribers is normal in MQTT, so the message must not be reported as lost.
-  incoming_.count(matches, /*is_routed=*/true, &unreported_);
-  if (matches == 0) {
-    ++unreported_[Count::kDropped];
-    discard(*connection_.client().vhost(), incoming_.exchange(),
-            {.reason = DiscardReason::kUnroutable, .intended = true});
-  }
-  incoming_.routed().update_slip(&message);
-  incoming_.routed().remember(message);
-
-  // A deduplicating exchange would take the ledger for a queue that has accepted the message.
-  Ledger* ledger = publish.qos == 2 && (matches > 0 || !claims) ? connection_.ledger() : nullptr;
-  std::vector<QueueId> with_ledger;
-  MessageSeq marker;
-  if (ledger != nullptr) {
-    with_ledger = *queues;
-    with_ledger.push_back(ledger->id());
-    queues = &with_ledger;
-    marker = ledger->last_marker();
-  }
-  const Published published =
-      enqueue_publish(connection_, connection_.address(), number, message, *queues, claims);
-  connection_.note_published(published);
-  if (matches > 1) connection_.note_fan_out(matches);
-  if (number != 0) acks_.expect(number, published.outcomes);
-  if (publish.qos == 2) {
-    const bool is_marked = ledger != nullptr && ledger->last_marker() != marker;
-    unreleased_[publish.id] = {is_marked ? ledger->last_marker() : MessageSeq(), false,
-                               is_marked && Ledger::is_large(*message) ? number : 0};
-    ++unreleased_here_;
-  }
-  if (published.refused) return Reason::kImplementationError;
-  return matches == 0 ? Reason::kNoMatchingSubscribers : Reason::kSuccess;
+Reason Inbound::submit(const wire::Publish& publish, queue::MessageRef message,
+                       std::uint64_t number) {
+  Ledger* ledger = publish.qos == 2 ? connection_.ledger() : nullptr;
+  const MessageSeq marker = ledger == nullptr ? MessageSeq() : ledger->last_marker();
+  const bool is_large = ledger != nullptr && Ledger::is_large(*message);
+  Reason reason = Reason::kSuccess;
+  incoming_.submit(
+      std::move(message),
+      [&](const protocol::AmqpError& error) {
+        reason = reason_for(error);
+        if (publish.qos > 0) return;
+        incoming_.count_lost(reason == Reason::kQuotaExceeded
+                                 ? "the disk is full"
+                                 : "the content rules exceed the work limit");
+      },
+      [&](RoutedPublish& routed) {
+        if (ledger != nullptr) routed.ledger = &ledger->id();
+        return number;
+      },
+      [&](const Submitted& result) {
+        if (!result.is_routed) reason = Reason::kNoMatchingSubscribers;
+        if (result.refused) reason = Reason::kImplementationError;
+        if (number != 0) acks_.expect(number, result.outcomes);
+        if (publish.qos != 2) return;
+        Unreleased& added = unreleased_[publish.id];
+        ++unreleased_here_;
+        if (ledger != nullptr && ledger->last_marker() != marker)
+          added = {ledger->last_marker(), false, is_large ? number : 0};
+      });
+  return reason;
 }
 
 bool Inbound::on_pubrel(std::uint16_t id) {
   if (holds_for_acks()) return false;
-  const std::uint64_t number = acks_.add(wire::PacketType::kPubcomp, id);
+  const std::uint64_t number = acks_.add({wire::PacketType::kPubcomp, {id}});
   const bool was_known = forget(id);
   // The client reuses the id after PUBCOMP. If a crash brought the marker back, the next message
   // with that id would be dropped. An earlier connection may have begun the removal.
   wait_for_ledger(number);
-  acks_.settle(number, was_known ? Reason::kSuccess : Reason::kPacketIdNotFound);
+  settle(number, was_known ? Reason::kSuccess : Reason::kPacketIdNotFound);
   return true;
 }
 
@@ -242,15 +220,16 @@ void Inbound::wait_for_ledger(std::uint64_t number) {
 }
 
 void Inbound::settle(std::uint64_t number, Reason reason) {
-  acks_.settle(number, reason);
+  Reason& reported = acks_.settle(number).ack.reason;
+  if (reason != Reason::kSuccess && !is_failure(reported)) reported = reason;
   connection_.touch_output();
 }
 
 void Inbound::write_acks() {
-  while (const wire::AckQueue::Entry* entry = acks_.ready()) {
+  while (const Answer* entry = acks_.ready()) {
     if (entry->type != wire::PacketType::kPubcomp) {
       if (!is_failure(entry->ack.reason)) {
-        ++unreported_[Count::kConfirm];
+        incoming_.count_confirmed(1);
         if (entry->type == wire::PacketType::kPubrec) shrink_marker(entry->ack.id);
       } else if (!prepare_failure(*entry)) {
         break;
@@ -260,13 +239,10 @@ void Inbound::write_acks() {
                     entry->ack);
     acks_.pop();
   }
-  if (holds_input_ && acks_.size() < connection_.options().receive_max) {
-    holds_input_ = false;
-    connection_.release_input();
-  }
+  if (acks_.size() < connection_.options().receive_max) connection_.release_input(Pause::kOutcomes);
 }
 
-bool Inbound::prepare_failure(const wire::AckQueue::Entry& entry) {
+bool Inbound::prepare_failure(const Answer& entry) {
   const Reason reason = entry.ack.reason;
   const bool can_say_so = connection_.agreed().version == wire::Version::k5;
   // The id is free after a failure. An older client repeats the message instead. If only the
@@ -274,7 +250,7 @@ bool Inbound::prepare_failure(const wire::AckQueue::Entry& entry) {
   const bool frees_id = can_say_so || reason == Reason::kImplementationError;
   if (entry.type == wire::PacketType::kPubrec && frees_id && forget(entry.ack.id)) {
     wait_for_ledger(acks_.front_number());
-    if (entry.waits > 0) return false;
+    if (acks_.ready() == nullptr) return false;
   }
   if (can_say_so || reason == Reason::kNotAuthorized) return true;
   if (!std::exchange(has_failed_, true)) {
@@ -287,25 +263,9 @@ bool Inbound::prepare_failure(const wire::AckQueue::Entry& entry) {
   return false;
 }
 
-void Inbound::pass_on_counts() {
-  if (unreported_ == Counts()) return;
-  counts_ += unreported_;
-  protocol_totals_of(connection_.loop(), connection_.client_protocol())
-      .add_published(unreported_, wants_acks_);
-  connections_of(connection_.loop())
-      .counters()
-      .add_published(connection_.client().vhost_name(), connection_.options().exchange,
-                     std::exchange(unreported_, {}), wants_acks_);
-}
-
 void Inbound::report(ChannelState* state) {
-  pass_on_counts();
-  state->counts += counts_;
-  state->confirms = wants_acks_;
+  incoming_.report(state);
   state->unconfirmed = acks_.size();
-  state->exchanges.insert(connection_.options().exchange);
-  for (const RouteCache::Entry& cached : incoming_.route_cache().entries())
-    state->queues.insert(cached.queues.begin(), cached.queues.end());
 }
 
 }  // namespace leveret::server::mqtt

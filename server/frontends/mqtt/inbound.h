@@ -6,8 +6,8 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
-#include "protocol/mqtt/ack_queue.h"
 #include "server/core/clients/incoming_publish.h"
+#include "server/core/clients/outcome_queue.h"
 #include "server/frontends/mqtt/message_mapping.h"
 
 namespace leveret::server::mqtt {
@@ -31,15 +31,20 @@ class Inbound {
   // A QoS 2 message of an earlier connection awaits its PUBREL.
   void restore(std::uint16_t id, MessageSeq marker) { unreleased_[id] = {marker, true}; }
 
-  // One outcome of the publish with this number has come.
+  // One outcome of the publish with this number has come. The first failure is reported.
   void settle(std::uint64_t number, Reason reason);
   void write_acks();
 
   void report(ChannelState* state);
   // Adds what was counted since the last call to the totals of the exchange.
-  void pass_on_counts();
+  void pass_on_counts() { incoming_.pass_on_counts(); }
 
  private:
+  // A PUBACK, PUBREC or PUBCOMP.
+  struct Answer {
+    wire::PacketType type;
+    wire::Ack ack;
+  };
   struct Unreleased {
     MessageSeq marker;  // 0: it is not stored
     bool is_restored = false;
@@ -52,11 +57,9 @@ class Inbound {
   bool must_wait(const wire::Publish& publish);
   bool holds_for_acks();
   void refuse(const wire::Publish& publish, const protocol::AmqpError& error);
-  // Counts the current message, whose refusal the client cannot be told. See Discard::because.
-  void drop(std::string_view because);
   // `number`: the entry in acks_, or 0.
   void retain(const wire::Publish& publish, const queue::MessageRef& message, std::uint64_t number);
-  Reason route(const wire::Publish& publish, queue::MessageRef message, std::uint64_t number);
+  Reason submit(const wire::Publish& publish, queue::MessageRef message, std::uint64_t number);
   // False: the id was not in use. Otherwise its removal is on its way to the disk.
   bool forget(std::uint16_t id);
   // The first entry of acks_ is a successful PUBREC for this id.
@@ -64,23 +67,19 @@ class Inbound {
   // Makes the entry wait until the ledger is stored, if there is one.
   void wait_for_ledger(std::uint64_t number);
   // False: the failure cannot be written yet, or not at all.
-  bool prepare_failure(const wire::AckQueue::Entry& entry);
+  bool prepare_failure(const Answer& entry);
 
   MqttConnection& connection_;
   IncomingPublish incoming_;
-  wire::AckQueue acks_;
+  OutcomeQueue<Answer> acks_;
   // QoS 2 messages between PUBLISH and PUBREL, by packet id.
   boost::unordered_flat_map<std::uint16_t, Unreleased> unreleased_;
   std::uint32_t unreleased_here_ = 0;  // those that this connection has published
   std::vector<std::string> aliases_;   // by alias, from 1; empty: not set
   std::string key_;
   std::string properties_;
-  Counts counts_;
-  Counts unreported_;
-  bool holds_input_ = false;
   bool has_failed_ = false;
   bool has_logged_refusal_ = false;
-  bool wants_acks_ = false;
 };
 
 }  // namespace leveret::server::mqtt

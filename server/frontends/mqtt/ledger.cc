@@ -4,9 +4,6 @@
 #include <utility>
 
 #include "protocol/big_endian.h"
-#include "queue/store/open_record.h"
-#include "server/core/durability/turn_journal.h"
-#include "server/core/queues/home_queues.h"
 #include "server/frontends/mqtt/message_mapping.h"
 
 namespace leveret::server::mqtt {
@@ -28,14 +25,7 @@ Ledger::Restored read_marker(MessageSeq marker, const queue::Message& message) {
 
 Ledger::Ledger(SocketConnection& connection, const QueueId& queue)
     : connection_(connection), id_(queue) {
-  Consumer consumer;
-  consumer.to = {connection.id(), connection.loop().index(), {}, 0};
-  consumer.limits_own_memory = true;
-  if (QueueHost* queue_host = host()) consumer_ = queue_host->consume(consumer, this, 0).id;
-}
-
-QueueHost* Ledger::host() const {
-  return queues_of(connection_.loop()).find(id_);
+  if (stored()) consumer_ = stored().consume(connection.id(), this);
 }
 
 bool Ledger::continue_loading() {
@@ -43,8 +33,7 @@ bool Ledger::continue_loading() {
     // The queue delivers the replacement, which is then restored like any other marker.
     if (shrink(large.marker, large.packet_id) == large.marker) restored_.push_back(large);
   }
-  const QueueHost* queue_host = host();
-  return queue_host == nullptr || (queue_host->counts().ready == 0 && large_.empty());
+  return !stored() || (stored().counts().ready == 0 && large_.empty());
 }
 
 Receiver::Taken Ledger::deliver(const queue::Effect& delivery) {
@@ -73,15 +62,11 @@ std::vector<Ledger::Restored> Ledger::take_restored() {
 }
 
 MessageSeq Ledger::last_marker() const {
-  QueueHost* queue_host = host();
-  return MessageSeq(queue_host == nullptr ? 0 : queue_host->core().last_seq());
+  return stored() ? stored().last_seq() : MessageSeq();
 }
 
 MessageSeq Ledger::add(const queue::MessageRef& marker) {
-  QueueHost* queue_host = host();
-  if (queue_host == nullptr) return {};
-  const queue::store::OpenRecord record(store_of(connection_.loop()), marker);
-  return queue_host->publish(marker) ? last_marker() : MessageSeq();
+  return stored() && stored().append(marker) ? last_marker() : MessageSeq();
 }
 
 MessageSeq Ledger::add_sent(std::uint16_t packet_id, MessageSeq message) {
@@ -116,7 +101,7 @@ MessageSeq Ledger::shrink(MessageSeq marker, std::uint16_t packet_id) {
 }
 
 void Ledger::settle(SettleMail::Kind kind, const std::vector<MessageSeq>& markers) const {
-  if (QueueHost* queue_host = host()) queue_host->settle(kind, markers);
+  if (stored()) stored().settle(kind, markers);
 }
 
 void Ledger::remove(MessageSeq marker) {
@@ -127,11 +112,7 @@ void Ledger::remove(MessageSeq marker) {
 
 void Ledger::when_stored(std::function<void()> then) {
   if (!removed_early_.empty()) return waiting_.push_back(std::move(then));
-  Loop& loop = connection_.loop();
-  store_of(loop).when_durable([&loop, id = connection_.id(), then = std::move(then)](bool durable) {
-    const Connection* connection = connections_of(loop).find(id);
-    if (durable && connection != nullptr && connection->is_open()) then();
-  });
+  when_session_stored(connection_, std::move(then));
 }
 
 void Ledger::flush() {
@@ -143,7 +124,7 @@ void Ledger::flush() {
 }
 
 void Ledger::release() {
-  if (QueueHost* queue_host = host()) queue_host->cancel(consumer_);
+  if (stored()) stored().cancel(consumer_);
   settle(SettleMail::Kind::kRelease, {held_.begin(), held_.end()});
   held_.clear();
 }

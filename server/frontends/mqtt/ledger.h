@@ -5,8 +5,8 @@
 #include <set>
 #include <vector>
 
+#include "server/core/clients/mqtt_session.h"
 #include "server/core/clients/socket_connection.h"
-#include "server/core/queues/receiver.h"
 
 namespace leveret::server::mqtt {
 
@@ -48,8 +48,7 @@ class Ledger final : private Receiver {
   MessageSeq shrink(MessageSeq marker, std::uint16_t packet_id);
   // Does nothing for 0.
   void remove(MessageSeq marker);
-  // Runs then() when all that this loop has changed so far is durable. It never runs if the store
-  // fails or the connection ends first.
+  // As when_session_stored(), and also waits for the removals so far.
   void when_stored(std::function<void()> then);
 
   // To be called before the connection writes.
@@ -59,7 +58,7 @@ class Ledger final : private Receiver {
 
  private:
   Taken deliver(const queue::Effect& delivery) override;
-  QueueHost* host() const;
+  SessionQueue stored() const { return {connection_.loop(), id_}; }
   // Returns 0 if the queue does not take it.
   MessageSeq add(const queue::MessageRef& marker);
   void settle(SettleMail::Kind kind, const std::vector<MessageSeq>& markers) const;

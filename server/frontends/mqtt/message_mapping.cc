@@ -12,8 +12,8 @@
 #include "protocol/properties.h"
 #include "protocol/utf8.h"
 #include "queue/message_headers.h"
+#include "server/core/clients/mqtt_session.h"
 #include "server/core/gather/gather_options.h"
-#include "server/core/queues/mqtt_names.h"
 
 namespace leveret::server::mqtt {
 namespace {

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "protocol/mqtt/encoder.h"
-#include "server/core/clients/questions.h"
 #include "server/frontends/mqtt/client_ids.h"
 #include "server/frontends/mqtt/connect_steps.h"
 #include "server/frontends/mqtt/factory.h"
@@ -51,9 +50,13 @@ std::string_view MqttConnection::handle_input(std::string_view input) {
   while (stage_ != Stage::kConnecting && accepts_requests()) {
     const wire::Frame frame = wire::peek_frame(input);
     if (frame.status == wire::Frame::Status::kNoHeader || !admits(frame, input.size()) ||
-        frame.status == wire::Frame::Status::kNoBody || !handle_packet(frame)) {
+        frame.status == wire::Frame::Status::kNoBody) {
       break;
     }
+    bool is_handled = false;
+    try_with_permissions([&] { is_handled = handle_packet(frame); },
+                         [] { return PermissionRetry(); });
+    if (!is_handled) break;
     client().throttle().end_packet();
     input.remove_prefix(frame.size);
   }
@@ -83,7 +86,7 @@ bool MqttConnection::accepts(const wire::Fault& fault) {
   return !fault;
 }
 
-bool MqttConnection::handle_packet(const wire::Frame& frame) try {
+bool MqttConnection::handle_packet(const wire::Frame& frame) {
   using enum wire::PacketType;
   const wire::Version version = agreed_.version;
   if (frame.type == kPublish) {
@@ -115,23 +118,12 @@ bool MqttConnection::handle_packet(const wire::Frame& frame) try {
          fmt::format("a packet of type {} is not allowed here", static_cast<int>(frame.type)));
   }
   return true;
-} catch (const PermissionUnknown& unknown) {
-  // The packet has had no effect, and stays in the input.
-  ask_auth_service(unknown, [] {});
-  return false;
 }
 
-void MqttConnection::with_permissions(const std::function<void()>& step) {
+std::function<void()> MqttConnection::refusal_for_outage() {
   loop_->assert_home();
-  try {
-    step();
-  } catch (const PermissionUnknown& unknown) {
-    std::function<void()> give_up;
-    if (stage_ == Stage::kConnecting)
-      give_up = [this] { fail(Reason::kServerUnavailable, kAuthUnavailableText); };
-    ask_auth_service(
-        unknown, [this, step] { with_permissions(step); }, give_up);
-  }
+  if (stage_ != Stage::kConnecting) return {};
+  return [this] { fail(Reason::kServerUnavailable, kAuthUnavailableText); };
 }
 
 void MqttConnection::later(std::function<void()> task) {
@@ -158,24 +150,17 @@ void MqttConnection::on_heartbeats_missed() {
 
 void MqttConnection::change_definitions(SessionChange change, Callback<SessionQueues> then) {
   loop_->assert_home();
-  change.vhost = client().vhost_name();
-  change.client_id = client_id();
-  change.connection = id();
   change.is_stored = agreed_.is_stored;
   change.needs_ledger &= agreed_.is_stored;
   change.quorum = options().quorum_queues;
-  ask_control<SessionQueues>(
-      *this,
-      [change = std::move(change)](Control& control, const Reply<SessionQueues>& reply) {
-        change_session(control, change, reply);
-      },
-      [this, then = std::move(then)](const SessionQueues& queues) {
-        if (queues.ledger && !ledger_) {
-          ledger_ = std::make_unique<Ledger>(*this, *queues.ledger);
-          ledger_->take_restored();
-        }
-        then(queues);
-      });
+  change_session(*this, std::move(change),
+                 [this, then = std::move(then)](const SessionQueues& queues) {
+                   if (queues.ledger && !ledger_) {
+                     ledger_ = std::make_unique<Ledger>(*this, *queues.ledger);
+                     ledger_->take_restored();
+                   }
+                   then(queues);
+                 });
 }
 
 // What queues send.
@@ -185,21 +170,12 @@ void MqttConnection::on_publish_outcome(const PublishedMail& mail) {
                    mail.accepted ? Reason::kSuccess : Reason::kImplementationError);
 }
 
-bool MqttConnection::on_delivery(const DeliverMail& mail) {
-  loop_->assert_home();
-  if (subscriptions_.find_shared(mail.consumer) == nullptr) return false;
-  outbound_.take_shared(mail);
-  output_.defer_credit({mail.queue, mail.queue_consumer, mail.message->footprint()});
-  return true;
-}
-
 void MqttConnection::on_consumer_cancelled(const CancelMail& mail) {
   loop_->assert_home();
-  if (mail.consumer != 0 && subscriptions_.find_shared(mail.consumer) == nullptr) return;
+  if (mail.consumer != 0 && channel_.find(mail.consumer) == nullptr) return;
   // The end of the session cuts the will's delay short.
-  const QueueHost* session = subscriptions_.session_queue();
-  if (will_ && mail.consumer == 0 && (session == nullptr || session->is_leaving()))
-    will_->delay_s = 0;
+  const SessionQueue session = subscriptions_.session_queue();
+  if (will_ && (!session || session.is_leaving())) will_->delay_s = 0;
   fail(Reason::kAdministrativeAction,
        "a queue of the session was deleted, or the user may no longer read it");
 }
@@ -226,14 +202,11 @@ std::optional<ConnectionState> MqttConnection::report() {
                                 .take();
   state.frame_max = packet_max();
   state.heartbeat_s = agreed_.keep_alive_s;
-  // The API and the metrics find message rates and consumers on channels.
-  ChannelState& channel = state.channels.emplace_back();
-  channel.number = address().channel.value;
-  channel.created_at = created_at_;
-  channel.prefetch = agreed_.send_quota;
-  channel.consumers = consumers();
-  outbound_.report(&channel);
-  if (inbound_) inbound_->report(&channel);
+  ChannelState& only = state.channels.emplace_back();
+  if (inbound_) inbound_->report(&only);
+  channel_.report(&only);
+  only.created_at = created_at_;
+  only.prefetch = agreed_.send_quota;
   return state;
 }
 
@@ -275,7 +248,7 @@ void MqttConnection::on_disconnect(const wire::Disconnect& disconnect) {
     if (agreed_.expiry_s == 0 && expiry_s != 0)
       return fail(Reason::kProtocolError, "DISCONNECT sets a session expiry, and CONNECT had none");
     if (std::exchange(agreed_.expiry_s, expiry_s) != expiry_s && expiry_s != 0)
-      send_expiry_to_control();
+      set_session_expiry(*this, agreed_.expiry_s);
   }
   if (disconnect.reason == Reason::kSuccess) will_.reset();
   if (inbound_) inbound_->write_acks();
@@ -284,32 +257,24 @@ void MqttConnection::on_disconnect(const wire::Disconnect& disconnect) {
   end("closed by the client");
 }
 
-void MqttConnection::send_expiry_to_control() {
-  const SessionTerms terms{
-      .vhost = client().vhost_name(), .client_id = client_id(), .expiry_s = agreed_.expiry_s};
-  send_to_control(loop(), [terms](Control& control) {
-    set_session_expiry(control, terms, [](Loop&, Done) {});
-  });
-}
-
-void MqttConnection::release_messages(LoopSet* /*loops*/) {
+void MqttConnection::release_messages(LoopSet* loops) {
   stage_ = Stage::kClosing;
-  subscriptions_.cancel_consumers();
-  outbound_.release();
+  channel_.cancel_all(loops);
+  outbound_.release(loops);
   if (ledger_) ledger_->release();
   if (inbound_) inbound_->pass_on_counts();
   if (has_client_id_) loop().part<ClientIds>().release({client().vhost_name(), client_id()}, id());
   if (will_) leave_will();
-  if (agreed_.is_stored && agreed_.expiry_s == 0) send_expiry_to_control();
+  if (agreed_.is_stored && agreed_.expiry_s == 0) set_session_expiry(*this, agreed_.expiry_s);
 }
 
 void MqttConnection::leave_will() {
-  WillOwner owner{client().identity(), client().vhost_name(), client_id(), options().exchange,
-                  agreed_.style};
+  WillOwner owner{client().identity(), client().vhost_name(), client_id(),
+                  options().exchange,  agreed_.style,         publisher_terms()};
+  owner.terms.channel = {};
   // The end of the session cuts the delay short.
   const std::uint32_t delay_s = std::min(will_->delay_s, agreed_.expiry_s);
-  if (delay_s == 0) return publish_will(loop(), owner, *will_);
-  loop().part<ClientIds>().delay_will(std::move(owner), std::move(*will_), delay_s);
+  loop().part<ClientIds>().leave_will(std::move(owner), std::move(*will_), delay_s);
 }
 
 }  // namespace leveret::server::mqtt

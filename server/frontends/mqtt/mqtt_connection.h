@@ -9,8 +9,10 @@
 #include <vector>
 
 #include "protocol/mqtt/decoder.h"
+#include "server/core/clients/client_consumers.h"
+#include "server/core/clients/incoming_publish.h"
+#include "server/core/clients/mqtt_session.h"
 #include "server/core/clients/socket_connection.h"
-#include "server/core/control/mqtt_sessions.h"
 #include "server/frontends/mqtt/outbound.h"
 #include "server/frontends/mqtt/subscriptions.h"
 
@@ -49,8 +51,8 @@ class MqttConnection final : public SocketConnection {
 
   void close_by_server(const protocol::AmqpError& error) override;
   std::optional<ConnectionState> report() override;
-  std::vector<ConsumerState> consumers() const override { return subscriptions_.consumers(); }
-  bool on_delivery(const DeliverMail& mail) override;
+  std::vector<ConsumerState> consumers() const override { return channel_.states(); }
+  ClientConsumers* consumers_of(const ChannelAddress& /*channel*/) override { return &channel_; }
   void on_consumer_cancelled(const CancelMail& mail) override;
 
   // For the classes to which it delegates.
@@ -63,7 +65,12 @@ class MqttConnection final : public SocketConnection {
   }
   const std::string& client_id() const { return client().client_id(); }
   SessionPlace place() const { return {options().exchange, agreed_.style, client_id()}; }
-  ChannelAddress address() const { return {id(), loop().index(), ChannelId(1), 0}; }
+  // The API and the metrics find message rates and consumers on channels, so there is one.
+  ClientConsumers& channel() { return channel_; }
+  // A topic without subscribers is normal in MQTT.
+  PublisherTerms publisher_terms() const {
+    return {.channel = ChannelId(1), .protocol = &client_protocol(), .expects_unroutable = true};
+  }
   // In bytes, after the login.
   std::uint32_t packet_max() const;
   Subscriptions& subscriptions() { return subscriptions_; }
@@ -77,8 +84,8 @@ class MqttConnection final : public SocketConnection {
   void fail(Reason reason, std::string_view text);
   // Runs task() soon, unless the connection has ended by then.
   void later(std::function<void()> task);
-  // Runs step(), and again if the auth service had to be asked first. Input waits meanwhile.
-  void with_permissions(const std::function<void()>& step);
+  // For PermissionRetry::give_up. It is empty after CONNACK, because requests then wait.
+  std::function<void()> refusal_for_outage();
   // Asks the control loop. The session's fields of `change` are filled in here.
   void change_definitions(SessionChange change, Callback<SessionQueues> then);
   // Returns a function that runs then() if the connection is still open. For this loop only.
@@ -114,12 +121,12 @@ class MqttConnection final : public SocketConnection {
   // True: there is no fault. Otherwise the connection has ended.
   bool accepts(const wire::Fault& fault);
   void on_disconnect(const wire::Disconnect& disconnect);
-  void send_expiry_to_control();
   void leave_will();
 
   Stage stage_ = Stage::kNew;
   bool has_client_id_ = false;  // in this loop's ClientIds
   Agreement agreed_;
+  ClientConsumers channel_{*this, ChannelId(1)};
   Subscriptions subscriptions_{*this};
   Outbound outbound_{*this};
   // An idle connection has none of these, unless it has a will or has published.

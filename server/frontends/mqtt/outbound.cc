@@ -4,45 +4,24 @@
 #include <utility>
 
 #include "protocol/mqtt/encoder.h"
-#include "server/core/queues/discards.h"
-#include "server/core/queues/home_queues.h"
 #include "server/frontends/mqtt/ledger.h"
 #include "server/frontends/mqtt/mqtt_connection.h"
 
 namespace leveret::server::mqtt {
-namespace {
-
-// Whether the message is ready in the queue, in memory or in a page.
-bool is_ready_in(const queue::MessageQueue& core, MessageSeq seq) {
-  queue::MessageQueue::Cursor cursor;
-  for (std::size_t level = 0;; ++level) {
-    cursor.levels_done = level;
-    cursor.after = MessageSeq(seq.value - 1);
-    const queue::MessageQueue::Look seen = core.look(&cursor, 1);
-    if (seen.page != nullptr && seen.page->alive.contains(seq.value)) return true;
-    if (std::ranges::find(seen.entries, seq, &queue::Entry::seq) != seen.entries.end()) return true;
-    // A look that finds nothing has gone through all lower priorities, too.
-    if (seen.page == nullptr && seen.entries.empty()) return false;
-  }
-}
-
-}  // namespace
 
 void Outbound::restore(std::uint16_t packet_id, MessageSeq message, MessageSeq marker) {
-  QueueHost* host = connection_.subscriptions().session_queue();
-  if (host == nullptr) return;
-  bool is_queued = is_ready_in(host->core(), message);
+  const SessionQueue session = connection_.subscriptions().session_queue();
+  if (!session) return;
+  bool is_queued = session.has_ready(message);
   for (std::size_t i = 0; i < waiting_.size(); ++i) is_queued |= waiting_[i].seq == message;
   is_queued = is_queued && reserved_.emplace(message, packet_id).second;
-  in_flight_.put(packet_id,
-                 {is_queued ? Step::kReserved : Step::kReleasing, host->id(), message, marker});
+  in_flight_.put(packet_id, {is_queued ? Step::kReserved : Step::kReleasing, 0, message, marker});
   if (!is_queued) releases_.push_back({packet_id, need_sync()});
 }
 
 // From the queues.
 
-Receiver::Taken Outbound::deliver(const queue::Effect& effect) {
-  const QueueId& queue = connection_.subscriptions().session_consumer().queue;
+Receiver::Taken Outbound::deliver(const QueueId& queue, const queue::Effect& effect) {
   accept({.message = effect.message,
           .queue = queue,
           .seq = effect.seq,
@@ -68,24 +47,20 @@ bool Outbound::is_over_quota() const {
 
 void Outbound::pause_session(bool paused) {
   if (std::exchange(is_paused_, paused) == paused) return;
-  QueueHost* host = connection_.subscriptions().session_queue();
-  if (host == nullptr) return;
-  const ConsumerId consumer = connection_.subscriptions().session_consumer().id;
-  paused ? host->pause(consumer, kPausedByPrefetch) : host->resume(consumer, kPausedByPrefetch);
+  if (const ClientConsumer* consumer = connection_.subscriptions().session_consumer())
+    connection_.channel().set_paused(*consumer, paused);
 }
 
 bool Outbound::admit(Delivery& delivery, bool may_publish) {
   if (awaits_permission_) return false;
   const bool is_shared = delivery.group != 0;
-  if (is_shared && connection_.subscriptions().find_shared(delivery.group) == nullptr) {
-    settle_soon(SettleMail::Kind::kUndeliver, delivery.queue, delivery.seq);
+  if (is_shared && connection_.channel().find(delivery.group) == nullptr) {
+    connection_.channel().settle_unsent(SettleMail::Kind::kUndeliver, delivery.queue, delivery.seq);
     return delivery.is_settled = true;
   }
   Match match = Match::kUnwanted;
-  try {
-    match = match_delivery(connection_, &delivery);
-  } catch (const PermissionUnknown& unknown) {
-    await_permission(unknown);
+  if (!connection_.try_with_permissions([&] { match = match_delivery(connection_, &delivery); },
+                                        [this] { return await_permission(); })) {
     return false;
   }
   // An exchange that has begun is completed, whatever has become of its subscription.
@@ -112,7 +87,7 @@ bool Outbound::admit(Delivery& delivery, bool may_publish) {
 bool Outbound::take_packet_id(Delivery& delivery, bool may_publish) {
   if (in_flight_.active() >= connection_.agreed().send_quota || in_flight_.is_exhausted())
     return false;
-  const wire::InFlight::Entry entry{Step::kUnsent, delivery.queue, delivery.seq};
+  const wire::InFlight::Entry entry{Step::kUnsent, 0, delivery.seq};
   if (delivery.qos == 1) {
     delivery.packet_id = in_flight_.add(entry, /*derive=*/delivery.group == 0);
     return true;
@@ -148,60 +123,44 @@ std::uint64_t Outbound::need_sync() {
   return syncs_requested_ + 1;
 }
 
-// Connection::ask_auth_service() would hold the input, which may be waiting for something else.
-void Outbound::await_permission(const PermissionUnknown& unknown) {
+// If the service does not answer, a subscription that this connection was allowed goes on until the
+// next recheck, like the consumers of other protocols. Any other delivery waits for an answer.
+PermissionRetry Outbound::await_permission() {
   awaits_permission_ = true;
-  Loop& loop = connection_.loop();
-  const auto answered = connection_.if_open(
-      [this, learn = unknown.learn, asked_at = loop.now()](std::optional<bool> allowed) {
-        if (!allowed.has_value()) return on_missing_answer(asked_at);
-        auth_outage_.reset();
-        learn(*allowed);
-        end_permission_wait();
-      });
-  loop.part<Users>().services->service_workers.post(
-      [&loop, answered, question = unknown.ask, alive = connection_.weak_from_this()] {
-        if (alive.expired()) return;
-        const std::optional<bool> allowed = question({.thread = Requester::Thread::kService});
-        loop.post([answered, allowed](Loop&) { answered(allowed); });
-      });
-}
-
-// Like the consumers of other protocols, a subscription that this connection was allowed goes on
-// until the next recheck. Any other delivery waits for an answer.
-void Outbound::on_missing_answer(MonotonicMs asked_at) {
+  PermissionRetry retry{
+      .again = [this] { awaits_permission_ = false; }, .patience_ms = 0, .pause = Pause::kNone};
   const std::uint64_t version = connection_.client().rights()->version();
-  bool is_extended = false;
-  for (Subscription& subscription : connection_.subscriptions().all()) {
-    if (subscription.is_allowed)
-      is_extended |= std::exchange(subscription.checked_version, version) != version;
-  }
-  if (is_extended) return end_permission_wait();
-  auth_outage_.note_failure(asked_at);
-  Loop& loop = connection_.loop();
-  loop.call_at(loop.now() + auth_outage_.retry_delay_ms(loop.now()),
-               connection_.if_open([this](Loop&) { end_permission_wait(); }));
-}
-
-void Outbound::end_permission_wait() {
-  awaits_permission_ = false;
-  connection_.touch_output();
+  const auto can_extend = [version](const Subscription& one) {
+    return one.is_allowed && one.checked_version != version;
+  };
+  if (std::ranges::none_of(connection_.subscriptions().all(), can_extend)) return retry;
+  retry.give_up = [this, version] {
+    awaits_permission_ = false;
+    for (Subscription& one : connection_.subscriptions().all()) {
+      if (one.is_allowed) one.checked_version = version;
+    }
+  };
+  return retry;
 }
 
 void Outbound::send(const Delivery& delivery) {
   if (delivery.is_settled) return;
-  const bool is_written = writer_.write(connection_, delivery);
-  if (is_written) {
-    ++(delivery.qos == 0 ? sent_without_ack_ : sent_with_ack_);
-    if (delivery.redelivered) ++sent_again_;
+  if (!writer_.write(connection_, delivery)) {
+    if (delivery.qos > 0) finish(delivery.packet_id);
+    return drop(delivery, Match::kWanted);
   }
-  if (is_written && delivery.qos > 0) {
-    return in_flight_.advance(delivery.packet_id,
-                              delivery.qos == 1 ? Step::kAwaitsPuback : Step::kAwaitsPubrec);
+  const ClientConsumers::Entry entry{
+      0, delivery.queue, delivery.seq,
+      delivery.group != 0 ? delivery.group : connection_.subscriptions().session_key()};
+  const std::uint64_t tag =
+      connection_.channel().record(entry, delivery.qos == 0, delivery.redelivered);
+  if (delivery.qos > 0) {
+    const Step next = delivery.qos == 1 ? Step::kAwaitsPuback : Step::kAwaitsPubrec;
+    in_flight_.advance(delivery.packet_id, next).tag = tag;
+  } else if (!delivery.no_ack) {
+    finished_.push_back(entry);
+    connection_.touch_output();
   }
-  if (delivery.qos > 0) finish(delivery.packet_id);
-  if (!is_written) return drop(delivery, Match::kWanted);
-  if (!delivery.no_ack) acknowledge(delivery.queue, delivery.seq);
 }
 
 // From the client.
@@ -212,8 +171,8 @@ void Outbound::on_ack(wire::PacketType type, const wire::Ack& ack) {
   const bool is_puback = type == wire::PacketType::kPuback;
   if (entry == nullptr || entry->step != (is_puback ? Step::kAwaitsPuback : Step::kAwaitsPubcomp))
     return;
-  if (is_puback) acknowledge(entry->queue, entry->seq);
-  ++acked_;
+  if (is_puback) connection_.channel().unacked().take(entry->tag, &finished_);
+  ++connection_.channel().counts()[Count::kAck];
   finish(ack.id);
   connection_.note_settlement(in_flight_.active());
 }
@@ -228,7 +187,7 @@ void Outbound::on_pubrec(const wire::Ack& ack) {
   }
   // If PUBLISH is still to be repeated, a PUBREL would make the client take it for a new message.
   if (entry->step != Step::kAwaitsPubrec) return;
-  acknowledge(entry->queue, entry->seq);
+  connection_.channel().unacked().take(entry->tag, &finished_);
   if (is_failure(ack.reason)) return finish(ack.id);
   in_flight_.advance(ack.id, Step::kReleasing);
   releases_.push_back({ack.id, need_sync()});
@@ -242,41 +201,29 @@ void Outbound::finish(std::uint16_t packet_id) {
 
 // To the queues.
 
-void Outbound::acknowledge(const QueueId& queue, MessageSeq seq) {
-  if (queue != connection_.subscriptions().session_consumer().queue)
-    return settle_soon(SettleMail::Kind::kAck, queue, seq);
-  finished_.push_back(seq);
-  connection_.touch_output();
-}
-
 void Outbound::drop(const Delivery& delivery, Match match) {
   const bool is_unsubscribed =
       match == Match::kUnmatched && delivery.group == 0 && is_topic_key(delivery.key);
   if (delivery.no_ack) {
-    return discard_delivery(
-        connection_.loop(), delivery.queue,
+    return connection_.channel().discard_unsent(
+        delivery.queue,
         {.intended = match == Match::kUnwanted || is_unsubscribed,
          .because = "the subscriber lacks the permission, or cannot receive such a message"});
   }
   // A dead-letter exchange also gets the messages that UNSUBSCRIBE has left behind.
-  const QueueHost* session = connection_.subscriptions().session_queue();
-  const bool dead_letters = session != nullptr && session->settings().dead_letter_exchange;
+  const SessionQueue session = connection_.subscriptions().session_queue();
+  const bool dead_letters = session && session.settings().dead_letter_exchange;
   const bool is_unwanted = match == Match::kUnwanted || (is_unsubscribed && !dead_letters);
-  settle_soon(is_unwanted ? SettleMail::Kind::kUnwanted : SettleMail::Kind::kUndeliverable,
-              delivery.queue, delivery.seq);
-}
-
-void Outbound::settle_soon(SettleMail::Kind kind, const QueueId& queue, MessageSeq seq) {
-  connection_.loop().send(queue.loop, SettleMail{kind, queue, {seq}});
+  connection_.channel().settle_unsent(
+      is_unwanted ? SettleMail::Kind::kUnwanted : SettleMail::Kind::kUndeliverable, delivery.queue,
+      delivery.seq);
 }
 
 void Outbound::settle_finished() {
   if (finished_.empty()) return;
   // The queue may deliver more during the call.
-  const std::vector<MessageSeq> seqs = std::exchange(finished_, {});
-  const QueueId& queue = connection_.subscriptions().session_consumer().queue;
-  if (QueueHost* host = queues_of(connection_.loop()).find(queue))
-    host->settle(SettleMail::Kind::kAck, seqs);
+  ClientConsumers::Entries entries = std::exchange(finished_, {});
+  settle_deliveries(connection_.loop(), SettleMail::Kind::kAck, entries);
 }
 
 void Outbound::flush() {
@@ -307,35 +254,21 @@ void Outbound::flush() {
   if (!is_over_quota()) pause_session(false);
 }
 
-void Outbound::release() {
+void Outbound::release(Connection::LoopSet* loops) {
   settle_finished();
-  // Losing a connection is normal for a device, so no delivery limit counts it.
-  std::map<std::pair<QueueId, SettleMail::Kind>, std::vector<MessageSeq>> returned;
-  for (const auto& [packet_id, entry] : in_flight_.entries()) {
-    if (entry.step == Step::kAwaitsPuback || entry.step == Step::kAwaitsPubrec)
-      returned[{entry.queue, SettleMail::Kind::kRelease}].push_back(entry.seq);
-  }
+  ClientConsumers::Entries unsent;
   for (admitted_ = 0; !waiting_.empty();) {
     const Delivery delivery = waiting_.pop_front();
     if (delivery.is_settled) continue;
     if (delivery.no_ack) {
-      discard_delivery(connection_.loop(), delivery.queue, kConsumerHasLeft);
+      connection_.channel().discard_unsent(delivery.queue, kConsumerHasLeft);
     } else {
-      returned[{delivery.queue, SettleMail::Kind::kUndeliver}].push_back(delivery.seq);
+      unsent.push_back({0, delivery.queue, delivery.seq});
     }
   }
-  for (auto& [where, seqs] : returned) {
-    const auto& [queue, kind] = where;
-    connection_.loop().tell(queue.loop, SettleMail{kind, queue, std::move(seqs)});
-  }
-}
-
-void Outbound::report(ChannelState* state) const {
-  state->counts[Count::kDeliver] = sent_with_ack_;
-  state->counts[Count::kDeliverNoAck] = sent_without_ack_;
-  state->counts[Count::kRedeliver] = sent_again_;
-  state->counts[Count::kAck] = acked_;
-  state->counts[Count::kUnacked] = in_flight_.active();
+  connection_.channel().settle(SettleMail::Kind::kUndeliver, unsent);
+  // Losing a connection is normal for a device, so no delivery limit counts it.
+  connection_.channel().return_all(loops, /*blameless=*/true);
 }
 
 }  // namespace leveret::server::mqtt

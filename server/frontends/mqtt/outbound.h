@@ -3,20 +3,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <vector>
 
 #include "protocol/mqtt/in_flight.h"
 #include "protocol/mqtt/packets.h"
 #include "queue/ring.h"
-#include "server/core/auth/service_outage.h"
-#include "server/core/clients/connection_state.h"
-#include "server/core/queues/receiver.h"
+#include "server/core/clients/client_consumers.h"
 #include "server/frontends/mqtt/delivery.h"
 #include "server/frontends/mqtt/publish_writer.h"
-
-namespace leveret::server {
-struct PermissionUnknown;
-}  // namespace leveret::server
 
 namespace leveret::server::mqtt {
 
@@ -31,7 +24,7 @@ namespace leveret::server::mqtt {
 //   PUBCOMP, marker removed
 //
 // Lifetime: a member of its connection, and used on that loop.
-class Outbound final : public Receiver {
+class Outbound {
  public:
   explicit Outbound(MqttConnection& connection) : connection_(connection) {}
 
@@ -42,7 +35,7 @@ class Outbound final : public Receiver {
   // The session's queue has a new consumer, which is not paused.
   void note_new_consumer() { is_paused_ = false; }
 
-  Taken deliver(const queue::Effect& effect) override;
+  Receiver::Taken deliver(const QueueId& queue, const queue::Effect& effect);
   void take_shared(const DeliverMail& mail);
   // PUBACK, PUBREC or PUBCOMP. One that fits no delivery is ignored.
   void on_ack(protocol::mqtt::PacketType type, const protocol::mqtt::Ack& ack);
@@ -50,8 +43,7 @@ class Outbound final : public Receiver {
   // Before the connection writes: settles what is finished, and sends what has waited.
   void flush();
   // Gives all unfinished messages back. REQUIRES: the consumers are cancelled.
-  void release();
-  void report(ChannelState* state) const;
+  void release(Connection::LoopSet* loops);
 
  private:
   using Step = protocol::mqtt::InFlight::Step;
@@ -67,17 +59,13 @@ class Outbound final : public Receiver {
   void send(const Delivery& delivery);
   // Returns the number of the next sync, which flush() requests. 0: the session needs none.
   std::uint64_t need_sync();
-  void await_permission(const PermissionUnknown& unknown);
-  void on_missing_answer(MonotonicMs asked_at);
-  void end_permission_wait();
+  PermissionRetry await_permission();
   void on_pubrec(const protocol::mqtt::Ack& ack);
   // Forgets the packet id, and removes its marker.
   void finish(std::uint16_t packet_id);
-  void acknowledge(const QueueId& queue, MessageSeq seq);
   // The client does not get the message. With kWanted, it exceeds the client's packet size.
   void drop(const Delivery& delivery, Match match);
   void settle_finished();
-  void settle_soon(SettleMail::Kind kind, const QueueId& queue, MessageSeq seq);
   bool is_over_quota() const;
   void pause_session(bool paused);
 
@@ -94,11 +82,9 @@ class Outbound final : public Receiver {
   std::size_t admitted_ = 0;  // the first so many of waiting_
   queue::Ring<Release> releases_;
   std::map<MessageSeq, std::uint16_t> reserved_;  // packet ids that await their message
-  std::vector<MessageSeq> finished_;              // of the session's queue, not yet settled
+  ClientConsumers::Entries finished_;             // not yet acknowledged to their queues
   std::uint64_t syncs_requested_ = 0;
   std::uint64_t syncs_done_ = 0;
-  std::uint64_t sent_with_ack_ = 0, sent_without_ack_ = 0, sent_again_ = 0, acked_ = 0;
-  ServiceOutage auth_outage_;
   bool needs_sync_ = false;
   bool is_started_ = false;
   bool is_paused_ = false;

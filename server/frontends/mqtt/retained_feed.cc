@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "queue/store/open_record.h"
-#include "server/core/durability/turn_journal.h"
 #include "server/core/retained/retained_messages.h"
 #include "server/frontends/mqtt/mqtt_connection.h"
 
@@ -24,7 +22,7 @@ void RetainedFeed::remove(const std::string& filter) {
 // Half of the queue's limits is left to new messages. A busy subscriber's queue may never be empty,
 // so a short one is enough. A stored session takes more, so that it has the messages even if its
 // client loses the connection soon.
-bool RetainedFeed::has_room(const QueueHost& session) const {
+bool RetainedFeed::has_room(const SessionQueue& session) const {
   const bool is_stored = connection_.agreed().is_stored;
   const auto within = [](std::uint64_t used, std::optional<std::int64_t> limit, std::int64_t most) {
     return static_cast<std::int64_t>(used) < std::min(limit.value_or(INT64_MAX) / 2, most);
@@ -39,9 +37,9 @@ bool RetainedFeed::has_room(const QueueHost& session) const {
 bool RetainedFeed::go_on() {
   if (is_reading_ || searches_.empty()) return is_reading_;
   Search& search = searches_.front();
-  const QueueHost* host = connection_.subscriptions().session_queue();
-  if (host == nullptr) return false;
-  if (!has_room(*host)) return true;
+  const SessionQueue session = connection_.subscriptions().session_queue();
+  if (!session) return false;
+  if (!has_room(session)) return true;
   is_reading_ = search.is_started = true;
   retained_of(connection_.loop())
       .find(connection_.client().vhost_name(), connection_.agreed().style.normalized(search.filter),
@@ -55,14 +53,14 @@ void RetainedFeed::on_found(const RetainedBatch& batch) {
   const auto newer = std::exchange(newer_keys_, {});
   // The next flush reads on.
   connection_.touch_output();
-  QueueHost* host = connection_.subscriptions().session_queue();
-  if (host == nullptr || searches_.empty() || !searches_.front().is_started) return;
+  const SessionQueue session = connection_.subscriptions().session_queue();
+  if (!session || searches_.empty() || !searches_.front().is_started) return;
   if (batch.failed)
     return connection_.fail(Reason::kUnspecifiedError, "the retained messages cannot be read");
   const wire::SubscriptionOptions options = searches_.front().options;
   std::optional<std::string> next = batch.next;
   for (const RetainedMessage& retained : batch.messages) {
-    if (!has_room(*host)) {
+    if (!has_room(session)) {
       next = retained.topic;
       break;
     }
@@ -72,8 +70,7 @@ void RetainedFeed::on_found(const RetainedBatch& batch) {
     const Address address{std::min(retained.qos, options.qos), true, options.id};
     const queue::MessageRef copy = addressed_copy(
         *retained.message, retained.message->routing_key(), address, retained.remaining_ms);
-    const queue::store::OpenRecord record(store_of(connection_.loop()), copy);
-    host->publish(copy);
+    session.append(copy);
   }
   if (next) {
     searches_.front().cursor = std::move(*next);

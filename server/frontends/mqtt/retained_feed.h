@@ -9,13 +9,13 @@
 #include "protocol/mqtt/packets.h"
 
 namespace leveret::server {
-class QueueHost;
 struct RetainedBatch;
 }  // namespace leveret::server
 
 namespace leveret::server::mqtt {
 
 class MqttConnection;
+class SessionQueue;
 
 // Puts the retained messages that match new subscriptions into the session's queue. It reads the
 // next batch only while that queue has room, so none of the messages is dropped.
@@ -43,7 +43,7 @@ class RetainedFeed {
     bool is_started = false;
   };
 
-  bool has_room(const QueueHost& session) const;
+  bool has_room(const SessionQueue& session) const;
   void on_found(const RetainedBatch& batch);
 
   MqttConnection& connection_;

@@ -4,7 +4,7 @@
 
 #include "protocol/limits.h"
 #include "protocol/mqtt/topics.h"
-#include "server/core/queues/mqtt_names.h"
+#include "server/core/clients/mqtt_session.h"
 
 namespace leveret::server::mqtt {
 namespace {

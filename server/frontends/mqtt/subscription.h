@@ -50,7 +50,7 @@ struct Subscription {
   // A restored binding that differs from session_binding(), such as one from RabbitMQ.
   std::unique_ptr<exchange::Binding> imported = {};
   // Of a shared subscription, from the time that it begins to consume.
-  std::unique_ptr<ConsumerState> consumer = {};
+  ConsumerKey consumer = 0;
 };
 
 }  // namespace leveret::server::mqtt

@@ -5,14 +5,27 @@
 #include <utility>
 
 #include "protocol/mqtt/encoder.h"
-#include "server/core/queues/home_queues.h"
-#include "server/core/queues/mqtt_names.h"
+#include "server/core/clients/mqtt_session.h"
 #include "server/core/retained/retained_messages.h"
 #include "server/frontends/mqtt/inbound.h"
 #include "server/frontends/mqtt/mqtt_connection.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server::mqtt {
+namespace {
+
+struct MqttConsumer final : ClientConsumer {
+  Taken deliver(const queue::Effect& effect) override { return outbound->deliver(queue, effect); }
+  bool take(const DeliverMail& mail) override {
+    if (only_takes_mail) outbound->take_shared(mail);
+    return only_takes_mail;
+  }
+
+  Outbound* outbound = nullptr;
+  std::string levels;  // of a shared subscription
+};
+
+}  // namespace
 
 // A SUBSCRIBE packet while its bindings are being made.
 struct Subscriptions::Request {
@@ -27,11 +40,15 @@ Subscription* Subscriptions::find(std::string_view filter) {
   return at == all_.end() ? nullptr : &*at;
 }
 
-Subscription* Subscriptions::find_shared(ConsumerKey key) {
-  for (Subscription& subscription : all_) {
-    if (subscription.consumer && subscription.consumer->key == key) return &subscription;
-  }
-  return nullptr;
+Subscription& Subscriptions::of_group(ConsumerKey key) {
+  const auto& consumer = static_cast<const MqttConsumer&>(*connection_.channel().find(key));
+  const auto first = std::ranges::lower_bound(all_, consumer.levels, {}, &Subscription::levels);
+  return *std::ranges::find(first, all_.end(), key, &Subscription::consumer);
+}
+
+void Subscriptions::insert(Subscription subscription) {
+  const auto at = std::ranges::upper_bound(all_, subscription.levels, {}, &Subscription::levels);
+  all_.insert(at, std::move(subscription));
 }
 
 void Subscriptions::note_changed() {
@@ -119,7 +136,7 @@ void Subscriptions::conclude(Request& request) {
       feed_->add(filter, wanted.options);
     }
     if (old == nullptr) {
-      all_.push_back(std::move(wanted));
+      insert(std::move(wanted));
     } else {
       old->options = wanted.options;
       old->imported.reset();
@@ -158,7 +175,8 @@ void Subscriptions::unsubscribe(const wire::Subscribe& request) {
   if (filters.empty()) return answer(wire::PacketType::kUnsuback, request.id, reasons);
   // The queue of a group may be deleted before the answer comes, which would end the connection.
   for (const std::string& filter : filters) {
-    if (const auto consumer = std::move(find(filter)->consumer)) cancel(*consumer);
+    if (const ClientConsumer* consumer = connection_.channel().find(find(filter)->consumer))
+      connection_.channel().cancel_now(*consumer);
   }
   connection_.change_definitions(
       std::move(change), [this, id = request.id, reasons, filters](const SessionQueues& queues) {
@@ -185,6 +203,7 @@ void Subscriptions::resume(const std::vector<exchange::Binding>& bindings,
     std::optional<Subscription> restored = Subscription::restore(binding, connection_.place());
     if (restored) all_.push_back(std::move(*restored));
   }
+  std::ranges::sort(all_, {}, &Subscription::levels);
   note_changed();
   consume_session(/*no_ack=*/false, then);
 }
@@ -215,77 +234,65 @@ void Subscriptions::feed_retained() {
 
 // Consumers.
 
-QueueHost* Subscriptions::session_queue() const {
-  if (session_.id == ConsumerId()) return nullptr;
-  return queues_of(connection_.loop()).find(session_.queue);
+const ClientConsumer* Subscriptions::session_consumer() const {
+  return connection_.channel().find(session_key_);
+}
+
+SessionQueue Subscriptions::session_queue() const {
+  const ClientConsumer* consumer = session_consumer();
+  return consumer == nullptr ? SessionQueue() : SessionQueue(connection_.loop(), consumer->queue);
 }
 
 // A clean session whose subscriptions all have QoS 0 consumes without acknowledgements, which costs
 // less. Its consumer is replaced once it needs them.
 void Subscriptions::consume_session(bool no_ack, const std::function<void()>& then) {
-  if (session_.id != ConsumerId() && (no_ack || !session_.terms.no_ack)) return then();
-  cancel(session_);
-  session_.queue_name = session_queue_name(connection_.client_id());
-  session_.terms = {.no_ack = no_ack};
+  if (const ClientConsumer* current = session_consumer()) {
+    if (no_ack || !current->terms.no_ack) return then();
+    connection_.channel().cancel_now(*current);
+  }
   connection_.outbound().note_new_consumer();
-  consume(session_, &connection_.outbound(), then);
+  consume(nullptr, no_ack, then);
 }
 
 void Subscriptions::consume_groups(std::vector<std::string> filters) {
-  while (!filters.empty() && find(filters.back())->consumer) filters.pop_back();
+  while (!filters.empty() && find(filters.back())->consumer != 0) filters.pop_back();
   if (filters.empty()) return;
   Subscription& next = *find(filters.back());
   filters.pop_back();
-  next.consumer = std::make_unique<ConsumerState>();
-  next.consumer->key = ++last_key_;
-  next.consumer->queue_name = next.group_name();
-  next.consumer->terms = {.prefetch = connection_.agreed().send_quota};
   const auto rest = std::make_shared<std::vector<std::string>>(std::move(filters));
-  consume(*next.consumer, nullptr, [this, rest] {
+  consume(&next, /*no_ack=*/false, [this, rest] {
     // Going through the loop keeps the stack flat for a client with many groups.
     if (!rest->empty())
       connection_.pause_for(0, [this, rest] { consume_groups(std::move(*rest)); });
   });
 }
 
-void Subscriptions::consume(ConsumerState& consumer, Receiver* local,
-                            const std::function<void()>& then) {
-  connection_.with_permissions([this, &consumer, local, then] {
-    ErrorResult error;
-    const auto queue = connection_.client().find_readable_queue(consumer.queue_name, &error);
-    if (!queue) return connection_.fail(reason_for(*error), error->text);
-    consumer.to = connection_.address();
-    consumer.tag = "mqtt";
-    consumer.queue = queue->id();
-    connection_.client().consume(
-        *queue, consumer, local, 0, [this, &consumer, then](const ConsumeResult& result) {
-          if (result.error) return connection_.fail(reason_for(*result.error), result.error->text);
-          consumer.id = result.id;
-          then();
-        });
-  });
-}
-
-void Subscriptions::cancel(ConsumerState& consumer) {
-  const ConsumerId id = std::exchange(consumer.id, {});
-  if (id == ConsumerId()) return;
-  tell_queue(connection_.loop(), consumer.queue, [id](QueueHost& host) { host.cancel(id); });
-}
-
-void Subscriptions::cancel_consumers() {
-  cancel(session_);
-  for (Subscription& subscription : all_) {
-    if (subscription.consumer) cancel(*subscription.consumer);
-  }
-}
-
-std::vector<ConsumerState> Subscriptions::consumers() const {
-  std::vector<ConsumerState> states;
-  if (session_.id != ConsumerId()) states.push_back(session_);
-  for (const Subscription& subscription : all_) {
-    if (subscription.consumer) states.push_back(*subscription.consumer);
-  }
-  return states;
+void Subscriptions::consume(Subscription* group, bool no_ack, const std::function<void()>& then) {
+  const auto step = [this, group, no_ack, then] {
+    ErrorResult refusal;
+    const auto queue = connection_.client().find_readable_queue(
+        group != nullptr ? group->group_name() : session_queue_name(connection_.client_id()),
+        &refusal);
+    if (!queue) return connection_.fail(reason_for(*refusal), refusal->text);
+    auto consumer = std::make_unique<MqttConsumer>();
+    consumer->outbound = &connection_.outbound();
+    consumer->tag = "mqtt";
+    consumer->terms.no_ack = no_ack;
+    // The limit is mqtt.subscriptions_per_client.
+    consumer->is_limited = false;
+    if (group != nullptr) {
+      consumer->levels = group->levels;
+      consumer->terms.prefetch = connection_.agreed().send_quota;
+      consumer->only_takes_mail = true;
+    }
+    const auto started = [this, group, added = consumer.get(), then](const ErrorResult& error) {
+      if (error) return connection_.fail(reason_for(*error), error->text);
+      (group != nullptr ? group->consumer : session_key_) = added->key;
+      then();
+    };
+    connection_.channel().start(*queue, std::move(consumer), started);
+  };
+  connection_.with_permissions(step, connection_.refusal_for_outage());
 }
 
 }  // namespace leveret::server::mqtt

@@ -6,6 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include "server/core/clients/client_consumers.h"
+#include "server/core/clients/mqtt_session.h"
 #include "server/frontends/mqtt/retained_feed.h"
 #include "server/frontends/mqtt/subscription.h"
 
@@ -30,17 +32,16 @@ class Subscriptions {
   void resume(const std::vector<exchange::Binding>& bindings, const std::function<void()>& then);
   // After CONNACK: consumes the queues of the resumed shared subscriptions.
   void rejoin_groups();
-  void cancel_consumers();
 
+  // Sorted by their levels.
   std::vector<Subscription>& all() { return all_; }
   bool has_no_local() const { return has_no_local_; }
-  // Null: no shared subscription has a consumer with this key.
-  Subscription* find_shared(ConsumerKey key);
-  // Its id is 0 while the session has no queue.
-  const ConsumerState& session_consumer() const { return session_; }
-  // Null: the session has no queue, or it has been deleted.
-  QueueHost* session_queue() const;
-  std::vector<ConsumerState> consumers() const;
+  // REQUIRES: the key is that of a shared subscription's consumer.
+  Subscription& of_group(ConsumerKey key);
+  // These three are 0, null and false while the session has no queue.
+  ConsumerKey session_key() const { return session_key_; }
+  const ClientConsumer* session_consumer() const;
+  SessionQueue session_queue() const;
 
   // Null unless retained messages are being sent.
   RetainedFeed* retained_feed() const { return feed_.get(); }
@@ -53,19 +54,19 @@ class Subscriptions {
   ErrorResult check_access(const Subscription& subscription) const;
   void conclude(Request& request);
   void answer(wire::PacketType type, std::uint16_t id, const std::vector<Reason>& reasons);
+  void insert(Subscription subscription);
   void note_changed();
 
   // The following may hold the input for a while. They end the connection after an error.
   void consume_session(bool no_ack, const std::function<void()>& then);
   void consume_groups(std::vector<std::string> filters);
-  void consume(ConsumerState& consumer, Receiver* local, const std::function<void()>& then);
-  void cancel(ConsumerState& consumer);
+  // `group`: a shared subscription, or null for the session's queue.
+  void consume(Subscription* group, bool no_ack, const std::function<void()>& then);
 
   MqttConnection& connection_;
   std::vector<Subscription> all_;
-  ConsumerState session_;
   std::unique_ptr<RetainedFeed> feed_;
-  ConsumerKey last_key_ = 0;
+  ConsumerKey session_key_ = 0;
   bool has_no_local_ = false;
 };
 

@@ -1,68 +1,74 @@
 #include "server/frontends/mqtt/will.h"
 
-#include <vector>
+#include <utility>
 
-#include "queue/expiration.h"
-#include "server/core/clients/connection.h"
-#include "server/core/queues/discards.h"
-#include "server/core/queues/tracing.h"
-#include "server/core/queues/unconfirmed_publish.h"
 #include "server/core/retained/retained_messages.h"
+#include "server/frontends/mqtt/client_ids.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server::mqtt {
-namespace {
 
-bool may_still_publish(const Loop& loop, const WillOwner& owner, std::string_view key) {
-  // The auth service has allowed the will at CONNECT, and nothing can wait for it here.
-  if (owner.identity.source == Identity::Source::kService) return true;
-  const auto rights =
-      client_rights(loop.part<Users>(), owner.identity, owner.vhost, owner.client_id);
-  if (!rights) return false;
-  const AccessCheck access(*rights, owner.identity.name, owner.vhost);
-  return !access.publish(owner.exchange) && !access.publish_topic(owner.exchange, key);
+WillPublisher::WillPublisher(Loop& loop, WillOwner owner, Will will)
+    : Connection(loop, next_internal_connection_id(), ConnectionKind::kRequest),
+      owner_(std::move(owner)),
+      will_(std::move(will)) {
+  client().set_identity(owner_.identity);
+  client().set_client_id(owner_.client_id);
 }
 
-}  // namespace
+void WillPublisher::start() {
+  if (!client().find_vhost(owner_.vhost)) return publish_and_end();
+  access_monitor().refresh();
+  loop().loops().stopping() ? publish_now() : go_on();
+}
 
-void publish_will(Loop& loop, const WillOwner& owner, const Will& will) {
-  const auto vhost = routes_of(loop).find(owner.vhost);
-  if (vhost == nullptr) return;
-  std::string key_scratch;
-  const std::string_view key = owner.style.to_key(will.topic, &key_scratch);
-  if (!may_still_publish(loop, owner, key)) {
-    log_of(LogArea::kAuth)
-        .warn("the will of MQTT client '{}' is dropped: user '{}' may no longer publish to '{}'",
-              owner.client_id, owner.identity.name, will.topic);
-    return discard(*vhost, owner.exchange,
-                   {.because = "the user of an MQTT will may no longer publish it"});
-  }
+void WillPublisher::go_on() {
+  if (has_ended() || is_paused()) return;
+  client().throttle().set_alarm(!connections_of(loop()).alarm().empty());
+  if (client().throttle().admit_message() != PublishThrottle::Verdict::kPass) return;
+  access_monitor().load_rights(owner_.vhost);
+  with_permissions([this] { publish_and_end(); }, [this] { publish_now(); });
+}
+
+void WillPublisher::publish_now() {
+  if (has_ended()) return;
+  if (owner_.identity.source == Identity::Source::kService)
+    client().set_identity(Identity::local(owner_.identity.name));
+  access_monitor().load_rights(owner_.vhost);
+  publish_and_end();
+}
+
+void WillPublisher::publish_and_end() {
+  if (client().find_vhost(owner_.vhost)) publish();
+  loop().part<ClientIds>().forget_will({owner_.vhost, owner_.client_id});
+  // The control loop does not know of this connection, and is not told of one that is closed.
+  enter_phase(Phase::kClosed);
+  finish();
+}
+
+void WillPublisher::publish() {
+  Counts counts;
+  IncomingPublish incoming(*this, counts, owner_.terms);
+  const auto drop = [&](std::string_view why) {
+    log_of(LogArea::kConnection)
+        .warn("the will of MQTT client '{}' is dropped: {}", owner_.client_id, why);
+    incoming.count_lost("an MQTT will was refused");
+  };
   std::string scratch;
-  queue::Message::Parts parts{
-      owner.exchange, key,
-      to_amqp_properties(will.as_publish(), owner.style, {.wall_ms = loop.wall_ms()}, &scratch),
-      will.payload.size(), will.qos > 0};
-  protocol::BasicProperties properties;
-  protocol::parse_properties(parts.properties, &properties);
-  if (properties.expiration) queue::parse_expiration(*properties.expiration, &parts.expiration_ms);
-  const queue::MessageRef message = queue::Message::create(parts, will.payload);
-  if (will.retain)
-    retained_of(loop).put(vhost->name, owner.style.normalized(will.topic), message, will.qos);
-
-  const exchange::RouteRequest request{
-      owner.exchange,   key,         {}, properties.headers.value_or(protocol::FieldTable()),
-      parts.properties, will.payload};
-  std::vector<QueueId> queues;
-  const Routed routed = route_message(loop, *vhost, MessageSource::kClient, request, &queues);
-  if (vhost->routes->tables().tracing)
-    trace_publish(loop, *vhost, {"", owner.identity.name}, message, {}, queues);
-  if (routed.too_costly) {
-    discard(*vhost, owner.exchange, {.because = "the content rules exceed the work limit"});
-  } else if (queues.empty()) {
-    const auto reason = routed.duplicate ? DiscardReason::kDuplicate : DiscardReason::kUnroutable;
-    discard(*vhost, owner.exchange, {.reason = reason, .intended = true});
-  }
-  enqueue_unconfirmed(loop, *vhost, message, routed, queues);
+  incoming.begin(owner_.exchange, owner_.style.to_key(will_.topic, &scratch), /*mandatory=*/false);
+  if (client().rights() == nullptr) return drop("its user has lost access to the vhost");
+  const std::string_view properties =
+      to_amqp_properties(will_.as_publish(), owner_.style, {.wall_ms = loop().wall_ms()}, &scratch);
+  queue::Message::Parts parts;
+  if (const auto error = incoming.check(properties, will_.payload.size(), "", &parts))
+    return drop(error->text);
+  const queue::MessageRef message = queue::Message::create(parts, will_.payload);
+  if (will_.retain)
+    retained_of(loop()).put(owner_.vhost, owner_.style.normalized(will_.topic), message, will_.qos);
+  incoming.submit(
+      message, [&](const protocol::AmqpError& error) { drop(error.text); },
+      [](const RoutedPublish&) { return 0U; },
+      [&](const Submitted&) { incoming.pass_on_counts(); });
 }
 
 }  // namespace leveret::server::mqtt

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "server/core/auth/identity.h"
+#include "server/core/clients/incoming_publish.h"
 #include "server/frontends/mqtt/message_mapping.h"
 #include "server/runtime/loop/loop.h"
 
@@ -32,10 +33,37 @@ struct WillOwner {
   std::string client_id;
   std::string exchange;
   TopicStyle style;
+  PublisherTerms terms;
 };
 
-// Publishes the will unless its user has lost the permission. Not for the middle of a queue's
-// command.
-void publish_will(Loop& loop, const WillOwner& owner, const Will& will);
+// Stands in for a client that has left, and publishes its will like any other message. It ends in
+// start(), unless it waits for an alarm, a rate limit or the auth service. It never opens, so it is
+// not listed or counted, and an expired token does not end it.
+//
+// Used on the loop of the client id, and not in the middle of a queue's command.
+class WillPublisher final : public Connection {
+ public:
+  WillPublisher(Loop& loop, WillOwner owner, Will will);
+
+  // Ends any wait. The answer that the auth service has given at CONNECT then counts.
+  void publish_now();
+
+  const Peer& peer() const override { return peer_; }
+  void start() override;
+  void on_tick() override {}
+  void on_alarm_changed() override { go_on_later(); }
+  void close_by_server(const protocol::AmqpError& /*error*/) override { publish_now(); }
+  void on_published(const PublishedMail& /*mail*/) override {}
+
+ private:
+  void go_on() override;
+  void release_messages(LoopSet* /*loops*/) override {}
+  void publish_and_end();
+  void publish();
+
+  const Peer peer_ = internal_peer(id(), "will");
+  const WillOwner owner_;
+  const Will will_;
+};
 
 }  // namespace leveret::server::mqtt

@@ -74,8 +74,13 @@ std::optional<Claim> StompHandshake::default_claim() {
 void StompHandshake::log_in(const Claim& claim, const std::string& vhost, bool answers) {
   const auto checked = [this, vhost, answers](const LoginResult& login) {
     if (login.busy) return session_.end("closed, too many logins are waiting");
-    if (login.identity)
-      return session_.attempt([this, vhost, answers] { open_vhost(vhost, answers); });
+    if (login.identity) {
+      return session_.with_permissions(
+          [this, vhost, answers] { open_vhost(vhost, answers); },
+          [this] {
+            session_.refuse(wire::Error{"Bad CONNECT", kAuthUnavailableText});
+          });
+    }
     log_of(LogArea::kAuth)
         .error("connection {}: STOMP login refused: {}", session_.name(), login.reason);
     session_.refuse(

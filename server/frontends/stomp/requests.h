@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "protocol/stomp/destination.h"
-#include "server/core/control/requests.h"
+#include "server/core/clients/client_context.h"
 #include "server/frontends/stomp/common.h"
 
 // What the headers of SEND and SUBSCRIBE ask of queues and consumers.

@@ -5,7 +5,6 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "protocol/stomp/destination.h"
 #include "server/core/clients/incoming_publish.h"
@@ -32,24 +31,16 @@ class Sender {
 
   // Checks the permissions and the properties. False: ERROR was sent. May throw PermissionUnknown.
   bool check(const Publication& publication);
-  // The number of queues for what check() has just accepted.
-  std::size_t count_queues(std::string_view body) const {
-    return incoming_.count_queues(parts_.properties, body);
+  // The message that check() has just accepted.
+  queue::MessageRef make_message(std::string_view body) const {
+    return queue::Message::create(parts_, body);
   }
-  // Publishes what check() has just accepted. `receipt` is the number of an entry of the session's
-  // receipts that the caller settles afterwards, or 0. False: ERROR was sent.
-  bool publish(std::string_view body, std::uint64_t receipt);
-
-  void count_confirmed(std::uint32_t messages) { counts_[Count::kConfirm] += messages; }
-  // Adds what was counted to the counts of the session, the exchange and the loop.
-  void pass_on_counts();
-  void report(ChannelState* state);
+  IncomingPublish& incoming() { return incoming_; }
 
  private:
   // Empty: the queue of destination_ needs no declaration.
   std::optional<Handled> declare_queue(const wire::Frame& frame);
-  ErrorResult enqueue(queue::MessageRef message, bool replied, std::uint64_t receipt);
-  void count_publish(std::size_t queues, bool is_routed, bool has_receipt);
+  void submit(std::string_view body);
 
   StompSession& session_;
   IncomingPublish incoming_;
@@ -61,10 +52,6 @@ class Sender {
   // Recent declarations with flags or arguments, so that not every SEND repeats them.
   std::set<std::string> declared_;
   bool has_declared_for_frame_ = false;
-  // Since the last pass_on_counts(), so that a message costs no look-up.
-  Counts counts_;
-  std::string counted_exchange_;
-  bool counted_for_confirm_ = false;
 };
 
 }  // namespace leveret::server::stomp

@@ -34,13 +34,11 @@ StompSession::StompSession(Loop& home, ConnectionId connection,
 
 std::string_view StompSession::handle_input(std::string_view input) {
   using Status = wire::FrameParser::Status;
+  constexpr std::size_t kReceiptsMax = 1024;
   while (accepts_requests() && !lingers()) {
-    resume_at_receipts_.reset();
     input = wire::skip_line_ends(input);
     if (input.empty()) break;
-    if (receipts_.size() >= wire::Receipts::kPendingMax &&
-        waits_for_receipts(wire::Receipts::kPendingMax / 2))
-      break;
+    if (receipts_.size() >= kReceiptsMax && waits_for_receipts(kReceiptsMax / 2)) break;
     // Before the frame is complete, so that its body is not read during an alarm.
     if (is_open() && input.starts_with("SEND") &&
         !passes_throttle(client().throttle().admit_packet(input.size())))
@@ -71,12 +69,12 @@ wire::MaybeError StompSession::note_receipt(const wire::Frame& frame) {
   return std::nullopt;
 }
 
-Handled StompSession::handle_frame(const wire::Frame& frame) try {
+Handled StompSession::handle_frame(const wire::Frame& frame) {
   if (const auto error = note_receipt(frame)) return refuse(*error);
-  return is_open() ? dispatch(frame) : handshake_.on_frame(frame);
-} catch (const PermissionUnknown& unknown) {
-  ask_auth_service(unknown, [] {});
-  return Handled::kRepeat;
+  Handled handled = Handled::kRepeat;
+  try_with_permissions([&] { handled = is_open() ? dispatch(frame) : handshake_.on_frame(frame); },
+                       [] { return PermissionRetry(); });
+  return handled;
 }
 
 Handled StompSession::dispatch(const wire::Frame& frame) {
@@ -104,17 +102,6 @@ Handled StompSession::dispatch(const wire::Frame& frame) {
   return refuse(wire::Error{"Bad CONNECT", "This connection has logged in already."});
 }
 
-void StompSession::attempt(const std::function<void()>& step) {
-  try {
-    step();
-  } catch (const PermissionUnknown& unknown) {
-    std::function<void()> give_up;
-    if (!is_open()) give_up = [this] { refuse(wire::Error{"Bad CONNECT", kAuthUnavailableText}); };
-    ask_auth_service(
-        unknown, [this, step] { attempt(step); }, give_up);
-  }
-}
-
 // Receipts.
 
 wire::FrameWriter StompSession::begin_frame(std::string_view command) {
@@ -125,14 +112,15 @@ wire::FrameWriter StompSession::begin_frame(std::string_view command) {
 
 Handled StompSession::complete() {
   if (!wanted_receipt_) return Handled::kDone;
-  receipts_.add({.id = wanted_receipt_, .outcomes = 0});
+  receipts_.add({.id = wanted_receipt_}, /*outcomes=*/0);
   // At once, so that the receipt of a SUBSCRIBE comes before its messages.
   write_receipts();
   return Handled::kDone;
 }
 
-void StompSession::settle_receipt(std::uint64_t number, bool accepted) {
-  receipts_.settle(number, accepted);
+void StompSession::settle_receipt(std::uint64_t number, bool accepted, std::uint32_t more) {
+  receipts_.expect(number, more);
+  receipts_.settle(number).refused |= !accepted;
   touch_output();
 }
 
@@ -142,17 +130,14 @@ void StompSession::on_publish_outcome(const PublishedMail& mail) {
 
 bool StompSession::waits_for_receipts(std::size_t most) {
   if (receipts_.size() <= most) return false;
-  // Whatever has paused the input also resumes it, and the caller then asks again.
-  if (is_paused()) return true;
   resume_at_receipts_ = most;
-  hold_input();
+  hold_input(Pause::kOutcomes);
   return true;
 }
 
 void StompSession::write_receipts() {
-  while (is_open()) {
-    const auto entry = receipts_.take_ready();
-    if (!entry) return;
+  for (; is_open() && receipts_.ready() != nullptr; receipts_.pop()) {
+    const Receipt* entry = receipts_.ready();
     if (entry->refused) {
       return send_error({"Message refused",
                          "The broker has not accepted a message, or could not store a change. A "
@@ -160,7 +145,7 @@ void StompSession::write_receipts() {
                          "that have no receipt once more."},
                         entry->id, {});
     }
-    sender_.count_confirmed(entry->messages);
+    sender_.incoming().count_confirmed(entry->messages);
     if (entry->id && !entry->silent)
       begin_frame("RECEIPT").header("receipt-id", *entry->id).finish();
   }
@@ -168,9 +153,7 @@ void StompSession::write_receipts() {
 
 void StompSession::write_collected() {
   write_receipts();
-  if (!is_open() || !resume_at_receipts_ || receipts_.size() > *resume_at_receipts_) return;
-  resume_at_receipts_.reset();
-  release_input();
+  if (receipts_.size() <= resume_at_receipts_) release_input(Pause::kOutcomes);
 }
 
 // Opening and closing.
@@ -184,10 +167,7 @@ bool StompSession::open_channel() {
     return false;
   }
   has_channel_ = true;
-  client().count_channels(1);
-  count(NodeCount::kChannelCreated);
-  emit(LifecycleEvent::Kind::kChannelCreated,
-       [](protocol::FieldTableBuilder& fields) { fields.int32("channel", kChannelNumber); });
+  note_channel(ChannelId(kChannelNumber), /*opened=*/true);
   schedule_heart_beat();
   return true;
 }
@@ -196,14 +176,11 @@ void StompSession::release_messages(LoopSet* loops) {
   loop().cancel_timer(heart_beat_timer_);
   if (!has_channel_) return;
   transactions_.discard_all();
-  sender_.pass_on_counts();
+  sender_.incoming().pass_on_counts();
   // The consumers go first, or they would get the requeued messages again.
-  subscriptions_.cancel_all(loops);
-  deliveries_.requeue_all(loops);
-  client().count_channels(-1);
-  count(NodeCount::kChannelClosed);
-  emit(LifecycleEvent::Kind::kChannelClosed,
-       [](protocol::FieldTableBuilder& fields) { fields.int32("channel", kChannelNumber); });
+  channel_.cancel_all(loops);
+  channel_.return_all(loops);
+  note_channel(ChannelId(kChannelNumber), /*opened=*/false);
 }
 
 Handled StompSession::disconnect() {
@@ -292,31 +269,17 @@ void StompSession::send_heartbeat() {
 // What other loops and the management code ask for.
 
 bool StompSession::can_move() const {
-  return subscriptions_.empty() && deliveries_.is_quiet() && receipts_.size() == 0;
+  return channel_.is_quiet() && receipts_.size() == 0;
 }
 
 void StompSession::on_leaving_loop() {
   loop().cancel_timer(std::exchange(heart_beat_timer_, {}));
-  sender_.pass_on_counts();
-  deliveries_.forget_timer();
-}
-
-bool StompSession::on_delivery(const DeliverMail& mail) {
-  Subscription* subscription = subscriptions_.find(mail.consumer);
-  if (subscription == nullptr) return false;
-  deliveries_.deliver(*subscription, mail.message, mail.seq, mail.redelivered, mail.store_key);
-  output_.defer_credit({mail.queue, mail.queue_consumer, mail.message->footprint()});
-  touch_output();
-  return true;
+  sender_.incoming().pass_on_counts();
+  channel_.leave_loop();
 }
 
 void StompSession::on_consumer_cancelled(const CancelMail& mail) {
   subscriptions_.on_cancelled(mail.consumer);
-}
-
-void StompSession::on_ack_timeout_changed(const AckTimeoutMail& mail) {
-  if (Subscription* subscription = subscriptions_.find(mail.consumer))
-    deliveries_.set_ack_timeout(*subscription, mail.timeout_ms);
 }
 
 std::optional<ConnectionState> StompSession::report() {
@@ -329,15 +292,12 @@ std::optional<ConnectionState> StompSession::report() {
   state.channel_max = 1;
   state.heartbeat_s =
       static_cast<std::uint16_t>(std::min<MonotonicMs>(heartbeat_interval_ms() / 1000, UINT16_MAX));
-  ChannelState& channel = state.channels.emplace_back();
-  sender_.report(&channel);
-  channel.number = kChannelNumber;
-  channel.created_at = created_at_;
-  channel.counts = counts_;
-  channel.unconfirmed = receipts_.unconfirmed_messages();
-  channel.consumers = subscriptions_.states();
-  deliveries_.report(&channel);
-  transactions_.report(&channel);
+  ChannelState& only = state.channels.emplace_back();
+  sender_.incoming().report(&only);
+  channel_.report(&only);
+  transactions_.report(&only);
+  only.created_at = created_at_;
+  for (const Receipt& receipt : receipts_.entries()) only.unconfirmed += receipt.messages;
   return state;
 }
 

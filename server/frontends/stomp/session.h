@@ -2,7 +2,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -11,7 +10,8 @@
 
 #include "protocol/stomp/frame_parser.h"
 #include "protocol/stomp/frame_writer.h"
-#include "protocol/stomp/receipts.h"
+#include "server/core/clients/client_consumers.h"
+#include "server/core/clients/outcome_queue.h"
 #include "server/core/clients/socket_connection.h"
 #include "server/frontends/stomp/common.h"
 #include "server/frontends/stomp/deliveries.h"
@@ -21,6 +21,14 @@
 #include "server/frontends/stomp/transactions.h"
 
 namespace leveret::server::stomp {
+
+// A receipt also acknowledges all earlier frames, so receipts leave in order.
+struct Receipt {
+  std::optional<std::string> id = {};  // the header `receipt`
+  bool silent = false;                 // only a refusal is reported, as without an id
+  bool refused = false;
+  std::uint32_t messages = 0;  // that it confirms
+};
 
 // One STOMP connection. It cuts the input into frames, passes them to its members, and writes
 // receipts and errors. To the rest of the broker it is a connection with one channel.
@@ -34,13 +42,9 @@ class StompSession final : public SocketConnection {
 
   void close_by_server(const protocol::AmqpError& error) override;
   std::optional<ConnectionState> report() override;
-  std::vector<ConsumerState> consumers() const override { return subscriptions_.states(); }
-  const UnackedDeliveries* unacked_of(const ChannelAddress& /*channel*/) const override {
-    return &deliveries_.unacked();
-  }
-  bool on_delivery(const DeliverMail& mail) override;
+  std::vector<ConsumerState> consumers() const override { return channel_.states(); }
+  ClientConsumers* consumers_of(const ChannelAddress& /*channel*/) override { return &channel_; }
   void on_consumer_cancelled(const CancelMail& mail) override;
-  void on_ack_timeout_changed(const AckTimeoutMail& mail) override;
 
   // For its members.
 
@@ -49,10 +53,9 @@ class StompSession final : public SocketConnection {
   Subscriptions& subscriptions() { return subscriptions_; }
   Deliveries& deliveries() { return deliveries_; }
   Transactions& transactions() { return transactions_; }
-  wire::Receipts& receipts() { return receipts_; }
-  Counts& counts() { return counts_; }
+  OutcomeQueue<Receipt>& receipts() { return receipts_; }
+  ClientConsumers& channel() { return channel_; }
   wire::Version version() const { return handshake_.agreement().version; }
-  ChannelAddress address() const { return {id(), loop().index(), ChannelId(kChannelNumber), 0}; }
 
   // The vhost is open. False: ERROR was sent.
   bool open_channel();
@@ -61,8 +64,8 @@ class StompSession final : public SocketConnection {
   const std::optional<std::string>& wanted_receipt() const { return wanted_receipt_; }
   // The frame that is being handled has had its effect. Sends its receipt, if it wants one.
   Handled complete();
-  // Gives one outcome to an entry of receipts().
-  void settle_receipt(std::uint64_t number, bool accepted);
+  // Gives one outcome to an entry of receipts(), which then waits for `more`.
+  void settle_receipt(std::uint64_t number, bool accepted, std::uint32_t more = 0);
   // True: more than `most` receipts are pending, and the input waits for them.
   bool waits_for_receipts(std::size_t most);
   // Sends ERROR for the frame that is being handled, and closes the connection.
@@ -70,8 +73,6 @@ class StompSession final : public SocketConnection {
   Handled refuse(const protocol::AmqpError& error);
   // As refuse(), for an error that no frame has caused. `extra` is one more header.
   void close_with(const wire::Error& error, const wire::Header& extra = {});
-  // Runs a step of a frame's work. If the step needs an answer of the auth service, it runs again.
-  void attempt(const std::function<void()>& step);
 
  private:
   std::string_view handle_input(std::string_view input) override;
@@ -100,14 +101,14 @@ class StompSession final : public SocketConnection {
   void on_joined_loop() override { schedule_heart_beat(); }
 
   wire::FrameParser parser_;
-  wire::Receipts receipts_;
+  OutcomeQueue<Receipt> receipts_;
   std::optional<std::string> wanted_receipt_;
-  // The input waits until no more than so many receipts are pending.
-  std::optional<std::size_t> resume_at_receipts_;
+  // Pause::kOutcomes ends when no more than so many receipts are pending.
+  std::size_t resume_at_receipts_ = 0;
   TimerId heart_beat_timer_;
   bool wrote_since_heart_beat_ = false;
   bool has_channel_ = false;
-  Counts counts_;
+  ClientConsumers channel_{*this, ChannelId(kChannelNumber)};
 
   StompHandshake handshake_{*this};
   Sender sender_{*this};

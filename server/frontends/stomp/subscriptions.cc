@@ -2,12 +2,11 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "config/model/refusals.h"
 #include "config/model/router_binding.h"
 #include "config/rule/parser.h"
-#include "server/core/clients/questions.h"
-#include "server/core/queues/home_queues.h"
 #include "server/frontends/stomp/session.h"
 #include "server/runtime/process/log_area.h"
 
@@ -16,7 +15,6 @@ namespace leveret::server::stomp {
 struct Subscriptions::Setup {
   SubscribeRequest request;
   exchange::Binding binding;
-  config::ConsumerArguments arguments;
   std::shared_ptr<const config::rule::Expression> rule;
   bool is_temporary = false;
   bool is_to_topic = false;
@@ -31,6 +29,11 @@ Receiver::Taken Subscription::deliver(const queue::Effect& delivery) {
   if (delivery.appended) session->note_reliance();
   session->deliveries().deliver(*this, delivery.message, delivery.seq, delivery.redelivered, 0);
   return session->after_delivery(queue, delivery.consumer);
+}
+
+bool Subscription::take(const DeliverMail& mail) {
+  session->deliveries().deliver(*this, mail.message, mail.seq, mail.redelivered, mail.store_key);
+  return true;
 }
 
 Handled Subscriptions::on_subscribe(const wire::Frame& frame) {
@@ -69,13 +72,13 @@ Handled Subscriptions::on_subscribe(const wire::Frame& frame) {
 }
 
 wire::MaybeError Subscriptions::check_room(const std::string& name) const {
-  if (by_name_.contains(name)) {
+  if (find(name) != nullptr) {
     return wire::Error{"Duplicated subscription identifier",
                        "This connection has a subscription " + wire::in_quotes(name) + " already."};
   }
   for (const std::uint32_t limit : {session_.settings().stomp.subscriptions_per_client,
                                     session_.settings().limits.consumers_per_channel}) {
-    if (limit == 0 || by_key_.size() < limit) continue;
+    if (limit == 0 || session_.channel().all().size() < limit) continue;
     return wire::Error{"Too many subscriptions",
                        "A connection may have " + std::to_string(limit) +
                            " subscriptions and temporary queues at most."};
@@ -89,10 +92,10 @@ ErrorResult Subscriptions::prepare(Setup& setup) const {
   const ClientContext& client = session_.client();
   if (auto refusal = client.access().read_queue(setup.queue_name())) return refusal;
   // Only the queue knows its type, and refuses what does not go with that.
-  if (auto error =
-          config::parse_consumer_arguments({client.vhost_name(), setup.queue_name()},
-                                           protocol::FieldTable(request.consumer_arguments),
-                                           &setup.arguments, config::QueueType::kStream))
+  config::ConsumerArguments arguments;
+  if (auto error = config::parse_consumer_arguments(
+          {client.vhost_name(), setup.queue_name()},
+          protocol::FieldTable(request.consumer_arguments), &arguments, config::QueueType::kStream))
     return error;
   if (request.selector) {
     std::string problem;
@@ -122,7 +125,7 @@ ErrorResult Subscriptions::prepare(Setup& setup) const {
 
 void Subscriptions::go_on(const ErrorResult& error, const SetupPtr& setup,
                           void (Subscriptions::*step)(const SetupPtr&)) {
-  if (!error) return session_.attempt([this, setup, step] { (this->*step)(setup); });
+  if (!error) return session_.with_permissions([this, setup, step] { (this->*step)(setup); });
   session_.refuse(*error);
 }
 
@@ -150,19 +153,15 @@ void Subscriptions::declare_queue(const SetupPtr& setup) {
 
 void Subscriptions::find_old_selectors(const SetupPtr& setup) {
   if (!setup->may_have_old_selectors) return bind_queue(setup);
-  using Found = std::vector<exchange::Binding>;
-  const auto search = [name = std::string(session_.client().vhost_name()), wanted = setup->binding](
-                          Control& control, const Reply<Found>& reply) {
-    Found found;
-    if (const Vhost* vhost = control.vhosts.find(name))
-      found = vhost->routes.bindings_to(wanted.destination, /*to_exchange=*/false);
-    std::erase_if(found, [&wanted](const exchange::Binding& one) {
-      return one.source != wanted.source || one.routing_key != wanted.routing_key || one == wanted;
-    });
-    reply(control.loop, std::move(found));
-  };
-  ask_control<Found>(session_, search, [this, setup](const Found& found) {
-    setup->old_selectors = found;
+  ErrorResult refusal;
+  const auto queue = session_.client().find_readable_queue(setup->queue_name(), &refusal);
+  if (!queue) return go_on(refusal, setup, &Subscriptions::bind_queue);
+  session_.client().list_bindings(*queue, [this, setup](const auto& bindings) {
+    const exchange::Binding& wanted = setup->binding;
+    for (const exchange::Binding& one : bindings) {
+      if (one.source == wanted.source && one.routing_key == wanted.routing_key && one != wanted)
+        setup->old_selectors.push_back(one);
+    }
     go_on({}, setup, &Subscriptions::bind_queue);
   });
 }
@@ -195,43 +194,25 @@ void Subscriptions::consume(const SetupPtr& setup) {
     return;
   }
   const SubscribeRequest& request = setup->request;
-  Subscription& added = *(by_key_[++last_key_] = std::make_unique<Subscription>());
-  added.session = &session_;
-  added.name = request.id;
-  added.has_id = request.has_id;
-  added.has_binding = request.needs_binding();
-  added.ack = request.ack;
-  if (request.owns_queue) added.filter = setup->rule;
-  added.own_ack_timeout_ms = setup->arguments.timeout_ms;
-  added.to = session_.address();
-  added.key = last_key_;
+  auto added = std::make_unique<Subscription>();
+  added->session = &session_;
+  added->name = request.id;
+  added->has_id = request.has_id;
+  added->has_binding = request.needs_binding();
+  added->ack = request.ack;
+  if (request.owns_queue) added->filter = setup->rule;
   // RabbitMQ's consumer tags. A stream stores the offset of its consumer under this name.
-  added.tag = (request.has_id ? "T_" : "Q_") + request.id;
-  added.terms = {.no_ack = request.ack == AckMode::kAuto,
-                 .prefetch = request.prefetch,
-                 .priority = setup->arguments.priority};
-  added.arguments = request.consumer_arguments;
-  added.queue = readable->id();
-  added.queue_name = readable->name();
-  if (setup->is_to_topic) added.topic = std::make_shared<exchange::Binding>(setup->binding);
-  by_name_.emplace(added.name, &added);
-  const auto started = [this, &added, setup](const QueueHost::ConsumeResult& result) {
-    if (result.error) {
-      remove(added.key);
-      session_.refuse(*result.error);
-      return;
+  added->tag = (request.has_id ? "T_" : "Q_") + request.id;
+  added->terms = {.no_ack = request.ack == AckMode::kAuto, .prefetch = request.prefetch};
+  added->arguments = request.consumer_arguments;
+  if (setup->is_to_topic) added->topic = std::make_shared<exchange::Binding>(setup->binding);
+  session_.channel().start(*readable, std::move(added), [this, setup](const ErrorResult& error) {
+    if (error) {
+      session_.refuse(*error);
+    } else if (!setup->is_temporary) {
+      session_.complete();
     }
-    added.id = result.id;
-    emit(LifecycleEvent::Kind::kConsumerCreated, added);
-    session_.deliveries().set_ack_timeout(added, result.ack_timeout_ms);
-    if (!setup->is_temporary) session_.complete();
-  };
-  session_.client().consume(*readable, added, &added, 0, started);
-}
-
-const Subscription* Subscriptions::find_temporary(std::string_view reply_to) const {
-  const auto at = by_name_.find(reply_to);
-  return at == by_name_.end() ? nullptr : at->second;
+  });
 }
 
 Handled Subscriptions::add_temporary(std::string_view reply_to) {
@@ -250,24 +231,23 @@ Handled Subscriptions::add_temporary(std::string_view reply_to) {
 Handled Subscriptions::on_unsubscribe(const wire::Frame& frame) {
   const auto name = frame.find("id") ? frame.find("id") : frame.find("destination");
   if (!name) return session_.refuse(wire::missing_header("Missing destination or id", "id"));
-  const auto at = by_name_.find(*name);
-  if (at == by_name_.end()) {
+  Subscription* leaving = find(*name);
+  if (leaving == nullptr) {
     return session_.refuse(
         wire::Error{"No subscription found",
                     "This connection has no subscription " + wire::in_quotes(*name) + "."});
   }
-  Subscription& leaving = *at->second;
   bool durable = false;
   if (const auto error = read_durable_flag(frame, &durable)) return session_.refuse(*error);
-  leaving.is_leaving = true;
-  session_.client().cancel(leaving, [this, &leaving, deletes = durable && leaving.has_binding] {
-    const std::string queue_name = leaving.queue_name;
-    const QueueId queue = leaving.queue;
-    session_.deliveries().requeue(leaving);
-    remove(leaving.key);
-    if (deletes) return session_.attempt([this, queue_name] { delete_queue(queue_name); });
-    session_.deliveries().complete_after(queue);
-  });
+  leaving->is_leaving = true;
+  session_.channel().cancel(
+      *leaving, [this, key = leaving->key, queue = leaving->queue, queue_name = leaving->queue_name,
+                 deletes = durable && leaving->has_binding] {
+        session_.channel().requeue(key);
+        if (deletes)
+          return session_.with_permissions([this, queue_name] { delete_queue(queue_name); });
+        session_.deliveries().complete_after(queue);
+      });
   return Handled::kDone;
 }
 
@@ -296,42 +276,13 @@ void Subscriptions::on_cancelled(ConsumerKey key) {
 }
 
 Subscription* Subscriptions::find(ConsumerKey key) const {
-  const auto at = by_key_.find(key);
-  return at == by_key_.end() ? nullptr : at->second.get();
+  return static_cast<Subscription*>(session_.channel().find(key));
 }
 
-std::vector<ConsumerState> Subscriptions::states() const {
-  std::vector<ConsumerState> all;
-  all.reserve(by_key_.size());
-  for (const auto& [key, subscription] : by_key_) all.push_back(*subscription);
-  return all;
-}
-
-void Subscriptions::cancel_all(Connection::LoopSet* loops) {
-  Loop& loop = session_.loop();
-  by_name_.clear();
-  for (const auto& [key, subscription] : std::exchange(by_key_, {})) {
-    // ClientContext cancels a consumer whose queue has not answered yet.
-    if (subscription->id == ConsumerId()) continue;
-    emit(LifecycleEvent::Kind::kConsumerDeleted, *subscription);
-    if (subscription->queue.loop != loop.index()) loops->insert(subscription->queue.loop);
-    tell_queue(loop, subscription->queue,
-               [id = subscription->id](QueueHost& host) { host.cancel(id); });
-  }
-}
-
-void Subscriptions::remove(ConsumerKey key) {
-  const Subscription& gone = *by_key_.at(key);
-  if (gone.id != ConsumerId()) emit(LifecycleEvent::Kind::kConsumerDeleted, gone);
-  by_name_.erase(gone.name);
-  by_key_.erase(key);
-}
-
-void Subscriptions::emit(LifecycleEvent::Kind kind, const Subscription& subscription) const {
-  session_.emit(kind, [&](protocol::FieldTableBuilder& fields) {
-    fields.int32("channel", StompSession::kChannelNumber);
-    subscription.add_event_fields(fields);
-  });
+Subscription* Subscriptions::find(std::string_view name) const {
+  ClientConsumer* found = session_.channel().find("T_" + std::string(name));
+  if (found == nullptr) found = session_.channel().find("Q_" + std::string(name));
+  return static_cast<Subscription*>(found);
 }
 
 }  // namespace leveret::server::stomp

@@ -2,12 +2,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <string>
 #include <vector>
 
-#include "server/core/clients/transaction_charge.h"
+#include "server/core/clients/publish_transaction.h"
 #include "server/frontends/stomp/common.h"
 #include "server/frontends/stomp/deliveries.h"
 #include "server/frontends/stomp/sender.h"
@@ -16,7 +17,7 @@ namespace leveret::server::stomp {
 
 // What a client has sent between BEGIN and COMMIT. None of it has had an effect yet.
 struct Transaction {
-  explicit Transaction(Connection& connection) : charge(connection) {}
+  explicit Transaction(IncomingPublish& incoming) : routed(incoming) {}
 
   struct Message {
     std::string exchange, routing_key, properties, body;
@@ -24,19 +25,11 @@ struct Transaction {
     bool needs_queue = false;
     Publication view() const { return {exchange, routing_key, properties, body, needs_queue}; }
   };
-  struct PendingSettlement : Settlement {
-    Deliveries::Entries taken = {};  // filled by the commit
-  };
 
-  std::vector<Message> messages;
-  std::vector<PendingSettlement> settlements;
-  TransactionCharge charge;
-
-  // The progress of the commit. Its frame is handled again after each wait.
-  std::size_t checked = 0;
-  std::size_t published = 0;
-  bool has_taken = false;
-  std::uint64_t receipt = 0;  // the number of the entry that collects the outcomes of `messages`
+  // The commit empties these two. Its frame is handled again after each wait.
+  std::deque<Message> messages;
+  std::vector<Settlement> settlements;
+  PublishTransaction routed;
 };
 
 // BEGIN, COMMIT and ABORT frames. It is a member of its session, and used on that loop.
@@ -56,7 +49,7 @@ class Transactions {
   Handled add(Transaction& transaction, const Publication& publication);
   Handled add(Transaction& transaction, const Settlement& settlement);
 
-  void discard_all();
+  void discard_all() { open_.clear(); }
   void report(ChannelState* state) const;
 
  private:
@@ -64,9 +57,8 @@ class Transactions {
   Transaction* require(const wire::Frame& frame);
   // These return false if ERROR was sent. The transaction no longer exists then.
   bool charge(Transaction& transaction, std::uint64_t bytes, std::size_t queues = 0);
-  bool prepare_commit(Transaction& transaction);
-  bool publish_messages(Transaction& transaction);
-  void apply_settlements(Transaction& transaction);
+  bool route_next(Transaction& transaction);
+
   void erase(const wire::Frame& frame);
 
   StompSession& session_;

@@ -32,7 +32,7 @@ HttpResponse publish_message(Call& call) {
   const JsonFields& json = call.body();
   for (const char* key : {"properties", "payload", "payload_encoding"}) json.require(key);
   require_no_alarm(call.node);
-  const ClientContext::PublishResult result =
+  const PublishResult result =
       call.client().publish({call.exchange("name"), json.name("routing_key"), read_properties(json),
                              read_payload(json), /*mandatory=*/true});
   if (result.refused) throw std::invalid_argument("Unable to publish message. Check queue limits.");

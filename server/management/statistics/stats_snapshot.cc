@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <utility>
 
-#include "server/core/clients/connection.h"
+#include "server/core/clients/client_consumers.h"
 #include "server/core/clients/loop_gathers.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/home_queues.h"
@@ -322,21 +322,20 @@ std::vector<UnackedMessage> oldest_unacked_messages(BrokerContext& node,
   std::vector<UnackedMessage> all;
   const auto collect = [&](Loop& home, const ConnectionState& connection,
                            const ChannelState& state) {
-    const Connection* live = connections_of(home).find(connection.id);
+    ClientConsumers* live = find_consumers(
+        home, {connection.id, home.index(), ChannelId(state.number), state.generation});
     if (live == nullptr) return;
-    const UnackedDeliveries* unacked =
-        live->unacked_of({connection.id, home.index(), ChannelId(state.number), state.generation});
-    if (unacked == nullptr) return;
-    unacked->find_oldest([&, end = all.size() + most](const UnackedDeliveries::Entry& entry) {
-      if (entry.queue != queue) return false;
-      const auto consumer =
-          std::find_if(state.consumers.begin(), state.consumers.end(),
-                       [&](const ConsumerState& it) { return it.key == entry.consumer; });
-      all.push_back({&connection, state.number,
-                     consumer == state.consumers.end() ? "" : consumer->tag, entry.tag, entry.seq,
-                     static_cast<std::uint32_t>(home.now()) - entry.delivered_at});
-      return all.size() == end;
-    });
+    live->unacked().find_oldest(
+        [&, end = all.size() + most](const UnackedDeliveries::Entry& entry) {
+          if (entry.queue != queue) return false;
+          const auto consumer =
+              std::find_if(state.consumers.begin(), state.consumers.end(),
+                           [&](const ConsumerState& it) { return it.key == entry.consumer; });
+          all.push_back({&connection, state.number,
+                         consumer == state.consumers.end() ? "" : consumer->tag, entry.tag,
+                         entry.seq, static_cast<std::uint32_t>(home.now()) - entry.delivered_at});
+          return all.size() == end;
+        });
   };
   for (const ConnectionState& connection : connections) {
     for (const ChannelState& channel : connection.channels) {

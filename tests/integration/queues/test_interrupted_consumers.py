@@ -49,3 +49,14 @@ def test_a_dropped_connection_counts(start_daemon, connect):
     channel = connect(daemon.address).channel()
     eventually(lambda: channel.call("queue.declare", queue="jobs", passive=True).consumer_count == 0)
     assert channel.bodies("jobs") == ["c"]
+
+
+@pytest.mark.better
+@pytest.mark.parametrize(("client", "left"), [({"product": "Leveret"}, 1), ({"platform": "Erlang"}, 1), ({}, 0)])
+def test_only_the_federation_link_of_a_broker_is_exempt(channel, connect, name, client, left):
+    queue = channel.queue(name(), durable=True, arguments=NO_RETURNS)
+    channel.publish("", queue)
+    link = connect(client_properties=client | {"connection_name": "Federation link (upstream: u, policy: p)"})
+    link.channel().get_soon(queue, no_ack=False)
+    link.close()
+    assert channel.ready(queue) == left

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "protocol/mqtt/ack_queue.h"
 #include "protocol/mqtt/decoder.h"
 #include "protocol/mqtt/encoder.h"
+#include "protocol/mqtt/filter_search.h"
 #include "protocol/mqtt/in_flight.h"
 #include "protocol/mqtt/topics.h"
 #include "tests/unit/protocol/bytes.h"
@@ -102,34 +102,23 @@ TEST(MqttCodec, NamesWhatIsWrongWithAPublish) {
   EXPECT_EQ(reason_of(bytes("\x30\7\0\1t\3\x23\0\0")), Reason::kTopicAliasInvalid);
 }
 
-RC_GTEST_PROP(MqttAckQueue, AnswersInOrderWhenAllOutcomesHaveCome, ()) {
-  AckQueue acks;
-  std::vector<std::uint64_t> outstanding;
-  std::set<std::uint64_t> refused;
-  std::uint64_t added = 0;
-  std::uint64_t answered = 0;
-  for (int step = 0; step < 60 || !outstanding.empty(); ++step) {
-    if (step < 60 && (outstanding.empty() || *rc::gen::inRange(0, 3) == 0)) {
-      ++added;
-      RC_ASSERT(acks.add(PacketType::kPuback, static_cast<std::uint16_t>(added)) == added);
-      const auto more = *rc::gen::inRange<std::uint32_t>(0, 3);
-      acks.expect(added, more);
-      outstanding.insert(outstanding.end(), more + 1, added);
-      continue;
-    }
-    const auto at =
-        outstanding.begin() + *rc::gen::inRange<std::ptrdiff_t>(0, std::ssize(outstanding));
-    const bool fails = *rc::gen::inRange(0, 5) == 0;
-    if (fails) refused.insert(*at);
-    acks.settle(*at, fails ? Reason::kQuotaExceeded : Reason::kNoMatchingSubscribers);
-    outstanding.erase(at);
-    for (; acks.ready() != nullptr; acks.pop()) {
-      ++answered;
-      RC_ASSERT(std::uint64_t{acks.ready()->ack.id} == answered);
-      RC_ASSERT(is_failure(acks.ready()->ack.reason) == refused.contains(answered));
-    }
-    RC_ASSERT(answered == (outstanding.empty() ? added : outstanding.front() - 1));
-  }
+RC_GTEST_PROP(MqttFilterSearch, FindsWhatAComparisonWithEveryFilterFinds, ()) {
+  struct Item {
+    std::string levels;
+    int visits = 0;
+  };
+  const auto draw = [](const std::vector<std::string>& words) {
+    std::string text = *rc::gen::elementOf(words);
+    for (int more = *rc::gen::inRange(0, 4); more > 0 && !text.ends_with('#'); --more)
+      text += "/" + *rc::gen::elementOf(words);
+    return text.empty() ? "a" : text;
+  };
+  std::vector<Item> items(*rc::gen::inRange<std::size_t>(0, 150));
+  for (Item& item : items) item.levels = draw({"", "a", "a!", "ab", "+", "#"});
+  std::ranges::sort(items, {}, &Item::levels);
+  const std::string topic = draw({"", "a", "a!", "ab"});
+  visit_matching(std::span(items), topic, '/', [](Item& item) { ++item.visits; });
+  for (const Item& item : items) RC_ASSERT(item.visits == int{levels_match(item.levels, topic)});
 }
 
 RC_GTEST_PROP(MqttInFlight, NeverGivesOutAnIdThatIsInUse, ()) {

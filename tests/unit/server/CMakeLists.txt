@@ -1,5 +1,5 @@
 leveret_tests(server leveret_server leveret_fake_disk SQLite::SQLite3)
-test_batch(core/alarms/disk_space core/alarms/idle_memory frontends/amqp/ack_timeouts core/clients/client_output
+test_batch(core/alarms/disk_space core/alarms/idle_memory core/clients/ack_timeouts core/clients/outcome_queue core/clients/client_output
            core/clients/confirms frontends/amqp/message_frames core/clients/names frontends/amqp/publish_gate
            frontends/amqp/publish_memo core/clients/read_pace)
 test_batch(core/clients/route_cache frontends/amqp/server_properties core/clients/loop_connections core/clients/second_protocol

@@ -38,15 +38,11 @@ void on_qos(Channel& channel, std::string_view args) {
   channel.reply(protocol::BasicQosOk{});
 }
 
-void reply_got(Channel& channel, const QueueId& queue, bool no_ack, std::uint64_t store_key,
-               const queue::MessageQueue::Got& got) {
-  const std::uint64_t tag = channel.next_delivery_tag();
-  channel.counts().add_delivery(no_ack ? Count::kGetNoAck : Count::kGet, got.redelivered);
-  const bool elsewhere = got.appended && queue.loop != channel.session().loop().index();
-  if (!no_ack) {
-    channel.add_got({tag, queue, got.seq, 0, elsewhere ? store_key : 0, false}, *got.message);
-  }
-  channel.reply(protocol::BasicGetOk{.delivery_tag = tag,
+void reply_got(Channel& channel, const GetResult& result) {
+  if (result.error) return channel.fail(*result.error);
+  if (!result.got) return channel.reply(protocol::BasicGetEmpty{});
+  const queue::MessageQueue::Got& got = *result.got;
+  channel.reply(protocol::BasicGetOk{.delivery_tag = result.delivery_tag,
                                      .redelivered = got.redelivered,
                                      .exchange = got.message->exchange(),
                                      .routing_key = got.message->routing_key(),
@@ -66,20 +62,9 @@ void on_get(Channel& channel, std::string_view args) {
   ErrorResult error;
   const auto queue = session.client().find_readable_queue(*name, &error);
   if (!queue) return channel.fail(std::move(*error));
-  // An answer that waited for memory would keep the acknowledgements behind it from being read.
-  if (!get.no_ack && !channel.may_get()) return channel.reply(protocol::BasicGetEmpty{});
   if (session.move_towards(queue->id().loop, true)) return;
-  session.client().get(
-      *queue, get.no_ack, session.frame_max(), channel.id().value,
-      [&channel, queue = *queue, no_ack = get.no_ack](const ClientContext::GetResult& result) {
-        if (result.error) return channel.fail(*result.error);
-        if (!result.got) {
-          ++channel.counts()[Count::kGetEmpty];
-          return channel.reply(protocol::BasicGetEmpty{});
-        }
-        reply_got(channel, queue.id(), no_ack, result.store_key, *result.got);
-        if (!no_ack) channel.set_get_ack_timeout(queue.id(), queue.name(), result.ack_timeout_ms);
-      });
+  channel.consumers().get(*queue, {get.no_ack, session.frame_max(), channel.unacked_gets()},
+                          [&channel](const GetResult& result) { reply_got(channel, result); });
 }
 
 void on_recover(Channel& channel, bool requeue, bool async) {

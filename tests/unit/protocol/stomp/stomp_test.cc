@@ -10,7 +10,6 @@
 #include "protocol/stomp/frame_parser.h"
 #include "protocol/stomp/message_mapping.h"
 #include "protocol/stomp/negotiation.h"
-#include "protocol/stomp/receipts.h"
 
 namespace leveret::protocol::stomp {
 namespace {
@@ -195,36 +194,6 @@ TEST(StompMessages, CannotSetTheHeadersOfTheBroker) {
   const HeaderMap expected{
       {"type", "real"}, {"reply-to", "/reply-queue/amq.gen-1"}, {"n", "-7"}, {"b", "true"}};
   EXPECT_EQ(delivered_headers(encode_properties(properties)), expected);
-}
-
-RC_GTEST_PROP(StompReceipts, LeaveInOrderWhenAllTheirOutcomesHaveCome, ()) {
-  struct Model {
-    std::uint32_t outcomes;
-    bool refused;
-  };
-  Receipts receipts;
-  std::vector<Model> model;
-  std::size_t taken = 0;
-  for (int steps = *rc::gen::inRange(0, 60); steps > 0; --steps) {
-    if (model.empty() || *rc::gen::inRange(0, 3) == 0) {
-      model.push_back({*rc::gen::inRange(0U, 3U), false});
-      RC_ASSERT(receipts.add({.id = std::to_string(model.size()),
-                              .outcomes = model.back().outcomes}) == model.size());
-    } else {
-      const std::size_t index = *rc::gen::inRange<std::size_t>(0, model.size());
-      const bool accepted = *rc::gen::arbitrary<bool>();
-      receipts.settle(index + 1, accepted);
-      if (Model& entry = model[index]; entry.outcomes > 0)
-        entry = {entry.outcomes - 1, entry.refused || !accepted};
-    }
-    for (; taken < model.size() && model[taken].outcomes == 0; ++taken) {
-      const auto entry = receipts.take_ready();
-      RC_ASSERT(entry.has_value());
-      RC_ASSERT(entry->id == std::to_string(taken + 1));
-      RC_ASSERT(entry->refused == model[taken].refused);
-    }
-    RC_ASSERT(!receipts.take_ready().has_value());
-  }
 }
 
 }  // namespace

@@ -11,6 +11,8 @@
 
 #include "protocol/base/words.h"
 #include "server/core/clients/authentication.h"
+#include "server/core/clients/client_consumers.h"
+#include "server/core/clients/incoming_publish.h"
 #include "server/core/clients/socket_connection.h"
 #include "server/runtime/net/tcp_transport.h"
 #include "tests/unit/server/running_broker.h"
@@ -19,7 +21,7 @@
 namespace leveret::server {
 namespace {
 
-class LineConnection final : public SocketConnection, Receiver {
+class LineConnection final : public SocketConnection {
  public:
   LineConnection(Loop& loop, std::unique_ptr<Transport> transport)
       : SocketConnection(loop, ConnectionId(99), ConnectionKind::kClient, std::move(transport)) {}
@@ -29,14 +31,29 @@ class LineConnection final : public SocketConnection, Receiver {
     flush();
     end("closed by the server");
   }
+  std::vector<ConsumerState> consumers() const override { return channel_.states(); }
+  ClientConsumers* consumers_of(const ChannelAddress& /*channel*/) override { return &channel_; }
 
  private:
+  struct LineConsumer final : ClientConsumer {
+    Taken deliver(const queue::Effect& delivery) override {
+      owner->send_line(delivery.message->body());
+      return owner->after_delivery(queue, delivery.consumer);
+    }
+    bool take(const DeliverMail& mail) override {
+      owner->send_line(mail.message->body());
+      return true;
+    }
+
+    LineConnection* owner = nullptr;
+  };
+
   std::string_view handle_input(std::string_view input) override {
     while (accepts_requests() && input.find('\n') != input.npos) {
       const auto [line, rest] = split_at(input, '\n');
       const std::vector<std::string> words = split_words(line, " ");
       if (words.at(0) == "send" && !passes_throttle(client().throttle().admit_message())) break;
-      handle_request(words);
+      with_permissions([this, words] { handle_request(words); });
       input = rest;
     }
     return input;
@@ -48,27 +65,32 @@ class LineConnection final : public SocketConnection, Receiver {
       authenticate(*this, LoginAttempts::Protocol::kAmqp, {words.at(1), words.at(2)},
                    [this](const LoginResult& login) {
                      if (!login.identity) return send_line("refused");
-                     client().open_vhost("/", "",
-                                         [this](const auto& error) { send_result(error); });
+                     with_permissions([this] {
+                       client().open_vhost("/", "",
+                                           [this](const auto& error) { send_result(error); });
+                     });
                    });
     } else if (words[0] == "declare") {
       QueueDeclaration wanted;
       wanted.name = words.at(1);
       client().declare_queue(wanted, /*with_counts=*/false, answer);
     } else if (words[0] == "send") {
-      client().publish({"", words.at(1), std::string(2, '\0'), words.at(2)}, /*seq=*/0, answer);
+      incoming_.begin("", words.at(1), /*mandatory=*/false);
+      queue::Message::Parts parts;
+      if (auto error = incoming_.check({"\0\0", 2}, words.at(2).size(), "", &parts))
+        return send_result(error);
+      incoming_.submit(
+          queue::Message::create(parts, words[2]),
+          [this](const auto& error) { send_result(error); },
+          [](const RoutedPublish&) { return 0U; }, [this](const Submitted&) { send_line("ok"); });
     } else {
       ErrorResult error;
       const auto queue = client().find_readable_queue(words.at(1), &error);
       if (!queue) return send_result(error);
-      consumer_.to = {id(), loop().index(), {}, 0};
-      consumer_.queue = queue->id();
-      consumer_.queue_name = queue->name();
-      consumer_.terms = {.no_ack = true, .frame_max = protocol::kFrameMaxDefault};
-      client().consume(*queue, consumer_, this, 0, [this, answer](const auto& result) {
-        consumer_.id = result.id;
-        answer(result);
-      });
+      auto consumer = std::make_unique<LineConsumer>();
+      consumer->owner = this;
+      consumer->terms.no_ack = true;
+      channel_.start(*queue, std::move(consumer), [this](const auto& late) { send_result(late); });
     }
   }
 
@@ -79,13 +101,10 @@ class LineConnection final : public SocketConnection, Receiver {
     touch_output();
   }
 
-  Taken deliver(const queue::Effect& delivery) override {
-    send_line(delivery.message->body());
-    return after_delivery(consumer_.queue, delivery.consumer);
-  }
-  void release_messages(LoopSet* /*loops*/) override {
-    if (consumer_.id == ConsumerId()) return;
-    tell_queue(loop(), consumer_.queue, [id = consumer_.id](QueueHost& host) { host.cancel(id); });
+  void release_messages(LoopSet* loops) override {
+    incoming_.pass_on_counts();
+    channel_.cancel_all(loops);
+    channel_.return_all(loops);
   }
   void send_blocked(bool blocked, const std::string& /*reason*/) override {
     send_line(blocked ? "blocked" : "unblocked");
@@ -98,7 +117,8 @@ class LineConnection final : public SocketConnection, Receiver {
   void on_leaving_loop() override {}
   void on_joined_loop() override {}
 
-  ConsumerState consumer_;
+  ClientConsumers channel_{*this, ChannelId()};
+  IncomingPublish incoming_{*this, channel_.counts()};
 };
 
 struct SecondProtocol : testing::Test {

@@ -1,4 +1,4 @@
-#include "server/frontends/amqp/ack_timeouts.h"
+#include "server/core/clients/ack_timeouts.h"
 
 #include <gtest/gtest.h>
 #include <map>
@@ -14,7 +14,8 @@ constexpr QueueId kQueue{1, 1, 0};
 class AckTimeoutsTest : public testing::Test {
  protected:
   std::uint64_t deliver(ConsumerKey consumer, QueueId queue = kQueue) {
-    unacked_.add({++tag_, queue, MessageSeq(tag_), consumer, 0, false});
+    unacked_.add(
+        {++tag_, queue, MessageSeq(tag_), consumer, 0, false, static_cast<std::uint32_t>(now_)});
     return tag_;
   }
   void ack(std::uint64_t tag) {
@@ -24,7 +25,6 @@ class AckTimeoutsTest : public testing::Test {
   // 0: none.
   std::uint64_t overdue_after(MonotonicMs ms) {
     now_ += ms;
-    timeouts_.mark(now_, tag_);
     const auto overdue = timeouts_.find_overdue(now_, unacked_);
     return overdue ? overdue->delivery_tag : 0;
   }
@@ -35,8 +35,8 @@ class AckTimeoutsTest : public testing::Test {
   AckTimeouts timeouts_;
 };
 
-TEST_F(AckTimeoutsTest, ADeliveryIsOverdueWhenItsTimeHasPassedSinceTheMarkBehindIt) {
-  timeouts_.watch_consumer(1, {100, "c", "q"});
+TEST_F(AckTimeoutsTest, ADeliveryIsOverdueWhenItsTimeHasPassed) {
+  timeouts_.watch(1, kQueue, {100, "c", "q"});
   const auto tag = deliver(1);
   EXPECT_EQ(overdue_after(0), 0u);
   EXPECT_EQ(overdue_after(99), 0u);
@@ -45,24 +45,21 @@ TEST_F(AckTimeoutsTest, ADeliveryIsOverdueWhenItsTimeHasPassedSinceTheMarkBehind
 }
 
 TEST_F(AckTimeoutsTest, WhatWasAcknowledgedInTimeIsNotOverdue) {
-  timeouts_.watch_consumer(1, {100, "c", "q"});
+  timeouts_.watch(1, kQueue, {100, "c", "q"});
   const auto first = deliver(1);
-  overdue_after(0);
   overdue_after(60);
   const auto second = deliver(1);
-  overdue_after(0);
   ack(first);
   EXPECT_EQ(overdue_after(99), 0u);
   EXPECT_EQ(overdue_after(1), second);
 }
 
 TEST_F(AckTimeoutsTest, EachConsumerHasItsOwnTimeout) {
-  timeouts_.watch_consumer(1, {1000, "slow", "q"});
-  timeouts_.watch_consumer(2, {100, "fast", "q"});
+  timeouts_.watch(1, kQueue, {1000, "slow", "q"});
+  timeouts_.watch(2, kQueue, {100, "fast", "q"});
   deliver(1);
   deliver(3);  // without a timeout
   const auto fast = deliver(2);
-  overdue_after(0);
   EXPECT_EQ(overdue_after(100), fast);
   ack(fast);
   EXPECT_EQ(overdue_after(899), 0u);
@@ -70,71 +67,52 @@ TEST_F(AckTimeoutsTest, EachConsumerHasItsOwnTimeout) {
 }
 
 TEST_F(AckTimeoutsTest, DeliveriesByGetCountByTheirQueue) {
-  timeouts_.watch_gets(kQueue, {100, "", "q"});
+  timeouts_.watch(0, kQueue, {100, "", "q"});
   deliver(0, {2, 1, 0});
   const auto tag = deliver(0);
-  overdue_after(0);
   EXPECT_EQ(overdue_after(100), tag);
 }
 
-TEST_F(AckTimeoutsTest, ACancelledConsumersDeliveriesAreStillWatched) {
-  timeouts_.watch_consumer(1, {100, "c", "q"});
-  const auto tag = deliver(1);
-  overdue_after(0);
-  timeouts_.consumer_gone(1);
-  EXPECT_EQ(overdue_after(100), tag);
-  timeouts_.reset();
-  EXPECT_FALSE(timeouts_.find_overdue(now_, unacked_));
-}
-
-TEST_F(AckTimeoutsTest, AConsumerThatGotNothingIsForgottenAtOnce) {
-  timeouts_.watch_consumer(1, {500, "c", "q"});
+TEST_F(AckTimeoutsTest, OnlyTheConsumersThatAreGoneAreForgotten) {
+  timeouts_.watch(1, kQueue, {100, "gone", "q"});
+  timeouts_.watch(2, kQueue, {500, "c", "q"});
+  timeouts_.forget_if([](ConsumerKey key) { return key == 1; });
   EXPECT_EQ(timeouts_.interval_ms(), 50);
-  timeouts_.consumer_gone(1);
-  EXPECT_EQ(timeouts_.interval_ms(), 1000);
 }
 
 TEST_F(AckTimeoutsTest, ATimeoutMayChangeAndGo) {
-  timeouts_.watch_consumer(1, {100, "c", "q"});
+  timeouts_.watch(1, kQueue, {100, "c", "q"});
   const auto tag = deliver(1);
-  overdue_after(0);
-  timeouts_.watch_consumer(1, {500, "c", "q"});
+  timeouts_.watch(1, kQueue, {500, "c", "q"});
   EXPECT_EQ(overdue_after(499), 0u);
   EXPECT_EQ(overdue_after(1), tag);
-  timeouts_.watch_consumer(1, {0, "c", "q"});
+  timeouts_.watch(1, kQueue, {0, "c", "q"});
   EXPECT_EQ(overdue_after(100000), 0u);
 }
 
 TEST_F(AckTimeoutsTest, TheIntervalIsATenthOfTheShortestAndASecondAtMost) {
   EXPECT_EQ(timeouts_.interval_ms(), 1000);
-  timeouts_.watch_consumer(1, {1800000, "c", "q"});
+  timeouts_.watch(1, kQueue, {1800000, "c", "q"});
   EXPECT_EQ(timeouts_.interval_ms(), 1000);
-  timeouts_.watch_gets(kQueue, {500, "", "q"});
+  timeouts_.watch(0, kQueue, {500, "", "q"});
   EXPECT_EQ(timeouts_.interval_ms(), 50);
-  timeouts_.watch_consumer(2, {1, "c", "q"});
+  timeouts_.watch(2, kQueue, {1, "c", "q"});
   EXPECT_EQ(timeouts_.interval_ms(), 10);
 }
 
-TEST_F(AckTimeoutsTest, MarksStayFewAndStillFindWhatIsOverdue) {
-  timeouts_.watch_consumer(1, {10000000, "c", "q"});
+TEST_F(AckTimeoutsTest, TheTimeStampsMayWrapAround) {
+  now_ = MonotonicMs{UINT32_MAX} - 50;
+  timeouts_.watch(1, kQueue, {100, "c", "q"});
   const auto tag = deliver(1);
-  overdue_after(0);
-  for (int i = 0; i < 9000; ++i) {
-    deliver(3);
-    ASSERT_EQ(overdue_after(1000), 0u);
-    ASSERT_LE(timeouts_.mark_count(), 4097u);
-  }
-  EXPECT_EQ(overdue_after(1100000), tag);
-  ack(tag);
-  timeouts_.forget_before(tag_);
-  EXPECT_LE(timeouts_.mark_count(), 1u);
+  EXPECT_EQ(overdue_after(99), 0u);
+  EXPECT_EQ(overdue_after(1), tag);
 }
 
-RC_GTEST_PROP(AckTimeouts, FindsNothingEarlyAndEverythingATickLate, ()) {
+RC_GTEST_PROP(AckTimeouts, FindsNothingEarlyAndNothingLate, ()) {
   constexpr MonotonicMs kTick = 10;
   const std::map<ConsumerKey, std::int64_t> timeout_of{{1, 100}, {2, 250}, {3, 0}};
   AckTimeouts timeouts;
-  for (const auto& [key, ms] : timeout_of) timeouts.watch_consumer(key, {ms, "c", "q"});
+  for (const auto& [key, ms] : timeout_of) timeouts.watch(key, kQueue, {ms, "c", "q"});
   UnackedDeliveries unacked;
   std::map<std::uint64_t, std::pair<ConsumerKey, MonotonicMs>> alive;
   std::uint64_t last = 0;
@@ -146,7 +124,8 @@ RC_GTEST_PROP(AckTimeouts, FindsNothingEarlyAndEverythingATickLate, ()) {
     for (const int action : actions) {
       if (action < 3) {
         const auto consumer = static_cast<ConsumerKey>(action + 1);
-        unacked.add({++last, kQueue, MessageSeq(last), consumer, 0, false});
+        unacked.add({++last, kQueue, MessageSeq(last), consumer, 0, false,
+                     static_cast<std::uint32_t>(now)});
         alive[last] = {consumer, now};
       } else if (!alive.empty()) {
         auto at = alive.begin();
@@ -157,19 +136,15 @@ RC_GTEST_PROP(AckTimeouts, FindsNothingEarlyAndEverythingATickLate, ()) {
       }
     }
     now += kTick;
-    timeouts.mark(now, last);
-    if (!alive.empty()) timeouts.forget_before(alive.begin()->first);
     const auto found = timeouts.find_overdue(now, unacked);
     std::set<std::uint64_t> may;
-    std::set<std::uint64_t> must;
     for (const auto& [tag, delivery] : alive) {
       const std::int64_t ms = timeout_of.at(delivery.first);
       if (ms == 0) continue;
       if (now - delivery.second >= ms) may.insert(tag);
-      if (now - delivery.second >= ms + kTick) must.insert(tag);
     }
     RC_ASSERT(!found || may.contains(found->delivery_tag));
-    RC_ASSERT(found || must.empty());
+    RC_ASSERT(found || may.empty());
     if (!found) continue;
     std::vector<UnackedDeliveries::Entry> taken;
     RC_ASSERT(unacked.take(found->delivery_tag, &taken));

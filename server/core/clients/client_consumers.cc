@@ -1,0 +1,373 @@
+#include "server/core/clients/client_consumers.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "config/model/arguments.h"
+#include "config/model/refusals.h"
+#include "server/core/clients/questions.h"
+#include "server/core/queues/dead_letter.h"
+#include "server/core/queues/paging.h"
+#include "server/core/queues/tracing.h"
+#include "server/runtime/process/log_area.h"
+
+namespace leveret::server {
+namespace {
+
+// Sends `settled` when the settlements that were passed to the loop `queue_loop` so far are
+// durable.
+void confirm_settlements(Loop& loop, std::uint16_t queue_loop, const PublishedMail& settled) {
+  const auto tell = [settled](Loop& home) {
+    queues_of(home).dead_letters().when_moved([&home, settled] {
+      if (!store_of(home).waits()) return journal_of(home).send_when_durable(settled);
+      // Some settlements reach the store only when a dead letter is durable, which was waited for
+      // before this.
+      store_of(home).when_durable(
+          [&home, settled](bool) { journal_of(home).send_when_durable(settled); });
+    });
+  };
+  loop.tell(queue_loop, Task(tell));
+}
+
+}  // namespace
+
+ClientConsumers* find_consumers(const Loop& loop, const ChannelAddress& channel) {
+  Connection* connection = connections_of(loop).find(channel.connection);
+  return connection == nullptr ? nullptr : connection->consumers_of(channel);
+}
+
+void ClientConsumers::report(ChannelState* state) const {
+  state->number = channel_.value;
+  state->generation = generation_;
+  state->counts = counts_;
+  state->counts[Count::kUnacked] = unacked_.size();
+  state->consumers = states();
+  for (const Deferred& pending : deferred_) state->acks_uncommitted += pending.entries.size();
+  if (const Entry* oldest = unacked_.find_oldest([](const Entry&) { return true; })) {
+    state->oldest_unacked_ms =
+        static_cast<std::uint32_t>(connection_.loop().now()) - oldest->delivered_at;
+  }
+}
+
+// Consumers.
+
+ErrorResult ClientConsumers::check_room() const {
+  const std::uint32_t limit = connection_.settings().limits.consumers_per_channel;
+  if (limit == 0 || by_key_.size() < limit) return std::nullopt;
+  return protocol::make_error(protocol::ReplyCode::kNotAllowed,
+                              fmt::format("reached maximum ({}) of consumers per channel", limit));
+}
+
+void ClientConsumers::start(const ReadableQueue& queue, std::unique_ptr<ClientConsumer> consumer,
+                            Callback<ErrorResult> then, std::uint16_t global_prefetch) {
+  if (auto error = check_room(); error && consumer->is_limited) return then(error);
+  // Only the queue knows its type, and refuses what does not go with that.
+  config::ConsumerArguments arguments;
+  if (auto error = config::parse_consumer_arguments(
+          {connection_.client().vhost_name(), queue.name()},
+          protocol::FieldTable(consumer->arguments), &arguments, config::QueueType::kStream)) {
+    return then(error);
+  }
+  ClientConsumer& added = *consumer;
+  added.to = address();
+  added.key = ++last_key_;
+  added.queue = queue.id();
+  added.queue_name = queue.name();
+  added.terms.priority = arguments.priority;
+  added.own_ack_timeout_ms = arguments.timeout_ms;
+  added.client = std::make_shared<TracedClient>(connection_.client().traced_as(channel_.value));
+  by_tag_.emplace(added.tag, &added);
+  by_key_.emplace(added.key, std::move(consumer));
+  attach(queue, added, global_prefetch, std::move(then));
+}
+
+void ClientConsumers::attach(const ReadableQueue& queue, ClientConsumer& consumer,
+                             std::uint16_t global_prefetch, Callback<ErrorResult> then) {
+  // Empty: the queue was about to be deleted, and may still be there.
+  using Result = std::optional<ConsumeResult>;
+  const bool is_local = queue.id().loop == connection_.loop().index() && !consumer.only_takes_mail;
+  const auto question =
+      [wanted = static_cast<const Consumer&>(consumer), receiver = is_local ? &consumer : nullptr,
+       global_prefetch,
+       no_queue = config::no_queue_error(queue.name(), connection_.client().vhost_name())](
+          QueueHost* host, const auto& reply) {
+        if (host == nullptr) return reply(ConsumeResult{no_queue, {}, 0});
+        if (host->is_leaving()) return host->when_decided([reply] { reply(std::nullopt); });
+        reply(host->consume(wanted, receiver, global_prefetch));
+      };
+  // The consumer still exists here, because its queue can cancel it only after this answer.
+  const auto answered = [this, queue, &consumer, global_prefetch,
+                         then = std::move(then)](const Result& result) {
+    if (!result) return attach(queue, consumer, global_prefetch, then);
+    if (result->error) {
+      remove(consumer.key);
+      return then(result->error);
+    }
+    consumer.id = result->id;
+    emit(LifecycleEvent::Kind::kConsumerCreated, consumer);
+    set_ack_timeout(consumer.key, result->ack_timeout_ms);
+    then(std::nullopt);
+    if (connection_.client().rights()->version() != queue.rights_version_)
+      connection_.access_monitor().review_consumers();
+  };
+  const auto orphaned = [id = queue.id()](Loop& loop, const Result& result) {
+    if (!result || result->error) return;
+    tell_queue(loop, id, [orphan = result->id](QueueHost& host) { host.cancel(orphan); });
+  };
+  ask_queue<Result>(connection_, queue.id(), question, answered, orphaned);
+}
+
+void ClientConsumers::cancel(const ClientConsumer& consumer, std::function<void()> then) {
+  const auto question = [id = consumer.id](QueueHost* host, const auto& reply) {
+    if (host != nullptr) host->cancel(id);
+    reply({});
+  };
+  ask_queue<Done>(connection_, consumer.queue, question,
+                  [this, key = consumer.key, then = std::move(then)](Done) {
+                    remove(key);
+                    then();
+                  });
+}
+
+void ClientConsumers::cancel_now(const ClientConsumer& consumer) {
+  tell_queue(connection_.loop(), consumer.queue,
+             [id = consumer.id](QueueHost& host) { host.cancel(id); });
+  remove(consumer.key);
+}
+
+void ClientConsumers::cancel_all(Connection::LoopSet* loops) {
+  while (!by_key_.empty()) {
+    const ClientConsumer& consumer = *by_key_.begin()->second;
+    if (consumer.queue.loop != connection_.loop().index()) loops->insert(consumer.queue.loop);
+    cancel_now(consumer);
+  }
+}
+
+void ClientConsumers::remove(ConsumerKey key) {
+  const ClientConsumer* gone = find(key);
+  if (gone == nullptr) return;
+  if (gone->id != ConsumerId()) emit(LifecycleEvent::Kind::kConsumerDeleted, *gone);
+  // Otherwise its deliveries keep their timeout, until check_timeouts() finds none.
+  if (holds_nothing()) watch(key, gone->queue, {});
+  by_tag_.erase(gone->tag);
+  by_key_.erase(key);
+}
+
+void ClientConsumers::emit(LifecycleEvent::Kind kind, const ClientConsumer& consumer) const {
+  connection_.emit(kind, [&](protocol::FieldTableBuilder& fields) {
+    fields.int32("channel", channel_.value);
+    consumer.add_event_fields(fields);
+  });
+}
+
+void ClientConsumers::set_paused(const ClientConsumer& consumer, bool paused) const {
+  tell_queue(connection_.loop(), consumer.queue, [paused, id = consumer.id](QueueHost& host) {
+    paused ? host.pause(id, kPausedByPrefetch) : host.resume(id, kPausedByPrefetch);
+  });
+}
+
+ClientConsumer* ClientConsumers::find(std::string_view tag) const {
+  const auto at = by_tag_.find(tag);
+  return at == by_tag_.end() ? nullptr : at->second;
+}
+
+std::vector<ConsumerState> ClientConsumers::states() const {
+  std::vector<ConsumerState> found;
+  found.reserve(by_key_.size());
+  for (const auto& [key, consumer] : by_key_) found.push_back(*consumer);
+  return found;
+}
+
+// Deliveries.
+
+bool ClientConsumers::selects(const config::rule::Expression& selector,
+                              const queue::Message& message) const {
+  HomeQueues& queues = queues_of(connection_.loop());
+  config::rule::FieldSource& fields = queues.field_reader().open(message);
+  const bool holds = config::rule::holds(selector, fields);
+  queues.note_filter_work(fields.budget().spent());
+  return holds && !fields.budget().exceeded();
+}
+
+void ClientConsumers::pass_on(const ClientConsumer& consumer, MessageSeq seq, std::uint32_t returns,
+                              bool may_drop) const {
+  constexpr std::uint32_t kOffersMax = 10;
+  constexpr MonotonicMs kPauseMs = 100;
+  const auto give_back = [id = consumer.id, queue = consumer.queue, seq, returns,
+                          may_drop](Loop& home) {
+    QueueHost* host = queues_of(home).find(queue);
+    if (host == nullptr) return;
+    if (may_drop && (host->counts().consumers < 2 || returns >= kOffersMax))
+      return host->settle(Kind::kUndeliverable, {&seq, 1});
+    // The consumer pauses, so that it is not chosen again.
+    host->pause(id, kPausedByOutput);
+    host->settle(may_drop ? Kind::kFail : Kind::kUndeliver, {&seq, 1});
+    home.call_at(home.now() + kPauseMs, [id, queue](Loop& same) {
+      if (QueueHost* still = queues_of(same).find(queue)) still->resume(id, kPausedByOutput);
+    });
+  };
+  connection_.loop().send(consumer.queue.loop, Task(give_back));
+}
+
+bool ClientConsumers::may_get(std::size_t held) {
+  if (!paging_of(connection_.loop()).holds_deliveries() || held * got_bytes_ < kUnackedAlways)
+    return true;
+  if (connection_.kind() != ConnectionKind::kRequest &&
+      !std::exchange(has_logged_refused_get_, true)) {
+    log_of(LogArea::kConnection)
+        .warn(
+            "connection {}, channel {}: memory is short, and {} messages of basic.get are "
+            "unacknowledged: it gets no more until it acknowledges",
+            connection_.name(), channel_.value, held);
+  }
+  return false;
+}
+
+void ClientConsumers::get(const ReadableQueue& queue, const GetTerms& terms,
+                          Callback<GetResult> then) {
+  // An answer that waited for memory would keep the acknowledgements behind it from being read.
+  if (!terms.no_ack && !may_get(terms.held)) return then({});
+  struct Answer : GetResult {
+    std::uint64_t store_key = 0;
+    std::int64_t ack_timeout_ms = 0;
+  };
+  const ClientContext& client = connection_.client();
+  auto question = [no_queue = config::no_queue_error(queue.name(), client.vhost_name()), terms,
+                   id = connection_.id()](QueueHost* host, const auto& reply) {
+    if (host == nullptr) return reply({{no_queue}});
+    if (auto refusal = host->check_taker(id, "basic.get")) return reply({{std::move(refusal)}});
+    host->touch();
+    host->get({terms.no_ack, terms.frame_max,
+               [reply, terms, key = host->store_key(),
+                timeout_ms = host->ack_timeout_ms()](std::optional<queue::MessageQueue::Got> got) {
+                 if (got && got->withheld)
+                   return reply({{header_too_large_error(*got->message, terms.frame_max)}});
+                 reply({{std::nullopt, std::move(got)}, key, timeout_ms});
+               }});
+  };
+  auto answered = [this, &client, queue, no_ack = terms.no_ack,
+                   then = std::move(then)](const Answer& answer) {
+    if (!answer.error && !answer.got) ++counts_[Count::kGetEmpty];
+    if (!answer.got) return then(answer);
+    const queue::MessageQueue::Got& got = *answer.got;
+    Loop& loop = connection_.loop();
+    if (client.vhost()->routes->tables().tracing) {
+      trace_delivery(loop, client.vhost_name(), client.traced_as(channel_.value), got.message,
+                     queue.name(), got.redelivered);
+    }
+    counts_.add_delivery(no_ack ? Count::kGetNoAck : Count::kGet, got.redelivered);
+    if (no_ack) return then({std::nullopt, got, next_tag()});
+    got_bytes_ = queue::memory_of(*got.message);
+    watch(0, queue.id(), {answer.ack_timeout_ms, "", queue.name()});
+    const bool elsewhere = got.appended && queue.id().loop != loop.index();
+    then({std::nullopt, got, keep({0, queue.id(), got.seq, 0, elsewhere ? answer.store_key : 0})});
+  };
+  const auto orphaned = [id = queue.id(), no_ack = terms.no_ack](Loop& loop, const Answer& answer) {
+    if (!answer.got) return;
+    if (no_ack) return discard_delivery(loop, id, kConsumerHasLeft);
+    loop.send(id.loop, SettleMail{Kind::kUndeliver, id, {answer.got->seq}});
+  };
+  ask_queue<Answer>(connection_, queue.id(), std::move(question), std::move(answered), orphaned);
+}
+
+// Settlements.
+
+void ClientConsumers::when_settled(const QueueId& queue, const std::function<void()>& then) {
+  // On a full disk the answer comes only when somebody frees space.
+  if (store_is_full(connection_.loop())) return then();
+  connection_.fence({queue.loop}, then);
+}
+
+void ClientConsumers::requeue(ConsumerKey key) {
+  std::vector<std::uint64_t> tags;
+  unacked_.find_oldest([&](const Entry& entry) {
+    if (entry.consumer == key) tags.push_back(entry.tag);
+    return false;
+  });
+  Entries entries;
+  for (const std::uint64_t tag : tags) unacked_.take(tag, &entries);
+  settle(Kind::kRequeue, entries);
+}
+
+void ClientConsumers::return_all(Connection::LoopSet* loops, bool blameless) {
+  rollback();
+  Entries entries;
+  unacked_.take_all(&entries);
+  for (const Entry& entry : entries) {
+    if (entry.queue.loop != connection_.loop().index()) loops->insert(entry.queue.loop);
+  }
+  const Kind kind = blameless || connection_.is_interrupted() ? Kind::kRelease : Kind::kRequeue;
+  // Stopping a shovel is not a failed delivery.
+  settle(connection_.kind() == ConnectionKind::kShovel ? Kind::kUndeliver : kind, entries);
+}
+
+std::uint32_t ClientConsumers::commit(std::uint64_t seq) {
+  Connection::LoopSet loops;
+  for (Deferred& pending : std::exchange(deferred_, {})) {
+    for (const Entry& entry : pending.entries) loops.insert(entry.queue.loop);
+    settle(pending.kind, pending.entries);
+  }
+  for (const std::uint16_t index : loops)
+    confirm_settlements(connection_.loop(), index, {address(), seq, true, 0});
+  return static_cast<std::uint32_t>(loops.size());
+}
+
+void ClientConsumers::rollback() {
+  Entries entries;
+  for (const Deferred& pending : std::exchange(deferred_, {}))
+    entries.insert(entries.end(), pending.entries.begin(), pending.entries.end());
+  unacked_.put_back(std::move(entries));
+}
+
+// Timeouts.
+
+void ClientConsumers::set_ack_timeout(ConsumerKey key, std::int64_t queue_timeout_ms) {
+  ClientConsumer* consumer = find(key);
+  if (consumer == nullptr || consumer->terms.no_ack) return;
+  const std::int64_t wanted_ms = consumer->own_ack_timeout_ms.value_or(queue_timeout_ms);
+  consumer->ack_timeout_ms =
+      watch(key, consumer->queue, {wanted_ms, consumer->tag, consumer->queue_name});
+}
+
+std::int64_t ClientConsumers::watch(ConsumerKey key, const QueueId& queue, AckWatch terms) {
+  // Shovels have no default, because a timeout would count against the delivery limit.
+  if (terms.timeout_ms < 0) {
+    const bool is_client = connection_.kind() == ConnectionKind::kClient;
+    terms.timeout_ms = is_client ? connection_.settings().limits.consumer_timeout_ms : 0;
+  }
+  // The API has a time limit of its own for the messages that it holds.
+  if (connection_.kind() == ConnectionKind::kRequest || (terms.timeout_ms == 0 && !timeouts_))
+    return 0;
+  if (!timeouts_) timeouts_ = std::make_unique<AckTimeouts>();
+  timeouts_->watch(key, queue, terms);
+  if (terms.timeout_ms != 0) check_within(std::min<MonotonicMs>(terms.timeout_ms, 1000));
+  return terms.timeout_ms;
+}
+
+void ClientConsumers::check_within(MonotonicMs time) {
+  Loop& loop = connection_.loop();
+  if (timer_ && timer_.at <= loop.now() + time) return;
+  loop.cancel_timer(timer_);
+  timer_ = loop.call_at(loop.now() + time, [channel = address()](Loop& later) {
+    if (ClientConsumers* self = find_consumers(later, channel)) self->check_timeouts();
+  });
+}
+
+void ClientConsumers::check_timeouts() {
+  timer_ = {};
+  if (holds_nothing())
+    return timeouts_->forget_if([this](ConsumerKey key) { return find(key) == nullptr; });
+  // An answer that is under way may need its channel.
+  constexpr MonotonicMs kSoonMs = 20;
+  if (connection_.is_paused()) return check_within(kSoonMs);
+  const Loop& loop = connection_.loop();
+  const MonotonicMs began = loop.clock().now_ms();
+  if (const auto overdue = timeouts_->find_overdue(loop.now(), unacked_))
+    return connection_.on_ack_timeout(channel_, *overdue);
+  // Very many deliveries without a timeout, beside a few with a short one, make the search slow.
+  constexpr MonotonicMs kPauseFactor = 20;
+  check_within(std::max(timeouts_->interval_ms(), kPauseFactor * (loop.clock().now_ms() - began)));
+}
+
+}  // namespace leveret::server

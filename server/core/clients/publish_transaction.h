@@ -1,0 +1,70 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "server/core/clients/client_consumers.h"
+#include "server/core/clients/incoming_publish.h"
+
+namespace leveret::server {
+
+// The messages of one open transaction, in any protocol. A transaction cannot be paged out, and a
+// memory alarm blocks its client before the commit. So all transactions of the broker share one
+// budget below the watermark.
+//
+// Used on the connection's loop. `incoming` must outlive it. After an error, the caller must
+// discard the transaction.
+class PublishTransaction {
+ public:
+  explicit PublishTransaction(IncomingPublish& incoming)
+      : incoming_(incoming), connection_(incoming.connection_) {}
+  PublishTransaction(const PublishTransaction&) = delete;
+  PublishTransaction& operator=(const PublishTransaction&) = delete;
+  ~PublishTransaction() { discard(); }
+
+  // In place of IncomingPublish::submit(): charges and routes the message. As in RabbitMQ, a direct
+  // reply is delivered now.
+  void add(queue::MessageRef message, const Callback<ErrorResult>& then);
+  // Charges `bytes`, and the entries that the commit will add to so many queues.
+  ErrorResult charge(std::uint64_t bytes, std::size_t queues = 0);
+  // As add(), for a protocol that routes at the commit. It has charged the message earlier, with
+  // one queue. A direct reply waits for commit().
+  ErrorResult add_charged(queue::MessageRef message);
+
+  // Enqueues all messages under the number `seq`. on_returned() gets the mandatory ones that have
+  // no route. The caller commits `settlements` afterwards. If bytes are under way to other loops,
+  // it must wait for the outcomes first. Otherwise a crash could keep an ack and lose these
+  // messages.
+  Published commit(std::uint64_t seq, const ClientConsumers& settlements,
+                   const Callback<queue::MessageRef>& on_returned = {});
+  void discard();
+  std::size_t size() const { return pending_.size(); }
+
+ private:
+  struct Pending {
+    RoutedPublish publish;
+    std::vector<QueueId> queues;
+    Routed routed;
+    exchange::RouteSnapshotRef routes;
+    bool replies_at_commit = false;
+    // Names that the default exchange was given and that no queue had.
+    std::vector<std::string> missing = {};
+    // Set if a deduplicating exchange is on its route. That exchange decides at the commit.
+    IncomingPublish::RouteAgain route_again = {};
+  };
+
+  ErrorResult route(RoutedPublish publish, bool replies_at_commit);
+  void note_missing(std::vector<std::string>* names) const;
+  void find_queues_again(std::vector<Pending>* publishes) const;
+
+  IncomingPublish& incoming_;
+  Connection& connection_;
+  std::vector<Pending> pending_;
+  std::uint64_t bytes_ = 0;
+  std::uint64_t first_bytes_ = 0;
+};
+
+}  // namespace leveret::server
