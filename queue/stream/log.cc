@@ -31,18 +31,24 @@ void Log::append(const Message& message, std::uint64_t seq, std::int64_t time_ms
       tail_.back()->items.size() + message.image().size() + kItemBytes > kChunkBytes)
     close_chunk();
   if (tail_.size() == full_chunks_) {
-    tail_.push_back(std::make_shared<Chunk>(Chunk{frontier().end, frontier()}));
+    open_chunk();
     // Only a busy stream is likely to fill the chunk, so the others reserve little.
     tail_.back()->items.reserve(
         std::max(full_chunks_ > 0 ? chunk_bytes_ : 0, message.image().size() + kItemBytes));
-    chunk_opened_at_ = shared_.clock.now_ms();
   }
   tail_.back()->append(message, seq, time_ms);
   if (tail_.back()->items.size() >= chunk_bytes_) close_chunk();
   if (due_chunks_ < full_chunks_ && has_full_batch()) end_batch();
 }
 
+void Log::open_chunk() {
+  tail_.push_back(std::make_shared<Chunk>(Chunk{frontier().end, frontier()}));
+  chunk_opened_at_ = shared_.clock.now_ms();
+  ++shared_.open_chunks;
+}
+
 void Log::close_chunk() {
+  --shared_.open_chunks;
   const std::uint64_t size = bytes_on_disk(*tail_[full_chunks_]);
   shared_.unwritten_bytes += size;
   batch_bytes_ += size;
@@ -186,6 +192,7 @@ void Log::report(const std::vector<Damage>& damages) {
 }
 
 void Log::destroy() {
+  shared_.open_chunks -= tail_.size() - full_chunks_;
   for (std::size_t i = 0; i < full_chunks_; ++i)
     shared_.unwritten_bytes -= bytes_on_disk(*tail_[i]);
   if (compaction_) {

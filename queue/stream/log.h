@@ -33,6 +33,7 @@ struct LoopStreams {
   std::uint64_t unwritten_bytes = 0;  // The size of the closed chunks that wait for the disk.
   bool compacting = false;            // Only one stream of a loop is compacted at a time.
   ChunkCache cache = {};
+  std::uint64_t open_chunks = 0;  // The number of streams that have one.
 };
 
 // The messages of one stream: segments on the disk, followed by a tail of chunks in memory. The
@@ -104,7 +105,10 @@ class Log : public std::enable_shared_from_this<Log> {
     });
   }
 
+  void open_chunk();
   void close_chunk();
+  // Whether the open chunk should be written although it is not full.
+  bool has_waited_enough() const;
   // Whether the closed chunks should be written without waiting for more.
   bool has_full_batch() const;
   // Has all closed chunks written as soon as they are committed.

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "queue/entry.h"
 #include "queue/stream/log.h"
 
 // The maintenance of a log: beginning new segments, retention and compaction.
@@ -78,18 +79,28 @@ bool Log::is_time_to_roll() const {
          is_worth_compacting(segments_.size());
 }
 
+// A chunk stays open for a while, because larger chunks need fewer syncs. Until then the journal
+// keeps the messages safe. The more streams are active, the longer each waits, if memory allows.
+bool Log::has_waited_enough() const {
+  constexpr MonotonicMs kOpenMinMs = 1500;
+  constexpr MonotonicMs kOpenMaxMs = 30'000;
+  constexpr MonotonicMs kOpenPerStreamMs = 100;
+  const MonotonicMs age = shared_.clock.now_ms() - chunk_opened_at_;
+  if (age < kOpenMinMs) return false;
+  // The queue's core has a second copy of each message.
+  const std::uint64_t memory =
+      2 * tail_.back()->items.size() + tail_.back()->count * kMessageOverhead;
+  return memory * shared_.open_chunks >= shared_.budget ||
+         age >=
+             std::min(kOpenMaxMs, kOpenPerStreamMs * static_cast<MonotonicMs>(shared_.open_chunks));
+}
+
 void Log::tick() {
-  // A chunk stays open for a while, because larger chunks need fewer syncs. Until then the journal
-  // keeps the messages safe.
-  constexpr MonotonicMs kChunkOpenMs = 1500;
   if (write_failed_) start_write();
   rolls_ = rolls_ || is_time_to_roll();
   // An idle stream needs an empty chunk to begin a new segment.
-  if (rolls_ && tail_.empty())
-    tail_.push_back(std::make_shared<Chunk>(Chunk{stored_.end, stored_}));
-  if (tail_.size() > full_chunks_ &&
-      (rolls_ || shared_.clock.now_ms() - chunk_opened_at_ >= kChunkOpenMs))
-    close_chunk();
+  if (rolls_ && tail_.empty()) open_chunk();
+  if (tail_.size() > full_chunks_ && (rolls_ || has_waited_enough())) close_chunk();
   end_batch();
   plan_write();
   drop_old();

@@ -57,6 +57,24 @@ TEST(StreamLog, WritesOncePerMebibyteAndTheRestAtTheNextTick) {
     EXPECT_EQ(read_chunks(rig.disk, segment, {offset})->from, offset);
 }
 
+TEST(StreamLog, ManySlowStreamsWriteLessOftenUnlessMemoryIsShort) {
+  const auto writes_in_20_seconds = [](std::uint64_t budget) {
+    LogRig rig(100);
+    rig.shared.budget = budget;
+    for (int second = 0; second < 20; ++second) {
+      rig.clock.advance(1000);
+      for (const auto& log : rig.logs) {
+        log->tick();
+        LogRig::append(*log, 100);
+      }
+      rig.settle();
+    }
+    return rig.writes;
+  };
+  EXPECT_EQ(writes_in_20_seconds(8U << 20), 100);
+  EXPECT_GE(writes_in_20_seconds(100'000), 600);
+}
+
 RC_GTEST_PROP(StreamLog, NeverThrottlesPublishersUntilATick, (std::uint64_t seed)) {
   store::Random random(seed);
   LogRig rig(12);
