@@ -32,5 +32,9 @@ inline constexpr std::uint64_t kMessageOverhead = 256;
 inline std::uint64_t memory_of(const Message& message) {
   return message.image().size() + kMessageOverhead;
 }
+// The size of the image without the body.
+inline std::uint64_t header_bytes_of(const Message& message) {
+  return message.image().size() - message.body_size();
+}
 
 }  // namespace leveret::queue

@@ -288,12 +288,24 @@ class MessageQueue {
   }
   // Bytes of memory that ready messages take, roughly.
   std::uint64_t bytes_in_memory() const;
+  // What page_out() had to leave in memory when it last found too little; 0 if it found enough.
+  std::uint64_t unpageable_bytes() const { return unpageable_bytes_; }
+  // As bytes_in_memory(), if all pages were read.
+  std::uint64_t backlog_bytes() const {
+    return ready_.body_bytes() + ready_.size() * (kMessageOverhead + header_bytes_);
+  }
+  std::size_t levels() const { return ready_.levels(); }
+  bool has_pages() const { return paged_.has_pages(); }
   const Page* find_page(PageNumber number) const { return paged_.find_page(number); }
   // `released`: journal files and how many of the page's messages no longer need them.
   using Released = PagedMessages::Released;
   void page_stored(PageNumber number, const PageLocation& where, Released* released,
                    Effects* effects) {
     paged_.page_stored(number, where, released, effects);
+  }
+  // Compaction has read a stored page, which is now at `where`. REQUIRES: the page exists.
+  void page_moved(PageNumber number, PageLocation where, std::uint64_t header_bytes) {
+    paged_.page_moved(number, std::move(where), header_bytes);
   }
   void page_failed(PageNumber number, Effects* effects);
   // What of the page could be read, by seq. What is missing is lost: it counts as settled.
@@ -465,6 +477,7 @@ class MessageQueue {
       unacked_;
   std::uint64_t unacked_bytes_ = 0;
   std::uint64_t header_bytes_ = 0;  // moving average over the messages that had to wait
+  std::uint64_t unpageable_bytes_ = 0;
   std::uint64_t waiting_count_ = 0;
   std::uint64_t waiting_bytes_ = 0;
   ConsumerSet consumers_;

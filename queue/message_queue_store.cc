@@ -44,7 +44,6 @@ std::uint64_t MessageQueue::bytes_in_memory() const {
 
 std::uint64_t MessageQueue::page_out(std::uint64_t bytes, const PageSizes& sizes,
                                      Effects* effects) {
-  if (selection_) return selection_->page_out(bytes, sizes, unacked_in_groups(), effects);
   const auto last_unacked = [this](std::size_t level) {
     std::uint64_t last = 0;
     for (const auto& [seq, unacked] : unacked_) {
@@ -52,7 +51,11 @@ std::uint64_t MessageQueue::page_out(std::uint64_t bytes, const PageSizes& sizes
     }
     return MessageSeq(last);
   };
-  return paged_.page_out(bytes, sizes, last_unacked, effects);
+  const std::uint64_t taken = selection_
+                                  ? selection_->page_out(bytes, sizes, unacked_in_groups(), effects)
+                                  : paged_.page_out(bytes, sizes, last_unacked, effects);
+  unpageable_bytes_ = taken < bytes ? bytes_in_memory() : 0;
+  return taken;
 }
 
 void MessageQueue::page_failed(PageNumber number, Effects* effects) {

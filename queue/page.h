@@ -21,6 +21,12 @@ struct PageSizes {
   std::uint64_t keep_bytes = 256 * 1024;
 };
 
+// The records of one segment file whose images a page refers to.
+struct SharedRecords {
+  std::uint32_t segment = 0;
+  std::uint64_t bytes = 0;
+};
+
 // Where the store keeps a page.
 struct PageLocation {
   std::uint32_t segment = 0;
@@ -28,9 +34,20 @@ struct PageLocation {
   std::uint64_t bytes = 0;
   // Wall clock minus monotonic clock when its messages' times were written. Not stored itself.
   std::int64_t wall_minus_monotonic = 0;
+  std::vector<SharedRecords> shared = {};  // One item for each file, which may be `segment` itself.
+
+  void add_shared(std::uint32_t in_segment, std::uint64_t record_bytes);
+  // What reading the page takes from the disk.
+  std::uint64_t total_bytes() const;
+  // Calls visit(segment, bytes) for the page's own records, and for each item of `shared`.
+  template <typename Visit>
+  void for_each_part(Visit&& visit) const {
+    visit(segment, bytes);
+    for (const SharedRecords& records : shared) visit(records.segment, records.bytes);
+  }
 };
 
-// A set of seqs between two bounds, one bit each.
+// A set of seqs between two bounds. It has a bit for each seq, or is a list; see shrink().
 class SeqSet {
  public:
   SeqSet() = default;
@@ -39,6 +56,10 @@ class SeqSet {
   SeqSet(std::uint64_t first, std::uint64_t last, std::vector<std::uint64_t> words)
       : first_(first), last_(last), words_(std::move(words)) {}
 
+  // REQUIRES: `distances` from `first` ascend, and stay within the bounds.
+  static SeqSet from_list(std::uint64_t first, std::uint64_t last,
+                          std::vector<std::uint32_t> distances);
+
   std::uint64_t first() const { return first_; }
   std::uint64_t last() const { return last_; }
   bool contains(std::uint64_t seq) const;
@@ -46,7 +67,12 @@ class SeqSet {
   std::optional<std::uint64_t> first_from(std::uint64_t seq) const;
   std::uint64_t size() const;
   // Bit i of the whole stands for first() + i.
-  const std::vector<std::uint64_t>& words() const { return words_; }
+  std::vector<std::uint64_t> words() const;
+  // Turns the set into a list if that is much smaller. A page of a queue with 256 levels would
+  // otherwise take 256 bits for each of its messages.
+  void shrink();
+  // The distances of the seqs from first(). Empty unless the set is a list.
+  const std::vector<std::uint32_t>& list() const { return list_; }
   // REQUIRES: within the bounds.
   void insert(std::uint64_t seq);
   // False: it was not in.
@@ -60,6 +86,10 @@ class SeqSet {
   void for_each_run(Visit&& visit) const {
     std::uint64_t begin = 0;
     std::uint64_t length = 0;
+    for (const std::uint32_t distance : list_) {
+      if (length > 0 && first_ + distance != begin + length) visit(begin, std::exchange(length, 0));
+      if (length++ == 0) begin = first_ + distance;
+    }
     for (std::uint64_t seq = first_; !words_.empty() && seq <= last_; ++seq) {
       if ((seq - first_) % 64 == 0 && words_[(seq - first_) / 64] == 0) {
         if (length > 0) visit(begin, length);
@@ -86,7 +116,8 @@ class SeqSet {
  private:
   std::uint64_t first_ = 0;
   std::uint64_t last_ = 0;
-  std::vector<std::uint64_t> words_;
+  std::vector<std::uint64_t> words_;  // Empty if the set is a list.
+  std::vector<std::uint32_t> list_;
 };
 
 // Seqs between the first and the last message of a page: its sets have a bit for each.
@@ -107,6 +138,9 @@ struct Page {
   std::uint64_t body_bytes = 0;  // alive; exact, or 0 if the page is `unmeasured`
   // The part of `body_bytes` that does not survive a restart.
   std::uint64_t transient_bytes = 0;
+  // What the live messages have besides their bodies. It is 0 after a restart, until the page is
+  // read.
+  std::uint64_t header_bytes = 0;
   MonotonicMs published_min = kNever;
   MonotonicMs own_expiry_min = kNever;  // by the messages' own expiration
   // Messages due before this are in the queue's memory, too; without a value: none is.

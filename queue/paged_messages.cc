@@ -41,6 +41,8 @@ Page& PagedMessages::add_page(std::size_t level, std::shared_ptr<const std::vect
           std::min(page->own_expiry_min, entry.published_at + entry.message->expiration_ms());
     }
   }
+  page->alive.shrink();
+  page->appended.shrink();
   page->measure(*run);
   page->run = std::move(run);
   if (!resident) {
@@ -63,11 +65,35 @@ void PagedMessages::write(Page& page, Effects* effects) {
 std::uint64_t PagedMessages::page_out(std::uint64_t bytes, const PageSizes& sizes,
                                       const LastUnacked& last_unacked, Effects* effects) {
   std::uint64_t left = bytes;
+  const PageSizes of_level{sizes.page_bytes, keep_bytes_per_level(sizes.keep_bytes)};
   for (std::size_t level = 0; level < ready_.levels() && left > 0; ++level) {
-    left -= page_out_newest(level, left, sizes, effects);
-    if (left > 0) page_out_returned(level, sizes, last_unacked, &left, effects);
+    left -= page_out_newest(level, left, of_level, effects);
+    if (left > 0 && may_have_excess_before_pages(level, of_level))
+      page_out_returned(level, of_level, last_unacked, &left, effects);
   }
   return bytes - left;
+}
+
+std::uint64_t PagedMessages::keep_bytes_per_level(std::uint64_t bytes) const {
+  // Delayed messages do not leave from the front. Their pages are read when a delay ends.
+  if (settings_.delays || bytes == 0) return 0;
+  constexpr std::uint64_t kLevelsKeptInFull = 8;
+  std::uint64_t occupied = 0;
+  for (std::size_t level = 0; level < ready_.levels(); ++level)
+    occupied += ready_.size(level) > 0 ? 1 : 0;
+  return occupied <= kLevelsKeptInFull ? bytes : bytes * kLevelsKeptInFull / occupied + 1;
+}
+
+// Pages that were read ahead stay in memory, so adding up their messages would be in vain. The
+// margin is wide, because one message stands for the headers of all.
+bool PagedMessages::may_have_excess_before_pages(std::size_t level, const PageSizes& sizes) const {
+  constexpr std::uint64_t kPagesMin = 8;
+  if (sizes.keep_bytes == 0 || !ready_.loose(level).empty()) return true;
+  const Entry* first = ready_.first_from(level, MessageSeq(0));
+  if (first == nullptr) return false;
+  const std::uint64_t headers =
+      ready_.before_first_page(level) * (header_bytes_of(*first->message) + kMessageOverhead);
+  return ready_.body_bytes() - paged_bytes_ + headers >= kPagesMin * sizes.page_bytes;
 }
 
 std::uint64_t PagedMessages::page_out_newest(std::size_t level, std::uint64_t bytes,
@@ -133,6 +159,12 @@ void PagedMessages::page_stored(PageNumber number, const PageLocation& where, Re
   if (page.count == 0) drop_page(page, effects);
 }
 
+void PagedMessages::page_moved(PageNumber number, PageLocation where, std::uint64_t header_bytes) {
+  Page& page = *pages_.at(number);
+  page.location = std::move(where);
+  page.header_bytes = header_bytes;
+}
+
 bool PagedMessages::page_failed(PageNumber number, Effects* effects) {
   const auto at = pages_.find(number);
   if (at == pages_.end()) return false;
@@ -174,7 +206,7 @@ void PagedMessages::read_ahead(Effects* effects) {
       continue;
     }
     Page& page = *pages_.find(number)->second;
-    const std::uint64_t bytes = page.unmeasured ? page.location.bytes : page.body_bytes;
+    const std::uint64_t bytes = page.unmeasured ? page.location.total_bytes() : page.body_bytes;
     const bool large = bytes > kLargePage * page_sizes_.page_bytes;
     const std::uint64_t wanted = large || (thrifty_ != nullptr && *thrifty_) ? 1 : 2 * page.count;
     if (before < wanted) read_first_page(level, effects);
@@ -207,6 +239,8 @@ std::vector<Entry> PagedMessages::alive_in_run(const Page& page) const {
 }
 
 void PagedMessages::load(Page& page, std::vector<Entry> entries) {
+  // Pruning while the deadlines are added would lose those of entries that are not listed yet.
+  prune_deadlines();
   paged_ -= page.count;
   paged_bytes_ -= page.body_bytes;
   const std::uint64_t count = page.count;
@@ -216,7 +250,8 @@ void PagedMessages::load(Page& page, std::vector<Entry> entries) {
   page.unread_due.reset();
   for (const Entry& entry : entries) {
     if (!soon_.empty()) take_soon(entry.seq.value);
-    add_deadline(entry);
+    if (entry.expires_at != kNever)
+      deadlines_.add({entry.expires_at, entry.seq, entry.message->priority()});
   }
   if (page.fetched) {
     ready_.forget_in_page(page.level, count, body_bytes);
@@ -242,6 +277,7 @@ PagedMessages::Loaded PagedMessages::page_loaded(PageNumber number,
   page.loading = page.values_unknown = false;
   const bool survey_only = std::exchange(page.survey_only, false);
   std::vector<Entry> entries;
+  entries.reserve(page.count);
   SeqSet read(page.alive.first(), page.alive.last());
   for (LoadedMessage& message : messages) {
     if (!page.alive.contains(message.seq.value)) continue;
@@ -289,6 +325,7 @@ void PagedMessages::settle_in_page(const Entry& entry, Effects* effects) {
   if (page == nullptr || !page->alive.erase(entry.seq.value)) return;
   --page->count;
   if (!page->unmeasured) page->body_bytes -= entry.message->body_size();
+  page->header_bytes -= std::min(page->header_bytes, header_bytes_of(*entry.message));
   if (!entry.appended) page->transient_bytes -= entry.message->body_size();
   if (page->count == 0) drop_page(*page, effects);
 }

@@ -100,6 +100,7 @@ class PagedMessages {
                          const LastUnacked& last_unacked, Effects* effects);
   void page_stored(PageNumber number, const PageLocation& where, Released* released,
                    Effects* effects);
+  void page_moved(PageNumber number, PageLocation where, std::uint64_t header_bytes);
   // True: the page is forgotten, and each entry in memory that names it needs leave_failed().
   bool page_failed(PageNumber number, Effects* effects);
   void leave_failed(Entry& entry, Effects* effects);
@@ -180,6 +181,8 @@ class PagedMessages {
 
   // For an entry that is about to join the ready list.
   void add_deadline(const Entry& entry);
+  // Forgets the deadlines of messages that are not in memory, once they are the majority.
+  void prune_deadlines();
   // No page has a message that expires before.
   MonotonicMs deadline() const { return pages_deadline_; }
   // When expiry has something to do, given the next deadline of a message in memory.
@@ -202,6 +205,10 @@ class PagedMessages {
   Page& add_page(std::size_t level, std::shared_ptr<const std::vector<Entry>> run, bool resident);
   // Where page_reaching() stands in the level's list, or the size of that list.
   std::size_t index_reaching(std::size_t level, std::uint64_t seq) const;
+  // How much of the front of each level stays in memory, if a queue with one level keeps `bytes`.
+  std::uint64_t keep_bytes_per_level(std::uint64_t bytes) const;
+  // False if the queue has too little in memory for page_out_returned() to find anything.
+  bool may_have_excess_before_pages(std::size_t level, const PageSizes& sizes) const;
   // What came back from consumers.
   void page_out_returned(std::size_t level, const PageSizes& sizes, const LastUnacked& last_unacked,
                          std::uint64_t* bytes, Effects* effects);

@@ -29,10 +29,13 @@ constexpr MonotonicMs kReadGapMs = 2;
 
 void PagedMessages::add_deadline(const Entry& entry) {
   if (entry.expires_at == kNever) return;
+  prune_deadlines();
   deadlines_.add({entry.expires_at, entry.seq, entry.message->priority()});
-  if (deadlines_.size() <= kDeadlinesSlack + 2 * ready_.size()) return;
+}
+
+void PagedMessages::prune_deadlines() {
+  if (deadlines_.size() <= kDeadlinesSlack + 2 * (ready_.size() - paged_ + soon_.size())) return;
   deadlines_.clear();
-  deadlines_.add({entry.expires_at, entry.seq, entry.message->priority()});
   for (const auto& [seq, soon] : soon_) {
     deadlines_.add({soon.expires_at, soon.seq, soon.message->priority()});
   }

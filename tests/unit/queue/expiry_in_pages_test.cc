@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "tests/unit/queue/page_disk.h"
 #include "tests/unit/queue/script.h"
 
 namespace leveret::queue::test {
@@ -103,6 +104,37 @@ TEST_F(ExpiryInPages, DueMessagesDieInOrderWhereverTheyAre) {
   answer_reads();
   EXPECT_EQ(dead_, (std::vector<std::uint64_t>{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11}));
   EXPECT_EQ(queue_.counts().ready, 0u);
+}
+
+TEST(ManyLevels, KeepLittleInMemoryAndAllExpire) {
+  constexpr std::uint64_t kCount = 256 * 20;
+  for (const bool delays : {false, true}) {
+    QueueOptions options;
+    options.page_sizes = {.page_bytes = 8000, .keep_bytes = 2000};
+    options.settings.max_priority = 255;
+    options.settings.message_ttl_ms = kTtl;
+    options.settings.delays = delays;
+    MessageQueue queue(options, kNow);
+    PageDisk disk(queue);
+    Effects effects;
+    const auto serve = [&](MonotonicMs now) {
+      do {
+        for (const Effect& effect : std::exchange(effects, {})) disk.note(effect);
+        disk.finish_writes(false, &effects);
+      } while (disk.finish_read(now, &effects));
+    };
+    for (std::uint64_t i = 0; i < kCount; ++i)
+      queue.publish(make_message("m", {.priority = static_cast<std::uint8_t>(i)}), kNow, &effects);
+    queue.page_out(UINT32_MAX, &effects);
+    serve(kNow);
+    EXPECT_EQ(kCount - queue.counts().paged, delays ? 0U : 256U);
+    queue.for_each_page([](const Page& page) { EXPECT_EQ(page.alive.list().size(), page.count); });
+    // This drops the deadlines of the paged messages.
+    queue.publish(make_message("m", {}), kNow, &effects);
+    queue.on_timer(kNow + kTtl, &effects);
+    serve(kNow + kTtl);
+    EXPECT_EQ(queue.counts().ready, 0U);
+  }
 }
 
 TEST_F(ExpiryInPages, WhatARestartFindsBetweenPagesFarApartMakesPagesOfTheUsualSpan) {
