@@ -47,7 +47,7 @@ std::int64_t Message::bytes_alive() {
 Message* Message::allocate(std::size_t capacity) {
   capacity = BlockCache::rounded(capacity);
   auto* message = new (BlockCache::allocate(capacity)) Message();
-  message->capacity_ = capacity;
+  message->capacity_ = static_cast<std::uint32_t>(capacity);
   MemoryCount::add(static_cast<std::int64_t>(capacity));
   return message;
 }
@@ -92,7 +92,7 @@ MessageRef Message::create(const Parts& parts) {
   if (parts.body_size > 0) {
     at = put_frame_header(at, protocol::FrameType::kBody, parts.body_size);
   }
-  message->image_size_ = static_cast<std::uint64_t>(at - message->bytes());
+  message->image_size_ = static_cast<std::uint32_t>(at - message->bytes());
   return MessageRef(message);
 }
 
@@ -102,7 +102,8 @@ void Message::append_body(MessageRef& message, std::string_view bytes) {
   const std::uint64_t needed = sizeof(Message) + m->image_size_ + bytes.size() + 1;
   LEVERET_ASSERT(needed <= whole);
   if (needed > m->capacity_) {
-    const std::uint64_t capacity = std::min(std::max(m->capacity_ * 2, needed), whole);
+    const std::uint64_t capacity =
+        std::min(std::max(std::uint64_t{m->capacity_} * 2, needed), whole);
     message.detach();
     void* moved = std::realloc(static_cast<void*>(m), capacity);
     if (moved == nullptr) {
@@ -111,10 +112,11 @@ void Message::append_body(MessageRef& message, std::string_view bytes) {
     }
     m = static_cast<Message*>(moved);
     MemoryCount::add(static_cast<std::int64_t>(capacity - m->capacity_));
-    m->capacity_ = capacity;
+    m->capacity_ = static_cast<std::uint32_t>(capacity);
     message = MessageRef(m, false);
   }
-  m->image_size_ += bytes.copy(m->bytes() + m->image_size_, bytes.size());
+  m->image_size_ +=
+      static_cast<std::uint32_t>(bytes.copy(m->bytes() + m->image_size_, bytes.size()));
   if (m->image_size_ == m->body_at_ + kFrameHeaderBytes + m->body_size_) {
     m->bytes()[m->image_size_++] = kFrameEnd;
   }
@@ -127,7 +129,7 @@ MessageRef Message::from_frames(const Frames& frames, const Parts& parts) {
   message->header_at_ = static_cast<std::uint32_t>(start);
   message->body_at_ = static_cast<std::uint32_t>(start + frames.header_size);
   message->body_size_ = parts.body_size;
-  message->image_size_ = image;
+  message->image_size_ = static_cast<std::uint32_t>(image);
 
   char* at = message->bytes();
   at += frames.names.copy(at, frames.names.size());
@@ -180,7 +182,7 @@ MessageRef Message::restore(std::string_view image, bool persistent, std::uint8_
   message->header_at_ = static_cast<std::uint32_t>(header_at);
   message->body_at_ = static_cast<std::uint32_t>(body_at);
   message->body_size_ = body;
-  message->image_size_ = image.size();
+  message->image_size_ = static_cast<std::uint32_t>(image.size());
   image.copy(message->bytes(), image.size());
   return MessageRef(message);
 }

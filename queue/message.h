@@ -25,7 +25,13 @@ namespace leveret::queue {
 class Message;
 using MessageRef = boost::intrusive_ptr<Message>;
 
-// Immutable once complete; shared by all queues that hold it, on any loop.
+// Where a page file has a record with the image of a message.
+struct ImagePlace {
+  std::uint32_t segment = 0;  // 0: nowhere
+  std::uint32_t offset = 0;   // in bytes
+};
+
+// Immutable once complete, apart from paged_at(); shared by all queues that hold it, on any loop.
 class Message {
  public:
   struct Parts {
@@ -83,6 +89,11 @@ class Message {
   // Memory it takes, for accounting.
   std::size_t footprint() const { return capacity_; }
 
+  // Where the message was last written to a page, so that other queues can refer to that copy. The
+  // file may be gone by now. Only the thread that writes pages may use these two functions.
+  ImagePlace paged_at() const { return paged_at_; }
+  void set_paged_at(ImagePlace place) { paged_at_ = place; }
+
   // Bytes of all messages alive in this process, on all threads.
   static std::int64_t bytes_alive();
 
@@ -110,8 +121,9 @@ class Message {
   std::uint32_t header_at_ = 0;
   std::uint32_t body_at_ = 0;
   std::uint64_t body_size_ = 0;
-  std::uint64_t image_size_ = 0;
-  std::uint64_t capacity_ = 0;  // bytes allocated, this object included
+  std::uint32_t image_size_ = 0;
+  std::uint32_t capacity_ = 0;  // bytes allocated, this object included
+  ImagePlace paged_at_;
   std::int64_t expiration_ms_ = -1;
 };
 

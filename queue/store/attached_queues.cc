@@ -26,10 +26,21 @@ void AttachedQueues::unneed(std::uint32_t file, std::uint64_t count) {
 
 std::vector<std::pair<QueueKey, StoredQueue*>> AttachedQueues::durable() const {
   std::vector<std::pair<QueueKey, StoredQueue*>> found;
+  found.reserve(queues_.size());
   for (const auto& [key, queue] : queues_) {
     if (is_durable(key)) found.emplace_back(key, queue);
   }
   return found;
+}
+
+void AttachedQueues::update_paged() {
+  if (std::exchange(has_unlisted_pages_, false)) {
+    for (const auto& [key, queue] : queues_) {
+      if (queue->core().has_pages()) paged_.insert(key);
+    }
+  }
+  boost::unordered::erase_if(paged_,
+                             [this](QueueKey key) { return !find(key)->core().has_pages(); });
 }
 
 std::uint32_t AttachedQueues::oldest_needed() const {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include <boost/unordered/unordered_flat_map.hpp>
+#include <boost/unordered/unordered_flat_set.hpp>
 
 #include "queue/message_queue.h"
 #include "queue/store/record_batch.h"
@@ -33,7 +34,10 @@ class AttachedQueues {
  public:
   // `id`: 0 for a queue that is not durable.
   QueueKey attach(StoreId id, StoredQueue& queue);
-  void detach(QueueKey key) { queues_.erase(key); }
+  void detach(QueueKey key) {
+    queues_.erase(key);
+    paged_.erase(key);
+  }
   // Null: the queue is gone.
   StoredQueue* find(QueueKey key) const;
   std::vector<std::pair<QueueKey, StoredQueue*>> durable() const;
@@ -49,6 +53,20 @@ class AttachedQueues {
     return true;
   }
 
+  // The queue has stored a page. Without a key: some durable queue is being restored with pages.
+  void note_pages(QueueKey key) { paged_.insert(key); }
+  void note_pages() { has_unlisted_pages_ = true; }
+  // Calls visit(QueueKey, const Page&) for each stored page. Queues without pages cost nothing.
+  template <typename Visit>
+  void for_each_stored_page(Visit visit) {
+    update_paged();
+    for (const QueueKey key : paged_) {
+      find(key)->core().for_each_page([&](const Page& page) {
+        if (page.stored) visit(key, page);
+      });
+    }
+  }
+
   // One message more, or `count` fewer, need that journal file. 0 is no file.
   void need(std::uint32_t file) {
     if (file != 0) ++needed_[file];
@@ -58,7 +76,11 @@ class AttachedQueues {
   std::uint32_t oldest_needed() const;
 
  private:
+  void update_paged();
+
   boost::unordered_flat_map<QueueKey, StoredQueue*> queues_;
+  boost::unordered_flat_set<QueueKey> paged_;
+  bool has_unlisted_pages_ = false;
   QueueKey last_transient_ = 0;
   boost::unordered_flat_map<std::uint32_t, std::uint64_t> needed_;  // messages, by file
 };

@@ -98,6 +98,9 @@ class Disk {
   // Asks the file system to count the space of removed files soon, without waiting for that. By
   // itself btrfs takes up to half a minute.
   virtual void reclaim_space() {}
+  // The newest format version that all machines with a copy of these files can read. Does not
+  // block.
+  virtual std::uint32_t format_limit() { return UINT32_MAX; }
 };
 
 // `error`, met when a file was to be removed or renamed; none if nobody can open the file, since

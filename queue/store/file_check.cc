@@ -72,7 +72,9 @@ class Contents {
       case RecordType::kFileHeader:
         return check_file_header(payload, kind_, &version) == FileHeaderCheck::kGood;
       case RecordType::kMessage:
-        return parse_message_record(payload, &message_) && restore_message(message_) != nullptr &&
+        return parse_message_record(payload, &message_) &&
+               (message_.info.shared ? kind_ == FileKind::kSegment
+                                     : restore_message(message_) != nullptr) &&
                !message_.targets.empty() &&
                (kind_ == FileKind::kJournal ||
                 (message_.targets.size() == 1 && message_.settles.empty()));

@@ -1,5 +1,7 @@
 #include "queue/store/message_record.h"
 
+#include <array>
+
 #include "queue/store/record.h"
 
 namespace leveret::queue::store {
@@ -10,6 +12,7 @@ namespace {
 constexpr std::size_t kFixedBytes = 8 + 8 + 4 + 4 + 4 + 4;
 constexpr std::size_t kTargetBytes = 8 + 8 + 4;
 constexpr std::size_t kSettleBytes = 8 + 8;
+constexpr std::size_t kReferenceBytes = 4 + 4 + 4;
 
 // In the word that has a target's delivery count.
 constexpr std::uint32_t kDelivered = 1u << 31;
@@ -17,8 +20,14 @@ constexpr std::uint32_t kDelivered = 1u << 31;
 constexpr std::uint32_t kPersistentFlag = 1;
 constexpr std::uint32_t kRewrittenFlag = 2;
 constexpr std::uint32_t kTransientFlag = 4;
+constexpr std::uint32_t kSharedFlag = 8;
 
 }  // namespace
+
+std::uint32_t page_record_bytes(const Message& message) {
+  return static_cast<std::uint32_t>(
+      record_bytes(kFixedBytes + kTargetBytes + message.image().size()));
+}
 
 void append_message_record_start(const MessageRecordInfo& info, const Message& message,
                                  const std::vector<MessageTarget>& targets,
@@ -47,6 +56,14 @@ void append_message_record_start(const MessageRecordInfo& info, const Message& m
     put_u64(at + 8, settle.seq);
     at += kSettleBytes;
   }
+  if (!info.shared) return;
+  put_u32(into->data() + begin + 24, kReferenceBytes);
+  put_u32(into->data() + begin + 28, get_u32(into->data() + begin + 28) | kSharedFlag);
+  std::array<char, kReferenceBytes> reference;
+  put_u32(reference.data(), info.shared->place.segment);
+  put_u32(reference.data() + 4, info.shared->place.offset);
+  put_u32(reference.data() + 8, info.shared->bytes);
+  into->append(reference.data(), reference.size());
 }
 
 bool parse_message_record(std::string_view payload, MessageRecord* record) {
@@ -77,6 +94,11 @@ bool parse_message_record(std::string_view payload, MessageRecord* record) {
     record->settles.push_back({get_u64(at), get_u64(at + 8)});
   }
   record->image = payload.substr(payload.size() - image);
+  record->info.shared.reset();
+  if ((flags & kSharedFlag) == 0) return true;
+  if (image != kReferenceBytes) return false;
+  record->info.shared = ImageReference{{get_u32(at), get_u32(at + 4)}, get_u32(at + 8)};
+  record->image = {};
   return true;
 }
 

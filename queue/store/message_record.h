@@ -31,15 +31,25 @@ struct MessageTarget {
   bool delivered = false;  // perhaps
 };
 
+// Names the record in a segment that has the image of a message.
+struct ImageReference {
+  ImagePlace place;
+  std::uint32_t bytes = 0;  // of that record, with its header and padding
+};
+// The size of a page's record that has the image itself.
+std::uint32_t page_record_bytes(const Message& message);
+
 struct MessageRecordInfo {
   std::int64_t published_wall_ms = 0;
   // It stands elsewhere in the store already and is written once more; this one counts.
   bool rewritten = false;
   // In a page: the message must not survive a restart.
   bool transient = false;
+  // In a page: the record has this instead of the image.
+  std::optional<ImageReference> shared = std::nullopt;
 };
 
-// Everything before the message's image.
+// Everything before the message's image. With `info.shared`, that is the complete payload.
 void append_message_record_start(const MessageRecordInfo& info, const Message& message,
                                  const std::vector<MessageTarget>& targets,
                                  const std::vector<QueueSeq>& settles, std::string* into);
@@ -51,7 +61,7 @@ struct MessageRecord {
   std::int64_t expiration_ms = -1;
   std::vector<MessageTarget> targets;
   std::vector<QueueSeq> settles;  // messages that this one takes the place of
-  std::string_view image;         // Message::image()
+  std::string_view image;         // Message::image(); empty with `info.shared`
 };
 // False: not such a payload.
 bool parse_message_record(std::string_view payload, MessageRecord* record);

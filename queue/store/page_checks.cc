@@ -3,8 +3,8 @@
 namespace leveret::queue::store {
 
 void measure_page(Segments& segments, StoreId queue, Page* page, std::uint64_t* budget) {
-  if (!page->unmeasured || page->location.bytes > *budget) return;
-  *budget -= page->location.bytes;
+  if (!page->unmeasured || page->location.total_bytes() > *budget) return;
+  *budget -= page->location.total_bytes();
   SeqSet unread = page->alive;
   std::uint64_t bytes = 0;
   for (const PageMessage& read : segments.read(queue, page->location, [](const Damage&) {})) {
@@ -18,7 +18,7 @@ void measure_page(Segments& segments, StoreId queue, Page* page, std::uint64_t* 
 void find_unreadable(Segments& segments, StoreId queue, const Page& page,
                      const std::function<void(const Damage&)>& on_damage,
                      std::set<QueueSeq>* lost) {
-  if (segments.is_intact(page.location)) return;
+  if (page.location.shared.empty() && segments.is_intact(page.location)) return;
   SeqSet unread = page.alive;
   for (const PageMessage& read : segments.read(queue, page.location, on_damage))
     unread.erase(read.seq.value);

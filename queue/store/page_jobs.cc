@@ -68,6 +68,7 @@ void PageJobs::pages_written(const std::vector<PageWrite>& pages,
   for (std::size_t i = 0; i < pages.size(); ++i) {
     const bool found = queues_.tell(pages[i].queue, [&](MessageQueue& core, Effects* effects) {
       if (!written) return core.page_failed(pages[i].page, effects);
+      queues_.note_pages(pages[i].queue);
       MessageQueue::Released released;
       core.page_stored(pages[i].page, (*written)[i], &released, effects);
       for (const auto& [file, count] : released) queues_.unneed(file, count);
@@ -120,6 +121,7 @@ std::optional<std::vector<LoadedMessage>> PageJobs::read_now(const PageLocation&
 
 // The worker tries until there is a descriptor to read the page with.
 void PageJobs::post_read(QueueKey key, const PageLocation& where, bool urgent, const OnRead& then) {
+  reading_.emplace(where.segment, where.offset);
   auto job = [this, key, then, where, urgent, alive = std::weak_ptr<int>(alive_)] {
     auto damages = std::make_shared<std::vector<Damage>>();
     auto messages =
@@ -128,12 +130,22 @@ void PageJobs::post_read(QueueKey key, const PageLocation& where, bool urgent, c
     if (!*messages) std::this_thread::sleep_for(kDescriptorRetry);
     parts_.post([this, key, then, where, urgent, messages, damages, alive] {
       if (alive.expired()) return;
+      reading_.erase(reading_.find({where.segment, where.offset}));
       if (!*messages) return post_read(key, where, urgent, then);
       then(to_loaded(std::move(**messages), where), *damages);
     });
   };
   if (urgent) return parts_.worker->post_first(std::move(job));
   parts_.worker->post(std::move(job));
+}
+
+std::vector<PageLocation> PageJobs::take_gone() {
+  std::vector<PageLocation> taken;
+  for (PageLocation& where : std::exchange(gone_, {})) {
+    auto& list = reading_.contains({where.segment, where.offset}) ? gone_ : taken;
+    list.push_back(std::move(where));
+  }
+  return taken;
 }
 
 void PageJobs::page_gone(QueueKey key) {

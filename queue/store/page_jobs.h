@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -37,7 +38,9 @@ class PageJobs final : public PageReader {
   std::uint64_t being_written() const { return jobs_; }
   // Pages on the disk that only wait for a state to be saved.
   std::size_t gone() const { return gone_.size(); }
-  std::vector<PageLocation> take_gone() { return std::exchange(gone_, {}); }
+  void add_gone(const PageLocation& where) { gone_.push_back(where); }
+  // Keeps those that are being read: a read that waits for a descriptor can outlast a compaction.
+  std::vector<PageLocation> take_gone();
 
  private:
   // `urgent`: a client waits, so the read goes before the worker's other jobs.
@@ -54,6 +57,7 @@ class PageJobs final : public PageReader {
   std::vector<PageWrite> page_writes_;  // of this turn
   std::uint64_t jobs_ = 0;
   std::vector<PageLocation> gone_;
+  std::multiset<std::pair<std::uint32_t, std::uint64_t>> reading_;  // by segment and offset
   std::shared_ptr<int> alive_ = std::make_shared<int>(0);
 };
 

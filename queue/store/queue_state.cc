@@ -1,5 +1,6 @@
 #include "queue/store/queue_state.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -11,6 +12,8 @@ namespace {
 // In the word that has a page's level.
 constexpr std::uint32_t kTopLevel = 1u << 31;
 constexpr std::uint32_t kImplicitPriorities = 1u << 30;
+constexpr std::uint32_t kHasSharedRecords = 1u << 29;
+constexpr std::uint32_t kHasSeqList = 1u << 28;
 // No queue gets that far; sums below it do not overflow.
 constexpr std::uint64_t kSeqMax = std::uint64_t{1} << 62;
 
@@ -57,10 +60,14 @@ class Reader {
   bool failed_ = false;
 };
 
-void write_page(const Page& page, Writer* out) {
+// Returns the format version that it has used.
+std::uint32_t write_page(const Page& page, std::uint32_t format_limit, Writer* out) {
+  const bool has_list = format_limit >= kCompactFormat && !page.alive.list().empty();
+  const bool has_shared = !page.location.shared.empty();
   out->u32(page.location.segment);
   out->u32(static_cast<std::uint32_t>(page.level) | (page.top_level ? kTopLevel : 0) |
-           (page.implicit_priorities ? kImplicitPriorities : 0));
+           (page.implicit_priorities ? kImplicitPriorities : 0) |
+           (has_shared ? kHasSharedRecords : 0) | (has_list ? kHasSeqList : 0));
   out->u64(page.location.offset);
   out->u64(page.location.bytes);
   out->u64(page.body_bytes);
@@ -68,13 +75,51 @@ void write_page(const Page& page, Writer* out) {
   out->u64(static_cast<std::uint64_t>(page.own_expiry_min));
   out->u64(page.alive.first());
   out->u64(page.alive.last());
-  for (std::uint64_t word : page.alive.words()) out->u64(word);
+  if (has_list) {
+    out->u32(static_cast<std::uint32_t>(page.alive.list().size()));
+    for (std::uint32_t distance : page.alive.list()) out->u32(distance);
+  } else {
+    for (std::uint64_t word : page.alive.words()) out->u64(word);
+  }
+  if (has_shared) out->u32(static_cast<std::uint32_t>(page.location.shared.size()));
+  for (const SharedRecords& records : page.location.shared) {
+    out->u32(records.segment);
+    out->u64(records.bytes);
+  }
+  return has_list || has_shared ? kCompactFormat : kFirstFormat;
+}
+
+bool read_seq_bits(Reader* in, std::uint64_t first, std::uint64_t last, SeqSet* seqs) {
+  const std::uint64_t count = (last - first) / 64 + 1;
+  if (in->left() / 8 < count) return false;
+  std::vector<std::uint64_t> words(count);
+  for (std::uint64_t& word : words) word = in->u64();
+  // Bits beyond the last seq are nobody's.
+  const std::uint64_t used = (last - first) % 64 + 1;
+  if (used < 64) words.back() &= (std::uint64_t{1} << used) - 1;
+  *seqs = SeqSet(first, last, std::move(words));
+  seqs->shrink();
+  return true;
+}
+
+bool read_seq_list(Reader* in, std::uint64_t first, std::uint64_t last, SeqSet* seqs) {
+  const std::uint32_t count = in->u32();
+  if (in->left() / 4 < count || last - first >= kPageSeqsMax) return false;
+  std::vector<std::uint32_t> distances(count);
+  std::uint32_t least = 0;
+  for (std::uint32_t& distance : distances) {
+    distance = in->u32();
+    if (distance < least || distance > last - first) return false;
+    least = distance + 1;
+  }
+  *seqs = SeqSet::from_list(first, last, std::move(distances));
+  return true;
 }
 
 bool read_page(Reader* in, Page* page) {
   page->location.segment = in->u32();
   const std::uint32_t level = in->u32();
-  page->level = level & ~(kTopLevel | kImplicitPriorities);
+  page->level = level & ~(kTopLevel | kImplicitPriorities | kHasSharedRecords | kHasSeqList);
   page->implicit_priorities = (level & kImplicitPriorities) != 0;
   page->top_level = (level & kTopLevel) != 0;
   page->location.offset = in->u64();
@@ -86,14 +131,14 @@ bool read_page(Reader* in, Page* page) {
   const std::uint64_t first = in->u64();
   const std::uint64_t last = in->u64();
   if (in->failed() || last < first || last >= kSeqMax) return false;
-  const std::uint64_t count = (last - first) / 64 + 1;
-  if (in->left() / 8 < count) return false;
-  std::vector<std::uint64_t> words(count);
-  for (std::uint64_t& word : words) word = in->u64();
-  // Bits beyond the last seq are nobody's.
-  const std::uint64_t used = (last - first) % 64 + 1;
-  if (used < 64) words.back() &= (std::uint64_t{1} << used) - 1;
-  page->alive = SeqSet(first, last, std::move(words));
+  const auto read_seqs = (level & kHasSeqList) != 0 ? read_seq_list : read_seq_bits;
+  if (!read_seqs(in, first, last, &page->alive)) return false;
+  if ((level & kHasSharedRecords) != 0) {
+    for (std::uint32_t left = in->u32(); left > 0 && !in->failed(); --left) {
+      const std::uint32_t segment = in->u32();
+      page->location.shared.push_back({segment, in->u64()});
+    }
+  }
   page->appended = page->alive;
   page->count = page->alive.size();
   page->stored = true;
@@ -102,13 +147,17 @@ bool read_page(Reader* in, Page* page) {
 
 }  // namespace
 
-void append_queue_state(const QueueState& state, std::string* payload) {
+std::uint32_t append_queue_state(const QueueState& state, std::string* payload,
+                                 std::uint32_t format_limit) {
   Writer out(payload);
   out.u64(state.queue);
   out.u64(state.last_seq);
   out.u64(state.delivered_up_to);
   out.u32(static_cast<std::uint32_t>(state.pages.size()));
-  for (const Page& page : state.pages) write_page(page, &out);
+  std::uint32_t format = kFirstFormat;
+  for (const Page& page : state.pages)
+    format = std::max(format, write_page(page, format_limit, &out));
+  return format;
 }
 
 bool parse_queue_states(std::string_view payload, std::vector<QueueState>* states) {

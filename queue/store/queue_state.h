@@ -7,6 +7,7 @@
 
 #include "queue/page.h"
 #include "queue/store/message_record.h"
+#include "queue/store/record.h"
 
 namespace leveret::queue::store {
 
@@ -22,7 +23,9 @@ struct QueueState {
 };
 
 // Appends to the payload of a kQueueState record; it may hold many queues.
-void append_queue_state(const QueueState& state, std::string* payload);
+// Returns the format version that it has used. That exceeds `format_limit` only for shared images.
+std::uint32_t append_queue_state(const QueueState& state, std::string* payload,
+                                 std::uint32_t format_limit = kFirstFormat);
 // False: not such a payload.
 bool parse_queue_states(std::string_view payload, std::vector<QueueState>* states);
 

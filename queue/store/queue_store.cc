@@ -31,6 +31,7 @@ void QueueStore::begin_turn() {
 }
 
 void QueueStore::count_restored(const RestoredQueue& restored) {
+  if (!restored.pages.empty()) queues_.note_pages();
   for (const Entry& entry : restored.entries) {
     queues_.need(entry.journal_file);
   }
@@ -289,7 +290,7 @@ void QueueStore::fail() {
 
 void QueueStore::continue_collecting() {
   if (!may_collect() || pages_.has_pending() || has_pending() || failed_) return;
-  collector_.proceed(journal_file_, &batch_);
+  collector_.proceed(journal_file_, parts_.segments->format_limit(), &batch_);
 }
 
 }  // namespace leveret::queue::store

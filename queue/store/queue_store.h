@@ -14,6 +14,7 @@
 #include "queue/store/attached_queues.h"
 #include "queue/store/held_records.h"
 #include "queue/store/journal.h"
+#include "queue/store/page_compaction.h"
 #include "queue/store/page_jobs.h"
 #include "queue/store/record_batch.h"
 #include "queue/store/state_collector.h"
@@ -125,6 +126,7 @@ class QueueStore {
   // See StateCollector::begin().
   void collect_state(std::uint32_t up_to, std::uint64_t rewrite_bytes,
                      std::function<void(State)> then) {
+    compaction_.stop();
     collector_.begin(up_to, rewrite_bytes, std::move(then));
   }
   // To be called every turn, when no queue is in the middle of a command: some messages are in
@@ -134,6 +136,7 @@ class QueueStore {
   // Pages on the disk that only wait for a state to be saved.
   std::size_t gone_pages() const { return pages_.gone(); }
   std::uint64_t pages_being_written() const { return pages_.being_written(); }
+  PageCompaction& compaction() { return compaction_; }
 
  private:
   struct Record {
@@ -152,7 +155,9 @@ class QueueStore {
   void begin_record();
   bool end_record(const MessageRef& message);
   std::vector<MessageTarget> hold_record(bool* apart);
-  bool may_collect() const { return collector_.active() && pages_.being_written() == 0; }
+  bool may_collect() const {
+    return collector_.active() && pages_.being_written() == 0 && !compaction_.is_copying();
+  }
   static void add_run(StoreId id, std::uint64_t seq, std::uint32_t count,
                       std::vector<SettleRun>* runs);
   void add_settle(StoreId id, std::uint64_t seq, std::uint32_t count) {
@@ -169,7 +174,8 @@ class QueueStore {
   AttachedQueues queues_;
   HeldRecords held_{queues_};
   PageJobs pages_{parts_, queues_};
-  StateCollector collector_{queues_, held_, pages_};
+  PageCompaction compaction_{parts_, queues_, pages_};
+  StateCollector collector_{queues_, held_, pages_, compaction_};
 
   RecordBatch batch_;
   std::vector<SettleRun> settles_;

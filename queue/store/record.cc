@@ -68,10 +68,10 @@ std::uint32_t payload_crc(std::string_view bytes, std::uint32_t crc) {
   return crc32c(crc, bytes.data(), bytes.size());
 }
 
-std::string encode_file_header(FileKind kind) {
+std::string encode_file_header(FileKind kind, std::uint32_t version) {
   std::string payload(magic(kind));
   payload.resize(kMagicBytes + 4);
-  put_u32(payload.data() + kMagicBytes, kFormatVersion);
+  put_u32(payload.data() + kMagicBytes, version);
   return payload;
 }
 

@@ -41,7 +41,7 @@ RecordBatch::Index RecordBatch::add_message(const MessageRecordInfo& info,
                                             const std::vector<QueueSeq>& settles) {
   begin(RecordType::kMessage);
   append_message_record_start(info, *message, targets, settles, &buffer_);
-  const std::string_view image = message->image();
+  const std::string_view image = info.shared ? std::string_view() : message->image();
   if (image.size() < kLargeImage) {
     buffer_.append(image);
     end({});

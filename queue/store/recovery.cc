@@ -137,9 +137,10 @@ void Recovery::load(const std::vector<FileName>& files) {
   result_.state_number = loaded.newest;
   journal_first_ = loaded.state.journal_first;
   for (const FileName& file : files) {
-    if (file.kind == FileKind::kSegment) segments_.adopt(file);
+    if (file.kind == FileKind::kSegment) segments_.adopt(file, loaded.state.format);
   }
   segments_.set_next_number(loaded.state.next_segment);
+  std::set<std::uint32_t> missing;
   for (QueueState& state : loaded.state.queues) {
     ReplayedQueue& queue = queues_[state.queue];
     queue.last_seq = state.last_seq;
@@ -149,6 +150,10 @@ void Recovery::load(const std::vector<FileName>& files) {
         note({"segment " + std::to_string(page.location.segment), page.location.offset,
               page.location.bytes, "the file is missing"});
         continue;
+      }
+      for (const SharedRecords& records : page.location.shared) {
+        if (!segments_.name_of(records.segment) && missing.insert(records.segment).second)
+          note({"segment " + std::to_string(records.segment), 0, 0, "the file is missing"});
       }
       queue.pages.push_back(std::move(page));
     }
@@ -442,7 +447,7 @@ void Recovery::take_spares_from_journal() {
     for (std::size_t i = 0; i < queue.pages.size() && budget > 0; ++i) {
       const Page& page = queue.pages[i];
       if (!queue.in_journal[i] || page.count == 0) continue;
-      budget -= std::min(budget, page.location.bytes);
+      budget -= std::min(budget, page.location.total_bytes());
       find_unreadable(segments_, id, page, std::bind_front(&Recovery::note, this), &lost);
     }
   }

@@ -67,7 +67,8 @@ class Repair {
   DiskFailure read_back() const;
   DiskFailure save();
   DiskFailure set_aside();
-  bool is_damaged(std::uint32_t segment) const;
+  // Whether the page needs a file that is damaged or missing.
+  bool is_damaged(const PageLocation& where);
   void report(std::uint64_t bytes) {
     done_ += bytes;
     if (progress_) progress_(std::min(done_, total_), total_);
@@ -174,17 +175,19 @@ DiskFailure Repair::read() {
     // Rather one flag too many.
     if (marks_lost) queue.delivered_up_to = std::max(queue.delivered_up_to, queue.last_seq);
     for (const Page& page : queue.pages) {
-      if (is_damaged(page.location.segment)) total_ += page.location.bytes;
+      if (is_damaged(page.location)) total_ += page.location.bytes;
     }
   }
   return std::nullopt;
 }
 
-bool Repair::is_damaged(std::uint32_t segment) const {
-  return std::any_of(files_.begin(), files_.end(), [&](const FileName& file) {
-    return file.kind == FileKind::kSegment && file.number == segment &&
-           damaged_files_.contains(file.text());
+bool Repair::is_damaged(const PageLocation& where) {
+  bool found = false;
+  where.for_each_part([&](std::uint32_t segment, std::uint64_t) {
+    const auto name = segments_.name_of(segment);
+    found |= !name || damaged_files_.contains(name->text());
   });
+  return found;
 }
 
 // REQUIRES: as many queues as pages.
@@ -199,13 +202,8 @@ DiskFailure Repair::write_pages(std::vector<Page*>* pages, const std::vector<Sto
     for (PageMessage& message : segments_.read(queues[i], page.location, [](const Damage&) {})) {
       if (!page.alive.contains(message.seq.value) || found.contains(message.seq.value)) continue;
       found.insert(message.seq.value);
-      Entry& entry = run->emplace_back();
-      entry.seq = message.seq;
-      entry.published_at = message.published_wall_ms;
-      entry.delivery_count = message.delivery_count;
-      entry.appended = true;
       page.body_bytes += message.message->body_size();
-      entry.message = std::move(message.message);
+      run->push_back(std::move(message).to_entry());
     }
     report(page.location.bytes);
     page.alive.for_each_run([&](std::uint64_t first, std::uint64_t length) {
@@ -228,13 +226,17 @@ DiskFailure Repair::write_pages(std::vector<Page*>* pages, const std::vector<Sto
 }
 
 DiskFailure Repair::move_pages() {
+  for (const FileName& file : files_) {
+    if (file.kind == FileKind::kSegment && damaged_files_.contains(file.text()))
+      segments_.vacate(file.number);
+  }
   std::vector<Page*> pages;
   std::vector<StoreId> queues;
   std::uint64_t bytes = 0;
   for (auto& [id, queue] : queues_) {
     for (Page& page : queue.pages) {
-      if (!is_damaged(page.location.segment)) continue;
-      bytes += page.location.bytes;
+      if (!is_damaged(page.location)) continue;
+      bytes += page.location.total_bytes();
       pages.push_back(&page);
       queues.push_back(id);
       if (bytes < kPagesBytes) continue;
@@ -330,6 +332,7 @@ DiskFailure Repair::read_back() const {
 
 DiskFailure Repair::save() {
   state_.next_segment = segments_.next_number();
+  state_.format = segments_.format();
   state_.synced = {new_journal_.name.number, new_journal_.end};
   std::vector<std::string> payloads;
   std::string payload;
@@ -339,7 +342,7 @@ DiskFailure Repair::save() {
     one.last_seq = queue.last_seq;
     one.delivered_up_to = queue.delivered_up_to;
     one.pages = std::move(queue.pages);
-    append_queue_state(one, &payload);
+    state_.format = std::max(state_.format, append_queue_state(one, &payload));
     if (payload.size() >= kStateBytes) payloads.push_back(std::exchange(payload, {}));
   }
   if (!payload.empty()) payloads.push_back(std::move(payload));

@@ -9,6 +9,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "queue/store/attached_queues.h"
+#include "queue/store/image_reader.h"
 #include "queue/store/record_batch.h"
 #include "queue/store/record_reader.h"
 
@@ -48,6 +49,7 @@ class Salvage {
   void forget(const QueueSeq& place);
   void take(const FileName& file, const RecordReader::Record& record);
   void finish_page();
+  std::optional<FileName> find_segment(std::uint32_t number) const;
 
   Disk& disk_;
   std::vector<FileName> files_;
@@ -59,6 +61,7 @@ class Salvage {
   std::map<StoreId, boost::unordered_flat_map<std::uint64_t, std::uint32_t>> segment_of_;
   std::map<StoreId, QueueState> found_;
   MessageRecord message_;
+  ImageReader images_{disk_, std::bind_front(&Salvage::find_segment, this)};
   std::vector<SettleRun> settles_;
 
   // The page that is being put together.
@@ -77,6 +80,13 @@ void Salvage::read(FileKind kind, std::uint32_t first, const OnRecord& on_record
     RecordReader reader(**file, name, 0, *size, [](const Damage&) {});
     while (const auto record = reader.next()) on_record(name, *record);
   }
+}
+
+std::optional<FileName> Salvage::find_segment(std::uint32_t number) const {
+  for (const FileName& file : files_) {
+    if (file.kind == FileKind::kSegment && file.number == number) return file;
+  }
+  return std::nullopt;
 }
 
 bool Salvage::is_told(const FileName& file, const QueueSeq& place) const {
@@ -148,7 +158,8 @@ void Salvage::take(const FileName& file, const RecordReader::Record& record) {
       message_.targets.size() != 1) {
     return finish_page();
   }
-  const MessageRef message = restore_message(message_);
+  const auto restored = images_.restore(message_);
+  const MessageRef message = restored ? *restored : nullptr;
   const QueueSeq place = message_.targets.front().place;
   const auto queue = segment_of_.find(place.queue);
   if (message == nullptr || queue == segment_of_.end()) return finish_page();
@@ -156,7 +167,8 @@ void Salvage::take(const FileName& file, const RecordReader::Record& record) {
   if (segment == queue->second.end() || segment->second != file.number) return;
   const bool goes_on = !seqs_.empty() && place.queue == page_queue_ && place.seq > seqs_.back() &&
                        place.seq - seqs_.front() < kPageSeqsMax &&
-                       file.number == page_.location.segment && page_.location.bytes < kPageBytes;
+                       file.number == page_.location.segment &&
+                       page_.location.total_bytes() < kPageBytes;
   if (!goes_on) {
     finish_page();
     page_queue_ = place.queue;
@@ -167,6 +179,8 @@ void Salvage::take(const FileName& file, const RecordReader::Record& record) {
   page_.level = std::min<std::size_t>(page_.level, message_.priority);
   page_.location.bytes =
       record.offset + record_bytes(record.payload.size()) - page_.location.offset;
+  if (const auto& shared = message_.info.shared)
+    page_.location.add_shared(shared->place.segment, shared->bytes);
   page_.body_bytes += message->body_size();
   const MonotonicMs published = message_.info.published_wall_ms;
   page_.published_min = std::min(page_.published_min, published);

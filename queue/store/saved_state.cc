@@ -78,6 +78,8 @@ bool interpret(const std::map<std::uint64_t, Piece>& pieces, SavedState* state) 
       state->synced = {get_u32(piece.payload.data() + 8), get_u64(piece.payload.data() + 16)};
       has_start = true;
       has_exact_bytes = (get_u32(piece.payload.data() + 12) & kExactPageBytes) != 0;
+    } else if (piece.type == RecordType::kFileHeader) {
+      check_file_header(piece.payload, FileKind::kState, &state->format);
     } else if (piece.type == RecordType::kQueueState) {
       sound &= parse_queue_states(piece.payload, &state->queues);
     }
@@ -96,7 +98,7 @@ DiskFailure save_state(Disk& disk, const SavedState& state,
                        const std::vector<std::string>& queue_states,
                        const std::function<std::uint64_t()>& random) {
   RecordBatch batch;
-  batch.add(RecordType::kFileHeader, encode_file_header(FileKind::kState));
+  batch.add(RecordType::kFileHeader, encode_file_header(FileKind::kState, state.format));
   std::array<char, kStatePayloadBytes> start{};
   put_u32(start.data(), state.journal_first);
   put_u32(start.data() + 4, state.next_segment);

@@ -23,6 +23,7 @@ struct SavedState {
   std::uint32_t next_segment = 1;
   JournalPlace synced;  // the journal was on stable storage up to there
   std::vector<QueueState> queues;
+  std::uint32_t format = kFirstFormat;  // what a release must know to read it and its segments
 };
 
 // Writes the state as two files of the same content and makes them durable, then removes older

@@ -1,17 +1,53 @@
 #include "queue/store/segments.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <utility>
 
+#include "queue/store/image_reader.h"
 #include "queue/store/record_batch.h"
 
 namespace leveret::queue::store {
 namespace {
 
-// Records are handed to the disk in pieces of this size.
-constexpr std::uint64_t kWriteBytes = 1024 * 1024;
+// Records are handed to the disk in pieces of this size, which stay in the processor's cache.
+constexpr std::uint64_t kWriteBytes = 256 * 1024;
+// A file is sparse if it has more than so many times its live bytes.
+constexpr std::uint64_t kSparseFactor = 3;
+
+// Records beyond the first 4 GiB of a file are not shared.
+ImagePlace image_place(std::uint32_t segment, std::uint64_t offset) {
+  if (offset > UINT32_MAX) return {};
+  return {segment, static_cast<std::uint32_t>(offset)};
+}
 
 }  // namespace
+
+Entry PageMessage::to_entry() && {
+  message->set_paged_at(image);
+  return {.seq = seq,
+          .message = std::move(message),
+          .published_at = published_wall_ms,
+          .delivery_count = delivery_count,
+          .redelivered = redelivered,
+          .appended = !transient};
+}
+
+std::optional<ImagePlace> Segments::find_or_place_image(Message& message, ImagePlace here) {
+  const Lock lock(mutex_);
+  ImagePlace* copy = nullptr;
+  for (ImagePlace place = message.paged_at(); place.segment != 0; place = *copy) {
+    if (place.segment == here.segment) return place;
+    // A file that was removed or could not be written is not found, as numbers are never reused.
+    const auto file = segments_.find(place.segment);
+    if (file == segments_.end()) break;
+    if (!file->second.vacated && !file->second.damaged) return place;
+    copy = &file->second.copies[place.offset];
+  }
+  if (copy != nullptr) *copy = here;
+  message.set_paged_at(here);
+  return std::nullopt;
+}
 
 DiskResult<std::vector<PageLocation>> Segments::write(const std::vector<PageWrite>& pages,
                                                       std::int64_t wall_minus_monotonic) {
@@ -22,6 +58,9 @@ DiskResult<std::vector<PageLocation>> Segments::write(const std::vector<PageWrit
   std::vector<PageLocation> locations;
   RecordBatch batch;
   std::uint64_t offset = 0;
+  std::uint64_t references = 0;
+  const bool may_share = format_limit() >= kCompactFormat;
+  std::vector<MessageTarget> target(1);
   const auto flush = [&]() -> DiskFailure {
     batch.seal(name, offset);
     auto error = file->write_at(offset, batch.parts());
@@ -40,9 +79,16 @@ DiskResult<std::vector<PageLocation>> Segments::write(const std::vector<PageWrit
         MessageRecordInfo info;
         info.published_wall_ms = entry.published_at + wall_minus_monotonic;
         info.transient = !entry.appended && !entry.message->persistent();
-        batch.add_message(
-            info, entry.message,
-            {{{page.queue, entry.seq.value}, entry.delivery_count, entry.redelivered}}, {});
+        if (may_share && entry.message->body_size() >= shared_body_bytes_) {
+          const ImagePlace here = image_place(name.number, offset + batch.bytes());
+          if (const auto place = find_or_place_image(*entry.message, here)) {
+            info.shared = ImageReference{*place, page_record_bytes(*entry.message)};
+            where.add_shared(place->segment, info.shared->bytes);
+            ++references;
+          }
+        }
+        target[0] = {{page.queue, entry.seq.value}, entry.delivery_count, entry.redelivered};
+        batch.add_message(info, entry.message, target, {});
         if (batch.bytes() < kWriteBytes) continue;
         if (auto error = flush()) return error;
       }
@@ -57,37 +103,41 @@ DiskResult<std::vector<PageLocation>> Segments::write(const std::vector<PageWrit
     return *error;
   }
   bytes_written_ += offset;
-  const Lock lock(mutex_);
-  segments_[name.number] = {name, static_cast<std::uint32_t>(pages.size()), false};
+  references_written_ += references;
+  add({name, offset, references > 0 ? kCompactFormat : kFirstFormat});
+  for (const PageLocation& where : locations) count_page(where);
   return locations;
 }
 
 std::vector<PageMessage> Segments::read(StoreId queue, const PageLocation& where,
                                         const std::function<void(const Damage&)>& on_damage) {
-  return *read(queue, where, on_damage, /*may_wait=*/false);
+  return *read(queue, where, on_damage, /*may_wait=*/false, nullptr);
 }
 
 std::optional<std::vector<PageMessage>> Segments::try_read(
-    StoreId queue, const PageLocation& where, const std::function<void(const Damage&)>& on_damage) {
-  return read(queue, where, on_damage, /*may_wait=*/true);
+    StoreId queue, const PageLocation& where, const std::function<void(const Damage&)>& on_damage,
+    const SeqSet* only) {
+  return read(queue, where, on_damage, /*may_wait=*/true, only);
 }
 
 std::optional<std::vector<PageMessage>> Segments::read(
     StoreId queue, const PageLocation& where, const std::function<void(const Damage&)>& on_damage,
-    bool may_wait) {
+    bool may_wait, const SeqSet* only) {
   std::vector<PageMessage> messages;
+  const auto report_in = [&](std::uint32_t segment, std::uint64_t offset, std::uint64_t bytes,
+                             const std::string& what) {
+    const std::optional<FileName> damaged = name_of(segment);
+    on_damage(
+        {damaged ? damaged->text() : "segment " + std::to_string(segment), offset, bytes, what});
+    const Lock lock(mutex_);
+    if (const auto at = segments_.find(segment); at != segments_.end()) at->second.damaged = true;
+  };
+  const auto report = std::bind_front(report_in, where.segment);
   const std::optional<FileName> name = name_of(where.segment);
   if (!name) {
-    on_damage({"segment " + std::to_string(where.segment), where.offset, where.bytes,
-               "the file is missing"});
+    report(where.offset, where.bytes, "the file is missing");
     return messages;
   }
-  const auto report = [&](std::uint64_t offset, std::uint64_t bytes, const std::string& what) {
-    on_damage({name->text(), offset, bytes, what});
-    const Lock lock(mutex_);
-    if (const auto at = segments_.find(where.segment); at != segments_.end())
-      at->second.damaged = true;
-  };
   auto file = disk_.open(name->text(), Disk::OpenMode::kRead);
   if (!file) {
     if (may_wait && file.error().used_up()) return std::nullopt;
@@ -104,16 +154,31 @@ std::optional<std::vector<PageMessage>> Segments::read(
       **file, *name, std::min(where.offset, *size), std::min(end, *size),
       [&](const Damage& damage) { report(damage.offset, damage.bytes, damage.what); });
   MessageRecord record;
+  ImageReader images(disk_, std::bind_front(&Segments::name_of, this));
+  std::uint32_t reported_segment = 0;
   while (const auto next = reader.next()) {
     if (next->type != RecordType::kMessage || !parse_message_record(next->payload, &record) ||
         record.targets.size() != 1 || (queue != 0 && record.targets.front().place.queue != queue)) {
       continue;
     }
-    MessageRef message = restore_message(record);
-    if (message == nullptr) continue;
     const MessageTarget& target = record.targets.front();
-    messages.push_back({MessageSeq(target.place.seq), std::move(message),
-                        record.info.published_wall_ms, target.delivery_count, target.delivered});
+    if (only != nullptr && !only->contains(target.place.seq)) continue;
+    const auto& shared = record.info.shared;
+    const ImagePlace image = shared ? shared->place : image_place(where.segment, next->offset);
+    // A salvaged page does not keep the files that only its settled messages refer to.
+    if (shared && std::ranges::count(where.shared, image.segment, &SharedRecords::segment) == 0)
+      continue;
+    auto message = images.restore(record);
+    if (!message) {
+      if (may_wait && message.error().used_up()) return std::nullopt;
+      const bool is_repeated = std::exchange(reported_segment, image.segment) == image.segment &&
+                               message.error().code == ENOENT;
+      if (!is_repeated) report_in(image.segment, image.offset, shared->bytes, message.error().what);
+    } else if (*message != nullptr) {
+      messages.push_back({MessageSeq(target.place.seq), std::move(*message),
+                          record.info.published_wall_ms, target.delivery_count, target.delivered,
+                          record.info.transient, image});
+    }
   }
   if (reader.sound_end() < end) {
     report(reader.sound_end(), end - reader.sound_end(),
@@ -144,10 +209,66 @@ bool Segments::is_intact(const PageLocation& where) {
   return reader.sound_end() == end;
 }
 
-void Segments::release(const PageLocation& where) {
+bool Segments::needs_damaged_file(const PageLocation& where) {
+  bool found = false;
+  where.for_each_part([&](std::uint32_t segment, std::uint64_t) {
+    const Lock lock(mutex_);
+    const auto at = segments_.find(segment);
+    found |= at == segments_.end() || at->second.damaged;
+  });
+  return found;
+}
+
+std::vector<std::uint32_t> Segments::choose_sparse(const SegmentUse& use,
+                                                   std::uint32_t first_unknown,
+                                                   std::uint64_t slack_bytes) {
   const Lock lock(mutex_);
-  const auto at = segments_.find(where.segment);
-  if (at != segments_.end() && at->second.pages > 0) --at->second.pages;
+  std::multimap<double, Segment*> by_density;
+  std::uint64_t bytes = 0;
+  std::uint64_t allowed = slack_bytes;
+  for (auto& [number, segment] : segments_) {
+    segment.vacated = false;
+    const auto live = use.find(number);
+    if (number >= first_unknown || segment.damaged || live == use.end()) continue;
+    bytes += segment.bytes;
+    // An image that many queues share must not excuse the waste in other files many times.
+    allowed += kSparseFactor * std::min(live->second, segment.bytes);
+    if (segment.bytes > kSparseFactor * live->second)
+      by_density.emplace(static_cast<double>(live->second) / static_cast<double>(segment.bytes),
+                         &segment);
+  }
+  std::vector<std::uint32_t> chosen;
+  if (bytes <= allowed) return chosen;
+  for (const auto& [density, segment] : by_density) {
+    segment->vacated = true;
+    chosen.push_back(segment->name.number);
+  }
+  return chosen;
+}
+
+void Segments::vacate(std::uint32_t segment) {
+  const Lock lock(mutex_);
+  if (const auto at = segments_.find(segment); at != segments_.end()) at->second.vacated = true;
+}
+
+bool Segments::has_free_space(std::uint64_t bytes) {
+  const auto space = disk_.space();
+  return !space || space->free >= bytes;
+}
+
+void Segments::count_page(const PageLocation& where) {
+  where.for_each_part([this](std::uint32_t segment, std::uint64_t) {
+    const Lock lock(mutex_);
+    if (const auto at = segments_.find(segment); at != segments_.end()) ++at->second.pages;
+  });
+}
+
+void Segments::release(const PageLocation& where) {
+  where.for_each_part([this](std::uint32_t segment, std::uint64_t) {
+    const Lock lock(mutex_);
+    const auto at = segments_.find(segment);
+    if (at != segments_.end() && at->second.pages > 0) --at->second.pages;
+  });
 }
 
 DiskFailure Segments::remove_unneeded() {
@@ -163,6 +284,8 @@ DiskFailure Segments::remove_unneeded() {
     auto error = segment.damaged ? disk_.rename(name, set_aside_name(name)) : disk_.remove(name);
     // A full disk may have no space for a removal: it is tried again.
     if (error && error->no_space()) return error;
+    bytes_on_disk_ -= segment.bytes;
+    if (segment.format == kCompactFormat) --compact_files_;
     at = segments_.erase(at);
     if (error = unless_lost(disk_, name, std::move(error)); error) return error;
   }
@@ -174,17 +297,23 @@ void Segments::keep_unneeded() {
   for (auto& [number, segment] : segments_) segment.damaged |= segment.pages == 0;
 }
 
-void Segments::adopt(const FileName& name) {
+void Segments::add(const Segment& segment) {
   const Lock lock(mutex_);
-  segments_[name.number] = {name, 0, false};
+  bytes_on_disk_ += segment.bytes;
+  if (segment.format == kCompactFormat) ++compact_files_;
+  segments_[segment.name.number] = segment;
+}
+
+void Segments::adopt(const FileName& name, std::uint32_t format) {
+  const auto file = disk_.open(name.text(), Disk::OpenMode::kRead);
+  const auto size = file ? (*file)->size() : file.error();
+  add({name, size ? *size : 0, format});
   next_number_ = std::max(next_number_, name.number + 1);
 }
 
 bool Segments::adopt_page(const PageLocation& where) {
-  const Lock lock(mutex_);
-  const auto at = segments_.find(where.segment);
-  if (at == segments_.end()) return false;
-  ++at->second.pages;
+  if (!name_of(where.segment)) return false;
+  count_page(where);
   return true;
 }
 

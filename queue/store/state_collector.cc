@@ -16,23 +16,29 @@ void StateCollector::begin(std::uint32_t up_to, std::uint64_t rewrite_bytes,
   collecting_ = {up_to, rewrite_bytes, std::move(then), false};
 }
 
-void StateCollector::proceed(std::uint32_t current_file, RecordBatch* batch) {
+void StateCollector::proceed(std::uint32_t current_file, std::uint32_t format_limit,
+                             RecordBatch* batch) {
   if (!std::exchange(collecting_->left, true) && leave_journal()) return;
   if (held_.append_moving(collecting_->up_to, current_file, batch)) return;
   const auto then = std::move(collecting_->then);
   collecting_.reset();
-  then(current_state());
+  then(current_state(format_limit));
 }
 
 bool StateCollector::leave_journal() {
   const std::uint32_t up_to = collecting_->up_to;
   const std::uint32_t oldest = queues_.oldest_needed();
   if (oldest == UINT32_MAX || oldest > up_to) return false;
-  const auto durable = queues_.durable();
+  std::vector<QueueKey> affected;
   std::uint64_t bytes = 0;
-  for (const auto& [key, queue] : durable) bytes += queue->core().bytes_in_journal(up_to);
+  for (const auto& [key, queue] : queues_.durable()) {
+    const std::uint64_t own = queue->core().bytes_in_journal(up_to);
+    // Pages that could not be written are tried again now, too.
+    if (own > 0 || queue->core().has_pages()) affected.push_back(key);
+    bytes += own;
+  }
   const bool rewrite = bytes < collecting_->rewrite_bytes;
-  for (const auto& [key, queue] : durable) {
+  for (const QueueKey key : affected) {
     queues_.tell(key, [&](MessageQueue& core, Effects* effects) {
       core.leave_journal(up_to, rewrite, effects);
     });
@@ -40,12 +46,11 @@ bool StateCollector::leave_journal() {
   return true;
 }
 
-StateCollector::State StateCollector::current_state() {
+StateCollector::State StateCollector::current_state(std::uint32_t format_limit) {
   State state;
   std::string payload;
   auto held_seqs = held_.held_seqs();
   for (const auto& [key, queue] : queues_.durable()) {
-    const std::set<std::uint64_t>& held = held_seqs[key];
     const MessageQueue& core = queue->core();
     state.bytes_bound_to_journal += queue->core().bytes_bound_to_journal();
     QueueState one;
@@ -61,6 +66,7 @@ StateCollector::State StateCollector::current_state() {
       saved.location = page.location;
       saved.alive = page.alive.common(page.appended);
       // A held message counts only when its record is written.
+      const std::set<std::uint64_t>& held = held_seqs[one.queue];
       bool is_exact = true;
       const auto end = held.upper_bound(saved.alive.last());
       for (auto seq = held.lower_bound(saved.alive.first()); seq != end; ++seq) {
@@ -76,10 +82,11 @@ StateCollector::State StateCollector::current_state() {
       saved.own_expiry_min = to_wall(page.own_expiry_min);
       one.pages.push_back(std::move(saved));
     });
-    append_queue_state(one, &payload);
+    state.format = std::max(state.format, append_queue_state(one, &payload, format_limit));
     if (payload.size() >= kStateBytes) state.queue_states.push_back(std::exchange(payload, {}));
   }
   if (!payload.empty()) state.queue_states.push_back(std::move(payload));
+  state.segment_use = compaction_.measure();
   state.gone = pages_.take_gone();
   state.oldest_needed = std::min(queues_.oldest_needed(), held_.oldest_file());
   return state;

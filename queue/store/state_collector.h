@@ -8,6 +8,7 @@
 
 #include "queue/store/attached_queues.h"
 #include "queue/store/held_records.h"
+#include "queue/store/page_compaction.h"
 #include "queue/store/page_jobs.h"
 
 namespace leveret::queue::store {
@@ -24,17 +25,20 @@ class StateCollector {
     // The oldest journal file that a message needs.
     std::uint32_t oldest_needed = ~std::uint32_t{0};
     std::uint64_t bytes_bound_to_journal = 0;  // see MessageQueue
+    SegmentUse segment_use;
+    std::uint32_t format = kFirstFormat;  // of `queue_states`
   };
 
-  StateCollector(AttachedQueues& queues, HeldRecords& held, PageJobs& pages)
-      : queues_(queues), held_(held), pages_(pages) {}
+  StateCollector(AttachedQueues& queues, HeldRecords& held, PageJobs& pages,
+                 PageCompaction& compaction)
+      : queues_(queues), held_(held), pages_(pages), compaction_(compaction) {}
 
   // Messages leave the files up to `up_to`. Less than `rewrite_bytes` is appended again; more goes
   // to pages. REQUIRES: !active().
   void begin(std::uint32_t up_to, std::uint64_t rewrite_bytes, std::function<void(State)> then);
   bool active() const { return collecting_.has_value(); }
   // Takes the next step. REQUIRES: active(), and all records and pages up to now are written.
-  void proceed(std::uint32_t current_file, RecordBatch* batch);
+  void proceed(std::uint32_t current_file, std::uint32_t format_limit, RecordBatch* batch);
 
  private:
   struct Collecting {
@@ -46,11 +50,12 @@ class StateCollector {
 
   // True: something has to be written before the next step.
   bool leave_journal();
-  State current_state();
+  State current_state(std::uint32_t format_limit);
 
   AttachedQueues& queues_;
   HeldRecords& held_;
   PageJobs& pages_;
+  PageCompaction& compaction_;
   std::optional<Collecting> collecting_;
 };
 

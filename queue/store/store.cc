@@ -28,7 +28,7 @@ Store::Store(Disk& disk, const Clock& clock, Worker& worker, Options options)
       wall_minus_monotonic_(clock.wall_ms() - clock.now_ms()),
       worker_(worker),
       options_(std::move(options)),
-      segments_(disk, options_.random) {
+      segments_(disk, options_.random, options_.shared_body_bytes) {
   auto recovered = recover(disk_, segments_, options_.recovery);
   if (!recovered) throw StoreError(recovered.error().what);
   if (recovered->refusal) throw StoreError(*recovered->refusal);
@@ -119,6 +119,10 @@ std::pair<std::uint64_t, std::uint64_t> Store::drop_unclaimed() {
   worker_.post([this, pages = std::move(pages)] {
     for (const PageLocation& page : pages) segments_.release(page);
   });
+  // The previous run may have left sparse files, and only a saved state leads to a compaction.
+  // On a full disk, that state would use up the reserve.
+  const std::uint64_t slack = options_.compaction_slack_bytes;
+  if (segments_.bytes_on_disk() > slack && segments_.has_free_space(slack)) save_state(true);
   return {messages, queues};
 }
 
@@ -132,6 +136,7 @@ std::unique_ptr<QueueStore> Store::make_queue_store(
   parts.wall_minus_monotonic = wall_minus_monotonic_;
   parts.post = std::move(post);
   parts.segment_bytes = options_.segment_bytes;
+  parts.compaction_slack_bytes = options_.compaction_slack_bytes;
   parts.on_damage = options_.on_damage;
   parts.on_disk_error = [this](const DiskError& error) { take_error(error); };
   return std::make_unique<QueueStore>(std::move(parts));
@@ -223,6 +228,7 @@ void Store::begin_saving(Wish wish) {
 void Store::collect() {
   states_.clear();
   states_missing_ = loops_.size();
+  first_unmeasured_segment_ = segments_.next_number();
   // What all loops append again must leave room in the journal, or it would have to go on from
   // there at once.
   const std::uint64_t room = options_.journal_bytes - options_.journal_file_bytes;
@@ -245,12 +251,30 @@ void Store::state_collected(QueueStore::State state) {
 
 void Store::finish_saving() {
   std::uint64_t bound = 0;
-  for (const QueueStore::State& state : states_) bound += state.bytes_bound_to_journal;
+  SegmentUse use;
+  for (const QueueStore::State& state : states_) {
+    bound += state.bytes_bound_to_journal;
+    for (const auto& [segment, bytes] : state.segment_use) use[segment] += bytes;
+  }
   journal_extra_ = 2 * bound;
   write_state();
   note_journal_length();
+  if (!failed_) plan_compaction(use);
   saving_ = false;
   give_turns();
+}
+
+void Store::plan_compaction(const SegmentUse& use) {
+  PageCompaction::Plan plan{
+      segments_.choose_sparse(use, first_unmeasured_segment_, options_.compaction_slack_bytes)};
+  if (plan.segments.empty()) {
+    compact_at_ = kNever;
+    return;
+  }
+  plan.start_at = compact_at_ =
+      std::min(compact_at_, clock_.now_ms() + options_.compaction_delay_ms);
+  for (std::size_t i = 0; i < loops_.size(); ++i)
+    posts_[i]([loop = loops_[i], plan] { loop->compaction().follow(plan); });
 }
 
 void Store::give_turns() {
@@ -269,9 +293,11 @@ void Store::write_state() {
   SavedState saved;
   saved.number = ++state_number_;
   saved.next_segment = segments_.next_number();
+  saved.format = segments_.format();
   std::vector<std::string> queue_states;
   std::uint32_t retire = closed_up_to_;
   for (QueueStore::State& state : states_) {
+    saved.format = std::max(saved.format, state.format);
     retire = std::min(retire, state.oldest_needed - 1);
     std::move(state.queue_states.begin(), state.queue_states.end(),
               std::back_inserter(queue_states));

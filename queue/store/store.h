@@ -38,6 +38,11 @@ class Store {
     // Less than this of a loop's messages that need an old file is appended again; more goes to
     // pages.
     std::uint64_t rewrite_bytes = 2u << 20;
+    // Segment files are compacted when they have taken more than three times their live bytes plus
+    // the slack for this long. A backlog that is being consumed often frees its files by then.
+    std::uint64_t compaction_slack_bytes = 16u << 20;
+    MonotonicMs compaction_delay_ms = 3000;
+    std::uint64_t shared_body_bytes = kSharedBodyBytes;
     std::function<std::uint64_t()> random;  // any thread
     RecoveryOptions recovery;
     // Runs when a failed disk ends all durability; any thread, once.
@@ -51,6 +56,7 @@ class Store {
   ~Store();
 
   Journal& journal() { return *journal_; }
+  const Segments& segments() const { return segments_; }
   std::uint64_t journal_file_bytes() const { return options_.journal_file_bytes; }
   // As found at the start, but for the queues, which are taken. REQUIRES: no loop runs yet.
   const Recovered& recovered() const LV_ANALYSIS(no_thread_safety_analysis) { return recovered_; }
@@ -96,6 +102,7 @@ class Store {
   void state_collected(QueueStore::State state);
   void finish_saving();
   void write_state();
+  void plan_compaction(const SegmentUse& use);
   // The state could not be written whole. What it would have told is told with the next.
   void postpone_state(const DiskError& error);
   void note_journal_length();
@@ -138,6 +145,8 @@ class Store {
   std::uint32_t closed_up_to_ = 0;  // files that are complete
   std::uint32_t saved_file_ = 0;    // journal's current file when the last state was saved
   std::uint32_t state_number_ = 0;
+  std::uint32_t first_unmeasured_segment_ = 0;  // The loops report the use of all before it.
+  MonotonicMs compact_at_ = kNever;
   std::atomic<bool> failed_{false};
 };
 

@@ -14,10 +14,11 @@ namespace leveret::queue::store {
 struct StoreParts {
   Journal* journal = nullptr;
   Worker* worker = nullptr;
-  Segments* segments = nullptr;  // touched on the worker only
+  Segments* segments = nullptr;  // changed on the worker only
   const Clock* clock = nullptr;
-  std::int64_t wall_minus_monotonic = 0;     // milliseconds, when the process started
-  std::uint64_t segment_bytes = UINT64_MAX;  // see Store::Options
+  std::int64_t wall_minus_monotonic = 0;              // milliseconds, when the process started
+  std::uint64_t segment_bytes = UINT64_MAX;           // see Store::Options
+  std::uint64_t compaction_slack_bytes = UINT64_MAX;  // likewise
   // Runs the task on this loop, soon; any thread.
   std::function<void(std::function<void()>)> post;
   // Damage that was found when a page was read; on this loop.

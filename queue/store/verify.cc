@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "queue/store/file_check.h"
+#include "queue/store/image_reader.h"
 #include "queue/store/recovery.h"
 #include "queue/store/saved_state.h"
 
@@ -55,6 +56,7 @@ class Verifier {
   Disk& disk_;
   const Progress& progress_;
   Segments segments_;
+  ImageReader images_{disk_, std::bind_front(&Segments::name_of, &segments_)};
   Verification result_;
   std::vector<FileName> files_;
   LoadedState state_;
@@ -107,11 +109,12 @@ void Verifier::check_state_files() {
 
   for (const QueueState& queue : state_.state.queues) {
     for (const Page& page : queue.pages) {
-      const std::uint32_t segment = page.location.segment;
-      if (page.count == 0 || !needed_segments_.insert(segment).second) continue;
-      if (segments.contains(segment)) continue;
-      result_.damages.push_back(
-          {"segment " + std::to_string(segment), 0, 0, "the file is missing"});
+      if (page.count == 0) continue;
+      page.location.for_each_part([&](std::uint32_t segment, std::uint64_t) {
+        if (!needed_segments_.insert(segment).second || segments.contains(segment)) return;
+        result_.damages.push_back(
+            {"segment " + std::to_string(segment), 0, 0, "the file is missing"});
+      });
     }
   }
   const bool known = state_.newest != 0;
@@ -190,9 +193,11 @@ void Verifier::count_page_message(const FileName& name, const RecordReader::Reco
       !span.page->alive.contains(target.place.seq)) {
     return;
   }
+  const auto message = images_.restore(message_);
+  if (!message) return;
   ++span.found;
   ++span.queue->messages;
-  span.queue->bytes += restore_message(message_)->body_size();
+  span.queue->bytes += (*message)->body_size();
 }
 
 // What the state promises is there.

@@ -83,6 +83,7 @@ void StandbySource::receive(const std::string& route, std::string_view message) 
   if (const auto pull = replication::decode<replication::Pull>(message)) {
     const replication::Pulled answer = backlog_.answer(*pull);
     standbys_.note(route, *pull, answer);
+    disk_.set_format_limit(standbys_.store_format());
     return env.send(route, replication::encode(answer));
   }
   if (!replication::SnapshotSource::is_request(message)) return;

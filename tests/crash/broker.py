@@ -13,7 +13,7 @@ from wire import Daemon, connect
 CONFIG = """listeners:
   - {address: 127.0.0.1, port: 0}
 limits:
-  disk_free_limit: %(disk_free_limit)s
+  disk_free_limit: %(disk_free_limit)s%(paging)s
 vhosts: [{name: /}]
 users: [{name: guest, password: guest, tags: [administrator]}]
 permissions: [{user: guest, vhost: /, configure: ".*", write: ".*", read: ".*"}]
@@ -38,10 +38,12 @@ class NotStarted(Exception):
 class Broker(Daemon):
     """`prefix`: a command that runs the daemon, such as strace; it must end when the daemon does."""
 
-    def __init__(self, directory, data, loops=1, prefix=(), disk_free_limit="50MB", extra="", environment=None):
+    def __init__(self, directory, data, loops=1, prefix=(), disk_free_limit="50MB", extra="", environment=None,
+                 paging_budget=None):
         directory = Path(directory)
         directory.mkdir(parents=True, exist_ok=True)
-        super().__init__(directory, CONFIG % {"disk_free_limit": disk_free_limit} + extra)
+        paging = f"\n  paging_budget: {paging_budget}" if paging_budget else ""
+        super().__init__(directory, CONFIG % {"disk_free_limit": disk_free_limit, "paging": paging} + extra)
         self.data = Path(data)
         self.loops = loops
         self.prefix = list(prefix)

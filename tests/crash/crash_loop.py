@@ -46,7 +46,7 @@ class Life:
         self.options, self.disk, self.rng, self.directory = options, disk, rng, directory
         disk.clear()
         self.syncs = SyncTimes(directory) if options.mode == "powercut" else None
-        self.broker = Broker(directory, disk.data, options.loops,
+        self.broker = Broker(directory, disk.data, options.loops, paging_budget=options.paging_budget,
                              environment=self.syncs.environment() if self.syncs else None)
         self.ledger = Ledger(topology.queues())
         self.definitions = Definitions(self.ledger.violations)
@@ -244,6 +244,7 @@ def parse():
     add("--mqtt", action="store_true", help="MQTT sessions and retained messages; kill or powercut")
     add("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     add("--without", nargs="+", default=[], metavar="QUEUE", help="publish nothing there, to look for other faults")
+    add("--paging-budget", help="such as 1MiB, so that short queues and fan-outs have pages too")
     add("--binary", help="the daemon; else LEVERET_BINARY or the release build")
     add("--loops", type=int, default=int(os.environ.get("LEVERET_LOOPS", "1")))
     add("--directory", type=Path, help="work here, and leave it")

@@ -58,7 +58,7 @@ def find_bodies(folder, publisher):
 
 
 def make_store(name, directory, options, seed, deep, kill):
-    broker = Broker(directory / name, directory / name / "data", options.loops)
+    broker = Broker(directory / name, directory / name / "data", options.loops, paging_budget=options.paging_budget)
     broker.start()
     try:
         content = fill(broker.address, seed, options.messages, deep)
@@ -284,6 +284,7 @@ def parse():
     add("--verify", action="store_true", help="try leveret --verify and --repair too")
     add("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     add("--loops", type=int, default=1)
+    add("--paging-budget", help="such as 1MiB, so that short queues and fan-outs have pages too")
     add("--binary", help="the daemon; else LEVERET_BINARY or the release build")
     add("--directory", type=Path, help="work here, and leave it")
     return parser.parse_args()

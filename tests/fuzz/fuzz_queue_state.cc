@@ -15,7 +15,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   std::vector<QueueState> states;
   if (!parse_queue_states({reinterpret_cast<const char*>(data), size}, &states)) return 0;
   std::string payload;
-  for (const QueueState& state : states) append_queue_state(state, &payload);
+  for (const QueueState& state : states)
+    append_queue_state(state, &payload, size % 2 == 0 ? kFirstFormat : kCompactFormat);
   std::vector<QueueState> again;
   if (!parse_queue_states(payload, &again) || again.size() != states.size()) std::abort();
   for (std::size_t i = 0; i < states.size(); ++i) {
@@ -23,6 +24,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       std::abort();
     }
     for (std::size_t k = 0; k < states[i].pages.size(); ++k) {
+      if (again[i].pages[k].location.total_bytes() != states[i].pages[k].location.total_bytes())
+        std::abort();
       if (again[i].pages[k].count != states[i].pages[k].count) std::abort();
       if (again[i].pages[k].alive.words() != states[i].pages[k].alive.words()) std::abort();
     }

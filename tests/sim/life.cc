@@ -29,6 +29,10 @@ Life::Life(Disk& disk, SimClock& clock, Random& random, Ledger& ledger, Plan& pl
   options.journal_bytes = plan_.journal_bytes;
   options.rewrite_bytes = plan_.rewrite_bytes;
   options.reserve_bytes = in_cluster ? 0 : plan_.journal_file_bytes;
+  // Most plans compact at once, and share even small bodies.
+  if (plan_.page_sizes.page_bytes % 5 != 0) options.compaction_slack_bytes = 0;
+  if (plan_.page_sizes.page_bytes % 3 != 0) options.shared_body_bytes = 64;
+  options.compaction_delay_ms = 0;
   options.random = [this] { return random_(); };
   options.on_failed = [this](const std::string& what) { commit_point_->fail(what); };
   options.recovery.on_flaw = in_cluster;

@@ -28,8 +28,9 @@ struct Plan {
   std::uint64_t rewrite_bytes = 0;
   queue::PageSizes page_sizes;
   std::size_t body_max = 0;
-  bool keeps_books = true;  // of queues, in the Ledger
-  bool selects = false;     // Consumers have rules, and queues have groups and retries.
+  bool keeps_books = true;      // of queues, in the Ledger
+  bool selects = false;         // Consumers have rules, and queues have groups and retries.
+  bool has_stragglers = false;  // Backlogs are paged, and then consumed except for a few messages.
   std::vector<QueuePlan> queues;
   std::uint64_t last_durable_name = 0;
   std::uint64_t last_transient_name = std::uint64_t{1} << 63;

@@ -1,4 +1,5 @@
 #include <gtest/gtest.h>
+#include <iostream>
 
 #include "tests/sim/seeds.h"
 #include "tests/sim/simulation.h"
@@ -7,16 +8,40 @@
 namespace leveret::sim {
 namespace {
 
+void expect_coverage(const Simulation::Coverage& seen) {
+  std::cout << seen.pages_moved << " pages moved, " << seen.crashes_in_compaction
+            << " crashes in a compaction, " << seen.shared_images << " shared images, "
+            << seen.starts_with_shared_images << " starts with them\n";
+  // A replay, or a run of a few seeds, need not reach every path.
+  if (seen.runs < 500) return;
+  EXPECT_GT(seen.pages_moved, 0U);
+  EXPECT_GT(seen.crashes_in_compaction, 0U);
+  EXPECT_GT(seen.shared_images, 0U);
+  EXPECT_GT(seen.starts_with_shared_images, 0U);
+}
+
 TEST(Simulation, OfTheStoreLosesNothing) {
-  run_seeds("LEVERET_SIM_SEEDS", 5000, [](std::uint64_t seed) {
-    Simulation(seed).run();
+  Simulation::Coverage coverage;
+  run_seeds("LEVERET_SIM_SEEDS", 5000, [&](std::uint64_t seed) {
+    Simulation(seed, coverage).run();
     // One of streams takes several times as long.
     if (seed % 4 == 0) simulate_streams(seed);
   });
+  expect_coverage(coverage);
+}
+
+TEST(Simulation, OfCompactionLosesNothing) {
+  Simulation::Coverage coverage;
+  run_seeds("LEVERET_SIM_SEEDS", 500,
+            [&](std::uint64_t seed) { Simulation(seed, coverage).with_stragglers().run(); });
+  expect_coverage(coverage);
 }
 
 TEST(Simulation, OfSelectorsGroupsAndRetriesKeepsOrderAndWaitsThroughCrashes) {
-  run_seeds("LEVERET_SIM_SEEDS", 2000, [](std::uint64_t seed) { Simulation(seed, true).run(); });
+  Simulation::Coverage coverage;
+  run_seeds("LEVERET_SIM_SEEDS", 2000,
+            [&](std::uint64_t seed) { Simulation(seed, coverage, true).run(); });
+  expect_coverage(coverage);
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <array>
 #include <cerrno>
 
+#include "server/core/durability/turn_journal.h"
 #include "tests/sim/inspect.h"
 #include "tests/sim/trace.h"
 
@@ -11,14 +12,19 @@ namespace leveret::sim {
 using namespace queue;
 using namespace queue::store;
 
-Simulation::Simulation(std::uint64_t seed, bool selects)
-    : random_(seed), disk_(seed), plan_(draw_plan(random_)), rots_(chance(10)) {
+Simulation::Simulation(std::uint64_t seed, Coverage& coverage, bool selects)
+    : coverage_(coverage),
+      random_(seed),
+      disk_(seed),
+      plan_(draw_plan(random_)),
+      rots_(chance(10)) {
   if (!selects) return;
   add_selection(plan_, random_);
   ledger_.expect_selection(clock_);
 }
 
 void Simulation::run() {
+  ++coverage_.runs;
   for (const QueuePlan& queue : plan_.queues) {
     ledger_.add_queue(queue.name, queue.settings.delivery_limit.has_value());
   }
@@ -62,13 +68,20 @@ void Simulation::boot() {
     break;
   }
   booted_before_ = true;
+  if (life_->store().segments().format() == kCompactFormat) ++coverage_.starts_with_shared_images;
   crash_ = {};
   workload().open_queues();
 }
 
 void Simulation::end_life(bool power_cut) {
   if (life_) crash_.durable = life_->journal().durable();
-  for (std::size_t i = 0; life_ && i < life_->loops(); ++i) life_->books(i).note_moves();
+  for (std::size_t i = 0; life_ && i < life_->loops(); ++i) {
+    life_->books(i).note_moves();
+    const PageCompaction& compaction = server::store_of(life_->loop(i)).compaction();
+    coverage_.pages_moved += compaction.pages_moved();
+    if (compaction.is_copying()) ++coverage_.crashes_in_compaction;
+  }
+  if (life_) coverage_.shared_images += life_->store().segments().references_written();
   life_.reset();
   disk_.clear_faults();
   disk_.set_capacity(std::uint64_t{1} << 40);

@@ -11,8 +11,22 @@ namespace leveret::sim {
 // draining every queue. The same seed does the same.
 class Simulation {
  public:
+  // How often the rarer paths of the store have run.
+  struct Coverage {
+    std::uint64_t runs = 0;
+    std::uint64_t pages_moved = 0;
+    std::uint64_t shared_images = 0;
+    std::uint64_t crashes_in_compaction = 0;
+    std::uint64_t starts_with_shared_images = 0;
+  };
+
   // `selects`: see Plan.
-  explicit Simulation(std::uint64_t seed, bool selects = false);
+  Simulation(std::uint64_t seed, Coverage& coverage, bool selects = false);
+  Simulation& with_stragglers() {
+    plan_.has_stragglers = true;
+    plan_.body_max = 300;
+    return *this;
+  }
   // Throws Violation.
   void run();
 
@@ -31,6 +45,7 @@ class Simulation {
   std::uint64_t below(std::uint64_t n) { return queue::store::below(random_, n); }
   Workload workload() { return {*life_, random_, clock_, plan_}; }
 
+  Coverage& coverage_;
   queue::store::Random random_;
   FakeDisk disk_;
   SimClock clock_;

@@ -26,7 +26,31 @@ Clients* Workload::any_clients(std::size_t loop) {
   return here.empty() ? nullptr : here[below(here.size())];
 }
 
+void Workload::leave_stragglers() {
+  const QueuePlan& queue = plan_.queues[below(2)];
+  Clients& clients = *life_.clients(queue.name);
+  life_.turn(queue.loop, [&] {
+    if (clients.host().counts().ready > 0) {
+      for (int i = 0; i < 6; ++i) clients.get(/*no_ack=*/chance(85));
+    } else if (chance(30)) {
+      const Message::Parts parts{"x", "key", std::string_view("\0\0", 2), 0, chance(90)};
+      for (int i = 0; i < 10; ++i)
+        life_.publish(queue.loop, parts, kBodyMin + below(plan_.body_max),
+                      {plan_.queues[0].name, plan_.queues[1].name});
+    }
+    if (clients.host().counts().paged == 0 && clients.host().counts().ready > 8)
+      clients.host().page_out(20000, {plan_.page_sizes.page_bytes, 0});
+  });
+  if (chance(30)) life_.store().save_state(true);
+  if (chance(50)) life_.sync();
+  for (std::size_t loop = 0; loop < life_.loops(); ++loop) {
+    life_.worker().run_one();
+    life_.turn(loop, nullptr);
+  }
+}
+
 void Workload::step() {
+  if (plan_.has_stragglers && chance(50)) return leave_stragglers();
   const std::size_t loop = below(life_.loops());
   switch (below(10)) {
     case 0:

@@ -21,6 +21,7 @@ class Workload {
 
  private:
   void work(std::size_t loop);
+  void leave_stragglers();
   void publish(std::size_t loop);
   void settle_some(Clients& clients);
   void ack_elsewhere(std::size_t loop);

@@ -64,6 +64,7 @@ class ClusterDisk final : public Disk {
   DiskResult<Space> space() override;
   // This keeps the store from filling files with zeros in advance, which would all be replicated.
   bool copies_on_write() override { return true; }
+  std::uint32_t format_limit() override { return format_limit_; }
 
   // A sync that does not block. Returns false if all changes are committed already. Otherwise the
   // consensus thread calls `done` once they are, which must not block. One at a time.
@@ -85,6 +86,7 @@ class ClusterDisk final : public Disk {
   void close();
   std::optional<std::string> damaged() const;
   void set_free_bytes(std::uint64_t bytes) { free_bytes_ = bytes; }
+  void set_format_limit(std::uint32_t format) { format_limit_ = format; }
 
  private:
   class OpenFile;
@@ -106,6 +108,7 @@ class ClusterDisk final : public Disk {
   const std::vector<std::string> beyond_repair_;
   const Callbacks callbacks_;
   std::atomic<std::uint64_t> free_bytes_{UINT64_MAX};
+  std::atomic<std::uint32_t> format_limit_{1};
 
   mutable Mutex mutex_;
   std::condition_variable committed_moved_;

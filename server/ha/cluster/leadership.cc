@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "queue/store/record.h"
 #include "server/ha/cluster/membership.h"
 #include "server/runtime/process/log_area.h"
 
@@ -108,6 +109,17 @@ void Leadership::tick() {
   report_lost_followers();
   watch_preferred_node();
   if (!node_.consensus->state().changes_members && unproposed_.empty()) promote_learner(node_);
+}
+
+void Leadership::limit_store_format(std::uint32_t own) {
+  std::uint32_t least = own;
+  for (const Member& member : node_.consensus->members().all) {
+    if (member.id == node_.hard_state.id) continue;
+    const Peer* peer = node_.peers.last_of(member.id);
+    least =
+        std::min(least, peer == nullptr ? queue::store::kFirstFormat : peer->status.store_format);
+  }
+  disk_->set_format_limit(least);
 }
 
 // As in RabbitMQ, one node that is short of disk space blocks all publishers.

@@ -46,6 +46,8 @@ class Leadership {
   void advance(bool proposes_all);
   // The periodic work of a leader. REQUIRES: Consensus::may_propose().
   void tick();
+  // Lets the broker write the newest format that all members read. `own`: see StatusHeartbeat.
+  void limit_store_format(std::uint32_t own);
   // Closes the broker's disk, and transfers the leadership to the named node. If that node is not
   // up to date or `name` is empty, the successor is the voter with the longest log.
   void hand_over(const std::string& name, const std::string& why);

@@ -85,6 +85,7 @@ struct StatusHeartbeat {
     visit.added(self.sent_at, self.echo, self.applied_term, self.reached, self.damage,
                 self.is_leaving, self.preferred, self.files_differ, self.applied_fingerprint,
                 self.diverged);
+    visit.added(self.store_format);
   }
 
   std::uint64_t protocol = kProtocol;
@@ -122,6 +123,9 @@ struct StatusHeartbeat {
   std::uint32_t applied_fingerprint = 0;  // of the entry at `applied`; 0 if it is unknown
   // The incarnations of the members that have applied other entries than the sender.
   std::vector<std::uint64_t> diverged;
+
+  // The newest format of the store that the sender and its warm standbys read.
+  std::uint32_t store_format = 1;
 };
 
 }  // namespace leveret::cluster

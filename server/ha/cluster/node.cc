@@ -157,6 +157,7 @@ void Node::describe_role(StatusHeartbeat* own) const {
   own->needs_after =
       catch_up.snapshot_index().value_or(consensus() ? consensus()->state().commit : UINT64_MAX);
   own->diverged = history_.diverged_incarnations();
+  own->store_format = standbys_.tracker().store_format();
 }
 
 bool Node::accept_status(const StatusHeartbeat& heard) {
@@ -270,6 +271,7 @@ void Node::tick_as_leader() {
     leadership_->hand_over("", "its disk hangs");
   } else {
     lease_.extend();
+    leadership_->limit_store_format(standbys_.tracker().store_format());
     leadership_->tick();
   }
 }

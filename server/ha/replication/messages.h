@@ -90,12 +90,14 @@ struct Pull {
   static constexpr Kind kKind = Kind::kPull;
   static void fields(auto& self, auto& visit) {
     visit(self.name, self.cluster_id, self.after, self.fetches_files);
+    visit.added(self.store_format);
   }
 
   std::string name;  // the standby's name in logs and in the status
   std::uint64_t cluster_id = 0;
   LogId after;
   bool fetches_files = false;
+  std::uint32_t store_format = 1;  // the newest format of the store that the standby reads
 };
 
 struct Pulled {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "queue/store/record.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::replication {
@@ -26,6 +27,8 @@ void StandbyTracker::note(const std::string& route, const Pull& pull, const Pull
   standby.bytes_behind = answer.bytes_left;
   standby.fetches_files = pull.fetches_files || answer.needs_snapshot;
   standby.heard_at = now;
+  standby.store_format = pull.store_format;
+  if (is_new) last_arrival_ = now;
   if (is_new || (answer.bytes_left == 0 && !standby.fetches_files)) standby.current_at = now;
 }
 
@@ -34,6 +37,17 @@ std::uint64_t StandbyTracker::retain_after() const {
   for (const auto& [name, standby] : standbys_) {
     if (clock_.now_ms() - standby.heard_at < kStandbySilentMs)
       least = std::min(least, standby.last_index);
+  }
+  return least;
+}
+
+std::uint32_t StandbyTracker::store_format() const {
+  const MonotonicMs now = clock_.now_ms();
+  if (now - last_arrival_ < kStandbySilentMs) return queue::store::kFirstFormat;
+  std::uint32_t least = queue::store::kFormatVersion;
+  for (const auto& [name, standby] : standbys_) {
+    if (now - standby.heard_at <= kStandbyForgottenMs)
+      least = std::min(least, standby.store_format);
   }
   return least;
 }

@@ -15,11 +15,14 @@ namespace leveret::replication {
 // Tracks the warm standbys that follow this process, by their Pull requests. Used by one thread.
 class StandbyTracker {
  public:
-  explicit StandbyTracker(const Clock& clock) : clock_(clock) {}
+  explicit StandbyTracker(const Clock& clock) : clock_(clock), last_arrival_(clock.now_ms()) {}
 
   void note(const std::string& route, const Pull& pull, const Pulled& answer);
   // The lowest index after which a reachable standby needs the log. UINT64_MAX if there is none.
   std::uint64_t retain_after() const;
+  // The newest format of the store that this process and all listed standbys read. It is the first
+  // format while more standbys may be about to connect.
+  std::uint32_t store_format() const;
   // Appends a row for each standby. A silent one is listed for an hour, so that an operator notices
   // it.
   void add_status(std::vector<PeerStatus>* peers) const;
@@ -30,11 +33,13 @@ class StandbyTracker {
     std::uint64_t last_index = 0;
     std::uint64_t bytes_behind = 0;
     bool fetches_files = false;
+    std::uint32_t store_format = 1;
     MonotonicMs heard_at = 0;
     MonotonicMs current_at = 0;  // when it was last sent every available entry
   };
 
   const Clock& clock_;
+  MonotonicMs last_arrival_;  // of a new standby, or the start of this process
   std::map<std::string, Standby> standbys_;
 };
 

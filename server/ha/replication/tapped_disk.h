@@ -1,5 +1,7 @@
 #pragma once
 
+#include <atomic>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
@@ -23,10 +25,13 @@ class TappedDisk final : public Disk {
   DiskResult<Space> space() override { return local_.space(); }
   bool copies_on_write() override { return local_.copies_on_write(); }
   void reclaim_space() override { local_.reclaim_space(); }
+  std::uint32_t format_limit() override { return format_limit_; }
+  void set_format_limit(std::uint32_t format) { format_limit_ = format; }
 
  private:
   Disk& local_;
   Backlog& backlog_;
+  std::atomic<std::uint32_t> format_limit_{1};
 };
 
 }  // namespace leveret::replication

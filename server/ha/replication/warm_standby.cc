@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "queue/store/record.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::replication {
@@ -53,8 +54,8 @@ void WarmStandby::pull() {
   if (!has_log() || replica_.is_congested()) return;
   pull_at_ = env_.clock.now_ms() + kPullAgainMs;
   const Checkpoint& copied = needs_snapshot_ ? fetch_->checkpoint() : replica_.applied();
-  env_.send(source_,
-            encode(Pull{name_, copied.cluster_id, replica_.log().last(), needs_snapshot_}));
+  env_.send(source_, encode(Pull{name_, copied.cluster_id, replica_.log().last(), needs_snapshot_,
+                                 queue::store::kFormatVersion}));
 }
 
 void WarmStandby::receive(std::string_view message) {

@@ -33,6 +33,8 @@ class FakeDisk final : public Disk {
   DiskResult<std::vector<std::string>> list() override;
   DiskResult<Space> space() override;
   bool copies_on_write() override;
+  std::uint32_t format_limit() override { return format_limit_; }
+  void set_format_limit(std::uint32_t format) { format_limit_ = format; }
 
   // What a power cut leaves of what was not synced. In all of them a write may be torn.
   enum class Unsynced : std::uint8_t {
@@ -120,6 +122,7 @@ class FakeDisk final : public Disk {
   class OpenFile;
   struct State;
   const std::shared_ptr<State> state_;  // also of open files, which may outlive the disk
+  std::uint32_t format_limit_ = UINT32_MAX;
 };
 
 }  // namespace leveret::queue::store

@@ -117,7 +117,7 @@ class Model {
     RecoveryOptions recovery;
     // Every other start leaves it to the queues to measure their pages.
     if (++boots_ % 2 == 0) recovery.measure_bytes = 0;
-    rig_ = std::make_unique<StoreRig>(disk_, 1000, sim::SimClock(), recovery);
+    rig_ = std::make_unique<StoreRig>(disk_, 1000, sim::SimClock(), recovery, /*compacts=*/true);
     settings_.delivery_limit = 1000;
     for (unsigned queue : {0u, 1u}) rig_->queue(id(queue), settings_);
     rig_->store().drop_unclaimed();

@@ -100,13 +100,15 @@ void StoreRig::Queue::page_out() {
 }
 
 StoreRig::StoreRig(Disk& disk, std::uint64_t rewrite_bytes, const sim::SimClock& clock,
-                   const RecoveryOptions& recovery)
+                   const RecoveryOptions& recovery, bool compacts)
     : clock_(clock) {
   Store::Options options;
   options.journal_file_bytes = 4096;
   options.journal_bytes = 3 * 4096;
   options.rewrite_bytes = rewrite_bytes;
   options.recovery = recovery;
+  if (compacts) options.compaction_slack_bytes = 0;
+  options.compaction_delay_ms = 0;
   options.random = [this] { return ++salt_; };
   options.on_failed = [this](const std::string&) { failed_ = true; };
   options.on_damage = [](const Damage&) {};

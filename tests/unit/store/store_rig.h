@@ -47,8 +47,9 @@ class StoreRig {
   };
 
   // Recovers what the disk holds; queues of it that are not asked for are kept in the store.
+  // `compacts`: segment files are compacted without slack or delay.
   explicit StoreRig(Disk& disk, std::uint64_t rewrite_bytes = 1000, const sim::SimClock& clock = {},
-                    const RecoveryOptions& recovery = {});
+                    const RecoveryOptions& recovery = {}, bool compacts = false);
 
   Queue& queue(StoreId id, const config::QueueSettings& settings = {});
   void remove(StoreId id);

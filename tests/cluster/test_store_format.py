@@ -1,0 +1,53 @@
+"""Replicated brokers use the newer format of the store once every machine has said that it reads it."""
+from contextlib import suppress
+
+from nodes import await_same_files, connect, eventually
+
+PAGES = "limits: {paging_budget: 1MiB}"
+BODY = "b" * 50_000
+COUNT = 40
+VERSION_AT = 32
+
+
+def saved_format(node):
+    with suppress(FileNotFoundError, IndexError, ValueError):
+        return max(node.data.glob("state-*.a")).read_bytes()[VERSION_AT]
+
+
+def page_a_fan_out(node):
+    """Leaves COUNT messages in the queue `kept`. Purging the other queue makes the broker save its state."""
+    channel = connect(node.address).channel()
+    for queue in ("kept", "purged"):
+        channel.queue(queue, durable=True)
+        channel.bind(queue, "amq.fanout")
+    channel.call("queue.purge", queue="kept")
+    channel.call("confirm.select")
+    for _ in range(COUNT):
+        channel.publish("amq.fanout", "", BODY, delivery_mode=2)
+        channel.wait("basic.ack")
+    channel.call("queue.purge", queue="purged")
+    channel.connection.close()
+    return saved_format(node)
+
+
+def test_a_new_leader_reads_shared_bodies(unstarted):
+    cluster = unstarted.configure(PAGES).start()
+    leader, follower = cluster.leader(), cluster.followers()[0]
+    eventually(lambda: page_a_fan_out(leader) == 2)
+    await_same_files(*cluster.nodes)
+    leader.run("cluster", "handover", follower.name)
+    cluster.settle()
+    assert connect(follower.address).channel().bodies("kept") == [BODY] * COUNT
+
+
+def test_a_source_shares_bodies_only_when_it_knows_its_standby(daemon):
+    source, standby = daemon("source", PAGES).start().wait_log("Server startup complete"), daemon("copy")
+    page_a_fan_out(source)
+    assert page_a_fan_out(source) != 2
+    standby.start("--follow", source.peer_address).wait_log("the standby's files are valid")
+    eventually(lambda: page_a_fan_out(source) == 2)
+    await_same_files(source, standby)
+    source.kill()
+    standby.kill()
+    standby.start().wait_log("Server startup complete")
+    assert connect(standby.address).channel().bodies("kept") == [BODY] * COUNT
