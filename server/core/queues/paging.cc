@@ -22,6 +22,8 @@ constexpr MonotonicMs kFreeInterval = 1000;
 constexpr std::uint64_t kKeptTimes = 2;
 // Queues that would keep less than this keep nothing: their first message may be large.
 constexpr std::uint64_t kKeepLeast = 4096;
+// A queue with less has no backlog, and smaller pages are not worth their reads.
+constexpr std::uint64_t kSmallPageBytes = 16 * 1024;
 // After a look that did not find enough the next one waits for so many times what it took; if it
 // found nothing for longer, within these bounds.
 constexpr MonotonicMs kLookFactor = 2;
@@ -80,7 +82,9 @@ void Paging::page_out_largest(std::uint64_t wanted) {
   sizes.keep_bytes >>= smaller_pages_;
   std::uint64_t left = wanted;
   std::vector<std::pair<std::uint64_t, QueueHost*>> largest;
+  std::uint64_t backlogs = 0;
   queues_of(loop_).for_each([&](QueueHost& host) {
+    backlogs += host.core().backlog_bytes() >= kSmallPageBytes ? 1 : 0;
     const std::uint64_t bytes = host.bytes_in_memory();
     if (bytes >= kKeptTimes * sizes.keep_bytes) largest.emplace_back(bytes, &host);
   });
@@ -88,7 +92,7 @@ void Paging::page_out_largest(std::uint64_t wanted) {
   const bool may_be_smaller = sizes.keep_bytes > kKeepLeast;
   for (const auto& [bytes, host] : largest) {
     queue::PageSizes own = sizes;
-    own.page_bytes = std::clamp(bytes, sizes.page_bytes, plan_.pages.page_bytes);
+    own.page_bytes = page_bytes_for(*host, sizes.page_bytes, backlogs);
     if (!may_be_smaller) own.keep_bytes = 0;
     left -= host->page_out(std::min(bytes, left), own);
     if (left == 0) return;
@@ -103,9 +107,25 @@ void Paging::page_out_largest(std::uint64_t wanted) {
                               : std::clamp(kInVainFactor * took, kInVainLeast, kInVainMost));
 }
 
-bool Paging::note_unconsumed(const QueueHost& host) {
+std::uint64_t Paging::page_bytes_for(QueueHost& host, std::uint64_t least,
+                                     std::uint64_t backlogs) const {
+  // A page holds messages of one level, and an average level must have enough for one.
+  const std::uint64_t available = host.bytes_in_memory() / (1 + host.core().levels() / 4);
+  // When all backlogs are consumed at once, each has a page in memory. But the list of its pages
+  // takes memory too, so a long queue keeps large ones.
+  constexpr std::uint64_t kPagesPerBacklog = 16;
+  const std::uint64_t share = plan_.paging_budget / 4 / (1 + backlogs * loop_.loops().count());
+  const std::uint64_t most =
+      std::max({share, host.core().backlog_bytes() / kPagesPerBacklog, kSmallPageBytes});
+  return std::min(std::clamp(available, least, plan_.pages.page_bytes), most);
+}
+
+bool Paging::note_unconsumed(QueueHost& host) {
   loop_.assert_home();
   if (host.bytes_in_memory() < plan_.unconsumed_backlog || host.stream() != nullptr) return false;
+  // A queue with many levels keeps a little of each. Searching that again would be in vain.
+  if (host.bytes_in_memory() - plan_.unconsumed_backlog < host.core().unpageable_bytes())
+    return false;
   // The paging budget keeps this list short.
   if (std::find(unconsumed_.begin(), unconsumed_.end(), host.id()) == unconsumed_.end())
     unconsumed_.push_back(host.id());
@@ -138,11 +158,17 @@ void Paging::hold_deliveries(bool hold) {
 }
 
 void Paging::free_space() {
-  if ((store_of(loop_).gone_pages() == 0 && !alarm_) || loop_.now() - freed_at_ < kFreeInterval)
-    return;
-  freed_at_ = loop_.now();
-  if (alarm_) journal_of(loop_).commit_point().store().shrink_journal();
-  if (store_of(loop_).gone_pages() > 0) journal_of(loop_).commit_point().store().save_state(true);
+  if (free_timer_runs_) return;
+  queue::store::QueueStore& pages = store_of(loop_);
+  queue::store::PageCompaction& compaction = pages.compaction();
+  if (pages.gone_pages() == 0 && !alarm_ && !compaction.is_relevant()) return;
+  queue::store::Store& store = journal_of(loop_).commit_point().store();
+  if (alarm_) store.shrink_journal();
+  compaction.proceed();
+  if (pages.gone_pages() > 0 || compaction.needs_new_plan()) store.save_state(true);
+  // The timer also causes a turn, so that an idle broker frees its space too.
+  free_timer_runs_ = true;
+  loop_.call_at(loop_.now() + kFreeInterval, [this](Loop&) { free_timer_runs_ = false; });
 }
 
 }  // namespace leveret::server

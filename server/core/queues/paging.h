@@ -36,7 +36,7 @@ class Paging {
   bool holds_deliveries() const { return holds_deliveries_; }
   // After a publish to a queue without consumers. True: the queue has more in memory than it needs,
   // and its publisher is not to be read while writes_backlog(). Other publishers are not affected.
-  bool note_unconsumed(const QueueHost& host);
+  bool note_unconsumed(QueueHost& host);
   bool writes_backlog() const { return writes_backlog_; }
   // Whether there is room for a message that the broker can do without, such as a trace message.
   bool has_spare_room(std::uint64_t bytes) const {
@@ -52,6 +52,9 @@ class Paging {
   void page_out();
   // Takes at least so many bytes out of memory, if queues have them.
   void page_out_largest(std::uint64_t wanted);
+  // The size of the pages that a queue writes. `least`: what page_out_largest() has come down to.
+  // `backlogs`: how many queues of this loop have one.
+  std::uint64_t page_bytes_for(QueueHost& host, std::uint64_t least, std::uint64_t backlogs) const;
   void page_out_unconsumed();
   void hold_publishers(bool hold);
   void hold_deliveries(bool hold);
@@ -70,7 +73,7 @@ class Paging {
   MonotonicMs unconsumed_again_at_ = 0;  // after an attempt that moved nothing
   bool thrifty_ = false;
   int smaller_pages_ = 0;          // times that their sizes were halved for want of large queues
-  MonotonicMs freed_at_ = 0;       // when free_space() asked last
+  bool free_timer_runs_ = false;   // free_space() waits for it
   MonotonicMs paged_at_ = 0;       // when page_out() looked last
   MonotonicMs look_again_at_ = 0;  // not before that at each queue
 };

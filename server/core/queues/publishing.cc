@@ -15,7 +15,7 @@ namespace {
 
 // REQUIRES: the queue has a backlog.
 Lag lag_of(Loop& loop, QueueHost& host, const queue::Message& message, bool is_shared) {
-  // The queues of a fan-out share a message in memory, but each would page out its own copy.
+  // The queues of a fan-out share a message in memory, so paging one of them frees nothing.
   if (!host.lags())
     return !is_shared && paging_of(loop).note_unconsumed(host) ? Lag::kUnconsumed : Lag::kNone;
   // One read brings few messages of this size anyway. Smaller reads would only cut them up.

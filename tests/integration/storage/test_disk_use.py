@@ -1,0 +1,74 @@
+"""The size of the page files follows the messages that remain."""
+import contextlib
+
+import pytest
+from management import QUICK_HASHES, eventually
+
+pytestmark = pytest.mark.better
+
+MIB = 1 << 20
+BODY_BYTES = 16384
+
+
+@pytest.fixture
+def daemon(start_daemon):
+    return start_daemon(QUICK_HASHES + "limits: {paging_budget: 4MiB}\n")
+
+
+def page_bytes(daemon):
+    total = 0
+    for path in daemon.data.glob("segment-*"):
+        with contextlib.suppress(FileNotFoundError):
+            total += path.stat().st_size
+    return total
+
+
+def fan_out(channel, queues, count):
+    """Returns the bodies, once all are confirmed."""
+    for queue in queues:
+        channel.bind(queue, "amq.fanout")
+    channel.call("confirm.select")
+    bodies = [f"{i:08}" * (BODY_BYTES // 8) for i in range(count)]
+    for body in bodies:
+        channel.publish("amq.fanout", "", body, delivery_mode=2)
+    channel.wait("basic.ack", condition=lambda ack: ack.delivery_tag == count)
+    return bodies
+
+
+def kill_and_start(daemon):
+    daemon.process.kill()
+    daemon.process.wait(60)
+    daemon.start()
+
+
+def test_a_few_unacked_messages_do_not_keep_the_files_of_a_backlog(daemon, connect):
+    channel = connect(daemon.address).channel()
+    channel.queue("q", durable=True)
+    bodies = fan_out(channel, ["q"], 2000)
+    eventually(lambda: page_bytes(daemon) > 24 * MIB)
+    channel.call("basic.qos", prefetch_count=200)
+    channel.consume("q")
+    for i in range(len(bodies)):
+        delivery = channel.delivery()
+        if i % 25:
+            channel.ack(delivery.delivery_tag)
+    channel.sync()
+    eventually(lambda: page_bytes(daemon) < 22 * MIB)
+    kill_and_start(daemon)
+    assert connect(daemon.address).channel().bodies("q") == bodies[::25]
+
+
+def test_queues_on_different_loops_share_their_large_bodies(daemon, connect):
+    queues = [f"q{i}" for i in range(8)]
+    for queue in queues:
+        connect(daemon.address).channel().queue(queue, durable=True)
+    channel = connect(daemon.address).channel()
+    bodies = fan_out(channel, queues, 600)
+    eventually(lambda: page_bytes(daemon) > 4 * MIB)
+    assert page_bytes(daemon) < 1.2 * len(bodies) * BODY_BYTES
+    for queue in queues[2:]:
+        channel.call("queue.delete", queue=queue)
+    assert channel.bodies("q0") == bodies
+    channel.sync()
+    kill_and_start(daemon)
+    assert connect(daemon.address).channel().bodies("q1") == bodies
