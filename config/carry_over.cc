@@ -218,11 +218,8 @@ void carry_over_at_start(const StoredDefinitions& stored, Configuration* fresh) 
     return;
   }
   const std::optional<Configuration> last = read_remembered_row(stored);
-  const auto binding_count = std::ranges::count(stored.bindings, Origin::kConfiguration,
-                                                &Stored<BindingDefinition>::origin);
   refuse_emptied_directory(last ? last->findings : std::vector<ConfigurationFinding>(),
-                           ConfiguredNames(stored), static_cast<std::size_t>(binding_count),
-                           *fresh);
+                           ConfiguredNames(stored), stored.configured_bindings, *fresh);
   if (last && matches_stored_names(last->definitions, stored)) return carry_over(*last, fresh);
   const std::vector<std::string> gone = ConfiguredNames(stored).follow(fresh->definitions).gone;
   if (fresh->is_empty && !gone.empty()) {

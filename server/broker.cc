@@ -148,7 +148,7 @@ config::StoredDefinitions Broker::load_database() {
   control_loop().add_part<Tails>(control());
   if (const auto& events = configuration_.settings.event_exchange; events.enabled)
     control().event_vhost = events.vhost;
-  load_definitions(control(), stored);
+  load_definitions(control(), stored, *database_);
   restore_key_queues(control(), store_->store());
   registry_ = std::make_unique<Registry>(control(), stored,
                                          source_.file.empty() ? configuration_.file : source_.file,

@@ -39,10 +39,10 @@ void move_changes(std::vector<Change>& from, std::vector<Change>* to) {
 MetadataDatabase::MetadataDatabase(const MetadataOptions& options) : directory_(options.directory) {
   Recovered recovered = recover_copies(options.directory, options.migrations, *options.files);
   notices_ = std::move(recovered.notices);
-  stored_ = decode(recovered.contents, &notices_);
   next_store_id_ = static_cast<std::uint64_t>(recovered.meta.next_store_id);
   primary_ = open_copy(options, kPrimaryFile, recovered.meta);
   mirror_ = open_copy(options, kMirrorFile, recovered.meta);
+  stored_ = decode(primary_->rows(), &notices_);
 }
 
 MetadataDatabase::~MetadataDatabase() {

@@ -49,6 +49,8 @@ class MetadataDatabase {
   const std::vector<std::string>& notices() const { return notices_; }
   // What the database held when it was opened; to be called once.
   StoredDefinitions take_stored() { return std::move(stored_); }
+  // Reads the bindings from the file. Throws DatabaseError. REQUIRES: not started.
+  void read_bindings(const BindingVisitor& visit) { decode_bindings(primary_->rows(), visit); }
   std::uint64_t next_store_id() const { return next_store_id_; }
   std::uint64_t take_store_id() { return next_store_id_++; }
   // Messages of queues with ids up to this one are still stored somewhere: they are not given out,

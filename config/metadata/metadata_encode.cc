@@ -270,24 +270,28 @@ bool read(const Row& row, Stored<ParameterDefinition>* to) {
       .ok();
 }
 
-template <typename Item>
-void decode_table(const Contents& contents, Kind kind, std::vector<Item>* items,
-                  std::vector<std::string>* problems) {
+template <typename Item, typename Use>
+void decode_rows(const RowSource& rows, Kind kind, std::vector<std::string>* problems, Use use) {
   const Table& table = table_of(kind);
-  const auto rows = contents.find(table.name);
-  if (rows == contents.end()) return;
   std::size_t unknown = 0;
-  for (const auto& [key, row] : rows->second) {
+  rows(table.name, [&](const Row& row, std::uint32_t) {
     Item item;
     if (read(row, &item)) {
-      items->push_back(std::move(item));
+      use(std::move(item));
     } else {
       ++unknown;
     }
-  }
+  });
   if (unknown == 0) return;
   problems->push_back(std::to_string(unknown) + " rows of table " + table.name +
                       " are invalid and were skipped");
+}
+
+template <typename Item>
+void decode_table(const RowSource& rows, Kind kind, std::vector<Item>* items,
+                  std::vector<std::string>* problems) {
+  decode_rows<Item>(rows, kind, problems,
+                    [items](Item item) { items->push_back(std::move(item)); });
 }
 
 }  // namespace
@@ -377,19 +381,26 @@ Change removal(Change put) {
   return put;
 }
 
-StoredDefinitions decode(const Contents& contents, std::vector<std::string>* problems) {
+StoredDefinitions decode(const RowSource& rows, std::vector<std::string>* problems) {
   StoredDefinitions all;
-  decode_table(contents, Kind::kVhost, &all.vhosts, problems);
-  decode_table(contents, Kind::kUser, &all.users, problems);
-  decode_table(contents, Kind::kPermission, &all.permissions, problems);
-  decode_table(contents, Kind::kTopicPermission, &all.topic_permissions, problems);
-  decode_table(contents, Kind::kExchange, &all.exchanges, problems);
-  decode_table(contents, Kind::kQueue, &all.queues, problems);
-  decode_table(contents, Kind::kBinding, &all.bindings, problems);
-  decode_table(contents, Kind::kPolicy, &all.policies, problems);
-  decode_table(contents, Kind::kOperatorPolicy, &all.operator_policies, problems);
-  decode_table(contents, Kind::kParameter, &all.parameters, problems);
+  decode_table(rows, Kind::kVhost, &all.vhosts, problems);
+  decode_table(rows, Kind::kUser, &all.users, problems);
+  decode_table(rows, Kind::kPermission, &all.permissions, problems);
+  decode_table(rows, Kind::kTopicPermission, &all.topic_permissions, problems);
+  decode_table(rows, Kind::kExchange, &all.exchanges, problems);
+  decode_table(rows, Kind::kQueue, &all.queues, problems);
+  decode_rows<Stored<BindingDefinition>>(rows, Kind::kBinding, problems, [&all](const auto& it) {
+    if (it.origin == Origin::kConfiguration) ++all.configured_bindings;
+  });
+  decode_table(rows, Kind::kPolicy, &all.policies, problems);
+  decode_table(rows, Kind::kOperatorPolicy, &all.operator_policies, problems);
+  decode_table(rows, Kind::kParameter, &all.parameters, problems);
   return all;
+}
+
+void decode_bindings(const RowSource& rows, const BindingVisitor& visit) {
+  std::vector<std::string> reported;
+  decode_rows<Stored<BindingDefinition>>(rows, Kind::kBinding, &reported, visit);
 }
 
 }  // namespace leveret::config

@@ -1,6 +1,8 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,7 +40,8 @@ struct StoredQueue {
   QueueFlags flags = {};
 };
 
-// Everything the database holds, sorted by key. Exchanges and queues are durable.
+// Everything the database holds, sorted by key. Exchanges and queues are durable. Bindings are
+// left out, because a list of them can be larger than the routes; see decode_bindings().
 struct StoredDefinitions {
   std::vector<Stored<VhostDefinition>> vhosts;
   std::vector<Stored<UserDefinition>> users;
@@ -46,7 +49,7 @@ struct StoredDefinitions {
   std::vector<Stored<TopicPermissionDefinition>> topic_permissions;
   std::vector<Stored<ExchangeDefinition>> exchanges;
   std::vector<StoredQueue> queues;
-  std::vector<Stored<BindingDefinition>> bindings;
+  std::size_t configured_bindings = 0;  // how many the configuration file has made
   std::vector<Stored<PolicyDefinition>> policies;
   std::vector<Stored<PolicyDefinition>> operator_policies;
   std::vector<Stored<ParameterDefinition>> parameters;
@@ -77,6 +80,9 @@ std::int64_t store_id_of(const Row& queue);
 Change removal(Change put);
 
 // Rows that are sound but mean nothing to this version are left out, and named in *problems.
-StoredDefinitions decode(const Contents& contents, std::vector<std::string>* problems);
+StoredDefinitions decode(const RowSource& rows, std::vector<std::string>* problems);
+using BindingVisitor = std::function<void(const Stored<BindingDefinition>&)>;
+// Skips the rows that decode() reports.
+void decode_bindings(const RowSource& rows, const BindingVisitor& visit);
 
 }  // namespace leveret::config

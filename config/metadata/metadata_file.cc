@@ -51,7 +51,7 @@ void insert(sqlite::Statement& statement, const Row& row, std::uint32_t checksum
 
 MetadataFile::MetadataFile(const std::string& path, const Meta& meta, std::uint32_t pages_max,
                            const DatabaseFiles& files)
-    : database_(path, files.vfs()), meta_(meta) {
+    : path_(path), database_(path, files.vfs()), meta_(meta) {
   // Exclusive before the log is opened: then its index is in memory and not in a third file.
   database_.execute("PRAGMA locking_mode = EXCLUSIVE");
   const std::string mode = database_.ask("PRAGMA journal_mode = WAL");
@@ -117,24 +117,26 @@ MetadataFile::Statements& MetadataFile::statements(Kind kind) {
   return at->second;
 }
 
+RowSource MetadataFile::rows() {
+  return rows_in(database_, path_);
+}
+
 void MetadataFile::tidy() {
   if (database_.log_pages() > kLogPagesMax) database_.checkpoint();
 }
 
 namespace {
 
-void write_rows(const std::string& path, const Meta& meta, const Contents& contents,
-                const char* vfs) {
+void write_rows(const std::string& path, const Meta& meta, const RowSource& rows, const char* vfs) {
   sqlite::Database database(path, vfs);
   // The file counts only once it is complete: a journal on disk would be for nothing.
   database.execute("PRAGMA journal_mode = MEMORY");
   database.execute("BEGIN IMMEDIATE");
   for (const std::string& sql : create_statements()) database.execute(sql);
-  for (const auto& [name, rows] : contents) {
-    const Table* table = find_table(name);
-    if (table == nullptr) continue;
-    sqlite::Statement put = database.prepare(insert_sql(*table, "INSERT"));
-    for (const auto& [key, row] : rows) insert(put, row, row_checksum(name, row));
+  for (const Table& table : all_tables()) {
+    sqlite::Statement put = database.prepare(insert_sql(table, "INSERT"));
+    rows(table.name,
+         [&put](const Row& row, std::uint32_t checksum) { insert(put, row, checksum); });
   }
   sqlite::Statement put = database.prepare(insert_sql(meta_table(), "INSERT"));
   insert(put, meta_row(meta), row_checksum(kMetaTable, meta_row(meta)));
@@ -143,13 +145,13 @@ void write_rows(const std::string& path, const Meta& meta, const Contents& conte
 
 }  // namespace
 
-void write_file(const std::string& path, const Meta& meta, const Contents& contents,
+void write_file(const std::string& path, const Meta& meta, const RowSource& rows,
                 DatabaseFiles& files) {
   const std::string fresh = path + ".new";
   files.remove(fresh);
   files.remove(fresh + "-journal");
   files.create(fresh);
-  write_rows(fresh, meta, contents, files.vfs());
+  write_rows(fresh, meta, rows, files.vfs());
   files.sync(fresh);
   files.remove(path + "-wal");
   files.remove(path + "-journal");

@@ -38,6 +38,8 @@ class MetadataFile {
   void tidy();
 
   const Meta& meta() const { return meta_; }
+  // Valid as long as this object. It throws DatabaseError.
+  RowSource rows();
 
  private:
   struct Statements {
@@ -47,6 +49,7 @@ class MetadataFile {
   Statements& statements(Kind kind);
   void apply(const Change& change, Meta* meta);
 
+  const std::string path_;
   sqlite::Database database_;
   Meta meta_;
   std::map<Kind, Statements> statements_;
@@ -56,9 +59,9 @@ class MetadataFile {
 // What is in a file, after every check.
 struct Inspection {
   bool exists = false;
-  std::string damage;  // what is wrong; empty: nothing
-  Meta meta;           // version 0: unknown, it is damaged
-  Contents contents;
+  std::string damage;        // what is wrong; empty: nothing
+  Meta meta;                 // version 0: unknown, it is damaged
+  std::uint64_t digest = 0;  // of all rows in their order, to compare two copies
 
   bool sound() const { return exists && damage.empty(); }
 };
@@ -69,9 +72,20 @@ struct Inspection {
 Inspection inspect_file(const std::string& path, std::int64_t version,
                         const DatabaseFiles& files = DatabaseFiles::direct());
 
+// These three read a file that has passed inspect_file(), and check each row again. They throw
+// DatabaseError, and so do the sources.
+
+// `database` is the open file, and must outlive the result.
+RowSource rows_in(sqlite::Database& database, const std::string& path);
+// The file stays open and locked as long as the result exists.
+RowSource rows_in_file(const std::string& path, const DatabaseFiles& files);
+// Includes the tables that only earlier versions have.
+Contents read_contents(const std::string& path,
+                       const DatabaseFiles& files = DatabaseFiles::direct());
+
 // Writes a file anew, at `path` only once it is complete and durable. A write-ahead log that
 // belonged to the file before it is removed. Throws sqlite::Error or DatabaseError.
-void write_file(const std::string& path, const Meta& meta, const Contents& contents,
+void write_file(const std::string& path, const Meta& meta, const RowSource& rows,
                 DatabaseFiles& files);
 
 }  // namespace leveret::config

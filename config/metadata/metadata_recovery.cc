@@ -55,7 +55,8 @@ class Recovery {
       }
     }
     if (result_.meta.version < version_) migrate();
-    result.contents = std::move(result_.contents);
+    std::vector<std::string> invalid_rows;  // a start reports them
+    result.definitions = decode(chosen_rows(), &invalid_rows);
     return result;
   }
 
@@ -88,7 +89,11 @@ class Recovery {
     }
     if (best != nullptr) {
       result_.meta = best->found.meta;
-      result_.contents = best->found.contents;
+      if (result_.meta.version < version_) {
+        contents_ = read_contents(best->path, files_);
+      } else {
+        source_ = best;
+      }
     } else if (!any_exists()) {
       result_.meta.version = version_;
       result_.meta.generation = 1;
@@ -98,8 +103,12 @@ class Recovery {
     return best;
   }
 
+  RowSource chosen_rows() const {
+    return source_ != nullptr ? rows_in_file(source_->path, files_) : rows_in(contents_);
+  }
+
   static bool differs(const Copy& copy, const Copy& best) {
-    return !(copy.found.meta == best.found.meta && copy.found.contents == best.found.contents);
+    return !(copy.found.meta == best.found.meta && copy.found.digest == best.found.digest);
   }
 
   std::string path_of(const std::string& name) const {
@@ -111,7 +120,7 @@ class Recovery {
     copy.found = inspect_file(copy.path, version_, files_);
     copy.seen = copy.found.meta.generation;
     if (copy.found.sound() && log_size(copy.path) > 0) {
-      copy.seen = std::max(copy.seen, salvage_file(copy.path).meta.generation);
+      copy.seen = std::max(copy.seen, newest_generation_in_log(copy.path));
     }
     return copy;
   }
@@ -163,14 +172,14 @@ class Recovery {
       result_.meta.next_store_id =
           std::max(result_.meta.next_store_id, salvaged.meta.next_store_id);
       for (auto& [table, rows] : salvaged.contents) {
-        auto& joined = result_.contents[table];
+        auto& joined = contents_[table];
         const std::size_t before = joined.size();
         joined.merge(rows);
         kept += static_cast<std::int64_t>(joined.size() - before);
       }
     }
     // The copies may be of different versions, and the row that says which may be lost.
-    for (const Migration& step : known_migrations()) step(&result_.contents);
+    for (const Migration& step : known_migrations()) step(&contents_);
     result_.meta.version = newest.version == 0 ? version_ : newest.version;
     result_.meta.generation = newest.generation + 1;
     raise_next_store_id(newest.version == 0);
@@ -179,7 +188,7 @@ class Recovery {
 
   void raise_next_store_id(bool counter_lost) {
     std::int64_t highest = 0;
-    for (const auto& [key, row] : result_.contents[table_of(Kind::kQueue).name]) {
+    for (const auto& [key, row] : contents_[table_of(Kind::kQueue).name]) {
       highest = std::max(highest, store_id_of(row));
     }
     if (counter_lost) highest += kStoreIdMargin;
@@ -198,7 +207,7 @@ class Recovery {
       text += " and none is lost";
     }
     std::string tables;
-    for (const auto& [table, rows] : result_.contents) {
+    for (const auto& [table, rows] : contents_) {
       if (rows.empty()) continue;
       tables += (tables.empty() ? ": " : ", ") + table + " " + std::to_string(rows.size());
     }
@@ -208,11 +217,10 @@ class Recovery {
   void migrate() {
     const std::int64_t from = result_.meta.version;
     while (result_.meta.version < version_) {
-      migrations_[static_cast<std::size_t>(result_.meta.version) - 1](&result_.contents);
+      migrations_[static_cast<std::size_t>(result_.meta.version) - 1](&contents_);
       ++result_.meta.version;
     }
-    std::erase_if(result_.contents,
-                  [](const auto& table) { return find_table(table.first) == nullptr; });
+    std::erase_if(contents_, [](const auto& table) { return find_table(table.first) == nullptr; });
     ++result_.meta.generation;
     result_.notices.push_back(std::string(kMigrationNotice) + std::to_string(from) +
                               " of the format to " + std::to_string(version_));
@@ -243,9 +251,9 @@ class Recovery {
   }
 
   void write(const std::string& name) {
-    count_rows(result_.contents, &result_.meta);
+    if (source_ == nullptr) count_rows(contents_, &result_.meta);
     try {
-      write_file(path_of(name), result_.meta, result_.contents, files_);
+      write_file(path_of(name), result_.meta, chosen_rows(), files_);
     } catch (const sqlite::Error& error) {
       throw DatabaseError(path_of(name) + ": cannot be written: " + error.what());
     }
@@ -269,6 +277,10 @@ class Recovery {
   const std::span<const Migration> migrations_;
   const std::int64_t version_;
   std::array<Copy, 3> copies_;
+  // The rows stay in the file of `source_`. Only a salvage or a migration has them in `contents_`,
+  // and then `source_` is null.
+  const Copy* source_ = nullptr;
+  Contents contents_;
   Recovered result_;
 };
 

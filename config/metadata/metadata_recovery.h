@@ -17,7 +17,6 @@ inline constexpr const char* kSalvagedFile = "definitions.salvaged.db";
 
 struct Recovered {
   Meta meta;
-  Contents contents;
   // What was wrong and what was done about it, for the log.
   std::vector<std::string> notices;
 };
@@ -37,7 +36,7 @@ struct CopiesCheck {
   };
   std::vector<Problem> problems;
   // As a start would have them.
-  Contents contents;
+  StoredDefinitions definitions;
 };
 
 // What recover_copies() would find, without writing anything of its own. SQLite may still tidy up

@@ -1,30 +1,33 @@
 #include "config/metadata/metadata_row.h"
 
-#include <boost/crc.hpp>
+#include <zlib.h>
 
 namespace leveret::config {
 namespace {
 
+// Collects the bytes first, because zlib is several times faster on one long piece.
 class Checksum {
  public:
+  Checksum() { bytes_.reserve(512); }
   void number(std::uint64_t value) {
-    unsigned char bytes[8];
-    for (unsigned char& byte : bytes) {
-      byte = static_cast<unsigned char>(value);
+    char bytes[8];
+    for (char& byte : bytes) {
+      byte = static_cast<char>(value);
       value >>= 8;
     }
-    crc_.process_bytes(bytes, sizeof bytes);
+    bytes_.append(bytes, sizeof bytes);
   }
-
   void text(std::string_view bytes) {
     number(bytes.size());
-    crc_.process_bytes(bytes.data(), bytes.size());
+    bytes_.append(bytes);
+  }
+  std::uint32_t value() const {
+    return static_cast<std::uint32_t>(
+        ::crc32_z(0, reinterpret_cast<const Bytef*>(bytes_.data()), bytes_.size()));
   }
 
-  std::uint32_t value() const { return crc_.checksum(); }
-
  private:
-  boost::crc_32_type crc_;
+  std::string bytes_;
 };
 
 }  // namespace
@@ -44,6 +47,14 @@ std::uint32_t row_checksum(std::string_view table, std::span<const Value> row) {
     }
   }
   return sum.value();
+}
+
+RowSource rows_in(const Contents& contents) {
+  return [&contents](const std::string& table, const RowVisitor& visit) {
+    const auto rows = contents.find(table);
+    if (rows == contents.end()) return;
+    for (const auto& [key, row] : rows->second) visit(row, row_checksum(table, row));
+  };
 }
 
 }  // namespace leveret::config

@@ -2,6 +2,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <span>
 #include <string>
@@ -28,5 +29,12 @@ std::uint32_t row_checksum(std::string_view table, std::span<const Value> row);
 
 // Rows by key, by table.
 using Contents = std::map<std::string, std::map<Row, Row>, std::less<>>;
+
+// The row is valid only during the call.
+using RowVisitor = std::function<void(const Row& row, std::uint32_t checksum)>;
+// Passes the rows of a table to the visitor, one at a time and in the order of their keys.
+using RowSource = std::function<void(const std::string& table, const RowVisitor&)>;
+// `contents` must outlive the result.
+RowSource rows_in(const Contents& contents);
 
 }  // namespace leveret::config

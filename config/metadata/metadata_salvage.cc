@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <map>
@@ -214,7 +215,14 @@ void keep(Row row, Salvaged* result) {
   }
 }
 
-void read_page(const Pages& pages, std::uint32_t number, Salvaged* result) {
+// Of our tables, only meta begins with a number.
+bool begins_with_number(std::string_view payload) {
+  Reader header(payload);
+  header.varint();
+  return header.varint() < 12;
+}
+
+void read_page(const Pages& pages, std::uint32_t number, bool only_meta, Salvaged* result) {
   std::string_view page = pages.page(number);
   const std::size_t start = number == 1 ? kFileHeader : 0;
   if (page.size() <= start) return;
@@ -229,7 +237,9 @@ void read_page(const Pages& pages, std::uint32_t number, Salvaged* result) {
     if (offset >= page.size()) continue;
     Reader cell(page.substr(offset));
     if (type == kInnerPage) cell.take(4);
-    if (std::optional<Row> row = read_record(read_payload(pages, cell))) {
+    const std::string payload = read_payload(pages, cell);
+    if (only_meta && !begins_with_number(payload)) continue;
+    if (std::optional<Row> row = read_record(payload)) {
       keep(*std::move(row), result);
     }
   }
@@ -238,7 +248,13 @@ void read_page(const Pages& pages, std::uint32_t number, Salvaged* result) {
 std::string read_bytes(const std::string& path, bool must_exist) {
   std::ifstream in(path, std::ios::binary);
   if (!in && must_exist) throw DatabaseError(path + ": cannot be read");
-  return {std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
+  std::error_code error;
+  const std::uintmax_t size = std::filesystem::file_size(path, error);
+  std::string bytes(error ? 0 : size, '\0');
+  in.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
+  if (in.bad()) throw DatabaseError(path + ": cannot be read");
+  bytes.resize(static_cast<std::size_t>(in.gcount()));
+  return bytes;
 }
 
 }  // namespace
@@ -246,12 +262,22 @@ std::string read_bytes(const std::string& path, bool must_exist) {
 Salvaged salvage(std::string_view file, std::string_view log) {
   Salvaged result;
   const Pages pages(file, log);
-  for (const std::uint32_t number : pages.numbers()) read_page(pages, number, &result);
+  for (const std::uint32_t number : pages.numbers())
+    read_page(pages, number, /*only_meta=*/false, &result);
   return result;
 }
 
 Salvaged salvage_file(const std::string& path) {
   return salvage(read_bytes(path, true), read_bytes(path + "-wal", false));
+}
+
+std::int64_t newest_generation_in_log(const std::string& path) {
+  const std::string log = read_bytes(path + "-wal", false);
+  const Pages pages({}, log);
+  Salvaged found;
+  for (const std::uint32_t number : pages.numbers())
+    read_page(pages, number, /*only_meta=*/true, &found);
+  return found.meta.generation;
 }
 
 }  // namespace leveret::config

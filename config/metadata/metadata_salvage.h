@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "config/metadata/metadata_schema.h"
@@ -17,5 +18,9 @@ struct Salvaged {
 Salvaged salvage_file(const std::string& path);
 // The same from memory. `log` is the write-ahead log; empty: none.
 Salvaged salvage(std::string_view file, std::string_view log);
+
+// The newest generation in the write-ahead log of the file at `path`, including the transactions
+// that SQLite drops behind a damaged frame. Returns 0 if there is none.
+std::int64_t newest_generation_in_log(const std::string& path);
 
 }  // namespace leveret::config

@@ -105,48 +105,48 @@ void load_queues(Control& control, const config::StoredDefinitions& stored) {
   }
 }
 
-void load_bindings(Control& control, const config::StoredDefinitions& stored, bool drop_dangling) {
-  for (const auto& [definition, origin] : stored.bindings) {
-    Vhost& vhost = require_vhost(control, definition.vhost);
-    const exchange::Binding binding = to_binding(definition);
-    const auto source = vhost.exchanges.find(binding.source);
-    const bool complete = source != vhost.exchanges.end() &&
-                          (binding.to_exchange ? vhost.exchanges.contains(binding.destination)
-                                               : vhost.queues.contains(binding.destination));
-    if (complete &&
-        !exchange::RouteBuilder::validate(exchange::routing_type(source->second.spec), binding)) {
-      vhost.routes.bind(binding);
-      if (origin == config::Origin::kConfiguration) {
-        vhost.file_bindings.insert(binding);
-      } else {
-        log_rule_warnings(vhost.name, source->second.spec, binding);
-      }
-      continue;
+void load_binding(Control& control, const config::BindingDefinition& definition,
+                  config::Origin origin, bool drop_dangling) {
+  Vhost& vhost = require_vhost(control, definition.vhost);
+  const exchange::Binding binding = to_binding(definition);
+  const auto source = vhost.exchanges.find(binding.source);
+  const bool complete = source != vhost.exchanges.end() &&
+                        (binding.to_exchange ? vhost.exchanges.contains(binding.destination)
+                                             : vhost.queues.contains(binding.destination));
+  if (complete &&
+      !exchange::RouteBuilder::validate(exchange::routing_type(source->second.spec), binding)) {
+    vhost.routes.bind(binding);
+    if (origin == config::Origin::kConfiguration) {
+      vhost.file_bindings.insert(binding);
+    } else {
+      log_rule_warnings(vhost.name, source->second.spec, binding);
     }
-    if (!complete && origin == config::Origin::kConfiguration && source != vhost.exchanges.end() &&
-        is_router(source->second.spec)) {
-      vhost.earlier_file_bindings.insert(binding);
-      vhost.routes.reserve_ordinal(binding.ordinal);
-      control.turn.record_always(config::removal(config::put_binding(definition, origin)));
-      continue;
-    }
-    const char* missing =
-        binding.source == config::kEventExchange && vhost.name != control.event_vhost
-            ? "event_exchange is off"
-            : "one of the two is missing";
-    log_of(LogArea::kDefinitions)
-        .error("stored binding from '{}' to '{}' in vhost '{}' not restored: {}", binding.source,
-               binding.destination, vhost.name, complete ? "its arguments are not valid" : missing);
-    // A row that stayed would come to life when something of that name is declared.
-    if (drop_dangling && !complete) {
-      control.turn.record_always(config::removal(config::put_binding(definition, origin)));
-    }
+    return;
+  }
+  if (!complete && origin == config::Origin::kConfiguration && source != vhost.exchanges.end() &&
+      is_router(source->second.spec)) {
+    vhost.earlier_file_bindings.insert(binding);
+    vhost.routes.reserve_ordinal(binding.ordinal);
+    control.turn.record_always(config::removal(config::put_binding(definition, origin)));
+    return;
+  }
+  const char* missing =
+      binding.source == config::kEventExchange && vhost.name != control.event_vhost
+          ? "event_exchange is off"
+          : "one of the two is missing";
+  log_of(LogArea::kDefinitions)
+      .error("stored binding from '{}' to '{}' in vhost '{}' not restored: {}", binding.source,
+             binding.destination, vhost.name, complete ? "its arguments are not valid" : missing);
+  // A row that stayed would come to life when something of that name is declared.
+  if (drop_dangling && !complete) {
+    control.turn.record_always(config::removal(config::put_binding(definition, origin)));
   }
 }
 
 }  // namespace
 
-void load_definitions(Control& control, const config::StoredDefinitions& stored) {
+void load_definitions(Control& control, const config::StoredDefinitions& stored,
+                      config::MetadataDatabase& database) {
   const Turn::Recording recording(control.turn, false);
   std::size_t failures = 0;
   for (const auto& vhost : stored.vhosts) put_vhost(control, vhost.definition, vhost.origin);
@@ -154,14 +154,17 @@ void load_definitions(Control& control, const config::StoredDefinitions& stored)
   load_queues(control, stored);
   load_waiting_queues(control, stored);
   complete_delay_queues(control);
-  load_bindings(control, stored, failures == 0);
+  std::size_t bindings = 0;
+  database.read_bindings([&](const config::Stored<config::BindingDefinition>& row) {
+    load_binding(control, row.definition, row.origin, failures == 0);
+    ++bindings;
+  });
   load_origins(control, stored);
   mqtt::sweep_leftovers(control);
-  if (stored.queues.empty() && stored.exchanges.empty() && stored.bindings.empty()) return;
+  if (stored.queues.empty() && stored.exchanges.empty() && bindings == 0) return;
   log_of(LogArea::kDefinitions)
       .info("definitions loaded: {} exchanges, {} queues, {} bindings in {} vhosts",
-            stored.exchanges.size(), stored.queues.size(), stored.bindings.size(),
-            control.vhosts.all().size());
+            stored.exchanges.size(), stored.queues.size(), bindings, control.vhosts.all().size());
 }
 
 }  // namespace leveret::server

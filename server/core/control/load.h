@@ -5,6 +5,7 @@
 namespace leveret::server {
 
 // At start, before anything else: brings back what the database holds.
-void load_definitions(Control& control, const config::StoredDefinitions& stored);
+void load_definitions(Control& control, const config::StoredDefinitions& stored,
+                      config::MetadataDatabase& database);
 
 }  // namespace leveret::server

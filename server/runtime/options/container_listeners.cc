@@ -25,9 +25,8 @@ void mark_open_listeners(const std::string& data_dir) {
 }
 
 void restore_listeners_marker(const std::string& data_dir) {
-  std::vector<std::string> problems;  // the start reports them
   const config::CopiesCheck copies = config::check_copies(data_dir, config::known_migrations());
-  const auto last = config::read_remembered_row(config::decode(copies.contents, &problems));
+  const auto last = config::read_remembered_row(copies.definitions);
   if (last && last->opens_container_listeners) mark_open_listeners(data_dir);
 }
 

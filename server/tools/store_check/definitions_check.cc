@@ -37,8 +37,7 @@ DefinitionsCheck check_definitions(const std::string& directory) {
                                    [&](const auto& damage) { return damage.file == problem.name; });
     if (!known) result.damages.push_back({problem.name, 0, 0, problem.what});
   }
-  std::vector<std::string> ignored;  // about objects that refer to others that are lost
-  for (const config::StoredQueue& queue : config::decode(found.contents, &ignored).queues) {
+  for (const config::StoredQueue& queue : found.definitions.queues) {
     result.queues[queue.store_id] = {queue.definition.vhost, queue.definition.name};
   }
   return result;

@@ -41,7 +41,7 @@ void put_files(const TestDirectory& directory, const Files& files) {
   directory.write(kMirrorFile, files.mirror);
 }
 
-std::size_t rows_of(const StoredDefinitions& all) {
+std::size_t rows_of(const AllStored& all) {
   return all.vhosts.size() + all.queues.size() + all.bindings.size();
 }
 
@@ -112,7 +112,7 @@ TEST(MetadataDamage, AFlippedBitInAValueIsFoundAndTheFileSetAside) {
   files.primary[at + 6] = '8';
   put_files(directory, files);
   std::vector<std::string> notices;
-  const StoredDefinitions all = reopened(directory, &notices);
+  const AllStored all = reopened(directory, &notices);
   EXPECT_EQ(rows_of(all), kRows);
   ASSERT_EQ(notices.size(), 1u);
   EXPECT_TRUE(mentions(notices, directory.file(kPrimaryFile) + ": damaged"));
@@ -169,7 +169,7 @@ TEST(MetadataDamage, OfTwoDamagedFilesEveryGoodRowIsKept) {
     }
     put_files(directory, files);
     std::vector<std::string> notices;
-    const StoredDefinitions all = reopened(directory, &notices);
+    const AllStored all = reopened(directory, &notices);
     if (first != second) {
       // The row that is on many pages can be hit in both.
       ASSERT_GE(rows_of(all), kRows - 1) << first << " " << second;
@@ -265,7 +265,7 @@ TEST(MetadataDamage, APageOfAnEarlierStateIsFound) {
   files.primary.replace(page, 4096, before, page, 4096);
   put_files(directory, files);
   std::vector<std::string> notices;
-  const StoredDefinitions all = reopened(directory, &notices);
+  const AllStored all = reopened(directory, &notices);
   EXPECT_TRUE(mentions(notices, "rows are missing or old"));
   for (const StoredQueue& queue : all.queues) {
     EXPECT_EQ(queue.definition.auto_delete, queue.definition.name == "queue-77");

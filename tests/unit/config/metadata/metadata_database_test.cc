@@ -49,7 +49,7 @@ TEST(MetadataDatabase, KeepsEveryColumnOfEveryKind) {
                   put_operator_policy(operator_policy, Origin::kConfiguration),
                   put_parameter({odd, "shovel", "s", odd}, Origin::kClient)});
   }
-  const StoredDefinitions all = reopened(directory);
+  const AllStored all = reopened(directory);
   ASSERT_EQ(all.vhosts.size(), 1u);
   EXPECT_EQ(all.vhosts[0].definition.name, odd);
   EXPECT_EQ(all.vhosts[0].definition.description, "what it is for");
@@ -108,7 +108,7 @@ TEST(MetadataDatabase, APutReplacesAndARemovalNeedsTheKeyAlone) {
     store.commit({put_queue(queue, 3, Origin::kClient), {Kind::kQueue, true, {"/", "gone"}}});
     store.commit({{Kind::kQueue, true, {"/", "never there"}}});
   }
-  const StoredDefinitions all = reopened(directory);
+  const AllStored all = reopened(directory);
   ASSERT_EQ(all.queues.size(), 1u);
   EXPECT_TRUE(all.queues[0].definition.auto_delete);
   EXPECT_EQ(all.queues[0].store_id, 3u);
@@ -224,7 +224,7 @@ TEST(MetadataDatabase, AFullDiskRefusesUntilResumeAndHarmsNothing) {
     full.resume();
     EXPECT_EQ(store(full, {put_queue(queue_named("after"), 3, Origin::kClient)}), std::nullopt);
   }
-  const StoredDefinitions all = reopened(directory);
+  const AllStored all = reopened(directory);
   ASSERT_EQ(all.queues.size(), 2u);
   EXPECT_EQ(all.queues[0].definition.name, "after");
   EXPECT_EQ(all.queues[1].definition.name, "q");
@@ -240,7 +240,7 @@ TEST(MetadataDatabase, ATransactionIsStoredWholeOrNotAtAll) {
     EXPECT_THROW(full.commit({put_queue(queue_named("q"), 1, {}), big("big", 60)}), DatabaseError);
     full.commit({put_queue(queue_named("r"), 2, {})});
   }
-  const StoredDefinitions all = reopened(directory);
+  const AllStored all = reopened(directory);
   ASSERT_EQ(all.queues.size(), 1u);
   EXPECT_EQ(all.queues[0].definition.name, "r");
 }

@@ -154,7 +154,7 @@ TEST(MetadataMigration, BindingsOfVersion2GetAnAgeThatStays) {
       if (damaged) directory.write(name, directory.read(name).replace(0, 16, 16, 'x'));
     }
     for (int start = 0; start < 2; ++start) {
-      const StoredDefinitions all = reopened(directory);
+      const AllStored all = reopened(directory);
       ASSERT_EQ(all.bindings.size(), 2u);
       EXPECT_EQ(all.bindings[0].origin, Origin::kConfiguration);
       EXPECT_EQ(all.bindings[0].definition.ordinal, 1);
@@ -177,7 +177,7 @@ TEST(MetadataMigration, PoliciesOfVersion1DoNotMerge) {
            put_operator_policy(limit, Origin::kClient)});
       if (damaged) directory.write(name, directory.read(name).replace(0, 16, 16, 'x'));
     }
-    const StoredDefinitions all = reopened(directory);
+    const AllStored all = reopened(directory);
     EXPECT_EQ(all.queues.size(), 1u);
     ASSERT_EQ(all.policies.size(), 1u);
     EXPECT_EQ(all.policies[0].definition.name, "p");

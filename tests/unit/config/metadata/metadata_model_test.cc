@@ -64,7 +64,7 @@ void add(const Items& items, Put put, Model* model) {
   for (const auto& item : items) apply_to_model(put(item), model);
 }
 
-Model model_of(const StoredDefinitions& all) {
+Model model_of(const AllStored& all) {
   Model model;
   add(
       all.vhosts, [](const auto& v) { return put_vhost(v.definition, v.origin); }, &model);
@@ -90,7 +90,7 @@ RC_GTEST_PROP(MetadataModel, AnyChangesSurviveAnyRestarts, ()) {
   for (int run = 0; run <= runs; ++run) {
     MetadataDatabase store(options_for(directory));
     RC_ASSERT(store.notices().empty());
-    RC_ASSERT(model_of(store.take_stored()) == model);
+    RC_ASSERT(model_of(take_all(store)) == model);
     RC_ASSERT(store.take_store_id() > static_cast<std::uint64_t>(highest_id));
     const bool threaded = *rc::gen::arbitrary<bool>();
     if (threaded) store.start([](const std::string&) { std::abort(); });

@@ -92,21 +92,32 @@ inline MetadataOptions options_for(const TestDirectory& directory) {
   return options;
 }
 
+struct AllStored : StoredDefinitions {
+  std::vector<Stored<BindingDefinition>> bindings;
+};
+
+inline AllStored take_all(MetadataDatabase& store) {
+  AllStored all{store.take_stored(), {}};
+  store.read_bindings([&all](const auto& binding) { all.bindings.push_back(binding); });
+  return all;
+}
+
 // What a fresh start would find, and that both copies are equal after it.
-inline StoredDefinitions reopened(const TestDirectory& directory,
-                                  std::vector<std::string>* notices = nullptr) {
-  StoredDefinitions stored;
+inline AllStored reopened(const TestDirectory& directory,
+                          std::vector<std::string>* notices = nullptr) {
+  AllStored stored;
   {
     MetadataDatabase store(options_for(directory));
     if (notices != nullptr) *notices = store.notices();
-    stored = store.take_stored();
+    stored = take_all(store);
   }
   const Inspection primary = inspect_file(directory.file(kPrimaryFile), current_version());
   const Inspection mirror = inspect_file(directory.file(kMirrorFile), current_version());
   EXPECT_TRUE(primary.sound()) << primary.damage;
   EXPECT_TRUE(mirror.sound()) << mirror.damage;
   EXPECT_EQ(primary.meta, mirror.meta);
-  EXPECT_EQ(primary.contents, mirror.contents);
+  EXPECT_EQ(read_contents(directory.file(kPrimaryFile)),
+            read_contents(directory.file(kMirrorFile)));
   return stored;
 }
 
