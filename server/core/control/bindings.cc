@@ -47,7 +47,7 @@ void bind_to(Control& control, Vhost& vhost, const ExchangeRecord& source,
   const std::size_t changes_before = turn.change_count();
   // The answer for a binding that is there does not depend on whether its origin can be stored.
   if (!add_binding(control, vhost, change.binding, change.origin)) {
-    return turn.wait(turn.change_count(), reply, again);
+    return turn.wait_for_pending(reply, again);
   }
   // The configuration's own warnings name the line of the file.
   if (change.origin != config::Origin::kConfiguration)

@@ -106,7 +106,7 @@ void declare_exchange(Control& control, const ExchangeDeclaration& wanted,
       }
     }
     // The exchange may have been created a moment ago, and not be stored yet.
-    return control.turn.wait(changes_before, reply, again);
+    return control.turn.wait_for_pending(reply, again);
   }
   if (wanted.passive || vhost->leaving)
     return reply(control.loop, config::no_exchange_error(wanted.name, wanted.vhost));

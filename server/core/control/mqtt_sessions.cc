@@ -90,7 +90,7 @@ void reply_when_stored(Control& control, Vhost& vhost, const std::string& client
                        SessionQueues answer, const Reply<SessionQueues>& reply) {
   answer.queue = id_of_queue(vhost, session_queue_name(client_id));
   answer.ledger = id_of_queue(vhost, ledger_name(client_id));
-  control.turn.wait(
+  control.turn.wait_for_pending(
       [reply, answer](Loop& last) { reply(last, answer); },
       [&control, reply](const protocol::AmqpError& error) { reply(control.loop, {error}); });
 }

@@ -1,24 +1,36 @@
 #include "server/core/control/queue_homes.h"
 
 #include <algorithm>
+#include <numeric>
 
 namespace leveret::server {
 namespace {
 
-// So many queues that a client declares live on one loop, to which it moves, so that it needs no
-// mail. Who declares more does that for others: the next ones live elsewhere.
-constexpr std::uint64_t kQueuesTogether = 1024;
+// A client usually consumes from its temporary queues itself, so its first few share a loop.
+constexpr std::uint64_t kQueuesTogether = 4;
+
+// Each round gives every loop one queue. Queues often come in sets, such as a busy queue with its
+// retry and dead-letter queues, and a fixed order could give all busy ones to the same loop. So the
+// rounds are shifted until the distance between a loop's queues is no multiple of 2, 3 or 5.
+std::uint16_t loop_in_turn(std::uint16_t first, std::uint64_t number, std::size_t loops) {
+  std::size_t distance = loops;
+  while (std::gcd(distance, 2U * 3 * 5) != 1) ++distance;
+  const std::uint64_t shift = number / loops * distance % loops;
+  return static_cast<std::uint16_t>((first + number + loops - shift) % loops);
+}
 
 }  // namespace
 
 std::uint16_t QueueHomes::take_home() {
-  const std::uint16_t home = next_home_;
-  next_home_ = static_cast<std::uint16_t>((home + 1) % slots_.size());
-  return home;
+  return loop_in_turn(0, homes_taken_++, slots_.size());
 }
 
-std::uint16_t QueueHomes::choose_home(Declarer& client, std::uint16_t loop) const {
-  if (client.queues_created++ % kQueuesTogether > 0) return client.home_of_queues;
+std::uint16_t QueueHomes::choose_home(Declarer& client, std::uint16_t loop,
+                                      bool is_temporary) const {
+  if (client.queues_created++ > 0) {
+    if (is_temporary && client.queues_created <= kQueuesTogether) return client.first_home;
+    return loop_in_turn(client.first_home, ++client.queues_dealt, slots_.size());
+  }
   // The home is not simply the client's loop: where publishers and consumers connect in turn, one
   // loop has all consumers, and the publishers would move there, too.
   const auto emptiest =
@@ -26,7 +38,7 @@ std::uint16_t QueueHomes::choose_home(Declarer& client, std::uint16_t loop) cons
                        [](const Slots& a, const Slots& b) { return a.used() < b.used(); });
   const bool here = slots_[loop].used() == emptiest->used();
   const auto home = here ? loop : static_cast<std::uint16_t>(emptiest - slots_.begin());
-  client.home_of_queues = home;
+  client.first_home = home;
   return home;
 }
 

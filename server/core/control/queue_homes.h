@@ -15,15 +15,18 @@ class QueueHomes {
   // What is remembered of a client that declares queues.
   struct Declarer {
     std::uint64_t queues_created = 0;
-    std::uint16_t home_of_queues = 0;  // of the last of them
+    std::uint64_t queues_dealt = 0;  // those of them that went to the next loop in turn
+    std::uint16_t first_home = 0;
   };
 
   explicit QueueHomes(std::uint16_t loops) : slots_(loops) {}
 
   // Loops in turn, for queues that no client declares.
   std::uint16_t take_home();
-  // For a queue that is not exclusive. `loop`: the client's.
-  std::uint16_t choose_home(Declarer& client, std::uint16_t loop) const;
+  // For a queue that is not exclusive. `loop`: the client's. A client's first queue goes to the
+  // loop
+  // with the fewest queues, and its further ones to all loops in turn.
+  std::uint16_t choose_home(Declarer& client, std::uint16_t loop, bool is_temporary) const;
   // No id is given twice, although places are.
   QueueId take_queue_id(std::uint16_t loop);
   void release(const QueueId& id) { slots_[id.loop].free.push_back(id.index); }
@@ -37,7 +40,7 @@ class QueueHomes {
   };
 
   std::vector<Slots> slots_;  // by loop
-  std::uint16_t next_home_ = 0;
+  std::uint64_t homes_taken_ = 0;
 };
 
 }  // namespace leveret::server

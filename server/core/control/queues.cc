@@ -69,7 +69,8 @@ void log_legacy_difference(const Vhost& vhost, QueueRecord& record,
 std::uint16_t choose_home(Control& control, const QueueDeclaration& wanted) {
   Connections::Connection* client = control.connections.find(wanted.connection);
   if (wanted.exclusive || client == nullptr) return wanted.loop;
-  return control.homes.choose_home(client->declarer, wanted.loop);
+  const bool is_temporary = wanted.server_named || (wanted.auto_delete && !wanted.durable);
+  return control.homes.choose_home(client->declarer, wanted.loop, is_temporary);
 }
 
 // The queues of an MQTT session live on the loop of its client id, whoever creates them.
@@ -126,7 +127,7 @@ void declare_queue(Control& control, const QueueDeclaration& wanted,
     }
     log_legacy_difference(*vhost, record, wanted);
     // The queue may have been created a moment ago, and not yet be stored and known to every loop.
-    control.turn.wait(
+    control.turn.wait_for_pending(
         [reply, id = record.id](Loop& loop) {
           reply(loop, {std::nullopt, id});
         },

@@ -23,8 +23,7 @@ void Turn::record_undo(std::function<void()> undo) {
 
 void Turn::changed(Vhost& vhost) {
   loop_.assert_home();
-  vhost.changed = true;
-  any_changed_ = true;
+  changed_vhosts_.insert(vhost.name);
 }
 
 void Turn::record_always(config::Change change) {
@@ -47,7 +46,6 @@ void Turn::after_roll_back(std::function<void()> then) {
 void Turn::removed(const std::string& vhost) {
   loop_.assert_home();
   open_.routes.emplace_back(vhost, nullptr);
-  any_changed_ = true;
 }
 
 void Turn::change_settings(const QueueId& queue, config::QueueSettings settings) {
@@ -106,18 +104,35 @@ void Turn::when_installed(const Task& then) {
   wait(then, [this, then](const protocol::AmqpError&) { when_installed(then); });
 }
 
+void Turn::wait_for_pending(Task done, Refused refused) {
+  loop_.assert_home();
+  if (has_open_changes()) return wait(std::move(done), std::move(refused));
+  if (!storing_.empty())
+    return storing_.back().waiting.push_back({std::move(done), std::move(refused)});
+  if (installing_.load(std::memory_order_acquire) > 0)
+    return wait(std::move(done), std::move(refused));
+  done(loop_);
+}
+
+void Turn::wait_for_pending(const Reply<ErrorResult>& reply, const std::function<void()>& again) {
+  loop_.assert_home();
+  wait_for_pending([reply](Loop& loop) { reply(loop, std::nullopt); },
+                   [again](const protocol::AmqpError&) { again(); });
+}
+
+bool Turn::has_open_changes() const {
+  return !changed_vhosts_.empty() || !open_.routes.empty() || !open_.changes.empty() ||
+         !open_.settings.empty() || !open_.events.empty();
+}
+
 void Turn::finish() {
   loop_.assert_home();
-  if (!any_changed_ && open_.waiting.empty() && open_.changes.empty() && open_.settings.empty() &&
-      open_.events.empty()) {
-    return;
-  }
-  for (const auto& [name, vhost] : vhosts_.all()) {
-    if (std::exchange(vhost->changed, false)) {
+  open_.has_changes = has_open_changes();
+  if (!open_.has_changes && open_.waiting.empty()) return;
+  for (const std::string& name : std::exchange(changed_vhosts_, {})) {
+    if (Vhost* vhost = vhosts_.find(name))
       open_.routes.emplace_back(name, vhost->routes.snapshot());
-    }
   }
-  any_changed_ = false;
   Batch turn = std::exchange(open_, {});
   if (turn.changes.empty() && storing_.empty()) {
     distribute(std::move(turn));
@@ -138,11 +153,12 @@ void Turn::distribute(Batch turn) {
   };
   // What an undo keeps must end on this loop.
   turn.undo.clear();
+  if (turn.has_changes) installing_.fetch_add(1, std::memory_order_relaxed);
   for (const auto& pending : turn.events) lifecycle_events(loop_).publish(pending.event);
   auto batch = std::make_shared<Shared>();
   batch->turn = std::move(turn);
   batch->loops_left = loop_.loops().count();
-  loop_.loops().send_to_all(loop_, [batch](Loop& loop) {
+  loop_.loops().send_to_all(loop_, [this, batch](Loop& loop) {
     for (const auto& [vhost, routes] : batch->turn.routes) {
       routes_of(loop).install(vhost, routes);
     }
@@ -152,6 +168,7 @@ void Turn::distribute(Batch turn) {
     }
     if (batch->loops_left.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
     for (const auto& waiting : batch->turn.waiting) waiting.done(loop);
+    if (batch->turn.has_changes) installing_.fetch_sub(1, std::memory_order_release);
   });
 }
 
@@ -190,6 +207,9 @@ void Turn::roll_back(const std::string& why) {
     }
     // Policies are not stored.
     open_.settings.insert(open_.settings.end(), turn.settings.begin(), turn.settings.end());
+  }
+  // Only now, so that a request which runs again finds everything that is pending.
+  for (const Batch& turn : refused) {
     for (const auto& waiting : turn.waiting) waiting.refused(error);
   }
   for (const auto& again : std::exchange(after_roll_back_, {})) again();

@@ -1,10 +1,12 @@
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -102,6 +104,11 @@ class Turn {
             const std::function<void()>& again);
   // As wait(), whatever becomes of the changes.
   void when_installed(const Task& then);
+  // As wait(), for a request that may have changed nothing. It waits only for the changes that are
+  // not yet stored and installed. If there are none, done() runs at once, on the control loop.
+  void wait_for_pending(Task done, Refused refused);
+  // The same with a reply. It runs again() if those changes are refused.
+  void wait_for_pending(const Reply<ErrorResult>& reply, const std::function<void()>& again);
 
   // Sends this turn's changes on their way.
   void finish();
@@ -127,8 +134,10 @@ class Turn {
     std::vector<std::pair<std::string, exchange::RouteSnapshotRef>> routes;  // null: removed
     std::vector<std::pair<QueueId, config::QueueSettings>> settings;
     std::vector<Waiting> waiting;
+    bool has_changes = false;  // false: it only has `waiting`
   };
 
+  bool has_open_changes() const;
   void distribute(Batch turn);
   void on_stored(std::uint64_t epoch, const std::optional<std::string>& error);
   void roll_back(const std::string& why);
@@ -141,7 +150,9 @@ class Turn {
   std::uint64_t epoch_ = 0;    // counts roll-backs; answers for turns of before are stale
   std::vector<std::function<void()>> after_roll_back_;
   std::string actor_;
-  bool any_changed_ = false;
+  std::set<std::string> changed_vhosts_;
+  // The number of stored batches with changes that some loop has yet to install.
+  std::atomic<std::size_t> installing_{0};
   bool recording_ = true;
   bool started_ = false;
 };

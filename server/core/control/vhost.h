@@ -77,7 +77,6 @@ struct Vhost {
   std::map<std::string, QueueRecord, std::less<>> queues;  // in order, for pages of lists
   Counts default_exchange_counts;
   std::shared_ptr<const ExchangeFlow> default_exchange_flow;
-  bool changed = false;  // since the loops were last sent its routes
   bool leaving = false;  // it is being removed, and takes nothing new
 
   // Null: there is none of that name, or not with that id.

@@ -36,21 +36,12 @@ TEST_P(BrokerLoops, MessagesReachAConsumerOfAnotherConnectionInOrder) {
 
 TEST_P(BrokerLoops, QueuesOfAClientThatDeclaresManyAreSpread) {
   RunningBroker broker(GetParam());
-  WireClient few(broker.port());
-  for (int i = 0; i < 3; ++i) few.declare("few" + std::to_string(i));
-  std::size_t together = 0;
-  for (std::uint16_t i = 0; i < broker.loops(); ++i)
-    together = std::max(together, broker.queues_on(i));
-  EXPECT_EQ(together, 3u);
-  WireClient many(broker.port());
-  constexpr std::size_t kMany = 3000;
-  for (std::size_t i = 0; i < kMany; ++i) many.declare("many" + std::to_string(i));
-  std::size_t all = 0;
+  WireClient client(broker.port());
+  constexpr std::size_t kMany = 40;
+  for (std::size_t i = 0; i < kMany; ++i) client.declare("many" + std::to_string(i));
   for (std::uint16_t i = 0; i < broker.loops(); ++i) {
-    EXPECT_GE(broker.queues_on(i), kMany / 3);
-    all += broker.queues_on(i);
+    EXPECT_EQ(broker.queues_on(i), kMany / broker.loops());
   }
-  EXPECT_EQ(all, kMany + 3);
 }
 
 // Or all publishers would move to the one loop that has all consumers.
