@@ -1,6 +1,7 @@
 #include "config/model/policy.h"
 
 #include <algorithm>
+#include <cctype>
 #include <utility>
 
 #include "config/model/policy_keys.h"
@@ -11,51 +12,93 @@ namespace leveret::config {
 
 using protocol::FieldTable;
 
-std::vector<PolicySet::Compiled> PolicySet::compile(const std::vector<PolicyDefinition>& policies) {
-  std::vector<Compiled> result;
-  result.reserve(policies.size());
-  for (const PolicyDefinition& policy : policies) {
-    Compiled compiled;
-    compiled.policy = std::make_shared<const PolicyDefinition>(policy);
-    std::string error;
-    const std::string pattern = policy.pattern.empty() ? ".*" : policy.pattern;
-    compiled.pattern = Pattern::compile(pattern, &error).value_or(Pattern());
-    for (const FieldTable::Entry& entry : FieldTable(policy.definition)) {
-      const PolicyKey* key = find_policy_key(entry.name);
-      if (key == nullptr) continue;
-      const std::uint8_t types = reached_types(*key, policy.apply_to);
-      compiled.for_classic |= (types & PolicyKey::kClassicOnly) != 0;
-      compiled.for_quorum |= (types & PolicyKey::kQuorumOnly) != 0;
-      compiled.for_streams |= (types & PolicyKey::kStreamOnly) != 0;
+namespace {
+
+bool is_stronger_policy(const PolicyDefinition& a, const PolicyDefinition& b) {
+  return a.priority != b.priority ? a.priority > b.priority : a.name < b.name;
+}
+
+}  // namespace
+
+std::string literal_prefix(std::string_view pattern) {
+  if (!pattern.starts_with('^') || pattern.find('|') != pattern.npos) return "";
+  constexpr std::string_view kPlain = "_-:/@=";
+  const auto is_literal = [kPlain](char c) {
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 || kPlain.find(c) != kPlain.npos;
+  };
+  std::string prefix;
+  for (pattern.remove_prefix(1); !pattern.empty(); pattern.remove_prefix(1)) {
+    if (pattern.starts_with("\\.") || pattern.starts_with("\\-")) {
+      pattern.remove_prefix(1);
+    } else if (!is_literal(pattern.front())) {
+      break;
     }
-    result.push_back(std::move(compiled));
+    prefix += pattern.front();
   }
-  std::stable_sort(result.begin(), result.end(), [](const Compiled& a, const Compiled& b) {
-    if (a.policy->priority != b.policy->priority) return a.policy->priority > b.policy->priority;
-    return a.policy->name < b.policy->name;
-  });
-  return result;
+  // What follows may be a quantifier that makes the last character optional.
+  const bool is_required = pattern.empty() || pattern.find_first_of("$.[") == 0;
+  if (!is_required && !prefix.empty()) prefix.pop_back();
+  return prefix;
+}
+
+PolicySet::Compiled PolicySet::compile(const PolicyDefinition& policy) {
+  Compiled compiled;
+  compiled.policy = std::make_shared<const PolicyDefinition>(policy);
+  std::string error;
+  const std::string pattern = policy.pattern.empty() ? ".*" : policy.pattern;
+  compiled.pattern = Pattern::compile(pattern, &error).value_or(Pattern());
+  compiled.prefix = literal_prefix(policy.pattern);
+  for (const FieldTable::Entry& entry : FieldTable(policy.definition)) {
+    const PolicyKey* key = find_policy_key(entry.name);
+    if (key == nullptr) continue;
+    const std::uint8_t types = reached_types(*key, policy.apply_to);
+    compiled.for_classic |= (types & PolicyKey::kClassicOnly) != 0;
+    compiled.for_quorum |= (types & PolicyKey::kQuorumOnly) != 0;
+    compiled.for_streams |= (types & PolicyKey::kStreamOnly) != 0;
+  }
+  return compiled;
 }
 
 PolicySet::PolicySet(const std::vector<PolicyDefinition>& policies,
-                     const std::vector<PolicyDefinition>& operator_policies)
-    : policies_(compile(policies)), operator_policies_(compile(operator_policies)) {}
+                     const std::vector<PolicyDefinition>& operator_policies) {
+  for (const auto& policy : policies) replace(nullptr, &policy, /*of_operator=*/false);
+  for (const auto& policy : operator_policies) replace(nullptr, &policy, /*of_operator=*/true);
+}
 
-void PolicySet::replace(const PolicyDefinition* before, const PolicyDefinition* after,
-                        bool of_operator) {
-  std::vector<Compiled>& all = of_operator ? operator_policies_ : policies_;
-  const auto place_of = [&all](const PolicyDefinition& policy) {
-    return std::partition_point(all.begin(), all.end(), [&policy](const Compiled& it) {
-      if (it.policy->priority != policy.priority) return it.policy->priority > policy.priority;
-      return it.policy->name < policy.name;
-    });
-  };
-  if (before != nullptr) {
-    const auto at = std::find_if(place_of(*before), all.end(),
-                                 [before](const Compiled& it) { return *it.policy == *before; });
-    if (at != all.end()) all.erase(at);
+std::optional<PolicyScope> PolicySet::remove(const PolicyDefinition& policy, Index* index) {
+  auto& by_prefix = (*index)[policy.vhost].by_prefix;
+  const std::string prefix = literal_prefix(policy.pattern);
+  std::vector<Compiled>& group = by_prefix[prefix];
+  const auto at =
+      std::ranges::find_if(group, [&policy](const Compiled& it) { return *it.policy == policy; });
+  std::optional<PolicyScope> removed;
+  if (at != group.end()) {
+    removed = *at;
+    group.erase(at);
   }
-  if (after != nullptr) all.insert(place_of(*after), compile({*after}).front());
+  if (group.empty()) by_prefix.erase(prefix);
+  if (by_prefix.empty()) index->erase(policy.vhost);
+  return removed;
+}
+
+std::vector<PolicyScope> PolicySet::replace(const PolicyDefinition* before,
+                                            const PolicyDefinition* after, bool of_operator) {
+  Index& index = of_operator ? operator_policies_ : policies_;
+  std::vector<PolicyScope> scopes;
+  if (before != nullptr) {
+    if (const auto removed = remove(*before, &index)) scopes.push_back(*removed);
+  }
+  if (after == nullptr) return scopes;
+  const Compiled compiled = compile(*after);
+  VhostPolicies& of_vhost = index[after->vhost];
+  of_vhost.prefix_sizes.insert(compiled.prefix.size());
+  std::vector<Compiled>& group = of_vhost.by_prefix[compiled.prefix];
+  const auto stays_ahead = [after](const Compiled& it) {
+    return !is_stronger_policy(*after, *it.policy);
+  };
+  group.insert(std::ranges::partition_point(group, stays_ahead), compiled);
+  scopes.push_back(compiled);
+  return scopes;
 }
 
 bool PolicySet::applies(const Compiled& compiled, PolicyTarget target) {
@@ -76,19 +119,32 @@ bool PolicySet::applies(const Compiled& compiled, PolicyTarget target) {
   return false;
 }
 
-AppliedPolicies PolicySet::matching(const std::vector<Compiled>& policies, std::string_view vhost,
-                                    PolicyTarget target, std::string_view name) {
+AppliedPolicies PolicySet::matching(const Index& index, std::string_view vhost, PolicyTarget target,
+                                    std::string_view name) {
+  const auto of_vhost = index.find(vhost);
+  if (of_vhost == index.end()) return {};
+  const auto& [by_prefix, prefix_sizes] = of_vhost->second;
   AppliedPolicies result;
-  bool decided = false;  // by one without merge
-  for (const Compiled& compiled : policies) {
-    const bool merge = compiled.policy->merge;
-    if ((decided && !merge) || compiled.policy->vhost != vhost || !applies(compiled, target) ||
-        !compiled.pattern.matches(name)) {
-      continue;
+  const Compiled* winner = nullptr;  // of those without merge
+  for (const std::size_t size : prefix_sizes) {
+    if (size > name.size()) break;
+    const auto group = by_prefix.find(name.substr(0, size));
+    if (group == by_prefix.end()) continue;
+    for (const Compiled& compiled : group->second) {
+      const PolicyDefinition& policy = *compiled.policy;
+      const bool has_lost =
+          !policy.merge && winner != nullptr && !is_stronger_policy(policy, *winner->policy);
+      if (has_lost || !applies(compiled, target) || !compiled.pattern.matches(name)) continue;
+      if (policy.merge) {
+        result.push_back(compiled.policy);
+      } else {
+        winner = &compiled;
+      }
     }
-    result.push_back(compiled.policy);
-    decided |= !merge;
   }
+  if (winner != nullptr) result.push_back(winner->policy);
+  std::ranges::sort(result,
+                    [](const auto& a, const auto& b) { return is_stronger_policy(*a, *b); });
   return result;
 }
 

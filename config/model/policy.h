@@ -1,9 +1,13 @@
 #pragma once
 
 #include <array>
+#include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,7 +32,18 @@ inline PolicyTarget target_of(QueueType type) {
 // The policies that apply to one object, strongest first: each key is set by the first that has it.
 using AppliedPolicies = std::vector<std::shared_ptr<const PolicyDefinition>>;
 
-// The policies of one broker, ready to be matched.
+// Text that every name which matches the pattern begins with. Empty if that is not obvious.
+std::string literal_prefix(std::string_view pattern);
+
+// The names that a policy can apply to.
+struct PolicyScope {
+  std::shared_ptr<const PolicyDefinition> policy;
+  Pattern pattern;
+  std::string prefix;  // see literal_prefix()
+};
+
+// The policies of one broker, ready to be matched. A name is compared only with the patterns of its
+// vhost whose literal prefix it has.
 class PolicySet {
  public:
   PolicySet() = default;
@@ -36,8 +51,10 @@ class PolicySet {
   PolicySet(const std::vector<PolicyDefinition>& policies,
             const std::vector<PolicyDefinition>& operator_policies);
 
-  // Replaces one policy. Null: there was none before, or there is none afterwards.
-  void replace(const PolicyDefinition* before, const PolicyDefinition* after, bool of_operator);
+  // Replaces one policy. Null: there was none before, or there is none afterwards. Returns the
+  // scopes of both.
+  std::vector<PolicyScope> replace(const PolicyDefinition* before, const PolicyDefinition* after,
+                                   bool of_operator);
 
   // Of the policies whose pattern and apply-to match: the one of highest priority of those without
   // `merge`, and all with `merge`. RabbitMQ has the former only. Of equal priorities the name that
@@ -49,23 +66,27 @@ class PolicySet {
                                  std::string_view name) const;
 
  private:
-  struct Compiled {
-    std::shared_ptr<const PolicyDefinition> policy;
-    Pattern pattern;
+  struct Compiled : PolicyScope {
     // Whether a queue of that type can follow any of the keys.
     bool for_classic = false;
     bool for_quorum = false;
     bool for_streams = false;
   };
 
-  static std::vector<Compiled> compile(const std::vector<PolicyDefinition>& policies);
-  static bool applies(const Compiled& compiled, PolicyTarget target);
-  static AppliedPolicies matching(const std::vector<Compiled>& policies, std::string_view vhost,
-                                  PolicyTarget target, std::string_view name);
+  struct VhostPolicies {
+    std::map<std::string, std::vector<Compiled>, std::less<>> by_prefix;  // strongest first
+    std::set<std::size_t> prefix_sizes;  // may include those of removed policies
+  };
+  using Index = std::map<std::string, VhostPolicies, std::less<>>;
 
-  // Strongest first.
-  std::vector<Compiled> policies_;
-  std::vector<Compiled> operator_policies_;
+  static Compiled compile(const PolicyDefinition& policy);
+  static std::optional<PolicyScope> remove(const PolicyDefinition& policy, Index* index);
+  static bool applies(const Compiled& compiled, PolicyTarget target);
+  static AppliedPolicies matching(const Index& index, std::string_view vhost, PolicyTarget target,
+                                  std::string_view name);
+
+  Index policies_;
+  Index operator_policies_;
 };
 
 // Null if every key is known and every value fits; else RabbitMQ's reason, without the line

@@ -102,6 +102,7 @@ void install_in_broker(Broker& broker, const config::Configuration& fresh,
               });
             });
       });
+  registry.finish_policies();
   if (!failure.empty()) throw std::runtime_error(failure);
   if (fresh.from_rabbitmq_conf)
     registry.change(

@@ -1,16 +1,13 @@
 #include "server/core/control/apply.h"
 
-#include <cctype>
 #include <set>
 #include <string>
-#include <string_view>
 #include <utility>
 
 #include "config/model/exchange_types.h"
 #include "server/core/control/bindings.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/file_drift.h"
-#include "server/core/control/key_queues.h"
 #include "server/core/control/queues.h"
 #include "server/core/control/rows.h"
 #include "server/core/control/vhosts.h"
@@ -71,8 +68,11 @@ void apply_exchanges(Control& control, const config::Definitions& definitions) {
 void apply_queues(Control& control, const config::Definitions& definitions) {
   for (const config::QueueDefinition& queue : definitions.queues) {
     if (Vhost* vhost = control.vhosts.find(queue.vhost)) {
-      if (QueueRecord* record = vhost->find_queue(queue.name))
-        record->from_arguments = with_pending_protection(*vhost, *record, queue);
+      if (QueueRecord* record = vhost->find_queue(queue.name)) {
+        config::QueueSettings settings = with_pending_protection(*vhost, *record, queue);
+        if (settings != record->from_arguments) control.sweep.add_queue(queue.vhost, queue.name);
+        record->from_arguments = std::move(settings);
+      }
     }
     QueueDeclaration wanted;
     wanted.vhost = queue.vhost;
@@ -89,6 +89,16 @@ void apply_queues(Control& control, const config::Definitions& definitions) {
                    result.error->text);
       }
     });
+  }
+}
+
+void apply_policies_to_sources(Control& control, const config::Definitions& definitions) {
+  std::set<const ExchangeRecord*> done;
+  for (const config::BindingDefinition& binding : definitions.bindings) {
+    Vhost* vhost = control.vhosts.find(binding.vhost);
+    ExchangeRecord* source = vhost == nullptr ? nullptr : vhost->find_exchange(binding.source);
+    if (source != nullptr && done.insert(source).second)
+      apply_policies_to(control, *vhost, binding.source, *source);
   }
 }
 
@@ -120,49 +130,6 @@ void apply_bindings(Control& control, const config::Definitions& definitions) {
   }
 }
 
-void apply_policies_to(Control& control, Vhost& vhost, const std::string& name,
-                       ExchangeRecord& record) {
-  const config::EffectivePolicy before = record.policy;
-  const bool differs = bring_into_force(control, vhost, &record);
-  if (before != record.policy) log_policy("exchange", vhost, name, record.policy, /*fresh=*/false);
-  review_key_queue(control, vhost, record);
-  if (!differs) return;
-  vhost.routes.put_exchange(record.spec);
-  control.turn.changed(vhost);
-}
-
-void apply_policies_to(Control& control, Vhost& vhost, const std::string& name,
-                       QueueRecord& record) {
-  auto [settings, policy] = control.policies.in_force(vhost, name, record.from_arguments);
-  if (policy != record.policy) log_policy("queue", vhost, name, policy, /*fresh=*/false);
-  record.policy = std::move(policy);
-  if (settings == record.in_force) return;
-  record.in_force = settings;
-  control.turn.change_settings(record.id, std::move(settings));
-}
-
-// Text that every name which matches the pattern begins with. Empty if that is not obvious.
-std::string literal_prefix(std::string_view pattern) {
-  if (!pattern.starts_with('^') || pattern.find('|') != pattern.npos) return "";
-  constexpr std::string_view kPlain = "_-:/@=";
-  const auto is_literal = [kPlain](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 || kPlain.find(c) != kPlain.npos;
-  };
-  std::string prefix;
-  for (pattern.remove_prefix(1); !pattern.empty(); pattern.remove_prefix(1)) {
-    if (pattern.starts_with("\\.") || pattern.starts_with("\\-")) {
-      pattern.remove_prefix(1);
-    } else if (!is_literal(pattern.front())) {
-      break;
-    }
-    prefix += pattern.front();
-  }
-  // What follows may be a quantifier that makes the last character optional.
-  const bool is_required = pattern.empty() || pattern.find_first_of("$.[") == 0;
-  if (!is_required && !prefix.empty()) prefix.pop_back();
-  return prefix;
-}
-
 }  // namespace
 
 config::QueueSettings with_pending_protection(const Vhost& vhost, const QueueRecord& record,
@@ -185,36 +152,13 @@ config::QueueSettings with_pending_protection(const Vhost& vhost, const QueueRec
   return result;
 }
 
-void apply_policies(Control& control) {
-  for (const auto& [vhost_name, vhost] : control.vhosts.all()) {
-    for (auto& [name, record] : vhost->exchanges) apply_policies_to(control, *vhost, name, record);
-    for (auto& [name, record] : vhost->queues) apply_policies_to(control, *vhost, name, record);
-  }
-}
-
-void apply_policies_matching(Control& control, const config::PolicyDefinition& policy) {
-  Vhost* vhost = control.vhosts.find(policy.vhost);
-  if (vhost == nullptr) return;
-  std::string error;
-  const auto pattern =
-      config::Pattern::compile(policy.pattern.empty() ? ".*" : policy.pattern, &error);
-  if (!pattern) return;
-  const std::string prefix = literal_prefix(policy.pattern);
-  const auto apply = [&](auto& records) {
-    for (auto at = records.lower_bound(prefix);
-         at != records.end() && at->first.starts_with(prefix); ++at) {
-      if (pattern->matches(at->first)) apply_policies_to(control, *vhost, at->first, at->second);
-    }
-  };
-  if (policy.apply_to == config::ApplyTo::kAll || policy.apply_to == config::ApplyTo::kExchanges)
-    apply(vhost->exchanges);
-  if (policy.apply_to != config::ApplyTo::kExchanges) apply(vhost->queues);
-}
-
 void apply_configuration(Control& control, const config::Configuration& configuration) {
   const config::Definitions& definitions = configuration.definitions;
 
-  control.policies = Policies(configuration);
+  if (control.policies.follow_settings(configuration.settings))
+    control.sweep.add_all(ObjectKind::kQueue);
+  // An exchange may lack a key queue that could not be stored, or that a start has yet to create.
+  control.sweep.add_all(ObjectKind::kExchange);
   control.default_queue_type = configuration.settings.default_queue_type;
   for (const auto& [name, vhost] : control.vhosts.all())
     vhost->broker_queue_type = control.default_queue_type;
@@ -225,7 +169,7 @@ void apply_configuration(Control& control, const config::Configuration& configur
   apply_exchanges(control, definitions);
   apply_queues(control, definitions);
   // Policies come first, since one decides whether a router rejects a binding.
-  apply_policies(control);
+  apply_policies_to_sources(control, definitions);
   apply_bindings(control, definitions);
 }
 

@@ -3,6 +3,7 @@
 #include "config/metadata/configured_names.h"
 #include "server/core/control/connections.h"
 #include "server/core/control/policies.h"
+#include "server/core/control/policy_sweep.h"
 #include "server/core/control/queue_homes.h"
 #include "server/core/control/turn.h"
 #include "server/core/control/vhost.h"
@@ -50,6 +51,7 @@ struct Control {
   QueueHomes homes;
   Turn turn;
   Policies policies;
+  PolicySweep sweep{*this};
   FileOrigins origins;
   std::string event_vhost;  // has amq.rabbitmq.event; empty: none. Set before the first operation.
   std::string default_queue_type;  // see Vhost::broker_queue_type

@@ -141,6 +141,7 @@ void replace_arguments(Control& control, Vhost& vhost, const config::QueueDefini
     changed->from_arguments = before.from_arguments;
   });
   record.from_arguments = settings_from_file(vhost, record, queue);
+  control.sweep.add_queue(vhost.name, queue.name);
   std::vector<std::string>& previous = record.previous_arguments;
   std::erase(previous, record.arguments);
   // The oldest set stays, because applications that were never updated declare that one.
@@ -252,8 +253,12 @@ config::QueueSettings settings_from_file(const Vhost& vhost, const QueueRecord& 
 
 void change_queue_arguments(Control& control, const config::Definitions& file) {
   // A rollback still sends the refused settings to the queues, so the old ones must follow them.
-  control.turn.record_undo(
-      [&control] { control.turn.after_roll_back([&control] { apply_policies(control); }); });
+  control.turn.record_undo([&control] {
+    control.turn.after_roll_back([&control] {
+      control.sweep.add_all(ObjectKind::kQueue);
+      control.sweep.finish();
+    });
+  });
   for (const config::QueueDefinition& queue : file.queues) {
     const auto drift = drift_of(control, queue);
     if (drift && drift->state == Drift::State::kArguments)

@@ -45,7 +45,7 @@ bool find_some_drift(const Control& control, const config::Definitions& file, st
 config::QueueSettings settings_from_file(const Vhost& vhost, const QueueRecord& record,
                                          const config::QueueDefinition& queue);
 // Stores the file's arguments for the queues in the state kArguments. They take effect with the
-// next apply_policies(), so a limit can move between a policy and an argument without a gap.
+// next PolicySweep, so a limit can move between a policy and an argument without a gap.
 void change_queue_arguments(Control& control, const config::Definitions& file);
 
 // Returns a sentence for each missing queue or binding of the file that could not be created under

@@ -19,7 +19,6 @@ struct Selection {
   std::optional<std::string> name = {};
 };
 
-enum class ObjectKind : std::uint8_t { kQueue, kExchange };
 struct ObjectName {
   std::string vhost, name;
 };

@@ -1,5 +1,6 @@
 #include "server/core/control/policies.h"
 
+#include <tuple>
 #include <utility>
 
 #include "exchange/types/delayed.h"
@@ -21,6 +22,17 @@ Policies::Policies(const config::Configuration& configuration)
     : policies_(configuration.definitions.policies, configuration.definitions.operator_policies),
       compatibility_(configuration.settings.compatibility),
       mqtt_(configuration.settings.mqtt) {}
+
+bool Policies::follow_settings(const config::Settings& settings) {
+  const auto used = [this] {
+    return std::tuple(compatibility_.overflow_drops, compatibility_.rabbitmq4_quorum_queues,
+                      mqtt_.session_max_messages, mqtt_.session_max_bytes);
+  };
+  const auto before = used();
+  compatibility_ = settings.compatibility;
+  mqtt_ = settings.mqtt;
+  return used() != before;
+}
 
 config::EffectiveQueue Policies::in_force(const Vhost& vhost, const std::string& name,
                                           const config::QueueSettings& from_arguments) const {

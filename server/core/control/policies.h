@@ -2,6 +2,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "config/model/policy.h"
 #include "config/yaml/yaml_loader.h"
@@ -22,10 +23,13 @@ class Policies {
   // Only expected-discards applies to the default exchange, whose name for patterns is amq.default.
   config::EffectivePolicy of_default_exchange(const Vhost& vhost) const;
   // See config::PolicySet::replace().
-  void replace(const config::PolicyDefinition* before, const config::PolicyDefinition* after,
-               bool of_operator) {
-    policies_.replace(before, after, of_operator);
+  std::vector<config::PolicyScope> replace(const config::PolicyDefinition* before,
+                                           const config::PolicyDefinition* after,
+                                           bool of_operator) {
+    return policies_.replace(before, after, of_operator);
   }
+  // Returns true if the settings change what in_force() returns.
+  bool follow_settings(const config::Settings& settings);
 
  private:
   config::PolicySet policies_;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <tuple>
 #include <utility>
 
 #include "server/core/control/apply.h"
@@ -55,18 +54,17 @@ void Registry::follow(const config::Configuration& configuration) {
   vhost_defaults_.set(configuration.vhost_defaults);
   declared_.set(config::catalog_of(configuration.definitions));
   const config::Catalog all = config::merged(*declared(), *made_.get());
-  config::Definitions merged = config::definitions_of(all);
   config::Configuration applied = configuration;
-  applied.definitions.policies = std::move(merged.policies);
-  applied.definitions.operator_policies = std::move(merged.operator_policies);
   std::erase_if(applied.definitions.vhosts, [&all](const config::VhostDefinition& vhost) {
     const config::VhostDefinition* winner = all.vhosts.get({vhost.name});
     return winner == nullptr || *winner != vhost;
   });
   put_made_vhosts();
   follow_file(control_, configuration);
+  follow_policies(all);
   apply_configuration(control_, applied);
   publish_all();
+  control_.turn.started() ? control_.sweep.step() : control_.sweep.finish();
 }
 
 void Registry::put_made_vhosts() {
@@ -85,7 +83,7 @@ void Registry::publish_all() {
   catalog.vhosts = {};
   for (const auto& [name, vhost] : control_.vhosts.all()) catalog.vhosts.put(vhost->definition);
   catalog.drop_orphans();
-  rebuild_policies(catalog);
+  follow_policies(catalog);
   publish(catalog, config::orphans_of(all, catalog));
 }
 
@@ -109,33 +107,16 @@ void Registry::publish(const config::Catalog& catalog, const config::Catalog& or
   on_change_(*before, catalog);
 }
 
-void Registry::rebuild_policies(const config::Catalog& catalog) {
-  config::Configuration now;
-  now.settings = configuration_.settings;
-  for (const auto& [key, policy] : catalog.policies) now.definitions.policies.push_back(policy);
-  for (const auto& [key, policy] : catalog.operator_policies)
-    now.definitions.operator_policies.push_back(policy);
-  control_.policies = Policies(now);
-  apply_policies(control_);
-}
-
-void Registry::follow_policies(const config::Catalog& before, const config::Catalog& after) {
-  using Policy = const config::PolicyDefinition*;
-  std::vector<std::tuple<Policy, Policy, bool>> changes;
+void Registry::follow_policies(const config::Catalog& catalog) {
   for (const auto kind : {&config::Catalog::policies, &config::Catalog::operator_policies}) {
-    each_difference(before.*kind, after.*kind, [&](const auto&, Policy old, Policy fresh) {
-      changes.emplace_back(old, fresh, kind == &config::Catalog::operator_policies);
-    });
+    const bool of_operator = kind == &config::Catalog::operator_policies;
+    each_difference(followed_.*kind, catalog.*kind,
+                    [&](const auto&, const auto* old, const auto* fresh) {
+                      for (const auto& scope : control_.policies.replace(old, fresh, of_operator))
+                        control_.sweep.add(scope);
+                    });
   }
-  // Each policy may have to be matched against every name. Beyond a few, one pass is shorter.
-  constexpr std::size_t kFew = 8;
-  if (changes.size() > kFew) return rebuild_policies(after);
-  for (const auto& [old, fresh, of_operator] : changes)
-    control_.policies.replace(old, fresh, of_operator);
-  for (const auto& [old, fresh, of_operator] : changes) {
-    if (old != nullptr) apply_policies_matching(control_, *old);
-    if (fresh != nullptr) apply_policies_matching(control_, *fresh);
-  }
+  followed_ = catalog;
 }
 
 void Registry::refuse(const std::string& what) const {
@@ -180,20 +161,33 @@ void Registry::reset() {
   config::CatalogState empty;
   empty.made.parameters.put(new_cluster_id(/*with_name=*/true));
   commit(nullptr, empty, all, "");
-  take_turn([this] {
+  run_and_sweep("", [this] {
     seed(configuration_, {});
     follow(configuration_);
   });
 }
 
-void Registry::take_turn(const std::function<void()>& work) {
-  const auto error =
-      await_reply<ErrorResult>(control_.loop, [&](Loop&, const Reply<ErrorResult>& reply) {
-        const std::size_t before = control_.turn.change_count();
-        work();
-        control_.turn.wait(before, reply, [this, reply] { reply(control_.loop, std::nullopt); });
-      });
-  if (error) throw std::runtime_error(error->text);
+ErrorResult Registry::take_turn(const std::function<void()>& work) {
+  return await_reply<ErrorResult>(control_.loop, [&](Loop&, const Reply<ErrorResult>& reply) {
+    const std::size_t before = control_.turn.change_count();
+    work();
+    control_.turn.wait(before, reply, [this, reply] { reply(control_.loop, std::nullopt); });
+  });
+}
+
+void Registry::run_and_sweep(const std::string& user, std::function<void()> work) {
+  ErrorResult first_error;
+  // Policies stay in force after an error, so the remaining objects must get them, too.
+  for (bool is_done = false; !is_done; work = nullptr) {
+    const ErrorResult error = take_turn([&] {
+      const Turn::Acting acting(control_.turn, user);
+      if (work) work();
+      control_.sweep.step();
+      is_done = control_.sweep.is_done();
+    });
+    if (!first_error) first_error = error;
+  }
+  if (first_error) throw std::runtime_error(first_error->text);
 }
 
 void Registry::commit(const std::shared_ptr<const config::Catalog>& before,
@@ -206,15 +200,15 @@ void Registry::commit(const std::shared_ptr<const config::Catalog>& before,
     each_difference(before->vhosts, after.in_force.vhosts,
                     [&](const auto&, const auto*, const auto*) { vhost_changes = true; });
   if (rows.empty() && !vhost_changes) return;
-  take_turn([&] {
+  ErrorResult error = take_turn([&] {
     for (const config::Change& row : rows) {
       control_.origins.names.note(row);
       control_.turn.record(row);
     }
   });
+  if (error) throw std::runtime_error(error->text);
   made_.set(after.made);
   // A vhost goes after its permissions, or a crash would leave them to the next one of its name.
-  ErrorResult error;
   for (const std::string& name : vhosts_gone) {
     if (error) break;
     error = await_reply<ErrorResult>(control_.loop, [this, name, user](Loop&, const auto& reply) {
@@ -222,8 +216,7 @@ void Registry::commit(const std::shared_ptr<const config::Catalog>& before,
       remove_vhost(control_, name, reply);
     });
   }
-  take_turn([&] {
-    const Turn::Acting acting(control_.turn, user);
+  run_and_sweep(user, [&] {
     // After a reload in the meantime, or a deletion that failed, `after` is not what there is.
     if (error || in_force() != before) {
       put_made_vhosts();
@@ -237,7 +230,7 @@ void Registry::commit(const std::shared_ptr<const config::Catalog>& before,
                                               : config::Origin::kClient;
                       if (fresh != nullptr) put_vhost(control_, *fresh, origin);
                     });
-    follow_policies(*before, after.in_force);
+    follow_policies(after.in_force);
     publish(after.in_force, after.orphans);
   });
   if (error) throw std::runtime_error(error->text);

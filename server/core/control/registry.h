@@ -30,7 +30,8 @@ class Registry {
   // At start, before follow(): stores the cluster name of a rabbitmq.conf, and its defaults for the
   // vhosts that `stored` lacks.
   void seed(const config::Configuration& configuration, const config::StoredDefinitions& stored);
-  // On the control loop, at start and on reload: brings the file into force.
+  // On the control loop, at start and on reload: brings the file into force. After a reload, call
+  // finish_policies().
   void follow(const config::Configuration& configuration);
 
   // Any thread.
@@ -49,6 +50,9 @@ class Registry {
   void change(const Edit& edit, const std::string& user = "");
   // As change(): deletes every vhost with its messages and all that was made, and applies the file.
   void reset();
+  // Any thread that may block. Returns when every exchange and queue follows the policies in force.
+  // Throws std::runtime_error after that if something that a policy needs could not be stored.
+  void finish_policies() { run_and_sweep("", nullptr); }
 
  private:
   // `before`: the catalog in force that `after` was derived from. Null: only `after.made` counts.
@@ -56,7 +60,9 @@ class Registry {
               const config::CatalogState& after, const std::vector<std::string>& vhosts_gone,
               const std::string& user) LV_REQUIRES(changing_);
   // Waits for a turn of the control loop that does work().
-  void take_turn(const std::function<void()>& work);
+  ErrorResult take_turn(const std::function<void()>& work);
+  // Runs work(), which may be null, on the control loop. Then continues as finish_policies().
+  void run_and_sweep(const std::string& user, std::function<void()> work);
   void keep_declared_objects(const std::string& vhost);
   [[noreturn]] void refuse(const std::string& what) const;
   // On the control loop.
@@ -64,13 +70,14 @@ class Registry {
   // Works out anew what is in force, from the file and what was made.
   void publish_all();
   void publish(const config::Catalog& catalog, const config::Catalog& orphans);
-  void rebuild_policies(const config::Catalog& catalog);
-  void follow_policies(const config::Catalog& before, const config::Catalog& after);
+  // Updates control_.policies, and adds the objects that this may affect to control_.sweep.
+  void follow_policies(const config::Catalog& catalog);
 
   Control& control_;
   const std::string file_;
   const OnChange on_change_;
   config::Configuration configuration_;  // of the control loop
+  config::Catalog followed_;             // by control_.policies; of the control loop
   Latest<config::Catalog> declared_;
   Latest<config::Catalog> made_;
   Latest<config::Catalog> in_force_;

@@ -20,6 +20,8 @@
 
 namespace leveret::server {
 
+enum class ObjectKind : std::uint8_t { kExchange, kQueue };
+
 struct ExchangeRecord {
   exchange::ExchangeSpec spec;
   bool durable = false;

@@ -80,7 +80,7 @@ bool FederationLinks::is_outdated(const std::string& vhost, const VhostPlan& pla
 }
 
 void FederationLinks::schedule_review() {
-  if (in_review_) return;
+  if (in_review_ || !control_.sweep.is_done()) return;
   in_review_ = std::any_of(plans_.begin(), plans_.end(),
                            [this](const auto& it) { return is_outdated(it.first, it.second); });
   if (in_review_)
@@ -88,6 +88,11 @@ void FederationLinks::schedule_review() {
 }
 
 void FederationLinks::review() {
+  // A mix of old policies and new upstreams could remove a link and its backlog.
+  if (!control_.sweep.is_done()) {
+    in_review_ = false;
+    return;
+  }
   // Not the elapsed time, or a short stall of the machine would hold back changes for seconds.
   const auto cpu_time = [] {
     timespec used{};

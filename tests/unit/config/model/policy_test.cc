@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 #include <initializer_list>
+#include <map>
+#include <random>
 #include <rapidcheck.h>
 #include <string>
 #include <utility>
@@ -271,6 +273,43 @@ TEST(PolicyValidation, KeysOfMirrorsStreamsAndFederationAreTaken) {
                          .string("max-age", "1D")
                          .string("queue-master-locator", "min-masters")),
             "ok");
+}
+
+TEST(PolicyIndex, FindsWhatTryingEveryPatternFinds) {
+  std::mt19937 random(1);
+  const auto text_of = [&random](const std::vector<std::string>& parts) {
+    std::string text;
+    for (auto left = random() % 5; left > 0; --left) text += parts[random() % parts.size()];
+    return text;
+  };
+  PolicySet set;
+  std::map<std::string, std::pair<PolicyDefinition, Pattern>> all;
+  for (int round = 0; round < 2000; ++round) {
+    const std::string anchor = random() % 8 == 0 ? "b" : "^";
+    const std::string text = anchor + text_of({"a", "a", "b", "ab", "\\.", ".", "?", "*", "{0}",
+                                               "|", "$", "[ab]", "(?i)", "\\E"});
+    std::string error;
+    const auto pattern = Pattern::compile(text, &error);
+    if (!pattern) continue;
+    auto fresh =
+        policy(std::to_string(random() % 12), text, ApplyTo::kAll, round % 3, max_length(1));
+    fresh.merge = random() % 2 == 0;
+    set.replace(all.contains(fresh.name) ? &all[fresh.name].first : nullptr, &fresh, false);
+    all[fresh.name] = {fresh, *pattern};
+
+    const std::string name = text_of({"a", "a", "b", ".", "A"});
+    std::vector<std::string> expected, found;
+    bool decided = false;
+    for (int priority = 2; priority >= 0; --priority) {
+      for (const auto& [key, it] : all) {
+        if (it.first.priority != priority || !it.second.matches(name)) continue;
+        if (it.first.merge || !std::exchange(decided, true)) expected.push_back(key);
+      }
+    }
+    for (const auto& it : set.match("/", PolicyTarget::kClassicQueue, name))
+      found.push_back(it->name);
+    ASSERT_EQ(found, expected) << name;
+  }
 }
 
 }  // namespace
