@@ -56,6 +56,29 @@ std::int64_t first_integer(Statement& statement, std::int64_t otherwise) {
   return value;
 }
 
+// Moves a scan forward to a topic. A seek costs as much as several steps, so it tries a few steps
+// first, and fewer of them while they turn out to be in vain.
+class ScanSkipper {
+ public:
+  // Returns false if there is no row at or after `topic`.
+  bool skip_to(Statement& scan, std::string_view topic) {
+    for (int i = 0; i < steps_; ++i) {
+      if (!scan.step()) return false;
+      if (scan.bytes(0) < topic) continue;
+      steps_ = std::min(steps_ + 1, kStepsMax);
+      return true;
+    }
+    steps_ = std::max(steps_ / 2, 1);
+    scan.reset();
+    scan.bind_blob(2, topic);
+    return scan.step();
+  }
+
+ private:
+  static constexpr int kStepsMax = 8;
+  int steps_ = kStepsMax;
+};
+
 // A change that does not grow an amount is allowed even above a limit that was lowered.
 bool exceeds(std::uint64_t limit, std::uint64_t used, std::int64_t growth) {
   return limit != 0 && growth > 0 && used + static_cast<std::uint64_t>(growth) > limit;
@@ -277,7 +300,8 @@ RetainedBatch RetainedFile::find(const RetainedQuery& query, std::int64_t now) {
   scan.bind_blob(2, query.cursor);
   std::uint64_t bytes = 0;
   std::uint64_t skips = 0;
-  while (scan.step()) {
+  ScanSkipper skipper;
+  for (bool has_row = scan.step(); has_row;) {
     const std::string_view topic = scan.bytes(0);
     const ScanStep step = scan_step(query.filter, topic);
     if (step.kind == ScanStep::Kind::kEnd) break;
@@ -288,11 +312,11 @@ RetainedBatch RetainedFile::find(const RetainedQuery& query, std::int64_t now) {
     }
     if (step.kind == ScanStep::Kind::kMatch) {
       if (!add_match(scan.integer(1), now, &batch, &bytes)) ++skips;
+      has_row = scan.step();
       continue;
     }
     ++skips;
-    scan.reset();
-    scan.bind_blob(2, step.seek_to);
+    has_row = skipper.skip_to(scan, step.seek_to);
   }
   scan.reset();
   return batch;
