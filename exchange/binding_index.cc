@@ -1,5 +1,6 @@
 #include "exchange/binding_index.h"
 
+#include <iterator>
 #include <memory>
 #include <string>
 
@@ -32,7 +33,15 @@ std::uint64_t BindingIndex::RecordTraits::hash(const Identity& identity, unsigne
                        hash_bytes(identity.arguments, 2 * round + 1));
 }
 
+void BindingIndex::track(const std::shared_ptr<BindingPosition>& position) {
+  std::erase_if(positions_, [](const auto& it) { return it.expired(); });
+  positions_.push_back(position);
+}
+
 void BindingIndex::clear() {
+  for (const auto& tracked : positions_) {
+    if (const auto position = tracked.lock()) position->last = nullptr;
+  }
   by_identity_.for_each([](BindingRecord* record, Nothing) {
     record->source->outgoing.erase(record->source->outgoing.iterator_to(*record));
     record->destination->incoming.erase(record->destination->incoming.iterator_to(*record));
@@ -66,6 +75,15 @@ BindingRecord& BindingIndex::add(ExchangeRecord& source, Endpoint& destination,
 }
 
 void BindingIndex::remove(BindingRecord& record) {
+  const auto previous_in = [&record](auto& list) {
+    return &list.front() == &record ? nullptr : &*std::prev(list.iterator_to(record));
+  };
+  for (const auto& tracked : positions_) {
+    const auto position = tracked.lock();
+    if (!position || position->last != &record) continue;
+    position->last = position->is_outgoing ? previous_in(record.source->outgoing)
+                                           : previous_in(record.destination->incoming);
+  }
   by_identity_.erase(RecordTraits::lookup(&record));
   record.source->outgoing.erase(record.source->outgoing.iterator_to(record));
   record.destination->incoming.erase(record.destination->incoming.iterator_to(record));

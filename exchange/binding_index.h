@@ -2,7 +2,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string_view>
+#include <vector>
 
 #include <boost/intrusive/list.hpp>
 
@@ -67,6 +69,13 @@ struct ExchangeRecord : Endpoint {
 
   Outgoing outgoing;
   bool is_router = false;
+  std::size_t ambiguous_bindings = 0;  // see RouteBuilder::has_ambiguous_types()
+};
+
+// How far the bindings of one source or destination have been listed.
+struct BindingPosition {
+  const BindingRecord* last = nullptr;  // null: before the first
+  bool is_outgoing = false;
 };
 
 // Every binding of a vhost, by identity, by source and by destination. Owns the records; adding and
@@ -95,6 +104,8 @@ class BindingIndex {
   BindingRecord& add(ExchangeRecord& source, Endpoint& destination, const Binding& binding);
   void remove(BindingRecord& record);
   void clear();
+  // Keeps the position valid as long as it exists: it moves back when its record is removed.
+  void track(const std::shared_ptr<BindingPosition>& position);
   std::size_t size() const { return size_; }
 
  private:
@@ -110,6 +121,7 @@ class BindingIndex {
   // Never copied, so that every change works in place; grows without the pauses of a rehash.
   PersistentMap<RecordTraits> by_identity_;
   std::size_t size_ = 0;
+  std::vector<std::weak_ptr<BindingPosition>> positions_;
 };
 
 }  // namespace leveret::exchange

@@ -1,7 +1,9 @@
 #include "exchange/route_builder.h"
 
 #include <algorithm>
+#include <iterator>
 #include <memory>
+#include <type_traits>
 #include <utility>
 
 #include "config/model/exchange_rules.h"
@@ -11,15 +13,39 @@
 #include "exchange/route_tables.h"
 #include "exchange/types/delayed.h"
 #include "protocol/base/assert.h"
+#include "protocol/field_table.h"
+#include "protocol/utf8.h"
 
 namespace leveret::exchange {
 namespace {
 
+// `records` is null if their exchange or queue does not exist.
 template <typename List>
-std::vector<Binding> to_bindings(const List& records) {
+std::vector<Binding> to_bindings(const List* records, BindingIndex& index, BindingCursor* cursor) {
+  constexpr std::size_t kStep = 512;
+  const BindingCursor from = cursor == nullptr ? nullptr : std::exchange(*cursor, nullptr);
   std::vector<Binding> bindings;
-  for (const BindingRecord& record : records) bindings.push_back(record.to_binding());
+  if (records == nullptr) return bindings;
+  auto at = from && from->last != nullptr ? std::next(records->iterator_to(*from->last))
+                                          : records->begin();
+  for (; at != records->end(); ++at) {
+    if (cursor != nullptr && bindings.size() == kStep) {
+      *cursor = std::make_shared<BindingPosition>(
+          BindingPosition{&*std::prev(at), std::is_same_v<List, ExchangeRecord::Outgoing>});
+      index.track(*cursor);
+      break;
+    }
+    bindings.push_back(at->to_binding());
+  }
   return bindings;
+}
+
+bool has_ambiguous_argument(std::string_view arguments) {
+  for (const auto& [name, value] : protocol::FieldTable(arguments)) {
+    const bool is_text = value.type == 'S' && protocol::valid_utf8(value.payload);
+    if (!is_text && value.type != 'l' && value.type != 't') return true;
+  }
+  return false;
 }
 
 BoundKey bound_key(const BindingRecord& record) {
@@ -101,6 +127,7 @@ BindingRecord* RouteBuilder::State::find_binding(const Binding& binding) const {
 void RouteBuilder::State::remove_binding(BindingRecord& record) {
   edit(*record.source).matcher->remove(bound_key(record));
   if (record.source->is_router) rules.remove(record);
+  if (has_ambiguous_argument(record.arguments.view())) --record.source->ambiguous_bindings;
   MqttFilters::count_binding(record, -1, &tables);
   bindings.remove(record);
 }
@@ -223,6 +250,7 @@ bool RouteBuilder::bind(const Binding& binding) {
   if (record.ordinal == 0) record.ordinal = state_->last_ordinal + 1;
   reserve_ordinal(record.ordinal);
   if (source->is_router) state_->rules.add(record);
+  if (has_ambiguous_argument(binding.arguments)) ++source->ambiguous_bindings;
   MqttFilters::count_binding(record, +1, &state_->tables);
   state_->edit(*source).matcher->add(bound_key(record));
   return true;
@@ -253,15 +281,22 @@ std::size_t RouteBuilder::source_count(std::string_view exchange) const {
   return record == nullptr ? 0 : record->outgoing.size();
 }
 
-std::vector<Binding> RouteBuilder::bindings_from(std::string_view exchange) const {
+std::vector<Binding> RouteBuilder::bindings_from(std::string_view exchange,
+                                                 BindingCursor* cursor) const {
   const ExchangeRecord* record = state_->find_exchange(exchange);
-  return record == nullptr ? std::vector<Binding>() : to_bindings(record->outgoing);
+  return to_bindings(record == nullptr ? nullptr : &record->outgoing, state_->bindings, cursor);
 }
 
-std::vector<Binding> RouteBuilder::bindings_to(std::string_view destination,
-                                               bool to_exchange) const {
+std::vector<Binding> RouteBuilder::bindings_to(std::string_view destination, bool to_exchange,
+                                               BindingCursor* cursor) const {
   const Endpoint* record = state_->find_endpoint(destination, to_exchange);
-  return record == nullptr ? std::vector<Binding>() : to_bindings(record->incoming);
+  return to_bindings(record == nullptr ? nullptr : &record->incoming, state_->bindings, cursor);
+}
+
+bool RouteBuilder::has_ambiguous_types(const Binding& binding) const {
+  const ExchangeRecord* source = state_->find_exchange(binding.source);
+  return source != nullptr && !binding.arguments.empty() &&
+         (source->ambiguous_bindings > 0 || has_ambiguous_argument(binding.arguments));
 }
 
 std::size_t RouteBuilder::binding_count() const {

@@ -14,6 +14,12 @@
 
 namespace leveret::exchange {
 
+struct BindingPosition;
+// Cuts one list of bindings into steps of a few hundred, between which the bindings may change. A
+// binding that exists all the time is listed exactly once. The cursor is null before the first step
+// and after the last. Any thread may destroy it.
+using BindingCursor = std::shared_ptr<BindingPosition>;
+
 // The bindings of one vhost, and the snapshots made from them.
 //
 // Used by its owner's thread alone. A change costs O(log n) copying in the number of bindings:
@@ -54,9 +60,15 @@ class RouteBuilder {
 
   // Bindings with this exchange as source.
   std::size_t source_count(std::string_view exchange) const;
-  std::vector<Binding> bindings_from(std::string_view exchange) const;
-  std::vector<Binding> bindings_to(std::string_view destination, bool to_exchange) const;
+  // Without a cursor, these two return all bindings at once.
+  std::vector<Binding> bindings_from(std::string_view exchange,
+                                     BindingCursor* cursor = nullptr) const;
+  std::vector<Binding> bindings_to(std::string_view destination, bool to_exchange,
+                                   BindingCursor* cursor = nullptr) const;
   std::size_t binding_count() const;
+  // Whether this binding or one of its source has an argument whose type JSON does not preserve,
+  // such as a 32-bit integer. If not, find() also finds every binding that is the same as JSON.
+  bool has_ambiguous_types(const Binding& binding) const;
 
   // Bindings of routers, see RuleRegister: with the same source and rule as this valid one, to its
   // own destination, or to any.

@@ -17,6 +17,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         server::JsonFields::parse(input), std::nullopt,
         {{}, "file", std::string(config::kSaltedSha256), "guest", server::read_parameter});
     catalog = plan.add_to({});
+    plan.object_names();
     plan.plan({});
   } catch (const std::invalid_argument&) {
     return 0;

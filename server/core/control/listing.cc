@@ -133,23 +133,29 @@ std::vector<std::string> names_at(const Control& control, ObjectKind kind, const
 }
 
 std::vector<ListedBinding> list_bindings(const Control& control, const Selection& which,
-                                         BindingEnd end) {
+                                         BindingEnd end, ListCursor* cursor) {
   std::vector<ListedBinding> all;
+  const auto add_default = [&](const Vhost& vhost, const std::string& queue,
+                               const QueueRecord& record) {
+    if (!record.from_arguments.delays && !is_key_queue(queue))
+      all.push_back({{"", queue, false, queue}, vhost.name});
+  };
+  const auto nothing = [](const Vhost&) {};
+  if (end == BindingEnd::kSource && which.name.value_or("").empty())
+    walk_objects(control, {which.vhost}, &Vhost::queues, cursor, nothing, add_default);
+  if (end == BindingEnd::kQueue && (cursor == nullptr || !cursor->has_more()))
+    walk_objects(control, which, &Vhost::queues, nullptr, nothing, add_default);
+
+  exchange::BindingCursor* position = cursor == nullptr ? nullptr : &cursor->binding;
+  if (position != nullptr && control.vhosts.find(*which.vhost) == nullptr) position->reset();
   each_selected(control.vhosts.all(), which.vhost, [&](const auto&, const auto& vhost) {
     const auto add = [&](std::vector<exchange::Binding> bindings) {
       for (exchange::Binding& binding : bindings) all.push_back({std::move(binding), vhost->name});
     };
-    const auto add_default = [&](const std::string& queue, const QueueRecord& record) {
-      if (!record.from_arguments.delays && !is_key_queue(queue))
-        all.push_back({{"", queue, false, queue}, vhost->name});
-    };
-    if (end != BindingEnd::kSource) {
-      if (end == BindingEnd::kQueue) each_selected(vhost->queues, which.name, add_default);
-      return add(vhost->routes.bindings_to(which.name.value(), end == BindingEnd::kExchange));
-    }
-    if (which.name.value_or("").empty()) each_selected(vhost->queues, std::nullopt, add_default);
-    each_selected(vhost->exchanges, which.name,
-                  [&](const auto& name, const auto&) { add(vhost->routes.bindings_from(name)); });
+    if (end != BindingEnd::kSource)
+      return add(vhost->routes.bindings_to(*which.name, end == BindingEnd::kExchange, position));
+    if (which.name) return add(vhost->routes.bindings_from(*which.name, position));
+    for (const auto& [name, record] : vhost->exchanges) add(vhost->routes.bindings_from(name));
   });
   return all;
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
@@ -21,11 +22,17 @@ struct Selection {
 
 struct ObjectName {
   std::string vhost, name;
+
+  auto operator<=>(const ObjectName&) const = default;
 };
 
 // Cuts a list into steps of a few hundred objects, between which the control loop does other work.
 struct ListCursor {
-  std::optional<ObjectName> next;  // empty: before the first step, and after the last
+  // False before the first step, and after the last.
+  bool has_more() const { return next || binding; }
+
+  std::optional<ObjectName> next;
+  exchange::BindingCursor binding;
 };
 
 struct ListedExchange {
@@ -61,9 +68,10 @@ std::size_t count_objects(const Control& control, ObjectKind kind, const std::st
 // `count` names in order, from position `first`. REQUIRES: the vhost has that many.
 std::vector<std::string> names_at(const Control& control, ObjectKind kind, const std::string& vhost,
                                   std::size_t first, std::size_t count);
-// `end`: the one that has the selection's name.
+// `end`: the one that has the selection's name. REQUIRES with a cursor: both vhost and name.
 std::vector<ListedBinding> list_bindings(const Control& control, const Selection& which,
-                                         BindingEnd end = BindingEnd::kSource);
+                                         BindingEnd end = BindingEnd::kSource,
+                                         ListCursor* cursor = nullptr);
 
 // The iterator at a position of an ordered container, reached from the nearer end.
 template <typename Container>

@@ -50,7 +50,8 @@ std::optional<RouterReport> Routers::report(const RouterName& name) {
   return result;
 }
 
-std::optional<std::vector<ListedRule>> Routers::list_rules(const RouterName& name) {
+std::optional<std::vector<ListedRule>> Routers::list_rules(const RouterName& name,
+                                                           exchange::BindingCursor* cursor) {
   loop_.assert_home();
   if (find(name) == nullptr) return std::nullopt;
   Vhost& vhost = *control_.vhosts.find(name.vhost);
@@ -58,8 +59,7 @@ std::optional<std::vector<ListedRule>> Routers::list_rules(const RouterName& nam
   const exchange::RuleStatistics* statistics =
       state == routers_.end() ? nullptr : state->second.statistics.get();
   std::vector<ListedRule> rules;
-  rules.reserve(vhost.routes.source_count(name.exchange));
-  for (exchange::Binding& bound : vhost.routes.bindings_from(name.exchange)) {
+  for (exchange::Binding& bound : vhost.routes.bindings_from(name.exchange, cursor)) {
     ListedRule& rule = rules.emplace_back(ListedRule{std::move(bound)});
     const exchange::Binding& binding = rule.binding;
     if (statistics != nullptr) rule.matches = statistics->read(binding.ordinal, loop_.now());

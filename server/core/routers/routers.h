@@ -36,7 +36,8 @@ class Routers final : public ExchangeWatcher {
 
   // These two return nothing if there is no such router. Defined in router_report.cc.
   std::optional<RouterReport> report(const RouterName& name);
-  std::optional<std::vector<ListedRule>> list_rules(const RouterName& name);
+  std::optional<std::vector<ListedRule>> list_rules(const RouterName& name,
+                                                    exchange::BindingCursor* cursor);
 
  private:
   // The state of a router at its last reconcile().

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <fmt/format.h>
 #include <functional>
+#include <iterator>
 #include <set>
 #include <span>
 #include <stdexcept>
@@ -22,6 +23,7 @@
 #include "server/management/api/endpoints.h"
 #include "server/management/api/import.h"
 #include "server/management/api/limits.h"
+#include "server/management/statistics/batches.h"
 #include "server/runtime/loop/call.h"
 #include "server/runtime/process/log_area.h"
 
@@ -170,15 +172,41 @@ void declare_items(BrokerContext& node, const std::string& user, std::span<Impor
   }
 }
 
-Import::Objects existing_objects(const Call& call) {
-  const Selection which{call.part("vhost")};
+Import::Objects existing_objects(BrokerContext& node, const std::vector<ObjectName>& names) {
   Import::Objects there;
-  for (const QueueRow& row : QueueRows(call.node, which))
-    there.queues[{row.vhost(), row.name()}] = row.listed.definition;
-  for (const ListedExchange& row : exchange_rows(call.node, which))
-    there.exchanges[{row.definition.vhost, row.definition.name}] = row.definition;
-  there.bindings = binding_rows(call.node, which);
+  Loop& loop = node.loops.control();
+  visit_in_batches(loop, names, [&](const ObjectName& it) {
+    for (const ListedQueue& row : list_queues(loop.part<Control>(), {it.vhost, it.name}))
+      there.queues[{it.vhost, it.name}] = row.definition;
+    for (const ListedExchange& row : list_exchanges(loop.part<Control>(), {it.vhost, it.name}))
+      there.exchanges[{it.vhost, it.name}] = row.definition;
+    return 1U;
+  });
   return there;
+}
+
+// Returns at least the bindings that are the same, as JSON, as one of the items.
+std::vector<ListedBinding> existing_bindings(BrokerContext& node,
+                                             const std::vector<Import::Item>& items) {
+  std::vector<ListedBinding> found;
+  found.reserve(items.size());
+  std::set<ObjectName> sources_to_list;
+  Loop& loop = node.loops.control();
+  visit_in_batches(loop, items, [&](const Import::Item& item) {
+    const auto* change = std::get_if<BindingChange>(&item.request);
+    const Vhost* vhost =
+        change == nullptr ? nullptr : loop.part<Control>().vhosts.find(change->vhost);
+    if (vhost == nullptr) return 1U;
+    if (vhost->routes.contains(change->binding)) {
+      found.push_back({change->binding, vhost->name});
+    } else if (vhost->routes.has_ambiguous_types(change->binding)) {
+      sources_to_list.insert({vhost->name, change->binding.source});
+    }
+    return 1U;
+  });
+  for (const ObjectName& source : sources_to_list)
+    std::ranges::move(binding_rows(node, {source.vhost, source.name}), std::back_inserter(found));
+  return found;
 }
 
 void write_report(JsonWriter& out, std::vector<Import::Item>& items) {
@@ -230,7 +258,8 @@ HttpResponse import_definitions(Call& call) {
         catalog.parameters = before.parameters;
       },
       call.user.name);
-  plan.plan(existing_objects(call));
+  plan.plan(existing_objects(call.node, plan.object_names()));
+  plan.note_existing(existing_bindings(call.node, plan.items));
   if (dry_run) return call.object([&](JsonWriter& out) { write_report(out, plan.items); });
   declare_items(call.node, call.user.name, plan.items);
   registry.change(

@@ -64,6 +64,20 @@ std::string describe(const std::string& kind, const JsonFields& json) {
   return fmt::format("{} '{}'", kind == "parameter" ? text("component") : kind, text("name"));
 }
 
+// Bindings are compared as JSON, because an export does not keep the widths of numbers.
+std::string binding_as_json(const std::string& vhost, const exchange::Binding& binding) {
+  return json_object([&](JsonWriter& out) { write_fields(out.field("vhost", vhost), binding); });
+}
+
+// The readers also take a number or a boolean as a name.
+std::string value_as_name(const protocol::FieldValue& value) {
+  if (value.string()) return std::string(value.payload);
+  if (value.table() || value.array()) return "";
+  const std::string table = protocol::FieldTableBuilder().value("name", value).take();
+  const YamlNode tree = tree_of(protocol::FieldTable(table), Import::kValuesMax);
+  return tree.entries.empty() ? "" : tree.entries.front().value.text;
+}
+
 void add_remark(Import::Item& item, std::string_view text) {
   item.remark.append(item.remark.empty() ? "" : "; ").append(text);
 }
@@ -409,11 +423,7 @@ void Import::plan_exchange(const Entry& entry) {
 }
 
 void Import::plan_bindings() {
-  const auto key_of = [](const std::string& vhost, const exchange::Binding& binding) {
-    return json_object([&](JsonWriter& out) { write_fields(out.field("vhost", vhost), binding); });
-  };
   std::set<std::string> known;
-  for (const ListedBinding& listed : there_.bindings) known.insert(key_of(listed.vhost, listed));
   each("bindings", "binding", [&](const Entry& entry) {
     const config::BindingDefinition given = read_binding(entry.value);
     if (given.source == config::kEventExchange &&
@@ -428,12 +438,40 @@ void Import::plan_bindings() {
                       given.destination_kind == config::DestinationKind::kExchange,
                       given.routing_key,
                       exchange::sort_arguments(with_long_integers(given.arguments))};
-    if (known.insert(key_of(change.vhost, change.binding)).second) {
+    if (known.insert(binding_as_json(change.vhost, change.binding)).second) {
       entry.item.request = std::move(change);
     } else {
       entry.item.outcome = Outcome::kSame;
     }
   });
+}
+
+void Import::note_existing(const std::vector<ListedBinding>& bindings) {
+  if (bindings.empty()) return;
+  std::set<std::string> known;
+  for (const ListedBinding& listed : bindings) known.insert(binding_as_json(listed.vhost, listed));
+  for (Item& item : items) {
+    const auto* change = std::get_if<BindingChange>(&item.request);
+    if (change == nullptr || !known.contains(binding_as_json(change->vhost, change->binding)))
+      continue;
+    item.outcome = Outcome::kSame;
+    item.request = std::monostate();
+  }
+}
+
+std::vector<ObjectName> Import::object_names() const {
+  std::set<ObjectName> names;
+  for (const char* section : {"queues", "exchanges", "bindings"}) {
+    for (const JsonFields& json : sections_.at(section)) {
+      const std::string vhost = vhost_ ? *vhost_ : shown_field(json, "vhost");
+      for (const auto& [key, value] : json.all()) {
+        if (same_spelling(key, "name") || same_spelling(key, "source") ||
+            same_spelling(key, "destination"))
+          names.insert({vhost, value_as_name(value)});
+      }
+    }
+  }
+  return {names.begin(), names.end()};
 }
 
 void Import::plan(Objects there) {

@@ -44,7 +44,6 @@ class Import final : private config::DefinitionReader {
   struct Objects {
     std::map<config::CatalogKey, config::QueueDefinition> queues;  // by vhost and name
     std::map<config::CatalogKey, config::ExchangeDefinition> exchanges;
-    std::vector<ListedBinding> bindings;
   };
   // The broker that imports, and who asks for it.
   struct Context {
@@ -70,8 +69,12 @@ class Import final : private config::DefinitionReader {
   // Throws std::invalid_argument if no part of the file may be imported: because no administrator
   // would have a password afterwards, or because a topic permission cannot be read.
   config::Catalog add_to(const config::Catalog& catalog);
+  // The queues and exchanges that the file defines or binds. plan() needs only these.
+  std::vector<ObjectName> object_names() const;
   // Adds the items for queues, exchanges and bindings. REQUIRES: add_to() has returned.
   void plan(Objects there);
+  // After plan(): the items of these bindings need not be declared.
+  void note_existing(const std::vector<ListedBinding>& bindings);
 
   std::vector<Item> items;
 

@@ -2,7 +2,9 @@
 #include <array>
 #include <cmath>
 #include <cstddef>
+#include <cstdint>
 #include <fmt/format.h>
+#include <map>
 #include <optional>
 #include <stdexcept>
 #include <string>
@@ -23,19 +25,30 @@ namespace leveret::server {
 namespace rule_routes {
 namespace {
 
-std::vector<ListedRule> all_rules(const Call& call) {
+// Returns all rules by their ordinals, or only one. A rule that is edited between two steps keeps
+// its ordinal, so its new form replaces the old one.
+std::map<std::int64_t, ListedRule> read_rules(const Call& call,
+                                              std::optional<std::int64_t> only = {}) {
   const RouterName name{call["vhost"], call.exchange("router")};
-  std::optional<std::vector<ListedRule>> rules;
-  call_on(call.node.loops.control(),
-          [&](Loop& loop) { rules = loop.part<Routers>().list_rules(name); });
-  if (!rules) throw no_router_error(call);
-  return *std::move(rules);
+  std::map<std::int64_t, ListedRule> rules;
+  exchange::BindingCursor cursor;
+  do {
+    call.check_time();
+    std::optional<std::vector<ListedRule>> step;
+    call_on(call.node.loops.control(),
+            [&](Loop& loop) { step = loop.part<Routers>().list_rules(name, &cursor); });
+    if (!step) throw no_router_error(call);
+    for (ListedRule& rule : *step) {
+      const std::int64_t ordinal = rule.binding.ordinal;
+      if (!only || ordinal == *only) rules.insert_or_assign(rules.end(), ordinal, std::move(rule));
+    }
+  } while (cursor);
+  return rules;
 }
 
 ListedRule rule_in_path(const Call& call) {
-  const std::int64_t ordinal = ordinal_in_rule_id(call["id"]);
-  for (ListedRule& rule : all_rules(call)) {
-    if (rule.binding.ordinal != ordinal) continue;
+  if (auto rules = read_rules(call, ordinal_in_rule_id(call["id"])); !rules.empty()) {
+    ListedRule& rule = rules.begin()->second;
     if (rule_id(rule.binding) == call["id"]) return std::move(rule);
     throw ApiError(409, "conflict",
                    "Someone has changed this rule since you read it. Read it again and repeat "
@@ -85,12 +98,10 @@ void write_rule(JsonWriter& out, Call& call, const ListedRule& rule) {
 }
 
 HttpResponse get_rules(Call& call) {
-  std::vector<ListedRule> rules = all_rules(call);
-  std::sort(rules.begin(), rules.end(), [](const ListedRule& a, const ListedRule& b) {
-    return a.binding.ordinal < b.binding.ordinal;
-  });
+  const auto rules = read_rules(call);
   Listing list(call, Listing::Pages::kOnRequest);
-  for (const ListedRule& rule : rules) {
+  for (const auto& entry : rules) {
+    const ListedRule& rule = entry.second;
     const exchange::Binding& binding = rule.binding;
     const auto text = protocol::FieldTable(binding.arguments).find(config::kRuleArgument);
     list.add([&call, &rule](JsonWriter& out) { write_rule(out, call, rule); },

@@ -13,23 +13,12 @@
 #include "server/core/clients/loop_gathers.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/home_queues.h"
+#include "server/management/statistics/batches.h"
 #include "server/runtime/loop/call.h"
 #include "server/runtime/process/memory.h"
 
 namespace leveret::server {
 namespace {
-
-// Runs visit(item) on the loop for each item. visit() returns how many objects it has handled, and
-// the loop gets a break after each batch of objects.
-template <typename Item, typename Visit>
-void visit_in_batches(Loop& loop, const std::vector<Item>& items, Visit visit) {
-  constexpr std::size_t kBatch = 256;
-  for (std::size_t at = 0; at < items.size();) {
-    call_on(loop, [&](Loop&) {
-      for (std::size_t done = 0; at < items.size() && done < kBatch; ++at) done += visit(items[at]);
-    });
-  }
-}
 
 std::uint64_t open_descriptors() {
   constexpr const char* kFolder = "/proc/self/fd";
@@ -50,7 +39,7 @@ void list_in_steps(BrokerContext& node, Rows* rows, List list) {
     decltype(list(std::declval<const Control&>(), &cursor)) step;
     call_on(node.loops.control(), [&](Loop& loop) { step = list(loop.part<Control>(), &cursor); });
     std::move(step.begin(), step.end(), std::back_inserter(*rows));
-  } while (cursor.next);
+  } while (cursor.has_more());
 }
 
 // Adds the states of those of the connections that are open on this loop.
@@ -258,23 +247,31 @@ std::vector<ObjectName> object_names(BrokerContext& node, ObjectKind kind, const
 
 std::vector<ListedBinding> binding_rows(BrokerContext& node, const Selection& which,
                                         BindingEnd end) {
+  constexpr std::size_t kBatch = 256;
+  const std::vector<ObjectName> objects =
+      which.name ? std::vector<ObjectName>{{which.vhost.value(), *which.name}}
+                 : object_names(node, ObjectKind::kExchange, which);
   std::vector<ListedBinding> all;
-  Loop& control = node.loops.control();
-  if (which.name) {
-    call_on(control, [&](Loop&) { all = list_bindings(control.part<Control>(), which, end); });
-  } else {
-    const std::vector<ObjectName> sources = object_names(node, ObjectKind::kExchange, which);
-    std::deque<std::vector<ListedBinding>> parts;
-    visit_in_batches(control, sources, [&](const ObjectName& it) {
-      parts.push_back(list_bindings(control.part<Control>(), {it.vhost, it.name}));
-      return 1 + parts.back().size();
+  ListCursor cursor;
+  for (auto at = objects.begin(); at != objects.end();) {
+    // The loop does not append to `all`, because growing a long vector would stall it.
+    std::vector<ListedBinding> batch;
+    call_on(node.loops.control(), [&](Loop& loop) {
+      for (std::size_t steps = 0; at != objects.end() && steps + batch.size() < kBatch; ++steps) {
+        std::ranges::move(list_bindings(loop.part<Control>(), {at->vhost, at->name}, end, &cursor),
+                          std::back_inserter(batch));
+        if (cursor.has_more()) return;
+        ++at;
+      }
     });
-    for (; !parts.empty(); parts.pop_front())
-      std::move(parts.front().begin(), parts.front().end(), std::back_inserter(all));
+    std::ranges::move(batch, std::back_inserter(all));
   }
   std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
     return a.vhost != b.vhost ? a.vhost < b.vhost : a.identity() < b.identity();
   });
+  // A binding that was removed and added again between two steps has been listed twice.
+  const auto is_same = [](const auto& a, const auto& b) { return a.vhost == b.vhost && a == b; };
+  all.erase(std::unique(all.begin(), all.end(), is_same), all.end());
   return all;
 }
 

@@ -68,7 +68,7 @@ std::vector<ListedExchange> exchange_rows_named(BrokerContext& node,
                                                 const std::vector<ObjectName>& names);
 // Returns the names of the selected objects, sorted by vhost and name.
 std::vector<ObjectName> object_names(BrokerContext& node, ObjectKind kind, const Selection& which);
-// Returns the selected bindings, sorted by vhost, source and destination.
+// Returns the selected bindings, sorted by vhost, source and destination. A name needs a vhost.
 std::vector<ListedBinding> binding_rows(BrokerContext& node, const Selection& which,
                                         BindingEnd end = BindingEnd::kSource);
 Alarms::State alarm_state(BrokerContext& node);

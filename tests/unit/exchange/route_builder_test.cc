@@ -196,5 +196,37 @@ TEST(RouteBuilder, OnlyHeadersBindingsNeedAValidXMatch) {
   EXPECT_FALSE(RouteBuilder::validate(ExchangeType::kTopic, binding));
 }
 
+TEST(BindingCursor, ListsEachRemainingBindingOnceWhileOthersAreRemoved) {
+  for (const bool by_source : {true, false}) {
+    RouteBuilder builder;
+    builder.put_exchange({.name = "x"});
+    builder.put_queue("q", {});
+    const auto binding = [](int key) { return Binding{"x", "q", false, std::to_string(key)}; };
+    constexpr int kCount = 2000;
+    for (int key = 0; key < kCount; ++key) builder.bind(binding(key));
+    BindingCursor cursor;
+    const auto step = [&] {
+      return by_source ? builder.bindings_from("x", &cursor)
+                       : builder.bindings_to("q", false, &cursor);
+    };
+    int next = 0;
+    do {
+      for (const Binding& listed : step()) ASSERT_EQ(listed, binding(next++));
+      builder.unbind(binding(next - 1));
+      builder.unbind(binding(next - 2));
+      if (builder.unbind(binding(next))) ++next;
+    } while (cursor);
+    EXPECT_EQ(next, kCount);
+
+    step();
+    ASSERT_TRUE(cursor);
+    builder.remove_exchange("x");
+    builder.put_exchange({.name = "x"});
+    builder.bind(binding(0));
+    EXPECT_EQ(step().size(), 1U);
+    EXPECT_FALSE(cursor);
+  }
+}
+
 }  // namespace
 }  // namespace leveret::exchange
