@@ -73,6 +73,18 @@ std::vector<ListedExchange> list_exchanges(const Control& control, const Selecti
   return all;
 }
 
+void visit_exchanges(const Control& control, ListCursor* cursor,
+                     const std::function<void(const ExchangeCounts&)>& visit) {
+  const auto visit_default = [&](const Vhost& vhost) {
+    visit({vhost, "", vhost.default_exchange_counts, vhost.default_exchange_flow.get(), false});
+  };
+  const auto visit_one = [&](const Vhost& vhost, const std::string& name,
+                             const ExchangeRecord& it) {
+    visit({vhost, name, it.counts, it.flow.get(), it.spec.counters != nullptr});
+  };
+  walk_objects(control, {}, &Vhost::exchanges, cursor, visit_default, visit_one);
+}
+
 std::vector<ListedQueue> list_queues(const Control& control, const Selection& which,
                                      ListCursor* cursor) {
   std::vector<ListedQueue> all;

@@ -3,9 +3,11 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <iterator>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "server/core/control/control.h"
@@ -72,6 +74,18 @@ std::vector<std::string> names_at(const Control& control, ObjectKind kind, const
 std::vector<ListedBinding> list_bindings(const Control& control, const Selection& which,
                                          BindingEnd end = BindingEnd::kSource,
                                          ListCursor* cursor = nullptr);
+
+// The counts of an exchange. It is no copy, and is valid only during a visit.
+struct ExchangeCounts {
+  const Vhost& vhost;
+  std::string_view name;
+  const Counts& counts;
+  const ExchangeFlow* flow;  // may be null
+  bool is_router;
+};
+// Takes one step of the cursor. The default exchange comes first in each vhost.
+void visit_exchanges(const Control& control, ListCursor* cursor,
+                     const std::function<void(const ExchangeCounts&)>& visit);
 
 // The iterator at a position of an ordered container, reached from the nearer end.
 template <typename Container>

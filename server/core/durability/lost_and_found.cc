@@ -15,7 +15,6 @@
 namespace leveret::server {
 namespace {
 
-constexpr const char* kLostAndFoundVhost = "lost-and-found";
 constexpr const char* kLostQueuePrefix = "store-id-";
 
 bool has_damaged_definitions(const std::filesystem::path& directory) {

@@ -7,6 +7,8 @@
 
 namespace leveret::server {
 
+inline constexpr const char* kLostAndFoundVhost = "lost-and-found";
+
 // Defines a queue or stream in the vhost `lost-and-found` for stored messages whose own definition
 // is lost. The vhost is separate because nobody knows any more who may read these messages.
 //

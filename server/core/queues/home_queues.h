@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -52,6 +53,18 @@ class HomeQueues {
     for (const auto& host : queues_) {
       if (host) visit(*host);
     }
+  }
+  // The same for at most `count` queues from *position, which starts at 0. Returns false at the
+  // end.
+  template <typename Visit>
+  bool for_some(std::size_t* position, std::size_t count, Visit visit) const {
+    loop_.assert_home();
+    for (; count > 0 && *position < queues_.size(); ++*position) {
+      if (!queues_[*position]) continue;
+      visit(*queues_[*position]);
+      --count;
+    }
+    return *position < queues_.size();
   }
   // The sums of what QueueHost::report() has collected on this loop, deleted queues included.
   TotalsByType& totals() { return totals_; }

@@ -77,24 +77,28 @@ queue::QueueCounts QueueHost::counts() const {
   return stream_ ? stream_->counts() : core_.counts();
 }
 
-QueueState QueueHost::report() {
+QueueState QueueHost::report(bool with_details) {
   loop_.assert_home();
   QueueState state;
   state.depth = counts();
   // Keys that come and go must not count as messages that are published and dropped.
   if (is_key_queue(identity_.name)) return state;
   report_discards();
-  state.balance = core_.balance();
   QueueTotals& totals = queues_of(loop_).totals()[static_cast<std::size_t>(settings().type)];
   const queue::Deaths deaths = core_.take_deaths();
   statistics_.count_drops(deaths);
-  const QueueTotals added{statistics_.report(&state), deaths};
+  QueueTotals added{{}, deaths};
+  statistics_.report(&state, &added.counts);
   // A message that waits for room is counted when it enters its target.
   if (!is_waiting_queue(identity_.name)) totals += added;
   state.memory = sizeof(QueueHost) + sizeof(QueueDispatcher) + core_.bytes_in_memory() +
                  state.depth.unacked_bytes;
-  state.could_deliver = core_.consumers().any_ready();
   state.selection = core_.selection_counts();
+  // Totals need the segments of a stream, and the report of a queue with groups logs warnings.
+  if (!with_details && !stream_ && !state.selection) return state;
+  state.balance = core_.balance();
+  state.could_deliver = core_.consumers().any_ready();
+  state.history = statistics_.history();
   dispatcher_->report(&state);
   return state;
 }

@@ -55,7 +55,8 @@ class QueueHost final : public queue::store::StoredQueue {
   const config::QueueSettings& settings() const { return core_.settings(); }
   void apply_settings(const config::QueueSettings& settings);
   // Also adds what was counted since the last call to the totals of the loop.
-  QueueState report();
+  // Without details, the balance, the history, the first message and the consumers may be missing.
+  QueueState report(bool with_details = true);
   // Gives the LossRegister what was discarded since the last call. report() does so, too.
   void report_discards();
   // How long a delivery may stay unacked. 0 means no limit, and -1 the broker's default.

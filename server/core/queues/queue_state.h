@@ -12,6 +12,7 @@
 #include "exchange/content/costly_rule.h"
 #include "queue/message_queue.h"
 #include "server/core/counters/flow_counts.h"
+#include "server/core/counters/series.h"
 
 namespace leveret::server {
 
@@ -32,6 +33,12 @@ struct StreamState {
     for (const auto& [id, offset] : places) most = std::max(most, lag_of(offset));
     return most;
   }
+};
+
+// The past samples of a queue. Each is null while its counts have always been 0.
+struct QueueHistory {
+  std::shared_ptr<const Series> counts;
+  std::shared_ptr<const Series> losses;
 };
 
 // A queue at one moment, for another thread.
@@ -56,6 +63,7 @@ struct QueueState {
   // Of a stream, all of whose messages count as ready, with the bytes of its files.
   std::shared_ptr<const StreamState> stream;
   std::shared_ptr<const QueueLosses> losses;  // null if the queue has dropped nothing
+  QueueHistory history;
 
   std::uint64_t messages() const { return depth.ready + depth.unacked; }
   std::uint64_t bytes() const { return depth.ready_bytes + depth.unacked_bytes; }

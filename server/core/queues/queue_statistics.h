@@ -42,20 +42,29 @@ class QueueStatistics {
   MonotonicMs delivered_at() const { return delivered_at_; }
   void set_delivered_at(MonotonicMs now) { delivered_at_ = now; }
 
-  // Fills in the counters and times of *state, and returns what was counted since the last call.
+  // Fills in the counters and times of *state, and adds what was counted since the last call to
+  // *totals.
   // REQUIRES: state->depth is set.
-  Counts report(QueueState* state) {
-    reported_ += unreported_;
+  void report(QueueState* state, Counts* totals) {
+    if (unreported_ != Counts() || reported_[Count::kReady] != state->depth.ready ||
+        reported_[Count::kUnacked] != state->depth.unacked) {
+      reported_ += unreported_;
+      *totals += std::exchange(unreported_, {});
+      reported_[Count::kReady] = state->depth.ready;
+      reported_[Count::kUnacked] = state->depth.unacked;
+      has_changed_ = true;
+    }
     state->counts = reported_;
-    state->counts[Count::kReady] = state->depth.ready;
-    state->counts[Count::kUnacked] = state->depth.unacked;
     state->persistent = static_cast<std::uint64_t>(
         std::clamp<std::int64_t>(persistent_, 0, kDepth.of(state->counts)));
     if (losses_) state->losses = std::make_shared<QueueLosses>(*losses_);
     state->created_at = created_at_;
     state->delivered_at = delivered_at_;
-    return std::exchange(unreported_, {});
   }
+
+  // Whether a report() since the last call has had new counts.
+  bool take_changed() { return std::exchange(has_changed_, false); }
+  QueueHistory& history() { return history_; }
 
  private:
   Counts unreported_;
@@ -64,6 +73,8 @@ class QueueStatistics {
   std::int64_t persistent_ = 0;
   MonotonicMs delivered_at_ = 0;
   const MonotonicMs created_at_;
+  QueueHistory history_;
+  bool has_changed_ = false;
 };
 
 }  // namespace leveret::server

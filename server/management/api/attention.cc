@@ -1,5 +1,9 @@
 #include "server/management/diagnosis/attention.h"
 
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -7,6 +11,7 @@
 #include "server/management/api/endpoints.h"
 #include "server/management/api/federation.h"
 #include "server/management/api/findings.h"
+#include "server/management/statistics/totals.h"
 
 namespace leveret::server {
 namespace {
@@ -30,11 +35,26 @@ HttpResponse list_findings(Call& call, const std::vector<Finding>& findings) {
 }
 
 HttpResponse get_attention(Call& call) {
-  const StatsSnapshot stats(call.node);
-  return list_findings(
-      call, all_findings(call.node, stats, call.history, call.management.shovels,
-                         call.management.federation,
-                         [&call](const std::string& user) { return call.sees_clients_of(user); }));
+  // A page in the default order needs only the worst findings, and the number of the others.
+  std::optional<ListPaging> paging;
+  if (call.request.query.contains("page") && call.query("sort").empty() &&
+      call.query("name").empty() && !call.asks("sort_reverse"))
+    paging.emplace(call);
+  const std::size_t most = paging ? paging->first() + paging->size : SIZE_MAX;
+  const Suspects suspects =
+      find_suspects(call.node, call.history, most, [&call](const std::string& vhost) {
+        return selects(call, "vhost", vhost) && call.sees_objects_in(vhost);
+      });
+  std::vector<Finding> findings = all_findings(
+      call.node, suspects, call.history, call.management.shovels, call.management.federation,
+      [&call](const std::string& user) { return call.sees_clients_of(user); });
+  if (!paging) return list_findings(call, findings);
+  std::erase_if(findings, [&call](const Finding& it) { return !shows_finding(call, it); });
+  Listing list(call);
+  for (std::size_t i = paging->first(); i < std::min(most, findings.size()); ++i)
+    list.add([&, i](JsonWriter& out) { write_finding(out, call, findings[i]); });
+  const std::size_t total = findings.size() + suspects.omitted_findings;
+  return list.answer_page({total, total});
 }
 
 HttpResponse get_alarms(Call& call) {
@@ -53,7 +73,7 @@ HttpResponse dismiss_losses(Call& call) {
   if (!kind.empty() && kind != "queue" && kind != "exchange")
     throw std::invalid_argument("kind should be queue or exchange");
   // Losses that the loops have not reported yet would appear right after the dismissal.
-  const StatsSnapshot collected(call.node, [](const QueueId&) { return false; });
+  visit_objects(call.node, {});
   std::set<LossSite> sites;
   for (const auto& [site, losses] : call.node.losses().all()) {
     call.check_time();

@@ -20,6 +20,7 @@
 #include "server/management/api/endpoints.h"
 #include "server/management/api/findings.h"
 #include "server/management/api/rate_samples.h"
+#include "server/management/statistics/totals.h"
 #include "server/runtime/loop/call.h"
 #include "server/runtime/process/processors.h"
 
@@ -84,24 +85,6 @@ void write_common(JsonWriter& out, const BrokerContext& node) {
   });
 }
 
-void write_object_totals(JsonWriter& out, Call& call, const StatsSnapshot& stats) {
-  std::map<std::string_view, std::uint64_t> totals{
-      {"channels", 0}, {"connections", 0}, {"consumers", 0}, {"exchanges", 0}, {"queues", 0}};
-  for (const ConnectionState& connection : stats.connections) {
-    if (!call.sees(connection)) continue;
-    ++totals["connections"];
-    totals["channels"] += connection.channels.size();
-  }
-  for (const QueueRow& queue : stats.queues) {
-    if (!call.sees(queue.vhost())) continue;
-    ++totals["queues"];
-    totals["consumers"] += queue.state.depth.consumers;
-  }
-  for (const ListedExchange& exchange : stats.exchanges)
-    totals["exchanges"] += call.sees(exchange.definition.vhost) ? 1 : 0;
-  for (const auto& [name, count] : totals) out.field(name, count);
-}
-
 void write_gather_counts(JsonWriter& out, const GatherCounts& gathers) {
   out.field("open", gathers.open).field("memory_bytes", gathers.memory_bytes);
   out.field("started", gathers.started)
@@ -115,16 +98,29 @@ void write_gather_counts(JsonWriter& out, const GatherCounts& gathers) {
 }
 
 HttpResponse get_overview(Call& call) {
-  const StatsSnapshot stats(call.node);
+  std::map<std::string_view, std::uint64_t> objects{
+      {"channels", 0}, {"connections", 0}, {"consumers", 0}, {"exchanges", 0}, {"queues", 0}};
+  const auto count_client = [&](const ConnectionState& connection) {
+    if (!call.sees(connection)) return;
+    ++objects["connections"];
+    objects["channels"] += connection.channels.size();
+  };
+  const BrokerTotals stats(call.node, {.connection = count_client});
+  const bool sees_all = call.has(Role::kMonitoring);
+  std::map<std::string, Counts> counts, flows;
+  for (const auto& [name, vhost] : stats.vhosts) {
+    if (!call.sees(name)) continue;
+    objects["consumers"] += vhost.consumers;
+    objects["exchanges"] += vhost.exchanges;
+    objects["queues"] += vhost.queues;
+    if (sees_all) continue;
+    counts[name] = vhost.counts;
+    flows[name] = vhost.flow;
+  }
   const Rates rates(call);
-  std::map<std::string, Counts> vhosts = stats.by_vhost();
-  std::erase_if(vhosts, [&](const auto& entry) { return !call.sees(entry.first); });
-  const Trend trend = call.has(Role::kMonitoring) ? call.history.of_total(stats.total())
-                                                  : call.history.of_vhosts(vhosts);
-  std::map<std::string, Counts> flows = flows_by_vhost(stats);
-  std::erase_if(flows, [&](const auto& entry) { return !call.sees(entry.first); });
-  const Trend flow = call.has(Role::kMonitoring) ? call.history.flow_of_total(total_flow(stats))
-                                                 : call.history.flow_of_vhosts(flows);
+  const History& history = call.history;
+  const Trend trend = sees_all ? history.of_total(stats.counts()) : history.of_vhosts(counts);
+  const Trend flow = sees_all ? history.flow_of_total(stats.flow()) : history.flow_of_vhosts(flows);
   return call.object([&](JsonWriter& out) {
     write_common(out, call.node);
     write_contexts(out, call, /*with_node=*/true);
@@ -145,7 +141,9 @@ HttpResponse get_overview(Call& call) {
     rates.message_stats(out, trend, /*always=*/true);
     rates.flow_totals(out, flow);
     out.object("queue_totals", [&] { rates.depths(out, trend); });
-    out.object("object_totals", [&] { write_object_totals(out, call, stats); });
+    out.object("object_totals", [&] {
+      for (const auto& [name, count] : objects) out.field(name, count);
+    });
     out.object("churn_rates", [&] { rates.churn(out, call.history.of(stats.node)); });
     if (!call.has(Role::kMonitoring)) return;
     write_discarded(out, call.node.losses().totals());

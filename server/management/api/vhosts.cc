@@ -5,6 +5,7 @@
 #include "server/management/api/endpoints.h"
 #include "server/management/api/rate_samples.h"
 #include "server/management/api/retained.h"
+#include "server/management/statistics/totals.h"
 
 namespace leveret::server {
 namespace {
@@ -23,13 +24,8 @@ bool may_declare(Call& call, const std::string& vhost) {
 
 HttpResponse list_vhosts(Call& call) {
   const bool with_stats = !call.asks("disable_stats");
-  std::map<std::string, Counts> counts;
-  std::map<std::string, Counts> flows;
-  if (with_stats) {
-    const StatsSnapshot stats(call.node);
-    counts = stats.by_vhost();
-    flows = flows_by_vhost(stats);
-  }
+  std::map<std::string, VhostSums> sums;
+  if (with_stats) sums = ObjectSums(call.node).vhosts;
   const Rates rates(call);
   Listing list(call, Listing::Pages::kOnRequest);
   for (const auto* entry : selected(call, "vhost", call.catalog->vhosts)) {
@@ -48,11 +44,11 @@ HttpResponse list_vhosts(Call& call) {
         out.field("may_enter", call.may_enter(vhost.name))
             .field("may_declare", may_declare(call, vhost.name));
       if (!with_stats) return;
-      const Trend trend = call.history.of_vhosts({{vhost.name, counts[vhost.name]}});
+      const Trend trend = call.history.of_vhosts({{vhost.name, sums[vhost.name].counts}});
       rates.depths(out, trend);
       rates.bytes(out, trend);
       rates.message_stats(out, trend);
-      rates.flow_totals(out, call.history.flow_of_vhosts({{vhost.name, flows[vhost.name]}}));
+      rates.flow_totals(out, call.history.flow_of_vhosts({{vhost.name, sums[vhost.name].flow}}));
     };
     list.add(write, vhost.name);
   }

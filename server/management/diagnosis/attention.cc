@@ -132,8 +132,8 @@ void add_queue_losses(Findings& all, const QueueRow& queue, const QueueDiagnosis
   }
 }
 
-void add_losses_of_deleted(Findings& all, const BrokerContext& node, const StatsSnapshot& stats) {
-  LossRegister::Losses left = node.losses().all();
+void add_losses_of_deleted(Findings& all, const BrokerContext& node, const Suspects& stats) {
+  LossRegister::Losses left = stats.losses;
   if (left.empty()) return;
   for (const QueueRow& row : stats.queues) left.erase({row.vhost(), "queue", row.name()});
   for (const ListedExchange& row : stats.exchanges)
@@ -148,7 +148,7 @@ void add_losses_of_deleted(Findings& all, const BrokerContext& node, const Stats
   }
 }
 
-void add_queues(Findings& all, const StatsSnapshot& stats, const History& history) {
+void add_queues(Findings& all, const Suspects& stats, const History& history) {
   std::unordered_map<const QueueRow*, std::vector<ConsumerRow>> consumers;
   for (const ConsumerRow& row : consumer_rows(stats.connections, stats.queues))
     consumers[row.queue].push_back(row);
@@ -212,7 +212,7 @@ void add_exchange(Findings& all, const BrokerContext& node, const ListedExchange
   }
 }
 
-void add_streams(Findings& all, const BrokerContext& node, const StatsSnapshot& stats) {
+void add_streams(Findings& all, const BrokerContext& node, const Suspects& stats) {
   for (const QueueRow& row : stats.queues) {
     if (row.state.stream)
       add_costly_rule(all, node, row.state.stream->costly_rule, "queue", {row.vhost(), row.name()});
@@ -227,7 +227,7 @@ Findings worst_first(Findings all) {
   return all;
 }
 
-void add_clients(Findings& all, const BrokerContext& node, const StatsSnapshot& stats,
+void add_clients(Findings& all, const BrokerContext& node, const Suspects& stats,
                  const std::function<bool(const std::string&)>& sees) {
   // The threshold is per minute. A health check that connects every ten seconds stays below it.
   constexpr std::int64_t kFlapping = 10;
@@ -307,7 +307,7 @@ std::vector<Finding> exchange_findings(const BrokerContext& node, const ListedEx
   return worst_first(std::move(all));
 }
 
-std::vector<Finding> all_findings(const BrokerContext& node, const StatsSnapshot& stats,
+std::vector<Finding> all_findings(const BrokerContext& node, const Suspects& stats,
                                   const History& history, Shovels& shovels, Federation& federation,
                                   const std::function<bool(const std::string&)>& sees) {
   Findings all = alarm_findings(node, stats.node);

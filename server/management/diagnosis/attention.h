@@ -6,6 +6,7 @@
 #include "server/links/federation/federation.h"
 #include "server/links/shovels/shovels.h"
 #include "server/management/diagnosis/finding.h"
+#include "server/management/diagnosis/suspects.h"
 #include "server/management/statistics/history.h"
 
 // Finds the problems that need an operator's attention. A finding refers to the arguments that it
@@ -20,7 +21,7 @@ std::vector<Finding> exchange_findings(const BrokerContext& node, const ListedEx
                                        const History& history);
 // Returns all findings: alarms, then lost messages, then the others by severity. It considers only
 // the clients for whose user sees() is true.
-std::vector<Finding> all_findings(const BrokerContext& node, const StatsSnapshot& stats,
+std::vector<Finding> all_findings(const BrokerContext& node, const Suspects& stats,
                                   const History& history, Shovels& shovels, Federation& federation,
                                   const std::function<bool(const std::string&)>& sees);
 

@@ -17,6 +17,7 @@ namespace leveret::server {
 namespace {
 
 constexpr std::int64_t kMinuteMs = 60'000;
+constexpr std::int64_t kManyRedeliveries = 100;
 constexpr auto kTroubles =
     std::to_array<std::string_view>({"full", "undeliverable", "paused", "stuck", "redelivers",
                                      "dead_letters", "no_consumer", "unmatched", "grows"});
@@ -66,6 +67,12 @@ bool QueueDiagnosis::is_full() const {
                           settings_.max_length_bytes.value_or(INT64_MAX));
 }
 
+bool QueueDiagnosis::may_have_trouble(const QueueState& state,
+                                      const config::QueueSettings& settings) {
+  return state.messages() + state.depth.dead + state.depth.waiting > 0 || state.depth.awaits_disk ||
+         settings.paused || CountSelector(Count::kRedeliver).of(state.counts) >= kManyRedeliveries;
+}
+
 bool QueueDiagnosis::is(std::string_view what) const {
   if (what == "not_empty") return queue_.state.messages() > 0;
   if (what == "loss") return !losses_.empty();
@@ -81,8 +88,8 @@ bool QueueDiagnosis::is(std::string_view what) const {
   if (what == "stuck") return depth_.unacked > 0 && acks_ == 0 && unserved_ms_ >= kMinuteMs;
   if (what == "redelivers")
     return trend_.last_minute(Count::kRedeliver) >=
-           100 + 2 * (acks_ + trend_.last_minute(Count::kDeliverNoAck) +
-                      static_cast<std::int64_t>(depth_.unacked));
+           kManyRedeliveries + 2 * (acks_ + trend_.last_minute(Count::kDeliverNoAck) +
+                                    static_cast<std::int64_t>(depth_.unacked));
   const bool unserved = depth_.ready > 0 && depth_.consumers == 0;
   if (what == "dead_letters") return unserved && queue_.state.head_is_dead_letter;
   if (what == "no_consumer") return unserved;

@@ -25,6 +25,8 @@ class QueueDiagnosis {
   // "redelivers", "dead_letters", "no_consumer", "unmatched" or "grows". The result is empty if
   // none does.
   std::string_view trouble() const;
+  // A quick test that needs no history and no details. If it is false, trouble() is empty.
+  static bool may_have_trouble(const QueueState& state, const config::QueueSettings& settings);
   // Tests for one of these problems, for "not_empty" or for "loss". Throws std::invalid_argument
   // for any other word.
   bool is(std::string_view what) const;

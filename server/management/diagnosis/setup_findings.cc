@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "config/model/uri_options.h"
 #include "protocol/base/words.h"
 #include "server/core/durability/lost_and_found.h"
+#include "server/core/queues/stored_keys.h"
 #include "server/core/routers/routers.h"
 #include "server/management/ui/texts.h"
 #include "server/runtime/loop/call.h"
@@ -105,7 +107,7 @@ void add_reload_findings(std::vector<Finding>& all, const BrokerContext& node) {
 
 // Returns a key of the policy that skips classic queues, and that this one gets from nowhere else.
 std::string_view skipped_policy_key(const config::PolicyDefinition& policy,
-                                    const ListedQueue& queue) {
+                                    const QueueRecord& queue) {
   for (const auto& entry : protocol::FieldTable(policy.definition)) {
     const config::PolicyKey* key = config::find_policy_key(entry.name);
     if (key != nullptr && key->types == config::PolicyKey::kClassicIfNamed &&
@@ -115,36 +117,56 @@ std::string_view skipped_policy_key(const config::PolicyDefinition& policy,
   return {};
 }
 
-void add_skipped_classic_queues(std::vector<Finding>& all,
-                                const config::Keyed<config::PolicyDefinition>& policies,
-                                const QueueRows& queues) {
-  // The UI polls the findings, so their cost must not grow with policies times queues.
-  std::int64_t comparisons_left = 200'000;
-  for (const auto& [id, policy] : policies) {
-    if (config::classic_queue_warning(policy).empty()) continue;
-    std::string error;
-    const auto pattern =
-        config::Pattern::compile(policy.pattern.empty() ? ".*" : policy.pattern, &error);
-    if (!pattern) continue;
-    for (auto row = std::ranges::lower_bound(queues, policy.vhost, {}, &QueueRow::vhost);
-         row != queues.end() && row->vhost() == policy.vhost; ++row) {
-      if (--comparisons_left < 0) return;
-      const ListedQueue& queue = row->listed;
-      // A broad pattern also matches reply queues, for which nobody wants retries.
-      if (queue.settings.type != config::QueueType::kClassic ||
-          queue.exclusive_owner != ConnectionId() || !pattern->matches(row->name()))
-        continue;
-      const std::string_view key = skipped_policy_key(policy, queue);
-      if (key.empty()) continue;
-      all.push_back(setup_finding(Severity::kNotice, "skips_classic", "policy",
-                                  {policy.vhost, policy.name},
-                                  {{"key", key}, {"name", row->name()}}));
-      break;
+// Reports the first classic queue that the policy skips.
+void add_skipped_classic_queue(std::vector<Finding>& all, const BrokerContext& node,
+                               const config::PolicyDefinition& policy,
+                               std::int64_t* comparisons_left) {
+  constexpr std::int64_t kBatch = 512;
+  std::string error;
+  const auto pattern =
+      config::Pattern::compile(policy.pattern.empty() ? ".*" : policy.pattern, &error);
+  if (!pattern) return;
+  const std::string prefix = config::literal_prefix(policy.pattern);
+  std::optional<std::string> next = prefix;
+  while (next && *comparisons_left > 0) {
+    // The pattern may be slow, so the control loop only collects the names, each with its key.
+    std::vector<std::pair<std::string, std::string_view>> candidates;
+    call_on(node.loops.control(), [&, from = *std::exchange(next, std::nullopt)](Loop& loop) {
+      const Vhost* vhost = loop.part<Control>().vhosts.find(policy.vhost);
+      if (vhost == nullptr) return;
+      for (auto at = vhost->queues.lower_bound(from);
+           at != vhost->queues.end() && at->first.starts_with(prefix); ++at) {
+        const auto& [name, queue] = *at;
+        if (--*comparisons_left % kBatch == 0) {
+          next = name;
+          return;
+        }
+        // A broad pattern also matches reply queues, for which nobody wants retries.
+        if (queue.in_force.type == config::QueueType::kClassic && !queue.exclusive &&
+            !is_key_queue(name))
+          candidates.emplace_back(name, skipped_policy_key(policy, queue));
+      }
+    });
+    for (const auto& [name, key] : candidates) {
+      if (key.empty() || !pattern->matches(name)) continue;
+      return all.push_back(setup_finding(Severity::kNotice, "skips_classic", "policy",
+                                         {policy.vhost, policy.name},
+                                         {{"key", key}, {"name", name}}));
     }
   }
 }
 
-void add_unordered_groups(std::vector<Finding>& all, const StatsSnapshot& stats) {
+void add_skipped_classic_queues(std::vector<Finding>& all, const BrokerContext& node,
+                                const config::Keyed<config::PolicyDefinition>& policies) {
+  // The UI polls the findings, so their cost must not grow with policies times queues.
+  std::int64_t comparisons_left = 200'000;
+  for (const auto& [id, policy] : policies) {
+    if (comparisons_left > 0 && !config::classic_queue_warning(policy).empty())
+      add_skipped_classic_queue(all, node, policy, &comparisons_left);
+  }
+}
+
+void add_unordered_groups(std::vector<Finding>& all, const Suspects& stats) {
   const auto has_groups = [](const QueueRow& row) {
     return row.listed.settings.group_by.has_value();
   };
@@ -176,7 +198,7 @@ void add_lost_queues(std::vector<Finding>& all, const QueueRows& queues) {
 }
 
 void add_refused_control_messages(std::vector<Finding>& all, const BrokerContext& node,
-                                  const StatsSnapshot& stats) {
+                                  const Suspects& stats) {
   // A subscriber gets no answer, so it takes a while until somebody misses its messages.
   constexpr std::int64_t kShownMs = 3'600'000;
   std::vector<RouterName> routers;
@@ -218,14 +240,14 @@ void add_link_typos(std::vector<Finding>& all, const config::Catalog& catalog, S
 
 }  // namespace
 
-void add_setup_findings(std::vector<Finding>& all, const BrokerContext& node,
-                        const StatsSnapshot& stats, Shovels& shovels) {
+void add_setup_findings(std::vector<Finding>& all, const BrokerContext& node, const Suspects& stats,
+                        Shovels& shovels) {
   const auto catalog = node.registry.in_force();
   add_closed_ports(all, node);
   add_open_guest(all, node, *catalog);
   add_findings_of_loading(all, node);
-  add_skipped_classic_queues(all, catalog->policies, stats.queues);
-  add_skipped_classic_queues(all, catalog->operator_policies, stats.queues);
+  add_skipped_classic_queues(all, node, catalog->policies);
+  add_skipped_classic_queues(all, node, catalog->operator_policies);
   add_unordered_groups(all, stats);
   add_lost_queues(all, stats.queues);
   add_refused_control_messages(all, node, stats);

@@ -145,22 +145,23 @@ void write_gather_metrics(Exposition& out, const GatherCounts& gathers) {
              gathers.dropped_answers);
 }
 
-void write_object_counts(Exposition& out, const StatsSnapshot& stats) {
-  std::uint64_t channels = 0, consumers = 0;
-  MonotonicMs oldest = 0;
-  for (const ConnectionState& connection : stats.connections) {
-    for (const ChannelState& channel : connection.channels) {
-      ++channels;
-      consumers += channel.consumers.size();
-      oldest = std::max(oldest, channel.oldest_unacked_ms);
-    }
-  }
-  out.single("queues", "Queues", stats.queues.size());
-  out.single("connections", "Open connections", stats.connections.size());
-  out.single("channels", "Open channels", channels);
-  out.single("consumers", "Consumers", consumers);
+void write_object_counts(Exposition& out, const BrokerTotals& stats) {
+  std::uint64_t queues = 0;
+  for (const auto& [name, vhost] : stats.vhosts) queues += vhost.queues;
+  out.single("queues", "Queues", queues);
+  out.single("connections", "Open connections", stats.clients.connections);
+  out.single("channels", "Open channels", stats.clients.channels);
+  out.single("consumers", "Consumers", stats.clients.consumers);
   out.single("leveret_oldest_unacked_age_seconds", "Age of the oldest unacked delivery",
-             static_cast<double>(oldest) / 1000);
+             static_cast<double>(stats.clients.oldest_unacked_ms) / 1000);
+}
+
+void write_loop_times(Exposition& out, const std::vector<double>& seconds) {
+  out.begin("leveret_loop_cpu_seconds_total", "CPU time of an event loop");
+  for (std::size_t i = 0; i < seconds.size(); ++i) {
+    const std::string name = i + 1 == seconds.size() ? "control" : std::to_string(i);
+    out.sample(Exposition::labels({{"loop", name}}), seconds[i]);
+  }
 }
 
 void write_store_and_alarms(Exposition& out, const BrokerContext& node, const NodeState& state) {
@@ -195,13 +196,14 @@ HttpResponse answer_metrics(BrokerContext& node, Federation& federation,
   const auto view = views.find(rest->front());
   if (view == views.end()) return HttpResponse(404);
   if (request.method != "GET" && request.method != "HEAD") return HttpResponse(405);
-  const StatsSnapshot stats(node);
+  const BrokerTotals stats(node);
   Exposition out(view->second, request.query);
   write_identity(out, node, view->first);
   write_process(out, node, stats.node);
   if (out.wants("auth_attempt_metrics")) write_logins(out, node, *node.users.get()->services);
   if (out.wants("")) {
     write_object_counts(out, stats);
+    write_loop_times(out, stats.node.loop_cpu_seconds);
     write_clients_by_protocol(out, node, stats);
     write_message_totals(out, node, stats.node);
     write_deaths(out, stats.node.queues);

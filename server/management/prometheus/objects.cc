@@ -45,8 +45,7 @@ class Objects {
   explicit Objects(Exposition& out) : out_(out) {}
 
   void add(const std::string& vhost, const Object& object, Exposition::Labels labels) {
-    if (out_.wants_vhost(vhost))
-      rows_.emplace_back(&object, sums() ? "" : Exposition::labels(labels));
+    if (out_.wants_vhost(vhost)) rows_.emplace_back(&object, Exposition::labels(labels));
   }
   // value(object) is a number.
   void write(std::string_view name, std::string_view help, auto value) {
@@ -56,13 +55,11 @@ class Objects {
   void count(std::string_view name, std::string_view help, CountSelector selector) {
     write(name, help, [selector](const Object& object) { return selector.of(object.counts); });
   }
-  // A counter. The aggregated view shows `since_start`, which includes the objects that are gone.
-  // The sum of the present ones would fall with each deletion, and Prometheus takes that for a
-  // restart.
-  void write_total(std::string_view name, std::string_view help, std::uint64_t since_start,
-                   auto value) {
+  // The aggregated view shows `total`. For a counter, that includes the objects that are gone. The
+  // sum of the present ones would fall with each deletion, and Prometheus takes that for a restart.
+  void write_total(std::string_view name, std::string_view help, std::uint64_t total, auto value) {
     if (sums()) {
-      out_.single(name, help, since_start);
+      out_.single(name, help, total);
     } else {
       write(name, help, value);
     }
@@ -78,15 +75,7 @@ class Objects {
   void write_values(std::string_view name, std::string_view help,
                     const std::function<double(const Object&)>& value) {
     out_.begin(name, help);
-    double sum = 0;
-    for (const auto& [object, labels] : rows_) {
-      if (sums()) {
-        sum += value(*object);
-      } else {
-        out_.sample(labels, value(*object));
-      }
-    }
-    if (sums()) out_.sample("", sum);
+    for (const auto& [object, labels] : rows_) out_.sample(labels, value(*object));
   }
 
   Exposition& out_;
@@ -119,27 +108,29 @@ void write_queue_sizes(Objects<QueueState>& all) {
 
 // These metrics can be derived from others. The per-object view omits them, because they would make
 // it a third larger.
-void write_derived_sizes(Objects<QueueState>& all) {
+void write_derived_sizes(Objects<QueueState>& all, const QueueSums& sums) {
   all.write("queue_messages_ready_ram", "Ready messages in memory",
             [](auto& it) { return it.depth.ready - it.depth.paged; });
   all.count("queue_messages_unacked_ram", "Unacknowledged messages in memory", Count::kUnacked);
-  all.write("queue_messages_ram_bytes", "Bodies in memory, estimated",
-            [](auto& it) { return it.bytes() - it.bytes_of(it.depth.paged); });
-  all.write("queue_messages_paged_out_bytes", "Bodies on the disk only, estimated",
-            [](auto& it) { return it.bytes_of(it.depth.paged); });
-  all.write("queue_messages_persistent_bytes", "Persistent bodies, estimated",
-            [](auto& it) { return it.bytes_of(it.persistent); });
+  all.write_total("queue_messages_ram_bytes", "Bodies in memory, estimated",
+                  sums.state.bytes() - sums.paged_bytes,
+                  [](auto& it) { return it.bytes() - it.bytes_of(it.depth.paged); });
+  all.write_total("queue_messages_paged_out_bytes", "Bodies on the disk only, estimated",
+                  sums.paged_bytes, [](auto& it) { return it.bytes_of(it.depth.paged); });
+  all.write_total("queue_messages_persistent_bytes", "Persistent bodies, estimated",
+                  sums.persistent_bytes, [](auto& it) { return it.bytes_of(it.persistent); });
 }
 
-void write_stream_metrics(Exposition& out, const QueueRows& queues) {
+void write_stream_metrics(Exposition& out, const QueueRows& queues, const QueueSums& sums) {
   Objects<StreamState> all(out);
   for (const QueueRow& row : queues) {
     if (row.state.stream)
       all.add(row.vhost(), *row.state.stream, {{"vhost", row.vhost()}, {"queue", row.name()}});
   }
-  all.write("stream_segments", "Files of the stream", [](auto& it) { return it.segments; });
-  all.write("leveret_stream_offset_lag", "How far the slowest consumer is behind",
-            [](auto& it) { return it.greatest_lag(); });
+  all.write_total("stream_segments", "Files of the stream", sums.stream_segments,
+                  [](auto& it) { return it.segments; });
+  all.write_total("leveret_stream_offset_lag", "How far the slowest consumer is behind",
+                  sums.stream_lag, [](auto& it) { return it.greatest_lag(); });
 }
 
 // Only the queues that have dropped a message have these series.
@@ -157,7 +148,8 @@ void write_loss_metrics(Exposition& out, const QueueRows& queues, const SinceSta
             "Messages dropped for lack of a dead-letter exchange", kDiscarded);
 }
 
-void write_discard_metrics(Exposition& out, const BrokerContext& node, const StatsSnapshot& stats) {
+void write_discard_metrics(Exposition& out, const BrokerContext& node, const QueueRows& queues,
+                           const std::vector<ListedExchange>& exchanges) {
   const auto& reasons = config::kDiscardReasonNames;
   if (out.wants("")) {
     out.begin("leveret_discards_total", "Messages that left the broker unconsumed");
@@ -178,7 +170,7 @@ void write_discard_metrics(Exposition& out, const BrokerContext& node, const Sta
   };
   if (out.wants("queue_metrics")) {
     out.begin("leveret_queue_discards_total", "Messages that left a queue unconsumed");
-    for (const QueueRow& row : stats.queues) {
+    for (const QueueRow& row : queues) {
       if (row.state.losses)
         write({row.vhost(), "queue", row.name()}, row.state.losses->discards.totals);
     }
@@ -186,7 +178,7 @@ void write_discard_metrics(Exposition& out, const BrokerContext& node, const Sta
   if (!out.wants("exchange_metrics")) return;
   out.begin("leveret_exchange_discards_total",
             "Messages that reached no queue and were not returned");
-  for (const ListedExchange& row : stats.exchanges) {
+  for (const ListedExchange& row : exchanges) {
     if (row.flow)
       write({row.definition.vhost, "exchange", row.definition.name}, row.flow->discards.totals);
   }
@@ -237,11 +229,13 @@ void write_publishes(Objects<Object>& all, const std::string& of, const Counts& 
         Count::kDropped);
 }
 
-void write_queue_metrics(Exposition& out, const QueueRows& queues, const SinceStart& total) {
+void write_queue_metrics(Exposition& out, const QueueRows& queues, const QueueSums& sums,
+                         const SinceStart& total) {
   using enum Count;
-  if (out.wants("queue_metrics")) write_stream_metrics(out, queues);
+  if (out.wants("queue_metrics")) write_stream_metrics(out, queues, sums);
   if (out.wants("queue_metrics")) write_loss_metrics(out, queues, total);
   Objects<QueueState> all(out);
+  if (all.sums()) all.add("", sums.state, {});
   for (const QueueRow& row : queues)
     all.add(row.vhost(), row.state, {{"vhost", row.vhost()}, {"queue", row.name()}});
   constexpr std::size_t kBytesOfAQueue = 2500;
@@ -255,7 +249,7 @@ void write_queue_metrics(Exposition& out, const QueueRows& queues, const SinceSt
     all.write("queue_consumers", "Consumers", [](auto& it) { return it.depth.consumers; });
   if (out.wants("queue_metrics")) write_queue_sizes(all);
   if (out.wants("queue_metrics") && out.view() != Exposition::View::kPerObject)
-    write_derived_sizes(all);
+    write_derived_sizes(all, sums);
   if (out.wants("queue_delivery_metrics") || out.wants("channel_queue_exchange_metrics")) {
     all.count_total("queue_messages_published_total", "Messages received", total.queues, kPublish);
   }
@@ -299,7 +293,7 @@ void write_exchange_metrics(Exposition& out, const std::vector<ListedExchange>& 
 }
 
 void write_connection_metrics(Exposition& out, const std::vector<ConnectionState>& connections,
-                              const SinceStart& total) {
+                              const ClientSums& sums, const SinceStart& total) {
   Objects<ConnectionState> all(out);
   Objects<ChannelState> channels(out);
   Objects<ChannelState> publishers(out);
@@ -329,20 +323,24 @@ void write_connection_metrics(Exposition& out, const std::vector<ConnectionState
                     [](auto& it) { return it.reads; });
     all.write_total("connection_outgoing_packets_total", "Writes", total.sockets.writes,
                     [](auto& it) { return it.writes; });
-    all.write("connection_pending_packets", "Bytes that wait for the client",
-              [](auto& it) { return it.output_bytes; });
-    all.write("connection_channels", "Open channels", [](auto& it) { return it.channels.size(); });
+    all.write_total("connection_pending_packets", "Bytes that wait for the client",
+                    sums.output_bytes, [](auto& it) { return it.output_bytes; });
+    all.write_total("connection_channels", "Open channels", sums.channels,
+                    [](auto& it) { return it.channels.size(); });
   }
   if (!out.wants("channel_metrics")) return;
-  channels.write("channel_consumers", "Consumers", [](auto& it) { return it.consumers.size(); });
-  channels.count("channel_messages_unacked", "Deliveries not acknowledged", Count::kUnacked);
-  channels.write("channel_messages_unconfirmed", "Publishes not confirmed",
-                 [](auto& it) { return it.unconfirmed; });
-  channels.write("channel_messages_uncommitted", "Publishes in a transaction",
-                 [](auto& it) { return it.uncommitted; });
-  channels.write("channel_acks_uncommitted", "Acknowledgements in a transaction",
-                 [](auto& it) { return it.acks_uncommitted; });
-  channels.write("consumer_prefetch", "Prefetch count", [](auto& it) { return it.prefetch; });
+  channels.write_total("channel_consumers", "Consumers", sums.consumers,
+                       [](auto& it) { return it.consumers.size(); });
+  channels.write_total("channel_messages_unacked", "Deliveries not acknowledged", sums.unacked,
+                       [](auto& it) { return it.counts[Count::kUnacked]; });
+  channels.write_total("channel_messages_unconfirmed", "Publishes not confirmed", sums.unconfirmed,
+                       [](auto& it) { return it.unconfirmed; });
+  channels.write_total("channel_messages_uncommitted", "Publishes in a transaction",
+                       sums.uncommitted, [](auto& it) { return it.uncommitted; });
+  channels.write_total("channel_acks_uncommitted", "Acknowledgements in a transaction",
+                       sums.acks_uncommitted, [](auto& it) { return it.acks_uncommitted; });
+  channels.write_total("consumer_prefetch", "Prefetch count", sums.prefetch,
+                       [](auto& it) { return it.prefetch; });
   if (channels.sums()) return;
   channels.write("leveret_channel_oldest_unacked_age_seconds", "Age of the oldest unacked delivery",
                  [](auto& it) { return static_cast<double>(it.oldest_unacked_ms) / 1000; });
@@ -350,12 +348,16 @@ void write_connection_metrics(Exposition& out, const std::vector<ConnectionState
 
 }  // namespace
 
-void write_object_metrics(Exposition& out, BrokerContext& node, const StatsSnapshot& stats) {
-  write_discard_metrics(out, node, stats);
+void write_object_metrics(Exposition& out, BrokerContext& node, const BrokerTotals& stats) {
+  const bool has_rows = out.view() != Exposition::View::kAggregated;
+  const auto connections = has_rows ? connection_states(node) : std::vector<ConnectionState>();
+  const QueueRows queues = has_rows ? QueueRows(node, {}) : QueueRows::named(node, {});
+  const auto exchanges = has_rows ? exchange_rows(node, {}) : std::vector<ListedExchange>();
+  write_discard_metrics(out, node, queues, exchanges);
   const SinceStart total(node, stats.node);
-  write_connection_metrics(out, stats.connections, total);
-  write_exchange_metrics(out, stats.exchanges, total);
-  write_queue_metrics(out, stats.queues, total);
+  write_connection_metrics(out, connections, stats.clients, total);
+  write_exchange_metrics(out, exchanges, total);
+  write_queue_metrics(out, queues, stats.queues, total);
 }
 
 }  // namespace leveret::server

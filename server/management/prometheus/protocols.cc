@@ -64,14 +64,12 @@ void add_loop(Loop& loop, Table<ProtocolTotals>* table) {
 }  // namespace by_protocol
 
 void write_clients_by_protocol(Exposition& out, const BrokerContext& node,
-                               const StatsSnapshot& stats) {
+                               const BrokerTotals& stats) {
   auto publishers = by_protocol::served_protocols<std::uint64_t>(node);
   auto consumers = publishers;
-  for (const ConnectionState& connection : stats.connections) {
-    for (const ChannelState& channel : connection.channels) {
-      if (channel.counts[Count::kPublish] > 0) ++publishers[connection.protocol.metric_label];
-      consumers[connection.protocol.metric_label] += channel.consumers.size();
-    }
+  for (const auto& [label, clients] : stats.clients.protocols) {
+    publishers[label] = clients.publishers;
+    consumers[label] = clients.consumers;
   }
   out.begin("global_publishers", "Open channels that have published");
   for (const auto& [label, count] : publishers)

@@ -1,8 +1,5 @@
 #pragma once
 
-#include <map>
-#include <string>
-
 #include "server/core/counters/flow_counts.h"
 #include "server/management/statistics/stats_snapshot.h"
 
@@ -10,12 +7,10 @@
 
 namespace leveret::server {
 
+// `counted` may be null.
+Counts flow_of(const Counts& of_exchange, const ExchangeFlow* counted);
 Counts flow_of(const ListedExchange& exchange);
 // Only the losses, so that a queue which has lost nothing needs no history for them.
 Counts losses_of(const QueueRow& queue);
-// For each vhost, the sum over its current exchanges and queues.
-std::map<std::string, Counts> flows_by_vhost(const StatsSnapshot& stats);
-// For the whole broker. The counts of queues include the deleted ones.
-Counts total_flow(const StatsSnapshot& stats);
 
 }  // namespace leveret::server

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <array>
+#include <deque>
 #include <stdexcept>
 #include <utility>
 
+#include "server/management/statistics/totals.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -14,13 +16,13 @@ History::History(BrokerContext& node)
       wall_minus_monotonic_(node.clock().wall_ms() - node.clock().now_ms()),
       started_at_(node.clock().now_ms()) {}
 
-History::Key History::key_of(const QueueId& id) {
-  return {Kind::kQueue, std::uint64_t{id.loop} << 32 | id.index, id.generation};
+History::Key History::key_of(std::string_view vhost, std::string_view exchange) {
+  const std::hash<std::string_view> hash;
+  return {Kind::kExchange, hash(vhost), hash(exchange)};
 }
 
 History::Key History::key_of(const ListedExchange& exchange) {
-  const std::hash<std::string> hash;
-  return {Kind::kExchange, hash(exchange.definition.vhost), hash(exchange.definition.name)};
+  return key_of(exchange.definition.vhost, exchange.definition.name);
 }
 
 History::Key History::key_of(const std::string& vhost) {
@@ -65,14 +67,20 @@ Counts History::counts_at_start(Kind kind, const Counts& first_sample) {
 }
 
 Trend History::trend(const Key& key, const Counts& now, MonotonicMs created_at) const {
+  const auto all = series_.get();
+  const auto at = all->find(key);
+  return trend(std::get<Kind>(key), at == all->end() ? nullptr : at->second, now, created_at);
+}
+
+Trend History::trend(Kind kind, std::shared_ptr<const Series> past, const Counts& now,
+                     MonotonicMs created_at) const {
   Trend result{now,
                {},
                wall_of(node_.clock().now_ms()),
                wall_of(std::max(created_at, started_at_)),
                wall_of(started_at_),
-               tiers_of(std::get<Kind>(key), busy_queues_)};
-  const auto all = series_.get();
-  if (const auto at = all->find(key); at != all->end()) result.past.push_back(at->second);
+               tiers_of(kind, busy_queues_)};
+  if (past) result.past.push_back(std::move(past));
   return result;
 }
 
@@ -106,42 +114,60 @@ void History::sample_at(MonotonicMs time) {
   node_.loops.control().call_at(time, [this, job](Loop&) { worker_.post(job); });
 }
 
+void History::extend(Kind kind, std::int64_t tick, const Counts& sampled,
+                     std::shared_ptr<const Series>* series) const {
+  const Counts counts = is_first(tick) ? counts_at_start(kind, sampled) : sampled;
+  if (counts == (*series ? (*series)->last() : Counts())) return;
+  auto longer = std::make_shared<Series>(*series ? **series : Series());
+  longer->add(tick, counts, tiers_of(kind, busy_queues_));
+  *series = std::move(longer);
+}
+
 void History::sample(std::int64_t tick) {
-  const auto before = series_.get();
-  const StatsSnapshot stats(node_, [&](const QueueId& id) { return before->contains(key_of(id)); });
-  busy_queues_ = static_cast<std::size_t>(std::distance(
-      before->lower_bound({Kind::kQueue, 0, 0}), before->lower_bound({Kind::kQueueFlow, 0, 0})));
-  AllSeries all;
-  const bool is_first = tick == wall_of(started_at_) / kTickMs;
-  const auto add = [&](const Key& key, const Counts& sampled) {
-    const Counts counts = is_first ? counts_at_start(std::get<Kind>(key), sampled) : sampled;
-    const auto known = before->find(key);
-    if (known == before->end() && counts == Counts()) return;
-    std::shared_ptr<const Series>& series = all[key];
-    series = known == before->end() ? std::make_shared<Series>() : known->second;
-    if (series->last() == counts) return;
-    auto longer = std::make_shared<Series>(*series);
-    longer->add(tick, counts, tiers_of(std::get<Kind>(key), busy_queues_));
-    series = std::move(longer);
+  std::deque<std::pair<Key, Counts>> used;
+  const auto note = [&used](const Key& key, const Counts& counts) {
+    if (counts != Counts()) used.emplace_back(key, counts);
   };
-  add({Kind::kNode, 0, 0}, stats.node.counts);
-  add({Kind::kTotal, 0, 0}, stats.total());
-  for (const auto& [vhost, counts] : stats.by_vhost()) add(key_of(vhost), counts);
-  add({Kind::kTotalFlow, 0, 0}, total_flow(stats));
-  for (const auto& [vhost, flow] : flows_by_vhost(stats)) add(flow_key(key_of(vhost)), flow);
-  for (const QueueRow& queue : stats.queues) {
-    add(key_of(queue.listed.id), queue.state.counts);
-    if (queue.state.losses) add(flow_key(key_of(queue.listed.id)), queue.state.losses->counts);
-  }
-  for (const ListedExchange& exchange : stats.exchanges) {
-    add(key_of(exchange), exchange.counts);
-    add(flow_key(key_of(exchange)), server::flow_of(exchange));
-  }
-  for (const ConnectionState& connection : stats.connections) {
-    add({Kind::kConnection, connection.id.value, 0}, connection.counts);
+  std::size_t busy_queues = 0;
+  ObjectVisitors visitors;
+  visitors.connection = [&](const ConnectionState& connection) {
+    note({Kind::kConnection, connection.id.value, 0}, connection.counts);
     for (const ChannelState& channel : connection.channels)
-      add({Kind::kConnection, connection.id.value, channel.generation}, channel.counts);
+      note({Kind::kConnection, connection.id.value, channel.generation}, channel.counts);
+  };
+  visitors.queue = [&](QueueHost& host, const QueueState& state) {
+    QueueHistory& history = host.statistics().history();
+    // The first sample does not store the current counts, so it leaves the change to the second.
+    if (is_first(tick) || host.statistics().take_changed())
+      extend(Kind::kQueue, tick, state.counts, &history.counts);
+    if (state.losses) extend(Kind::kQueueFlow, tick, state.losses->counts, &history.losses);
+    if (history.counts) ++busy_queues;
+  };
+  visitors.exchange = [&](const ExchangeCounts& exchange) {
+    if (exchange.flow == nullptr && exchange.counts == Counts()) return;
+    const Key key = key_of(exchange.vhost.name, exchange.name);
+    note(key, exchange.counts);
+    note(flow_key(key), server::flow_of(exchange.counts, exchange.flow));
+  };
+  const BrokerTotals totals(node_, visitors);
+  busy_queues_ = busy_queues;
+
+  const auto before = series_.get();
+  AllSeries all;
+  const auto add = [&](const Key& key, const Counts& counts) {
+    const auto known = before->find(key);
+    std::shared_ptr<const Series> series = known == before->end() ? nullptr : known->second;
+    extend(std::get<Kind>(key), tick, counts, &series);
+    if (series) all[key] = std::move(series);
+  };
+  add({Kind::kNode, 0, 0}, totals.node.counts);
+  add({Kind::kTotal, 0, 0}, totals.counts());
+  add({Kind::kTotalFlow, 0, 0}, totals.flow());
+  for (const auto& [name, vhost] : totals.vhosts) {
+    add(key_of(name), vhost.counts);
+    add(flow_key(key_of(name)), vhost.flow);
   }
+  for (const auto& [key, counts] : used) add(key, counts);
   series_.set(std::move(all));
 }
 

@@ -7,6 +7,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <string_view>
 #include <tuple>
 
 #include "server/management/statistics/flows.h"
@@ -17,7 +18,8 @@ namespace leveret::server {
 
 // Samples the broker's counts every five seconds on a worker thread, and stores the changes. It
 // keeps one day for the broker and its vhosts, one day in coarser steps for queues, and one minute
-// for exchanges, connections and channels. Any thread.
+// for exchanges, connections and channels. Each queue holds its own series, so an idle one costs
+// no look-up. Any thread.
 class History {
  public:
   explicit History(BrokerContext& node);
@@ -28,7 +30,8 @@ class History {
   void stop() { worker_.stop(); }
 
   Trend of(const QueueRow& queue) const {
-    return trend(key_of(queue.listed.id), queue.state.counts, queue.state.created_at);
+    return trend(Kind::kQueue, queue.state.history.counts, queue.state.counts,
+                 queue.state.created_at);
   }
   Trend of(const ListedExchange& exchange) const {
     return trend(key_of(exchange), exchange.counts, 0);
@@ -53,7 +56,7 @@ class History {
     return trend(flow_key(key_of(exchange)), server::flow_of(exchange), 0);
   }
   Trend losses_of(const QueueRow& queue) const {
-    return trend(flow_key(key_of(queue.listed.id)), server::losses_of(queue),
+    return trend(Kind::kQueueFlow, queue.state.history.losses, server::losses_of(queue),
                  queue.state.created_at);
   }
   Trend flow_of_total(const Counts& total) const {
@@ -85,16 +88,23 @@ class History {
   using Key = std::tuple<Kind, std::uint64_t, std::uint64_t>;
   using AllSeries = std::map<Key, std::shared_ptr<const Series>>;
 
-  static Key key_of(const QueueId& id);
+  static Key key_of(std::string_view vhost, std::string_view exchange);
   static Key key_of(const ListedExchange& exchange);
   static Key key_of(const std::string& vhost);
   static Key flow_key(Key key);
   static std::span<const Series::Tier> tiers_of(Kind kind, std::size_t busy_queues);
   static Counts counts_at_start(Kind kind, const Counts& first_sample);
   Trend trend(const Key& key, const Counts& now, MonotonicMs created_at) const;
+  // `past` may be null.
+  Trend trend(Kind kind, std::shared_ptr<const Series> past, const Counts& now,
+              MonotonicMs created_at) const;
   Trend sum_of_vhosts(Kind kind, const std::map<std::string, Counts>& vhosts) const;
   void sample_at(MonotonicMs time);
   void sample(std::int64_t tick);
+  bool is_first(std::int64_t tick) const { return tick == wall_of(started_at_) / kTickMs; }
+  // Replaces *series, which may be null, by a longer one if the counts have changed.
+  void extend(Kind kind, std::int64_t tick, const Counts& sampled,
+              std::shared_ptr<const Series>* series) const;
 
   BrokerContext& node_;
   const std::int64_t wall_minus_monotonic_;

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <ctime>
 #include <filesystem>
 #include <iterator>
+#include <map>
 #include <optional>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -92,10 +94,10 @@ std::vector<ConnectionState> sorted_connections(std::vector<ConnectionState> all
   return all;
 }
 
-// A published message is already counted at its exchange, so sums must not count it again.
-Counts without_publishes(Counts of_queue) {
-  of_queue[Count::kPublish] = 0;
-  return of_queue;
+double thread_cpu_seconds() {
+  timespec used{};
+  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+  return static_cast<double>(used.tv_sec) + static_cast<double>(used.tv_nsec) / 1e9;
 }
 
 }  // namespace
@@ -116,32 +118,6 @@ QueueRows QueueRows::named(BrokerContext& node, const std::vector<ObjectName>& n
     return 1U;
   });
   rows.add_states(node);
-  return rows;
-}
-
-QueueRows QueueRows::with_counts(BrokerContext& node,
-                                 const std::function<bool(const QueueId&)>& also) {
-  QueueRows rows;
-  for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
-    Loop& home = node.loops.at(i);
-    std::vector<QueueId> ids;
-    call_on(home, [&](Loop&) {
-      queues_of(home).for_each([&](const QueueHost& host) { ids.push_back(host.id()); });
-    });
-    rows.reserve(rows.size() + ids.size());
-    visit_in_batches(home, ids, [&](const QueueId& id) {
-      QueueHost* host = queues_of(home).find(id);
-      if (host == nullptr) return 1U;
-      QueueState state = host->report();
-      if (state.counts == Counts() && !state.losses && !also(id)) return 1U;
-      ListedQueue& listed = rows.listed_.emplace_back();
-      listed.id = id;
-      listed.definition.vhost = host->identity().vhost;
-      listed.definition.name = host->identity().name;
-      rows.push_back({listed, std::move(state)});
-      return 1U;
-    });
-  }
   return rows;
 }
 
@@ -350,8 +326,13 @@ std::vector<UnackedMessage> oldest_unacked_messages(BrokerContext& node,
 }
 
 NodeState::NodeState(BrokerContext& node)
-    : alarms(alarm_state(node)), sync_times(node.store.sync_times()) {
-  call_on(node.loops.control(), [this](Loop& loop) { counts = loop.part<Control>().churn; });
+    : alarms(alarm_state(node)),
+      sync_times(node.store.sync_times()),
+      loop_cpu_seconds(node.loops.count() + 1U) {
+  call_on(node.loops.control(), [this](Loop& loop) {
+    counts = loop.part<Control>().churn;
+    loop_cpu_seconds[loop.index()] = thread_cpu_seconds();
+  });
   for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
     call_on(node.loops.at(i), [this](Loop& loop) {
       const ConnectionTotals& part = connections_of(loop).counters().totals;
@@ -363,6 +344,7 @@ NodeState::NodeState(BrokerContext& node)
       for (std::size_t type = 0; type < queues.size(); ++type)
         queues[type] += queues_of(loop).totals()[type];
       confirm_times += journal_of(loop).confirm_times();
+      loop_cpu_seconds[loop.index()] = thread_cpu_seconds();
     });
   }
   const auto journal = node.store.store().journal().counters();
@@ -378,25 +360,6 @@ NodeState::NodeState(BrokerContext& node)
   rlimit limit{};
   ::getrlimit(RLIMIT_NOFILE, &limit);
   descriptors_max = limit.rlim_cur;
-}
-
-Counts StatsSnapshot::total() const {
-  Counts sum = node.connection_totals.published;
-  for (const QueueTotals& of_type : node.queues) sum += without_publishes(of_type.counts);
-  for (const QueueRow& queue : queues) {
-    for (const Count depth : {Count::kReady, Count::kUnacked})
-      sum[depth] += queue.state.counts[depth];
-  }
-  return sum;
-}
-
-std::map<std::string, Counts> StatsSnapshot::by_vhost() const {
-  std::map<std::string, Counts> sums;
-  for (const ListedExchange& exchange : exchanges)
-    sums[exchange.definition.vhost] += exchange.counts;
-  for (const QueueRow& queue : queues) sums[queue.vhost()] += without_publishes(queue.state.counts);
-  for (const ConnectionState& connection : connections) sums[connection.vhost] += connection.counts;
-  return sums;
 }
 
 }  // namespace leveret::server

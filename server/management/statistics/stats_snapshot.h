@@ -2,8 +2,6 @@
 
 #include <cstdint>
 #include <deque>
-#include <functional>
-#include <map>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -35,11 +33,6 @@ class QueueRows : public std::vector<QueueRow> {
   QueueRows(QueueRows&&) = default;
   // Returns the named queues that exist, in the order of `names`.
   static QueueRows named(BrokerContext& node, const std::vector<ObjectName>& names);
-  // Returns, in no order, the queues that have a non-zero count or for which also(id) is true. Only
-  // id, vhost and name are set in `listed`. also() runs on the event loops of the queues.
-  static QueueRows with_counts(BrokerContext& node,
-                               const std::function<bool(const QueueId&)>& also);
-
   std::unordered_map<QueueId, const QueueRow*> by_id() const;
 
  private:
@@ -107,7 +100,7 @@ std::vector<UnackedMessage> oldest_unacked_messages(BrokerContext& node,
                                                     const std::vector<ConnectionState>& connections,
                                                     const QueueId& queue, std::size_t most);
 
-// The totals of the process. They date from the last QueueRows and connection_states().
+// The totals of the process. They date from the last reports of queues and connections.
 struct NodeState {
   explicit NodeState(BrokerContext& node);
   std::uint64_t connections() const {
@@ -124,31 +117,7 @@ struct NodeState {
   TotalsByType queues;
   TimeHistogram confirm_times;
   TimeHistogram sync_times;
-};
-
-// The state of all connections, queues and exchanges, and the totals of the process.
-struct StatsSnapshot {
-  explicit StatsSnapshot(BrokerContext& of)
-      : connections(connection_states(of)),
-        queues(of, {}),
-        exchanges(exchange_rows(of, {})),
-        node(of) {}
-  // A cheaper snapshot that is only good for reading counts. See QueueRows::with_counts().
-  StatsSnapshot(BrokerContext& of, const std::function<bool(const QueueId&)>& also)
-      : connections(connection_states(of)),
-        queues(QueueRows::with_counts(of, also)),
-        exchanges(exchange_rows(of, {})),
-        node(of) {}
-
-  // The message counts of the whole broker since its start, including those of deleted objects.
-  Counts total() const;
-  // For each vhost, the sum over its current exchanges, queues and connections.
-  std::map<std::string, Counts> by_vhost() const;
-
-  std::vector<ConnectionState> connections;
-  QueueRows queues;
-  std::vector<ListedExchange> exchanges;
-  NodeState node;
+  std::vector<double> loop_cpu_seconds;  // by the index of the loop, so the control loop is last
 };
 
 }  // namespace leveret::server

@@ -1,0 +1,27 @@
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "server/management/statistics/history.h"
+
+namespace leveret::server {
+
+// The objects that may have a finding, sorted by vhost and name. Healthy objects are not copied.
+struct Suspects {
+  std::vector<ConnectionState> connections;  // the blocked ones, and the consumers of `queues`
+  QueueRows queues;
+  std::vector<ListedExchange> exchanges;
+  NodeState node;
+  LossRegister::Losses losses;  // a site that is not among the rows above has been deleted
+  std::size_t omitted_findings = 0;
+};
+
+// Call it from a thread that may block. A queue whose only finding cannot be among the worst `most`
+// is just counted. It is ignored if shows(vhost) is false.
+Suspects find_suspects(BrokerContext& node, const History& history, std::size_t most,
+                       const std::function<bool(const std::string&)>& shows);
+
+}  // namespace leveret::server
