@@ -108,22 +108,20 @@ MaybeError encode_send_properties(const Frame& send, std::string_view reply_queu
   return std::nullopt;
 }
 
-void write_properties(std::string_view properties, FrameWriter& frame) {
-  BasicProperties read;
-  if (parse_properties(properties, &read) != WireError::kNone) return;
+void write_properties(const BasicProperties& properties, FrameWriter& frame) {
   for (const auto& [name, member] : kTextHeaders) {
-    if (!(read.*member)) continue;
+    if (!(properties.*member)) continue;
     if (member == &BasicProperties::reply_to) {
-      frame.header(name, format_reply_to(*read.reply_to));
+      frame.header(name, format_reply_to(*properties.reply_to));
     } else {
-      frame.header(name, *(read.*member));
+      frame.header(name, *(properties.*member));
     }
   }
-  if (read.delivery_mode == 2) frame.header("persistent", "true");
-  if (read.priority) frame.number("priority", *read.priority);
-  if (read.timestamp) frame.number("timestamp", *read.timestamp);
-  for (const auto& [name, value] : read.header_table()) {
-    if (!name.empty() && !is_set_by_broker(name, read)) write_field(name, value, frame);
+  if (properties.delivery_mode == 2) frame.header("persistent", "true");
+  if (properties.priority) frame.number("priority", *properties.priority);
+  if (properties.timestamp) frame.number("timestamp", *properties.timestamp);
+  for (const auto& [name, value] : properties.header_table()) {
+    if (!name.empty() && !is_set_by_broker(name, properties)) write_field(name, value, frame);
   }
 }
 

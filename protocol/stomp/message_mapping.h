@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "protocol/properties.h"
 #include "protocol/stomp/frame.h"
 #include "protocol/stomp/frame_writer.h"
 
@@ -16,9 +17,9 @@ namespace leveret::protocol::stomp {
 MaybeError encode_send_properties(const Frame& send, std::string_view reply_queue,
                                   std::string* properties);
 
-// Adds the encoded properties of a message to a MESSAGE frame. Leaves out tables and arrays, and
+// Adds the properties of a message to a MESSAGE frame. Leaves out tables and arrays, and
 // the message's own headers that have the name of one that the broker sets.
-void write_properties(std::string_view properties, FrameWriter& frame);
+void write_properties(const BasicProperties& properties, FrameWriter& frame);
 
 // What the headers message-id and ack of a MESSAGE frame stand for.
 struct DeliveryId {

@@ -27,7 +27,7 @@ void check_delivery(const Frame& frame, Version version) {
   leveret::Buffer out;
   // The parser reads only the commands of clients.
   FrameWriter writer(out, version, "SEND");
-  write_properties(properties, writer);
+  write_properties(leveret::protocol::decode_properties(properties), writer);
   writer.finish(frame.body);
   FrameParser parser;
   LEVERET_ASSERT(parser.parse(out.view(), version, SIZE_MAX).status == Status::kComplete);

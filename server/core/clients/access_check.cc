@@ -63,8 +63,7 @@ ErrorResult AccessCheck::bind_topic(std::string_view exchange, std::string_view 
 
 // Dead-lettering takes messages out of the queue and publishes them.
 ErrorResult AccessCheck::create_queue(const QueueDeclaration& wanted) const {
-  const auto value = protocol::FieldTable(wanted.arguments).find("x-dead-letter-exchange");
-  const auto target = value ? value->string() : std::nullopt;
+  const auto target = protocol::FieldTable(wanted.arguments).get("x-dead-letter-exchange").string();
   if (!target) return std::nullopt;
   if (auto refusal = read_queue(wanted.name)) return refusal;
   return publish(*target);

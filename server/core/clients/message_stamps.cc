@@ -11,7 +11,7 @@ std::string stamp_properties(std::string_view encoded, config::MessageStamps sta
   protocol::BasicProperties properties;
   if (protocol::parse_properties(encoded, &properties) != protocol::WireError::kNone)
     return std::string(encoded);
-  std::string headers(properties.headers.value_or(protocol::FieldTable()).bytes());
+  std::string headers(properties.header_table().bytes());
   const auto make_room = [&headers](Mode mode, std::string_view name) {
     if (mode == Mode::kOverwrite) headers = exchange::without(protocol::FieldTable(headers), name);
     return mode != Mode::kOff && !protocol::FieldTable(headers).find(name);

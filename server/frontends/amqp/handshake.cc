@@ -16,9 +16,7 @@ using protocol::make_error;
 using protocol::ReplyCode;
 
 std::string client_text(protocol::FieldTable properties, std::string_view key) {
-  const auto value = properties.find(key);
-  const auto text = value ? value->string() : std::nullopt;
-  return text ? std::string(*text) : std::string();
+  return std::string(properties.string_or(key));
 }
 
 // Go's client up to 1.7 notes a publish after it has sent it, and drops a confirm that comes

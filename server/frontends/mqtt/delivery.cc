@@ -6,7 +6,7 @@
 #include "protocol/limits.h"
 #include "protocol/mqtt/filter_search.h"
 #include "protocol/mqtt/topics.h"
-#include "protocol/properties.h"
+#include "queue/message_view.h"
 #include "server/core/clients/mqtt_session.h"
 #include "server/frontends/mqtt/mqtt_connection.h"
 
@@ -82,13 +82,9 @@ Match match_key(MqttConnection& connection, const Envelope& envelope, Delivery* 
 // Tries the keys of the header CC. Those of BCC are not stored with the message.
 Match match_cc_keys(MqttConnection& connection, const Envelope& envelope, Match so_far,
                     Delivery* delivery) {
-  protocol::BasicProperties properties;
-  protocol::parse_properties(delivery->message->properties(), &properties);
-  const auto header = properties.headers.value_or(protocol::FieldTable()).find(exchange::kCc);
-  const auto keys = header.value_or(protocol::FieldValue()).array();
-  if (!keys) return so_far;
   int tried = 0;
-  for (const protocol::FieldValue& key : *keys) {
+  for (const protocol::FieldValue& key :
+       headers_of(*delivery->message).get(exchange::kCc).items()) {
     if (++tried > kCcKeysMax) break;
     delivery->key = key.string().value_or("");
     delivery->subscription_ids.clear();

@@ -9,9 +9,9 @@
 #include "protocol/mqtt/decoder.h"
 #include "protocol/mqtt/encoder.h"
 #include "protocol/mqtt/topics.h"
-#include "protocol/properties.h"
 #include "protocol/utf8.h"
-#include "queue/message_headers.h"
+#include "queue/message_editor.h"
+#include "queue/message_view.h"
 #include "server/core/clients/mqtt_session.h"
 #include "server/core/gather/gather_options.h"
 
@@ -101,12 +101,8 @@ void add_property(const wire::Property& property, TopicStyle style, FieldTableBu
 // Any AMQP client may have set the header, so nothing about it is certain.
 std::optional<std::string_view> header_bytes(FieldTable headers, std::string_view name) {
   const auto value = headers.find(name);
-  if (!value || (value->type != 'S' && value->type != 'x')) return std::nullopt;
+  if (!value || !value->is_text()) return std::nullopt;
   return value->payload;
-}
-
-std::optional<std::int64_t> header_integer(FieldTable headers, std::string_view name) {
-  return headers.find(name).value_or(protocol::FieldValue()).integer();
 }
 
 void append_user_properties(FieldTable headers, std::string* list) {
@@ -133,7 +129,7 @@ void append_user_properties(FieldTable headers, std::string* list) {
 void append_expiry(const queue::Message& message, FieldTable headers, std::int64_t wall_ms,
                    std::int64_t waited_ms, std::string* list) {
   if (message.expiration_ms() < 0) return;
-  const auto expires_at = header_integer(headers, kExpiresAtHeader);
+  const auto expires_at = headers.get(kExpiresAtHeader).integer();
   const std::int64_t remaining_ms =
       expires_at ? std::max(*expires_at, wall_ms) - wall_ms : message.expiration_ms() - waited_ms;
   const std::int64_t seconds = remaining_ms / 1000 + (remaining_ms % 1000 > 0 ? 1 : 0);
@@ -200,10 +196,8 @@ std::string_view to_amqp_properties(const wire::Publish& publish, TopicStyle sty
 Envelope envelope_of(const queue::Message& message) {
   Envelope envelope;
   envelope.qos = message.persistent() ? 1 : 0;
-  if (is_plain(message.properties())) return envelope;
-  protocol::BasicProperties properties;
-  protocol::parse_properties(message.properties(), &properties);
-  for (const auto& [name, value] : properties.headers.value_or(FieldTable())) {
+  if (!has_property(message, queue::Property::kHeaders)) return envelope;
+  for (const auto& [name, value] : headers_of(message)) {
     if (!name.starts_with(kOwnHeaderPrefix)) continue;
     if (name == kQosHeader && value.integer() == 2 && message.persistent()) envelope.qos = 2;
     if (name == kRetainHeader) envelope.retain = value.boolean().value_or(false);
@@ -217,10 +211,9 @@ Envelope envelope_of(const queue::Message& message) {
 void append_mqtt_properties(const queue::Message& message, TopicStyle style, std::int64_t wall_ms,
                             std::int64_t waited_ms, std::string* list) {
   if (is_plain(message.properties())) return;
-  protocol::BasicProperties properties;
-  protocol::parse_properties(message.properties(), &properties);
-  const FieldTable headers = properties.headers.value_or(FieldTable());
-  if (const auto format = header_integer(headers, kFormatHeader))
+  const queue::MessageView properties(message);
+  const FieldTable headers = properties.header_table();
+  if (const auto format = headers.get(kFormatHeader).integer())
     wire::append_property(list, {PropertyId::kPayloadFormat, *format == 1 ? 1U : 0U});
   append_expiry(message, headers, wall_ms, waited_ms, list);
 

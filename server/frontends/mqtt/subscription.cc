@@ -17,18 +17,15 @@ std::string_view without_group(std::string_view filter) {
 }
 
 wire::SubscriptionOptions stored_options(protocol::FieldTable table) {
-  const auto field = [table](std::string_view name) {
-    return table.find(name).value_or(protocol::FieldValue());
-  };
   wire::SubscriptionOptions options;
   options.qos =
-      static_cast<std::uint8_t>(std::clamp<std::int64_t>(field("qos").integer().value_or(1), 0, 2));
-  options.no_local = field("no-local").boolean().value_or(false);
-  options.retain_as_published = field("retain-as-published").boolean().value_or(false);
+      static_cast<std::uint8_t>(std::clamp<std::int64_t>(table.integer_or("qos", 1), 0, 2));
+  options.no_local = table.get("no-local").boolean().value_or(false);
+  options.retain_as_published = table.get("retain-as-published").boolean().value_or(false);
   options.retain_handling = static_cast<wire::RetainHandling>(
-      std::clamp<std::int64_t>(field("retain-handling").integer().value_or(0), 0, 2));
+      std::clamp<std::int64_t>(table.integer_or("retain-handling", 0), 0, 2));
   options.id = static_cast<std::uint32_t>(
-      std::clamp<std::int64_t>(field("id").integer().value_or(0), 0, wire::kVarintMax));
+      std::clamp<std::int64_t>(table.integer_or("id", 0), 0, wire::kVarintMax));
   return options;
 }
 
@@ -43,13 +40,11 @@ Subscription Subscription::make(std::string_view filter, const wire::Subscriptio
 std::optional<Subscription> Subscription::restore(const exchange::Binding& binding,
                                                   const SessionPlace& place) {
   const protocol::FieldTable arguments(binding.arguments);
-  const auto named = arguments.find(kFilterArgument).value_or(protocol::FieldValue()).string();
+  const auto named = arguments.get(kFilterArgument).string();
   const std::string text = named ? std::string(*named) : place.style.to_filter(binding.routing_key);
   if (!wire::is_valid_filter(text)) return std::nullopt;
-  const auto table =
-      arguments.find(exchange::kMqttOptionsArgument).value_or(protocol::FieldValue()).table();
-  Subscription restored =
-      make(text, stored_options(table.value_or(protocol::FieldTable())), place.style);
+  const auto table = arguments.get(exchange::kMqttOptionsArgument).entries();
+  Subscription restored = make(text, stored_options(table), place.style);
   const exchange::Binding usual = restored.session_binding(place);
   if (binding.source != usual.source || !restored.fits()) return std::nullopt;
   if (binding != usual) restored.imported = std::make_unique<exchange::Binding>(binding);

@@ -4,6 +4,7 @@
 
 #include "config/model/refusals.h"
 #include "protocol/stomp/destination.h"
+#include "queue/message_view.h"
 #include "server/frontends/stomp/session.h"
 
 namespace leveret::server::stomp {
@@ -36,7 +37,7 @@ void Deliveries::write_message(const Subscription& subscription, const queue::Me
   if (subscription.ack != AckMode::kAuto && session_.version() == wire::Version::k12)
     frame.header("ack", scratch_);
   frame.header("redelivered", redelivered ? "true" : "false");
-  wire::write_properties(message->properties(), frame);
+  wire::write_properties(queue::MessageView(*message), frame);
   const std::string_view body = message->body();
   if (body.size() < OutputQueue::kBorrowFrom) {
     frame.finish(body);

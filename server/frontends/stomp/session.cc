@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <charconv>
 #include <utility>
 
+#include "protocol/base/words.h"
 #include "server/frontends/stomp/stomp_connection.h"
 #include "server/runtime/process/log_area.h"
 
@@ -21,9 +21,7 @@ std::shared_ptr<Connection> make_stomp_connection(Loop& loop, ConnectionId id,
 namespace leveret::server::stomp {
 
 wire::Error to_stomp_error(const protocol::AmqpError& error) {
-  std::string message(protocol::reply_name(error.code));
-  for (char& c : message) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return {std::move(message), error.text};
+  return {lower_case(protocol::reply_name(error.code)), error.text};
 }
 
 StompSession::StompSession(Loop& home, ConnectionId connection,

@@ -15,6 +15,7 @@
 
 #include "config/model/refusals.h"
 #include "protocol/base/mutex.h"
+#include "queue/message_view.h"
 #include "server/core/queues/browser.h"
 #include "server/core/queues/loop_routes.h"
 #include "server/management/api/endpoints.h"
@@ -120,7 +121,7 @@ HttpResponse peek_messages(Call& call) {
       out.field("exchange", entry.message->exchange())
           .field("routing_key", entry.message->routing_key());
       out.field("redelivered", entry.redelivered).field("delivery_count", entry.delivery_count);
-      format.write(out, entry.message->properties(), entry.message->body());
+      format.write(out, queue::MessageView(*entry.message), entry.message->body());
     };
     out.array("messages", [&] {
       for (const auto& one : result.shown) {

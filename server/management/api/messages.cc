@@ -11,6 +11,7 @@
 #include "protocol/base/crypto.h"
 #include "protocol/named_properties.h"
 #include "protocol/utf8.h"
+#include "queue/message_view.h"
 #include "server/management/api/endpoints.h"
 
 // Publishes and gets messages with the same checks as an AMQP client.
@@ -44,7 +45,7 @@ void write_fetched(JsonWriter& out, const queue::MessageQueue::Got& got,
   const queue::Message& message = *got.message;
   out.field("exchange", message.exchange()).field("routing_key", message.routing_key());
   out.field("redelivered", got.redelivered).field("message_count", got.ready_left);
-  format.write(out, message.properties(), message.body());
+  format.write(out, queue::MessageView(message), message.body());
 }
 
 HttpResponse get_messages(Call& call) {
@@ -128,10 +129,9 @@ PayloadFormat::PayloadFormat(const JsonFields& request)
     throw std::invalid_argument("encoding should be auto or base64");
 }
 
-void PayloadFormat::write(JsonWriter& out, std::string_view properties, std::string_view body,
-                          std::uint64_t bytes_left_out) const {
-  const protocol::BasicProperties parsed = protocol::decode_properties(properties);
-  out.field("properties", protocol::FieldTable(protocol::named_properties(parsed)))
+void PayloadFormat::write(JsonWriter& out, const protocol::BasicProperties& properties,
+                          std::string_view body, std::uint64_t bytes_left_out) const {
+  out.field("properties", protocol::FieldTable(protocol::named_properties(properties)))
       .field("payload_bytes", body.size() + bytes_left_out);
   if (always_base64_ || !protocol::valid_utf8(body) ||
       is_smaller_in_base64(body.substr(0, truncate_))) {

@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "protocol/properties.h"
 #include "server/management/api/call.h"
 
 // Converts messages from and to the JSON of the API.
@@ -16,7 +17,7 @@ class PayloadFormat {
   explicit PayloadFormat(const JsonFields& request);
   // Writes "properties", "payload", "payload_encoding" and "payload_bytes".
   // `bytes_left_out` counts the end of the body that `body` lacks.
-  void write(JsonWriter& out, std::string_view properties, std::string_view body,
+  void write(JsonWriter& out, const protocol::BasicProperties& properties, std::string_view body,
              std::uint64_t bytes_left_out = 0) const;
 
  private:

@@ -9,6 +9,7 @@
 
 #include "config/model/exchange_rules.h"
 #include "protocol/base/words.h"
+#include "queue/message_view.h"
 #include "server/core/retained/retained_store.h"
 #include "server/core/retained/topic_scan.h"
 #include "server/management/api/endpoints.h"
@@ -102,7 +103,7 @@ void write_message(JsonWriter& out, const RetainedMessage& it, const PayloadForm
   out.object([&] {
     out.field("topic", it.topic).field("qos", it.qos);
     out.field("expires_in_ms", it.remaining_ms < 0 ? std::nullopt : std::optional(it.remaining_ms));
-    format.write(out, it.message->properties(), it.message->body());
+    format.write(out, queue::MessageView(*it.message), it.message->body());
   });
 }
 

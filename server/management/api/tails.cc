@@ -123,7 +123,8 @@ HttpResponse read_tail(Call& call) {
       out.field("time_ms", it.wall_ms).field("exchange", it.exchange);
       out.field("routing_key", it.routing_key).field("queues", it.queues);
       out.field("queue_count", it.queue_count).field("delayed", it.delayed);
-      format.write(out, it.properties, it.body_start, it.body_bytes - it.body_start.size());
+      format.write(out, protocol::decode_properties(it.properties), it.body_start,
+                   it.body_bytes - it.body_start.size());
     });
   });
 }

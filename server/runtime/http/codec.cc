@@ -93,9 +93,7 @@ class HttpReader<Message>::Parser final
     head_bytes_ += name.size() + value.size();
     if (head_bytes_ > kHttpHeadMax || message_.headers.size() >= kHeadersMax)
       error = beast_http::error::header_limit;
-    std::string lower = name;
-    for (char& c : lower) c = static_cast<char>(std::tolower(c));
-    std::string& joined = message_.headers[lower];
+    std::string& joined = message_.headers[lower_case(std::string_view(name))];
     joined.append(joined.empty() ? "" : ", ").append(value);
   }
   void on_header_impl(Error& error) override {

@@ -160,7 +160,7 @@ TEST(StompDestinations, AreRefusedIfInvalid) {
 HeaderMap delivered_headers(const std::string& properties) {
   Buffer out;
   FrameWriter writer(out, Version::k12, "SEND");
-  write_properties(properties, writer);
+  write_properties(decode_properties(properties), writer);
   writer.finish();
   return parse_headers(std::string(out.view()), Version::k12);
 }
