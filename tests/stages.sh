@@ -320,15 +320,15 @@ stage_chart() {
   use_daemon full && pytest tests/chart
 }
 stage_first_start() { use_daemon server && bash tests/first_start.sh; }
-stage_power_cut() { crash_tests crash_loop.py --rounds "$(by_length 6 20)" --mode powercut; }
-stage_kill_two_loops() { crash_tests crash_loop.py --rounds "$(by_length 8 15)" --loops 2; }
+stage_power_cut() { crash_tests crash_loop.py --rounds "$(by_length 6 20)" --mode powercut --paging-budget 1MiB; }
+stage_kill_two_loops() { crash_tests crash_loop.py --rounds "$(by_length 8 15)" --loops 2 --paging-budget 1MiB; }
 stage_power_cut_xfs() { crash_tests crash_loop.py --rounds "$(by_length 4 10)" --mode powercut --fs xfs --loops 2; }
 stage_power_cut_declares() { crash_tests crash_loop.py --rounds 100 --declares; }
 stage_kill_streams() { crash_tests crash_loop.py --rounds "$(by_length 5 30)" --streams; }
 stage_power_cut_streams() { crash_tests crash_loop.py --rounds "$(by_length 5 30)" --streams --mode powercut --loops 2; }
 stage_power_cut_mqtt() { crash_tests crash_loop.py --rounds "$(by_length 8 40)" --mqtt --mode powercut --loops 2; }
 stage_cluster_faults() { crash_tests ../cluster/fault_loop.py --faults "$(by_length 26 130)" --election-timeout 600ms; }
-stage_damage() { crash_tests damage.py --trials "$(by_length 6 30)" --verify; }
+stage_damage() { crash_tests damage.py --trials "$(by_length 6 30)" --verify --paging-budget 1MiB; }
 stage_disk_faults() { crash_tests disk_faults.py; }
 stage_containers() { crash_tests containers.py; }
 stage_deep_queue() { crash_tests deep_queue.py --messages 1000000; }
