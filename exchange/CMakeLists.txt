@@ -1,4 +1,4 @@
-leveret_library(exchange . content persistent types)
+leveret_library(exchange . content types)
 target_link_libraries(leveret_exchange PUBLIC leveret_config leveret_protocol leveret_simdjson Boost::headers
                                        PRIVATE ZLIB::ZLIB)
 

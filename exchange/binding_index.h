@@ -10,8 +10,8 @@
 
 #include "exchange/binding.h"
 #include "exchange/destination_set.h"
-#include "exchange/persistent/map.h"
-#include "exchange/persistent/shared_string.h"
+#include "protocol/base/persistent/map.h"
+#include "protocol/base/persistent/shared_string.h"
 
 namespace leveret::exchange {
 

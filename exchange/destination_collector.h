@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "exchange/destination_set.h"
-#include "exchange/persistent/epoch_set.h"
 #include "exchange/route_event.h"
+#include "protocol/base/persistent/epoch_set.h"
 
 namespace leveret::exchange {
 

@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <span>
 
-#include "exchange/persistent/hash.h"
-#include "exchange/persistent/map.h"
 #include "protocol/base/ids.h"
+#include "protocol/base/persistent/hash.h"
+#include "protocol/base/persistent/map.h"
 
 namespace leveret::exchange {
 

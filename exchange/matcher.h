@@ -5,8 +5,8 @@
 
 #include "exchange/binding.h"
 #include "exchange/destination_set.h"
-#include "exchange/persistent/shared_string.h"
 #include "protocol/amqp_error.h"
+#include "protocol/base/persistent/shared_string.h"
 
 namespace leveret::exchange {
 

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "exchange/persistent/hash.h"
 #include "protocol/base/assert.h"
+#include "protocol/base/persistent/hash.h"
 
 namespace leveret::exchange {
 

@@ -4,8 +4,8 @@
 #include <string_view>
 
 #include "exchange/destination_set.h"
-#include "exchange/persistent/ref_counted.h"
-#include "exchange/persistent/shared_string.h"
+#include "protocol/base/persistent/ref_counted.h"
+#include "protocol/base/persistent/shared_string.h"
 
 namespace leveret::exchange {
 

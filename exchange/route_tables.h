@@ -9,11 +9,11 @@
 #include "exchange/destination_set.h"
 #include "exchange/exchange_type.h"
 #include "exchange/matcher.h"
-#include "exchange/persistent/map.h"
-#include "exchange/persistent/ref_counted.h"
-#include "exchange/persistent/string_map.h"
 #include "exchange/types/mqtt_filters.h"
 #include "protocol/base/ids.h"
+#include "protocol/base/persistent/map.h"
+#include "protocol/base/persistent/ref_counted.h"
+#include "protocol/base/persistent/string_map.h"
 
 namespace leveret::exchange {
 

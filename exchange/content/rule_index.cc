@@ -8,7 +8,7 @@
 
 #include "config/rule/parser.h"
 #include "exchange/content/index_paths.h"
-#include "exchange/persistent/interval_tree.h"
+#include "protocol/base/persistent/interval_tree.h"
 
 namespace leveret::exchange {
 namespace {

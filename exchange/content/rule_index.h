@@ -9,8 +9,8 @@
 #include "exchange/content/match_counter.h"
 #include "exchange/content/message_fields.h"
 #include "exchange/destination_set.h"
-#include "exchange/persistent/epoch_set.h"
-#include "exchange/persistent/string_map.h"
+#include "protocol/base/persistent/epoch_set.h"
+#include "protocol/base/persistent/string_map.h"
 
 namespace leveret::exchange {
 

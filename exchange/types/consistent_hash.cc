@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "exchange/match_context.h"
-#include "exchange/persistent/hash.h"
 #include "exchange/types/header_condition.h"
 #include "protocol/base/assert.h"
+#include "protocol/base/persistent/hash.h"
 #include "protocol/properties.h"
 
 namespace leveret::exchange {

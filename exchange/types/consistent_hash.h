@@ -8,9 +8,9 @@
 #include "config/model/exchange_rules.h"
 #include "exchange/binding.h"
 #include "exchange/matcher.h"
-#include "exchange/persistent/map.h"
-#include "exchange/persistent/shared_string.h"
 #include "protocol/amqp_error.h"
+#include "protocol/base/persistent/map.h"
+#include "protocol/base/persistent/shared_string.h"
 
 namespace leveret::exchange {
 

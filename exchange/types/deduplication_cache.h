@@ -12,11 +12,11 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "config/model/exchange_rules.h"
-#include "exchange/persistent/hash.h"
 #include "exchange/types/deduplication_arrival.h"
 #include "protocol/base/clock.h"
 #include "protocol/base/ids.h"
 #include "protocol/base/mutex.h"
+#include "protocol/base/persistent/hash.h"
 
 namespace leveret::exchange {
 

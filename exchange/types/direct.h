@@ -4,7 +4,7 @@
 
 #include "exchange/destination_set.h"
 #include "exchange/matcher.h"
-#include "exchange/persistent/string_map.h"
+#include "protocol/base/persistent/string_map.h"
 
 namespace leveret::exchange {
 

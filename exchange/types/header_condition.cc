@@ -4,7 +4,7 @@
 #include <cmath>
 #include <cstring>
 
-#include "exchange/persistent/hash.h"
+#include "protocol/base/persistent/hash.h"
 
 namespace leveret::exchange {
 namespace {

@@ -5,9 +5,9 @@
 #include <string>
 
 #include "exchange/matcher.h"
-#include "exchange/persistent/string_map.h"
 #include "exchange/types/header_condition.h"
 #include "protocol/amqp_error.h"
+#include "protocol/base/persistent/string_map.h"
 #include "protocol/field_table.h"
 
 namespace leveret::exchange {

@@ -1,7 +1,7 @@
 #include "exchange/types/modulus_hash.h"
 
 #include "exchange/match_context.h"
-#include "exchange/persistent/hash.h"
+#include "protocol/base/persistent/hash.h"
 
 namespace leveret::exchange {
 

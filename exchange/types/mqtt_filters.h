@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "exchange/persistent/string_map.h"
+#include "protocol/base/persistent/string_map.h"
 
 namespace leveret::exchange {
 

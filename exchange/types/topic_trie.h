@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "exchange/destination_set.h"
-#include "exchange/persistent/epoch_set.h"
-#include "exchange/persistent/string_map.h"
+#include "protocol/base/persistent/epoch_set.h"
+#include "protocol/base/persistent/string_map.h"
 
 namespace leveret::exchange {
 

@@ -3,13 +3,12 @@
 namespace leveret::server {
 
 void QueueNames::follow(const exchange::RouteTables& tables) {
-  known_.for_each_unshared(tables.queues,
-                           [&](const exchange::SharedString& name, const QueueId& id) {
-                             const QueueId* present = tables.queues.find(name.view());
-                             if (present == nullptr || *present != id) names_.erase(id);
-                           });
-  tables.queues.for_each_unshared(known_, [this](const exchange::SharedString& name,
-                                                 const QueueId& id) { names_[id] = name.view(); });
+  known_.for_each_unshared(tables.queues, [&](const SharedString& name, const QueueId& id) {
+    const QueueId* present = tables.queues.find(name.view());
+    if (present == nullptr || *present != id) names_.erase(id);
+  });
+  tables.queues.for_each_unshared(
+      known_, [this](const SharedString& name, const QueueId& id) { names_[id] = name.view(); });
   known_ = tables.queues;
 }
 

@@ -17,7 +17,7 @@ class QueueNames {
   std::string_view find(const QueueId& id) const;
 
  private:
-  exchange::StringMap<QueueId> known_;
+  StringMap<QueueId> known_;
   std::map<QueueId, std::string> names_;
 };
 

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "exchange/persistent/map.h"
-#include "exchange/persistent/string_map.h"
+#include "protocol/base/persistent/map.h"
+#include "protocol/base/persistent/string_map.h"
 
 namespace leveret::exchange {
 namespace {

@@ -5,9 +5,9 @@
 #include <new>
 #include <string_view>
 
-#include "exchange/persistent/ref_counted.h"
+#include "protocol/base/persistent/ref_counted.h"
 
-namespace leveret::exchange {
+namespace leveret {
 
 // Immutable bytes with a shared owner count; a pointer wide. The empty string owns nothing.
 class SharedString {
@@ -47,4 +47,4 @@ class SharedString {
   Ref<Block> block_;
 };
 
-}  // namespace leveret::exchange
+}  // namespace leveret

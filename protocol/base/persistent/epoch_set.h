@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-namespace leveret::exchange {
+namespace leveret {
 
 // A set that is emptied at no cost and keeps its memory: each place remembers in which epoch it was
 // taken. Hash: T -> well mixed 64 bits.
@@ -63,4 +63,4 @@ class EpochSet {
   std::uint32_t epoch_ = 1;
 };
 
-}  // namespace leveret::exchange
+}  // namespace leveret

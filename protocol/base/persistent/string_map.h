@@ -3,11 +3,11 @@
 #include <cstdint>
 #include <string_view>
 
-#include "exchange/persistent/hash.h"
-#include "exchange/persistent/map.h"
-#include "exchange/persistent/shared_string.h"
+#include "protocol/base/persistent/hash.h"
+#include "protocol/base/persistent/map.h"
+#include "protocol/base/persistent/shared_string.h"
 
-namespace leveret::exchange {
+namespace leveret {
 
 template <typename V>
 struct StringMapTraits {
@@ -26,4 +26,4 @@ struct StringMapTraits {
 template <typename V>
 using StringMap = PersistentMap<StringMapTraits<V>>;
 
-}  // namespace leveret::exchange
+}  // namespace leveret

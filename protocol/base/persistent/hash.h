@@ -5,7 +5,7 @@
 #include <cstring>
 #include <string_view>
 
-namespace leveret::exchange {
+namespace leveret {
 
 // Drawn at start-up: who chooses names, keys and header values must not be able to choose which of
 // them collide. Nothing is iterated in the order of these hashes, so that behaviour stays the same
@@ -65,4 +65,4 @@ inline std::uint64_t stable_hash(std::string_view bytes, std::uint64_t salt = 0)
   return hash_bytes(bytes, salt, HashSecret{0x2D358DCCAA6C78A5u, 0x8BB84B93962EACC9u});
 }
 
-}  // namespace leveret::exchange
+}  // namespace leveret

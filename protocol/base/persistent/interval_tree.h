@@ -5,11 +5,11 @@
 #include <tuple>
 #include <utility>
 
-#include "exchange/persistent/hash.h"
-#include "exchange/persistent/ref_counted.h"
 #include "protocol/base/assert.h"
+#include "protocol/base/persistent/hash.h"
+#include "protocol/base/persistent/ref_counted.h"
 
-namespace leveret::exchange {
+namespace leveret {
 
 // Items with closed intervals, found by a point that these contain: a treap by lower bounds, whose
 // nodes know the highest upper bound below them. A value, with the rules for threads of
@@ -137,4 +137,4 @@ class IntervalTree {
   Ref<Node> root_;
 };
 
-}  // namespace leveret::exchange
+}  // namespace leveret

@@ -8,9 +8,9 @@
 #include <new>
 #include <utility>
 
-#include "exchange/persistent/ref_counted.h"
+#include "protocol/base/persistent/ref_counted.h"
 
-namespace leveret::exchange {
+namespace leveret {
 
 // std::popcount is a call into a library where the processor's own instruction may not be used.
 inline std::size_t count_bits(std::uint32_t bits) {
@@ -356,4 +356,4 @@ class PersistentMap {
 // Value of a map that is a set.
 struct Nothing {};
 
-}  // namespace leveret::exchange
+}  // namespace leveret

@@ -1,8 +1,8 @@
-#include "exchange/persistent/hash.h"
+#include "protocol/base/persistent/hash.h"
 
 #include <random>
 
-namespace leveret::exchange {
+namespace leveret {
 namespace {
 
 HashSecret draw_secret() {
@@ -15,4 +15,4 @@ HashSecret draw_secret() {
 
 const HashSecret kHashSecret = draw_secret();
 
-}  // namespace leveret::exchange
+}  // namespace leveret

@@ -5,7 +5,7 @@
 
 #include <boost/smart_ptr/intrusive_ptr.hpp>
 
-namespace leveret::exchange {
+namespace leveret {
 
 // Counts the owners of an immutable object that several threads may share. A copy starts with a
 // count of its own.
@@ -42,4 +42,4 @@ T& unshared(Ref<T>* slot) {
   return **slot;
 }
 
-}  // namespace leveret::exchange
+}  // namespace leveret
