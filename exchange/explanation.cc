@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "exchange/content/content_matcher.h"
 #include "exchange/route_builder.h"
 #include "exchange/types/delayed.h"
 #include "exchange/types/routing_slip.h"
@@ -17,7 +18,7 @@ namespace {
 // Asks the exchange's own matcher, with a queue for each binding, so nothing of it is written
 // twice.
 std::vector<bool> matching_bindings(const ExchangeSpec& spec, const std::vector<Binding>& bindings,
-                                    const RouteRequest& request) {
+                                    const RouteRequest& request, RuleCost* cost = nullptr) {
   RouteBuilder trial;
   trial.put_exchange(spec);
   // A rule can read the name of the exchange that the message was published to.
@@ -33,7 +34,12 @@ std::vector<bool> matching_bindings(const ExchangeSpec& spec, const std::vector<
     trial.bind(binding);
   }
   std::vector<QueueId> queues;
-  Router().route(*trial.snapshot(), request, &queues);
+  const RouteSnapshotRef routes = trial.snapshot();
+  Router().route(*routes, request, &queues);
+  if (const auto* router = ContentMatcher::find(*routes, spec.name); router && cost) {
+    *cost = router->cost(&request);
+    for (Binding& binding : cost->unindexed) binding = bindings[std::stoul(binding.destination)];
+  }
   std::vector<bool> matches(bindings.size());
   for (const QueueId& queue : queues) matches[queue.index] = true;
   return matches;
@@ -68,7 +74,8 @@ std::size_t miss_distance(ExchangeType type, const Binding& binding, const Route
 std::vector<ExplainedBinding> explain_bindings(const ExchangeSpec& exchange,
                                                const std::vector<Binding>& bindings,
                                                RouteRequest request,
-                                               const std::function<bool(const Binding&)>& reached) {
+                                               const std::function<bool(const Binding&)>& reached,
+                                               RuleCost* cost) {
   using Verdict = ExplainedBinding::Verdict;
   ExchangeSpec spec{.name = exchange.name,
                     .type = routing_type(exchange),
@@ -80,8 +87,8 @@ std::vector<ExplainedBinding> explain_bindings(const ExchangeSpec& exchange,
   const bool compares = has_topics(spec.type) || spec.type == ExchangeType::kDirect ||
                         spec.type == ExchangeType::kHeaders || is_router(spec) ||
                         spec.type == ExchangeType::kRoutingSlip;
-  const std::vector<bool> wins =
-      compares ? matching_bindings(spec, bindings, request) : std::vector(bindings.size(), true);
+  const std::vector<bool> wins = compares ? matching_bindings(spec, bindings, request, cost)
+                                          : std::vector(bindings.size(), true);
   spec.router.conflict = config::RouterSettings().conflict;
   const std::vector<bool> holds =
       spec.router == exchange.router ? wins : matching_bindings(spec, bindings, request);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "exchange/binding.h"
+#include "exchange/content/rule_cost.h"
 #include "exchange/router.h"
 
 // Why a message goes where it goes. This is for people, and costs as much as the bindings it names.
@@ -27,10 +28,11 @@ struct ExplainedBinding {
 
 // The bindings of one exchange that the message has come to: those taken first, then the others,
 // nearest first. reached() says whether the real route has come to a binding's destination, which
-// alone tells what a hash or chance has chosen.
+// alone tells what a hash or chance has chosen. For a router, it also sets *cost.
 std::vector<ExplainedBinding> explain_bindings(const ExchangeSpec& exchange,
                                                const std::vector<Binding>& bindings,
                                                RouteRequest request,
-                                               const std::function<bool(const Binding&)>& reached);
+                                               const std::function<bool(const Binding&)>& reached,
+                                               RuleCost* cost);
 
 }  // namespace leveret::exchange

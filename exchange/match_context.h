@@ -4,8 +4,9 @@
 #include <string_view>
 #include <vector>
 
+#include "config/rule/index/search.h"
 #include "exchange/content/message_fields.h"
-#include "exchange/content/rule_index.h"
+#include "exchange/content/recipient.h"
 #include "exchange/destination_collector.h"
 #include "exchange/router.h"
 #include "exchange/types/header_condition.h"
@@ -23,7 +24,8 @@ struct MatchContext {
   RandomNumbers random;
   std::vector<std::shared_ptr<History>> histories;
   MessageFields fields;
-  RuleIndex::Candidates candidates;
+  config::rule::IndexSearch search;
+  std::vector<const Recipient*> recipients;  // Those that the current router has chosen.
   bool keys_only = false;       // the exchange that is asked now is to leave its rules aside
   bool took_slip_step = false;  // See RouteOutcome.
   // The rule that has cost the most so far.

@@ -4,6 +4,7 @@
 #include <random>
 #include <utility>
 
+#include "config/model/router_binding.h"
 #include "exchange/match_context.h"
 #include "exchange/types/delayed.h"
 #include "exchange/types/slip_headers.h"

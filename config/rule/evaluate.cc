@@ -102,6 +102,11 @@ class Evaluation {
     return value.kind == Value::Kind::kBoolean ? known(value.integer != 0) : Truth::kUnknown;
   }
 
+  Value value_for(const Expression& part, const Value& element) {
+    element_ = element;
+    return value_of(part);
+  }
+
  private:
   Value value_of(const Expression& part) {
     if (!budget_.spend(kNodeWork)) return {};
@@ -234,6 +239,10 @@ class Evaluation {
 bool holds(const Expression& rule, FieldSource& message) {
   return Evaluation(message, nullptr).truth_of(rule) == Truth::kTrue &&
          !message.budget().exceeded();
+}
+
+Value compute(const Expression& part, const Value& element, FieldSource& message) {
+  return Evaluation(message, nullptr).value_for(part, element);
 }
 
 std::vector<TypeMismatch> find_type_mismatches(const Expression& rule, FieldSource& message) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string_view>
 #include <vector>
 
 #include "config/rule/expression.h"
@@ -19,6 +20,18 @@ struct Elements {
   Value operator[](std::size_t i) const { return (*storage)[first + i]; }
 };
 
+// Picks members of a table or a JSON object by their names.
+class MemberVisitor {
+ public:
+  // The number of names that it still looks for.
+  virtual std::size_t missing() const = 0;
+  // Returns where the member's value must be written, or null if the member is not wanted.
+  virtual Value* place_for(std::string_view name) = 0;
+
+ protected:
+  ~MemberVisitor() = default;
+};
+
 // The fields of one message.
 class FieldSource {
  public:
@@ -28,6 +41,12 @@ class FieldSource {
   // Returns the values of a field with [*]. An empty array adds no value. Where the path ends early
   // or [*] meets something other than an array, it adds one NULL.
   virtual Elements get_each(const Field& field) = 0;
+  // Shows the visitor the members of the object to which the first `steps` of the field's path
+  // lead. With 0 steps, that is the body or the table of headers. Returns false if the list may be
+  // incomplete. The caller must then use get() instead.
+  virtual bool list_members(const Field& /*field*/, std::size_t /*steps*/, MemberVisitor&) {
+    return false;
+  }
   // All rules for one message share this budget. get() also charges it.
   WorkBudget& budget() { return budget_; }
   TextStack& texts() { return texts_; }
@@ -42,6 +61,10 @@ class FieldSource {
 // KiB. It also returns false as soon as the message's budget is exceeded, so the caller must check
 // the budget before it trusts the result.
 bool holds(const Expression& rule, FieldSource& message);
+
+// Returns the value of a part of a rule, in which kElement stands for `element`. Text in the result
+// lives until the caller's TextStack::Scope ends.
+Value compute(const Expression& part, const Value& element, FieldSource& message);
 
 // A place where a rule has met text and a number together. The pointers lead into the rule. Each is
 // null if that side is not simply a field.

@@ -53,6 +53,8 @@ struct Field {
   bool has_each = false;         // The path has [*], so the field has any number of values.
   bool counts_elements = false;  // An array must be read as Value::of_array(), for LENGTH.
   std::string spelling = {};     // The field as the rule writes it, for messages to people.
+
+  bool reads_body() const { return kind == Kind::kBody || kind == Kind::kJson; }
 };
 
 inline constexpr auto kPropertyNames = std::to_array<std::string_view>(

@@ -179,6 +179,11 @@ std::string_view like_prefix(std::string_view compiled) {
   return compiled.substr(0, std::min(compiled.find(kAny), compiled.find(kOne)));
 }
 
+std::string_view like_suffix(std::string_view compiled) {
+  // Without the wildcard, npos + 1 is 0.
+  return compiled.substr(std::max(compiled.rfind(kAny) + 1, compiled.rfind(kOne) + 1));
+}
+
 // The first and the last part have fixed positions. For each part between them, the earliest match
 // leaves the most text to the others, so no backtracking is needed.
 bool like_matches(std::string_view compiled, std::string_view text, WorkBudget& budget) {

@@ -18,6 +18,8 @@ std::optional<std::string> compile_like(std::string_view pattern, std::string_vi
 
 // Returns the literal prefix that every matching text begins with.
 std::string_view like_prefix(std::string_view compiled);
+// Returns the literal suffix that every matching text ends with.
+std::string_view like_suffix(std::string_view compiled);
 
 // Runs in time linear in the text, and allocates nothing. If the text is not UTF-8, the number of
 // bytes that _ matches is unspecified.

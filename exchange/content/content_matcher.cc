@@ -1,26 +1,74 @@
 #include "exchange/content/content_matcher.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
+#include "config/model/router_binding.h"
 #include "exchange/match_context.h"
-#include "protocol/base/assert.h"
 
 namespace leveret::exchange {
-namespace {
 
-using config::Conflict;
+using config::rule::IndexEntry;
+using config::rule::IndexPath;
+using config::rule::IndexSearch;
+using config::rule::Wanted;
 
-Recipient recipient_of(const BoundKey& binding) {
-  Recipient recipient{{},         binding.destination, binding.ordinal,
-                      binding.id, binding.arguments,   binding.destination_name};
-  const auto error =
-      config::read_router_binding(protocol::FieldTable(binding.arguments.view()), &recipient.terms);
-  LEVERET_ASSERT(!error);
-  return recipient;
-}
+// Puts the recipients of one message into context.recipients, and notes the costliest rule.
+class ContentMatcher::Search final : private IndexSearch::Visitor {
+ public:
+  Search(const ContentMatcher& router, MatchContext& context, Wanted wanted,
+         std::optional<std::int64_t> left_out = std::nullopt)
+      : router_(router), context_(context), wanted_(wanted), left_out_(left_out) {}
 
-}  // namespace
+  void run(const RouteRequest& request) {
+    IndexSearch& search = context_.search;
+    search.begin(wanted_);
+    context_.recipients.clear();
+    context_.fields.show(request, router_.body_bytes_max_, router_.decompresses_);
+    if (!router_.by_key_.empty()) {
+      for_each_key(request, [&](std::string_view key) {
+        if (const auto* bound = router_.by_key_.find(key)) search.find_unconditional(*bound, *this);
+      });
+    }
+    if (context_.keys_only) return;
+    const std::uint64_t before = spent();
+    search.find(router_.rules_, context_.fields, *this);
+    if (const IndexEntry* last = search.stopped_at())
+      attribute(spent() - before - evaluation_work_, static_cast<const Recipient&>(*last));
+    if (context_.fields.budget().exceeded()) context_.recipients.clear();
+  }
+
+ private:
+  bool visit(const IndexEntry& entry, bool is_certain) override {
+    const auto& recipient = static_cast<const Recipient&>(entry);
+    if (recipient.ordinal == left_out_ || (!is_certain && !evaluate(recipient))) return false;
+    if (wanted_ != Wanted::kAll) context_.recipients.clear();
+    context_.recipients.push_back(&recipient);
+    return true;
+  }
+
+  bool evaluate(const Recipient& recipient) {
+    const std::uint64_t before = spent();
+    const bool matches = holds(*recipient.rule, context_.fields);
+    evaluation_work_ += spent() - before;
+    attribute(spent() - before, recipient);
+    return matches;
+  }
+
+  void attribute(std::uint64_t work, const Recipient& recipient) {
+    if (work > context_.costliest.work)
+      context_.costliest = {work, &recipient, router_.name_.view(), router_.counters_.get()};
+  }
+
+  std::uint64_t spent() const { return context_.fields.budget().spent(); }
+
+  const ContentMatcher& router_;
+  MatchContext& context_;
+  const Wanted wanted_;
+  const std::optional<std::int64_t> left_out_;
+  std::uint64_t evaluation_work_ = 0;
+};
 
 std::unique_ptr<Matcher> ContentMatcher::clone() const {
   return std::make_unique<ContentMatcher>(*this);
@@ -28,7 +76,9 @@ std::unique_ptr<Matcher> ContentMatcher::clone() const {
 
 void ContentMatcher::configure(const ExchangeSpec& spec) {
   name_ = SharedString(spec.name);
-  conflict_ = spec.router.conflict;
+  wanted_ = Wanted::kAll;
+  if (spec.router.conflict == config::Conflict::kFirst) wanted_ = Wanted::kFirst;
+  if (spec.router.conflict == config::Conflict::kLast) wanted_ = Wanted::kLast;
   body_bytes_max_ = spec.router.body_bytes_max;
   decompresses_ = spec.router.decompresses;
   counters_ = spec.counters;
@@ -36,13 +86,24 @@ void ContentMatcher::configure(const ExchangeSpec& spec) {
 }
 
 void ContentMatcher::add(const BoundKey& binding) {
-  Recipient recipient = recipient_of(binding);
-  if (statistics_) recipient.matches = statistics_->counter_for(binding.ordinal);
-  index_.add(std::make_shared<const Recipient>(std::move(recipient)), binding.routing_key);
+  const auto recipient = std::make_shared<Recipient>(binding);
+  if (statistics_) recipient->matches = statistics_->counter_for(binding.ordinal);
+  if (!recipient->rule) {
+    const SharedString& key = binding.routing_key;
+    by_key_.insert(key.view(), [&] { return key; }).value->add(recipient, {{.decides = true}});
+    return;
+  }
+  const std::vector<IndexPath> paths = index_paths(*recipient->rule);
+  if (std::ranges::all_of(paths, &IndexPath::decides)) recipient->rule.reset();
+  rules_.add(recipient, paths);
 }
 
 void ContentMatcher::remove(const BoundKey& binding) {
-  index_.remove(recipient_of(binding), binding.routing_key);
+  const Recipient recipient(binding);
+  if (recipient.rule) return rules_.remove(binding.id, index_paths(*recipient.rule));
+  config::rule::RuleIndex& bound = *by_key_.edit(binding.routing_key.view());
+  bound.remove(binding.id, {{.decides = true}});
+  if (bound.empty()) by_key_.erase(binding.routing_key.view());
 }
 
 const ContentMatcher* ContentMatcher::find(const RouteSnapshot& routes, std::string_view exchange) {
@@ -51,84 +112,52 @@ const ContentMatcher* ContentMatcher::find(const RouteSnapshot& routes, std::str
 }
 
 bool ContentMatcher::chooses_one() const {
-  return conflict_ == Conflict::kFirst || conflict_ == Conflict::kLast;
+  return wanted_ != Wanted::kAll;
 }
 
 bool ContentMatcher::prefers(const Recipient& one, const Recipient& other) const {
-  if (conflict_ == Conflict::kLast) return one.ordinal > other.ordinal;
-  if (one.terms.priority != other.terms.priority) return one.terms.priority > other.terms.priority;
-  return one.ordinal < other.ordinal;
+  return one.ranks().beats(other.ranks(), wanted_);
 }
 
 void ContentMatcher::match(const RouteRequest& request, MatchContext& context) const {
-  RuleIndex::Candidates& candidates = context.candidates;
-  candidates.clear();
-  context.fields.show(request, body_bytes_max_, decompresses_);
-  for_each_key(request, [&](std::string_view key) { index_.find_by_key(key, &candidates); });
-  const config::rule::WorkBudget& budget = context.fields.budget();
-  std::uint64_t spent = budget.spent();
-  // Attributes the work since the last call to that recipient, if there is one.
-  const auto attribute = [&](const Recipient* recipient) {
-    const std::uint64_t work = budget.spent() - spent;
-    spent += work;
-    if (recipient != nullptr && work > context.costliest.work) {
-      context.costliest = {work, recipient, name_.view(), counters_.get()};
-    }
-  };
-  if (!context.keys_only) index_.find_by_rule(context.fields, &candidates);
-  attribute(candidates.stopped_at);
-
-  const Recipient* chosen = nullptr;
-  const auto consider = [&](const Recipient* candidate, bool matches) {
-    if (budget.exceeded() || (chosen != nullptr && !prefers(*candidate, *chosen))) return;
-    if (!matches) {
-      matches = holds(*candidate->terms.rule, context.fields);
-      attribute(candidate);
-    }
-    if (!matches) return;
-    if (chooses_one()) {
-      chosen = candidate;
-    } else {
-      candidates.taken.push_back(candidate);
-    }
-  };
-  for (const Recipient* candidate : candidates.matching) consider(candidate, true);
-  for (const Recipient* candidate : candidates.undecided) consider(candidate, false);
-  if (chosen != nullptr) candidates.taken.push_back(chosen);
-  for (const Recipient* recipient : candidates.taken) context.found.add(recipient->destination);
+  Search(*this, context, wanted_).run(request);
+  for (const Recipient* recipient : context.recipients) context.found.add(recipient->destination);
   if (!counters_ || request.probe) return;
   if (context.fields.refused_body()) ++counters_->bodies_too_large;
-  if (!budget.exceeded()) count_matches(candidates);
-}
-
-void ContentMatcher::count_matches(RuleIndex::Candidates& candidates) const {
-  if (candidates.taken.empty()) return statistics_->unmatched_counter().increment();
-  // The index finds a rule with OR once for each alternative that is true.
-  const bool may_repeat = candidates.taken.size() > 1;
-  candidates.seen.clear();
-  for (const Recipient* recipient : candidates.taken) {
-    if (may_repeat && !candidates.seen.insert(recipient)) continue;
+  if (context.fields.budget().exceeded()) return;
+  statistics_->count_message(!context.recipients.empty(), context.search.evaluations());
+  for (const Recipient* recipient : context.recipients) {
     if (recipient->matches) recipient->matches->increment();
   }
 }
 
 std::vector<const Recipient*> ContentMatcher::find_all(const RouteRequest& request,
                                                        std::int64_t left_out,
-                                                       MessageFields& message) const {
-  RuleIndex::Candidates candidates;
-  message.show(request, body_bytes_max_, decompresses_);
-  for_each_key(request, [&](std::string_view key) { index_.find_by_key(key, &candidates); });
-  index_.find_by_rule(message, &candidates);
-  std::vector<const Recipient*> all = std::move(candidates.matching);
-  for (const Recipient* candidate : candidates.undecided) {
-    if (candidate->ordinal != left_out && holds(*candidate->terms.rule, message))
-      all.push_back(candidate);
-  }
-  candidates.seen.clear();
-  std::erase_if(all, [&](const Recipient* recipient) {
-    return recipient->ordinal == left_out || !candidates.seen.insert(recipient);
-  });
-  return all;
+                                                       MatchContext& context) const {
+  Search(*this, context, Wanted::kAll, left_out).run(request);
+  return context.recipients;
+}
+
+RuleCost ContentMatcher::cost(const RouteRequest* request) const {
+  struct Unindexed final : IndexSearch::Visitor {
+    bool visit(const IndexEntry& entry, bool is_certain) override {
+      if (!is_certain) all.push_back(static_cast<const Recipient*>(&entry));
+      return false;
+    }
+    std::vector<const Recipient*> all;
+  } unindexed;
+  MatchContext context;
+  context.search.find_unconditional(rules_, unindexed);
+  RuleCost cost;
+  cost.unindexed_count = unindexed.all.size();
+  std::vector<const Recipient*> oldest(std::min(cost.unindexed_count, RuleCost::kListedMax));
+  std::partial_sort_copy(unindexed.all.begin(), unindexed.all.end(), oldest.begin(), oldest.end(),
+                         [](const auto* a, const auto* b) { return a->ordinal < b->ordinal; });
+  for (const Recipient* one : oldest) cost.unindexed.push_back(one->to_binding(name_.view()));
+  if (request == nullptr) return cost;
+  Search(*this, context, wanted_).run(*request);
+  cost.evaluations = static_cast<double>(context.search.evaluations());
+  return cost;
 }
 
 void ContentMatcher::note_unroutable() const {

@@ -5,9 +5,12 @@
 #include <string_view>
 #include <vector>
 
-#include "exchange/content/rule_index.h"
+#include "config/rule/index/rule_index.h"
+#include "exchange/content/recipient.h"
+#include "exchange/content/rule_cost.h"
 #include "exchange/content/rule_statistics.h"
 #include "exchange/matcher.h"
+#include "protocol/base/persistent/string_map.h"
 
 namespace leveret::exchange {
 
@@ -36,16 +39,20 @@ class ContentMatcher final : public Matcher {
   bool chooses_one() const;
   bool prefers(const Recipient& one, const Recipient& other) const;
   // Returns each matching binding once, whatever x-conflict says, except for the binding with the
-  // ordinal `left_out`. Counts nothing. The caller must check the budget of `message` afterwards.
+  // ordinal `left_out`. Counts nothing. The caller must check the budget of `context` afterwards.
   std::vector<const Recipient*> find_all(const RouteRequest& request, std::int64_t left_out,
-                                         MessageFields& message) const;
+                                         MatchContext& context) const;
+  // Takes time for each rule that is not indexed. The result has evaluations only if `request` is
+  // not null. Counts nothing.
+  RuleCost cost(const RouteRequest* request) const;
 
  private:
-  void count_matches(RuleIndex::Candidates& candidates) const;
+  class Search;
 
-  RuleIndex index_;
+  config::rule::RuleIndex rules_;
+  StringMap<config::rule::RuleIndex> by_key_;  // The bindings without a rule.
   SharedString name_;
-  config::Conflict conflict_ = config::Conflict::kAll;
+  config::rule::Wanted wanted_ = config::rule::Wanted::kAll;
   std::uint64_t body_bytes_max_ = 0;
   bool decompresses_ = false;
   std::shared_ptr<RouterCounters> counters_;    // Null if nothing is counted.

@@ -94,4 +94,15 @@ void find_each_header(protocol::FieldTable headers, const config::rule::Field& f
   HeaderSearch(field, budget).collect({'F', headers.bytes()}, field.path, values);
 }
 
+void list_headers(protocol::FieldTable headers, const config::rule::Field& field, std::size_t steps,
+                  config::rule::WorkBudget& budget, config::rule::MemberVisitor& visitor) {
+  HeaderSearch::Path path = HeaderSearch::Path(field.path).first(steps);
+  const auto table = HeaderSearch(field, budget).follow({'F', headers.bytes()}, &path).table();
+  if (!table) return;
+  for (const auto& [name, value] : *table) {
+    if (auto* place = visitor.place_for(name)) *place = config::rule::Value::of_header(value);
+    if (visitor.missing() == 0) return;
+  }
+}
+
 }  // namespace leveret::exchange

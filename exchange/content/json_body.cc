@@ -10,6 +10,7 @@
 namespace leveret::exchange {
 
 using config::rule::Field;
+using config::rule::MemberVisitor;
 using config::rule::Value;
 using config::rule::WorkBudget;
 namespace json = simdjson::ondemand;
@@ -56,6 +57,15 @@ class JsonBody::Reader {
       values->emplace_back();
     }
     budget.spend(std::exchange(work_, 0));
+  }
+
+  bool list_members(std::span<const Field::Step> path, WorkBudget& budget, MemberVisitor& visitor) {
+    if (!is_json_ || !restart()) return true;
+    const std::uint32_t* first = document_.token();
+    show_members(path, visitor);
+    work_ += static_cast<std::uint64_t>(document_.token() - first) * kTokenWork;
+    budget.spend(std::exchange(work_, 0));
+    return !needs_rescan_;
   }
 
  private:
@@ -133,6 +143,31 @@ class JsonBody::Reader {
       if (!take_step(step, &at)) return {};
     }
     return decode(at, field);
+  }
+
+  void show_members(std::span<const Field::Step> path, MemberVisitor& visitor) {
+    static const Field kPlainField;
+    json::value at;
+    if (!passes(document_.get_value().get(at))) return;
+    for (const Field::Step& step : path) {
+      if (!take_step(step, &at)) return;
+    }
+    json::object object;
+    if (!passes(at.get_object().get(object))) return;
+    for (auto next : object) {
+      if (!passes(next.error())) return;
+      json::field& member = next.value_unsafe();
+      std::string_view key(member.key().raw(), padded_.data() + size_);
+      if (!has_escapes_) {
+        key = key.substr(0, key.find('"'));
+      } else if (passes(member.unescaped_key().get(key))) {
+        work_ += key.size() * kDecodedByteWork;
+      } else {
+        return;
+      }
+      if (Value* place = visitor.place_for(key)) *place = decode(member.value(), kPlainField);
+      if (needs_rescan_ || visitor.missing() == 0) return;
+    }
   }
 
   // Returns false if the walk must end, because of a syntax error or the budget.
@@ -277,6 +312,11 @@ Value JsonBody::find(const Field& field, WorkBudget& budget) {
 
 void JsonBody::find_each(const Field& field, WorkBudget& budget, std::vector<Value>* values) {
   reader_->find_each(field, budget, values);
+}
+
+bool JsonBody::list_members(const Field& field, std::size_t steps, WorkBudget& budget,
+                            MemberVisitor& visitor) {
+  return reader_->list_members(std::span(field.path).first(steps), budget, visitor);
 }
 
 }  // namespace leveret::exchange

@@ -1,10 +1,11 @@
 #pragma once
 
+#include <cstddef>
 #include <memory>
 #include <string_view>
 #include <vector>
 
-#include "config/rule/expression.h"
+#include "config/rule/evaluate.h"
 #include "config/rule/work_budget.h"
 
 namespace leveret::exchange {
@@ -27,6 +28,9 @@ class JsonBody {
   // values with a NULL.
   void find_each(const config::rule::Field& field, config::rule::WorkBudget& budget,
                  std::vector<config::rule::Value>* values);
+  // See FieldSource::list_members(). Returns false after a syntax error.
+  bool list_members(const config::rule::Field& field, std::size_t steps,
+                    config::rule::WorkBudget& budget, config::rule::MemberVisitor& visitor);
 
  private:
   class Reader;

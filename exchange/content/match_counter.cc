@@ -38,9 +38,9 @@ MatchCounter MatchCounter::Pool::take() {
 MatchCounter::MatchCounter(std::shared_ptr<Block> block, std::size_t place)
     : block_(std::move(block)), place_(place) {}
 
-void MatchCounter::increment() const {
+void MatchCounter::increment(std::uint64_t by) const {
   Line& own = (*block_)[match_counting::thread_number() & (block_->size() - 1)];
-  own.counts[place_].fetch_add(1, std::memory_order_relaxed);
+  own.counts[place_].fetch_add(by, std::memory_order_relaxed);
 }
 
 std::uint64_t MatchCounter::total() const {

@@ -29,7 +29,7 @@ class MatchCounter {
     std::size_t used_ = kPerBlock;
   };
 
-  void increment() const;
+  void increment(std::uint64_t by = 1) const;
   std::uint64_t total() const;
 
  private:

@@ -90,6 +90,16 @@ config::rule::Elements MessageFields::get_each(const Field& field) {
       field, [&](std::vector<Value>* values) { body->find_each(field, budget(), values); });
 }
 
+bool MessageFields::list_members(const Field& field, std::size_t steps,
+                                 config::rule::MemberVisitor& visitor) {
+  if (!field.reads_body()) {
+    list_headers(request_->headers, field, steps, budget(), visitor);
+    return true;
+  }
+  JsonBody* body = json();
+  return body == nullptr || body->list_members(field, steps, budget(), visitor);
+}
+
 const protocol::BasicProperties& MessageFields::properties() {
   if (!properties_) protocol::parse_properties(request_->properties, &properties_.emplace());
   return *properties_;

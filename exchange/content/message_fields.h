@@ -39,6 +39,8 @@ class MessageFields final : public config::rule::FieldSource {
 
   config::rule::Value get(const config::rule::Field& field) override;
   config::rule::Elements get_each(const config::rule::Field& field) override;
+  bool list_members(const config::rule::Field& field, std::size_t steps,
+                    config::rule::MemberVisitor& visitor) override;
   protocol::FieldTable headers() const { return request_->headers; }
   // Whether a rule has got NULL since the last show() because the body is too large.
   bool refused_body() const { return body_state_ == BodyState::kTooLarge; }

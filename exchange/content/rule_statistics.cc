@@ -29,6 +29,8 @@ bool RuleStatistics::sample(MonotonicMs now) {
     if (const auto counter = entry.counter.lock()) advance(*counter, &entry.samples);
   }
   advance(unmatched_, &unmatched_samples_);
+  advance(matched_, &matched_samples_);
+  advance(evaluations_, &evaluation_samples_);
   older_at_ = newer_at_.value_or(now);
   newer_at_ = now;
   return true;
@@ -47,6 +49,18 @@ RuleStatistics::Reading RuleStatistics::read(std::int64_t ordinal, MonotonicMs n
 
 RuleStatistics::Reading RuleStatistics::read_unmatched(MonotonicMs now) const {
   return reading_of(unmatched_, unmatched_samples_, now);
+}
+
+std::optional<double> RuleStatistics::evaluations_per_message() const {
+  std::uint64_t messages = matched_.total() + unmatched_.total();
+  std::uint64_t evaluations = evaluations_.total();
+  if (messages == 0) return std::nullopt;
+  const std::uint64_t earlier = matched_samples_.older + unmatched_samples_.older;
+  if (messages > earlier) {
+    messages -= earlier;
+    evaluations -= evaluation_samples_.older;
+  }
+  return static_cast<double>(evaluations) / static_cast<double>(messages);
 }
 
 RuleStatistics::Reading RuleStatistics::reading_of(const MatchCounter& counter, Samples samples,

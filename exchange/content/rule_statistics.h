@@ -15,7 +15,7 @@ namespace leveret::exchange {
 // identified by its ordinal. So it keeps its count when it is renewed, edited or restored by a
 // rollback, and when its queue moves to another loop.
 //
-// Only the thread of the RouteBuilder may call these functions, except for unmatched_counter().
+// Only the thread of the RouteBuilder may call these functions, except for count_message().
 class RuleStatistics {
  public:
   // A rate is the average over the last one to two of these intervals.
@@ -28,15 +28,20 @@ class RuleStatistics {
 
   // The counter lives as long as the caller or a route snapshot holds it.
   std::shared_ptr<const MatchCounter> counter_for(std::int64_t ordinal);
-  // Counts the messages that no binding has taken.
-  const MatchCounter& unmatched_counter() const { return unmatched_; }
+  void count_message(bool is_matched, std::uint64_t evaluations) const {
+    (is_matched ? matched_ : unmatched_).increment();
+    evaluations_.increment(evaluations);
+  }
 
   // Call it at least once per interval. Returns false if it is too early for the next sample.
   bool sample(MonotonicMs now);
   bool has(std::int64_t ordinal) const;
   // Returns zeros for an unknown ordinal.
   Reading read(std::int64_t ordinal, MonotonicMs now) const;
+  // The messages that no binding has taken.
   Reading read_unmatched(MonotonicMs now) const;
+  // The average over the period of a rate, or over all messages if that period had none.
+  std::optional<double> evaluations_per_message() const;
 
  private:
   // The counts at the last two samples.
@@ -54,7 +59,11 @@ class RuleStatistics {
 
   MatchCounter::Pool pool_;
   const MatchCounter unmatched_ = pool_.take();
+  const MatchCounter matched_ = pool_.take();
+  const MatchCounter evaluations_ = pool_.take();
   Samples unmatched_samples_;
+  Samples matched_samples_;
+  Samples evaluation_samples_;
   std::unordered_map<std::int64_t, Entry> entries_;
   std::size_t forget_at_ = 0;  // The size of entries_ at which forget_removed() runs next.
   std::optional<MonotonicMs> older_at_;

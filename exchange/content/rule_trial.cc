@@ -5,9 +5,9 @@
 #include <memory>
 #include <tuple>
 
+#include "config/model/router_binding.h"
 #include "exchange/content/content_matcher.h"
 #include "exchange/match_context.h"
-#include "protocol/base/assert.h"
 #include "protocol/utf8.h"
 
 namespace leveret::exchange {
@@ -15,24 +15,12 @@ namespace trials {
 namespace {
 
 Recipient as_recipient(const Binding& draft) {
-  Recipient recipient{
-      .terms = {},
-      .destination = draft.to_exchange ? Destination::exchange({}) : Destination::queue({}),
-      .ordinal = draft.ordinal == 0 ? INT64_MAX : draft.ordinal,
+  return Recipient(BoundKey{
+      .routing_key = {},
       .arguments = SharedString(draft.arguments),
-      .destination_name = SharedString(draft.destination)};
-  const auto error =
-      config::read_router_binding(protocol::FieldTable(draft.arguments), &recipient.terms);
-  LEVERET_ASSERT(!error);
-  return recipient;
-}
-
-Binding as_binding(const Recipient& recipient, std::string_view router) {
-  return {.source = std::string(router),
-          .destination = std::string(recipient.destination_name.view()),
-          .to_exchange = recipient.destination.is_exchange(),
-          .arguments = std::string(recipient.arguments.view()),
-          .ordinal = recipient.ordinal};
+      .destination = draft.to_exchange ? Destination::exchange({}) : Destination::queue({}),
+      .destination_name = SharedString(draft.destination),
+      .ordinal = draft.ordinal == 0 ? INT64_MAX : draft.ordinal});
 }
 
 void read_fields(const config::rule::Expression& part, MessageFields& message,
@@ -53,7 +41,7 @@ void read_fields(const config::rule::Expression& part, MessageFields& message,
 
 bool accepts(const Recipient& draft, std::string_view draft_key, const RouteRequest& request,
              MessageFields& message) {
-  if (draft.terms.rule) return holds(*draft.terms.rule, message);
+  if (draft.rule) return holds(*draft.rule, message);
   bool has_key = false;
   for_each_key(request, [&](std::string_view key) { has_key |= key == draft_key; });
   return has_key;
@@ -69,9 +57,10 @@ std::optional<RuleTrial> try_rules(const RouteSnapshot& routes, std::string_view
   // The fields cache values under names that point into the rules, so the draft must outlive them.
   std::unique_ptr<const Recipient> drafted;
   if (draft != nullptr) drafted = std::make_unique<const Recipient>(trials::as_recipient(*draft));
-  MessageFields message;
+  MatchContext context;
+  MessageFields& message = context.fields;
   std::vector<const Recipient*> matching =
-      router->find_all(request, drafted ? drafted->ordinal : 0, message);
+      router->find_all(request, drafted ? drafted->ordinal : 0, context);
   if (draft != nullptr && trials::accepts(*drafted, draft->routing_key, request, message))
     matching.push_back(drafted.get());
 
@@ -82,15 +71,18 @@ std::optional<RuleTrial> try_rules(const RouteSnapshot& routes, std::string_view
             [router](const auto* one, const auto* other) { return router->prefers(*one, *other); });
   trial.matches.reserve(matching.size());
   for (const Recipient* recipient : matching) {
-    trial.matches.push_back({trials::as_binding(*recipient, router_name),
-                             recipient == drafted.get(),
+    trial.matches.push_back({recipient->to_binding(router_name), recipient == drafted.get(),
                              router->chooses_one() && recipient != matching.front()});
   }
   std::stable_sort(trial.matches.begin(), trial.matches.end(), [](const auto& a, const auto& b) {
     return std::tie(a.is_outranked, b.is_draft) < std::tie(b.is_outranked, a.is_draft);
   });
-  if (drafted && drafted->terms.rule)
-    trials::read_fields(*drafted->terms.rule, message, &trial.fields);
+  if (draft == nullptr) return trial;
+  // The recipient has sorted its terms, but the fields are listed in the author's order.
+  config::RouterBinding written;
+  if (!config::read_router_binding(protocol::FieldTable(draft->arguments), &written) &&
+      written.rule)
+    trials::read_fields(*written.rule, message, &trial.fields);
   return trial;
 }
 

@@ -4,8 +4,6 @@
 #include <cmath>
 #include <cstring>
 
-#include "protocol/base/persistent/hash.h"
-
 namespace leveret::exchange {
 namespace {
 
@@ -103,12 +101,6 @@ void PlainValue::set_real(double value) {
   std::memcpy(number_.data(), &value, sizeof(value));
 }
 
-std::uint64_t HeaderCondition::hash(unsigned round) const {
-  const std::uint64_t what = hash_bytes(value.bytes(), 2 * round + 1);
-  const std::uint64_t where = hash_bytes(name, 2 * round) + occurrence;
-  return fold_multiply(where, what ^ static_cast<unsigned char>(value.kind()));
-}
-
 void HeaderCondition::append_to(std::string* bytes) const {
   append_number(bytes, static_cast<std::uint8_t>(name.size()));
   bytes->append(name);
@@ -160,6 +152,22 @@ bool SortedHeaders::satisfy(const HeaderCondition& condition) const {
 bool SortedHeaders::satisfy_all(std::string_view conditions) const {
   while (!conditions.empty()) {
     if (!satisfy(HeaderCondition::take_from(&conditions))) return false;
+  }
+  return true;
+}
+
+config::rule::Value SortedHeaders::get(const config::rule::Field& field) {
+  const std::string_view name = field.name;
+  const auto found = std::ranges::lower_bound(headers_, name, {}, &HeaderCondition::name);
+  if (found == headers_.end() || found->name != name) return {};
+  return found->value.indexed();
+}
+
+bool SortedHeaders::list_members(const config::rule::Field& /*field*/, std::size_t /*steps*/,
+                                 config::rule::MemberVisitor& visitor) {
+  if (visitor.missing() < headers_.size()) return false;  // Then get() is faster.
+  for (const HeaderCondition& header : headers_) {
+    if (auto* place = visitor.place_for(header.name)) *place = header.value.indexed();
   }
   return true;
 }

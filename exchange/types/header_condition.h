@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "config/rule/evaluate.h"
 #include "protocol/field_table.h"
 
 namespace leveret::exchange {
@@ -28,6 +29,11 @@ class PlainValue {
   char kind() const { return kind_; }
   std::string_view bytes() const {
     return number_size_ > 0 ? std::string_view(number_.data(), number_size_) : text_;
+  }
+  // The value for a RuleIndex. It is opaque, because rules compare values differently. It may point
+  // into this object.
+  config::rule::Value indexed() const {
+    return {config::rule::Value::Kind::kOpaque, kind_, 0, bytes()};
   }
   friend bool operator==(const PlainValue& a, const PlainValue& b) {
     return a.kind_ == b.kind_ && a.bytes() == b.bytes();
@@ -52,9 +58,6 @@ struct HeaderCondition {
   std::uint32_t occurrence = 0;
   PlainValue value;
 
-  std::uint64_t hash(unsigned round) const;
-  friend bool operator==(const HeaderCondition&, const HeaderCondition&) = default;
-
   //   u8 name size, name, u32 occurrence, u8 kind, u32 value size, value   (machine byte order)
   void append_to(std::string* bytes) const;
   // Takes one condition off the front of bytes that append_to() wrote; a view into them.
@@ -62,8 +65,11 @@ struct HeaderCondition {
 };
 
 // A message's headers, sorted by name and occurrence. Keeps its memory from message to message.
-class SortedHeaders {
+// As a FieldSource, it has the first header of each name, and no work limit.
+class SortedHeaders final : public config::rule::FieldSource {
  public:
+  SortedHeaders() { budget() = config::rule::WorkBudget(UINT64_MAX); }
+
   void forget() { loaded_ = false; }
   // Sorts the headers if that was not done since forget().
   const std::vector<HeaderCondition>& load(const protocol::FieldTable& table);
@@ -71,6 +77,11 @@ class SortedHeaders {
   bool satisfy(const HeaderCondition& condition) const;
   // All of the conditions that append_to() wrote.
   bool satisfy_all(std::string_view conditions) const;
+
+  config::rule::Value get(const config::rule::Field& field) override;
+  config::rule::Elements get_each(const config::rule::Field&) override { return {}; }
+  bool list_members(const config::rule::Field& field, std::size_t steps,
+                    config::rule::MemberVisitor& visitor) override;
 
  private:
   std::vector<HeaderCondition> headers_;

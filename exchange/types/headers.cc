@@ -1,7 +1,6 @@
 #include "exchange/types/headers.h"
 
 #include "exchange/match_context.h"
-#include "protocol/base/assert.h"
 #include "protocol/erlang_text.h"
 
 namespace leveret::exchange {
@@ -11,6 +10,24 @@ constexpr std::string_view kMatch = "x-match";
 
 bool is_match_kind(std::string_view text) {
   return text == "all" || text == "any" || text == "all-with-x" || text == "any-with-x";
+}
+
+config::rule::IndexPath header_path(std::span<const HeaderCondition> conditions) {
+  using config::rule::IndexCondition;
+  config::rule::IndexPath path{.decides = true, .may_end_early = true};
+  for (const HeaderCondition& condition : conditions) {
+    if (condition.occurrence > 0 || path.conditions.size() == path.kConditionsMax) {
+      path.decides = false;
+      continue;
+    }
+    const auto field = std::make_shared<config::rule::Field>();
+    field->name = condition.name;
+    const auto subject = config::rule::Subject::of(field);
+    path.conditions.push_back(condition.value.is_any()
+                                  ? IndexCondition{subject, IndexCondition::Test::kNotNull}
+                                  : IndexCondition::equal(subject, condition.value.indexed()));
+  }
+  return path;
 }
 
 }  // namespace
@@ -28,19 +45,6 @@ std::optional<protocol::AmqpError> validate_headers_binding(const protocol::Fiel
   return protocol::make_error(protocol::ReplyCode::kPreconditionFailed,
                               "Invalid x-match field value " + protocol::erlang_binary(*text) +
                                   "; expected all, any, all-with-x, or any-with-x");
-}
-
-HeaderCondition HeadersMatcher::SiteTraits::lookup(const SharedString& key) {
-  std::string_view bytes = key.view();
-  return HeaderCondition::take_from(&bytes);
-}
-
-bool HeadersMatcher::SiteTraits::equal(const SharedString& key, const HeaderCondition& condition) {
-  return lookup(key) == condition;
-}
-
-std::uint64_t HeadersMatcher::SiteTraits::hash(const HeaderCondition& condition, unsigned round) {
-  return condition.hash(round);
 }
 
 std::unique_ptr<Matcher> HeadersMatcher::clone() const {
@@ -66,113 +70,63 @@ HeadersMatcher::Rule HeadersMatcher::parse(std::string_view arguments) {
   return rule;
 }
 
-std::string HeadersMatcher::encode(const Rule& rule) {
-  std::string bytes;
-  for (const HeaderCondition& condition : rule.conditions) condition.append_to(&bytes);
-  return bytes;
-}
-
-HeadersMatcher::Site& HeadersMatcher::make_site(const HeaderCondition& condition) {
-  const auto [site, fresh] = sites_.insert(condition, [&] {
-    std::string bytes;
-    condition.append_to(&bytes);
-    return SharedString(bytes);
-  });
-  if (fresh && condition.value.is_any()) ++presence_sites_;
-  return *site;
-}
-
-void HeadersMatcher::tidy_site(const HeaderCondition& condition) {
-  if (!sites_.find(condition)->empty()) return;
-  sites_.erase(condition);
-  if (condition.value.is_any()) --presence_sites_;
-}
-
-std::optional<HeaderCondition> HeadersMatcher::find_site(const Rule& rule,
-                                                         std::string_view encoded) const {
-  for (const HeaderCondition& condition : rule.conditions) {
-    const Site* site = sites_.find(condition);
-    if (site != nullptr && site->rules.find(encoded) != nullptr) return condition;
-  }
-  return std::nullopt;
-}
-
-// Where the fewest rules stand; among equals, one that asks for a value, as fewer messages have it.
-HeaderCondition HeadersMatcher::choose_site(const Rule& rule) const {
-  const HeaderCondition* best = nullptr;
-  std::size_t best_cost = 0;
-  for (const HeaderCondition& condition : rule.conditions) {
-    const Site* site = sites_.find(condition);
-    const std::size_t rules = site != nullptr ? site->rule_count : 0;
-    const std::size_t cost = rules * 2 + (condition.value.is_any() ? 1 : 0);
-    if (best != nullptr && best_cost <= cost) continue;
-    best = &condition;
-    best_cost = cost;
-  }
-  return *best;
-}
-
 void HeadersMatcher::add(const BoundKey& binding) {
-  const Rule rule = parse(binding.arguments.view());
-  if (rule.any || rule.conditions.size() == 1) {
-    for (const HeaderCondition& condition : rule.conditions) {
-      make_site(condition).decided.add(binding.destination);
-    }
-    return;
-  }
-  if (rule.conditions.empty()) {
-    unconditional_.add(binding.destination);
-    return;
-  }
-  const std::string encoded = encode(rule);
-  const std::optional<HeaderCondition> known = find_site(rule, encoded);
-  Site& site = make_site(known ? *known : choose_site(rule));
-  site.rules.insert(encoded, [&] { return SharedString(encoded); }).value->add(binding.destination);
-  if (!known) ++site.rule_count;
+  change(binding, /*adds=*/true);
 }
 
 void HeadersMatcher::remove(const BoundKey& binding) {
-  const Rule rule = parse(binding.arguments.view());
-  if (rule.any || rule.conditions.size() == 1) {
-    for (const HeaderCondition& condition : rule.conditions) {
-      sites_.edit(condition)->decided.remove(binding.destination);
-      tidy_site(condition);
-    }
-    return;
-  }
-  if (rule.conditions.empty()) {
-    unconditional_.remove(binding.destination);
-    return;
-  }
-  const std::string encoded = encode(rule);
-  const std::optional<HeaderCondition> where = find_site(rule, encoded);
-  LEVERET_ASSERT(where.has_value());
-  Site& site = *sites_.edit(*where);
-  DestinationSet& set = *site.rules.edit(encoded);
-  set.remove(binding.destination);
-  if (!set.empty()) return;
-  site.rules.erase(encoded);
-  --site.rule_count;
-  tidy_site(*where);
+  change(binding, /*adds=*/false);
 }
 
-void HeadersMatcher::match_site(const HeaderCondition& condition, MatchContext& context) const {
-  const Site* site = sites_.find(condition);
-  if (site == nullptr) return;
-  context.found.add(site->decided);
-  site->rules.for_each([&](const SharedString& conditions, const DestinationSet& set) {
-    if (context.headers.satisfy_all(conditions.view())) context.found.add(set);
-  });
+void HeadersMatcher::change(const BoundKey& binding, bool adds) {
+  const Rule rule = parse(binding.arguments.view());
+  if (!rule.any) return change_entry(rule.conditions, binding.destination, adds);
+  for (const HeaderCondition& condition : rule.conditions)
+    change_entry({&condition, 1}, binding.destination, adds);
+}
+
+// Snapshots share the entry, so a changed copy replaces it.
+void HeadersMatcher::change_entry(std::span<const HeaderCondition> conditions,
+                                  const Destination& destination, bool adds) {
+  std::string encoded;
+  for (const HeaderCondition& condition : conditions) condition.append_to(&encoded);
+  const std::vector<config::rule::IndexPath> paths{header_path(conditions)};
+  const auto entry = std::make_shared<Entry>();
+  if (const auto* known = entries_.find(encoded)) {
+    *entry = **known;
+    index_.remove(entry->id, paths);
+  } else {
+    entry->id = ++last_id_;
+    entry->conditions = SharedString(encoded);
+  }
+  if (adds) {
+    entry->destinations.add(destination);
+  } else {
+    entry->destinations.remove(destination);
+  }
+  if (entry->destinations.empty()) {
+    entries_.erase(encoded);
+    return;
+  }
+  *entries_.insert(encoded, [&] { return entry->conditions; }).value = entry;
+  index_.add(entry, paths);
 }
 
 void HeadersMatcher::match(const RouteRequest& request, MatchContext& context) const {
-  context.found.add(unconditional_);
-  if (sites_.empty()) return;
-  for (const HeaderCondition& header : context.headers.load(request.headers)) {
-    match_site(header, context);
-    if (presence_sites_ == 0) continue;
-    match_site({header.name, header.occurrence, PlainValue::any()}, context);
-  }
+  struct Collector final : config::rule::IndexSearch::Visitor {
+    explicit Collector(MatchContext& into) : to(into) {}
+    bool visit(const config::rule::IndexEntry& found, bool is_certain) override {
+      const auto& entry = static_cast<const Entry&>(found);
+      if (!is_certain && !to.headers.satisfy_all(entry.conditions.view())) return false;
+      to.found.add(entry.destinations);
+      return true;
+    }
+    MatchContext& to;
+  } collector(context);
+  if (index_.empty()) return;
+  context.headers.load(request.headers);
+  context.search.begin(config::rule::Wanted::kAll);
+  context.search.find(index_, context.headers, collector);
 }
 
 const TypeDefinition kHeadersType{

@@ -82,6 +82,16 @@ async function typos(it) {
   assert.deepEqual((await rulesOf(it)).slice(3), ['n > 1']);
 }
 
+async function costs(it) {
+  await it.api('POST', 'routers/%2F/risk/rules', { destination: 'review', rule: "body LIKE '%urgent%'" });
+  await it.visit('exchange', ROUTER);
+  await it.sees(/Evaluations per message\s*\d/);
+  await it.sees('The index does not cover 1 rule.');
+  await it.visit('route', { vhost: '/', exchange: 'risk', key: 'any' });
+  await it.sees(/The router needs \d+ evaluations for this message/);
+  await it.page.locator('.unindexed-rules li', { hasText: '%urgent%' }).waitFor();
+}
+
 // The steps share one broker and one browser, which saves most of the time.
 pageTest(
   'rules are checked, tested, added and edited, and a typo opens no filter',
@@ -90,6 +100,7 @@ pageTest(
     await addAndEdit(it, shop);
     await originsAndRefusals(it, shop);
     await typos(it);
+    await costs(it);
   },
   CONFIG,
 );

@@ -42,10 +42,14 @@ std::optional<RouterReport> Routers::report(const RouterName& name) {
   RouterReport result{router->spec.router};
   result.rule_count = control_.vhosts.find(name.vhost)->routes.source_count(name.exchange);
   result.refused_count = router->spec.counters->malformed.load();
+  const exchange::RouteSnapshotRef routes = control_.vhosts.find(name.vhost)->routes.snapshot();
+  if (const auto* matcher = exchange::ContentMatcher::find(*routes, name.exchange))
+    result.cost = matcher->cost(nullptr);
   const auto at = routers_.find(name);
   if (at == routers_.end()) return result;
   const RouterState& state = at->second;
   if (state.statistics) result.unmatched = state.statistics->read_unmatched(loop_.now());
+  if (state.statistics) result.cost.evaluations = state.statistics->evaluations_per_message();
   result.refused.assign(state.refused.begin(), state.refused.end());
   return result;
 }

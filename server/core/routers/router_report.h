@@ -7,6 +7,7 @@
 
 #include "config/model/router_settings.h"
 #include "exchange/binding.h"
+#include "exchange/content/rule_cost.h"
 #include "exchange/content/rule_statistics.h"
 
 // What the management API shows of a router. These are copies that any thread may keep.
@@ -37,6 +38,7 @@ struct RouterReport {
   config::RouterSettings settings;
   std::size_t rule_count = 0;
   exchange::RuleStatistics::Reading unmatched = {};
+  exchange::RuleCost cost = {};
   std::uint64_t refused_count = 0;
   std::vector<RefusedControlMessage> refused = {};  // the newest first
 };

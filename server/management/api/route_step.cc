@@ -9,6 +9,7 @@
 #include "exchange/types/delayed.h"
 #include "exchange/types/routing_slip.h"
 #include "exchange/types/slip_headers.h"
+#include "server/management/api/rule_requests.h"
 #include "server/management/api/shapes.h"
 
 namespace leveret::server {
@@ -43,7 +44,8 @@ void write_route_step(JsonWriter& out, const exchange::ExchangeSpec& spec,
   const auto reached = [&](const exchange::Binding& it) {
     return is_reached(it.destination, it.to_exchange);
   };
-  const auto all = exchange::explain_bindings(spec, bindings, request, reached);
+  exchange::RuleCost cost;
+  const auto all = exchange::explain_bindings(spec, bindings, request, reached, &cost);
   const auto taken = static_cast<std::size_t>(std::count_if(
       all.begin(), all.end(), [](const auto& it) { return it.verdict == Verdict::kTaken; }));
   const auto write_binding = [&](const exchange::ExplainedBinding& it) {
@@ -56,6 +58,7 @@ void write_route_step(JsonWriter& out, const exchange::ExchangeSpec& spec,
   if (spec.delay_queue) out.field("delay_ms", exchange::delay_of(request.headers));
   if (routing_type(spec) == exchange::ExchangeType::kRoutingSlip) write_slip(out, request);
   if (is_router(spec)) {
+    write_rule_cost(out, cost);
     out.objects("warnings", exchange::advise_on_rules(spec, bindings, request),
                 [&](const exchange::RuleAdvice& advice) {
                   write_fields(out, *advice.binding);

@@ -1,6 +1,7 @@
 #include "server/management/api/rule_requests.h"
 
 #include <algorithm>
+#include <cmath>
 #include <fmt/format.h>
 #include <stdexcept>
 #include <vector>
@@ -34,6 +35,15 @@ void write_rule_terms(JsonWriter& out, const exchange::Binding& binding) {
       .field("destination_type", binding.to_exchange ? "exchange" : "queue")
       .field("rule", arguments.find(config::kRuleArgument))
       .field("priority", priority ? priority->integer().value_or(0) : 0);
+}
+
+void write_rule_cost(JsonWriter& out, const exchange::RuleCost& cost) {
+  out.object("cost", [&] {
+    if (cost.evaluations) out.field("evaluations", std::round(*cost.evaluations * 10) / 10);
+    out.field("unindexed_count", cost.unindexed_count);
+    out.objects("unindexed", cost.unindexed,
+                [&](const exchange::Binding& binding) { write_rule_terms(out, binding); });
+  });
 }
 
 exchange::Binding read_rule_request(Call& call,

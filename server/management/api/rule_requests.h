@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "exchange/binding.h"
+#include "exchange/content/rule_cost.h"
 #include "server/management/api/endpoints.h"
 
 // What the routes below /api/routers share. In these routes, a "rule" is any binding of a router.
@@ -20,6 +21,8 @@ std::int64_t ordinal_in_rule_id(std::string_view id);
 
 // Writes "destination", "destination_type", "rule" and "priority".
 void write_rule_terms(JsonWriter& out, const exchange::Binding& binding);
+// Writes "cost".
+void write_rule_cost(JsonWriter& out, const exchange::RuleCost& cost);
 
 // Builds a binding of the router in the path from the fields "rule" or "routing_key", "priority",
 // "destination" and "destination_type". It does not parse the rule. Throws std::invalid_argument

@@ -174,6 +174,7 @@ HttpResponse get_router(Call& call) {
     out.field("conflict", kConflicts[static_cast<std::size_t>(report->settings.conflict)])
         .field("rule_count", report->rule_count);
     write_matches(out, "unmatched", report->unmatched);
+    write_rule_cost(out, report->cost);
     if (control_queue.empty()) return;
     out.field("control_queue", control_queue).field("refused_count", report->refused_count);
     // The list shows messages of the control queue.

@@ -155,6 +155,7 @@ type Route = {
     delay_ms?: number;
     taken: Binding[];
     near_misses: Binding[];
+    cost?: RuleCost;
     alternate?: { exchange: string; exists: boolean; policy?: string };
   }[];
 };

@@ -19,9 +19,11 @@ type Rule = RuleTerms & {
   actions: ('edit' | 'delete')[];
 };
 type RefusedMessage = Texts<'reason' | 'error' | 'body'> & { timestamp_ms: number; user: string | null };
+type RuleCost = { evaluations?: number; unindexed_count: number; unindexed: RuleTerms[] };
 type RouterReport = {
   conflict: 'all' | 'first' | 'last' | 'reject';
   rule_count: number;
+  cost: RuleCost;
   unmatched: MatchFigures;
   control_queue?: string;
   refused_count?: number;

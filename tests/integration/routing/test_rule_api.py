@@ -75,6 +75,20 @@ def test_counts_survive_changes_and_ignore_tests(api, make_router):
     assert (page["total_count"], [it["destination"] for it in page["items"]]) == (2, ["b"])
 
 
+def test_the_report_and_the_route_tester_show_what_rules_cost(api, make_router):
+    router = make_router()
+    for n in range(5):
+        router.add("a", f"n * 2 = {n}")
+    assert api("GET", router.path)["cost"] == {"unindexed_count": 0, "unindexed": []}
+    for n in range(12):
+        router.add("b", f"n <> {n}")
+    router.publish(1, 2)
+    tested = api("POST", "route", {"exchange": router.name, "headers": {"n": 1}})["steps"][0]
+    for cost in api("GET", router.path)["cost"], tested["cost"]:
+        assert (cost["evaluations"], cost["unindexed_count"]) == (13, 12)
+        assert [(it["destination"], it["rule"]) for it in cost["unindexed"]] == [("b", f"n <> {n}") for n in range(10)]
+
+
 def test_every_message_meets_exactly_one_version(api, make_router, connect):
     router = make_router()
     router.add("a", "n >= 0")

@@ -104,6 +104,19 @@ RC_GTEST_PROP(HeadersMatcher, WhatIsRemovedNoLongerMatchesAndClonesStay, ()) {
   RC_ASSERT(match(*clone, headers, context) == before);
 }
 
+TEST(HeadersMatcher, HeadersWithFewValuesEachAreNotSearchedBindingByBinding) {
+  const auto digits = [](int n) {
+    return ints({{"a", n / 100}, {"b", n / 10 % 10}, {"c", n % 10}});
+  };
+  HeadersMatcher matcher;
+  MatchContext context;
+  for (int i = 0; i < 1000; ++i) matcher.add(bound(digits(i), i));
+  for (int i = 0; i < 1000; ++i) {
+    ASSERT_EQ(match(matcher, digits(i), context), std::set{static_cast<std::uint32_t>(i)});
+    ASSERT_LE(context.search.evaluations(), 5U);
+  }
+}
+
 TEST(HeadersMatcher, AllIsTheDefaultAndNeedsEveryHeader) {
   const std::string wanted = ints({{"a", 1}, {"b", 2}});
   EXPECT_TRUE(matches(wanted, ints({{"b", 2}, {"a", 1}, {"c", 3}})));

@@ -1,7 +1,6 @@
 #include <gtest/gtest.h>
 
 #include "config/rule/parser.h"
-#include "exchange/content/rule_index.h"
 #include "router_rig.h"
 
 namespace leveret::exchange {
@@ -158,36 +157,6 @@ TEST(Rule, LengthAndDepthHaveLimitsButLongListsAreFine) {
   // The index leaves conditions out here, which count all the same.
   EXPECT_EQ(truth(repeat("size = 0 AND ", 20) + "size = 1"), "false");
   EXPECT_EQ(truth(repeat("size IN (0, 1, 2) AND ", 3) + "size IN (1, 2, 3)"), "false");
-}
-
-TEST(RuleIndex, LeavesOutRulesThatCannotMatch) {
-  protocol::FieldTableBuilder table;
-  table.string("region", "eu").int32("n", 500);
-  const std::string headers = table.table("meta", std::string(table.bytes())).take();
-  const RouteRequest request{.routing_key = "500.created",
-                             .headers = protocol::FieldTable(headers),
-                             .body = "[500, -2, 500]"};
-  for (const char* form :
-       {"meta.n = #", "# IN body", "body[*] IN (#, -1) AND -2 IN body", "region = 'eu' AND n = #",
-        "n IN (#, -1)", "n = # OR m = #", "region = 'eu' AND n BETWEEN # AND #.5",
-        "size >= 0 AND # <= n AND n < #.5", "routing_key LIKE '#.%'"}) {
-    RuleIndex index;
-    for (std::uint64_t i = 0; i < 1000; ++i) {
-      std::string rule;
-      for (const char c : std::string_view(form))
-        rule += c == '#' ? std::to_string(i) : std::string(1, c);
-      std::string error;
-      index.add(std::make_shared<Recipient>(
-                    Recipient{{config::rule::parse(rule, &error)}, Destination::queue({}), 0, i}),
-                {});
-    }
-    MessageFields fields;
-    fields.show(request, 100);
-    RuleIndex::Candidates found;
-    index.find_by_rule(fields, &found);
-    ASSERT_EQ(found.matching.size() + found.undecided.size(), 1u) << form;
-    EXPECT_EQ((found.matching.empty() ? found.undecided : found.matching)[0]->id, 500u);
-  }
 }
 
 }  // namespace

@@ -35,8 +35,9 @@ TEST(RuleWork, EachKindOfWorkIsCountedAndItsRuleIsNamed) {
   const std::string text(50'000, 'a');
   const std::string numbers =
       "{\"a\": [" + times(2000, [](const auto& n) { return n + ","; }) + "0]}";
+  // The last alternative keeps the rule out of the index.
   const auto any = [](const std::string& start, const std::string& end) {
-    return times(100, [&](const auto& n) { return start + n + end + " OR "; }) + "size < 0";
+    return times(100, [&](const auto& n) { return start + n + end + " OR "; }) + "size < size";
   };
   const std::vector<std::pair<std::string, std::string>> cases{
       {any("body LIKE '%a_a_b", "%'"), text},
@@ -55,6 +56,7 @@ TEST(RuleWork, EachKindOfWorkIsCountedAndItsRuleIsNamed) {
       {any("body.a[*] < -", ""), numbers},
       {any("-1 IN body.a[*].b", ""), numbers},
       {"body.a[*] = (body.a[*] < 0)", numbers},
+      {"LOWER(UPPER(body)) = 'b'", text},
       {"body[*] = 1", "[" + times(50'000, [](const auto&) { return "0,"; }) + "0]"},
       {"body.a IS NULL", std::string(kSmallLimit + 1, ' ')},
   };
@@ -74,18 +76,18 @@ TEST(RuleWork, EachKindOfWorkIsCountedAndItsRuleIsNamed) {
 TEST(RuleWork, LookUpsOfTheIndexAreCounted) {
   RouterRig rig;
   for (int i = 0; i < 100; ++i) {
-    rig.routes.bind(RouterRig::binding(1, "body.b" + std::to_string(i) + " = 1"));
+    rig.routes.bind(RouterRig::binding(1, "body.a[" + std::to_string(1900 + i) + "] = 1"));
   }
   const std::string body = "{\"a\": [" + times(2000, [](const auto& n) { return n + ","; }) + "0]}";
   ASSERT_EQ(status_of(rig, "", body), RouteStatus::kTooCostly);
-  EXPECT_TRUE(rig.router.costly_rule().rule.starts_with("body.b"));
+  EXPECT_TRUE(rig.router.costly_rule().rule.starts_with("body.a["));
 }
 
 TEST(RuleWork, CheapRulesOfAllExchangesAddUp) {
   RouterRig rig;
   rig.routes.put_exchange({.name = "next", .type = ExchangeType::kRouter});
   for (int i = 0; i < 3000; ++i) {
-    Binding binding = RouterRig::binding(1, "size + 1 < -" + std::to_string(i));
+    Binding binding = RouterRig::binding(1, "size < size - " + std::to_string(i));
     rig.routes.bind(binding);
     binding.source = "next";
     rig.routes.bind(binding);

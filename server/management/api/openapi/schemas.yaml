@@ -206,6 +206,7 @@ RouteResult:
       delay_ms: integer
       taken: RouteBinding[] The bindings that match.
       near_misses: RouteBinding[] The bindings that nearly match.
+      cost: RuleCost Only for a router.
       warnings: [{<<: *binding, warning: string One of up to 20 probable mistakes in the rules of a router.}]
       alternate: {exchange: string, exists: boolean, policy: string}
       slip: {key: string The key that a routing slip exchange uses., is_empty: boolean, error: string}
@@ -290,6 +291,7 @@ MatchCount: {count: integer, rate: number Messages per second.}
 Router:
   conflict: string The argument `x-conflict`.
   rule_count: integer
+  cost: RuleCost
   unmatched: MatchCount Messages that matched no binding, even if an alternate exchange got them.
   control_queue: string
   refused_count: integer
@@ -317,6 +319,10 @@ Rule:
   warnings: string[] Probable mistakes in the binding.
   misplaced_rule: string The text of a rule that is in a misspelt argument or in the routing key.
   actions: edit|delete[] What the requesting user may do with the rule.
+RuleCost:
+  evaluations: number Fields looked up and rules evaluated, for the tested message or as a recent average. Missing before a router's first message.
+  unindexed_count: integer The number of rules that the index does not cover. `unindexed` has the oldest 10.
+  unindexed: [{<<: *rule}]
 RuleCheck:
   valid: boolean
   error: {column: integer In characters from 1., message: string}

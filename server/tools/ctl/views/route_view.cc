@@ -31,6 +31,20 @@ std::string warning_lines(const JsonFields& step) {
   return text;
 }
 
+std::string rule_cost_lines(const JsonFields& step) {
+  if (!step.has("cost")) return {};
+  const JsonFields cost = step.object("cost");
+  std::string text = fmt::format("Evaluations in router '{}': {}\n", cell_text(step, "exchange"),
+                                 cell_text(cost, "evaluations"));
+  const Rows rules = cost.objects("unindexed");
+  for (const JsonFields& rule : rules) {
+    text += fmt::format("  not indexed: {} -> {} '{}'\n", cell_text(rule, "rule"),
+                        cell_text(rule, "destination_type"), cell_text(rule, "destination"));
+  }
+  const auto more = cost.integer("unindexed_count") - std::ssize(rules);
+  return more > 0 ? text + fmt::format("  and {} more\n", more) : text;
+}
+
 std::string exchange_lines(const JsonFields& step) {
   const std::string name = cell_text(step, "exchange");
   std::string text = fmt::format("Exchange '{}' ({}, {})\n", name, cell_text(step, "type"),
@@ -87,6 +101,7 @@ std::string describe_route(const JsonFields& route) {
   for (const JsonFields& queue : queues) text += destination_line(queue);
   if (route.has("may_publish") && !route.flag("may_publish"))
     text += "Your user has no permission to publish to this exchange.\n";
+  for (const JsonFields& step : route.objects("steps")) text += rule_cost_lines(step);
   return text;
 }
 

@@ -3,6 +3,7 @@ import { h } from '../core/dom.js';
 import { sayValue, spellDuration, t } from '../core/words.js';
 import { sayBinding } from '../parts/bindings.js';
 import { badge, bar, exchangeName, linkTo } from '../parts/blocks.js';
+import { unindexedRules } from '../rules/cost.js';
 
 const SHOWN = 100;
 
@@ -11,7 +12,7 @@ const SHOWN = 100;
  * @param {string} key
  * @param {Route['steps'][0]} step
  */
-function exchangeStep(vhost, key, { exchange, type, taken, near_misses, binding_count, alternate, delay_ms }) {
+function exchangeStep(vhost, key, { exchange, type, taken, near_misses, binding_count, alternate, delay_ms, cost }) {
   /** @type {(binding: Binding, text: TextKey) => Content} */
   const line = (binding, text) =>
     h(
@@ -55,6 +56,7 @@ function exchangeStep(vhost, key, { exchange, type, taken, near_misses, binding_
           near_misses.map((it) => line(it, it.outranked ? 'route.outranked' : 'route.missed')),
         ),
       ),
+    cost && [h('p', {}, t('router.evaluated', { n: cost.evaluations ?? 0 })), unindexedRules(vhost, cost)],
   );
 }
 

@@ -7,6 +7,7 @@ import { perSecond, sayCount, sayDuration, sayTime, t } from '../core/words.js';
 import { addButton, aside, badge, button, facts, linkTo, nowrap } from '../parts/blocks.js';
 import { deleteButton } from '../parts/forms.js';
 import { pagedList, table } from '../parts/table.js';
+import { unindexedRules } from './cost.js';
 import { openRuleEditor } from './editor.js';
 import { ruleCode, warningLine } from './syntax.js';
 
@@ -16,17 +17,19 @@ export const routerPath = ({ vhost, name }) => at`routers/${vhost}/${name}`;
 /** @param {Named} router */
 export function routerFigures(router) {
   const controlTab = addressOf('exchange', { vhost: router.vhost, name: router.name, tab: 'control' });
-  return live(routerPath(router), (/** @type {RouterReport} */ report) =>
+  return live(routerPath(router), (/** @type {RouterReport} */ report) => [
     facts(
       [
         ['router.rules', sayCount(report.rule_count)],
         ['router.unmatched', [sayCount(report.unmatched.count), ' ', aside(perSecond(report.unmatched.rate))]],
+        ['router.evaluations', report.cost.evaluations === undefined ? undefined : sayCount(report.cost.evaluations)],
         ['router.conflict', [t(`conflict.${report.conflict}`), ' ', aside(`x-conflict: ${report.conflict}`)]],
         ['router.refused', report.control_queue && h('a', { href: controlTab }, sayCount(report.refused_count))],
       ],
       'tiles router-figures',
     ),
-  );
+    unindexedRules(router.vhost, report.cost),
+  ]);
 }
 
 /** @param {Rule} rule */

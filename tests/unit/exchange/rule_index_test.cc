@@ -1,0 +1,248 @@
+// What the index of a router finds, and how much work it counts.
+#include <algorithm>
+#include <array>
+#include <gtest/gtest.h>
+#include <numeric>
+#include <random>
+#include <rapidcheck/gtest.h>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "config/rule/parser.h"
+#include "exchange/content/content_matcher.h"
+#include "exchange/match_context.h"
+#include "naive_rule.h"
+#include "router_rig.h"
+
+namespace leveret::exchange::index_tests {
+namespace {
+
+using config::Conflict;
+using Numbers = std::set<std::uint32_t>;
+
+// Rule i leads to queue i, and is the i-th oldest.
+struct NumberedRules {
+  static BoundKey key(std::uint32_t i, const std::string& rule, int priority = 0) {
+    const SharedString arguments(RouterRig::binding(0, rule, priority).arguments);
+    return {{}, arguments, Destination::queue({i, 1, 0}), {}, i + 1, i + 1};
+  }
+  void set_conflict(Conflict conflict) {
+    ExchangeSpec spec;
+    spec.router.conflict = conflict;
+    matcher.configure(spec);
+  }
+  Numbers match(const RouteRequest& request) {
+    context.begin(&queues);
+    matcher.match(request, context);
+    Numbers numbers;
+    for (const QueueId& queue : queues) numbers.insert(queue.index);
+    EXPECT_EQ(numbers.size(), context.recipients.size());
+    return numbers;
+  }
+  std::uint64_t work() { return context.fields.budget().spent(); }
+
+  ContentMatcher matcher{ExchangeSpec()};
+  MatchContext context;
+  std::vector<QueueId> queues;
+};
+
+std::string filled(std::string_view form, std::uint32_t number) {
+  std::string text;
+  for (const char c : form) text += c == '#' ? std::to_string(number) : std::string(1, c);
+  return text;
+}
+
+std::mt19937 draw_random() {
+  return std::mt19937(
+      *rc::gen::noShrink(rc::gen::resize(100, rc::gen::arbitrary<std::uint32_t>())));
+}
+
+std::string one_of(std::mt19937& random, std::initializer_list<const char*> texts) {
+  return texts.begin()[random() % texts.size()];
+}
+
+std::string draw_number(std::mt19937& random) {
+  return one_of(random, {"0", "-0.0", "1", "1.5", "2", "3", "9007199254740991",
+                         "9007199254740992.0", "9007199254740993"});
+}
+
+// The index covers these terms, and they are few enough that rules share them.
+std::string draw_indexed_term(std::mt19937& random) {
+  const std::string field = filled(
+      one_of(random, {"body.f#", "body.o.f#", "body.f0", "body.f1", "body.a[*]"}), random() % 10);
+  const std::string op = one_of(random, {" < ", " <= ", " > ", " >= ", " = "});
+  switch (random() % 9) {
+    case 0:
+      return field + " LIKE " + one_of(random, {"'x%'", "'%y'", "'%xy'", "'x%x'", "'x_'", "'x'"});
+    case 1:
+      return "LOWER(" + field + ")" + op + one_of(random, {"''", "'x'", "LOWER('XY')"});
+    case 2:
+      return field + " BETWEEN 1 AND " + one_of(random, {"1.5", "1 + 1", "'y'"});
+    case 3:
+      return field + " IS NOT NULL";
+    case 4:
+      return field + one_of(random, {" * 1", " * 1.0", " + body.f2"}) + op + draw_number(random);
+    default:
+      return field + op + draw_number(random);
+  }
+}
+
+// Names may repeat or have escapes, and a few values are not valid JSON.
+std::string draw_body(std::mt19937& random) {
+  const auto value = [&] {
+    if (random() % 60 == 0) return one_of(random, {"1 2", "tru", R"("\q")", R"("a": 1)"});
+    if (random() % 3 != 0) return draw_number(random);
+    return one_of(random, {R"("")", R"("x")", R"("xy")", R"("X")", R"("xyx")", "null", "[1]"});
+  };
+  const auto members = [&] {
+    std::string text;
+    for (int i = 0; i < 10; ++i)
+      text +=
+          filled(random() % 40 == 0 ? R"("\u0066#":)" : R"("f#":)", random() % 10) + value() + ",";
+    return text;
+  };
+  return "{" + members() + R"("o":{)" + members() + R"("z":0},"a":[)" + value() + "," + value() +
+         "," + value() + "]}";
+}
+
+RC_GTEST_PROP(RuleIndex, FindsWhatPlainEvaluationFinds, ()) {
+  std::mt19937 random = draw_random();
+  NumberedRules rules;
+  std::vector<BoundKey> keys;
+  std::vector<config::rule::Expression> parsed;
+  Numbers present;
+  const auto priority_of = [](std::uint32_t i) { return static_cast<int>(i % 3); };
+  for (std::uint32_t i = 0; i < 80; ++i) {
+    std::string text = draw_indexed_term(random);
+    while (random() % 2 == 0)
+      text += (random() % 5 == 0 ? " OR " : " AND ") + draw_indexed_term(random);
+    std::string error;
+    parsed.push_back(config::rule::parse(text, &error).value());
+    rules.matcher.add(keys.emplace_back(NumberedRules::key(i, text, priority_of(i))));
+    present.insert(i);
+    if (const auto old = random() % 160; present.erase(old) > 0) rules.matcher.remove(keys[old]);
+  }
+  MessageFields fields;
+  for (int round = 0; round < 8; ++round) {
+    const std::string body = draw_body(random);
+    RC_LOG() << body << "\n";
+    const RouteRequest request{.body = body};
+    fields.forget();
+    fields.show(request, UINT64_MAX);
+    Numbers expected = present;
+    std::erase_if(expected, [&](std::uint32_t i) { return !holds(parsed[i], fields); });
+    rules.set_conflict(Conflict::kAll);
+    RC_ASSERT(rules.match(request) == expected);
+    if (expected.empty()) continue;
+    rules.set_conflict(Conflict::kFirst);
+    RC_ASSERT(rules.match(request) == Numbers{std::ranges::max(expected, {}, priority_of)});
+    rules.set_conflict(Conflict::kLast);
+    RC_ASSERT(rules.match(request) == Numbers{*expected.rbegin()});
+  }
+  for (const std::uint32_t i : present) rules.matcher.remove(keys[i]);
+  RC_ASSERT(rules.match({}).empty());
+  RC_ASSERT(rules.work() == 0U);
+}
+
+RC_GTEST_PROP(RuleIndex, TheOrderOfTermsDoesNotChangeTheCountedWork, ()) {
+  std::mt19937 random = draw_random();
+  std::array<NumberedRules, 2> routers;
+  for (std::uint32_t i = 0; i < 15; ++i) {
+    std::vector<std::string> terms(2 + random() % 3);
+    for (std::string& term : terms)
+      term = random() % 2 == 0 ? draw_indexed_term(random) : draw_rule(random, 1).text;
+    const char* junction = random() % 4 == 0 ? " OR " : " AND ";
+    for (NumberedRules& router : routers) {
+      std::shuffle(terms.begin(), terms.end(), random);
+      std::string text;
+      for (const std::string& term : terms) text.append(text.empty() ? "" : junction).append(term);
+      router.matcher.add(NumberedRules::key(i, text));
+    }
+  }
+  for (int round = 0; round < 6; ++round) {
+    NaiveMessage message = draw_message(random);
+    if (round % 2 == 0) message.body = draw_body(random);
+    const RouteRequest request{.headers = protocol::FieldTable(message.headers),
+                               .body = message.body};
+    for (NumberedRules& router : routers) router.set_conflict(static_cast<Conflict>(round % 3));
+    RC_ASSERT(routers[0].match(request) == routers[1].match(request));
+    RC_ASSERT(routers[0].work() == routers[1].work());
+  }
+}
+
+// Binds the rules 0 to 299 in ascending, descending and random order, and calls check() for each.
+template <typename Check>
+void in_each_order(const char* form, const Check& check) {
+  SCOPED_TRACE(form);
+  std::vector<std::uint32_t> order(300);
+  std::iota(order.begin(), order.end(), 0);
+  for (int round = 0; round < 3; ++round) {
+    if (round == 1) std::ranges::reverse(order);
+    if (round == 2) std::shuffle(order.begin(), order.end(), std::mt19937(1));
+    NumberedRules rules;
+    for (const std::uint32_t i : order) rules.matcher.add(NumberedRules::key(i, filled(form, i)));
+    check(rules);
+  }
+}
+
+TEST(RuleIndex, LeavesOutRulesThatCannotMatch) {
+  protocol::FieldTableBuilder table;
+  table.string("region", "eu").int32("n", 299).string("s", "299").int32("h299", 1);
+  const std::string headers = table.table("meta", std::string(table.bytes())).take();
+  const RouteRequest request{.routing_key = "299.Created.299",
+                             .headers = protocol::FieldTable(headers),
+                             .body = R"({"a": [299, 900, 299], "p": {"S299": {"bid": 1}}})"};
+  for (const char* form : {"meta.n = #",
+                           "# IN body.a",
+                           "body.a[*] IN (#, -1) AND 900 IN body.a",
+                           "region = 'eu' AND n = #",
+                           "n IN (#, -1)",
+                           "n = # OR m = #",
+                           "region = 'eu' AND n BETWEEN # AND #.5",
+                           "size >= 0 AND # <= n AND n < #.5",
+                           "routing_key LIKE '#.%'",
+                           "routing_key LIKE '%.#'",
+                           "h299 > 0 AND size > 0 AND n <= #",
+                           "region LIKE 'e%' AND n <= #",
+                           "CAST(s AS NUMBER) <= #",
+                           "LOWER(routing_key) = '#.created.#'",
+                           "n * h299 < # + 1",
+                           "body.a[*] <= #",
+                           "body.p.S#.bid < 2",
+                           "meta.h# > 0",
+                           "h# IS NOT NULL",
+                           "region <> 'us' AND n <= #"}) {
+    in_each_order(form, [&](NumberedRules& rules) {
+      EXPECT_EQ(rules.match(request), Numbers{299});
+      EXPECT_LE(rules.context.search.evaluations(), 6U);
+      EXPECT_LT(rules.work(), 1000U);
+    });
+  }
+}
+
+TEST(RuleIndex, ARangeThatAllRulesShareExcludesThemTogether) {
+  for (const char* form : {"body.a > 0 AND body.b < #", "body.a < # AND body.b > 0"}) {
+    in_each_order(form, [](NumberedRules& rules) {
+      EXPECT_EQ(rules.match({.body = R"({"a": 0, "b": 0})"}), Numbers());
+      EXPECT_LE(rules.context.search.evaluations(), 6U);
+    });
+  }
+}
+
+TEST(RuleIndex, OneWinnerIsFoundWithoutVisitingAllMatches) {
+  for (const char* form :
+       {"body[0] <= #", "size > 0 AND body[*] <= #", "size <> 0 AND body[0] <= #"}) {
+    in_each_order(form, [](NumberedRules& rules) {
+      for (const Conflict conflict : {Conflict::kFirst, Conflict::kLast}) {
+        rules.set_conflict(conflict);
+        EXPECT_EQ(rules.match({.body = "[100]"}),
+                  Numbers{conflict == Conflict::kFirst ? 100U : 299U});
+        EXPECT_LT(rules.work(), 1000U);
+      }
+    });
+  }
+}
+
+}  // namespace
+}  // namespace leveret::exchange::index_tests
