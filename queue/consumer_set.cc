@@ -1,24 +1,38 @@
 #include "queue/consumer_set.h"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
+#include "queue/selection/scan_set.h"
 #include "queue/selection/selector.h"
 
 namespace leveret::queue {
+namespace {
+
+// `terms` is a group or a consumer.
+template <typename Terms>
+std::pair<std::int64_t, std::string_view> group_order(const Terms& terms) {
+  return {-std::int64_t{terms.priority},
+          terms.selector ? std::string_view(terms.selector->fingerprint) : std::string_view()};
+}
+
+template <typename Terms>
+auto group_place(const std::vector<std::unique_ptr<ConsumerGroup>>& groups, const Terms& terms) {
+  return std::ranges::lower_bound(groups, group_order(terms), {},
+                                  [](const auto& group) { return group_order(*group); });
+}
+
+}  // namespace
 
 ConsumerSet::Group& ConsumerSet::group_for(const ConsumerSpec& spec) {
-  auto at = std::find_if(groups_.begin(), groups_.end(),
-                         [&spec](const auto& group) { return group->priority <= spec.priority; });
-  for (; at != groups_.end() && (*at)->priority == spec.priority; ++at) {
-    const auto& selector = (*at)->selector;
-    if (selector && spec.selector ? selector->fingerprint == spec.selector->fingerprint
-                                  : selector == spec.selector)
-      return **at;
-  }
+  const auto at = group_place(groups_, spec);
+  if (at != groups_.end() && group_order(**at) == group_order(spec)) return **at;
   auto group = std::make_unique<Group>();
   group->priority = spec.priority;
   group->selector = spec.selector;
+  group->turn = ++last_turn_;
+  if (scans_ != nullptr) scans_->add(*group);
   return **groups_.insert(at, std::move(group));
 }
 
@@ -26,9 +40,7 @@ QueueConsumer& ConsumerSet::next_of(Group& group) {
   QueueConsumer& consumer = group.ready.front();
   group.ready.pop_front();
   group.ready.push_back(consumer);
-  auto at = std::find_if(groups_.begin(), groups_.end(),
-                         [&group](const auto& other) { return other.get() == &group; });
-  for (; at + 1 != groups_.end() && at[1]->priority == group.priority; ++at) at->swap(at[1]);
+  group.turn = ++last_turn_;
   return consumer;
 }
 
@@ -91,7 +103,10 @@ void ConsumerSet::remove(ConsumerId id) {
   consumers_.erase(at);
   // Clients may consume with ever new priorities, and next() looks at every group.
   if (--group.consumers == 0) {
-    std::erase_if(groups_, [&group](const auto& it) { return it.get() == &group; });
+    if (scans_ != nullptr) scans_->remove(group);
+    groups_.erase(group_place(groups_, group));
+  } else if (group.sharing.is_on) {
+    scans_->update(group);
   }
   if (single_active_ && !consumers_.empty()) update(*consumers_.front());
 }
@@ -105,6 +120,7 @@ void ConsumerSet::update(QueueConsumer& consumer) {
   } else {
     group.ready.erase(group.ready.iterator_to(consumer));
   }
+  if (group.sharing.is_on) scans_->update(group);
 }
 
 void ConsumerSet::clear() {

@@ -11,6 +11,7 @@
 
 namespace leveret::queue {
 
+class ScanSet;
 struct ConsumerGroup;
 struct Selector;
 
@@ -50,6 +51,20 @@ struct ConsumerGroup {
   std::size_t consumers = 0;
   boost::intrusive::list<QueueConsumer> ready;  // Those with credit, the next one first.
   Scan scan;                                    // Used only while the queue has a Selection.
+  std::uint64_t turn = 0;  // Within a priority, the lowest is offered a message first.
+  // The group's part in the shared scan. Only the ScanSet changes it.
+  struct Sharing {
+    bool is_on = false;
+    bool has_credit = false;
+    bool has_notes = false;
+    bool is_listed = false;
+
+    bool needs_listing() const { return !is_on || (has_credit && has_notes); }
+  } sharing;
+
+  bool comes_before(const ConsumerGroup& other) const {
+    return priority != other.priority ? priority > other.priority : turn < other.turn;
+  }
 };
 
 // The consumers of one queue, and which of them is next.
@@ -87,7 +102,10 @@ class ConsumerSet {
   // As next(), within one group. Other groups of its priority then come before it.
   // REQUIRES: one of its consumers has credit.
   QueueConsumer& next_of(Group& group);
-  // In the order in which they are offered a message.
+  // `scans` learns of new and removed groups, and of the credit of sharing groups. It may be null.
+  void report_to(ScanSet* scans) { scans_ = scans; }
+  bool has_single_active() const { return single_active_; }
+  // The highest priority comes first.
   const std::vector<std::unique_ptr<Group>>& groups() const { return groups_; }
   // False: all of its consumers wait for their turn as the single active consumer.
   bool is_active(const Group& group) const {
@@ -111,6 +129,7 @@ class ConsumerSet {
   std::size_t priorities() const { return groups_.size(); }
   // In order of registration.
   const std::vector<std::unique_ptr<QueueConsumer>>& all() const { return consumers_; }
+  // REQUIRES: it reports to no ScanSet.
   void clear();
 
  private:
@@ -122,8 +141,10 @@ class ConsumerSet {
   bool queue_paused_ = false;
   std::size_t exclusive_ = 0;                              // how many are
   std::vector<std::unique_ptr<QueueConsumer>> consumers_;  // by id
-  std::vector<std::unique_ptr<Group>> groups_;             // highest priority first
+  std::vector<std::unique_ptr<Group>> groups_;             // highest priority first, then by rule
   std::uint64_t last_id_ = 0;
+  std::uint64_t last_turn_ = 0;
+  ScanSet* scans_ = nullptr;
 };
 
 }  // namespace leveret::queue

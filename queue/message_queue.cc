@@ -32,6 +32,7 @@ MessageQueue::MessageQueue(const QueueOptions& options, MonotonicMs now)
 }
 
 MessageQueue::~MessageQueue() {
+  selection_.reset();
   consumers_.clear();
 }
 
@@ -400,8 +401,8 @@ std::uint64_t MessageQueue::clear_for_deletion(Effects* effects) {
     effect.cookie = consumer->cookie;
     effects->push_back(std::move(effect));
   }
-  consumers_.clear();
   selection_.reset();
+  consumers_.clear();
   const auto unacked = std::exchange(unacked_, {});
   for (const auto& [seq, held] : unacked) drop(held.entry, {DiscardReason::kQueueDeleted}, effects);
   unacked_bytes_ = 0;

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <utility>
 #include <vector>
 
 #include "queue/counted_allocator.h"
@@ -17,6 +18,9 @@ namespace leveret::queue {
 // rule is evaluated once for a message that stays in the queue.
 class Scan {
  public:
+  // A scan that restarts here looks at nothing but its notes.
+  static constexpr std::uint64_t kOnlyNotes = UINT64_MAX - 1;
+
   // The lowest seq of the level that is worth a look.
   std::uint64_t next(std::size_t level) const {
     if (level < levels_.size() && !levels_[level].again.empty())
@@ -27,6 +31,7 @@ class Scan {
     return level < levels_.size() ? std::max(levels_[level].cursor, seen_all_) : seen_all_;
   }
   bool has_seen_all(std::uint64_t last_seq) const { return seen_all_ >= last_seq && again_ == 0; }
+  std::uint64_t notes() const { return again_; }
 
   // Skips everything before `seq`, and returns whether `seq` is the next to look at.
   // REQUIRES: no message from next() up to before `seq` is ready.
@@ -46,8 +51,8 @@ class Scan {
   }
   // As pass(), for all levels.
   void pass_all(std::uint64_t last_seq) {
-    seen_all_ = last_seq;
-    if (again_ > 0) restart_at(last_seq);
+    seen_all_ = std::max(seen_all_, last_seq);
+    if (again_ > 0) restart_at(seen_all_);
   }
   // A message has become available. `ready` is the number of ready messages in the queue.
   void look_again(std::size_t level, std::uint64_t seq, std::uint64_t ready) {
@@ -56,10 +61,23 @@ class Scan {
     // this point a new scan costs less than the notes have.
     constexpr std::uint64_t kSlack = 1024;
     if (again_ > kSlack + 2 * ready) return restart_at(0);
+    note(level, seq);
+  }
+  // REQUIRES: the cursor has passed `seq`.
+  void note(std::size_t level, std::uint64_t seq) {
     Level& state = level_state(level);
     state.again.push_back(seq);
     std::push_heap(state.again.begin(), state.again.end(), std::greater<>());
     ++again_;
+  }
+  // Takes over the cursors and the notes of another scan, and keeps its own notes.
+  void continue_from(const Scan& other) {
+    const Scan own = std::exchange(*this, other);
+    for (std::size_t level = 0; level < own.levels_.size(); ++level) {
+      for (const std::uint64_t seq : own.levels_[level].again) {
+        if (seq <= cursor(level)) note(level, seq);
+      }
+    }
   }
   // Forgets everything. Messages after `seq` have not been looked at.
   void restart_at(std::uint64_t seq) {

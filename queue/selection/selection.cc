@@ -4,6 +4,7 @@
 
 #include "config/model/redelivery_keys.h"
 #include "protocol/base/assert.h"
+#include "queue/selection/scan_set.h"
 
 namespace leveret::queue {
 namespace {
@@ -24,9 +25,12 @@ Selection::Selection(Parts parts, const Unacked& unacked, MonotonicMs now)
         return parts_.paged.locate(place.level, place.seq).seq == place.seq ||
                parts_.find_unacked(place.seq) != nullptr;
       }),
-      started_at_(now) {
+      started_at_(now),
+      scans_(std::make_unique<ScanSet>(parts_.consumers)) {
   regroup(unacked);
 }
+
+Selection::~Selection() = default;
 
 void Selection::regroup(const Unacked& unacked) {
   const auto& group_by = parts_.settings.group_by;
@@ -48,49 +52,87 @@ void Selection::cancel_retries() {
 }
 
 void Selection::restart_scans() {
-  for (const auto& group : parts_.consumers.groups()) group->scan.restart_at(0);
+  scans_->restart();
   get_scan_.restart_at(0);
   wake_up_ = true;
 }
 
 QueueConsumer* Selection::offer(const Entry& entry) {
   const std::uint64_t seq = entry.seq.value;
-  const bool is_first = parts_.ready.empty();
+  if (parts_.ready.empty()) {
+    for (ConsumerSet::Group* group : scans_->listed()) group->scan.pass_all(seq - 1);
+    if (Scan* shared = scans_->shared()) shared->pass_all(seq - 1);
+  }
+  scans_->refresh(seq - 1);
   fields_ = nullptr;
   searchers_.clear();
-  for (const auto& group : parts_.consumers.groups()) {
-    if (is_first) group->scan.pass_all(seq - 1);
-    if (group->scan.has_seen_all(seq - 1)) searchers_.push_back({&group->scan, group.get()});
+  Scan* shared = scans_->shared();
+  const bool uses_index = shared != nullptr && shared->has_seen_all(seq - 1);
+  bool can_take = uses_index && scans_->shared_has_credit();
+  for (ConsumerSet::Group* group : scans_->listed()) {
+    if (!group->scan.has_seen_all(seq - 1)) continue;
+    searchers_.push_back({&group->scan, group});
+    can_take |= has_credit(*group);
   }
   lags_ = true;
-  const auto can_take = [](const Searcher& searcher) { return has_credit(*searcher.group); };
-  if (std::ranges::none_of(searchers_, can_take) || !has_time()) return nullptr;
+  if (!can_take || !has_time()) return nullptr;
 
   // A scan that has seen all messages has also added them to their groups.
   const bool is_free = !group_field_ || add_to_group(entry);
   ConsumerSet::Group* taker = nullptr;
-  for (const Searcher& searcher : searchers_) {
-    if (!is_free) break;
-    if (!can_take(searcher)) continue;
-    if (!has_time()) break;
-    if (matches(searcher, entry)) {
-      taker = searcher.group;
-      break;
-    }
-    searcher.scan->pass_all(seq);
-  }
+  if (is_free) taker = uses_index ? choose_taker_with_index(entry) : choose_taker(entry);
   if (taker != nullptr || !is_free) {
     for (const Searcher& searcher : searchers_) searcher.scan->pass_all(seq);
   }
+  if (uses_index) shared->pass_all(seq);
   update_lag();
   return taker == nullptr ? nullptr : &parts_.consumers.next_of(*taker);
 }
 
+ConsumerSet::Group* Selection::choose_taker(const Entry& entry) {
+  sort_by_turn(&searchers_);
+  for (const Searcher& searcher : searchers_) {
+    if (!has_credit(*searcher.group)) continue;
+    if (!has_time()) break;
+    if (searcher.is_certain || matches(searcher, entry)) return searcher.group;
+    searcher.scan->pass_all(entry.seq.value);
+  }
+  return nullptr;
+}
+
+ConsumerSet::Group* Selection::choose_taker_with_index(const Entry& entry) {
+  config::rule::FieldSource& fields = fields_of(entry, entry.delivery_count);
+  const std::vector<ScanSet::Candidate>& candidates = scans_->find(fields);
+  spend(fields.budget().spent());
+  const auto is_idle = [](const ConsumerSet::Group& group) {
+    return has_credit(group) && group.scan.notes() == 0;
+  };
+  for (const auto& [group, is_certain] : candidates) {
+    if (is_idle(*group)) searchers_.push_back({&group->scan, group, is_certain});
+  }
+  if (ConsumerSet::Group* taker = choose_taker(entry)) return taker;
+  const bool has_asked_all_idle = has_time();
+  for (const auto& [group, is_certain] : candidates) {
+    if (!has_asked_all_idle || !is_idle(*group)) scans_->note(*group, place_of(entry));
+  }
+  return nullptr;
+}
+
+void Selection::sort_by_turn(std::vector<Searcher>* searchers) {
+  if (searchers->size() < 2) return;
+  std::ranges::sort(*searchers, [](const Searcher& a, const Searcher& b) {
+    return a.group->comes_before(*b.group);
+  });
+}
+
 Selection::Found Selection::find_for_consumers(MonotonicMs now, Effects* effects) {
+  scans_->merge_if_cheaper(parts_.ready.size(), parts_.paged.count() > 0);
+  scans_->refresh(parts_.last_seq);
   searchers_.clear();
-  for (const auto& group : parts_.consumers.groups()) {
+  if (shared_is_behind()) searchers_.push_back({scans_->shared(), nullptr});
+  for (ConsumerSet::Group* group : scans_->listed()) {
     if (has_credit(*group) && !group->scan.has_seen_all(parts_.last_seq))
-      searchers_.push_back({&group->scan, group.get()});
+      searchers_.push_back({&group->scan, group});
   }
   Found found;
   if (!searchers_.empty()) found = has_time() ? search(now, effects) : Found{.pending = true};
@@ -105,14 +147,14 @@ Selection::Found Selection::find_for_get(MonotonicMs now, Effects* effects) {
 
 Selection::Found Selection::search(MonotonicMs now, Effects* effects) {
   fields_ = nullptr;
-  const std::size_t searching = searchers_.size();
+  has_suspended_ = false;
   for (std::size_t level = parts_.ready.highest() + 1; level-- > 0;) {
     if (parts_.ready.size(level) == 0) continue;
     const Found found = search_level(level, now, effects);
     if (found.entry != nullptr || found.pending) return found;
   }
   for (const Searcher& searcher : searchers_) searcher.scan->pass_all(parts_.last_seq);
-  return {.pending = searchers_.size() < searching};
+  return {.pending = has_suspended_};
 }
 
 // The scans that are furthest behind go first. So scans meet, and then share the work of reading
@@ -139,8 +181,11 @@ Selection::Found Selection::search_level(std::size_t level, MonotonicMs now, Eff
     } else if (!is_of_use || !is_available(*next.entry, now)) {
       pass_involved(level, next.seq);
     } else {
+      distribute(level, *next.entry);
+      sort_by_turn(&involved_);
       for (const Searcher& searcher : involved_) {
         if (matches(searcher, *next.entry)) return {next.entry, searcher.group};
+        if (!searcher.group->sharing.is_on) scans_->count_miss();
         searcher.scan->pass(level, next.seq);
         if (!has_time()) break;
       }
@@ -158,18 +203,43 @@ void Selection::involve(std::size_t level, std::uint64_t seq) {
   }
 }
 
+bool Selection::shared_is_involved() const {
+  // It is the first of the searchers, if it takes part.
+  return !involved_.empty() && involved_.front().scan == scans_->shared();
+}
+
+void Selection::distribute(std::size_t level, const Entry& entry) {
+  if (!shared_is_involved()) return;
+  Scan& shared = *scans_->shared();
+  config::rule::FieldSource& fields = fields_of(entry, entry.delivery_count);
+  for (const auto& [group, is_certain] : scans_->find(fields)) {
+    // A listed group is a searcher already, or it waits for a page.
+    if (!group->sharing.is_listed && has_credit(*group))
+      searchers_.push_back({&group->scan, group});
+    scans_->note(*group, place_of(entry));
+  }
+  spend(fields.budget().spent());
+  shared.pass(level, entry.seq.value);
+  // Its last group with credit may have left it.
+  if (!scans_->shared_has_credit()) searchers_.erase(searchers_.begin());
+  involve(level, entry.seq.value);
+}
+
 void Selection::pass_involved(std::size_t level, std::uint64_t seq) {
   for (const Searcher& searcher : involved_) searcher.scan->pass(level, seq);
 }
 
 void Selection::suspend_involved() {
+  has_suspended_ = true;
+  // The shared scan may yet find a message that comes before the notes of its groups.
+  const bool suspends_sharing = shared_is_involved();
   // Both lists are in the same order.
   auto next = involved_.begin();
   auto kept = searchers_.begin();
   for (const Searcher& searcher : searchers_) {
     if (next != involved_.end() && next->scan == searcher.scan) {
       ++next;
-    } else {
+    } else if (!suspends_sharing || !searcher.group->sharing.is_on) {
       *kept++ = searcher;
     }
   }
@@ -333,8 +403,10 @@ MessagePlace Selection::place_of(const Entry& entry) const {
 
 void Selection::make_available(MessagePlace place) {
   const std::uint64_t ready = parts_.ready.size();
-  for (const auto& group : parts_.consumers.groups())
-    group->scan.look_again(place.level, place.seq, ready);
+  for (ConsumerSet::Group* group : scans_->listed()) {
+    if (!group->sharing.is_on) group->scan.look_again(place.level, place.seq, ready);
+  }
+  if (Scan* shared = scans_->shared()) shared->look_again(place.level, place.seq, ready);
   get_scan_.look_again(place.level, place.seq, ready);
   wake_up_ = true;
 }
@@ -368,14 +440,23 @@ void Selection::end_waits(MonotonicMs now) {
   }
 }
 
+bool Selection::shared_is_behind() const {
+  return scans_->shared_has_credit() && !scans_->shared()->has_seen_all(parts_.last_seq);
+}
+
 bool Selection::is_behind() const {
-  return std::ranges::any_of(parts_.consumers.groups(), [this](const auto& group) {
+  if (shared_is_behind()) return true;
+  return std::ranges::any_of(scans_->listed(), [this](const auto& group) {
     return has_credit(*group) && !group->scan.has_seen_all(parts_.last_seq);
   });
 }
 
 void Selection::update_lag() {
-  lags_ = std::ranges::any_of(parts_.consumers.groups(), [this](const auto& group) {
+  scans_->refresh(parts_.last_seq);
+  const Scan* shared = scans_->shared();
+  lags_ = shared != nullptr && (scans_->has_notes() || !shared->has_seen_all(parts_.last_seq));
+  if (lags_) return;
+  lags_ = std::ranges::any_of(scans_->listed(), [this](const auto& group) {
     return parts_.consumers.is_active(*group) && !group->scan.has_seen_all(parts_.last_seq);
   });
 }
@@ -391,6 +472,7 @@ std::vector<Pin> Selection::pins(std::size_t level, std::uint64_t bytes) const {
     if (scan.next(level) <= scan.cursor(level)) pin(scan.cursor(level) + 1);
   };
   for (const auto& group : parts_.consumers.groups()) pin_scan(group->scan);
+  if (const Scan* shared = scans_->shared()) pin_scan(*shared);
   // Until the first basic.get this is the front, where a length limit drops messages.
   pin_scan(get_scan_);
   if (parts_.settings.max_length || parts_.settings.max_length_bytes) pin(0);
@@ -436,6 +518,7 @@ std::uint64_t Selection::count_unmatched() const {
     scans.push_back(&group->scan);
   }
   if (scans.empty()) return 0;
+  if (const Scan* shared = scans_->shared()) scans.push_back(shared);
   const std::uint64_t ready = parts_.ready.size();
   const auto has_seen_all = [this](const Scan* scan) {
     return scan->has_seen_all(parts_.last_seq);

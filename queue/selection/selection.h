@@ -63,6 +63,7 @@ class Selection {
   Selection(Parts parts, const Unacked& unacked, MonotonicMs now);
   Selection(const Selection&) = delete;
   Selection& operator=(const Selection&) = delete;
+  ~Selection();
 
   // Must be called after group_by has changed.
   void regroup(const Unacked& unacked);
@@ -127,9 +128,19 @@ class Selection {
   // A scan that takes part in the current search.
   struct Searcher {
     Scan* scan = nullptr;
-    ConsumerSet::Group* group = nullptr;  // Null for basic.get.
+    ConsumerSet::Group* group = nullptr;  // Null for basic.get and for the shared scan.
+    bool is_certain = false;              // In offer(): the index has shown that its rule matches.
   };
 
+  // Returns the first of searchers_ that has credit and matches the newest message, or null.
+  ConsumerSet::Group* choose_taker(const Entry& entry);
+  // The same, but the sharing groups take part.
+  ConsumerSet::Group* choose_taker_with_index(const Entry& entry);
+  static void sort_by_turn(std::vector<Searcher>* searchers);
+  bool shared_is_behind() const;
+  // If the shared scan is involved, it leaves the message to the groups that may want it.
+  void distribute(std::size_t level, const Entry& entry);
+  bool shared_is_involved() const;
   Found search(MonotonicMs now, Effects* effects);
   Found search_level(std::size_t level, MonotonicMs now, Effects* effects);
   // Lists in involved_ the searchers whose next message is `seq`.
@@ -173,12 +184,14 @@ class Selection {
   // Followers that are unacked, because they were delivered before group_by was set.
   std::uint64_t unacked_followers_ = 0;
   RetryWaits waits_;
+  const std::unique_ptr<ScanSet> scans_;
   Scan get_scan_;
   std::optional<MessagePlace> limit_pin_;
 
   // The state of one search. They are members so that a search allocates nothing.
   std::vector<Searcher> searchers_;
   std::vector<Searcher> involved_;
+  bool has_suspended_ = false;
   config::rule::FieldSource* fields_ = nullptr;  // Of the message `fields_seq_`, or null.
   MessageSeq fields_seq_;
   std::uint32_t fields_delivery_count_ = 0;

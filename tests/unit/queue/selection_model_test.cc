@@ -30,7 +30,14 @@ class SelectionRun {
  public:
   // Each bit of `features` turns one on.
   explicit SelectionRun(unsigned features)
-      : options_(options_for(features)), queue_(options_, now_), disk_(queue_) {}
+      : options_(options_for(features)), queue_(options_, now_), disk_(queue_) {
+    // These consumers get nothing, but with so many rules the others share a scan.
+    for (int i = 0; i < 4 && (features & 128) != 0; ++i) {
+      const auto rule = selector_of("routing_key = '" + std::to_string(i) + "'");
+      const ConsumerId id = queue_.add_consumer({.selector = rule}, now_);
+      if ((features & 256) != 0) queue_.pause_consumer(id);
+    }
+  }
 
   void step(unsigned what, unsigned a, unsigned b) {
     reader_.allow(a % 4 == 0 ? 50 + b % 300 : UINT64_MAX);
@@ -430,7 +437,7 @@ TEST(SelectionModel, ACancelledWaitDoesNotReturnWhenRetriesAreTurnedOnAgain) {
 
 RC_GTEST_PROP(SelectionModel, EachConsumerGetsTheFirstAvailableMessageThatItsRuleMatches, ()) {
   const auto below = [](unsigned end) { return rc::gen::resize(100, rc::gen::inRange(0U, end)); };
-  SelectionRun run(*below(128));
+  SelectionRun run(*below(512));
   const auto steps =
       *rc::gen::scale(4, rc::gen::container<std::vector<std::tuple<unsigned, unsigned, unsigned>>>(
                              rc::gen::tuple(below(100), below(1000), below(1000))));

@@ -170,6 +170,79 @@ TEST(Selection, EndsWithTheLastSelectorOnceTheQueueHasBeenEmpty) {
   EXPECT_FALSE(q.queue.selection_counts());
 }
 
+// Consumer i takes the colour "i".
+void add_numbered_consumers(SelectingQueue& q, std::uint64_t count, const ConsumerSpec& spec = {}) {
+  for (std::uint64_t i = 0; i < count; ++i)
+    q.consume("routing_key = '" + std::to_string(i) + "'", spec);
+}
+
+TEST(SharedScan, AMessageIsReadOnceHoweverManyRulesThereAre) {
+  SelectingQueue q;
+  add_numbered_consumers(q, 500);
+  q.publish("unwanted");
+  for (int i = 0; i < 500; ++i) q.publish(std::to_string(i));
+  EXPECT_EQ(q.run().size(), 500U);
+  EXPECT_TRUE(std::ranges::is_sorted(q.receivers, std::less<>()));
+  EXPECT_EQ(q.reader.evaluations, 501U);
+  EXPECT_EQ(q.counts().unmatched, 1U);
+  EXPECT_FALSE(q.queue.has_backlog());
+}
+
+TEST(SharedScan, BusyConsumersThatStartOnABacklogComeToShareIt) {
+  constexpr std::uint64_t kMessages = 2000;
+  SelectingQueue q;
+  for (std::uint64_t i = 0; i < kMessages; ++i) q.publish(std::to_string(i % 100));
+  add_numbered_consumers(q, 100, {.prefetch = 1});
+  for (std::uint64_t done = 0; done < kMessages; done += 100) {
+    const Delivered round = q.run();
+    ASSERT_EQ(round.size(), 100U);
+    ASSERT_EQ(std::ranges::max(round), done + 100);
+    for (const std::uint64_t seq : round) q.ack(seq);
+  }
+  EXPECT_LT(q.reader.evaluations, 10 * kMessages);
+}
+
+TEST(SharedScan, AConsumerThatFallsFarBehindGetsItsMessagesInOrder) {
+  constexpr std::uint64_t kMessages = 1500;
+  for (const bool has_time_to_offer : {true, false}) {
+    SelectingQueue q;
+    add_numbered_consumers(q, 5, {.prefetch = 1});
+    if (!has_time_to_offer) q.reader.allow(0);
+    for (std::uint64_t i = 0; i < kMessages; ++i) q.publish("0");
+    q.publish("1");
+    q.reader.allow(UINT64_MAX);
+    ASSERT_EQ(q.run(), (Delivered{1, kMessages + 1}));
+    q.reject(1);
+    for (std::uint64_t seq = 1; seq <= kMessages; ++seq) {
+      ASSERT_EQ(q.run(), Delivered{seq});
+      q.ack(seq);
+    }
+  }
+}
+
+TEST(SharedScan, RulesTakeTurnsAndAHigherPriorityGoesFirst) {
+  for (const bool has_time_to_offer : {true, false}) {
+    SelectingQueue q;
+    add_numbered_consumers(q, 5);
+    const ConsumerId red = q.consume("routing_key = 'red'");
+    const ConsumerId any = q.consume("");
+    const ConsumerId first = q.consume("routing_key <> 'blue'", {.prefetch = 1, .priority = 5});
+    if (!has_time_to_offer) q.reader.allow(0);
+    for (int i = 0; i < 5; ++i) q.publish("red");
+    q.reader.allow(UINT64_MAX);
+    q.run();
+    EXPECT_EQ(q.receivers, (std::vector{first, red, any, red, any}));
+  }
+}
+
+TEST(SharedScan, ACostlyRuleDoesNotKeepAMessageFromTheOthers) {
+  SelectingQueue q;
+  add_numbered_consumers(q, 5);
+  q.consume("exchange = 'cheap'");
+  q.publish("costly", "cheap");
+  EXPECT_EQ(q.run(), Delivered{1});
+}
+
 TEST(Groups, ALongGroupOnTheDiskDoesNotHoldUpTheOthers) {
   SelectingQueue q(grouped());
   for (std::uint64_t i = 0; i < kBacklog; ++i) q.publish("red", "busy");
