@@ -1,5 +1,5 @@
 # Permissions and rules are evaluated for messages.
-leveret_library(model model rule)
+leveret_library(model model rule rule/index)
 target_link_libraries(leveret_model PUBLIC leveret_config PRIVATE OpenSSL::Crypto PkgConfig::PCRE2)
 
 leveret_library(config COLD . metadata rabbitmq yaml)
