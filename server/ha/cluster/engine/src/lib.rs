@@ -238,6 +238,20 @@ impl Node {
     }
 }
 
+/// Returns the index up to which a heartbeat may commit this node's log.
+///
+/// The crate compares no entries for a heartbeat, and relies on what this node once acknowledged.
+/// But a damaged log may be shorter now, and a restored one may again hold entries that a leader
+/// has replaced. Only a log that ends in the leader's term is certain to match the leader's. Any
+/// other log still needs an append, which compares entries and also carries the commit index.
+fn commit_of_heartbeat(log: &raft::RaftLog<CallersLog>, heartbeat: &Message) -> u64 {
+    if log.last_term() == heartbeat.term {
+        heartbeat.commit.min(log.last_index())
+    } else {
+        log.committed
+    }
+}
+
 /// Returns false if the engine has panicked or failed. It must not be used after that.
 fn guarded(
     node: &mut Node,
@@ -350,8 +364,7 @@ pub unsafe extern "C" fn lr_step(
     };
     guarded(node, |raw| {
         if kind == MsgHeartbeat {
-            // The leader may count on entries that this node has lost through damage.
-            full.commit = full.commit.min(raw.raft.raft_log.last_index());
+            full.commit = commit_of_heartbeat(&raw.raft.raft_log, message);
         }
         // The only error is a response from a former member, which can be ignored.
         raw.step(full).or(Ok(()))
