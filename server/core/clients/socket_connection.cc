@@ -215,7 +215,9 @@ void SocketConnection::note_fan_out(std::size_t queues) {
   constexpr std::size_t kManyQueues = 8;
   if (queues >= kManyQueues) reader_.pace().note_unhurried();
   fanned_out_ += queues;
-  if (fanned_out_ < kEntriesAtOnce || is_paused()) return;
+  // The limit of bytes in flight stops only the next read, and one read can have many entries.
+  const std::size_t most = in_flight_bytes_ > kInFlightBytes ? kEntriesAtOnce / 8 : kEntriesAtOnce;
+  if (fanned_out_ < most || is_paused()) return;
   fanned_out_ = 0;
   hold_input(Pause::kFanOut);
   loop_->send(loop_->index(), Task([id = id()](Loop& loop) { resume_fan_out(loop, id); }));

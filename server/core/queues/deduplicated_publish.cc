@@ -36,8 +36,8 @@ Published publish_deduplicated(Loop& loop, const ChannelAddress& from, std::uint
     claims->decide(false);
     published = publish_to_queues(loop, from, seq, message, queues, routes);
   } else if (claims->has_key_queue() || std::any_of(queues.begin(), queues.end(), is_remote)) {
-    publish_jointly(loop, {from, seq, message, claims}, queues);
-    published = {.bytes_under_way = message->footprint(), .outcomes = seq == 0 ? 0U : 1U};
+    published = {.bytes_under_way = publish_jointly(loop, {from, seq, message, claims}, queues),
+                 .outcomes = seq == 0 ? 0U : 1U};
   } else {
     const bool has_queue = std::any_of(queues.begin(), queues.end(), exists);
     published = publish_to_queues(loop, from, seq, message, queues, routes);

@@ -289,12 +289,16 @@ void LetterOutcome::note(const QueueHost& host, bool accepted) {
       settings.overflow != config::Overflow::kRejectPublishDlx || !settings.dead_letter_exchange;
 }
 
-void publish_jointly(Loop& loop, const JointPublish& publish, const std::vector<QueueId>& queues) {
+std::uint64_t publish_jointly(Loop& loop, const JointPublish& publish,
+                              const std::vector<QueueId>& queues) {
   auto joint = std::make_shared<Joint>();
   joint->message = publish.message;
   joint->claims = publish.claims;
   joint->is_unconfirmed = publish.publish_seq == 0;
-  const std::uint64_t bytes = publish.message->footprint();
+  // Each queue holds a place until the record is written. For a small message with a wide fan-out,
+  // these places take far more memory than the message.
+  constexpr std::uint64_t kBytesPerPlace = 64;
+  const std::uint64_t bytes = publish.message->footprint() + queues.size() * kBytesPerPlace;
   joint->finish = [from = publish.from, seq = publish.publish_seq, bytes](Loop& home,
                                                                           const Joint& done) {
     const Targets all = done.all();
@@ -313,6 +317,7 @@ void publish_jointly(Loop& loop, const JointPublish& publish, const std::vector<
     }
   };
   start(loop, joint, queues);
+  return bytes;
 }
 
 void dead_letter_jointly(Loop& loop, const JointLetter& letter,

@@ -32,8 +32,10 @@ struct JointPublish {
 
 // Publishes a stored message to queues of several loops so that a crash leaves it in all of
 // them or in none: every loop tells the places it gave the message, then the publisher's writes the
-// one record. The outcome comes as one PublishedMail, with the message's footprint.
-void publish_jointly(Loop& loop, const JointPublish& publish, const std::vector<QueueId>& queues);
+// one record. The outcome comes as one PublishedMail, with the returned bytes: the memory that the
+// publish takes until then.
+std::uint64_t publish_jointly(Loop& loop, const JointPublish& publish,
+                              const std::vector<QueueId>& queues);
 
 // What the queues of a dead letter or a delayed message have done with it.
 struct LetterOutcome {

@@ -34,8 +34,8 @@ Published publish_to_queues(Loop& loop, const ChannelAddress& from, std::uint64_
   const auto is_remote = [&loop](const QueueId& id) { return id.loop != loop.index(); };
   if (queues.size() > 1 && std::any_of(queues.begin(), queues.end(), is_remote) &&
       (message->persistent() || (routes != nullptr && routes->any_stores_all(queues)))) {
-    publish_jointly(loop, {from, seq, message}, queues);
-    return {.bytes_under_way = message->footprint(), .outcomes = outcome};
+    return {.bytes_under_way = publish_jointly(loop, {from, seq, message}, queues),
+            .outcomes = outcome};
   }
   Published published;
   bool awaits_original = false;
