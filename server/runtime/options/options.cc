@@ -70,6 +70,9 @@ void set_option(Options* options, CommandLine& line) {
   } else if (name == "--loops") {
     options->loops = line.number(0, 1024);
   } else if (name == "--loopback-users") {
+    // An unset shell variable must not open guest to other hosts.
+    if (line.value().empty() || line.value().starts_with("--"))
+      throw OptionError(name + " needs the names of users, or the word none");
     options->loopback_users = split_words(line.value() == "none" ? "" : line.value(), ",");
   } else {
     throw OptionError("unknown option " + name);

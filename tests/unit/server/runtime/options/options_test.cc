@@ -104,6 +104,8 @@ TEST(Options, EveryLogLevelHasItsName) {
 
 TEST(Options, LoopbackUsersMayBeNone) {
   EXPECT_EQ(parse({"--loopback-users=none"}).loopback_users, std::vector<std::string>());
+  EXPECT_THROW(parse({"--loopback-users", ""}), OptionError);
+  EXPECT_THROW(parse({"--loopback-users", "--container"}), OptionError);
   EXPECT_EQ(parse({"--loopback-users=a,,b,"}).loopback_users, (std::vector<std::string>{"a", "b"}));
 }
 
