@@ -33,10 +33,10 @@ class Node:
         self.cleanup.callback(client.close)
         return client
 
-    def stomp(self, user="guest"):
+    def stomp(self, user="guest", **headers):
         client = stomp_wire.Client(self.daemon)
         self.cleanup.callback(client.close)
-        return client.connect(login=user, passcode="guest")
+        return client.connect(login=user, passcode="guest", **headers)
 
 
 @pytest.fixture

@@ -142,6 +142,9 @@ class SocketConnection : public Connection {
 
   void go_on() final;
   bool accepts_requests() { return !is_paused() && !has_ended() && !output_.holds_request(); }
+  // False if the client has closed its socket while its requests wait. Its kernel would answer a
+  // heartbeat with a reset, which discards those requests.
+  bool takes_heartbeat() const { return output_.empty() && !(input_waits() && has_hung_up()); }
   // Acts on the throttle's verdict about the next request. False: the request has to wait.
   bool passes_throttle(PublishThrottle::Verdict verdict);
   // The fields that do not depend on the protocol.

@@ -62,7 +62,7 @@ void SocketWatchdog::check_heartbeats() {
       connection_.client().throttle().holds() && connection_.client().throttle().is_blocked();
   const bool due = interval == 0 ? is_blocked && now() - last_write_ >= kBlockedProbeMs
                                  : now() - last_write_ >= interval / 2;
-  if (due && connection_.output_.empty()) connection_.send_heartbeat();
+  if (due && connection_.takes_heartbeat()) connection_.send_heartbeat();
   if (interval == 0) return;
   // The client's heartbeats may be unread because reading is paused. If the cause is its own
   // pending output, then it is alive if it takes some of that output or sends more input.

@@ -247,7 +247,7 @@ void StompSession::schedule_heart_beat() {
   const MonotonicMs interval = handshake_.agreement().send_interval_ms;
   if (interval == 0 || !is_open()) return;
   const auto beat = [this](Loop&) {
-    if (!std::exchange(wrote_since_heart_beat_, false) && output_.empty()) {
+    if (!std::exchange(wrote_since_heart_beat_, false) && takes_heartbeat()) {
       output_.buffer().append("\n");
       touch_output();
     }

@@ -176,6 +176,19 @@ def test_the_rate_limit_and_the_counts(start_node, way):
     eventually(lambda: node.api("GET", "exchanges/%2F/amq.topic").get("message_stats", {}).get("publish_in") == 8)
 
 
+@pytest.mark.timed
+def test_heartbeats_cost_no_message_of_a_throttled_client_that_has_left(start_node):
+    node = start_node(**users(max_publish_rate=20))
+    reader, amqp = watch(node), node.amqp("app", heartbeat=4)
+    for _ in range(70):
+        amqp.publish("amq.topic", "t", "")
+    amqp.connection.socket.close()
+    stomp = node.stomp("app", **{"heart-beat": "0,4000"})
+    stomp.socket.sendall(b"SEND\ndestination:/topic/t\n\n\0" * 70)
+    stomp.close()
+    reader.await_ready("q", 140, timeout=30)
+
+
 @publishers
 def test_an_alarm(start_node, way):
     node = start_node(**users(), limits=FULL_DISK)
