@@ -47,6 +47,12 @@ const Expression* find_part(const Expression& in, Operator op) {
   return nullptr;
 }
 
+// Whether the part has an operator from `first` to `last`.
+bool has_operator(const Expression& part, Operator first, Operator last) {
+  const auto has_it = [=](const Expression& one) { return has_operator(one, first, last); };
+  return (part.op >= first && part.op <= last) || std::ranges::any_of(part.operands, has_it);
+}
+
 Expression copy_of(const Expression& part) {
   Expression copy{part.op, part.depth, part.constant, nullptr, part.field, {}};
   if (part.text) {
@@ -134,6 +140,12 @@ class Planner final : private FieldSource {
     if (source == nullptr) return std::nullopt;
     Subject subject = Subject::of(list_ ? list_ : source->field);
     if (source == &part) return subject;
+    // The index computes each subject in full, whatever the rule's other terms say. With
+    // arithmetic, every rule may have a subject of its own, so that must not read a whole array or
+    // text.
+    if (has_operator(part, Operator::kAdd, Operator::kRemainder) &&
+        (list_ || has_operator(part, Operator::kLength, Operator::kUpper)))
+      return std::nullopt;
     subject.function = std::make_shared<const Expression>(copy_of(part));
     subject.key = SharedString(exact_key(part).append(subject.key.view()));
     return subject;

@@ -230,6 +230,19 @@ TEST(RuleIndex, ARangeThatAllRulesShareExcludesThemTogether) {
   }
 }
 
+TEST(RuleIndex, ACheapTermStillSavesACostlyCalculation) {
+  std::string body = R"({"s": ")" + std::string(100'000, 'x') + R"(", "t": [0)";
+  for (int i = 0; i < 1000; ++i) body += ",1";
+  body += "]}";
+  for (const char* form :
+       {"size < 9 AND body.t[*] * # = 7", "size IS NULL AND LENGTH(body.s) + # = 7"}) {
+    in_each_order(form, [&](NumberedRules& rules) {
+      EXPECT_EQ(rules.match({.body = body}), Numbers());
+      EXPECT_LT(rules.work(), 300 * 100U);
+    });
+  }
+}
+
 TEST(RuleIndex, OneWinnerIsFoundWithoutVisitingAllMatches) {
   for (const char* form :
        {"body[0] <= #", "size > 0 AND body[*] <= #", "size <> 0 AND body[0] <= #"}) {
