@@ -8,6 +8,8 @@ namespace {
 
 // A client usually consumes from its temporary queues itself, so its first few share a loop.
 constexpr std::uint64_t kQueuesTogether = 4;
+// Two queues are often a queue and its dead-letter queue, which are cheaper on one loop.
+constexpr std::uint64_t kLastingQueuesTogether = 2;
 
 // Each round gives every loop one queue. Queues often come in sets, such as a busy queue with its
 // retry and dead-letter queues, and a fixed order could give all busy ones to the same loop. So the
@@ -28,7 +30,8 @@ std::uint16_t QueueHomes::take_home() {
 std::uint16_t QueueHomes::choose_home(Declarer& client, std::uint16_t loop,
                                       bool is_temporary) const {
   if (client.queues_created++ > 0) {
-    if (is_temporary && client.queues_created <= kQueuesTogether) return client.first_home;
+    if (client.queues_created <= (is_temporary ? kQueuesTogether : kLastingQueuesTogether))
+      return client.first_home;
     return loop_in_turn(client.first_home, ++client.queues_dealt, slots_.size());
   }
   // The home is not simply the client's loop: where publishers and consumers connect in turn, one

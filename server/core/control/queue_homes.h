@@ -23,9 +23,8 @@ class QueueHomes {
 
   // Loops in turn, for queues that no client declares.
   std::uint16_t take_home();
-  // For a queue that is not exclusive. `loop`: the client's. A client's first queue goes to the
-  // loop
-  // with the fewest queues, and its further ones to all loops in turn.
+  // For a queue that is not exclusive. `loop`: the client's. A client's first two queues go to
+  // the loop with the fewest queues, and its further ones to all loops in turn.
   std::uint16_t choose_home(Declarer& client, std::uint16_t loop, bool is_temporary) const;
   // No id is given twice, although places are.
   QueueId take_queue_id(std::uint16_t loop);

@@ -40,7 +40,8 @@ TEST_P(BrokerLoops, QueuesOfAClientThatDeclaresManyAreSpread) {
   constexpr std::size_t kMany = 40;
   for (std::size_t i = 0; i < kMany; ++i) client.declare("many" + std::to_string(i));
   for (std::uint16_t i = 0; i < broker.loops(); ++i) {
-    EXPECT_EQ(broker.queues_on(i), kMany / broker.loops());
+    EXPECT_LE(broker.queues_on(i), kMany / broker.loops() + 1);
+    EXPECT_GE(broker.queues_on(i), kMany / broker.loops() - 1);
   }
 }
 
