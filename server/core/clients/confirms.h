@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <utility>
 #include <vector>
 
@@ -29,12 +28,12 @@ class Confirms {
 
   bool has_replies() const { return settled_ > 0; }
   // The tag of the last publish; 0: there was none.
-  std::uint64_t last() const { return first_ + entries_.size() - 1; }
+  std::uint64_t last() const { return base_ + entries_.size() - 1; }
   // Appends what can be told now and forgets it. `all`: false leaves out last().
   void take_replies(std::vector<Reply>* replies, bool all = true);
   // How many publishes were told to be accepted since the last call.
   std::uint64_t take_acked() { return std::exchange(acked_, 0); }
-  std::uint64_t unsettled() const { return entries_.size() - settled_ - told_; }
+  std::uint64_t unsettled() const { return last() + 1 - first_ - settled_ - told_; }
 
  private:
   struct Entry {
@@ -42,8 +41,13 @@ class Confirms {
     bool refused = false;
     bool told = false;
   };
-  std::deque<Entry> entries_;  // entries_[i] is tag first_ + i
-  std::uint64_t first_ = 1;
+
+  void drop_finished();
+
+  // Unlike a deque, it allocates nothing for a channel that never uses confirms.
+  std::vector<Entry> entries_;  // entries_[i] is tag base_ + i
+  std::uint64_t base_ = 1;
+  std::uint64_t first_ = 1;  // the entries before this tag are finished
   std::uint64_t acked_ = 0;
   std::uint64_t settled_ = 0;  // settled but not told
   std::uint64_t told_ = 0;     // told, but behind an unsettled one
