@@ -116,12 +116,12 @@ ConnectionStep::Kind ConnectionFsm::protocol_header(std::string_view* input, Buf
 
 ConnectionStep::Kind ConnectionFsm::handshake_frame(const Frame& frame, Buffer& out,
                                                     ConnectionStep* step) {
-  const std::string snippet = frame_snippet(frame.type, frame.payload);
+  const auto snippet = [&frame] { return frame_snippet(frame.type, frame.payload); };
   if (frame.channel != ChannelId(0)) {
-    return fail(make_error(ReplyCode::kUnexpectedFrame, snippet), out, step);
+    return fail(make_error(ReplyCode::kUnexpectedFrame, snippet()), out, step);
   }
   if (!well_formed(frame)) {
-    return fail(make_error(ReplyCode::kFrameError, snippet + ": unknown_frame"), out, step);
+    return fail(make_error(ReplyCode::kFrameError, snippet() + ": unknown_frame"), out, step);
   }
   step->channel = frame.channel;
   step->context = nullptr;
@@ -131,7 +131,7 @@ ConnectionStep::Kind ConnectionFsm::handshake_frame(const Frame& frame, Buffer& 
     case FrameType::kMethod:
       break;
     default:
-      return fail(make_error(ReplyCode::kUnexpectedFrame, snippet), out, step);
+      return fail(make_error(ReplyCode::kUnexpectedFrame, snippet()), out, step);
   }
   if (!read_method(frame, step)) return fail(out, step);
   return handshake_method(out, step);
