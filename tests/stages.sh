@@ -164,6 +164,8 @@ pytest_side_by_side() {
     # Exit code 5 says that the options select no test of this part.
     {
       pytest --basetemp "$work/p$part" "${@:5}" "${files[@]}" || [ $? = 5 ] || echo "part $part" >>"$work/parts-failed"
+      # Each broker has allocated 80 MB.
+      rm -rf "$work/p$part"
     } >"$work/part.$part" 2>&1 &
   done
   wait
