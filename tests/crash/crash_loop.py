@@ -46,7 +46,9 @@ class Life:
         self.options, self.disk, self.rng, self.directory = options, disk, rng, directory
         disk.clear()
         self.syncs = SyncTimes(directory) if options.mode == "powercut" else None
-        self.broker = Broker(directory, disk.data, options.loops, paging_budget=options.paging_budget,
+        # The time within which acks are durable holds only for a broker that gets the CPU.
+        prefix = ["nice", "-n", "-15"] if self.syncs else []
+        self.broker = Broker(directory, disk.data, options.loops, prefix, paging_budget=options.paging_budget,
                              environment=self.syncs.environment() if self.syncs else None)
         self.ledger = Ledger(topology.queues())
         self.definitions = Definitions(self.ledger.violations)

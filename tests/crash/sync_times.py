@@ -31,8 +31,11 @@ class SyncTimes:
 
 
 def grace(syncs, cut, due):
-    """Two syncs may stand between an ack and the disk: one that had begun before, and its own. Where the cut came late,
-    the machine stood still, and the journal with it, maybe before it began a sync."""
-    late = cut - due if cut - due > LATE else 0.0
-    begun = sorted((begin, end) for begin, end in syncs if 0 < begin < cut)[-2:]
-    return PROMISE + late + sum(max(0.0, (min(end, cut) if end else cut) - begin - USUAL) for begin, end in begun)
+    """Each slow sync that reaches into the window widens it. There can be more than two, because the journal syncs
+    several files when it begins a new one. Where the cut came late, the machine stood still, and the journal with it,
+    maybe before it began a sync."""
+    window = PROMISE + (cut - due if cut - due > LATE else 0.0)
+    for end, begin in sorted(((min(end or cut, cut), begin) for begin, end in syncs if 0 < begin < cut), reverse=True):
+        if end > cut - window:
+            window += max(0.0, end - begin - USUAL)
+    return window

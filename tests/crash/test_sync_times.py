@@ -13,8 +13,9 @@ from sync_times import SyncTimes, grace
     ([(9.900, 9.940), (9.940, 0)], 50 + 25 + 45),                   # one slow, the next not ended
     ([(9.940, 10.010), (9.900, 9.940), (0, 0)], 50 + 25 + 45),      # it ended after the power was cut
     ([(9.990, 9.999), (10.001, 0)], 50),                            # begun after it
+    ([(9.900, 9.980), (9.980, 9.981), (9.990, 0)], 50 + 65),        # three files at a change of file
 ])
-def test_grace_is_what_the_last_two_syncs_took_longer(syncs, expected):
+def test_grace_is_what_the_recent_syncs_took_longer(syncs, expected):
     assert grace(syncs, cut=10.0, due=9.99) * 1000 == pytest.approx(expected)
 
 
