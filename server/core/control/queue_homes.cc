@@ -7,7 +7,7 @@ namespace leveret::server {
 namespace {
 
 // A client usually consumes from its temporary queues itself, so its first few share a loop.
-constexpr std::uint64_t kQueuesTogether = 4;
+constexpr std::uint64_t kQueuesTogether = 8;
 // Two queues are often a queue and its dead-letter queue, which are cheaper on one loop.
 constexpr std::uint64_t kLastingQueuesTogether = 2;
 
@@ -32,7 +32,12 @@ std::uint16_t QueueHomes::choose_home(Declarer& client, std::uint16_t loop,
   if (client.queues_created++ > 0) {
     if (client.queues_created <= (is_temporary ? kQueuesTogether : kLastingQueuesTogether))
       return client.first_home;
-    return loop_in_turn(client.first_home, ++client.queues_dealt, slots_.size());
+    // The first home gets no further temporary queue until the other loops have as many.
+    while (true) {
+      const auto next = loop_in_turn(client.first_home, ++client.queues_dealt, slots_.size());
+      const bool is_ahead = is_temporary && client.queues_dealt < kQueuesTogether * slots_.size();
+      if (next != client.first_home || !is_ahead) return next;
+    }
   }
   // The home is not simply the client's loop: where publishers and consumers connect in turn, one
   // loop has all consumers, and the publishers would move there, too.

@@ -69,7 +69,7 @@ void log_legacy_difference(const Vhost& vhost, QueueRecord& record,
 std::uint16_t choose_home(Control& control, const QueueDeclaration& wanted) {
   Connections::Connection* client = control.connections.find(wanted.connection);
   if (wanted.exclusive || client == nullptr) return wanted.loop;
-  const bool is_temporary = wanted.server_named || (wanted.auto_delete && !wanted.durable);
+  const bool is_temporary = wanted.server_named || !wanted.durable;
   return control.homes.choose_home(client->declarer, wanted.loop, is_temporary);
 }
 

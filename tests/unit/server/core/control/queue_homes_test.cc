@@ -28,8 +28,8 @@ TEST(QueueHomes, NoLoopGetsMoreThanTwiceItsShareOfTheFirstQueuesOfSets) {
 TEST(QueueHomes, OnlyAFewTemporaryQueuesStayWithTheirClient) {
   const QueueHomes homes(10);
   QueueHomes::Declarer client;
-  for (int i = 0; i < 4; ++i) EXPECT_EQ(homes.choose_home(client, 7, /*is_temporary=*/true), 7);
-  EXPECT_NE(homes.choose_home(client, 7, /*is_temporary=*/true), 7);
+  for (int i = 0; i < 8; ++i) EXPECT_EQ(homes.choose_home(client, 7, /*is_temporary=*/true), 7);
+  for (int i = 8; i < 80; ++i) EXPECT_NE(homes.choose_home(client, 7, /*is_temporary=*/true), 7);
 }
 
 }  // namespace
