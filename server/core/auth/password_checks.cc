@@ -7,16 +7,17 @@
 #include "config/model/password.h"
 #include "protocol/base/base64.h"
 #include "protocol/base/crypto.h"
+#include "server/runtime/process/processors.h"
 
 namespace leveret::server {
 namespace {
 
 constexpr MonotonicMs kRememberMs = 600'000;
 constexpr MonotonicMs kAttemptCountsMs = 60'000;
+constexpr MonotonicMs kDroppedCountsMs = 300'000;
 constexpr std::size_t kAttemptsMax = 10'000;
 constexpr std::size_t kHostsOfPasswordMax = 4096;
 
-constexpr std::size_t kRunningMax = 2;
 constexpr std::size_t kQueuedMax = 64;
 constexpr std::size_t kFirstTriesOfHostMax = 48;
 // The limit applies separately to each of the two lower ranks.
@@ -32,14 +33,41 @@ std::string attempt_key(const std::string& host, const std::string& user) {
 
 }  // namespace
 
+// Workers have a lower priority than the event loops, so hashes mostly take idle CPU time.
+PasswordChecks::PasswordChecks(const Clock& clock)
+    : PasswordChecks(clock, std::clamp<std::size_t>(available_processors(), 2, 64)) {}
+
+bool PasswordChecks::has_room_for(const std::string& host) {
+  const Lock lock(mutex_);
+  std::size_t all = 0;
+  std::size_t of_host = 0;
+  for (const std::shared_ptr<Check>& other : checks_) {
+    if (other->state != Check::State::kQueued || other->rank != Rank::kFirstTry) continue;
+    ++all;
+    if (other->host == host) ++of_host;
+  }
+  return all < kQueuedMax && of_host < kFirstTriesOfHostMax;
+}
+
+PasswordChecks::Load PasswordChecks::load() {
+  const Lock lock(mutex_);
+  Load result{.parallel = parallel_};
+  for (const Check* other : queued()) {
+    if (other->rank == Rank::kFirstTry) ++result.waiting;
+  }
+  if (clock_.now_ms() - last_dropped_at_ < kDroppedCountsMs) result.dropped = dropped_;
+  return result;
+}
+
 std::string PasswordChecks::key_of(const config::UserDefinition& user, std::string_view password) {
   if (pepper_.empty()) pepper_ = random_bytes(32);
   return sha256(pepper_ + sha256(password) + sha256(user.name) + user.password_hash);
 }
 
-bool PasswordChecks::has_attempt(const std::string& attempt) const {
+bool PasswordChecks::has_tried_another(const std::string& attempt, const std::string& key) const {
   const auto at = attempts_.find(attempt);
-  return at != attempts_.end() && clock_.now_ms() - at->second < kAttemptCountsMs;
+  return at != attempts_.end() && at->second.key != key &&
+         clock_.now_ms() - at->second.began_at < kAttemptCountsMs;
 }
 
 std::optional<bool> PasswordChecks::recall(const std::string& key, const std::string& host,
@@ -52,7 +80,7 @@ std::optional<bool> PasswordChecks::recall(const std::string& key, const std::st
   std::unordered_set<std::string>& hosts = right->second.hosts;
   // A host that is guessing gets no quick answer for the right password. Otherwise every quick
   // refusal would tell it that a guess is wrong, without the cost of a hash.
-  if (!hosts.contains(host) && has_attempt(attempt)) return std::nullopt;
+  if (!hosts.contains(host) && has_tried_another(attempt, key)) return std::nullopt;
   if (hosts.size() < kHostsOfPasswordMax) hosts.insert(host);
   right->second.until = now + kRememberMs;
   return true;
@@ -89,9 +117,9 @@ bool PasswordChecks::check(const config::UserDefinition& user, std::string_view 
   Check wanted{key_of(user, password), requester.host, attempt_key(requester.host, user.name)};
   // Another thread may have finished the same check meanwhile.
   if (const auto result = recall(wanted.key, wanted.host, wanted.attempt)) return *result;
-  wanted.rank = imitated                      ? Rank::kImitated
-                : has_attempt(wanted.attempt) ? Rank::kRepeated
-                                              : Rank::kFirstTry;
+  wanted.rank = imitated                                        ? Rank::kImitated
+                : has_tried_another(wanted.attempt, wanted.key) ? Rank::kRepeated
+                                                                : Rank::kFirstTry;
   const std::shared_ptr<Check> own = join(std::move(wanted));
   while (own->state == State::kQueued || own->state == State::kRunning) {
     if ((requester.has_left && requester.has_left()) || place.must_stop()) {
@@ -134,11 +162,12 @@ auto PasswordChecks::join(Check wanted) -> std::shared_ptr<Check> {
   if (wanted.rank != Rank::kImitated) {
     const MonotonicMs now = clock_.now_ms();
     if (attempts_.size() >= kAttemptsMax) {
-      std::erase_if(attempts_,
-                    [now](const auto& entry) { return now - entry.second >= kAttemptCountsMs; });
+      std::erase_if(attempts_, [now](const auto& entry) {
+        return now - entry.second.began_at >= kAttemptCountsMs;
+      });
       if (attempts_.size() >= kAttemptsMax / 2) attempts_.clear();
     }
-    attempts_[wanted.attempt] = now;
+    attempts_[wanted.attempt] = {now, wanted.rank == Rank::kFirstTry ? wanted.key : ""};
   }
   wanted.waiters = 1;
   auto added = std::make_shared<Check>(std::move(wanted));
@@ -157,8 +186,6 @@ void PasswordChecks::enforce_limits(const Check& added) {
       added.rank == Rank::kFirstTry ? kFirstTriesOfHostMax : kGuessesOfHostMax;
   if (share.size() <= share_max && all.size() <= kQueuedMax) return;
   Check& last = *(share.size() > share_max ? share : all).back();
-  // A first try that was dropped unchecked must still count as a first try when the client retries.
-  if (last.rank == Rank::kFirstTry) attempts_.erase(last.attempt);
   finish(last, Check::State::kDropped);
 }
 
@@ -184,19 +211,24 @@ bool PasswordChecks::may_start(const Check& check) const {
     if (other->state == Check::State::kRunning) ++running;
   }
   // A likely guess starts only when no other check runs, so that it leaves the CPU to first tries.
-  const std::size_t running_max = check.rank == Rank::kFirstTry ? kRunningMax : 1;
+  const std::size_t running_max = check.rank == Rank::kFirstTry ? parallel_ : 1;
   return running < running_max && queued().front() == &check;
 }
 
 void PasswordChecks::finish(Check& check, Check::State state) {
   check.state = state;
+  if (state == Check::State::kDropped && check.rank == Rank::kFirstTry) {
+    const MonotonicMs now = clock_.now_ms();
+    if (now - std::exchange(last_dropped_at_, now) >= kDroppedCountsMs) dropped_ = 0;
+    ++dropped_;
+  }
   std::erase_if(checks_, [&check](const auto& other) { return other.get() == &check; });
   changed_.notify_all();
 }
 
 void PasswordChecks::remember(const Check& check, bool is_right) {
-  // The two maps stay small: they hold passwords in use, and at most the results that two cores can
-  // compute in ten minutes.
+  // The two maps stay small: they hold passwords in use, and at most the results that can be
+  // computed in ten minutes.
   const MonotonicMs now = clock_.now_ms();
   if (!is_right) {
     std::erase_if(wrong_until_, [now](const auto& entry) { return entry.second <= now; });
