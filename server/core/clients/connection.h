@@ -110,6 +110,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
     interrupted_ = true;
     close_by_server(error);
   }
+  // Fills in the protocol, the mechanism, the client's properties and the negotiated limits, as far
+  // as the handshake has got. Unlike report(), it works in every phase.
+  virtual void describe_handshake(ConnectionState* /*state*/) const {}
   // Empty: the connection is not open, or not listed. Also passes on its message counts.
   virtual std::optional<ConnectionState> report() { return std::nullopt; }
   virtual std::vector<ConsumerState> consumers() const { return {}; }
