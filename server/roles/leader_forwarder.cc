@@ -13,9 +13,11 @@ void LeaderForwarder::set_leader(const std::string& address) {
 }
 
 void LeaderForwarder::relay(Service service, std::unique_ptr<Transport> client) {
-  loops_.post_to_relay([service, shared = std::shared_ptr(std::move(client))](Relay& target) {
-    target.accept(service, shared);
-  });
+  // The relay must become the only owner, because a watched socket is destroyed on its loop. This
+  // thread's copy of the task can outlive the connection.
+  const auto holder = std::make_shared<std::unique_ptr<Transport>>(std::move(client));
+  loops_.post_to_relay(
+      [service, holder](Relay& target) { target.accept(service, std::move(*holder)); });
 }
 
 std::optional<HttpResponse> LeaderForwarder::forward(const HttpRequest& request) const {

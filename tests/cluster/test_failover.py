@@ -1,5 +1,7 @@
 """Three nodes: what clients get of any of them, and what stays when one goes."""
+import os
 import signal
+import socket
 import ssl
 import subprocess
 from contextlib import suppress
@@ -212,3 +214,15 @@ def test_a_signal_ends_a_node_whatever_it_is_doing(cluster):
     followers[0].thaw()
     followers[0].process.send_signal(signal.SIGHUP)
     followers[0].wait_log("configuration reloaded").stop()
+
+
+def test_a_follower_survives_clients_that_leave_at_once(cluster):
+    follower = cluster.followers()[0]
+    # On one core, the relay is often done with a client before the thread that accepted it runs again.
+    core = {min(os.sched_getaffinity(0))}
+    for thread in os.listdir(f"/proc/{follower.process.pid}/task"):
+        with suppress(ProcessLookupError):
+            os.sched_setaffinity(int(thread), core)
+    for _ in range(500):
+        socket.create_connection(follower.address).close()
+    await_service([follower])

@@ -34,7 +34,7 @@ def test_a_follower_reloads_all_nodes_or_none(cluster):
     leader.kill()
     successor = eventually(lambda: next((node for node in (asked, other) if node.is_healthy("leader")), None))
     publish(successor, "jobs", [20])  # This declares the queue with its previous arguments.
-    assert successor.api("queues/%2F/jobs")["messages"] == 5
+    eventually(lambda: successor.api("queues/%2F/jobs")["messages"] == 5)
     assert reload(successor, code=69) == {leader.name: "unreachable", asked.name: "applied", other.name: "applied"}
 
 

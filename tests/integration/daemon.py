@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 
 DEFAULT_BINARY = Path(__file__).resolve().parents[2] / "build/release/server/leveret"
-SANITIZER_REPORT = re.compile(r"ERROR: AddressSanitizer|ThreadSanitizer|runtime error")
+SANITIZER_REPORT = re.compile(r"ERROR: AddressSanitizer|ThreadSanitizer|runtime error|: assertion failed: ")
 LOOPS_KEY = re.compile(r'^loops:|"loops":', re.MULTILINE)
 
 CONFIG = r"""listeners:

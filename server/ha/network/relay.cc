@@ -38,7 +38,7 @@ Relay::Relay(Loop& loop, const std::shared_ptr<const TlsContext>& tls)
   loop.at(Step::kAnswer, [this] { dial_waiting(); });
 }
 
-void Relay::accept(Service service, std::shared_ptr<Transport> client) {
+void Relay::accept(Service service, std::unique_ptr<Transport> client) {
   loop_.assert_home();
   const ConnectionId id(++last_id_);
   client->socket().watch(loop_, [this, id](Socket::Ready) { serve(id); });

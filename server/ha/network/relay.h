@@ -25,7 +25,7 @@ class Relay {
 
   // Must be called before the loop runs. The leader learns this name with each tunnel.
   void set_node_name(std::string name) { node_name_ = std::move(name); }
-  void accept(Service service, std::shared_ptr<Transport> client);
+  void accept(Service service, std::unique_ptr<Transport> client);
   // `address` is HOST:PORT, or empty if no leader serves.
   void set_leader(const std::string& address);
 
@@ -42,7 +42,7 @@ class Relay {
     };
 
     Service service = Service::kAmqp;
-    std::shared_ptr<Transport> client;
+    std::unique_ptr<Transport> client;
     Phase phase = Phase::kGreeting;
     MonotonicMs until = kNoDeadline;  // see set_deadline()
     std::unique_ptr<TlsTransport> leader = nullptr;
