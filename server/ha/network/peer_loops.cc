@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "queue/store/file_name.h"
 #include "queue/store/posix_disk.h"
 #include "server/runtime/loop/call.h"
 #include "server/runtime/net/listener.h"
