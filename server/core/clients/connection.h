@@ -23,6 +23,7 @@
 namespace leveret::server {
 
 class ClientConsumers;
+struct ClientDetails;
 struct OverdueDelivery;
 
 // Why a connection handles no further request. Several reasons can apply, and each ends by itself.
@@ -115,6 +116,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   virtual void describe_handshake(ConnectionState* /*state*/) const {}
   // Empty: the connection is not open, or not listed. Also passes on its message counts.
   virtual std::optional<ConnectionState> report() { return std::nullopt; }
+  // Adds what only its protocol has. REQUIRES: report() is not empty.
+  virtual void describe(ClientDetails* /*details*/) {}
   virtual std::vector<ConsumerState> consumers() const { return {}; }
   // Null: there is no such channel.
   virtual ClientConsumers* consumers_of(const ChannelAddress& /*channel*/) { return nullptr; }
