@@ -205,6 +205,15 @@ void ClientContext::declare_reply_address(const std::string& name, Callback<Decl
       answer);
 }
 
+void ClientContext::ask_if_auto_delete(const std::string& queue, Callback<bool> then) {
+  const auto look = [name = vhost_name(), queue](Control& control, const Reply<bool>& reply) {
+    Vhost* vhost = control.vhosts.find(name);
+    const QueueRecord* record = vhost == nullptr ? nullptr : vhost->find_queue(queue);
+    reply(control.loop, record != nullptr && record->auto_delete);
+  };
+  ask_control<bool>(connection_, look, std::move(then));
+}
+
 void ClientContext::delete_queue(DeleteQueue wanted, Callback<QueueDeleted> then) {
   wanted.vhost = vhost_name();
   wanted.connection = connection_.id();

@@ -110,6 +110,8 @@ class ClientContext {
   // The broker names a queue whose name is empty. Without `with_counts` the answer comes sooner,
   // and its counts are 0.
   void declare_queue(QueueDeclaration wanted, bool with_counts, Callback<DeclaredQueue> then);
+  // Like a passive declaration, it needs no permission. A missing queue gives false.
+  void ask_if_auto_delete(const std::string& queue, Callback<bool> then);
   void delete_queue(DeleteQueue wanted, Callback<QueueDeleted> then);
   struct Purged {
     ErrorResult error;
