@@ -13,14 +13,29 @@ void HeldRecords::Rewrite::add_to(RecordBatch* batch) const {
   batch->add_message(info, message, {target}, {});
 }
 
+void HeldRecords::hold(const QueueSeq& place, std::uint32_t file) {
+  Block& block = blocks_[Block::start_of(place)];
+  block.bits |= Block::bit_of(place.seq);
+  block.file = std::min(block.file, file);
+}
+
+bool HeldRecords::holds(const QueueSeq& place) const {
+  const auto block = blocks_.find(Block::start_of(place));
+  return block != blocks_.end() && (block->second.bits & Block::bit_of(place.seq)) != 0;
+}
+
 HeldRecords::Held* HeldRecords::find(const QueueSeq& place) {
-  const auto at = held_.find(place);
-  return at == held_.end() ? nullptr : &at->second;
+  return holds(place) ? &held_[place] : nullptr;
 }
 
 std::optional<HeldRecords::Held> HeldRecords::release(const QueueSeq& place) {
-  const auto at = held_.find(place);
-  if (at == held_.end()) return std::nullopt;
+  const auto block = blocks_.find(Block::start_of(place));
+  const std::uint64_t bit = Block::bit_of(place.seq);
+  if (block == blocks_.end() || (block->second.bits & bit) == 0) return std::nullopt;
+  block->second.bits &= ~bit;
+  if (block->second.bits == 0) blocks_.erase(block);
+  const auto at = held_.empty() ? held_.end() : held_.find(place);
+  if (at == held_.end()) return Held();
   Held held = std::move(at->second);
   held_.erase(at);
   return held;
@@ -41,13 +56,17 @@ void HeldRecords::when_settled(QueueKey key, const std::function<void()>& then) 
 
 std::map<QueueKey, std::set<std::uint64_t>> HeldRecords::held_seqs() const {
   std::map<QueueKey, std::set<std::uint64_t>> seqs;
-  for (const auto& [place, held] : held_) seqs[place.queue].insert(place.seq);
+  for (const auto& [start, block] : blocks_) {
+    for (std::uint64_t seq = start.seq; seq < start.seq + Block::kPlaces; ++seq) {
+      if ((block.bits & Block::bit_of(seq)) != 0) seqs[start.queue].insert(seq);
+    }
+  }
   return seqs;
 }
 
 std::uint32_t HeldRecords::oldest_file() const {
   std::uint32_t oldest = UINT32_MAX;
-  for (const auto& [place, held] : held_) oldest = std::min(oldest, held.file);
+  for (const auto& [start, block] : blocks_) oldest = std::min(oldest, block.file);
   return oldest;
 }
 
@@ -62,7 +81,7 @@ bool HeldRecords::append_moving(std::uint32_t up_to, std::uint32_t current_file,
                                 RecordBatch* batch) {
   bool any = false;
   for (auto& [place, moving] : moving_) {
-    if (moving.file > up_to || held_.contains(place)) continue;
+    if (moving.file > up_to || holds(place)) continue;
     moving.dead.add_to(batch);
     queues_.unneed(std::exchange(moving.file, current_file));
     queues_.need(current_file);

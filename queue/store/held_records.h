@@ -32,7 +32,6 @@ class HeldRecords {
   };
   // What has happened to a held message, and must stand behind its record.
   struct Held {
-    std::uint32_t file = 0;  // the record goes to this journal file or a later one
     bool settled = false;
     std::optional<Rewrite> again;
     std::vector<std::function<void()>> then;
@@ -40,15 +39,17 @@ class HeldRecords {
 
   explicit HeldRecords(AttachedQueues& queues) : queues_(queues) {}
 
-  void hold(const QueueSeq& place, std::uint32_t file) { held_[place].file = file; }
-  bool holds_any() const { return !held_.empty(); }
+  // The record will go to the journal file `file` or to a later one.
+  void hold(const QueueSeq& place, std::uint32_t file);
+  bool holds(const QueueSeq& place) const;
+  bool holds_any() const { return !blocks_.empty(); }
   // Null, or empty: the place is not held.
   Held* find(const QueueSeq& place);
   std::optional<Held> release(const QueueSeq& place);
   // Runs when no settlement of that queue is held back any more, of those that are now.
   void when_settled(QueueKey key, const std::function<void()>& then);
   std::map<QueueKey, std::set<std::uint64_t>> held_seqs() const;
-  // The first journal file that a held record may go to; UINT32_MAX: none is held.
+  // No held record goes to a journal file before this one; UINT32_MAX: none is held.
   std::uint32_t oldest_file() const;
 
   // `file`: the journal file that the dead message needs; 0: none.
@@ -63,6 +64,18 @@ class HeldRecords {
   bool append_moving(std::uint32_t up_to, std::uint32_t current_file, RecordBatch* batch);
 
  private:
+  // The held places among 64 consecutive ones of a queue. A wide fan-out holds tens of thousands of
+  // places, and a table with an entry for each would not fit into the processor's cache.
+  struct Block {
+    static constexpr std::uint64_t kPlaces = 64;
+    static QueueSeq start_of(const QueueSeq& place) {
+      return {place.queue, place.seq - place.seq % kPlaces};
+    }
+    static std::uint64_t bit_of(std::uint64_t seq) { return std::uint64_t{1} << (seq % kPlaces); }
+
+    std::uint64_t bits = 0;           // never 0 in the table
+    std::uint32_t file = UINT32_MAX;  // the lowest that hold() was given
+  };
   struct Moving {
     Rewrite dead;
     std::uint32_t file = 0;
@@ -74,7 +87,9 @@ class HeldRecords {
   };
 
   AttachedQueues& queues_;
-  boost::unordered_flat_map<QueueSeq, Held, PlaceHash> held_;
+  boost::unordered_flat_map<QueueSeq, Block, PlaceHash> blocks_;  // by their start
+  boost::unordered_flat_map<QueueSeq, Held, PlaceHash>
+      held_;  // only those that find() has returned
   boost::unordered_flat_map<QueueSeq, Moving, PlaceHash> moving_;
 };
 

@@ -92,7 +92,7 @@ class QueueStore {
                   const Effect& dead);
   void release(const std::vector<MessageTarget>& targets);
   // The place waits for release().
-  bool is_held(const QueueSeq& place) { return held_.find(place) != nullptr; }
+  bool is_held(const QueueSeq& place) const { return held_.holds(place); }
   // The settlement that settle_later() has announced is still to come.
   bool is_moving(const QueueSeq& place) const { return held_.is_moving(place); }
 
