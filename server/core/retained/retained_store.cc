@@ -77,6 +77,11 @@ void RetainedStore::set_vhosts(const std::set<std::string>& names) {
   for (const std::string& name : names) vhosts_.try_emplace(name, 0);
 }
 
+void RetainedStore::add_vhost(const std::string& name) {
+  const Lock lock(mutex_);
+  vhosts_.try_emplace(name, 0);
+}
+
 bool RetainedStore::add_change(Change change) {
   if (is_stopping_) return false;
   ensure_thread();

@@ -42,6 +42,8 @@ class RetainedStore {
   void set_limits(const RetainedAmount& limits);
   // Names the vhosts that exist. The messages of all others are deleted, and new ones are refused.
   void set_vhosts(const std::set<std::string>& names);
+  // Adds one to them, without the cost of naming all.
+  void add_vhost(const std::string& name);
 
   // See RetainedMessages. A null message deletes, too.
   void put(std::string_view vhost, std::string_view topic, queue::MessageRef message,
