@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures brokers in turn under RabbitMQ's PerfTest, and during the fill of a long queue. See README.md."""
+"""Measures brokers in turn under RabbitMQ's PerfTest, with a long queue, and with short connections. See README.md."""
 import argparse
 import json
 import os
@@ -10,10 +10,12 @@ import sys
 import tempfile
 import threading
 from collections import Counter
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
+from statistics import median
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/integration"))
@@ -38,6 +40,7 @@ PERFTEST_CASES = {
     "100 services at 50/s": persistent(
         1 << 10, f"--confirm 10 --qos 20 --producers {SERVICES} --consumers {SERVICES} --rate 50",
         f"--queue-pattern {{name}}-%d --queue-pattern-from 1 --queue-pattern-to {SERVICES}"),
+    "confirms at a low rate": persistent(1 << 10, "--confirm 1 --qos 100 --producers 20 --rate 33"),
     "persistent 64 KiB": persistent(64 << 10, "--confirm 100 --qos 100"),
     "persistent 1 MiB": persistent(1 << 20, "--confirm 10 --qos 10"),
     "stream 1 KiB": "--stream-queue --size 1024 --confirm 1000 --qos 1000 --queue {name}",
@@ -85,6 +88,21 @@ def describe(messages, seconds, before, after):
     shares = [(name, used / threads.total()) for name, used in threads.most_common()]
     return (f"{messages / seconds:9,.0f}/s {(after.total - before.total) * 1e6 / messages:8.2f} CPU s/million  "
             + ", ".join(f"{name} {share:.0%}" for name, share in shares if share >= 0.01))
+
+
+def describe_latency(reports: list[str]) -> str:
+    """PerfTest gives percentiles for each second. This takes the median of each over all seconds."""
+    text = ""
+    for kind in ("consumer", "confirm"):
+        rows = re.findall(rf"{kind} latency: \d+/(\d+)/\d+/\d+/(\d+)", "".join(reports))
+        if rows:
+            p50_ms, p99_ms = (median(map(int, column)) / 1000 for column in zip(*rows, strict=True))
+            text += f"; {kind} p50 {p50_ms:.2f} ms, p99 {p99_ms:.2f} ms"
+    return text
+
+
+def peak_memory_mib(pid: int) -> float:
+    return int(Path(f"/proc/{pid}/status").read_text().partition("VmHWM:")[2].split()[0]) / 1024
 
 
 def install_perftest():
@@ -154,6 +172,7 @@ def measure_perftest(case, broker, name, options):
     command = ["java", "-cp", f"{JARS}/*", "com.rabbitmq.perf.PerfTest", "--uri", f"{scheme}://{HOST}:{port}",
                *PERFTEST_CASES[case].format(name=name).split()]
     output, before, messages, begin, previous = "", None, 0, 0, 0
+    reports = []
     with child(command, options.warm_up + options.seconds + 120) as java:
         # PerfTest reports about once a second, so times are rounded to whole seconds.
         for line in java.stdout:
@@ -163,34 +182,51 @@ def measure_perftest(case, broker, name, options):
             now, rate = map(float, report.groups())
             if before:
                 messages += rate * (now - previous)
+                reports.append(line)
                 if messages and round(now - begin) >= options.seconds:
-                    return describe(messages, now - begin, before, CpuTime(broker.pid))
+                    return describe(messages, now - begin, before, CpuTime(broker.pid)) + describe_latency(reports)
             elif round(now) >= options.warm_up:
                 before, begin = CpuTime(broker.pid), now
             previous = now
     sys.exit(f"PerfTest gave no result for '{case}':\n{output[-3000:]}")
 
 
-def measure_fill(broker, name, options):
-    def bench(words):
-        return child([options.binaries[0].resolve().with_name("leveret-bench"), *words.split(), "--json",
-                      "--host", HOST, "--port", str(broker.port), "--pid", str(broker.pid)], options.seconds + 900)
-
-    def result_of(process):
+@contextmanager
+def bench(words: str, broker: Broker, options: argparse.Namespace) -> Iterator[Callable[[], dict[str, float]]]:
+    """Starts leveret-bench, and yields a function that waits for its result."""
+    def result() -> dict[str, float]:
         output = process.communicate()[0]
         if process.returncode != 0:
             sys.exit(f"leveret-bench failed:\n{output}")
         return json.loads(output)
 
+    with child([options.binaries[0].resolve().with_name("leveret-bench"), *words.split(), "--json",
+                "--host", HOST, "--port", str(broker.port)], options.seconds + 900) as process:
+        yield result
+
+
+def measure_backlog(words: str, broker: Broker, name: str, options: argparse.Namespace) -> str:
     before = CpuTime(broker.pid)
-    with (bench(f"latency --persistent --rate 2000 --warmup 0 --seconds {options.seconds} --queue {name}.n") as client,
-          bench(f"fill --size 1024 --messages {FILL_MESSAGES} --queue {name}") as filler):
-        fill = result_of(filler)
-        after = CpuTime(broker.pid)
-        p99_ms = result_of(client)["latency_p99_us"] / 1000
-    seconds = FILL_MESSAGES / fill["messages_per_s"]
-    return (f"{describe(FILL_MESSAGES, seconds, before, after)}; filled in {seconds:.1f} s, "
-            f"neighbour's p99 {p99_ms:.1f} ms, peak memory {fill['broker_rss_max_mib']:.0f} MiB")
+    with bench(f"{words} --messages {FILL_MESSAGES} --queue {name}", broker, options) as result:
+        return describe(FILL_MESSAGES, FILL_MESSAGES / result()["messages_per_s"], before, CpuTime(broker.pid))
+
+
+def measure_fill_and_drain(broker: Broker, name: str, options: argparse.Namespace) -> str:
+    return "; then ".join(measure_backlog(words, broker, name, options) for words in ("fill --size 1024", "drain"))
+
+
+def measure_neighbour(broker: Broker, name: str, options: argparse.Namespace) -> str:
+    words = f"latency --persistent --rate 2000 --warmup 0 --seconds {options.seconds} --queue {name}.n"
+    with bench(words, broker, options) as result:
+        fill = measure_backlog("fill --size 1024", broker, name, options)
+        seen = result()
+    return f"{fill}; neighbour p50 {seen['latency_p50_us'] / 1000:.2f} ms, p99 {seen['latency_p99_us'] / 1000:.2f} ms"
+
+
+def measure_connections(broker: Broker, _: str, options: argparse.Namespace) -> str:
+    before = CpuTime(broker.pid)
+    with bench(f"connection-churn --connections 1 --warmup 0 --seconds {options.seconds}", broker, options) as result:
+        return describe(result()["cycles_per_s"] * options.seconds, options.seconds, before, CpuTime(broker.pid))
 
 
 def main():
@@ -204,7 +240,9 @@ def main():
     parser.add_argument("--warm-up", type=int, default=5, help="seconds of PerfTest that do not count (default: 5)")
     parser.add_argument("--rounds", type=int, default=1, help="measurements per case and broker (default: 1)")
     options = parser.parse_args()
-    cases = {case: partial(measure_perftest, case) for case in PERFTEST_CASES} | {"fill with a neighbour": measure_fill}
+    cases = {case: partial(measure_perftest, case) for case in PERFTEST_CASES} | {
+        "fill and drain": measure_fill_and_drain, "fill with a neighbour": measure_neighbour,
+        "connect and close": measure_connections}
     chosen = [case for case in cases if re.search(options.only, case)]
     if not chosen:
         parser.error(f"--only matches none of these cases: {'; '.join(cases)}")
@@ -220,7 +258,8 @@ def main():
             print(case, flush=True)
             for label, start in list(brokers.items()) * options.rounds:
                 with start() as broker, unique_name(broker) as name:
-                    print(f"  {label:{max(map(len, brokers))}} {cases[case](broker, name, options)}", flush=True)
+                    print(f"  {label:{max(map(len, brokers))}} {cases[case](broker, name, options)}; "
+                          f"peak memory {peak_memory_mib(broker.pid):.0f} MiB", flush=True)
 
 
 if __name__ == "__main__":
