@@ -59,6 +59,12 @@ bool SessionQueue::has_ready(MessageSeq seq) const {
   }
 }
 
+std::vector<queue::Entry> SessionQueue::ready_after(MessageSeq seq) const {
+  queue::MessageQueue::Cursor cursor;
+  cursor.after = seq;
+  return host_->core().look(&cursor, last_seq().value - seq.value).entries;
+}
+
 bool SessionQueue::append(const queue::MessageRef& message) const {
   const queue::store::OpenRecord record(store_of(*loop_), message);
   return host_->publish(message);

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <span>
+#include <vector>
 
 #include "server/core/clients/connection.h"
 #include "server/core/control/mqtt_sessions.h"
@@ -37,6 +38,8 @@ class SessionQueue {
   MessageSeq last_seq() const { return MessageSeq(host_->core().last_seq()); }
   // Whether the message is ready, in memory or in a page.
   bool has_ready(MessageSeq seq) const;
+  // The ready messages after this one, as far as they are in memory.
+  std::vector<queue::Entry> ready_after(MessageSeq seq) const;
 
   // These two add a message that the broker has made. False: the queue has refused it.
   bool append(const queue::MessageRef& message) const;

@@ -40,6 +40,7 @@ Database open_database(const std::string& path, config::DatabaseFiles& files) {
     files.sync(std::filesystem::absolute(path).parent_path().string());
     create_tables(database);
   }
+  ensure_change_column(database);
   return database;
 }
 
@@ -92,17 +93,18 @@ struct RetainedFile::Statements {
   Statement commit = db.prepare("COMMIT");
   Statement look_up = db.prepare("SELECT id, size FROM messages WHERE vhost = ? AND topic = ?");
   Statement insert = db.prepare(std::string("INSERT INTO messages (") + kRowColumns +
-                                ") VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
+                                ", change_number) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
   // It leaves vhost and topic alone, so that no page of their index is written.
   Statement update = db.prepare(
       "UPDATE messages SET expires_at = ?3, size = ?4, qos = ?5, persistent = ?6, priority = ?7, "
-      "expiration = ?8, checksum = ?9, image = ?10 WHERE id = ?11");
+      "expiration = ?8, checksum = ?9, image = ?10, change_number = ?11 WHERE id = ?12");
   Statement erase = db.prepare("DELETE FROM messages WHERE id = ?");
   Statement erase_expired = db.prepare(delete_some_sql("expires_at > 0 AND expires_at <= ?"));
   Statement erase_in_vhost = db.prepare(delete_some_sql("vhost = ?"));
   Statement scan =
       db.prepare("SELECT topic, id FROM messages WHERE vhost = ? AND topic >= ? ORDER BY topic");
-  Statement read = db.prepare(std::string("SELECT ") + kRowColumns + " FROM messages WHERE id = ?");
+  Statement read = db.prepare(std::string("SELECT ") + kRowColumns +
+                              ", change_number FROM messages WHERE id = ?");
   Statement next_expiry = db.prepare(
       "SELECT expires_at FROM messages WHERE expires_at > 0 ORDER BY expires_at LIMIT 1");
   Statement set_amount = db.prepare("UPDATE vhosts SET messages = ?, bytes = ? WHERE id = ?");
@@ -212,7 +214,8 @@ bool RetainedFile::put(std::string_view vhost, MessageRow row, const RetainedAmo
   }
   Statement& write = old ? sql_->update : sql_->insert;
   bind_row(write, row);
-  if (old) write.bind(11, old->id);
+  write.bind(11, static_cast<std::int64_t>(row.change));
+  if (old) write.bind(12, old->id);
   write.step();
   count(row.vhost_id, old ? 0 : 1, added_bytes());
   if (row.expires_at > 0) next_expiry_ = std::min(next_expiry_, row.expires_at);
@@ -271,6 +274,7 @@ bool RetainedFile::add_match(std::int64_t id, std::int64_t now, RetainedBatch* b
                              std::uint64_t* bytes) {
   sql_->read.bind(1, id);
   std::optional<MessageRow> row = sql_->read.step() ? read_row(sql_->read) : std::nullopt;
+  if (row) row->change = static_cast<std::uint64_t>(sql_->read.integer(10));
   sql_->read.reset();
   if (!row) {
     log_of(LogArea::kStore)
@@ -287,7 +291,7 @@ bool RetainedFile::add_match(std::int64_t id, std::int64_t now, RetainedBatch* b
       row->expires_at > 0 ? std::min(row->expires_at - now, row->message->expiration_ms()) : -1;
   if (remaining_ms == 0) return false;
   batch->messages.push_back(
-      {std::move(row->topic), std::move(row->message), row->qos, remaining_ms});
+      {std::move(row->topic), std::move(row->message), row->qos, remaining_ms, row->change});
   return true;
 }
 

@@ -19,6 +19,8 @@ struct RetainedMessage {
   std::uint8_t qos = 0;
   // The time until the message expires, which is at least 1. -1: it does not expire.
   std::int64_t remaining_ms = -1;
+  // The number of the change that has stored it; see RetainedMessages::last_change().
+  std::uint64_t change = 0;
 };
 
 // One part of the messages that match a filter, in the byte order of their topics.

@@ -27,6 +27,9 @@ RetainedMessages& retained_of(Loop& loop) {
   return loop.part<RetainedMessages>();
 }
 
+RetainedMessages::RetainedMessages(Loop& loop, RetainedStore& store)
+    : loop_(loop), store_(store), order_(loop, store.claims()) {}
+
 void RetainedMessages::put(std::string_view vhost, std::string_view topic,
                            queue::MessageRef message, std::uint8_t qos, PutDone done) {
   loop_.assert_home();
@@ -39,13 +42,19 @@ bool RetainedMessages::is_empty(std::string_view vhost) const {
   return store_.is_empty(vhost);
 }
 
-void RetainedMessages::find(std::string_view vhost, std::string_view filter, std::string cursor,
-                            Found found) {
+std::uint64_t RetainedMessages::last_change() const {
   loop_.assert_home();
-  if (is_empty(vhost))
-    return loop_.send(loop_.index(), Task([found = std::move(found)](Loop&) { found({}); }));
-  store_.find({std::string(vhost), std::string(filter), std::move(cursor)},
-              retained::posted_to(loop_, std::move(found)));
+  return store_.last_change();
+}
+
+bool RetainedMessages::is_since_start(std::uint64_t change) const {
+  loop_.assert_home();
+  return store_.is_since_start(change);
+}
+
+void RetainedMessages::find(std::vector<RetainedQuery> queries, std::uint64_t change, Found found) {
+  loop_.assert_home();
+  store_.find_each(std::move(queries), change, retained::posted_to(loop_, std::move(found)));
 }
 
 bool RetainedMessages::is_congested() const {

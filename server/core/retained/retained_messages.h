@@ -2,10 +2,11 @@
 
 #include <cstdint>
 #include <functional>
-#include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/core/retained/retained_message.h"
+#include "server/core/retained/writer_order.h"
 
 namespace leveret::server {
 
@@ -19,16 +20,19 @@ class RetainedStore;
 // run in the order of the calls. At shutdown, callbacks are dropped.
 //
 // A subscriber misses nothing if a publisher calls put() before it routes the message, and the
-// subscriber calls find() after its binding is installed.
+// subscriber calls last_change() after its binding is installed.
 //
 // Home loop: the one that has it as a part.
 class RetainedMessages {
  public:
   using PutDone = std::function<void(RetainResult)>;
-  using Found = std::function<void(RetainedBatch)>;
+  using Found = std::function<void(std::vector<RetainedBatch>)>;
 
   // `store` must outlive the loop's last turn.
-  RetainedMessages(Loop& loop, RetainedStore& store) : loop_(loop), store_(store) {}
+  RetainedMessages(Loop& loop, RetainedStore& store);
+
+  // A publisher claims its topic here before put().
+  retained::WriterOrder& order() { return order_; }
 
   // Replaces the retained message of `topic`, which is an MQTT topic name with slashes. A message
   // with an empty body deletes it. The message expires message->expiration_ms() after this call.
@@ -40,11 +44,15 @@ class RetainedMessages {
   // True: find() would return nothing for any filter, so the caller can skip it.
   bool is_empty(std::string_view vhost) const;
 
-  // Finds the next messages that match `filter`, which is a valid MQTT topic filter without
-  // "$share/NAME/". `cursor` is empty at first, and then the `next` of the previous batch. A batch
-  // has at most 256 messages, and ends with the message that takes it past 64 KiB. It reflects
-  // every put() that was called before, on any loop. The caller checks the topic permissions.
-  void find(std::string_view vhost, std::string_view filter, std::string cursor, Found found);
+  // The number of the last put() on any loop. Numbers grow while the broker runs, and are never 0.
+  std::uint64_t last_change() const;
+  // False: the number is from before a restart, and cannot be compared with others.
+  bool is_since_start(std::uint64_t change) const;
+
+  // Finds one batch each for the first few queries, at least for one. Only the last batch can have
+  // a `next`. They reflect every put() up to the number `change`, and may reflect later ones. The
+  // caller checks the topic permissions.
+  void find(std::vector<RetainedQuery> queries, std::uint64_t change, Found found);
 
   // Backpressure. True: too many changes wait for the disk. put() still takes them, but the caller
   // should stop reading from the publisher, and call when_ready().
@@ -55,6 +63,7 @@ class RetainedMessages {
  private:
   Loop& loop_;
   RetainedStore& store_;
+  retained::WriterOrder order_;
 };
 
 // REQUIRES: the loop is one for connections, and the caller runs on it.

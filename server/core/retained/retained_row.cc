@@ -50,15 +50,21 @@ void create_tables(sqlite::Database& database) {
   database.execute("BEGIN IMMEDIATE");
   database.execute(
       "CREATE TABLE vhosts (id INTEGER PRIMARY KEY, name BLOB, messages INTEGER, bytes INTEGER)");
-  // The image is the last column, so that the others can be read without its overflow pages.
+  // The columns before the image can be read without its overflow pages.
   database.execute(
       "CREATE TABLE messages (id INTEGER PRIMARY KEY, vhost INTEGER, topic BLOB, "
       "expires_at INTEGER, size INTEGER, qos INTEGER, persistent INTEGER, priority INTEGER, "
-      "expiration INTEGER, checksum INTEGER, image BLOB)");
+      "expiration INTEGER, checksum INTEGER, image BLOB, change_number INTEGER)");
   database.execute("CREATE UNIQUE INDEX by_topic ON messages (vhost, topic)");
   database.execute("CREATE INDEX by_expiry ON messages (expires_at) WHERE expires_at > 0");
   database.execute("PRAGMA user_version = " + std::to_string(kFormatVersion));
   database.execute("COMMIT");
+}
+
+void ensure_change_column(sqlite::Database& database) {
+  const std::string count = database.ask(
+      "SELECT count(*) FROM pragma_table_info('messages') WHERE name = 'change_number'");
+  if (count == "0") database.execute("ALTER TABLE messages ADD COLUMN change_number INTEGER");
 }
 
 std::int64_t MessageRow::size() const {

@@ -23,6 +23,8 @@ class NewerFormat : public std::runtime_error {
 // Returns false if the database has no tables yet. Throws NewerFormat.
 bool has_tables(config::sqlite::Database& database);
 void create_tables(config::sqlite::Database& database);
+// Adds the optional column change_number if it is missing.
+void ensure_change_column(config::sqlite::Database& database);
 
 struct MessageRow {
   // What the message counts toward mqtt.retained_max_bytes.
@@ -33,6 +35,7 @@ struct MessageRow {
   std::int64_t expires_at = 0;  // milliseconds since 1970; 0: never
   std::uint8_t qos = 0;
   queue::MessageRef message;
+  std::uint64_t change = 0;  // not among kRowColumns
 };
 
 // The columns that the next two functions use, in their order.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <optional>
+#include <random>
 #include <utility>
 
 #include "protocol/base/thread.h"
@@ -17,11 +18,19 @@ constexpr std::chrono::milliseconds kWriteDelay{30};
 constexpr std::uint64_t kCongestedBytes = 8U << 20;
 // Changes are written after at most this many batches, however many subscribers are waiting.
 constexpr std::size_t kSearchesPerIteration = 16;
+// A search begins no further query after this time.
+constexpr std::chrono::milliseconds kSearchTime{2};
 
 // The memory that a waiting change takes.
 std::uint64_t weight_of(const Change& change) {
   return sizeof(Change) + change.vhost.size() + change.row.topic.size() +
          (change.row.message ? change.row.message->footprint() : 0);
+}
+
+// Each run numbers its changes in a range of its own, without a stored counter or a reliable clock.
+std::uint64_t random_change_number() {
+  std::random_device source;
+  return std::uniform_int_distribution<std::uint64_t>(1, std::uint64_t{1} << 62)(source);
 }
 
 }  // namespace
@@ -33,7 +42,9 @@ RetainedStore& retained_store_of(const Loops& loops) {
 
 RetainedStore::RetainedStore(const std::string& directory, config::DatabaseFiles& files,
                              const Clock& clock)
-    : clock_(clock), writer_(directory, files, clock) {
+    : clock_(clock),
+      change_at_start_(retained::random_change_number()),
+      writer_(directory, files, clock) {
   if (!writer_.open_existing()) return;
   const Lock lock(mutex_);
   is_usage_known_ = writer_.usage().has_value();
@@ -109,7 +120,7 @@ void RetainedStore::put(std::string_view vhost, std::string_view topic, queue::M
   {
     const Lock lock(mutex_);
     if (const auto known = vhosts_.find(vhost); known != vhosts_.end()) {
-      known->second = last_change_ + 1;
+      known->second = change.row.change = last_change_ + 1;
     } else {
       // It still goes through the queue, which keeps the callbacks in order.
       change.kind = Change::Kind::kRefused;
@@ -131,13 +142,30 @@ void RetainedStore::flush(PutDone done) {
 }
 
 void RetainedStore::find(RetainedQuery query, Found found) {
+  find_each({std::move(query)}, last_change(),
+            [found = std::move(found)](std::vector<RetainedBatch> batches) {
+              found(std::move(batches.front()));
+            });
+}
+
+void RetainedStore::find_each(std::vector<RetainedQuery> queries, std::uint64_t change,
+                              FoundEach found) {
   {
     const Lock lock(mutex_);
     if (is_stopping_) return;
     ensure_thread();
-    searches_.push_back({std::move(query), std::move(found)});
+    searches_.push_back({std::move(queries), change, std::move(found)});
   }
   wake_.notify_one();
+}
+
+std::uint64_t RetainedStore::last_change() const {
+  const Lock lock(mutex_);
+  return last_change_;
+}
+
+bool RetainedStore::is_since_start(std::uint64_t change) const {
+  return change >= change_at_start_ && change <= last_change();
 }
 
 bool RetainedStore::is_empty(std::string_view vhost) const {
@@ -160,15 +188,15 @@ void RetainedStore::run() {
   for (bool is_last = false; !is_last;) {
     Work work = wait_for_work();
     is_last = work.is_last;
+    for (const Search& search : work.early_searches) answer(search);
     if (!work.changes.empty()) write(work);
-    for (const Search& search : work.searches) search.found(writer_.find(search.query));
+    for (const Search& search : work.searches) answer(search);
     if (writer_.maintain(/*defers_checkpoints=*/checkpoint_holders_.use_count() > 1))
       publish_usage(work.last_change);
   }
   writer_.close();
 }
 
-// A search is taken together with all changes that were made before it, and runs after them.
 RetainedStore::Work RetainedStore::wait_for_work() {
   const auto maintain_at = SteadyClock::now() + writer_.time_until_maintenance();
   Work work;
@@ -178,15 +206,31 @@ RetainedStore::Work RetainedStore::wait_for_work() {
     if (SteadyClock::now() >= until) break;
     wake_.wait_until(lock.native(), until);
   }
-  work.changes.swap(changes_);
-  while (!searches_.empty() && work.searches.size() < retained::kSearchesPerIteration) {
-    work.searches.push_back(std::move(searches_.front()));
+  for (std::size_t i = 0; i < retained::kSearchesPerIteration && !searches_.empty(); ++i) {
+    const bool is_early = searches_.front().change <= last_written_;
+    (is_early ? work.early_searches : work.searches).push_back(std::move(searches_.front()));
     searches_.pop_front();
   }
+  // A long search must not cause a sync for each of its batches.
+  const bool writes = !work.searches.empty() || is_stopping_ || SteadyClock::now() >= write_at_;
+  if (writes) work.changes.swap(changes_);
   work.limits = limits_;
-  work.last_change = last_change_;
+  work.last_change = writes ? last_change_ : last_written_;
   work.is_last = is_stopping_;
   return work;
+}
+
+void RetainedStore::answer(const Search& search) {
+  const auto until = SteadyClock::now() + retained::kSearchTime;
+  std::vector<RetainedBatch> batches;
+  std::uint64_t bytes = 0;
+  for (const RetainedQuery& query : search.queries) {
+    const RetainedBatch& batch = batches.emplace_back(writer_.find(query));
+    for (const RetainedMessage& found : batch.messages) bytes += found.message->footprint();
+    if (batch.next || batch.failed || bytes >= query.batch_max.bytes || SteadyClock::now() > until)
+      break;
+  }
+  search.found(std::move(batches));
 }
 
 void RetainedStore::write(Work& work) {

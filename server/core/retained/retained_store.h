@@ -18,6 +18,7 @@
 #include "protocol/base/clock.h"
 #include "protocol/base/mutex.h"
 #include "server/core/retained/retained_writer.h"
+#include "server/core/retained/topic_claims.h"
 
 namespace leveret::server {
 
@@ -32,6 +33,7 @@ class RetainedStore {
  public:
   using PutDone = std::function<void(RetainResult)>;
   using Found = std::function<void(RetainedBatch)>;
+  using FoundEach = std::function<void(std::vector<RetainedBatch>)>;
 
   // Opens the file in `directory` if there is one. `files` and `clock` must outlive stop(). Throws
   // std::runtime_error if a later release has written the file. Damage is only logged.
@@ -48,12 +50,18 @@ class RetainedStore {
   // See RetainedMessages. A null message deletes, too.
   void put(std::string_view vhost, std::string_view topic, queue::MessageRef message,
            std::uint8_t qos, PutDone done);
-  void find(RetainedQuery query, Found found);
+  void find_each(std::vector<RetainedQuery> queries, std::uint64_t change, FoundEach found);
+  std::uint64_t last_change() const;
+  bool is_since_start(std::uint64_t change) const;
   bool is_empty(std::string_view vhost) const;
   bool is_congested() const;
+  // The batch reflects all earlier changes.
+  void find(RetainedQuery query, Found found);
   // Calls `done` when all earlier changes have been written, with kStored unless the last
   // transaction has failed. It calls `done` at once if nothing was ever retained.
   void flush(PutDone done);
+
+  retained::TopicClaims& claims() { return claims_; }
 
   // As of the last transaction.
   RetainedUsage usage() const;
@@ -71,11 +79,13 @@ class RetainedStore {
   using SteadyClock = std::chrono::steady_clock;
   using Change = retained::Change;
   struct Search {
-    RetainedQuery query;
-    Found found;
+    std::vector<RetainedQuery> queries;
+    std::uint64_t change = 0;
+    FoundEach found;
   };
   // What the thread does in one iteration.
   struct Work {
+    std::vector<Search> early_searches;  // they need none of the changes
     std::vector<Change> changes;
     std::vector<Search> searches;
     RetainedAmount limits;
@@ -88,10 +98,13 @@ class RetainedStore {
   void ensure_thread() LV_REQUIRES(mutex_);
   void run();
   Work wait_for_work();
+  void answer(const Search& search);
   void write(Work& work);
   void publish_usage(std::uint64_t last_change);
 
   const Clock& clock_;
+  const std::uint64_t change_at_start_;
+  retained::TopicClaims claims_;
   retained::RetainedWriter writer_;  // belongs to the thread once that runs
   const std::shared_ptr<int> checkpoint_holders_ = std::make_shared<int>();
   std::atomic<std::uint64_t> waiting_bytes_{0};  // of the changes that are not written yet
@@ -102,10 +115,10 @@ class RetainedStore {
   std::vector<Change> changes_ LV_GUARDED_BY(mutex_);
   SteadyClock::time_point write_at_ LV_GUARDED_BY(mutex_);  // the deadline of `changes_`
   std::deque<Search> searches_ LV_GUARDED_BY(mutex_);
-  // The vhosts that exist, each with the number of its last change. Changes count from 1.
+  // The vhosts that exist, each with the number of its last change.
   std::map<std::string, std::uint64_t, std::less<>> vhosts_ LV_GUARDED_BY(mutex_);
-  std::uint64_t last_change_ LV_GUARDED_BY(mutex_) = 0;
-  std::uint64_t last_written_ LV_GUARDED_BY(mutex_) = 0;
+  std::uint64_t last_change_ LV_GUARDED_BY(mutex_) = change_at_start_;
+  std::uint64_t last_written_ LV_GUARDED_BY(mutex_) = change_at_start_;
   RetainedUsage usage_ LV_GUARDED_BY(mutex_);
   bool is_usage_known_ LV_GUARDED_BY(mutex_) = true;  // false: the file could not be opened yet
   RetainedAmount limits_ LV_GUARDED_BY(mutex_);

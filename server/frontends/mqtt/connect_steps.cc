@@ -219,6 +219,7 @@ void ConnectSteps::await_ledger() {
   constexpr MonotonicMs kPollMs = 2;
   if (!ledger->continue_loading())
     return connection_.pause_for(kPollMs, [this] { await_ledger(); });
+  connection_.outbound().restore_notes();
   for (const Ledger::Restored& restored : ledger->take_restored()) {
     if (restored.sent == MessageSeq()) {
       connection_.inbound().restore(restored.packet_id, restored.marker);

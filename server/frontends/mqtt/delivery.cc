@@ -55,7 +55,7 @@ Match match_own(MqttConnection& connection, const Envelope& envelope, Delivery* 
   bool is_excluded = false;
   bool is_forbidden = false;
   const auto visit = [&](Subscription& subscription) {
-    if (subscription.is_shared()) return;
+    if (subscription.is_shared() || delivery->seq < subscription.first_seq) return;
     if (wire::hides_topic(subscription.levels, key) ||
         (subscription.options.no_local && envelope.origin == connection.client_id())) {
       is_excluded = true;
@@ -130,9 +130,6 @@ Match match_delivery(MqttConnection& connection, Delivery* delivery) {
     delivery->qos = std::min<std::uint8_t>(envelope.qos, 1);
     match = if_topic_is_readable(connection, delivery->key);
   }
-  RetainedFeed* feed = connection.subscriptions().retained_feed();
-  if (feed != nullptr && envelope.retain && match == Match::kWanted)
-    feed->note_newer(delivery->key);
   return match;
 }
 

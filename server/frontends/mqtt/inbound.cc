@@ -107,11 +107,19 @@ bool Inbound::must_wait(const wire::Publish& publish) {
     });
     return true;
   }
-  if (!publish.retain || !retained_of(connection_.loop()).is_congested()) return false;
+  return publish.retain && holds_for_retained(publish.topic);
+}
+
+bool Inbound::holds_for_retained(std::string_view topic) {
+  RetainedMessages& store = retained_of(connection_.loop());
+  const auto retry = connection_.if_open([this] { connection_.release_input(Pause::kRetained); });
+  if (store.is_congested()) {
+    store.when_ready(retry);
+  } else if (store.order().claim(connection_.client().vhost_name(),
+                                 connection_.agreed().style.to_key(topic, &key_), retry)) {
+    return false;
+  }
   connection_.hold_input(Pause::kRetained);
-  retained_of(connection_.loop()).when_ready(connection_.if_open([this] {
-    connection_.release_input(Pause::kRetained);
-  }));
   return true;
 }
 

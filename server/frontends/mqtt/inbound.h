@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <boost/unordered/unordered_flat_map.hpp>
@@ -56,6 +57,7 @@ class Inbound {
   // True: input is held, because the packet needs something that is not there yet.
   bool must_wait(const wire::Publish& publish);
   bool holds_for_acks();
+  bool holds_for_retained(std::string_view topic);
   void refuse(const wire::Publish& publish, const protocol::AmqpError& error);
   // `number`: the entry in acks_, or 0.
   void retain(const wire::Publish& publish, const queue::MessageRef& message, std::uint64_t number);

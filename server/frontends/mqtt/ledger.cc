@@ -13,6 +13,8 @@ namespace {
 // seq in eight, both big-endian. This format is stored.
 constexpr std::string_view kSentMarker = "amq.mqtt.sent";
 constexpr std::size_t kSentMarkerBytes = 10;
+// The exchange name of a note.
+constexpr std::string_view kNoteMarker = "amq.mqtt.note";
 
 Ledger::Restored read_marker(MessageSeq marker, const queue::Message& message) {
   const std::string_view body = message.body();
@@ -38,7 +40,9 @@ bool Ledger::continue_loading() {
 
 Receiver::Taken Ledger::deliver(const queue::Effect& delivery) {
   held_.insert(delivery.seq);
-  if (is_loading_) {
+  if (is_loading_ && delivery.message->exchange() == kNoteMarker) {
+    notes_.push_back({delivery.seq, delivery.message});
+  } else if (is_loading_) {
     const queue::Message& marker = *delivery.message;
     (is_large(marker) ? large_ : restored_).push_back(read_marker(delivery.seq, marker));
   }
@@ -76,6 +80,12 @@ MessageSeq Ledger::add_sent(std::uint16_t packet_id, MessageSeq message) {
   return add(queue::Message::create(
       {kSentMarker, "", std::string_view("\0\0", 2), body.size(), /*persistent=*/true},
       {body.data(), body.size()}));
+}
+
+MessageSeq Ledger::add_note(std::string_view kind, std::string_view fields) {
+  return add(queue::Message::create(
+      {kNoteMarker, kind, std::string_view("\0\0", 2), fields.size(), /*persistent=*/true},
+      fields));
 }
 
 bool Ledger::is_large(const queue::Message& message) {

@@ -3,8 +3,11 @@
 #include <cstdint>
 #include <functional>
 #include <set>
+#include <string_view>
+#include <utility>
 #include <vector>
 
+#include "protocol/field_table.h"
 #include "server/core/clients/mqtt_session.h"
 #include "server/core/clients/socket_connection.h"
 
@@ -19,6 +22,8 @@ namespace leveret::server::mqtt {
 //              a large one is replaced by a message that has only the header.
 //   sent       The packet id, and the seq of the message in the session's queue. While that queue
 //              has the message, PUBLISH is repeated. Afterwards PUBREL is.
+//   note       A field table of RetainedFeed or SentCopies. A release that knows no notes removes
+//              them, because it finds no packet id.
 //
 // Lifetime: owned by its connection, and used on that loop, which is also the queue's.
 class Ledger final : private Receiver {
@@ -28,6 +33,15 @@ class Ledger final : private Receiver {
     std::uint16_t packet_id = 0;
     MessageSeq sent;  // 0: a received message
   };
+  struct Note {
+    std::string_view kind() const { return message->routing_key(); }
+    protocol::FieldTable fields() const { return protocol::FieldTable(message->body()); }
+
+    MessageSeq marker;
+    queue::MessageRef message;
+  };
+  // The seq of a sent message that exists only in SentCopies.
+  static constexpr MessageSeq kNeverQueued{INT64_MAX};
 
   // Begins to load the markers.
   Ledger(SocketConnection& connection, const QueueId& queue);
@@ -35,12 +49,15 @@ class Ledger final : private Receiver {
   const QueueId& id() const { return id_; }
   // Returns true once all markers are loaded. Not for the middle of a queue's command.
   bool continue_loading();
+  // The loaded notes, oldest first.
+  std::vector<Note> take_notes() { return std::exchange(notes_, {}); }
   // Ends the loading. If a packet id appears twice in one direction, only the later marker counts.
   std::vector<Restored> take_restored();
 
   // The marker that was added last.
   MessageSeq last_marker() const;
   MessageSeq add_sent(std::uint16_t packet_id, MessageSeq message);
+  MessageSeq add_note(std::string_view kind, std::string_view fields);
   // Whether a received message takes too much memory to stay a marker.
   static bool is_large(const queue::Message& message);
   // Replaces the marker of a received message by a small one, and returns that.
@@ -69,6 +86,7 @@ class Ledger final : private Receiver {
   bool is_loading_ = true;
   std::vector<Restored> restored_;
   std::vector<Restored> large_;  // loaded, and not replaced yet
+  std::vector<Note> notes_;
   std::set<MessageSeq> held_;
   // Markers that were removed before the queue had delivered them, and who waits for those.
   std::set<MessageSeq> removed_early_;

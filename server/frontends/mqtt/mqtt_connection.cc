@@ -186,8 +186,7 @@ void MqttConnection::write_collected() {
   const std::size_t size_before = output_.size();
   if (inbound_) inbound_->write_acks();
   output_.note_unasked(size_before);
-  outbound_.flush();
-  subscriptions_.feed_retained();
+  outbound_.flush(output_.is_full());
   if (ledger_) ledger_->flush();
 }
 

@@ -12,11 +12,14 @@ namespace leveret::server::mqtt {
 void Outbound::restore(std::uint16_t packet_id, MessageSeq message, MessageSeq marker) {
   const SessionQueue session = connection_.subscriptions().session_queue();
   if (!session) return;
+  // A QoS 1 copy has the id, so a power cut has undone the removal of this marker.
+  if (in_flight_.find(packet_id) != nullptr) return connection_.ledger()->remove(marker);
   bool is_queued = session.has_ready(message);
   for (std::size_t i = 0; i < waiting_.size(); ++i) is_queued |= waiting_[i].seq == message;
   is_queued = is_queued && reserved_.emplace(message, packet_id).second;
-  in_flight_.put(packet_id, {is_queued ? Step::kReserved : Step::kReleasing, 0, message, marker});
-  if (!is_queued) releases_.push_back({packet_id, need_sync()});
+  const bool repeats = is_queued || (copies_ && copies_->contains(packet_id));
+  in_flight_.put(packet_id, {repeats ? Step::kReserved : Step::kReleasing, 0, message, marker});
+  if (!repeats) releases_.push_back({packet_id, need_sync()});
 }
 
 // From the queues.
@@ -34,14 +37,14 @@ Receiver::Taken Outbound::deliver(const QueueId& queue, const queue::Effect& eff
 
 void Outbound::accept(Delivery&& delivery) {
   connection_.touch_output();
-  if (is_started_ && waiting_.empty() && admit(delivery, false)) return send(delivery);
+  if (is_direct_ && waiting_.empty() && admit(delivery, false)) return send(delivery);
   waiting_.push_back(std::move(delivery));
   if (is_over_quota()) pause_session(true);
 }
 
 bool Outbound::is_over_quota() const {
-  return !waiting_.empty() &&
-         waiting_.size() - admitted_ + std::max(in_flight_.active(), admitted_) >
+  return !(waiting_.empty() && admitted_.empty()) &&
+         waiting_.size() + std::max(in_flight_.active(), admitted_.size()) >
              connection_.agreed().send_quota;
 }
 
@@ -51,18 +54,24 @@ void Outbound::pause_session(bool paused) {
     connection_.channel().set_paused(*consumer, paused);
 }
 
+bool Outbound::try_match(Delivery& delivery, Match* match) {
+  return !awaits_permission_ &&
+         connection_.try_with_permissions([&] { *match = match_delivery(connection_, &delivery); },
+                                          [this] { return await_permission(); });
+}
+
+bool Outbound::has_quota() const {
+  return in_flight_.active() < connection_.agreed().send_quota;
+}
+
 bool Outbound::admit(Delivery& delivery, bool may_publish) {
-  if (awaits_permission_) return false;
   const bool is_shared = delivery.group != 0;
   if (is_shared && connection_.channel().find(delivery.group) == nullptr) {
     connection_.channel().settle_unsent(SettleMail::Kind::kUndeliver, delivery.queue, delivery.seq);
     return delivery.is_settled = true;
   }
   Match match = Match::kUnwanted;
-  if (!connection_.try_with_permissions([&] { match = match_delivery(connection_, &delivery); },
-                                        [this] { return await_permission(); })) {
-    return false;
-  }
+  if (!try_match(delivery, &match)) return false;
   // An exchange that has begun is completed, whatever has become of its subscription.
   if (!is_shared && !reserved_.empty() && reserved_.contains(delivery.seq) &&
       match != Match::kForbidden && is_topic_key(delivery.key)) {
@@ -85,8 +94,7 @@ bool Outbound::admit(Delivery& delivery, bool may_publish) {
 }
 
 bool Outbound::take_packet_id(Delivery& delivery, bool may_publish) {
-  if (in_flight_.active() >= connection_.agreed().send_quota || in_flight_.is_exhausted())
-    return false;
+  if (!has_quota() || in_flight_.is_exhausted()) return false;
   const wire::InFlight::Entry entry{Step::kUnsent, 0, delivery.seq};
   if (delivery.qos == 1) {
     delivery.packet_id = in_flight_.add(entry, /*derive=*/delivery.group == 0);
@@ -107,8 +115,10 @@ bool Outbound::take_packet_id(Delivery& delivery, bool may_publish) {
   delivery.redelivered = !reserved.empty();
   if (reserved.empty()) {
     delivery.packet_id = in_flight_.add(entry, /*derive=*/false);
-    if (ledger != nullptr)
+    if (ledger != nullptr) {
       in_flight_.set_marker(delivery.packet_id, ledger->add_sent(delivery.packet_id, delivery.seq));
+      copy_if_expiring(delivery);
+    }
   } else {
     delivery.packet_id = reserved.mapped();
     in_flight_.advance(delivery.packet_id, Step::kUnsent);
@@ -171,7 +181,7 @@ void Outbound::on_ack(wire::PacketType type, const wire::Ack& ack) {
   const bool is_puback = type == wire::PacketType::kPuback;
   if (entry == nullptr || entry->step != (is_puback ? Step::kAwaitsPuback : Step::kAwaitsPubcomp))
     return;
-  if (is_puback) connection_.channel().unacked().take(entry->tag, &finished_);
+  if (is_puback && entry->tag != 0) connection_.channel().unacked().take(entry->tag, &finished_);
   ++connection_.channel().counts()[Count::kAck];
   finish(ack.id);
   connection_.note_settlement(in_flight_.active());
@@ -187,13 +197,18 @@ void Outbound::on_pubrec(const wire::Ack& ack) {
   }
   // If PUBLISH is still to be repeated, a PUBREL would make the client take it for a new message.
   if (entry->step != Step::kAwaitsPubrec) return;
-  connection_.channel().unacked().take(entry->tag, &finished_);
-  if (is_failure(ack.reason)) return finish(ack.id);
-  in_flight_.advance(ack.id, Step::kReleasing);
-  releases_.push_back({ack.id, need_sync()});
+  if (entry->tag != 0) connection_.channel().unacked().take(entry->tag, &finished_);
+  is_failure(ack.reason) ? finish(ack.id) : begin_release(ack.id);
+}
+
+void Outbound::begin_release(std::uint16_t packet_id) {
+  if (copies_) copies_->remove(packet_id);
+  in_flight_.advance(packet_id, Step::kReleasing);
+  releases_.push_back({packet_id, need_sync()});
 }
 
 void Outbound::finish(std::uint16_t packet_id) {
+  if (copies_) copies_->remove(packet_id);
   const MessageSeq marker = in_flight_.find(packet_id)->marker;
   in_flight_.remove(packet_id);
   if (marker != MessageSeq()) connection_.ledger()->remove(marker);
@@ -226,16 +241,21 @@ void Outbound::settle_finished() {
   settle_deliveries(connection_.loop(), SettleMail::Kind::kAck, entries);
 }
 
-void Outbound::flush() {
+void Outbound::flush(bool is_output_full) {
   settle_finished();
-  while (admitted_ < waiting_.size()) {
+  is_direct_ = false;
+  const bool inserts = feed_ || has_unsent_copies();
+  while ((!inserts || admit_inserted(is_output_full)) && !waiting_.empty()) {
     // Admitting may add to the list, which moves its elements.
-    Delivery delivery = std::move(waiting_[admitted_]);
-    const bool is_admitted = admit(delivery, /*may_publish=*/true);
-    waiting_[admitted_] = std::move(delivery);
-    if (!is_admitted) break;
-    ++admitted_;
+    Delivery delivery = std::move(waiting_.front());
+    if (!admit(delivery, /*may_publish=*/true)) {
+      waiting_.front() = std::move(delivery);
+      break;
+    }
+    waiting_.pop_front();
+    admitted_.push_back(std::move(delivery));
   }
+  if (feed_) feed_->flush();
   if (std::exchange(needs_sync_, false)) {
     connection_.ledger()->when_stored([this, number = ++syncs_requested_] {
       syncs_done_ = std::max(syncs_done_, number);
@@ -248,8 +268,15 @@ void Outbound::flush() {
     wire::write_ack(connection_.output().buffer(), connection_.agreed().version,
                     wire::PacketType::kPubrel, {packet_id});
   }
-  for (; admitted_ > 0 && waiting_.front().sync <= syncs_done_; --admitted_)
-    send(waiting_.pop_front());
+  while (!admitted_.empty() && admitted_.front().sync <= syncs_done_) {
+    const Delivery delivery = admitted_.pop_front();
+    delivery.seq == MessageSeq() ? send_inserted(delivery) : send(delivery);
+  }
+  if (feed_ && feed_->is_done()) feed_.reset();
+  if (copies_ && copies_->empty()) copies_.reset();
+  is_direct_ = admitted_.empty() && !feed_ && !has_unsent_copies();
+  // Many devices get one retained message, and are idle afterwards.
+  if (inserts && is_direct_) admitted_.clear();
   review_group_pause();
   if (!is_over_quota()) pause_session(false);
 }
@@ -257,9 +284,9 @@ void Outbound::flush() {
 void Outbound::release(Connection::LoopSet* loops) {
   settle_finished();
   ClientConsumers::Entries unsent;
-  for (admitted_ = 0; !waiting_.empty();) {
-    const Delivery delivery = waiting_.pop_front();
-    if (delivery.is_settled) continue;
+  while (!admitted_.empty() || !waiting_.empty()) {
+    const Delivery delivery = (admitted_.empty() ? waiting_ : admitted_).pop_front();
+    if (delivery.is_settled || delivery.seq == MessageSeq()) continue;
     if (delivery.no_ack) {
       connection_.channel().discard_unsent(delivery.queue, kConsumerHasLeft);
     } else {

@@ -51,6 +51,8 @@ struct Subscription {
   std::unique_ptr<exchange::Binding> imported = {};
   // Of a shared subscription, from the time that it begins to consume.
   ConsumerKey consumer = 0;
+  // Earlier messages of the session's queue do not match, because retained ones would follow them.
+  MessageSeq first_seq = {};
 };
 
 }  // namespace leveret::server::mqtt

@@ -95,6 +95,9 @@ void Subscriptions::subscribe(const wire::Subscribe& request) {
   if (pending->granted.empty()) return conclude(*pending);
 
   SessionChange change;
+  // The ledger stores which retained messages are still to be sent.
+  change.needs_ledger =
+      !retained_of(connection_.loop()).is_empty(connection_.client().vhost_name());
   bool needs_acks = connection_.agreed().is_stored;
   for (const auto& [filter, wanted] : pending->granted) {
     change.bind.push_back(wanted.session_binding(place));
@@ -125,6 +128,7 @@ void Subscriptions::conclude(Request& request) {
   const bool has_retained =
       !retained_of(connection_.loop()).is_empty(connection_.client().vhost_name());
   std::vector<std::string> groups;
+  RetainedFeed* feed = nullptr;
   for (auto& [filter, wanted] : request.granted) {
     Subscription* old = find(filter);
     const wire::RetainHandling handling = wanted.options.retain_handling;
@@ -132,8 +136,8 @@ void Subscriptions::conclude(Request& request) {
       groups.push_back(filter);
     } else if (has_retained && (handling == wire::RetainHandling::kAlways ||
                                 (handling == wire::RetainHandling::kIfNew && old == nullptr))) {
-      if (!feed_) feed_ = std::make_unique<RetainedFeed>(connection_);
-      feed_->add(filter, wanted.options);
+      feed = &connection_.outbound().retained_feed();
+      wanted.first_seq = feed->add(filter, wanted.options);
     }
     if (old == nullptr) {
       insert(std::move(wanted));
@@ -143,6 +147,13 @@ void Subscriptions::conclude(Request& request) {
     }
   }
   note_changed();
+  if (feed == nullptr) return acknowledge(request, std::move(groups));
+  feed->start([this, groups, rest = std::make_shared<Request>(std::move(request))] {
+    acknowledge(*rest, groups);
+  });
+}
+
+void Subscriptions::acknowledge(const Request& request, std::vector<std::string> groups) {
   answer(wire::PacketType::kSuback, request.id, request.reasons);
   if (!request.refusal.empty()) {
     // As in RabbitMQ, only a client that cannot be told the reason is disconnected.
@@ -154,8 +165,6 @@ void Subscriptions::conclude(Request& request) {
         .warn("connection {} (MQTT client '{}'): subscription refused: {}", connection_.name(),
               connection_.client_id(), request.refusal);
   }
-  // The search must begin before the client's next message can be retained.
-  feed_retained();
   consume_groups(std::move(groups));
 }
 
@@ -183,7 +192,7 @@ void Subscriptions::unsubscribe(const wire::Subscribe& request) {
         if (queues.error) return connection_.fail(reason_for(*queues.error), queues.error->text);
         for (const std::string& filter : filters) {
           std::erase_if(all_, [&filter](const Subscription& one) { return one.filter == filter; });
-          if (feed_) feed_->remove(filter);
+          connection_.outbound().cancel_retained(filter);
         }
         note_changed();
         answer(wire::PacketType::kUnsuback, id, reasons);
@@ -226,10 +235,6 @@ void Subscriptions::rejoin_groups() {
       consume_groups(filters);
     });
   });
-}
-
-void Subscriptions::feed_retained() {
-  if (feed_ && !feed_->go_on()) feed_.reset();
 }
 
 // Consumers.

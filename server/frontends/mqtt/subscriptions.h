@@ -8,7 +8,6 @@
 
 #include "server/core/clients/client_consumers.h"
 #include "server/core/clients/mqtt_session.h"
-#include "server/frontends/mqtt/retained_feed.h"
 #include "server/frontends/mqtt/subscription.h"
 
 namespace leveret::server::mqtt {
@@ -33,6 +32,8 @@ class Subscriptions {
   // After CONNACK: consumes the queues of the resumed shared subscriptions.
   void rejoin_groups();
 
+  // Null: there is none.
+  Subscription* find(std::string_view filter);
   // Sorted by their levels.
   std::vector<Subscription>& all() { return all_; }
   bool has_no_local() const { return has_no_local_; }
@@ -43,16 +44,12 @@ class Subscriptions {
   const ClientConsumer* session_consumer() const;
   SessionQueue session_queue() const;
 
-  // Null unless retained messages are being sent.
-  RetainedFeed* retained_feed() const { return feed_.get(); }
-  void feed_retained();
-
  private:
   struct Request;
 
-  Subscription* find(std::string_view filter);
   ErrorResult check_access(const Subscription& subscription) const;
   void conclude(Request& request);
+  void acknowledge(const Request& request, std::vector<std::string> groups);
   void answer(wire::PacketType type, std::uint16_t id, const std::vector<Reason>& reasons);
   void insert(Subscription subscription);
   void note_changed();
@@ -65,7 +62,6 @@ class Subscriptions {
 
   MqttConnection& connection_;
   std::vector<Subscription> all_;
-  std::unique_ptr<RetainedFeed> feed_;
   ConsumerKey session_key_ = 0;
   bool has_no_local_ = false;
 };

@@ -23,4 +23,4 @@ test_batch(links/transfer/maker links/transfer/outbox links/shovels/position lin
            management/api/endpoints management/api/lists management/api/message_filter
            management/statistics/low_disks management/statistics/trend links/federation/hops)
 test_batch(core/gather/gather_options core/gather/gather_table core/gather/reply_json)
-test_batch(core/retained/retained_model core/retained/retained_store)
+test_batch(core/retained/retained_model core/retained/retained_store core/retained/topic_claims)
