@@ -8,9 +8,11 @@
 
 #include "config/model/exchange_types.h"
 #include "config/model/link_sections.h"
+#include "config/rabbitmq/subscription_queues.h"
 #include "config/yaml/yaml_arguments.h"
 #include "config/yaml/yaml_loader.h"
 #include "config/yaml/yaml_users.h"
+#include "exchange/types/mqtt_filters.h"
 #include "protocol/base/spelling.h"
 #include "protocol/base/words.h"
 #include "server/management/api/import_values.h"
@@ -368,6 +370,11 @@ config::Catalog Import::add_to(const config::Catalog& catalog) {
 void Import::plan_queue(const Entry& entry) {
   config::QueueDefinition given = read_queue(entry.value);
   given.arguments = with_long_integers(given.arguments);
+  // The auto-delete queues of RabbitMQ 3 end with their connection, and belong to no stored
+  // session.
+  const auto session =
+      given.auto_delete ? std::nullopt : config::mqtt_session_queue_for(given.name);
+  if (session) given.name = *session;
   const auto [known, is_new] = there_.queues.try_emplace({given.vhost, given.name}, given);
   if (is_new) {
     auto& wanted = entry.item.request.emplace<QueueDeclaration>();
@@ -378,6 +385,9 @@ void Import::plan_queue(const Entry& entry) {
     wanted.arguments = given.arguments;
     return;
   }
+  entry.item.outcome = Outcome::kSame;
+  // The client sets the expiry of its session, and RabbitMQ's two queues may differ in type.
+  if (session && known->second.durable) return;
   const config::QueueDefinition& here = known->second;
   const protocol::FieldTable current(here.arguments);
   // A declaration without a type, in a vhost with a default type, accepts the type that is there.
@@ -387,7 +397,6 @@ void Import::plan_queue(const Entry& entry) {
     given.arguments = config::with_default_type(given.arguments, type->string().value_or(""),
                                                 given.durable, false, given.auto_delete);
   }
-  entry.item.outcome = Outcome::kSame;
   if (config::compare_queue_arguments({given.vhost, given.name}, current,
                                       protocol::FieldTable(given.arguments))) {
     note_difference(entry.item, "arguments", table_as_json(here.arguments),
@@ -422,10 +431,26 @@ void Import::plan_exchange(const Entry& entry) {
   note_difference(entry.item, "type", here.type, given.type);
 }
 
+// For a client before MQTT 5, only the name of RabbitMQ's queue tells the QoS of a subscription.
+void Import::redirect_to_mqtt_session(config::BindingDefinition& binding) const {
+  const auto session = config::mqtt_session_queue_for(binding.destination);
+  if (binding.destination_kind != config::DestinationKind::kQueue || !session ||
+      *session == binding.destination || !there_.queues.contains({binding.vhost, *session}))
+    return;
+  const auto named = there_.queues.find({binding.vhost, binding.destination});
+  if (named != there_.queues.end() && named->second.auto_delete) return;
+  binding.destination = *session;
+  if (protocol::FieldTable(binding.arguments).find(exchange::kMqttOptionsArgument)) return;
+  const std::string options = protocol::FieldTableBuilder().int32("qos", 0).take();
+  binding.arguments +=
+      protocol::FieldTableBuilder().table(exchange::kMqttOptionsArgument, options).take();
+}
+
 void Import::plan_bindings() {
   std::set<std::string> known;
   each("bindings", "binding", [&](const Entry& entry) {
-    const config::BindingDefinition given = read_binding(entry.value);
+    config::BindingDefinition given = read_binding(entry.value);
+    redirect_to_mqtt_session(given);
     if (given.source == config::kEventExchange &&
         find_exchange(given.vhost, given.source) == nullptr) {
       entry.item.outcome = Outcome::kConflict;
@@ -466,8 +491,12 @@ std::vector<ObjectName> Import::object_names() const {
       const std::string vhost = vhost_ ? *vhost_ : shown_field(json, "vhost");
       for (const auto& [key, value] : json.all()) {
         if (same_spelling(key, "name") || same_spelling(key, "source") ||
-            same_spelling(key, "destination"))
-          names.insert({vhost, value_as_name(value)});
+            same_spelling(key, "destination")) {
+          const std::string name = value_as_name(value);
+          names.insert({vhost, name});
+          if (const auto session = config::mqtt_session_queue_for(name))
+            names.insert({vhost, *session});
+        }
       }
     }
   }
@@ -476,6 +505,12 @@ std::vector<ObjectName> Import::object_names() const {
 
 void Import::plan(Objects there) {
   there_ = std::move(there);
+  // If an MQTT session has both of RabbitMQ's queues, it gets the arguments of the one for QoS 1.
+  std::vector<JsonFields>& queues = sections_.at("queues");
+  std::stable_partition(queues.begin(), queues.end(), [](const JsonFields& json) {
+    const std::string name = shown_field(json, "name");
+    return config::mqtt_session_queue_for(name).value_or(name) == name;
+  });
   // Queues come first, or a router would declare its control queue in its own way.
   each("queues", "queue", std::bind_front(&Import::plan_queue, this));
   each("exchanges", "exchange", std::bind_front(&Import::plan_exchange, this));
@@ -491,7 +526,8 @@ bool Import::has_user(const std::string& name) const {
 }
 
 bool Import::has_queue(const std::string& vhost, const std::string& name) const {
-  return there_.queues.contains({vhost, name});
+  return there_.queues.contains({vhost, name}) ||
+         there_.queues.contains({vhost, config::mqtt_session_queue_for(name).value_or(name)});
 }
 
 const config::ExchangeDefinition* Import::find_exchange(const std::string& vhost,

@@ -105,6 +105,7 @@ class Import final : private config::DefinitionReader {
   void plan_queue(const Entry& entry);
   void plan_exchange(const Entry& entry);
   void plan_bindings();
+  void redirect_to_mqtt_session(config::BindingDefinition& binding) const;
 
   const config::VhostDefinition* find_vhost(const std::string& name) const override;
   bool has_user(const std::string& name) const override;

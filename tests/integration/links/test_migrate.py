@@ -198,3 +198,14 @@ def test_a_stopped_shovel_forwards_what_it_holds_and_only_an_administrator_keeps
                                       (api, {"dest_exchange": "amq.direct"}, "needs dest-queue")]:
         shovel = definition(src_queue="a", dest_uri="amqp://?keep_routing=true", **destination)
         assert reason in user.send("PUT", "parameters/shovel/%2F/t", shovel)[1]["reason"]
+
+
+def test_both_queues_of_an_mqtt_session_move_into_one(brokers):
+    old = brokers.channel(brokers.old)
+    for queue in ("mqtt-subscription-aqos0", "mqtt-subscription-aqos1", "mqtt-subscription-bqos0"):
+        fill(old, old.queue(queue, durable=True), range(2))
+    old.connection.close()
+    brokers.run()
+    brokers.await_depth("mqtt-subscription-aqos1", 4)
+    brokers.await_depth("mqtt-subscription-bqos1", 2)
+    assert len(brokers.new("GET", "queues")) == 2

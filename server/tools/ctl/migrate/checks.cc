@@ -271,8 +271,7 @@ class Inspection {
             "RabbitMQ has {} enabled. Leveret has this protocol, but no listener for it.", plugin));
       }
       if (plugin == "rabbitmq_mqtt") {
-        findings_.notes.emplace_back(
-            "Retained MQTT messages are not moved, and MQTT clients have to subscribe again.");
+        findings_.notes.emplace_back("Retained MQTT messages are not moved.");
       }
     }
     if (others.empty()) return;

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <utility>
 
+#include "config/rabbitmq/subscription_queues.h"
 #include "protocol/base/crypto.h"
 #include "protocol/base/words.h"
 
@@ -16,6 +17,11 @@ std::string short_hash(const std::string& text, std::size_t bytes) {
 
 std::string vhost_and_name(const std::string& vhost, const std::string& name) {
   return percent_encode(vhost) + "/" + percent_encode(name);
+}
+
+// The import joins the two queues of an MQTT session.
+std::string name_after_import(const QueueName& id) {
+  return config::mqtt_session_queue_for(id.name).value_or(id.name);
 }
 
 }  // namespace
@@ -78,8 +84,8 @@ std::map<QueueName, QueueFacts> NewBroker::queues() const {
 }
 
 std::optional<QueueFacts> NewBroker::queue(const QueueName& id) const {
-  const std::string path =
-      fmt::format("queues/{}?{}", vhost_and_name(id.vhost, id.name), QueueFacts::kColumns);
+  const std::string path = fmt::format(
+      "queues/{}?{}", vhost_and_name(id.vhost, name_after_import(id)), QueueFacts::kColumns);
   const auto json = request("GET", path, "", /*may_be_missing=*/true);
   if (!json) return std::nullopt;
   return QueueFacts(JsonFields::parse(*json));
@@ -133,7 +139,7 @@ void NewBroker::put_shovel(const std::string& name, const QueueName& id,
 }
 
 void NewBroker::start_shovel(const QueueName& id, std::optional<std::int64_t> offset) const {
-  put_shovel(name_for(id), id, id.name, offset);
+  put_shovel(name_for(id), id, name_after_import(id), offset);
 }
 
 // A shovel consumes only when its destination exists, and this one's never does.
