@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "protocol/base/words.h"
 #include "protocol/utf8.h"
 
 namespace leveret::protocol::stomp {
@@ -26,6 +27,12 @@ Error invalid_header(std::string_view name, std::string_view value, std::string_
 
 Error missing_header(std::string message, std::string_view name) {
   return {std::move(message), "This frame needs the header " + in_quotes(name) + "."};
+}
+
+std::optional<std::uint64_t> header_number(std::string_view value) {
+  while (value.starts_with(' ')) value.remove_prefix(1);
+  while (value.ends_with(' ')) value.remove_suffix(1);
+  return whole_number<std::uint64_t>(value);
 }
 
 std::optional<std::string_view> Frame::find(std::string_view name) const {

@@ -24,6 +24,7 @@ enum class Command : std::uint8_t {
   kCommit,
   kAbort,
   kDisconnect,
+  kUnknown,  // see FrameParser::pass_unknown_commands()
 };
 
 // Bytes of the command and the headers. With this limit, the properties of a message fit into one
@@ -45,6 +46,9 @@ using MaybeError = std::optional<Error>;
 std::string in_quotes(std::string_view text);
 Error invalid_header(std::string_view name, std::string_view value, std::string_view expected);
 Error missing_header(std::string message, std::string_view name);
+
+// Reads a header's value as a number without a sign. As in RabbitMQ, spaces around it are ignored.
+std::optional<std::uint64_t> header_number(std::string_view value);
 
 struct Header {
   std::string_view name;

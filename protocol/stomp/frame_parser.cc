@@ -30,8 +30,9 @@ std::string_view without_return(std::string_view line) {
 
 }  // namespace
 
-std::string_view skip_line_ends(std::string_view input) {
-  return input.substr(std::min(input.find_first_not_of("\r\n"), input.size()));
+std::string_view skip_padding(std::string_view input) {
+  constexpr std::string_view kPadding("\r\n\0", 3);
+  return input.substr(std::min(input.find_first_not_of(kPadding), input.size()));
 }
 
 FrameParser::Result FrameParser::parse(std::string_view input, Version version,
@@ -48,8 +49,6 @@ FrameParser::Result FrameParser::parse(std::string_view input, Version version,
   if (!head_is_new) read_head(input.substr(0, head_bytes_), version);
   if (end == Status::kInvalid) return {end};
   frame_.body = input.substr(head_bytes_, searched_ - head_bytes_);
-  if (frame_.command != Command::kSend && !skip_line_ends(frame_.body).empty())
-    return {refuse("Invalid frame", "Only a SEND frame may have a body.")};
   line_start_ = head_bytes_ = 0;
   return {Status::kComplete, std::exchange(searched_, 0) + 1};
 }
@@ -85,7 +84,8 @@ bool FrameParser::read_command(std::string_view line) {
     return true;
   }
   refuse("Bad command", in_quotes(line) + " is not a command that a STOMP client can send.");
-  return false;
+  frame_.command = Command::kUnknown;
+  return passes_unknown_commands_;
 }
 
 bool FrameParser::read_head(std::string_view head, Version version) {
@@ -113,7 +113,7 @@ bool FrameParser::read_head(std::string_view head, Version version) {
     rest = following;
   }
   const auto length = frame_.find("content-length");
-  content_length_ = length ? whole_number<std::size_t>(*length) : std::nullopt;
+  content_length_ = length ? header_number(*length) : std::nullopt;
   if (!length || content_length_) return true;
   error_ = invalid_header("content-length", *length, "the number of bytes in the body");
   return false;
@@ -121,7 +121,9 @@ bool FrameParser::read_head(std::string_view head, Version version) {
 
 bool FrameParser::read_header(std::string_view line, Version escapes) {
   const std::size_t colon = line.find(':');
-  if (colon == 0 || colon == line.npos) {
+  // RabbitMQ accepts a header without a name. Nobody could read it, so it is left out.
+  if (colon == 0) return true;
+  if (colon == line.npos) {
     refuse("Invalid frame", "The line " + in_quotes(line) + " is not of the form name:value.");
     return false;
   }
@@ -133,7 +135,8 @@ bool FrameParser::read_header(std::string_view line, Version escapes) {
 
 bool FrameParser::unescape(std::string_view* text, Version version) {
   if (version == Version::k10 || text->find('\\') == text->npos) return true;
-  const std::string_view letters = version == Version::k12 ? "\\cnr" : "\\cn";
+  // The last one is new in STOMP 1.2, but RabbitMQ also accepts it in 1.1.
+  constexpr std::string_view kLetters = "\\cnr";
   constexpr std::string_view kMeanings = "\\:\n\r";
   const std::size_t start = unescaped_.size();
   for (std::size_t i = 0; i < text->size(); ++i) {
@@ -142,8 +145,8 @@ bool FrameParser::unescape(std::string_view* text, Version version) {
       continue;
     }
     ++i;
-    const std::size_t known = i < text->size() ? letters.find((*text)[i]) : letters.npos;
-    if (known == letters.npos) {
+    const std::size_t known = i < text->size() ? kLetters.find((*text)[i]) : kLetters.npos;
+    if (known == kLetters.npos) {
       refuse("Invalid frame", in_quotes(*text) +
                                   " has an unknown escape sequence. Write a backslash in a header "
                                   "as two backslashes.");

@@ -10,8 +10,8 @@
 
 namespace leveret::protocol::stomp {
 
-// Removes the line ends that stand between frames. A heart-beat is such a line end.
-std::string_view skip_line_ends(std::string_view input);
+// Removes the line ends and spare NULs between frames. A heart-beat is such a line end.
+std::string_view skip_padding(std::string_view input);
 
 // Reads a client's frames. The caller keeps the bytes of an incomplete frame, and passes them again
 // with more. The parser remembers how far it has searched, so a frame that arrives in many pieces
@@ -24,14 +24,17 @@ class FrameParser {
     std::size_t bytes = 0;  // of a complete frame, with its NUL
   };
 
-  // `input` begins with a frame; see skip_line_ends(). `bytes_max` limits the size of that frame.
+  // `input` begins with a frame; see skip_padding(). `bytes_max` limits the size of that frame.
   // After kComplete, the next call may pass the same frame or the next one. After kInvalid, the
   // parser must not be called again.
   Result parse(std::string_view input, Version version, std::size_t bytes_max);
   // After kComplete, and until the next call. After kInvalid, it has the headers that were read.
   const Frame& frame() const { return frame_; }
-  // After kInvalid.
+  // After kInvalid, and for a frame with Command::kUnknown.
   const Error& error() const { return error_; }
+  // From now on, a frame with an unknown command is read to its end. Until then, it is invalid at
+  // once, because its sender may speak another protocol.
+  void pass_unknown_commands() { passes_unknown_commands_ = true; }
 
  private:
   // These set error_ if they return kInvalid or false.
@@ -53,6 +56,7 @@ class FrameParser {
   Frame frame_;
   std::string unescaped_;
   Error error_;
+  bool passes_unknown_commands_ = false;
 };
 
 }  // namespace leveret::protocol::stomp

@@ -1,5 +1,6 @@
 #include "protocol/stomp/message_mapping.h"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <utility>
@@ -50,10 +51,11 @@ MaybeError read_send_header(const Header& header, BasicProperties* properties,
     if (value.size() > kShortStringMax) return invalid_header(name, value, "255 bytes at most");
     properties->*member = value;
   } else if (name == "priority") {
-    properties->priority = whole_number<std::uint8_t>(value);
-    if (!properties->priority) return invalid_header(name, value, "a number from 0 to 255");
+    const auto priority = header_number(value);
+    if (!priority) return invalid_header(name, value, "a number from 0 to 255");
+    properties->priority = static_cast<std::uint8_t>(std::min<std::uint64_t>(*priority, UINT8_MAX));
   } else if (name == "timestamp") {
-    properties->timestamp = whole_number<std::uint64_t>(value);
+    properties->timestamp = header_number(value);
     if (!properties->timestamp) return invalid_header(name, value, "the seconds since 1970");
   } else if (name == "message-id") {
     return Error{"Invalid header",

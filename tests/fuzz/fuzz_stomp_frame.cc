@@ -56,7 +56,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   std::string_view input(reinterpret_cast<const char*>(data) + 2, size - 2);
   FrameParser whole;
   FrameParser pieces;
-  while (!(input = skip_line_ends(input)).empty()) {
+  if (data[0] >= 128) {
+    whole.pass_unknown_commands();
+    pieces.pass_unknown_commands();
+  }
+  while (!(input = skip_padding(input)).empty()) {
     const auto expected = whole.parse(input, version, kFrameBytesMax);
     FrameParser::Result result;
     // A new copy for each call, so that a view into an earlier one is found.

@@ -10,7 +10,7 @@ namespace wire = protocol::stomp;
 
 class StompSession;
 
-// What the handler of a frame has done with it. A handler that has sent ERROR returns either value.
+// What the handler of a frame has done with it. After refuse(), either value will do.
 enum class Handled : std::uint8_t {
   kDone,
   // The frame stays in the input, and is handled again when the connection goes on. So a frame can

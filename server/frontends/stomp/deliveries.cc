@@ -8,6 +8,15 @@
 #include "server/frontends/stomp/session.h"
 
 namespace leveret::server::stomp {
+namespace {
+
+wire::Error ended_subscription_error() {
+  return {"Subscription not found",
+          "The subscription of this message has ended, and the message is back in its queue. "
+          "Acknowledge messages before UNSUBSCRIBE."};
+}
+
+}  // namespace
 
 void Deliveries::deliver(Subscription& subscription, const queue::MessageRef& message,
                          MessageSeq seq, bool redelivered, std::uint64_t store_key) {
@@ -54,15 +63,20 @@ void Deliveries::write_message(const Subscription& subscription, const queue::Me
 Handled Deliveries::on_settlement(const wire::Frame& frame) {
   Settlement settlement;
   Transaction* transaction = nullptr;
-  bool requeues = session_.settings().stomp.nack_requeues;
   auto error = wire::read_delivery_id(frame, session_.version(),
                                       session_.handshake().session_name(), &settlement.delivery);
   if (!error) error = session_.transactions().find(frame, &transaction);
-  if (!error && frame.command == wire::Command::kNack) {
-    error = frame.read_flag("requeue", &requeues);
+  if (error) return session_.skip(*error);
+  if (frame.command == wire::Command::kNack) {
+    bool requeues = session_.settings().stomp.nack_requeues;
+    // An unclear value must not drop the message.
+    if (frame.read_flag("requeue", &requeues).has_value()) requeues = true;
     settlement.kind = requeues ? SettleMail::Kind::kNack : SettleMail::Kind::kReject;
   }
-  if (error) return session_.refuse(*error);
+  // An asynchronous handler may finish after UNSUBSCRIBE. Many clients disconnect at any ERROR, so
+  // only one that waits for a receipt gets it.
+  if (session_.subscriptions().find(settlement.delivery.subscription) == nullptr)
+    return session_.wanted_receipt() ? session_.skip(ended_subscription_error()) : Handled::kDone;
   if (transaction != nullptr) return session_.transactions().add(*transaction, settlement);
   settling_.clear();
   if (const auto unknown = take(settlement.delivery, &settling_)) return session_.refuse(*unknown);
@@ -80,11 +94,7 @@ void Deliveries::complete_after(const QueueId& queue) {
 
 wire::MaybeError Deliveries::take(wire::DeliveryId delivery, Entries* entries) {
   Subscription* subscription = session_.subscriptions().find(delivery.subscription);
-  if (subscription == nullptr) {
-    return wire::Error{"Subscription not found",
-                       "The subscription of this message has ended, and the message is back in its "
-                       "queue. Acknowledge messages before UNSUBSCRIBE."};
-  }
+  if (subscription == nullptr) return ended_subscription_error();
   UnackedDeliveries& unacked = session_.channel().unacked();
   std::deque<std::uint64_t>& tags = subscription->unacked_tags;
   if (subscription->ack == AckMode::kClient &&

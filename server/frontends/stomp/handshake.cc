@@ -86,7 +86,9 @@ void StompHandshake::log_in(const Claim& claim, const std::string& vhost, bool a
     session_.refuse(
         wire::Error{"Bad CONNECT", "The login was refused. The broker's log has the reason."});
   };
-  authenticate(session_, LoginAttempts::Protocol::kStomp, claim, checked);
+  authenticate(session_, LoginAttempts::Protocol::kStomp,
+               {.user = claim.user, .password = claim.password, .details = {{"vhost", vhost}}},
+               checked);
 }
 
 void StompHandshake::open_vhost(const std::string& vhost, bool answers) {

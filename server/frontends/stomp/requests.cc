@@ -1,9 +1,11 @@
 #include "server/frontends/stomp/requests.h"
 
+#include <algorithm>
 #include <array>
 
 #include "config/model/argument_rules.h"
 #include "config/model/router_binding.h"
+#include "config/rabbitmq/subscription_queues.h"
 #include "protocol/base/base64.h"
 #include "protocol/base/crypto.h"
 #include "protocol/base/words.h"
@@ -73,6 +75,7 @@ wire::MaybeError read_subscription_queue(const wire::Frame& frame, SubscribeRequ
     const std::string identity = out->id + '\0' + std::string(*frame.find("destination"));
     wanted.name =
         std::string(kSubscriptionQueuePrefix) + encode_base64url(sha256(identity)).substr(0, 22);
+    out->rabbitmq_queue = config::rabbitmq_stomp_queue(out->destination.key, out->id);
   } else {
     return wire::Error{"Missing Header", "A durable subscription needs the header 'id'."};
   }
@@ -132,9 +135,9 @@ wire::MaybeError read_delivery_terms(const wire::Frame& frame, SubscribeRequest*
     return wire::invalid_header("ack", ack, "auto, client or client-individual");
   }
   const std::string_view prefetch = frame.find("prefetch-count").value_or("0");
-  const auto count = whole_number<std::uint16_t>(prefetch);
+  const auto count = wire::header_number(prefetch);
   if (!count) return wire::invalid_header("prefetch-count", prefetch, "a number from 0 to 65535");
-  out->prefetch = *count;
+  out->prefetch = static_cast<std::uint16_t>(std::min<std::uint64_t>(*count, UINT16_MAX));
   return std::nullopt;
 }
 

@@ -29,6 +29,8 @@ struct SubscribeRequest {
   bool has_id = true;
   wire::Destination destination;
   QueueRequest queue;
+  // The name that RabbitMQ gives to the queue of this durable subscription, or empty.
+  std::string rabbitmq_queue;
   AckMode ack = AckMode::kAuto;
   std::uint16_t prefetch = 0;
   std::optional<std::string> selector;

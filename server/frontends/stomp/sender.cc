@@ -1,7 +1,6 @@
 #include "server/frontends/stomp/sender.h"
 
 #include <algorithm>
-#include <utility>
 #include <vector>
 
 #include "protocol/stomp/message_mapping.h"
@@ -31,10 +30,10 @@ Handled Sender::on_send(const wire::Frame& frame) {
   if (queues_loop_ && session_.move_towards(*queues_loop_, true)) return Handled::kRepeat;
   if (const auto error =
           wire::read_destination(frame, session_.settings().stomp.topic_exchange, &destination_))
-    return session_.refuse(*error);
+    return session_.skip(*error);
   Transaction* transaction = nullptr;
   if (const auto error = session_.transactions().find(frame, &transaction))
-    return session_.refuse(*error);
+    return session_.skip(*error);
   if (const auto waits = declare_queue(frame)) return *waits;
   std::string_view reply_queue;
   if (const auto reply_to = frame.find("reply-to");
@@ -43,13 +42,17 @@ Handled Sender::on_send(const wire::Frame& frame) {
     if (replies == nullptr) return session_.subscriptions().add_temporary(*reply_to);
     reply_queue = replies->queue_name;
   }
-  if (const auto error = wire::encode_send_properties(frame, reply_queue, &properties_))
-    return session_.refuse(*error);
-  const Publication publication{destination_.exchange, destination_.key, properties_, frame.body,
-                                destination_.kind == wire::Destination::Kind::kQueue};
+  if (const auto error = wire::encode_send_properties(frame, reply_queue, &properties_)) {
+    has_declared_for_frame_ = false;
+    return session_.skip(*error);
+  }
+  Publication publication{destination_.exchange, destination_.key, properties_, frame.body};
   if (!check(publication)) return Handled::kDone;
   has_declared_for_frame_ = false;
   if (transaction != nullptr) {
+    publication.needs_queue =
+        destination_.kind == wire::Destination::Kind::kQueue &&
+        session_.used_queues().find(destination_.key) != UsedQueues::Kind::kAutoDelete;
     incoming_.charge(frame.body.size());
     return session_.transactions().add(*transaction, publication);
   }
@@ -58,28 +61,36 @@ Handled Sender::on_send(const wire::Frame& frame) {
 }
 
 std::optional<Handled> Sender::declare_queue(const wire::Frame& frame) {
-  constexpr std::size_t kRememberedMax = 64;
+  using Kind = UsedQueues::Kind;
   if (destination_.kind != wire::Destination::Kind::kQueue || has_declared_for_frame_)
     return std::nullopt;
+  // An auto-delete queue has gone because its subscriber has left. If it were declared again, no
+  // consumer would ever come and delete it. So the message is unroutable, as in RabbitMQ.
+  const Kind used = session_.used_queues().find(destination_.key);
+  if (used == Kind::kAutoDelete) return std::nullopt;
+  ClientContext& client = session_.client();
+  const bool exists = client.vhost()->routes->find_queue(destination_.key).has_value();
+  if (exists && used == Kind::kPermanent) return std::nullopt;
   QueueRequest request;
   if (const auto error = read_queue_request(frame, destination_.key, &request))
-    return session_.refuse(*error);
-  const bool exists = session_.client().vhost()->routes->find_queue(destination_.key).has_value();
-  if (exists && !request.is_specific) return std::nullopt;
-  const QueueDeclaration& wanted = request.declaration;
-  std::string summary = fmt::format("{}{}{}{}\n{}", wanted.durable, wanted.auto_delete,
-                                    wanted.exclusive, wanted.name, wanted.arguments);
-  if (exists && declared_.contains(summary)) return std::nullopt;
-  const auto declared = [this, summary = std::move(summary)](const auto& result) {
+    return session_.skip(*error);
+  const auto note = [this](bool auto_delete) {
+    session_.used_queues().note(destination_.key, auto_delete);
+  };
+  if (exists && !request.is_specific) {
+    client.ask_if_auto_delete(destination_.key, note);
+    return Handled::kRepeat;
+  }
+  const auto declared = [this, note,
+                         auto_delete = request.declaration.auto_delete](const auto& result) {
     if (result.error) {
       session_.refuse(*result.error);
       return;
     }
-    if (declared_.size() == kRememberedMax) declared_.clear();
-    declared_.insert(summary);
+    note(auto_delete);
     has_declared_for_frame_ = true;
   };
-  session_.client().declare_queue(wanted, /*with_counts=*/false, declared);
+  client.declare_queue(request.declaration, /*with_counts=*/false, declared);
   return Handled::kRepeat;
 }
 

@@ -2,7 +2,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 
@@ -18,7 +17,7 @@ struct Publication {
   std::string_view routing_key;
   std::string_view properties;  // encoded as in AMQP 0-9-1
   std::string_view body;
-  bool needs_queue = false;  // it is for a /queue destination, whose queue the SEND has declared
+  bool needs_queue = false;  // it is for a /queue destination that is not auto-delete
 };
 
 // SEND frames: from their destination through the checks to the queues. It is a member of its
@@ -49,8 +48,6 @@ class Sender {
   queue::Message::Parts parts_;  // from check()
   // The loop of all queues of the last message, if they have the same.
   std::optional<std::uint16_t> queues_loop_;
-  // Recent declarations with flags or arguments, so that not every SEND repeats them.
-  std::set<std::string> declared_;
   bool has_declared_for_frame_ = false;
 };
 

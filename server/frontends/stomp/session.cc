@@ -34,7 +34,7 @@ std::string_view StompSession::handle_input(std::string_view input) {
   using Status = wire::FrameParser::Status;
   constexpr std::size_t kReceiptsMax = 1024;
   while (accepts_requests() && !lingers()) {
-    input = wire::skip_line_ends(input);
+    input = wire::skip_padding(input);
     if (input.empty()) break;
     if (receipts_.size() >= kReceiptsMax && waits_for_receipts(kReceiptsMax / 2)) break;
     // Before the frame is complete, so that its body is not read during an alarm.
@@ -94,6 +94,8 @@ Handled StompSession::dispatch(const wire::Frame& frame) {
       return transactions_.on_abort(frame);
     case wire::Command::kDisconnect:
       return disconnect();
+    case wire::Command::kUnknown:
+      return skip(parser_.error());
     case wire::Command::kConnect:
       break;
   }
@@ -165,6 +167,7 @@ bool StompSession::open_channel() {
     return false;
   }
   has_channel_ = true;
+  parser_.pass_unknown_commands();
   note_channel(ChannelId(kChannelNumber), /*opened=*/true);
   schedule_heart_beat();
   return true;
@@ -187,6 +190,21 @@ Handled StompSession::disconnect() {
     if (wanted_receipt_) begin_frame("RECEIPT").header("receipt-id", *wanted_receipt_).finish();
     linger_briefly(Phase::kClosed);
   });
+  return Handled::kDone;
+}
+
+Handled StompSession::skip(const wire::Error& error) {
+  Transaction* transaction = nullptr;
+  if (!transactions_.find(parser_.frame(), &transaction) && transaction != nullptr)
+    return refuse(error);
+  // The error takes the place of the frame's receipt, and so follows the earlier receipts.
+  if (waits_for_receipts(0)) return Handled::kRepeat;
+  // A client may repeat its mistake with every frame.
+  log_of(LogArea::kConnection)
+      .log(std::exchange(has_skipped_frame_, true) ? spdlog::level::debug : spdlog::level::warn,
+           "connection {} ({}): frame skipped with STOMP error '{}': {}", name(), client().user(),
+           error.message, error.detail);
+  write_error(error, wanted_receipt_, {});
   return Handled::kDone;
 }
 
@@ -223,13 +241,18 @@ void StompSession::send_error(const wire::Error& error, const std::optional<std:
            "connection {} ({}): STOMP error '{}': {}", name(),
            client().user().empty() ? "not logged in" : client().user(), error.message,
            error.detail);
+  write_error(error, receipt, extra);
+  linger_briefly(is_open() ? Phase::kFailed : Phase::kRefused);
+}
+
+void StompSession::write_error(const wire::Error& error, const std::optional<std::string>& receipt,
+                               const wire::Header& extra) {
   wire::FrameWriter frame = begin_frame("ERROR");
   frame.header("message", error.message).header("content-type", "text/plain");
   if (!is_open()) frame.header("version", wire::kSupportedVersions);
   if (receipt) frame.header("receipt-id", *receipt);
   if (!extra.name.empty()) frame.header(extra.name, extra.value);
   frame.finish(error.detail + "\n");
-  linger_briefly(is_open() ? Phase::kFailed : Phase::kRefused);
 }
 
 // Many clients wait for the broker to close the socket. But closing it while the client still sends
@@ -280,16 +303,20 @@ void StompSession::on_consumer_cancelled(const CancelMail& mail) {
   subscriptions_.on_cancelled(mail.consumer);
 }
 
+void StompSession::describe_handshake(ConnectionState* state) const {
+  state->protocol = std::array{kStomp10, kStomp11, kStomp12}[static_cast<std::size_t>(version())];
+  state->mechanism = handshake_.mechanism();
+  state->client_properties = protocol::FieldTableBuilder().string("product", "STOMP client").take();
+  state->frame_max = settings().stomp.frame_max;
+  state->channel_max = 1;
+  state->heartbeat_s =
+      static_cast<std::uint16_t>(std::min<MonotonicMs>(heartbeat_interval_ms() / 1000, UINT16_MAX));
+}
+
 std::optional<ConnectionState> StompSession::report() {
   if (!is_open()) return std::nullopt;
   ConnectionState state = report_common();
-  state.protocol = std::array{kStomp10, kStomp11, kStomp12}[static_cast<std::size_t>(version())];
-  state.mechanism = handshake_.mechanism();
-  state.client_properties = protocol::FieldTableBuilder().string("product", "STOMP client").take();
-  state.frame_max = settings().stomp.frame_max;
-  state.channel_max = 1;
-  state.heartbeat_s =
-      static_cast<std::uint16_t>(std::min<MonotonicMs>(heartbeat_interval_ms() / 1000, UINT16_MAX));
+  describe_handshake(&state);
   ChannelState& only = state.channels.emplace_back();
   sender_.incoming().report(&only);
   channel_.report(&only);

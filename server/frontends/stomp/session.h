@@ -19,6 +19,7 @@
 #include "server/frontends/stomp/sender.h"
 #include "server/frontends/stomp/subscriptions.h"
 #include "server/frontends/stomp/transactions.h"
+#include "server/frontends/stomp/used_queues.h"
 
 namespace leveret::server::stomp {
 
@@ -41,6 +42,7 @@ class StompSession final : public SocketConnection {
   StompSession(Loop& home, ConnectionId connection, std::unique_ptr<Transport> transport);
 
   void close_by_server(const protocol::AmqpError& error) override;
+  void describe_handshake(ConnectionState* state) const override;
   std::optional<ConnectionState> report() override;
   std::vector<ConsumerState> consumers() const override { return channel_.states(); }
   ClientConsumers* consumers_of(const ChannelAddress& /*channel*/) override { return &channel_; }
@@ -53,6 +55,7 @@ class StompSession final : public SocketConnection {
   Subscriptions& subscriptions() { return subscriptions_; }
   Deliveries& deliveries() { return deliveries_; }
   Transactions& transactions() { return transactions_; }
+  UsedQueues& used_queues() { return used_queues_; }
   OutcomeQueue<Receipt>& receipts() { return receipts_; }
   ClientConsumers& channel() { return channel_; }
   wire::Version version() const { return handshake_.agreement().version; }
@@ -68,6 +71,10 @@ class StompSession final : public SocketConnection {
   void settle_receipt(std::uint64_t number, bool accepted, std::uint32_t more = 0);
   // True: more than `most` receipts are pending, and the input waits for them.
   bool waits_for_receipts(std::size_t most);
+  // Sends ERROR for a frame that has had no effect, and goes on with the next one, as RabbitMQ
+  // does. A frame of an open transaction is refused instead, because the rest must not be
+  // committed.
+  Handled skip(const wire::Error& error);
   // Sends ERROR for the frame that is being handled, and closes the connection.
   Handled refuse(const wire::Error& error);
   Handled refuse(const protocol::AmqpError& error);
@@ -83,6 +90,8 @@ class StompSession final : public SocketConnection {
   void write_receipts();
   void send_error(const wire::Error& error, const std::optional<std::string>& receipt,
                   const wire::Header& extra);
+  void write_error(const wire::Error& error, const std::optional<std::string>& receipt,
+                   const wire::Header& extra);
   void linger_briefly(Phase next);
   void schedule_heart_beat();
 
@@ -108,6 +117,8 @@ class StompSession final : public SocketConnection {
   TimerId heart_beat_timer_;
   bool wrote_since_heart_beat_ = false;
   bool has_channel_ = false;
+  bool has_skipped_frame_ = false;
+  UsedQueues used_queues_;
   ClientConsumers channel_{*this, ChannelId(kChannelNumber)};
 
   StompHandshake handshake_{*this};

@@ -39,10 +39,11 @@ bool Subscription::take(const DeliverMail& mail) {
 Handled Subscriptions::on_subscribe(const wire::Frame& frame) {
   if (!unprepared_) {
     auto read = std::make_shared<Setup>();
-    auto error =
-        read_subscribe_request(frame, session_.settings().stomp.topic_exchange, &read->request);
-    if (!error) error = check_room(read->request.id);
-    if (error) return session_.refuse(*error);
+    if (const auto error =
+            read_subscribe_request(frame, session_.settings().stomp.topic_exchange, &read->request))
+      return session_.skip(*error);
+    if (const auto error = check_room(read->request.id)) return session_.refuse(*error);
+    adopt_migrated_queue(read->request);
     unprepared_ = std::move(read);
   }
   const ErrorResult refusal = prepare(*unprepared_);
@@ -63,12 +64,32 @@ Handled Subscriptions::on_subscribe(const wire::Frame& frame) {
   }
   if (!declares) {
     go_on({}, setup, &Subscriptions::consume);
-  } else if (existing && !request.needs_binding() && !request.queue.is_specific) {
+  } else if (existing && !request.needs_binding() &&
+             (!request.queue.is_specific ||
+              session_.used_queues().find(setup->queue_name()) != UsedQueues::Kind::kUnused)) {
     go_on({}, setup, &Subscriptions::look_for_queue);
   } else {
     go_on({}, setup, &Subscriptions::declare_queue);
   }
   return Handled::kDone;
+}
+
+// New subscriptions do not get RabbitMQ's name, because it is the same for all exchanges.
+void Subscriptions::adopt_migrated_queue(SubscribeRequest& request) const {
+  const auto& routes = session_.client().vhost()->routes;
+  if (request.rabbitmq_queue.empty() || !routes->find_queue(request.rabbitmq_queue)) return;
+  QueueDeclaration& wanted = request.queue.declaration;
+  if (routes->find_queue(wanted.name)) {
+    log_of(LogArea::kConnection)
+        .warn(
+            "connection {}: subscription {} reads queue '{}', and not the queue '{}' from "
+            "RabbitMQ; move the messages that you need, and delete the second queue",
+            session_.name(), wire::in_quotes(request.id), wanted.name, request.rabbitmq_queue);
+    return;
+  }
+  wanted.name = request.rabbitmq_queue;
+  // RabbitMQ turns fewer headers into arguments, so a comparison could refuse an unchanged client.
+  wanted.passive = true;
 }
 
 wire::MaybeError Subscriptions::check_room(const std::string& name) const {
@@ -143,6 +164,8 @@ void Subscriptions::look_for_queue(const SetupPtr& setup) {
 void Subscriptions::declare_queue(const SetupPtr& setup) {
   const auto declared = [this, setup](const ClientContext::DeclaredQueue& result) {
     setup->queue_name() = result.name;
+    if (!result.error && !setup->request.needs_binding())
+      session_.used_queues().note(result.name, setup->request.queue.declaration.auto_delete);
     go_on(result.error, setup,
           setup->request.needs_binding() ? &Subscriptions::find_old_selectors
                                          : &Subscriptions::consume);
@@ -230,20 +253,21 @@ Handled Subscriptions::add_temporary(std::string_view reply_to) {
 
 Handled Subscriptions::on_unsubscribe(const wire::Frame& frame) {
   const auto name = frame.find("id") ? frame.find("id") : frame.find("destination");
-  if (!name) return session_.refuse(wire::missing_header("Missing destination or id", "id"));
+  if (!name) return session_.skip(wire::missing_header("Missing destination or id", "id"));
   Subscription* leaving = find(*name);
   if (leaving == nullptr) {
-    return session_.refuse(
+    return session_.skip(
         wire::Error{"No subscription found",
                     "This connection has no subscription " + wire::in_quotes(*name) + "."});
   }
   bool durable = false;
-  if (const auto error = read_durable_flag(frame, &durable)) return session_.refuse(*error);
+  if (const auto error = read_durable_flag(frame, &durable)) return session_.skip(*error);
   leaving->is_leaving = true;
+  session_.transactions().detach_settlements(leaving->key);
   session_.channel().cancel(
       *leaving, [this, key = leaving->key, queue = leaving->queue, queue_name = leaving->queue_name,
                  deletes = durable && leaving->has_binding] {
-        session_.channel().requeue(key);
+        session_.transactions().requeue_unsettled(key);
         if (deletes)
           return session_.with_permissions([this, queue_name] { delete_queue(queue_name); });
         session_.deliveries().complete_after(queue);

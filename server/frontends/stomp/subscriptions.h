@@ -54,6 +54,7 @@ class Subscriptions {
   struct Setup;
   using SetupPtr = std::shared_ptr<Setup>;
 
+  void adopt_migrated_queue(SubscribeRequest& request) const;
   wire::MaybeError check_room(const std::string& name) const;
   ErrorResult prepare(Setup& setup) const;
   void look_for_queue(const SetupPtr& setup);

@@ -10,7 +10,7 @@ namespace leveret::server::stomp {
 
 Handled Transactions::on_begin(const wire::Frame& frame) {
   const auto name = frame.find("transaction");
-  if (!name) return session_.refuse(wire::missing_header("Missing transaction", "transaction"));
+  if (!name) return session_.skip(wire::missing_header("Missing transaction", "transaction"));
   if (const auto error = wire::check_name("transaction", *name, wire::kIdBytesMax))
     return session_.refuse(*error);
   if (open_.size() == kOpenMax) {
@@ -18,10 +18,9 @@ Handled Transactions::on_begin(const wire::Frame& frame) {
         "Too many transactions",
         "A connection may have " + std::to_string(kOpenMax) + " open transactions at most."});
   }
-  if (open_.try_emplace(std::string(*name), session_.sender().incoming()).second)
-    return session_.complete();
-  return session_.refuse(wire::Error{
-      "Bad transaction", "The transaction " + wire::in_quotes(*name) + " is open already."});
+  // A repeated BEGIN changes nothing.
+  open_.try_emplace(std::string(*name), session_.sender().incoming());
+  return session_.complete();
 }
 
 wire::MaybeError Transactions::find(const wire::Frame& frame, Transaction** found) {
@@ -36,12 +35,39 @@ wire::MaybeError Transactions::find(const wire::Frame& frame, Transaction** foun
   return std::nullopt;
 }
 
-Transaction* Transactions::require(const wire::Frame& frame) {
-  Transaction* found = nullptr;
-  const auto error = find(frame, &found);
-  if (found == nullptr)
-    session_.refuse(error.value_or(wire::missing_header("Missing transaction", "transaction")));
-  return found;
+wire::MaybeError Transactions::require(const wire::Frame& frame, Transaction** found) {
+  if (auto error = find(frame, found)) return error;
+  if (*found == nullptr) return wire::missing_header("Missing transaction", "transaction");
+  return std::nullopt;
+}
+
+void Transactions::detach_settlements(ConsumerKey subscription) {
+  ClientConsumers::Entries taken;
+  for (auto& [name, transaction] : open_) {
+    for (const Settlement& settlement : std::exchange(transaction.settlements, {})) {
+      const std::size_t first = taken.size();
+      // An invalid settlement stays, so that the commit fails.
+      if (settlement.delivery.subscription != subscription ||
+          session_.deliveries().take(settlement.delivery, &taken).has_value())
+        transaction.settlements.push_back(settlement);
+      for (std::size_t i = first; i < taken.size(); ++i)
+        transaction.detached.push_back({settlement.kind, {subscription, taken[i].tag}});
+    }
+  }
+  session_.channel().unacked().put_back(std::move(taken));
+}
+
+void Transactions::requeue_unsettled(ConsumerKey subscription) {
+  ClientConsumers::Entries settled;
+  for (const auto& [name, transaction] : open_) take_detached(transaction, &settled);
+  session_.channel().requeue(subscription);
+  session_.channel().unacked().put_back(std::move(settled));
+}
+
+void Transactions::take_detached(const Transaction& transaction,
+                                 ClientConsumers::Entries* entries) {
+  for (const Settlement& settlement : transaction.detached)
+    session_.channel().unacked().take(settlement.delivery.tag, entries);
 }
 
 bool Transactions::charge(Transaction& transaction, std::uint64_t bytes, std::size_t queues) {
@@ -71,8 +97,8 @@ Handled Transactions::add(Transaction& transaction, const Settlement& settlement
 // Every check comes before the first effect. Routing may pause, but all messages are then enqueued
 // at once, so a lost connection leaves all of them or none.
 Handled Transactions::on_commit(const wire::Frame& frame) {
-  Transaction* transaction = require(frame);
-  if (transaction == nullptr) return Handled::kDone;
+  Transaction* transaction = nullptr;
+  if (const auto error = require(frame, &transaction)) return session_.skip(*error);
   while (!transaction->messages.empty()) {
     if (session_.is_paused()) return Handled::kRepeat;
     if (!route_next(*transaction)) return Handled::kDone;
@@ -83,6 +109,11 @@ Handled Transactions::on_commit(const wire::Frame& frame) {
     if (const auto error = session_.deliveries().take(settlement.delivery, &taken))
       return session_.refuse(*error);
     channel.defer(settlement.kind, taken);
+  }
+  for (const Settlement& settlement : std::exchange(transaction->detached, {})) {
+    ClientConsumers::Entries taken;
+    if (channel.unacked().take(settlement.delivery.tag, &taken))
+      channel.defer(settlement.kind, taken);
   }
   if (const auto messages = static_cast<std::uint32_t>(transaction->routed.size()); messages > 0) {
     const std::uint64_t number = session_.receipts().add(
@@ -117,7 +148,11 @@ bool Transactions::route_next(Transaction& transaction) {
 }
 
 Handled Transactions::on_abort(const wire::Frame& frame) {
-  if (require(frame) == nullptr) return Handled::kDone;
+  Transaction* transaction = nullptr;
+  if (const auto error = require(frame, &transaction)) return session_.skip(*error);
+  ClientConsumers::Entries detached;
+  take_detached(*transaction, &detached);
+  session_.channel().settle(SettleMail::Kind::kRequeue, detached);
   erase(frame);
   return session_.complete();
 }
@@ -130,7 +165,7 @@ void Transactions::report(ChannelState* state) const {
   state->transactional = !open_.empty();
   for (const auto& [name, transaction] : open_) {
     state->uncommitted += transaction.messages.size() + transaction.routed.size();
-    state->acks_uncommitted += transaction.settlements.size();
+    state->acks_uncommitted += transaction.settlements.size() + transaction.detached.size();
   }
 }
 

@@ -30,6 +30,9 @@ struct Transaction {
   std::deque<Message> messages;
   std::vector<Settlement> settlements;
   PublishTransaction routed;
+  // Its settlements of subscriptions that have ended, one for each delivery. Those deliveries stay
+  // unacknowledged until the transaction ends.
+  std::vector<Settlement> detached;
 };
 
 // BEGIN, COMMIT and ABORT frames. It is a member of its session, and used on that loop.
@@ -49,12 +52,18 @@ class Transactions {
   Handled add(Transaction& transaction, const Publication& publication);
   Handled add(Transaction& transaction, const Settlement& settlement);
 
+  // UNSUBSCRIBE calls these two, before and after it cancels the consumer. The second requeues the
+  // subscription's deliveries, except those that an open transaction has settled.
+  void detach_settlements(ConsumerKey subscription);
+  void requeue_unsettled(ConsumerKey subscription);
+
   void discard_all() { open_.clear(); }
   void report(ChannelState* state) const;
 
  private:
-  // Null: ERROR was sent.
-  Transaction* require(const wire::Frame& frame);
+  // As find(), but the frame must name a transaction.
+  wire::MaybeError require(const wire::Frame& frame, Transaction** found);
+  void take_detached(const Transaction& transaction, ClientConsumers::Entries* entries);
   // These return false if ERROR was sent. The transaction no longer exists then.
   bool charge(Transaction& transaction, std::uint64_t bytes, std::size_t queues = 0);
   bool route_next(Transaction& transaction);

@@ -46,26 +46,16 @@ def test_a_bad_frame_closes_its_own_connection_only(dial, client):
     client.subscribe("/topic/bad")
     refused = []
     for frame, message in [
-            (b"HELLO\n\n\0", "Bad command"),
             (b"SEND\ndestination:/topic/bad\nk:\\t\n\n\0", "Invalid frame"),
             (encode("SEND", destination="/topic/bad", content_length=5 << 20), "Frame too large"),
-            (encode("SEND"), "Missing destination"),
-            (encode("SEND", destination="/topics/bad"), "Unknown destination"),
             (encode("SEND", destination="/exchange/missing/k"), "not_found"),
-            (encode("SEND", destination="/topic/bad", priority=256), "Invalid header"),
-            (encode("SEND", destination="/topic/bad", persistent="yes"), "Invalid header"),
             (encode("SEND", destination="/topic/bad", user_id="other"), "precondition_failed"),
-            (encode("SEND", destination="/topic/bad", transaction="t"), "Bad transaction"),
             (encode("SEND", destination="/queue/bad", x_max_length="many"), "precondition_failed"),
             (encode("SUBSCRIBE", destination="/amq/queue/missing", id=1), "not_found"),
-            (encode("SUBSCRIBE", destination="/topic/bad", id=1, ack="never"), "Invalid header"),
-            (encode("SUBSCRIBE", destination="/topic/bad", durable="true"), "Missing Header"),
             (encode("SUBSCRIBE", destination="/topic/bad", id=1, selector="a >"), "precondition_failed"),
             (encode("SUBSCRIBE", destination="/topic/a", id=1) * 2, "Duplicated subscription identifier"),
-            (encode("UNSUBSCRIBE", id=1), "No subscription found"),
-            (encode("ACK", id="other@1@1"), "Invalid id"),
-            (encode("BEGIN", transaction="t") * 2, "Bad transaction"),
             (b"".join(encode("BEGIN", transaction=i) for i in range(65)), "Too many transactions"),
+            (encode("BEGIN", transaction="t") + encode("SEND", transaction="t"), "Missing destination"),
             (encode("CONNECT"), "Bad CONNECT")]:
         other = dial().connect()
         other.socket.sendall(frame + encode("SEND", "after the error", destination="/topic/bad", receipt=1))
